@@ -61,13 +61,13 @@ func with(in Input, name string, v any) Input {
 
 // Shorter returns the input without the n largest elements of a list parameter, and the text of the largest.
 func Shorter(in Input, list string, n int) (Input, string) {
-	have := slices.Clone(listOf(in.Values[list]))
+	have := listOf(in.Values[list])
 	order := make([]int, len(have))
 	for i := range order {
 		order[i] = i
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return len(fmt.Sprint(have[b])) - len(fmt.Sprint(have[a])) })
-	drop, largest := map[int]bool{}, fmt.Sprint(have[order[0]])
+	largest := fmt.Sprint(have[order[0]])
 	if record, ok := have[order[0]].(map[string]any); ok { // name a record by its first string field
 		for _, key := range contract.SortedKeys(record) {
 			if text, ok := record[key].(string); ok {
@@ -76,14 +76,9 @@ func Shorter(in Input, list string, n int) (Input, string) {
 			}
 		}
 	}
-	for _, i := range order[:min(n, len(order))] {
-		drop[i] = true
-	}
 	rest := []any{}
-	for i, v := range have {
-		if !drop[i] {
-			rest = append(rest, v)
-		}
+	for _, i := range slices.Sorted(slices.Values(order[min(n, len(order)):])) {
+		rest = append(rest, have[i])
 	}
 	return with(in, list, rest), largest
 }
@@ -157,6 +152,7 @@ func turnedOn(fields []*contract.Param, flag *contract.Param, record map[string]
 	return m
 }
 
+// hoist moves the lists inside the records of list up into the lists of the same name in m.
 func hoist(fields []*contract.Param, m map[string]any, list *contract.Param) {
 	for _, own := range fields {
 		if own.Type.Kind != contract.TypeList || own.Within != "" || !slices.ContainsFunc(list.Type.Elem.Record.Fields, func(f *contract.Param) bool {

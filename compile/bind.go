@@ -9,19 +9,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Input holds the values of a profile's parameters: string, bool, []any and map[string]any, as read from a parameter file or by [ParseSet].
-type Input struct {
-	Values  map[string]any
-	Pos     map[string]contract.Pos // file positions by dotted path; nil for a sample, whose problems are the contract's
-	UserKey string                  // public user key for parameters that default to it; "" leaves them at PlaceholderKey
-}
-
-// PlaceholderKey replaces the user's key in a compile that mints nothing. It is as long as a real public key, so sizes are exact.
-const PlaceholderKey = "UAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
-
-// SpaceParam is the implicit parameter of every profile.
-const SpaceParam = "space"
-
 // binder checks values against their declared types and collects the problems.
 type binder struct {
 	c       *contract.Contract
@@ -43,7 +30,7 @@ func bind(c *contract.Contract, p *contract.Profile, in Input, hs holes) (map[st
 		}
 	}
 	if len(b.probs) == 0 {
-		b.siblings(params, out, "")
+		b.checkSiblings(params, out, "")
 	}
 	b.unknown(in.Values, params, "", "parameter")
 	return out, b.probs
@@ -194,7 +181,7 @@ func (b *binder) list(t *contract.Type, given any, path string) *value {
 	if !ok {
 		hint := ""
 		if given == (contract.Null{}) {
-			hint = "leave it out where there is nothing to say; [] is the empty list"
+			hint = "omit it, or give a list; [] is the empty list"
 		}
 		b.fail(path, "is not a list", show(given), "a list of "+describe(t.Elem), hint)
 		return nil
@@ -233,7 +220,7 @@ func (b *binder) unique(field string, e *value, before []*value) bool {
 			if f.pos != (contract.Pos{}) {
 				what += ", also at " + f.pos.String()
 			}
-			b.fail(e.path+"."+field, what, quote(text), "each "+field+" once in the list", "say of it in one element what there is to say, or leave one out")
+			b.fail(e.path+"."+field, what, quote(text), "each "+field+" once in the list", "merge the two elements, or remove one")
 			return false
 		}
 	}
@@ -267,7 +254,7 @@ func (b *binder) recordValue(r *contract.Record, given any, path string) *value 
 		}
 	}
 	if len(b.probs) == before { // a field that failed to bind would cause follow-up errors
-		b.siblings(fields, v.fields, path+".")
+		b.checkSiblings(fields, v.fields, path+".")
 	}
 	b.unknown(m, fields, path+".", "field")
 	return v

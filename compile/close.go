@@ -19,7 +19,11 @@ func Close(grants []Grant) ([]Grant, error) { return closeInPlace(slices.Clone(g
 
 // closeInPlace is [Close] for a caller that no longer needs grants.
 func closeInPlace(grants []Grant) ([]Grant, error) {
-	kept := dropCovered(fold(grants))
+	return addClosing(dropCovered(fold(grants)), soundClosing)
+}
+
+// addClosing appends the closing denies. check returns the problem that forbids the closing deny d of grant i, or nil.
+func addClosing(kept []Grant, check func(grants []Grant, i int, d subject.Pattern) *contract.Problem) ([]Grant, error) {
 	var probs contract.Problems
 	out := kept // appending does not change kept
 	for i := range kept {
@@ -31,7 +35,7 @@ func closeInPlace(grants []Grant) ([]Grant, error) {
 		if !open {
 			continue
 		}
-		if p := soundClosing(kept, i, closing.Pattern); p != nil {
+		if p := check(kept, i, closing.Pattern); p != nil {
 			probs = append(probs, p)
 			continue
 		}
@@ -94,4 +98,33 @@ func closingProblem(g, other *Grant, why string) *contract.Problem {
 		Want: "no overlap",
 		Hint: "list literal last tokens, use > where the whole subtree is meant, or split the credential: " + strings.TrimSuffix(string(g.Entry.Pattern), "*") + "…",
 	}
+}
+
+// fold rewrites a.*.> to a.> if another plain grant of the same list covers a.*. The two together match exactly a.>; no other union of
+// patterns is itself a pattern. [Close] folds first, because the closing deny of a.* would remove a.*.>.
+//
+// The folded grant lists the rows of both and keeps its own Row, for the position of problems.
+func fold(grants []Grant) []Grant {
+	var out []Grant // copied on the first change
+	for i := 0; i < len(grants); i++ {
+		short, ok := strings.CutSuffix(string(grants[i].Entry.Pattern), "*.>")
+		if !ok || short != "" && !strings.HasSuffix(short, ".") || grants[i].Entry.Queue != "" {
+			continue
+		}
+		other := slices.IndexFunc(grants, func(h Grant) bool {
+			return h.Dir == grants[i].Dir && h.Deny == grants[i].Deny && h.Entry.Queue == "" && subject.Covers(h.Entry.Pattern, subject.Pattern(short+"*"))
+		})
+		if other < 0 {
+			continue
+		}
+		if out == nil {
+			out = slices.Clone(grants)
+			grants = out
+		}
+		g := &grants[i]
+		g.Entry.Pattern = subject.Pattern(short + ">")
+		g.Rows = slices.Concat(g.Rows, grants[other].Rows)
+		i = -1 // start over: the new pattern may allow further folds
+	}
+	return grants
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // Evaluator evaluates the templates of a contract when only some parameters are known. It binds the others to holes and runs the
@@ -58,7 +59,7 @@ func (e *Evaluator) Open(p *contract.Profile, space string, stated map[string]st
 			continue
 		}
 		token := t.Grammar.OneToken(text)
-		if t.Kind != contract.TypeScalar || !isToken(token) || e.Compares(p, param.Name) {
+		if t.Kind != contract.TypeScalar || !subject.IsToken(token) || e.Compares(p, param.Name) {
 			fixed[param.Name], key = text, fmt.Appendf(key, " %s=%q", param.Name, text)
 			continue
 		}
@@ -102,7 +103,7 @@ func (e *Evaluator) compile(p *contract.Profile, late, fixed map[string]string) 
 	}
 	set := newOpenSet(grants, hs)
 	for _, row := range e.c.Rows {
-		if appliesTo(row, p.Name, e.topology.Name) && row.Op.Kind != contract.OpShare && !Idle(e.c, p, row) &&
+		if appliesTo(row, p.Name, e.topology.Name) && !Idle(e.c, p, row) &&
 			!slices.ContainsFunc(grants, func(g Grant) bool { return g.Row == row }) {
 			set.unreached = append(set.unreached, row.ID)
 		}

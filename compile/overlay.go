@@ -8,8 +8,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// guarded runs the overlay guard on the grants of an overlay's rows, and on all grants of an overlay's profile.
-func (s *Scope) guarded(grants []Grant, account string) contract.Problems {
+// checkOverlayGrants runs the overlay guard on the grants of an overlay's rows, and on all grants of an overlay's profile.
+func (s *Scope) checkOverlayGrants(grants []Grant, account string) contract.Problems {
 	if s.c.Base == nil || !s.profile.Overlay && !slices.ContainsFunc(grants, func(g Grant) bool { return g.Row.Overlay }) {
 		return nil
 	}
@@ -28,25 +28,17 @@ func (s *Scope) guarded(grants []Grant, account string) contract.Problems {
 	return probs
 }
 
-// ownNames checks that no overlay resource has the name of a base resource in this space. Provisioning would mix up their permissions and
+// checkResourceNames checks that no overlay resource has the name of a base resource in this space. Provisioning would mix up their permissions and
 // configurations.
-func (s *Scope) ownNames() contract.Problems {
+func (s *Scope) checkResourceNames() contract.Problems {
 	if s.c.Base == nil {
 		return nil
 	}
 	var probs contract.Problems
 	taken := map[string]*contract.Resource{}
-	resources := slices.Clone(s.resources())
-	slices.SortStableFunc(resources, func(a, b *contract.Resource) int { // base resources first
-		switch {
-		case a.Overlay == b.Overlay:
-			return 0
-		case b.Overlay:
-			return -1
-		}
-		return 1
-	})
-	for _, r := range resources {
+	base := slices.DeleteFunc(slices.Clone(s.resources()), func(r *contract.Resource) bool { return r.Overlay })
+	overlay := slices.DeleteFunc(slices.Clone(s.resources()), func(r *contract.Resource) bool { return !r.Overlay })
+	for _, r := range append(base, overlay...) {
 		name, err := s.StreamName(r.ID)
 		if err != nil {
 			return contract.Problems{{Pos: r.Pos, What: fmt.Sprintf("resource %q: %s", r.ID, err)}}
@@ -63,7 +55,7 @@ func (s *Scope) ownNames() contract.Problems {
 // declares or extends, in every account of every topology. A contract without a base always passes.
 func CheckOverlay(c *contract.Contract, space string) error {
 	var probs contract.Problems
-	told := map[string]bool{}
+	reported := map[string]bool{}
 	for _, t := range c.Topologies {
 		for _, p := range contract.Sorted(c.Profiles) {
 			given := func(row *contract.Row) bool { return row.Overlay && row.Holds(p.Name) }
@@ -72,8 +64,8 @@ func CheckOverlay(c *contract.Contract, space string) error {
 			}
 			for _, sample := range Samples(c, p, space, 0) {
 				for _, problem := range compileSample(c, t, p, sample.Input) {
-					if key := problem.Pos.String() + problem.Row; !told[key] || problem.Row == "" {
-						told[key], probs = true, append(probs, problem)
+					if key := problem.Pos.String() + problem.Row; !reported[key] || problem.Row == "" {
+						reported[key], probs = true, append(probs, problem)
 					}
 				}
 			}

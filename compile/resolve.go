@@ -51,7 +51,7 @@ func Resolve(s *Scope, account string) ([]Grant, error) {
 	r := &resolver{account: account, grants: make([]Grant, 0, 64)}
 	s = s.clone()
 	for _, row := range s.c.Rows {
-		if !appliesTo(row, s.profile.Name, s.topology.Name) || row.Op.Kind == contract.OpShare {
+		if !appliesTo(row, s.profile.Name, s.topology.Name) {
 			continue
 		}
 		r.row, r.rows, r.from = row, nil, nil
@@ -63,12 +63,13 @@ func Resolve(s *Scope, account string) ([]Grant, error) {
 			r.fail(err)
 		}
 	}
-	r.probs = append(r.probs, s.guarded(r.grants, account)...)
+	r.probs = append(r.probs, s.checkOverlayGrants(r.grants, account)...)
 	return r.grants, r.probs.Err()
 }
 
+// appliesTo reports whether a row can give a profile grants. Share rows configure accounts and give none.
 func appliesTo(row *contract.Row, profile, topology string) bool {
-	return row.In(topology) && row.Holds(profile)
+	return row.In(topology) && row.Holds(profile) && row.Op.Kind != contract.OpShare
 }
 
 type resolver struct {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
@@ -44,7 +45,7 @@ func (s sampler) samples(p *contract.Profile, space string) []Sample {
 	full := s.input(p, space, true)
 	out := []Sample{{"full", full}, {"minimal", s.input(p, space, false)}}
 	for _, param := range p.Params {
-		if !chosen(param.Type) {
+		if !hasChoices(param.Type) {
 			continue
 		}
 		for i := range s.choices(param.Type) {
@@ -90,8 +91,8 @@ func widensByAbsence(c *contract.Contract, p *contract.Profile) bool {
 	})
 }
 
-// chosen reports whether a type has a small, fixed set of values or cases.
-func chosen(t *contract.Type) bool {
+// hasChoices reports whether a type has a small, fixed set of values or cases.
+func hasChoices(t *contract.Type) bool {
 	return t.Kind == contract.TypeEnum || t.Kind == contract.TypeBool || t.Kind == contract.TypeRecord && t.Record.Cases != nil
 }
 
@@ -154,7 +155,7 @@ func (s sampler) input(p *contract.Profile, space string, full bool) Input {
 // param returns a sample value, or nil where the default applies or where an optional parameter is omitted because full is false.
 func (s sampler) param(p *contract.Param, pick int, full bool) any {
 	defaulted := p.Default != nil && p.Default != contract.DefaultUserKey
-	if defaulted && (pick == 0 || !chosen(p.Type)) || p.Optional && !full {
+	if defaulted && (pick == 0 || !hasChoices(p.Type)) || p.Optional && !full {
 		return nil
 	}
 	return s.value(p.Type, pick, full)
@@ -220,8 +221,8 @@ func (s sampler) distinct(t *contract.Type, list []any) []any {
 	return out
 }
 
-// mostRecords limits the field combinations in a list of records. Above it, each choice only appears in some element.
-const mostRecords = 16
+// maxRecords limits the field combinations in a list of records. Above it, each choice only appears in some element.
+const maxRecords = 16
 
 // choices returns how many elements a list needs to cover every choice of type t.
 func (s sampler) choices(t *contract.Type) int {
@@ -237,7 +238,7 @@ func (s sampler) choices(t *contract.Type) int {
 			return len(t.Record.Cases)
 		}
 		all, most := s.combinations(t.Record.Fields)
-		if all <= mostRecords {
+		if all <= maxRecords {
 			return all
 		}
 		return most
@@ -249,7 +250,7 @@ func (s sampler) choices(t *contract.Type) int {
 func (s sampler) combinations(fields []*contract.Param) (all, most int) {
 	all, most = 1, 1
 	for _, f := range fields {
-		if chosen(f.Type) {
+		if hasChoices(f.Type) {
 			all, most = all*s.choices(f.Type), max(most, s.choices(f.Type))
 		}
 	}
@@ -269,7 +270,7 @@ func (s sampler) fields(fields []*contract.Param, pick int) map[string]any {
 	m := map[string]any{}
 	for _, f := range fields {
 		own := pick
-		if chosen(f.Type) && all <= mostRecords {
+		if hasChoices(f.Type) && all <= maxRecords {
 			own = pick % s.choices(f.Type)
 			pick /= s.choices(f.Type)
 		}
@@ -317,4 +318,36 @@ func (s sampler) allowed(t *contract.Type) []*contract.Kind {
 	return slices.DeleteFunc(contract.Sorted(s.c.Kinds), func(k *contract.Kind) bool {
 		return !k.Admitted(t)
 	})
+}
+
+// EachSample calls do for each of the [Samples] of every profile, bound in one topology. If a sample does not bind, do gets a nil scope and
+// the error. The first error that do returns ends the loop.
+func EachSample(c *contract.Contract, t *contract.Topology, do func(p *contract.Profile, s *Scope, err error) error) error {
+	space := SampleText(c.Grammars[SpaceParam], 0)
+	for _, p := range contract.Sorted(c.Profiles) {
+		for _, sample := range Samples(c, p, space, 0) {
+			s, err := NewScope(c, t, p, sample.Input)
+			if err := do(p, s, err); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// ownSubtree returns the pattern of the holder's own keys of a kind, or false if the keys name no holder.
+func (s sampler) ownSubtree(t *contract.Type, k *contract.Kind) (string, bool) {
+	tokens, last := k.Tokens(), -1
+	for i, token := range tokens {
+		if name := strings.Trim(token, "{}"); slices.Contains(t.Own, name) {
+			text, ok := s.stated[name]
+			if !ok {
+				text = s.text(s.c.Grammars[name], 0, 1)
+			}
+			tokens[i], last = text, i
+		} else if name != token {
+			tokens[i] = "*"
+		}
+	}
+	return strings.Join(tokens[:last+1], ".") + ".>", last >= 0
 }

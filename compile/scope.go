@@ -55,7 +55,7 @@ func bindScope(c *contract.Contract, topology *contract.Topology, profile *contr
 		return nil, probs.Err()
 	}
 	s := scopeOf(c, topology, profile, params, in)
-	if err := s.ownNames().Err(); err != nil {
+	if err := s.checkResourceNames().Err(); err != nil {
 		return nil, err
 	}
 	return s, nil

@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// besides is an upper bound for the bytes of a JWT outside its permission lists: header, signature, claims and tags.
-const besides = 2048
+// jwtOverhead is an upper bound for the bytes of a JWT outside its permission lists: header, signature, claims and tags.
+const jwtOverhead = 2048
 
 // worthFreeing is the shortest token of a deny that is replaced by "*". Replacing shorter ones saves little and makes the deny harder to
 // read.
@@ -38,7 +38,7 @@ func (s *Scope) smallest(set *PermissionSet) (*PermissionSet, error) {
 	gate := s.c.GateOf(s.profile)
 	allows := encodedSize(set.Pub.Allow) + encodedSize(set.Sub.Allow)
 	denies := encodedSize(set.Pub.Deny) + encodedSize(set.Sub.Deny)
-	if denies == 0 || allows > gate || allows+denies+besides <= gate {
+	if denies == 0 || allows > gate || allows+denies+jwtOverhead <= gate {
 		return set, nil
 	}
 	var stored []subject.Pattern
@@ -97,8 +97,8 @@ type widening struct {
 	acted, denied []subject.Pattern
 }
 
-// holds reports whether denying c leaves every decision unchanged.
-func (w *widening) holds(c subject.Pattern) bool {
+// safe reports whether denying c leaves every decision unchanged.
+func (w *widening) safe(c subject.Pattern) bool {
 	for _, e := range w.acted {
 		if both, ok := subject.Intersect(e, c); ok && !subject.CoveredBy(both, w.denied) {
 			return false
@@ -116,7 +116,7 @@ func (w *widening) shortest(d subject.Pattern) subject.Pattern {
 		if textSize(cut) >= textSize(string(d)) {
 			break
 		}
-		if w.holds(subject.Pattern(cut)) {
+		if w.safe(subject.Pattern(cut)) {
 			tokens = append(tokens[:n:n], ">")
 			break
 		}
@@ -131,7 +131,7 @@ func (w *widening) shortest(d subject.Pattern) subject.Pattern {
 		if len(token) < worthFreeing {
 			break
 		}
-		if tokens[i] = "*"; !w.holds(subject.Pattern(strings.Join(tokens, "."))) {
+		if tokens[i] = "*"; !w.safe(subject.Pattern(strings.Join(tokens, "."))) {
 			tokens[i] = token
 		}
 	}

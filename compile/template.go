@@ -1,14 +1,12 @@
 package compile
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // Template is a profile's permission set as the scope of a signing key. Values that differ between users appear as "{{tag(x)}}", and the
@@ -39,7 +37,7 @@ type Tag struct {
 // fixHint is the hint for parameters that a template cannot leave to tags.
 func fixHint(names ...string) string {
 	return "fix " + strings.Join(names, ", ") + " in the template, with --set or in -f FILE (there [] is the empty list, and null no value): " +
-		"it then is for holders with that value alone"
+		"the template then serves only users with that value"
 }
 
 // NewTemplate compiles a profile as the scope of a signing key in one account ("" for the profile's own). The values in fixed become part
@@ -79,18 +77,6 @@ func NewTemplate(c *contract.Contract, topology *contract.Topology, profile *con
 		out.row[row.ID] = row
 	}
 	return out, t.queues(out).Err()
-}
-
-// accountFor validates an account name, and returns the profile's own account for "".
-func accountFor(t *contract.Topology, p *contract.Profile, account string) (string, error) {
-	home := t.Account(p.Name, p.Home)
-	switch {
-	case account == "":
-		account = home
-	case account != home && account != contract.SystemAccount && !slices.Contains(t.Accounts, account):
-		return "", fmt.Errorf("account %s is not one of topology %s, want one of %s", quote(account), t.Name, strings.Join(t.Accounts, ", "))
-	}
-	return account, nil
 }
 
 // templateList returns one direction of a template. It merges only exact duplicates, because whether one entry covers another depends on
@@ -136,23 +122,18 @@ func (t *templater) used(set *PermissionSet) []*Tag {
 	return out
 }
 
-// lists returns publish allow, publish deny, subscribe allow and subscribe deny.
-func (s *PermissionSet) lists() [4][]Entry {
-	return [4][]Entry{s.Pub.Allow, s.Pub.Deny, s.Sub.Allow, s.Sub.Deny}
-}
-
 // queues refuses queue entries in a list that contains a template. The server drops them from an allow list, and rejects every user if one
 // is in a deny list (broker-facts "Scoped signing keys").
 func (t *templater) queues(out *Template) contract.Problems {
 	var probs contract.Problems
-	told := map[string]bool{}
+	reported := map[string]bool{}
 	for _, list := range out.Set.lists() {
 		at := slices.IndexFunc(list, func(e Entry) bool { return len(operations(e.String())) > 0 })
 		for _, e := range list {
-			if at < 0 || e.Queue == "" || told[e.Rows[0]] {
+			if at < 0 || e.Queue == "" || reported[e.Rows[0]] {
 				continue
 			}
-			told[e.Rows[0]] = true
+			reported[e.Rows[0]] = true
 			row := out.row[e.Rows[0]]
 			probs = append(probs, &contract.Problem{Pos: row.Pos, Row: row.ID,
 				What: "the broker drops the queue entry, because another entry of its list holds a template",
@@ -204,25 +185,47 @@ const subjectOperation = "{{subject()}}"
 
 func tagOperation(name string) string { return "{{tag(" + name + ")}}" }
 
-// close is [Close] for templates. Each closing deny must be safe for every value that the users' tags can have.
-func (t *templater) close(grants []Grant) ([]Grant, error) {
-	var probs contract.Problems
-	out := slices.Clone(grants)
-	for i := range grants {
-		g := &grants[i]
-		if g.Dir != Sub || g.Deny {
-			continue
+// Fix says how many parameters of a profile a template fixes. What it does not fix is left to the tags of its users.
+type Fix string
+
+// The values of Fix, from the required minimum to a template for a single holder.
+const (
+	FixLeast Fix = "least" // the space, family member, enums, booleans and records, which select the rows
+	FixLists Fix = "lists" // also every list
+	FixAll   Fix = "all"   // everything but the user's own key
+)
+
+// Fixed returns the part of a holder's parameters that a template fixes.
+func Fixed(p *contract.Profile, values map[string]any, fix Fix) Input {
+	out := map[string]any{}
+	for name, v := range values {
+		at := slices.IndexFunc(p.Params, func(q *contract.Param) bool { return q.Name == name })
+		text := at >= 0 && p.Params[at].Type.Kind == contract.TypeScalar
+		list := at >= 0 && p.Params[at].Type.Kind == contract.TypeList
+		if fix == FixAll || !text && !list || list && fix == FixLists {
+			out[name] = v
 		}
-		closing, open := subject.Closing(g.Entry)
-		if !open {
-			continue
-		}
-		if p := t.soundClosing(grants, i, closing.Pattern); p != nil {
-			probs = append(probs, p)
-			continue
-		}
-		t.requireAll(string(closing.Pattern), g.Row) // the broker refuses a user that lacks a tag of a deny
-		out = append(out, Grant{Row: g.Row, Rows: g.Rows, Deny: true, Dir: Sub, Entry: closing})
 	}
-	return out, probs.Err()
+	delete(out, contract.KeyParam(p))
+	if fix == FixAll {
+		fixAbsent(p, out)
+	}
+	return Input{Values: out}
+}
+
+// fixAbsent gives each parameter without a value its default, an empty list or contract.Null.
+func fixAbsent(p *contract.Profile, values map[string]any) {
+	for _, param := range p.Params {
+		if _, given := values[param.Name]; given || param.Default == contract.DefaultUserKey {
+			continue
+		}
+		switch {
+		case param.Default != nil:
+			values[param.Name] = param.Default
+		case param.Type.Kind == contract.TypeList:
+			values[param.Name] = []any{}
+		case param.Optional:
+			values[param.Name] = contract.Null{}
+		}
+	}
 }

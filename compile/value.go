@@ -37,6 +37,16 @@ func textValue(s string) *value { return &value{text: s} }
 // present reports whether a value was given: an empty list and an absent optional are not.
 func (v *value) present() bool { return v != nil && (!v.isList || len(v.list) > 0) }
 
+// at returns the value at a path of field names below v, or nil.
+func (v *value) at(path []string) *value {
+	for _, field := range path {
+		if v != nil {
+			v = v.fields[field]
+		}
+	}
+	return v
+}
+
 // identity returns a key that is equal only for equal values, to detect duplicates in a list. buf is scratch space.
 func (v *value) identity(buf *[]byte) string {
 	if v.fields == nil && !v.isList {

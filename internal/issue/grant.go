@@ -107,8 +107,8 @@ func gate(judge judgeFunc, profile *contract.Profile, set *compile.PermissionSet
 	var probs contract.Problems
 	for _, f := range findings {
 		probs = append(probs, &contract.Problem{What: fmt.Sprintf("%s %s: %s", profile.Name, f.Code, f.Message), Got: f.Entry,
-			Want: "what the invariant leaves to the profile (" + f.Cite + ")",
-			Hint: "it comes of row " + strings.Join(f.Rows, ", ") + ": take it out of the parameters"})
+			Want: "only permissions that the invariant allows this profile (" + f.Cite + ")",
+			Hint: "it comes from row " + strings.Join(f.Rows, ", ") + ": take it out of the parameters"})
 	}
 	return exit.Refused(probs.Err(), "")
 }

@@ -92,7 +92,7 @@ func (e Minter) Issue(o Order, issuer *mint.Issuer) (_ *mint.Credential, err err
 	r.Tags = append(r.Tags, o.Marks...)
 	cred, err := o.mintTagged(issuer, r)
 	if err != nil {
-		return nil, o.cheaper(err, issuer, r)
+		return nil, o.addSuggestions(err, issuer, r)
 	}
 	return cred, nil
 }
@@ -135,8 +135,8 @@ func (e Minter) IssueTime(after int64) (time.Time, error) {
 		}
 	}
 	until, it := time.Unix(after, 0).UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339)
-	return now, exit.Refused(fmt.Errorf("every user who is issued until %s is revoked, and it is %s", until, it),
-		"mint after that time; where it is wrong, see to the clock that the revocation was made with")
+	return now, exit.Refused(fmt.Errorf("all users issued until %s are revoked, and it is only %s", until, it),
+		"mint after that time; if that time is wrong, check the clock of the machine that revoked")
 }
 
 // IssuerFrom is an issuer that signs with a key of an account.

@@ -23,7 +23,7 @@ func (e *SealedError) Unwrap() error { return e.problem() }
 func (e *SealedError) problem() *contract.Problem {
 	return &contract.Problem{
 		What: fmt.Sprintf("profile %s is not mintable", e.Profile), Got: e.Reason, Want: "a profile whose credentials expire",
-		Hint: "its holder makes the credential in process memory; nothing may write it",
+		Hint: "the process that uses this profile creates its credential in memory; it is never written to a file",
 	}
 }
 
@@ -82,7 +82,7 @@ func (e *GateError) problem() *contract.Problem {
 	}
 	hint := "name fewer channels, endpoints or commands, or split the holder into two credentials"
 	if len(e.Ways) > 0 {
-		hint = "cheapest way down: " + strings.Join(e.Ways, "; or ")
+		hint = "smallest change that fits: " + strings.Join(e.Ways, "; or ")
 	}
 	return &contract.Problem{What: what, Got: fmt.Sprintf("%d bytes", e.Size), Want: fmt.Sprintf("at most %d", e.Gate), Hint: hint}
 }
@@ -90,9 +90,4 @@ func (e *GateError) problem() *contract.Problem {
 // refuse returns the error for a request that cannot be minted.
 func refuse(what, got, want, hint string) error {
 	return &contract.Problem{What: what, Got: got, Want: want, Hint: hint}
-}
-
-// rowProblem returns the error for an invalid entry of a permission set.
-func rowProblem(row, what, got, want string) error {
-	return &contract.Problem{Row: row, What: what, Got: got, Want: want, Hint: "the broker would read the entry differently; compile the set anew"}
 }

@@ -1,8 +1,10 @@
 package mint
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 	"unicode/utf8"
 
@@ -67,17 +69,11 @@ func (r *Request) check() (terms, error) {
 	}
 	issued := r.Now.Unix()
 	if issued <= 0 {
-		return terms{}, refuse("issue time", r.Now.UTC().Format(time.RFC3339), "a time after 1970", "pass the clock's reading")
+		return terms{}, refuse("issue time", r.Now.UTC().Format(time.RFC3339), "a time after 1970", "check the clock")
 	}
-	t := terms{issued: issued, expires: issued + int64(ttl/time.Second), gate: r.Gate, subs: r.Profile.Subs}
+	t := terms{issued: issued, expires: issued + int64(ttl/time.Second), gate: cmp.Or(r.Gate, r.Profile.Gate, DefaultGate), subs: r.Profile.Subs}
 	if !r.NotBefore.IsZero() {
 		t.notBefore = r.NotBefore.Unix()
-	}
-	if t.gate == 0 {
-		t.gate = r.Profile.Gate
-	}
-	if t.gate == 0 {
-		t.gate = DefaultGate
 	}
 	if t.gate < 0 || t.subs < 0 {
 		return terms{}, refuse("limits", fmt.Sprintf("gate %d, subs %d", t.gate, t.subs), "no negative number", "")
@@ -95,7 +91,7 @@ func mintable(p *contract.Profile) error {
 	case contract.TrustSealed:
 		return &SealedError{Profile: p.Name, Reason: "trust sealed"}
 	default:
-		return refuse("trust of profile "+p.Name, quoted(p.Trust), "a trust class", "")
+		return refuse("trust of profile "+p.Name, strconv.Quote(p.Trust), "a trust class", "")
 	}
 	switch p.Lifetime.Class {
 	case contract.LifetimeOneShot, contract.LifetimeStanding:
@@ -103,7 +99,7 @@ func mintable(p *contract.Profile) error {
 	case contract.LifetimeNone:
 		return &SealedError{Profile: p.Name, Reason: "lifetime none"}
 	}
-	return refuse("lifetime of profile "+p.Name, quoted(p.Lifetime.Class), "a lifetime class", "")
+	return refuse("lifetime of profile "+p.Name, strconv.Quote(p.Lifetime.Class), "a lifetime class", "")
 }
 
 // checkSet requires that the set was compiled for r.Profile, so that it cannot borrow another profile's lifetime or gate.
@@ -116,7 +112,7 @@ func (r *Request) checkSet() error {
 		return refuse("permissions", "none", "a compiled permission set", "")
 	}
 	if set.Profile != r.Profile.Name {
-		return refuse("permission set", "one of profile "+quoted(set.Profile), quoted(r.Profile.Name), "compile the profile that is minted")
+		return refuse("permission set", "one of profile "+strconv.Quote(set.Profile), strconv.Quote(r.Profile.Name), "compile the profile that is minted")
 	}
 	return nil
 }
@@ -138,7 +134,7 @@ func checkTexts(name string, tags []string) error {
 			return refuse(fmt.Sprintf("tag %d", n+1), "an empty or non-UTF-8 text", "UTF-8", "")
 		}
 		if slices.Contains(tags[:n], tag) {
-			return refuse("tags", quoted(tag)+" twice", "each once", "")
+			return refuse("tags", strconv.Quote(tag)+" twice", "each once", "")
 		}
 	}
 	return nil
@@ -147,17 +143,10 @@ func checkTexts(name string, tags []string) error {
 // lifetime validates the requested lifetime. If the profile has no maximum, its default is the limit, for one-shot and standing profiles
 // alike.
 func lifetime(p *contract.Profile, asked time.Duration) (time.Duration, error) {
-	bound := p.Lifetime.Max
-	if bound == 0 {
-		bound = p.Lifetime.Default
-	}
-	if asked == 0 {
-		asked = p.Lifetime.Default
-	}
+	bound := cmp.Or(p.Lifetime.Max, p.Lifetime.Default)
+	asked = cmp.Or(asked, p.Lifetime.Default)
 	if asked < time.Second || asked > bound {
 		return 0, &LifetimeError{Profile: p.Name, Got: asked, Max: bound}
 	}
 	return asked.Truncate(time.Second), nil
 }
-
-func quoted(text string) string { return fmt.Sprintf("%q", text) }

@@ -35,7 +35,7 @@ func TestP12(t *testing.T) {
 
 func TestP12Captured(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, []string{"foo.*", "tr.*", "rp.*"},
+	b := newRig(t, []string{"foo.*", "tr.*", "rp.*"},
 		jetstream.StreamConfig{Name: "S", Subjects: []string{"foo.*"}},
 		jetstream.StreamConfig{Name: "T", Subjects: []string{"tr.*"}, SubjectTransform: &jetstream.SubjectTransformConfig{Source: "tr.*", Destination: "out.{{wildcard(1)}}"}},
 		jetstream.StreamConfig{Name: "R", Subjects: []string{"rp.*"}, RePublish: &jetstream.RePublish{Source: "rp.*", Destination: "again.{{wildcard(1)}}"}},
@@ -67,7 +67,7 @@ func chatStream() jetstream.StreamConfig {
 
 func TestJ1(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, []string{createN + "c.chat.*.*.team.*"}, chatStream())
+	b := newRig(t, []string{createN + "c.chat.*.*.team.*"}, chatStream())
 	b.publish("c.chat.a.b.team.x", "c.chat.a.b.team.x.deep", "c.chat.a.b.other.x")
 	b.checkCreates(
 		[3]string{createN + "c.chat.*.*.other.x", `{"stream_name":"S","config":{"name":"n","filter_subject":"c.chat.*.*.other.x"}}`, refused},
@@ -88,7 +88,7 @@ func TestJ1(t *testing.T) {
 
 func TestJ2(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, []string{createN + "c.chat.a"}, chatStream())
+	b := newRig(t, []string{createN + "c.chat.a"}, chatStream())
 	b.checkCreates(
 		[3]string{createN + "c.chat.a", `{"stream_name":"S","config":{"name":"n","filter_subject":"c.chat.b"}}`, "10131"},
 		[3]string{createN + "c.chat.a", `{"stream_name":"S","config":{"name":"n","filter_subjects":["c.chat.a","c.chat.b"]}}`, "10137"},
@@ -98,12 +98,12 @@ func TestJ2(t *testing.T) {
 
 func TestJ3(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, []string{createN + "c.chat.a"}, chatStream())
+	b := newRig(t, []string{createN + "c.chat.a"}, chatStream())
 	b.checkCreates(
 		[3]string{createN + "c.chat.a", `{"stream_name":"S","config":{"name":"n","durable_name":"other","filter_subject":"c.chat.a"}}`, "10017"},
 		[3]string{createN + "c.chat.a", `{"stream_name":"S","config":{"name":"n","durable_name":"n","filter_subject":"c.chat.a"}}`, ok},
 	)
-	push := newBench(t, []string{createN + "c.chat.a"}, chatStream())
+	push := newRig(t, []string{createN + "c.chat.a"}, chatStream())
 	got, cfg := push.create(createN+"c.chat.a", `{"stream_name":"S","config":{"name":"n","filter_subject":"c.chat.a","deliver_subject":"stolen"}}`)
 	if got != ok || cfg.DeliverSubject != "stolen" {
 		t.Errorf("create with a deliver subject: got %s %q, want ok %q", got, cfg.DeliverSubject, "stolen")
@@ -113,7 +113,7 @@ func TestJ3(t *testing.T) {
 func TestJ4(t *testing.T) {
 	t.Parallel()
 	grant := "$JS.API.CONSUMER.CREATE.S.*.c.chat.mine"
-	b := newBench(t, []string{grant}, chatStream())
+	b := newRig(t, []string{grant}, chatStream())
 	b.durable("S", jetstream.ConsumerConfig{Durable: "trusted", FilterSubject: "c.chat.theirs", AckPolicy: jetstream.AckExplicitPolicy})
 	b.checkCreates(
 		[3]string{"$JS.API.CONSUMER.CREATE.S.trusted.c.chat.theirs", `{}`, refused},
@@ -133,7 +133,7 @@ func TestJ4(t *testing.T) {
 func TestJ4b(t *testing.T) {
 	t.Parallel()
 	get := "$JS.API.DIRECT.GET.KV_b.$KV.b."
-	b := newBench(t, []string{get + "d.*"}, jetstream.StreamConfig{Name: "KV_b", Subjects: []string{"$KV.b.>"}, AllowDirect: true, MaxMsgsPerSubject: 1})
+	b := newRig(t, []string{get + "d.*"}, jetstream.StreamConfig{Name: "KV_b", Subjects: []string{"$KV.b.>"}, AllowDirect: true, MaxMsgsPerSubject: 1})
 	b.publish("$KV.b.d.one.deep")
 	if _, allowed := b.ask(get+"d.one.deep", ""); allowed {
 		t.Error("direct get of the deep key: got an answer, want it refused")
@@ -177,7 +177,7 @@ func TestJ4c(t *testing.T) {
 }
 
 // checkNext pulls the second and third message with an acknowledgement, where MSG.NEXT is refused.
-func (b *bench) checkNext(ack string) {
+func (b *rig) checkNext(ack string) {
 	b.t.Helper()
 	if _, allowed := b.ask("$JS.API.CONSUMER.MSG.NEXT.S.c", ""); allowed {
 		b.t.Error("MSG.NEXT: got an answer, want it refused")
@@ -198,7 +198,7 @@ func (b *bench) checkNext(ack string) {
 
 func TestJ5(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, nil)
+	b := newRig(t, nil)
 	for given, want := range map[time.Duration]time.Duration{100 * time.Millisecond: 100 * time.Millisecond, 0: 120 * time.Second} {
 		s, err := b.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: fmt.Sprintf("S%d", given), Subjects: []string{fmt.Sprintf("s%d", given)}, Duplicates: given, Storage: jetstream.MemoryStorage})
 		if err != nil {
@@ -239,7 +239,7 @@ func TestDenyFilterReachesPulledMessages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &bench{t: t, js: js}
+	b := &rig{t: t, js: js}
 	if _, err := js.CreateStream(t.Context(), chatStream()); err != nil {
 		t.Fatal(err)
 	}

@@ -141,3 +141,6 @@ func cut(s string) (token, rest string, more bool) {
 	}
 	return s, "", false
 }
+
+// IsToken reports whether text is one literal token of a subject.
+func IsToken(text string) bool { return text != "" && !strings.ContainsAny(text, ".*> \t\r\n\f") }

@@ -43,7 +43,7 @@ func (p Permissions) CanPublish(subject string) Decision {
 		return Decision{List: Reserved, Why: "the broker keeps this prefix for itself"}
 	}
 	allowed := Decision{Allowed: true, List: Unlisted, Why: "no pub.allow: everything is allowed"}
-	if p.Pub.restricts() {
+	if !p.Pub.Open() {
 		// The server treats a pub.allow entry with a queue as an invalid subject: it never matches.
 		by, _ := match(p.Pub.Allow, subject)
 		if len(by) == 0 {
@@ -80,7 +80,7 @@ func (p Permissions) CanSubscribe(subject, queue string) Decision {
 }
 
 func (p Permissions) subAllow(subject, queue string) Decision {
-	if !p.Sub.restricts() {
+	if p.Sub.Open() {
 		return Decision{Allowed: true, List: Unlisted, Why: "no sub.allow: everything is allowed"}
 	}
 	plain, queued := match(p.Sub.Allow, subject)
@@ -127,8 +127,6 @@ func (p Permissions) LoadsDenyFilter(sub, queue string) bool {
 	}
 	return false
 }
-
-func (l List) restricts() bool { return len(l.Allow) > 0 || l.AllowNone }
 
 // match returns the plain entries and the queue entries that match a subject's text.
 func match(entries []Entry, subject string) (plain, queued []Entry) {

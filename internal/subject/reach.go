@@ -3,7 +3,6 @@ package subject
 import (
 	"iter"
 	"slices"
-	"strings"
 )
 
 // Dir is a direction of a permission set. The zero value is neither.
@@ -41,9 +40,6 @@ func (g Grant) Wide() Pattern {
 	}
 	return g.Pattern
 }
-
-// IsToken reports whether text is one literal token of a subject.
-func IsToken(text string) bool { return text != "" && !strings.ContainsAny(text, ".*> \t\r\n\f") }
 
 // Open reports whether no allow list restricts the direction.
 func (l *List) Open() bool { return len(l.Allow) == 0 && !l.AllowNone }

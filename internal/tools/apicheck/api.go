@@ -1,6 +1,7 @@
 package main
 
 import (
+	"go/ast"
 	"regexp"
 	"strings"
 )
@@ -17,7 +18,7 @@ func (t *tree) api() api {
 	a := api{module: t.module, packages: map[string]bool{}, types: map[name]bool{}}
 	var todo []name
 	for n := range t.decls {
-		if !t.commands[n.pkg] && !internal(n.pkg) && exported(n.id) {
+		if !t.commands[n.pkg] && !internal(n.pkg) && ast.IsExported(n.id) {
 			a.packages[n.pkg] = true
 			todo = append(todo, n)
 		}

@@ -7,6 +7,7 @@ import (
 	"go/token"
 	"io/fs"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -100,7 +101,7 @@ func (t *tree) add(pkg string, f *ast.File) {
 func (t *tree) addFunc(r *reader, d *ast.FuncDecl) {
 	id := d.Name.Name
 	if d.Recv != nil {
-		if !exported(id) {
+		if !ast.IsExported(id) {
 			return
 		}
 		if receiver := r.names(d.Recv.List[0].Type); len(receiver) > 0 {
@@ -137,8 +138,6 @@ func (t *tree) use(n name, uses []name) *decl {
 	return t.decls[n]
 }
 
-func exported(id string) bool { return ast.IsExported(id) }
-
 // reader finds the names in a type or value of one file.
 type reader struct {
 	pkg     string
@@ -152,7 +151,7 @@ func (r *reader) names(e ast.Node) []name {
 		switch n := n.(type) {
 		case *ast.StructType:
 			for _, f := range n.Fields.List {
-				if len(f.Names) == 0 || exportedAny(f.Names) {
+				if len(f.Names) == 0 || slices.ContainsFunc(f.Names, (*ast.Ident).IsExported) {
 					out = append(out, r.names(f.Type)...)
 				}
 			}
@@ -173,13 +172,4 @@ func (r *reader) names(e ast.Node) []name {
 		return true
 	})
 	return out
-}
-
-func exportedAny(ids []*ast.Ident) bool {
-	for _, id := range ids {
-		if exported(id.Name) {
-			return true
-		}
-	}
-	return false
 }

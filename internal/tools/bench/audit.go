@@ -6,12 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"time"
-
-	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/mint"
@@ -103,7 +102,7 @@ func measureAudit(ctx context.Context, s *subject) (f auditFigures, err error) {
 			{workContract, "", &f.contract}, {workContractRules, "", &f.rules}, {workAllowAll, allowAll, &f.allowAll},
 			{workWhoCan, store, &f.whoStore}, {workWhoCan, all, &f.whoFleet},
 		} {
-			r, err := apart(ctx, auditJob{Work: w.work, Contract: s.contract.Name, Dir: w.dir, Rules: rules, Stream: reads[w.dir], Now: time.Now()})
+			r, err := runChild(ctx, auditJob{Work: w.work, Contract: s.contract.Name, Dir: w.dir, Rules: rules, Stream: reads[w.dir], Now: time.Now()})
 			if err != nil {
 				return f, fmt.Errorf("%s: %w", w.work, err)
 			}
@@ -141,7 +140,7 @@ func (s *subject) writeFleet(dir string, n int) (size int, err error) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return 0, err
 	}
-	issuer, err := newIssuer()
+	issuer, _, err := newIssuer()
 	if err != nil {
 		return 0, err
 	}
@@ -158,39 +157,11 @@ func (s *subject) writeFleet(dir string, n int) (size int, err error) {
 	return size, nil
 }
 
-func newIssuer() (*mint.Issuer, error) {
-	account, err := nkeys.CreateAccount()
-	if err != nil {
-		return nil, err
-	}
-	public, err := account.PublicKey()
-	if err != nil {
-		return nil, err
-	}
-	key, err := nkeys.CreateAccount()
-	if err != nil {
-		return nil, err
-	}
-	seed, err := key.Seed()
-	if err != nil {
-		return nil, err
-	}
-	return mint.NewIssuer(seed, public)
-}
-
 func (s *subject) fleetMember(issuer *mint.Issuer, i int) (*mint.Credential, error) {
-	values := map[string]any{}
-	for k, v := range s.params {
-		values[k] = v
-	}
-	for k, v := range s.audit.Holder {
-		values[k] = v
-	}
+	values := maps.Clone(s.params)
+	maps.Copy(values, s.audit.Holder)
 	values[s.audit.Vary] = fmt.Sprintf("h%d", i)
-	seed, err := newSeed()
-	if err != nil {
-		return nil, err
-	}
+	seed := newSeed()
 	public, err := publicUser(seed)
 	if err != nil {
 		return nil, err
@@ -213,8 +184,8 @@ func (s *subject) fleetMember(issuer *mint.Issuer, i int) (*mint.Credential, err
 	return issuer.Mint(s.request(compiled{set, tags}, seed))
 }
 
-// apart runs a job in a process of its own, on one core.
-func apart(ctx context.Context, j auditJob) (r result, err error) {
+// runChild runs a job in a process of its own, on one core.
+func runChild(ctx context.Context, j auditJob) (r result, err error) {
 	text, err := json.Marshal(j)
 	if err != nil {
 		return r, err

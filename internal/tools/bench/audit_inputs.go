@@ -44,10 +44,7 @@ func writeAllowAll(dir string, n int) error {
 		return err
 	}
 	for i := range n {
-		seed, err := newSeed()
-		if err != nil {
-			return err
-		}
+		seed := newSeed()
 		public, err := publicUser(seed)
 		if err != nil {
 			return err

@@ -81,7 +81,7 @@ func measureCallout(of *subject, logins, rounds, samples int) (f calloutFigures,
 func (s *calloutSite) compare(clients, rounds, block int) (calloutSpeed, error) {
 	speed, logIn := calloutSpeed{clients: clients}, s.logIn
 	if s.buckets != nil {
-		logIn = s.logInApart
+		logIn = s.logInFromChild
 	}
 	for round := range rounds + 1 {
 		tokens, err := s.tokens(block)
@@ -168,7 +168,7 @@ func settledGoroutines() int {
 func (f calloutFigures) table(b *bytes.Buffer) {
 	b.WriteString("\n## Logins through the auth callout\n\n" +
 		"Operator mode with xkey; server, service and clients share one process. Each login is a new user,\n" +
-		"with an RS256 token. The constant handler signs a set of the same size, and verifies, logs and counts nothing.\n" +
+		"with an RS256 token. The baseline, \"constant\", signs a set of the same size without verifying, logging or counting.\n" +
 		"The users differ only in their names, so the invariants run once ([ADR 60](adr/0060-required-rows.md)).\n\n" +
 		"| profile | clients | p50 ms, constant | service | ratio (at most 1.2) | logins/s, constant | service | ratio (at least 0.85) |\n" +
 		"|---|---|---|---|---|---|---|---|\n")

@@ -81,8 +81,8 @@ type clientsJob struct {
 	Clients  int
 }
 
-// logInApart runs logIn in a child process, so that this process's CPU time covers only the server and the service.
-func (s *calloutSite) logInApart(tokens []string, clients int) (p50, rate float64, err error) {
+// logInFromChild runs logIn in a child process, so that this process's CPU time covers only the server and the service.
+func (s *calloutSite) logInFromChild(tokens []string, clients int) (p50, rate float64, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return 0, 0, err
@@ -113,8 +113,8 @@ func runClients(r io.Reader, w io.Writer) error {
 
 func (f calloutFigures) rowsTable(b *bytes.Buffer) {
 	b.WriteString("\n### With two required rows\n\n" +
-		"The service also reads two rows from the leader at each login; the constant handler reads none. The clients have a process\n" +
-		"of their own, so CPU is the time of server and service for one login.\n\n" +
+		"The service also reads two rows from the leader at each login; the constant handler reads none. The clients run in a separate\n" +
+		"process, so CPU is the time that server and service spend on one login.\n\n" +
 		"| profile | clients | CPU ms, constant | service | ratio (at most 1.35) | " +
 		"p50 ms, constant | service | logins/s, constant | service |\n" +
 		"|---|---|---|---|---|---|---|---|---|\n")

@@ -6,6 +6,7 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/nats-io/nkeys"
@@ -66,9 +67,7 @@ func loadCase(data []byte) (*subject, error) {
 		if c.Settings[choice] == nil || c.Settings[choice].Values[value] == nil {
 			return nil, fmt.Errorf("case: setting %s=%s is not declared by %s", choice, value, c.Name)
 		}
-		for k, v := range c.Settings[choice].Values[value] {
-			s.settings[k] = v
-		}
+		maps.Copy(s.settings, c.Settings[choice].Values[value])
 	}
 	if s.params == nil {
 		s.params = map[string]any{}
@@ -134,10 +133,10 @@ func (s *subject) request(c compiled, seed []byte) mint.Request {
 	return mint.Request{Set: c.set, Profile: s.profile, Name: s.profile.Name, UserSeed: seed, Tags: c.tags, Now: time.Now()}
 }
 
-func newSeed() ([]byte, error) {
+func newSeed() []byte {
 	seed := make([]byte, 32)
-	_, err := rand.Read(seed)
-	return seed, err
+	rand.Read(seed) // never fails
+	return seed
 }
 
 // publicUser is the public key of a user's raw seed.
@@ -148,4 +147,26 @@ func publicUser(seed []byte) (string, error) {
 	}
 	defer kp.Wipe()
 	return kp.PublicKey()
+}
+
+// newIssuer returns an issuer for a new account, and its signing key.
+func newIssuer() (*mint.Issuer, nkeys.KeyPair, error) {
+	account, err := nkeys.CreateAccount()
+	if err != nil {
+		return nil, nil, err
+	}
+	public, err := account.PublicKey()
+	if err != nil {
+		return nil, nil, err
+	}
+	key, err := nkeys.CreateAccount()
+	if err != nil {
+		return nil, nil, err
+	}
+	seed, err := key.Seed()
+	if err != nil {
+		return nil, nil, err
+	}
+	issuer, err := mint.NewIssuer(seed, public)
+	return issuer, key, err
 }

@@ -37,7 +37,7 @@ func measureCommand(ctx context.Context, s *subject) (f commandFigures, err erro
 	if err := c.prepare(ctx); err != nil {
 		return f, err
 	}
-	f.version.name, f.mint.name = "the floor: `cotalctl version`", "`cotalctl mint`"
+	f.version.name, f.mint.name = "baseline: `cotalctl version`", "`cotalctl mint`"
 	for round := range s.commands + 1 {
 		for _, w := range []struct {
 			args []string
@@ -98,11 +98,8 @@ func (c command) run(ctx context.Context, args ...string) (time.Duration, error)
 }
 
 func (f figures) commandTable(b *bytes.Buffer) {
-	b.WriteString("\n## A command\n\nA whole process of the tool, from its start to its end: the time on any processor, user and system, as the kernel counts it. The floor\n" +
-		"starts, reads its arguments and prints.\n\n| way | CPU, ms | 10th to 90th percentile, ms | runs |\n|---|---:|---|---:|\n")
-	for _, s := range []sample{f.command.version, f.command.mint} {
-		fmt.Fprintf(b, "| %s | %s | %s to %s | %d |\n", s.name, millis(s.median()), millis(s.quantile(0.1)), millis(s.quantile(0.9)), s.ops)
-	}
+	b.WriteString("\n## A command\n\nCPU time, user plus system, of a whole cotalctl process. The baseline only starts, parses its arguments and prints.\n\n| what | CPU, ms | 10th to 90th percentile, ms | runs |\n|---|---:|---|---:|\n")
+	millisRows(b, f.command.version, f.command.mint)
 	got := f.command.mint.median()
 	fmt.Fprintf(b, "\nTarget: a mint in less than %.0f ms of CPU. Got %s ms: **%s**.\n", commandTarget.Seconds()*1000, millis(got), verdict(got < commandTarget))
 }

@@ -1,5 +1,5 @@
 // Command bench measures cotalctl against baselines from the same run, such as a mint against bare Ed25519, and writes the first
-// sections of docs/performance.md. Each section has a file of its name; measure.go has the timing and case.json the inputs. A missed
+// sections of docs/performance.md. Each section has its own file; measure.go has the timing and case.json the inputs. A missed
 // target does not change the exit code, because a busy machine can cause it.
 //
 // Usage: bench [-o FILE] [-d DURATION] [-spaces N] [-relay N] [-audit N] [-callout N] [-probe]
@@ -54,7 +54,7 @@ func main() {
 
 func run(ctx context.Context, o options, stdout io.Writer) error {
 	if o.d <= 0 || o.spaces <= 0 {
-		return fmt.Errorf("flags, got -d %s and -spaces %d, want more than nothing", o.d, o.spaces)
+		return fmt.Errorf("-d and -spaces must be positive, got %s and %d", o.d, o.spaces)
 	}
 	if o.relay != 0 {
 		return runRelay(ctx, o, stdout)

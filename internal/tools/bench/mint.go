@@ -1,8 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -45,24 +47,9 @@ type minter struct {
 	scopedSize    int
 }
 
-func newMinter(s *subject) (*minter, error) {
-	account, err := nkeys.CreateAccount()
-	if err != nil {
-		return nil, err
-	}
-	public, err := account.PublicKey()
-	if err != nil {
-		return nil, err
-	}
+func newMinter(s *subject) (_ *minter, err error) {
 	m := &minter{subject: s}
-	if m.pair, err = nkeys.CreateAccount(); err != nil {
-		return nil, err
-	}
-	seed, err := m.pair.Seed()
-	if err != nil {
-		return nil, err
-	}
-	if m.issuer, err = mint.NewIssuer(seed, public); err != nil {
+	if m.issuer, m.pair, err = newIssuer(); err != nil {
 		return nil, err
 	}
 	if m.compiled, err = s.compile(""); err != nil {
@@ -80,10 +67,7 @@ func newMinter(s *subject) (*minter, error) {
 
 // measureToken mints one credential of each form, so that the baseline signs the same bytes.
 func (m *minter) measureToken() error {
-	seed, err := newSeed()
-	if err != nil {
-		return err
-	}
+	seed := newSeed()
 	c, err := m.issuer.Mint(m.subject.request(m.compiled, seed))
 	if err != nil {
 		return err
@@ -108,11 +92,7 @@ func (m *minter) scopedRequest(seed []byte) mint.Request {
 
 // mintScoped makes a credential that carries tags alone.
 func (m *minter) mintScoped() error {
-	seed, err := newSeed()
-	if err != nil {
-		return err
-	}
-	_, err = m.issuer.Mint(m.scopedRequest(seed))
+	_, err := m.issuer.Mint(m.scopedRequest(newSeed()))
 	return err
 }
 
@@ -138,15 +118,12 @@ func (m *minter) mint() error { return m.mintFrom(m.compiled, nil) }
 func (m *minter) mintPrepared() error { return m.mintFrom(m.compiled, m.prepared) }
 
 func (m *minter) mintFrom(c compiled, p *mint.Prepared) error {
-	seed, err := newSeed()
-	if err != nil {
-		return err
-	}
+	seed := newSeed()
 	r := m.subject.request(c, seed)
 	if p != nil {
 		r.Set, r.Prepared = nil, p
 	}
-	_, err = m.issuer.Mint(r)
+	_, err := m.issuer.Mint(r)
 	return err
 }
 
@@ -195,10 +172,7 @@ func (m *minter) compile() error {
 
 // whole does the work of the mint command without file I/O: new key, compile, mint and .creds text.
 func (m *minter) whole() error {
-	seed, err := newSeed()
-	if err != nil {
-		return err
-	}
+	seed := newSeed()
 	public, err := publicUser(seed)
 	if err != nil {
 		return err
@@ -245,4 +219,29 @@ func measureMint(s *subject, d time.Duration) (mintFigures, error) {
 	}
 	return mintFigures{bare: samples[0], mint: samples[1], prepared: samples[2], plain: samples[3], compile: samples[4], whole: samples[5],
 		bareScoped: samples[6], scoped: samples[7], plainScoped: samples[8], jwtBytes: m.size, scopedBytes: m.scopedSize}, nil
+}
+
+func (f figures) mintTables(b *bytes.Buffer) {
+	m := f.mint
+	b.WriteString("## Mint\n\nOne goroutine. The baseline uses only the standard library: it generates a key and signs, with an existing key, the same\n" +
+		"bytes as the credential's signature. The other rows generate a key and a whole JWT.\n\n")
+	mintTable(b, "a compiled set", mintTarget, m.bare, m.mint, m.plain, m.prepared, m.whole)
+	fmt.Fprintf(b, "The same user with a scoped signing key. The JWT has %d bytes, and the baseline signs the same bytes.\n\n", m.scopedBytes)
+	mintTable(b, "a scoped user", scopedTarget, m.bareScoped, m.scoped, m.plainScoped)
+	b.WriteString("## Compile\n\n| what | µs | 10th to 90th percentile, µs | allocations |\n|---|---:|---|---:|\n")
+	for _, s := range []sample{m.compile, m.whole} {
+		fmt.Fprintf(b, "| %s | %s | %s to %s | %.0f |\n", s.name, micros(s.median()), micros(s.quantile(0.1)), micros(s.quantile(0.9)), s.allocs)
+	}
+	fmt.Fprintf(b, "\nTarget: a compile takes less than %s µs. Got %s µs: **%s**.\n\n", micros(compileTarget), micros(m.compile.median()), verdict(m.compile.median() < compileTarget))
+}
+
+// mintTable compares ours with the baseline and with plain jwt/v2.
+func mintTable(b *bytes.Buffer, what string, target float64, bare, ours, plain sample, others ...sample) {
+	b.WriteString("| what | per second | µs | 10th to 90th percentile, µs | allocations | share of the baseline's rate |\n|---|---:|---:|---|---:|---:|\n")
+	for _, s := range append([]sample{bare, ours, plain}, others...) {
+		fmt.Fprintf(b, "| %s | %.0f | %s | %s to %s | %.0f | %.2f |\n", s.name, s.perSecond(), micros(s.median()), micros(s.quantile(0.1)), micros(s.quantile(0.9)), s.allocs, ratio(bare, s))
+	}
+	share := ratio(bare, ours)
+	fmt.Fprintf(b, "\nTarget: minting %s reaches at least %.2f of the baseline's rate. Got %.3f: **%s**. It is %.1f times as fast as plain jwt/v2.\n\n",
+		what, target, share, verdict(share >= target), ratio(plain, ours))
 }

@@ -141,10 +141,7 @@ func (b *bench) credential(space, account string) ([]nats.Option, error) {
 	provisioner := *b.subject
 	provisioner.profile = b.subject.contract.Profiles[b.subject.contract.Roles[contract.RoleProvision]]
 	provisioner.params = map[string]any{compile.SpaceParam: b.subject.space}
-	seed, err := newSeed()
-	if err != nil {
-		return nil, err
-	}
+	seed := newSeed()
 	public, err := publicUser(seed)
 	if err != nil {
 		return nil, err
@@ -241,4 +238,14 @@ func changes(subject string) bool {
 		}
 	}
 	return false
+}
+
+func (f figures) provisionTable(b *bytes.Buffer) {
+	p := f.provision
+	fmt.Fprintf(b, "## Provision of a space\n\nAn embedded broker over loopback, with file storage in the temporary directory and new accounts for each space. The baseline\n"+
+		"replays the same %d modifying requests in sequence on an open connection and checks only for errors. cotalctl also plans them\n"+
+		"and verifies each result. Both times include the disk.\n\n| what | ms | 10th to 90th percentile, ms | spaces |\n|---|---:|---|---:|\n", p.calls)
+	millisRows(b, p.project, p.raw)
+	share := ratio(p.project, p.raw)
+	fmt.Fprintf(b, "\nTarget: at most %.1f times as long as the raw calls. Got %.2f: **%s**.\n", provisionTarget, share, verdict(share <= provisionTarget))
 }

@@ -169,7 +169,7 @@ func TestJoin(t *testing.T) {
 func TestOwn(t *testing.T) {
 	t.Parallel()
 	c, mine := embedded(t), owner+".alice."+uid
-	hint := "name there the owner, actor, uid of the holder"
+	hint := "use the owner, actor, uid of the holder"
 	for _, tt := range []struct {
 		subtree string
 		want    string

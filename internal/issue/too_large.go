@@ -20,9 +20,9 @@ type way struct {
 // waysShown limits the suggestions in a message.
 const waysShown = 3
 
-// cheaper adds suggestions to a [mint.GateError]: changes that make the credential fit, those with the fewest changed values and the
+// addSuggestions adds suggestions to a [mint.GateError]: changes that make the credential fit, those with the fewest changed values and the
 // smallest loss first. Each is compiled and measured.
-func (o Order) cheaper(err error, issuer *mint.Issuer, r mint.Request) error {
+func (o Order) addSuggestions(err error, issuer *mint.Issuer, r mint.Request) error {
 	var gate *mint.GateError
 	if !errors.As(err, &gate) {
 		return err
@@ -38,14 +38,7 @@ func (o Order) cheaper(err error, issuer *mint.Issuer, r mint.Request) error {
 		}
 		r := r
 		r.Set = set
-		if r.Tags, err = o.Tags(scope); err != nil {
-			return 0, false
-		}
-		claims, err := issuer.Claims(r)
-		if err != nil {
-			return 0, false
-		}
-		return claims.JWTBytes, true
+		return o.size(issuer, r, scope)
 	}
 	ways := waysDown(o.Profile, o.Input, gate, measure)
 	for _, w := range ways[:min(len(ways), waysShown)] {
@@ -73,6 +66,12 @@ func (o Order) scopedSize(issuer *mint.Issuer, r mint.Request) (int, bool) {
 	}
 	r.Scoped, r.Name = true, ""
 	o.Template = t
+	return o.size(issuer, r, scope)
+}
+
+// size returns the size of the JWT for r with the tags of scope.
+func (o Order) size(issuer *mint.Issuer, r mint.Request, scope *compile.Scope) (int, bool) {
+	var err error
 	if r.Tags, err = o.Tags(scope); err != nil {
 		return 0, false
 	}

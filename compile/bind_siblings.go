@@ -8,23 +8,23 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// siblings checks the constraints between parameters, or between the fields of a record.
-func (b *binder) siblings(params []*contract.Param, bound map[string]*value, prefix string) {
+// checkSiblings checks the constraints between parameters, or between the fields of a record.
+func (b *binder) checkSiblings(params []*contract.Param, bound map[string]*value, prefix string) {
 	for _, p := range params {
-		b.within(p, bound, prefix)
+		b.checkWithin(p, bound, prefix)
 		b.needs(p, bound, prefix)
 	}
 }
 
-// within checks that each element of a list is covered by the list named in p.Within. For example, the channels joined at boot must be in
+// checkWithin checks that each element of a list is covered by the list named in p.Within. For example, the channels joined at boot must be in
 // the read ACL.
-func (b *binder) within(p *contract.Param, bound map[string]*value, prefix string) {
+func (b *binder) checkWithin(p *contract.Param, bound map[string]*value, prefix string) {
 	list := bound[p.Name]
 	if p.Within == "" || list == nil || b.holes != nil { // holes cannot be compared
 		return
 	}
 	name, field, _ := strings.Cut(p.Within, ".")
-	limit := limits(bound[name], field)
+	limit := listTexts(bound[name], field)
 	patterns := make([]subject.Pattern, len(limit))
 	for i, text := range limit {
 		patterns[i] = subject.Pattern(text)
@@ -43,8 +43,8 @@ func (b *binder) within(p *contract.Param, bound map[string]*value, prefix strin
 	}
 }
 
-// limits returns the texts of a list, or of one field of its records.
-func limits(v *value, field string) []string {
+// listTexts returns the texts of a list, or of one field of its records.
+func listTexts(v *value, field string) []string {
 	if v == nil {
 		return nil
 	}
@@ -67,14 +67,9 @@ func (b *binder) needs(p *contract.Param, bound map[string]*value, prefix string
 	}
 	for i := range p.Needs {
 		c := &p.Needs[i]
-		v := bound[c.Path[0]]
-		for _, field := range c.Path[1:] {
-			if v != nil {
-				v = v.fields[field]
-			}
-		}
+		v := bound[c.Path[0]].at(c.Path[1:])
 		if ok, err := meets(c, v); err != nil || !ok {
-			b.fail(prefix+p.Name, "is true, but "+strings.Join(c.Path, ".")+" "+unmet(c.Kind), held(v), asked(c), p.Hint)
+			b.fail(prefix+p.Name, "is true, but "+strings.Join(c.Path, ".")+" "+unmet(c.Kind), showValue(v), describeCond(c), p.Hint)
 		}
 	}
 }
@@ -94,7 +89,7 @@ func unmet(kind contract.CondKind) string {
 	return "is something else"
 }
 
-func asked(c *contract.Cond) string {
+func describeCond(c *contract.Cond) string {
 	switch c.Kind {
 	case contract.CondPresent:
 		return "a value"
@@ -105,19 +100,19 @@ func asked(c *contract.Cond) string {
 	case contract.CondAny:
 		parts := make([]string, len(c.Sub))
 		for i := range c.Sub {
-			parts[i] = strings.Join(c.Sub[i].Path, ".") + ": " + asked(&c.Sub[i])
+			parts[i] = strings.Join(c.Sub[i].Path, ".") + ": " + describeCond(&c.Sub[i])
 		}
 		return "one with " + strings.Join(parts, ", ")
 	}
 	return strings.Join(c.Values, " or ")
 }
 
-func held(v *value) string {
+func showValue(v *value) string {
 	switch {
 	case !v.present():
 		return "nothing"
 	case v.isList && v.list[0].fields == nil:
-		return quote(strings.Join(limits(v, ""), ", "))
+		return quote(strings.Join(listTexts(v, ""), ", "))
 	case v.isList:
 		return fmt.Sprintf("%d elements", len(v.list))
 	case v.fields != nil:

@@ -25,7 +25,7 @@ func agree(params []*contract.Param, m map[string]any) {
 		m[p.Name] = texts
 	}
 	for _, p := range params {
-		if m[p.Name] == true && slices.ContainsFunc(p.Needs, func(c contract.Cond) bool { return !give(params, m, c) }) {
+		if m[p.Name] == true && slices.ContainsFunc(p.Needs, func(c contract.Cond) bool { return !satisfy(params, m, c) }) {
 			if m[p.Name] = false; p.Default == false {
 				delete(m, p.Name)
 			}
@@ -38,8 +38,8 @@ func listOf(v any) []any {
 	return list
 }
 
-// give changes m to meet a condition and reports whether it succeeded.
-func give(params []*contract.Param, m map[string]any, c contract.Cond) bool {
+// satisfy changes m to meet a condition and reports whether it succeeded.
+func satisfy(params []*contract.Param, m map[string]any, c contract.Cond) bool {
 	name := c.Path[0]
 	v, given := m[name]
 	switch {
@@ -69,21 +69,4 @@ func give(params []*contract.Param, m map[string]any, c contract.Cond) bool {
 	one[field] = c.Values[0]
 	m[list] = append(slices.Clone(records), one)
 	return true
-}
-
-// ownSubtree returns the pattern of the holder's own keys of a kind, or false if the keys name no holder.
-func (s sampler) ownSubtree(t *contract.Type, k *contract.Kind) (string, bool) {
-	tokens, last := k.Tokens(), -1
-	for i, token := range tokens {
-		if name := strings.Trim(token, "{}"); slices.Contains(t.Own, name) {
-			text, ok := s.stated[name]
-			if !ok {
-				text = s.text(s.c.Grammars[name], 0, 1)
-			}
-			tokens[i], last = text, i
-		} else if name != token {
-			tokens[i] = "*"
-		}
-	}
-	return strings.Join(tokens[:last+1], ".") + ".>", last >= 0
 }

@@ -51,13 +51,7 @@ func meets(c *contract.Cond, v *value) (bool, error) {
 
 func allFields(conds []contract.Cond, e *value) (bool, error) {
 	for i := range conds {
-		v := e
-		for _, field := range conds[i].Path {
-			if v != nil {
-				v = v.fields[field]
-			}
-		}
-		if ok, err := meets(&conds[i], v); err != nil || !ok {
+		if ok, err := meets(&conds[i], e.at(conds[i].Path)); err != nil || !ok {
 			return false, err
 		}
 	}

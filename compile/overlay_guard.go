@@ -18,7 +18,7 @@ type guard struct {
 	roots     []subject.Pattern // everything below the base's symbols
 	open      []subject.Pattern // subjects stored by the resources that are not closed
 	exclusive []family          // subjects reserved for profiles of the base
-	past      []subject.Pattern // subjects that reach more than one stream
+	anyStream []subject.Pattern // subjects that reach more than one stream
 	deputies  []subject.Pattern // requests that make the server publish stored messages
 	accounts  []string          // accounts in which the base gives the profile rows
 }
@@ -37,7 +37,7 @@ type store struct {
 
 func (s *Scope) newGuard() (*guard, error) {
 	g := &guard{s: s, deputies: verbs(deputyVerbs)}
-	g.past = g.beyond()
+	g.anyStream = g.crossStream()
 	for _, r := range s.resources() {
 		if r.Overlay {
 			continue
@@ -118,7 +118,7 @@ func (g *guard) check(grant *Grant, account string) *contract.Problem {
 			return problem
 		}
 	}
-	if hit, ok := overlapping(p, g.past); ok {
+	if hit, ok := overlapping(p, g.anyStream); ok {
 		return g.problem(grant, "reaches every stream of the account", string(hit), "a row on the overlay's own streams and buckets")
 	}
 	if hit, ok := overlapping(p, g.deputies); ok {
@@ -202,9 +202,9 @@ func (g *guard) store(grant *Grant, p subject.Pattern, r *store) *contract.Probl
 	return g.problem(grant, what, string(hit), "subjects outside it")
 }
 
-// beyond returns the subjects that reach more than one stream. Creating and updating streams is among them, except for the provisioning
+// crossStream returns the subjects that reach more than one stream. Creating and updating streams is among them, except for the provisioning
 // profile, which already configures the base's streams.
-func (g *guard) beyond() []subject.Pattern {
+func (g *guard) crossStream() []subject.Pattern {
 	if g.s.c.Roles[contract.RoleProvision] == g.s.profile.Name {
 		return accountReach()
 	}

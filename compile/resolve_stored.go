@@ -40,7 +40,7 @@ func (s *Scope) storedBy(p subject.Pattern) ([]subject.Pattern, error) {
 	}
 	var out []subject.Pattern
 	for _, r := range s.resourcesMatching(streams...) {
-		stored, err := s.held(r)
+		stored, err := s.storedSubjects(r)
 		if err != nil {
 			return nil, err
 		}
@@ -119,13 +119,13 @@ func (s *Scope) storedFamilies(c consumer) ([]subject.Pattern, error) {
 		return []subject.Pattern{p}, nil
 	}
 	if found := s.resourcesMatching(c.stream); len(found) > 0 {
-		return s.held(found[0])
+		return s.storedSubjects(found[0])
 	}
 	return nil, nil
 }
 
-// held returns the subjects in a stream, including those that it mirrors or sources from other streams.
-func (s *Scope) held(r *contract.Resource) ([]subject.Pattern, error) {
+// storedSubjects returns the subjects in a stream, including those that it mirrors or sources from other streams.
+func (s *Scope) storedSubjects(r *contract.Resource) ([]subject.Pattern, error) {
 	var out []subject.Pattern
 	for _, origin := range s.c.Origins(r) {
 		_, captured, err := s.Captured(origin.ID)

@@ -2,9 +2,9 @@ package compile
 
 import (
 	"math/bits"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // Hole stands for a value that is not known when a template is evaluated.
@@ -83,10 +83,6 @@ func width(g *contract.Grammar) string {
 	return oneToken
 }
 
-// isToken reports whether text is one token without wildcard characters. Unlike literalToken it admits control characters, as the
-// server does.
-func isToken(text string) bool { return text != "" && !strings.ContainsAny(text, ".*> \t\r\n\f") }
-
 // alignment selects how align treats wildcards.
 type alignment int
 
@@ -104,7 +100,7 @@ func align(own, tokens []string, how alignment) bool {
 		var next uint64
 		for rest := at & all; rest != 0; rest &= rest - 1 {
 			n := bits.TrailingZeros64(rest)
-			if t := tokens[n]; wild || o == t || isHole(o) && isToken(t) || o == "*" && how&covering != 0 && t != ">" {
+			if t := tokens[n]; wild || o == t || isHole(o) && subject.IsToken(t) || o == "*" && how&covering != 0 && t != ">" {
 				next |= 2 << n
 				if wild || o == someTokens || o == wildTokens {
 					rest |= 2 << n & all // o may match the next token too

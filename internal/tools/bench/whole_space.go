@@ -1,7 +1,9 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
+	"maps"
 	"runtime"
 	"strings"
 	"time"
@@ -75,9 +77,7 @@ func copies(v map[string]any, of any, n int, names map[string]int) []any {
 	out := make([]any, int(count))
 	for i := range out {
 		inner := map[string]int{as: i + 1}
-		for k, v := range names {
-			inner[k] = v
-		}
+		maps.Copy(inner, names)
 		out[i] = spread(of, n, inner)
 	}
 	return out
@@ -107,10 +107,7 @@ func (s *subject) jobs(n int) []job {
 			count = n
 		}
 		for e := range count {
-			values := map[string]any{}
-			for k, v := range full.Values {
-				values[k] = v
-			}
+			values := maps.Clone(full.Values)
 			if declared[s.whole.Per] {
 				values[s.whole.Per] = spread(s.whole.Name, n, map[string]int{"e": e + 1})
 				for k, v := range s.whole.Serve {
@@ -127,10 +124,7 @@ func (s *subject) jobs(n int) []job {
 
 // holder is the measured profile with a capability for each of n endpoints.
 func (s *subject) holder(n int) compile.Input {
-	values := map[string]any{}
-	for k, v := range s.params {
-		values[k] = v
-	}
+	values := maps.Clone(s.params)
 	for k, v := range s.whole.Holder {
 		values[k] = spread(v, n, nil)
 	}
@@ -189,4 +183,20 @@ func measureWhole(s *subject, d time.Duration) (f wholeFigures, err error) {
 	f.holder, f.holder2, f.space, f.space2 = samples[0], samples[1], samples[2], samples[3]
 	f.holderEntries1, f.holderEntries, f.entries1, f.entries = entries[0], entries[1], entries[2], entries[3]
 	return f, nil
+}
+
+func (f figures) wholeTable(b *bytes.Buffer) {
+	w := f.whole
+	fmt.Fprintf(b, "## Compile of a whole space\n\n\"The holder\" is the measured profile with a capability for every endpoint: 12 commands, on two rails and with two targets each.\n"+
+		"\"The whole space\" adds every other profile, and repeats the endpoint profiles for each endpoint: %d sets with %d endpoints.\n\n"+
+		"| what | ms | 10th to 90th percentile, ms | entries | allocations | allocations per entry |\n|---|---:|---|---:|---:|---:|\n", w.sets, w.endpoints)
+	for _, r := range []struct {
+		sample
+		entries int
+	}{{w.holder, w.holderEntries1}, {w.holder2, w.holderEntries}, {w.space, w.entries1}, {w.space2, w.entries}} {
+		fmt.Fprintf(b, "| %s | %s | %s to %s | %d | %.0f | %.0f |\n", r.name, millis(r.median()), millis(r.quantile(0.1)), millis(r.quantile(0.9)), r.entries, r.allocs, r.allocs/float64(r.entries))
+	}
+	holder, space := ratio(w.holder2, w.holder), ratio(w.space2, w.space)
+	fmt.Fprintf(b, "\nTarget: twice the rows take at most %.1f times as long. Got %.2f for the holder: **%s**; %.2f for the space: **%s**.\n\n",
+		linearTarget, holder, verdict(holder <= linearTarget), space, verdict(space <= linearTarget))
 }

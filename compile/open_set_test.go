@@ -86,11 +86,11 @@ func TestAlign(t *testing.T) {
 			return len(own) == len(tokens)
 		}
 		if own[0] == oneToken {
-			return isToken(tokens[0]) && search(own[1:], tokens[1:], how)
+			return subject.IsToken(tokens[0]) && search(own[1:], tokens[1:], how)
 		}
 		if isHole(own[0]) || covers && own[0] == ">" {
 			for n := 1; n <= len(tokens); n++ {
-				if (own[0] == someTokens || own[0] == wildTokens && how&literally != 0) && !isToken(tokens[n-1]) {
+				if (own[0] == someTokens || own[0] == wildTokens && how&literally != 0) && !subject.IsToken(tokens[n-1]) {
 					return false
 				}
 				if search(own[1:], tokens[n:], how) {

@@ -33,7 +33,7 @@ func (t *Template) UserTags(s *Scope) ([]string, error) {
 		}
 		for _, v := range values {
 			if strings.ContainsAny(v, " \t\r\n\f{}") {
-				probs = append(probs, &contract.Problem{What: "tag " + tag.Name + ": the broker would read more than text", Got: quote(v),
+				probs = append(probs, &contract.Problem{What: "tag " + tag.Name + ": its value would change how the broker reads the template", Got: quote(v),
 					Want: "no white space and no braces"})
 			}
 			tags = append(tags, tag.Name+":"+v)
@@ -142,7 +142,7 @@ func expandEntry(entry string, tags []string, userKey string, deny bool) ([]stri
 		}
 	}
 	if !found && deny {
-		return nil, fmt.Errorf("template entry %s: the user has no tag %q, and the broker refuses a user that lacks one of a deny", entry, name)
+		return nil, fmt.Errorf("template entry %s: the user has no tag %q, and the broker refuses a user that lacks a tag used in a deny", entry, name)
 	}
 	return out, nil
 }

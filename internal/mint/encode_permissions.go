@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"encoding/base64"
 	"slices"
+	"strconv"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
 // Prepared is a permission set in its JWT form, for callers that mint from one set many times. It is safe for concurrent use
@@ -48,7 +50,7 @@ func appendList(b []byte, l *compile.List, dir string, queues bool) ([]byte, err
 	case l.Mode == compile.ModeNone:
 		return b, refuse(dir+" permissions", "mode none with allow entries", "no allow entry", "")
 	case l.Mode != compile.ModePatterns:
-		return b, refuse(dir+" permissions", "mode "+quoted(string(l.Mode)), "none or patterns", "a credential never holds everything")
+		return b, refuse(dir+" permissions", "mode "+strconv.Quote(string(l.Mode)), "none or patterns", "a credential must not allow everything")
 	case len(l.Allow) == 0:
 		return b, refuse(dir+" permissions", "no allow entry", "at least one",
 			"an empty list is allow-all at the broker; the mode for no authority is none")
@@ -92,7 +94,8 @@ func badEntry(e *compile.Entry, dir, want string) error {
 	if len(e.Rows) > 0 {
 		row = e.Rows[0]
 	}
-	return rowProblem(row, dir+" entry", quoted(e.String()), want)
+	return &contract.Problem{Row: row, What: dir + " entry", Got: strconv.Quote(e.String()), Want: want,
+		Hint: "the broker would read the entry differently; compile the set again"}
 }
 
 // costs returns the JWT bytes of each row, largest first.

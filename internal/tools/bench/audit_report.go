@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -23,15 +24,7 @@ func middle(list []result) result {
 	if len(list) == 0 {
 		return result{}
 	}
-	sorted := slices.SortedFunc(slices.Values(list), func(a, b result) int {
-		switch {
-		case a.time() < b.time():
-			return -1
-		case a.time() > b.time():
-			return 1
-		}
-		return 0
-	})
+	sorted := slices.SortedFunc(slices.Values(list), func(a, b result) int { return cmp.Compare(a.time(), b.time()) })
 	return sorted[len(sorted)/2]
 }
 
@@ -47,17 +40,17 @@ func (f figures) auditTable(b *bytes.Buffer) {
 	a := f.audit
 	decode, few, all := middle(a.decode), middle(a.fewAudit), middle(a.audit)
 	per := func(x, y float64) float64 { return x / max(y, 1e-9) }
-	fmt.Fprintf(b, "\n## Audit\n\nEach way in a process of its own with GOMAXPROCS 1. CPU is the process's own time, user and system, the reading of the files and the\n"+
-		"collector in it; the wall beside it has the other programs of the machine in it too. The peak is of the whole process. The fleet is\n"+
-		"%d user JWTs of %d bytes with %d entries each, every one with a name and a uid of its own, in files; each is decoded with its\n"+
-		"signature and judged by all %d checks and invariants. The floor is `jwt.Decode` of the same files.\n\n", a.all, a.bytes, a.rows, all.Checks)
-	b.WriteString("| way | CPU, s | wall, s | peak, MiB | of the floor |\n|---|---:|---:|---:|---:|\n")
+	fmt.Fprintf(b, "\n## Audit\n\nEach row runs in its own process with GOMAXPROCS 1. CPU is user plus system time, including file reads and garbage collection.\n"+
+		"Wall time also includes other programs on the machine. Peak is the memory of the whole process. The fleet is %d files, each a\n"+
+		"different user JWT of %d bytes with %d entries. The audit verifies each signature and runs all %d checks and invariants.\n"+
+		"The baseline is `jwt.Decode` of the same files.\n\n", a.all, a.bytes, a.rows, all.Checks)
+	b.WriteString("| what | CPU, s | wall, s | peak, MiB | times the baseline |\n|---|---:|---:|---:|---:|\n")
 	for _, r := range []struct {
 		name string
 		of   result
 		base bool
 	}{
-		{fmt.Sprintf("the floor: read and jwt.Decode, %d", a.all), decode, true}, {fmt.Sprintf("audit, %d", a.few), few, false}, {fmt.Sprintf("audit, %d", a.all), all, true},
+		{fmt.Sprintf("baseline: read and jwt.Decode, %d", a.all), decode, true}, {fmt.Sprintf("audit, %d", a.few), few, false}, {fmt.Sprintf("audit, %d", a.all), all, true},
 		{fmt.Sprintf("audit with one user rule, %d", a.few), middle(a.fewRules), false}, {"the contract in every topology", middle(a.contract), false},
 		{"the same with one user rule", middle(a.rules), false},
 	} {
@@ -68,7 +61,7 @@ func (f figures) auditTable(b *bytes.Buffer) {
 		fmt.Fprintf(b, "| %s | %.2f | %.2f | %.0f | %s |\n", r.name, r.of.CPU, r.of.Seconds, float64(r.of.Peak)/(1<<20), share)
 	}
 	growth := per(all.time(), few.time())
-	fmt.Fprintf(b, "\nTargets: the fleet in less than %.0f s: **%s** (%.2f s); in less than %d MiB: **%s** (%.0f MiB); %.0f times the fleet in %.0f times the time or\nless: **%s** (%.1f); "+
+	fmt.Fprintf(b, "\nTargets: the fleet in less than %.0f s: **%s** (%.2f s); in less than %d MiB: **%s** (%.0f MiB); %.0f times the users in at most %.0f times\nthe time: **%s** (%.1f); "+
 		"the contract in every topology in less than %.0f s: **%s** (%.2f s). With one user rule the audit takes %.1f times as long.\n",
 		fleetTarget, verdict(all.time() < fleetTarget), all.time(), memoryTarget>>20, verdict(all.Peak > 0 && all.Peak < memoryTarget), float64(all.Peak)/(1<<20),
 		per(float64(a.all), float64(a.few)), growthTarget, verdict(growth <= growthTarget), growth,
@@ -79,7 +72,7 @@ func (f figures) auditTable(b *bytes.Buffer) {
 
 func (f auditFigures) allowAllTable(b *bytes.Buffer) {
 	r := middle(f.allowAll)
-	fmt.Fprintf(b, "\n%d users who may do everything, audited against the same contract and written as text:\n\n", f.all)
+	fmt.Fprintf(b, "\n%d users with unrestricted permissions, audited against the same contract, with the text report:\n\n", f.all)
 	b.WriteString("| figure | got | target: less than | |\n|---|---:|---:|---|\n")
 	row := func(name string, got, target float64) {
 		fmt.Fprintf(b, "| %s | %.3f | %.0f | **%s** |\n", name, got, target, verdict(got > 0 && got < target))

@@ -221,7 +221,7 @@ func (s *OpenSet) candidates(dir Dir, deny bool, e subject.Entry, do func(*openG
 	for _, list := range lists {
 		for _, i := range list {
 			g := &s.grants[i]
-			if g.deny == deny && g.dir == dir && (g.queue == "" || g.queue == e.Queue || g.queue == oneToken && isToken(e.Queue)) {
+			if g.deny == deny && g.dir == dir && (g.queue == "" || g.queue == e.Queue || g.queue == oneToken && subject.IsToken(e.Queue)) {
 				do(g, tokens)
 			}
 		}

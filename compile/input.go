@@ -8,6 +8,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
+// Input holds the values of a profile's parameters: string, bool, []any and map[string]any, as read from a parameter file or by [ParseSet].
+type Input struct {
+	Values  map[string]any
+	Pos     map[string]contract.Pos // file positions by dotted path; nil for a sample, whose problems are the contract's
+	UserKey string                  // public user key for parameters that default to it; "" leaves them at PlaceholderKey
+}
+
+// PlaceholderKey replaces the user's key in a compile that mints nothing. It is as long as a real public key, so sizes are exact.
+const PlaceholderKey = "UAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
+
+// SpaceParam is the implicit parameter of every profile.
+const SpaceParam = "space"
+
 // ParseSet reads repeated "name=value" flags into values, typed by the profile's parameters: a list value is comma-separated,
 // an empty one is the empty list, and the last of one name wins. It reports unknown names and shapes that a flag cannot carry.
 func ParseSet(p *contract.Profile, flags []string) (map[string]any, error) {

@@ -60,7 +60,7 @@ func ReadCreds(data []byte) (*Parsed, error) {
 	}
 	claims, err := jwt.DecodeUserClaims(token)
 	if err != nil { // the cause may quote the claims
-		return nil, fault(FaultJWT, "JWT section", "no user JWT with a valid signature", "one", "mint the credential anew")
+		return nil, fault(FaultJWT, "JWT section", "no user JWT with a valid signature", "one", "mint the credential again")
 	}
 	prefix, raw, err := nkeys.DecodeSeed(seed)
 	if err != nil || prefix != nkeys.PrefixByteUser {
@@ -71,7 +71,7 @@ func ReadCreds(data []byte) (*Parsed, error) {
 		return nil, fault(FaultSeed, "seed section", "no user seed", "one", "")
 	}
 	if user.public != claims.Subject {
-		return nil, fault(FaultMismatch, "seed section", "the seed of "+user.public, "of "+claims.Subject, "the file mixes two users; mint the credential anew")
+		return nil, fault(FaultMismatch, "seed section", "the seed of "+user.public, "of "+claims.Subject, "the file mixes two users; mint the credential again")
 	}
 	return &Parsed{Claims: claims, JWT: token, PublicKey: user.public}, nil
 }
@@ -109,10 +109,10 @@ func splitCreds(data []byte) (token string, seed []byte, err error) {
 	if len(found) == 0 && bytes.Contains(data, []byte(sectionJWT+"-----\rey")) { // every JWT begins with ey
 		return "", nil, fault(FaultTruncated, "line ends", "CR alone", "LF or CRLF", "save it with other line ends: NATS clients cannot read it either")
 	}
-	return whole(found)
+	return bothSections(found)
 }
 
-func whole(found map[string][]byte) (string, []byte, error) {
+func bothSections(found map[string][]byte) (string, []byte, error) {
 	token, seed := found[sectionJWT], found[sectionSeed]
 	switch {
 	case token == nil && seed == nil:
@@ -158,4 +158,18 @@ func looksSecret(line []byte) bool {
 
 func fault(kind Fault, what, got, want, hint string) error {
 	return &CredsError{Fault: kind, cause: contract.Problem{What: what, Got: got, Want: want, Hint: hint}}
+}
+
+// PlaneHead begins a credential file that an authority plane has written.
+const PlaneHead = "# server: "
+
+// SplitUsers splits a file that begins with [PlaneHead] into one text per user. Any other file is returned whole.
+func SplitUsers(data []byte) (users [][]byte) {
+	if !bytes.HasPrefix(data, []byte(PlaneHead)) || !bytes.Contains(data, []byte(credsJWT)) {
+		return [][]byte{data}
+	}
+	for _, rest := range bytes.Split(data, []byte(credsJWT))[1:] {
+		users = append(users, append([]byte(credsJWT), rest...))
+	}
+	return users
 }

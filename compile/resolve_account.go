@@ -1,6 +1,7 @@
 package compile
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -18,7 +19,7 @@ func accounts(c *contract.Contract, t *contract.Topology, p *contract.Profile, s
 	home := t.Account(p.Name, p.Home)
 	var rest []string
 	for _, row := range c.Rows {
-		if !slices.Contains(row.Profiles, p.Name) || !appliesTo(row, p.Name, t.Name) || row.Op.Kind == contract.OpShare || !some(row) {
+		if !slices.Contains(row.Profiles, p.Name) || !appliesTo(row, p.Name, t.Name) || !some(row) {
 			continue
 		}
 		for _, a := range rowAccounts(c, t, p, row) {
@@ -112,4 +113,16 @@ func (r *resolver) rowAccount(s *Scope) string {
 		return r.account // builtin rows and rows for "*" apply in every account of the profile
 	}
 	return s.topology.Account(s.profile.Name, s.profile.Home)
+}
+
+// accountFor validates an account name, and returns the profile's own account for "".
+func accountFor(t *contract.Topology, p *contract.Profile, account string) (string, error) {
+	home := t.Account(p.Name, p.Home)
+	switch {
+	case account == "":
+		account = home
+	case account != home && account != contract.SystemAccount && !slices.Contains(t.Accounts, account):
+		return "", fmt.Errorf("account %s is not one of topology %s, want one of %s", quote(account), t.Name, strings.Join(t.Accounts, ", "))
+	}
+	return account, nil
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// bench is a server with streams made by an unrestricted owner, and one restricted user.
-type bench struct {
+// rig is a server with streams made by an unrestricted owner, and one restricted user.
+type rig struct {
 	t      *testing.T
 	server *natstest.Server
 	js     jetstream.JetStream
@@ -23,13 +23,13 @@ type bench struct {
 	rest   []natstest.Msg // the messages of the last reply after the first one
 }
 
-// newBench starts a server with the streams; the user may publish these subjects and subscribe all.
-func newBench(t *testing.T, pub []string, streams ...jetstream.StreamConfig) *bench {
+// newRig starts a server with the streams; the user may publish these subjects and subscribe all.
+func newRig(t *testing.T, pub []string, streams ...jetstream.StreamConfig) *rig {
 	t.Helper()
 	return startBench(t, pub, streams)
 }
 
-func startBench(t *testing.T, pub []string, streams []jetstream.StreamConfig, edit ...func(*server.Options)) *bench {
+func startBench(t *testing.T, pub []string, streams []jetstream.StreamConfig, edit ...func(*server.Options)) *rig {
 	t.Helper()
 	s := natstest.Start(t, edit...)
 	js, err := jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{})))
@@ -43,12 +43,12 @@ func startBench(t *testing.T, pub []string, streams []jetstream.StreamConfig, ed
 		}
 	}
 	model, _ := subject.Read(subject.Texts{Allow: pub}, subject.Texts{})
-	b := &bench{t: t, server: s, js: js, model: model, user: s.Raw(t, s.User(t, jwtPerms(subject.Texts{Allow: pub}, subject.Texts{})))}
+	b := &rig{t: t, server: s, js: js, model: model, user: s.Raw(t, s.User(t, jwtPerms(subject.Texts{Allow: pub}, subject.Texts{})))}
 	b.user.Do(natstest.SubOp("in", "", "1"))
 	return b
 }
 
-func (b *bench) publish(subjects ...string) {
+func (b *rig) publish(subjects ...string) {
 	b.t.Helper()
 	for _, s := range subjects {
 		if _, err := b.js.Publish(b.t.Context(), s, []byte("to "+s)); err != nil {
@@ -57,7 +57,7 @@ func (b *bench) publish(subjects ...string) {
 	}
 }
 
-func (b *bench) durable(stream string, cfg jetstream.ConsumerConfig) jetstream.Consumer {
+func (b *rig) durable(stream string, cfg jetstream.ConsumerConfig) jetstream.Consumer {
 	b.t.Helper()
 	c, err := b.js.CreateConsumer(b.t.Context(), stream, cfg)
 	if err != nil {
@@ -68,7 +68,7 @@ func (b *bench) durable(stream string, cfg jetstream.ConsumerConfig) jetstream.C
 
 // ask sends a request as the user, with reply subject "in", and returns the first reply. It returns false if the permissions refuse it, and
 // checks that the model agrees.
-func (b *bench) ask(subject, body string) (natstest.Msg, bool) {
+func (b *rig) ask(subject, body string) (natstest.Msg, bool) {
 	b.t.Helper()
 	reply := b.user.Do(natstest.PubOp(subject, "in", body))[0]
 	allowed := answer(reply.Errs) == ok
@@ -86,7 +86,7 @@ func (b *bench) ask(subject, body string) (natstest.Msg, bool) {
 }
 
 // create asks for a consumer and returns "refused", the API's error code, or "ok" and the configuration made.
-func (b *bench) create(subject, body string) (string, server.ConsumerConfig) {
+func (b *rig) create(subject, body string) (string, server.ConsumerConfig) {
 	b.t.Helper()
 	msg, allowed := b.ask(subject, body)
 	if !allowed {
@@ -103,7 +103,7 @@ func (b *bench) create(subject, body string) (string, server.ConsumerConfig) {
 }
 
 // checkCreates tries to create each consumer. A row has the subject, the body and the expected reply.
-func (b *bench) checkCreates(rows ...[3]string) {
+func (b *rig) checkCreates(rows ...[3]string) {
 	b.t.Helper()
 	for _, row := range rows {
 		if got, _ := b.create(row[0], row[1]); got != row[2] {
@@ -113,7 +113,7 @@ func (b *bench) checkCreates(rows ...[3]string) {
 }
 
 // checkStored publishes as the user and reads back the subject under which the stream has the message.
-func (b *bench) checkStored(stream, subject, want string) {
+func (b *rig) checkStored(stream, subject, want string) {
 	b.t.Helper()
 	msg, allowed := b.ask(subject, "x")
 	var ack struct {

@@ -56,7 +56,7 @@ func newTags(c *contract.Contract, topology *contract.Topology, p *contract.Prof
 		}
 	}
 	for _, row := range c.Rows {
-		if appliesTo(row, p.Name, topology.Name) && row.Op.Kind != contract.OpShare {
+		if appliesTo(row, p.Name, topology.Name) {
 			if j := t.join(row); j != nil {
 				if t.byName[j.tag.Name] != nil {
 					j.tag.Name += "-row"
@@ -164,5 +164,5 @@ func (t *templater) scope(fixed Input) (*Scope, error) {
 		return nil, b.probs.Err()
 	}
 	s := scopeOf(t.c, t.topology, t.profile, bound, fixed)
-	return s, s.ownNames().Err()
+	return s, s.checkResourceNames().Err()
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // templater compiles one template.
@@ -22,7 +21,7 @@ type templater struct {
 func (t *templater) resolve(account string) ([]Grant, error) {
 	r := &resolver{account: account}
 	for _, row := range t.c.Rows {
-		if !appliesTo(row, t.profile.Name, t.topology.Name) || row.Op.Kind == contract.OpShare {
+		if !appliesTo(row, t.profile.Name, t.topology.Name) {
 			continue
 		}
 		own, guards, err := t.opened(row)
@@ -40,7 +39,7 @@ func (t *templater) resolve(account string) ([]Grant, error) {
 			r.fail(err)
 		}
 	}
-	r.probs = append(r.probs, t.s.guarded(r.grants, account)...)
+	r.probs = append(r.probs, t.s.checkOverlayGrants(r.grants, account)...)
 	return r.grants, r.probs.Err()
 }
 
@@ -153,73 +152,4 @@ func (t *templater) requireAll(entry string, row *contract.Row) {
 	for _, op := range operations(entry) {
 		t.require(op, row)
 	}
-}
-
-// soundClosing is like the function soundClosing, for every value that the tags may have.
-func (t *templater) soundClosing(grants []Grant, i int, d subject.Pattern) *contract.Problem {
-	g, denied := &grants[i], t.tokens(d)
-	for j := range grants {
-		e := &grants[j]
-		if j != i && e.Dir == Sub && !e.Deny && e.Entry != g.Entry && meet(t.tokens(subject.Widen(e.Entry.Pattern)), denied) {
-			return closingProblem(g, e, "may also take from the subscription "+quote(e.Entry.String()))
-		}
-		for _, f := range e.Stored {
-			if meet(t.tokens(f), denied) {
-				return closingProblem(g, e, "may withhold a stored message "+quote(string(f))+" read")
-			}
-		}
-	}
-	return nil
-}
-
-// openToken is a pattern token that may contain tag values.
-type openToken struct {
-	pre, suf string // fixed prefix and suffix
-	any      bool   // any text may come between pre and suf
-	many     bool   // may expand to several tokens, including wildcards
-	rest     bool
-}
-
-func (t *templater) tokens(p subject.Pattern) []openToken {
-	var out []openToken
-	for _, text := range p.Tokens() {
-		tok := openToken{pre: text}
-		switch ops := operations(text); {
-		case text == ">":
-			tok = openToken{rest: true}
-		case text == "*":
-			tok = openToken{any: true}
-		case len(ops) > 0:
-			many := slices.ContainsFunc(ops, func(op string) bool { tag := t.tagOf(op); return tag != nil && tag.dotted })
-			tok = openToken{pre: text[:strings.Index(text, "{{")], suf: text[strings.LastIndex(text, "}}")+2:], any: true, many: many}
-		}
-		out = append(out, tok)
-	}
-	return out
-}
-
-// meet reports whether two patterns overlap for some tag values. It treats two uses of one tag as independent, which errs on the safe side.
-func meet(a, b []openToken) bool {
-	switch {
-	case len(a) == 0 || len(b) == 0:
-		return len(a) == len(b)
-	case a[0].rest || b[0].rest:
-		return true
-	case a[0].many || b[0].many:
-		return meet(a[1:], b[1:]) || a[0].many && meet(a, b[1:]) || b[0].many && meet(a[1:], b)
-	}
-	return meetToken(a[0], b[0]) && meet(a[1:], b[1:])
-}
-
-func meetToken(a, b openToken) bool {
-	switch {
-	case !a.any && !b.any:
-		return a.pre == b.pre
-	case !a.any:
-		return meetToken(b, a)
-	case !b.any:
-		return len(b.pre) >= len(a.pre)+len(a.suf) && strings.HasPrefix(b.pre, a.pre) && strings.HasSuffix(b.pre, a.suf)
-	}
-	return (strings.HasPrefix(a.pre, b.pre) || strings.HasPrefix(b.pre, a.pre)) &&
-		(strings.HasSuffix(a.suf, b.suf) || strings.HasSuffix(b.suf, a.suf))
 }

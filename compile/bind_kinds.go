@@ -1,0 +1,141 @@
+package compile
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+func (b *binder) member(t *contract.Type, name, path string) *value {
+	k, ok := b.c.Kinds[name]
+	if ok && t.Within.Holds(k) {
+		return &value{text: name, kind: k, grammar: k.Grammar}
+	}
+	var names []string
+	for _, k := range contract.Sorted(b.c.Kinds) {
+		if t.Within.Holds(k) {
+			names = append(names, k.Name)
+		}
+	}
+	b.fail(path, "is not a member of "+t.Of, quote(name), "one of "+strings.Join(names, ", "), "")
+	return nil
+}
+
+// subtree binds a pattern below a resource: it must lie within one allowed kind, and overlap no kind that is not allowed.
+func (b *binder) subtree(t *contract.Type, text, path string) *value {
+	p, err := subject.ParseStrict(text)
+	if err != nil {
+		b.fail(path, "is not a subject pattern", quote(text), "tokens, * and a final >", "")
+		return nil
+	}
+	within := t.Within == nil
+	for _, k := range contract.Sorted(b.c.Kinds) {
+		forbidden := !k.Admitted(t)
+		for _, tree := range kindTrees(k) {
+			switch {
+			case forbidden && subject.Overlaps(tree, p):
+				b.fail(path, "reaches kind "+k.Name, quote(text), "a subtree outside it", "allowed: "+b.allowedTrees(t))
+				return nil
+			case !forbidden && subject.Covers(tree, p):
+				if within = true; !b.own(t, k, p, path) {
+					return nil
+				}
+			}
+		}
+	}
+	if !within {
+		b.fail(path, "lies in no allowed kind", quote(text), "a subtree of one allowed kind", "allowed: "+b.allowedTrees(t))
+		return nil
+	}
+	return textValue(text)
+}
+
+// kindTrees returns patterns that cover every key of a kind and its halves: the key's literal prefix and everything below it. Nothing
+// narrower is safe, because a row decides how many tokens a placeholder has.
+func kindTrees(k *contract.Kind) []subject.Pattern {
+	literal, whole := "", true
+	for _, part := range k.Key.Parts {
+		if part.Path != nil {
+			whole = false
+			break
+		}
+		literal += part.Lit
+	}
+	if whole {
+		return []subject.Pattern{subject.Pattern(literal), subject.Pattern(literal + ".>")}
+	}
+	return []subject.Pattern{subject.Pattern(literal[:strings.LastIndexByte(literal, '.')+1] + ">")}
+}
+
+// own checks that a subtree belongs to the holder. For each placeholder of the key listed in t.Own, the subtree must have the holder's
+// value or be too short to match a key. A profile without that parameter acts for other holders and is exempt.
+func (b *binder) own(t *contract.Type, k *contract.Kind, p subject.Pattern, path string) bool {
+	got, certain := p.Tokens(), true
+	for i, token := range k.Tokens() {
+		name := strings.Trim(token, "{}")
+		g := b.c.Grammars[name]
+		certain = certain && (name == token || g != nil && (!g.Dotted || g.AsToken != nil))
+		if name == token || !slices.Contains(t.Own, name) || !b.declares(name) || i >= len(got) && got[len(got)-1] != ">" {
+			continue
+		}
+		mine := b.holderValue(name)
+		if certain && i < len(got) && mine != "" && (got[i] == mine || b.holes[got[i]].Type != nil) {
+			continue
+		}
+		b.fail(path, "reaches beyond the holder's own "+k.Name, quote(string(p)), quote(b.ownTree(t, k)), "use the "+strings.Join(t.Own, ", ")+" of the holder")
+		return false
+	}
+	return true
+}
+
+// holderValue returns the holder's value of a parameter, or "".
+func (b *binder) holderValue(name string) string {
+	for _, p := range b.params {
+		if p.Name != name {
+			continue
+		}
+		if text, ok := b.input.Values[name].(string); ok {
+			return text
+		}
+		text, _ := b.fallback(p).(string)
+		return text
+	}
+	return ""
+}
+
+func (b *binder) declares(name string) bool {
+	return slices.ContainsFunc(b.params, func(p *contract.Param) bool { return p.Name == name })
+}
+
+// ownTree returns the widest subtree of a kind that belongs to the holder.
+func (b *binder) ownTree(t *contract.Type, k *contract.Kind) string {
+	var tokens []string
+	last := 0
+	for i, token := range k.Tokens() {
+		name := strings.Trim(token, "{}")
+		switch v := b.holderValue(name); {
+		case name == token:
+			tokens = append(tokens, token)
+		case !slices.Contains(t.Own, name):
+			tokens = append(tokens, "*")
+		default:
+			tokens, last = append(tokens, cmp.Or(v, "<"+name+">")), i
+		}
+	}
+	return strings.Join(tokens[:last+1], ".") + ".>"
+}
+
+// allowedTrees lists, for a hint, one covering pattern for each kind that t allows.
+func (b *binder) allowedTrees(t *contract.Type) string {
+	var out []string
+	for _, k := range contract.Sorted(b.c.Kinds) {
+		if k.Admitted(t) {
+			trees := kindTrees(k)
+			out = append(out, string(trees[len(trees)-1]))
+		}
+	}
+	return strings.Join(out, ", ")
+}
