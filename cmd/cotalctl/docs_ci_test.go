@@ -61,6 +61,8 @@ func hookArgs(t *testing.T, block string) map[string][]string {
 	return out
 }
 
+var fenced = regexp.MustCompile("(?ms)^```(yaml|sh)\n(.*?)^```$")
+
 // TestCIPage runs every command of docs/ci.md, those of its workflows and hooks included, on a new contract and sets of it. The baseline
 // is written first, as its section says.
 func TestCIPage(t *testing.T) {

@@ -140,6 +140,11 @@ func (b fencedBlock) commands() []shownLine {
 	return lines
 }
 
+// outputPattern matches output that begins with what a page shows. "…" is any text, or on a line of its own, any lines or none.
+func outputPattern(shown string) *regexp.Regexp {
+	return regexp.MustCompile(`(?s)\A\s*` + strings.NewReplacer("\n…", ".*", "…", ".*").Replace(regexp.QuoteMeta(shown)))
+}
+
 func withoutComments(text string) string {
 	return strings.TrimSpace(shellComment.ReplaceAllStringFunc(text, func(match string) string {
 		if strings.ContainsAny(match[:1], `'"`) {

@@ -37,7 +37,7 @@ const manualScripts = "../../testdata/manual"
 
 var (
 	// shownPorts are the ports that pages use.
-	shownPorts = []string{"4222", "4280", "4301", "4302", "4303", "4333", "8739", "8787", "9464", "9465"}
+	shownPorts = []string{"4222", "4280", "4301", "4302", "4303", "4333", "4401", "4402", "4403", "8739", "8787", "9464", "9465"}
 	// defaultListeners are the flags, with their ports, by which a command listens unless it is told otherwise.
 	defaultListeners = map[string][]string{
 		"broker run": {"--listen 4222"}, "broker config": {"--listen 4222"}, "up": {"--listen 4222", "--exchange 4280"},
@@ -154,9 +154,9 @@ func (r *pageRun) run(ts *testscript.TestScript, line shownLine) {
 		ts.Fatalf("%s names no server, so this would dial the default port: %s", m[1], text)
 	}
 	ts.Logf("%s:%d: %s", r.page.name, line.number, text)
-	shown := `(?s)\A\s*` + strings.ReplaceAll(regexp.QuoteMeta(r.rewrite(line.output)), "…", ".*")
+	shown := outputPattern(r.rewrite(line.output))
 	if text, ok := strings.CutSuffix(text, "&"); ok {
-		r.start(ts, text, shown, line.output != "")
+		r.start(ts, text, shown.String(), line.output != "")
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 4*patience)
@@ -173,7 +173,7 @@ func (r *pageRun) run(ts *testscript.TestScript, line shownLine) {
 		ts.Fatalf("%s:%d: got exit code %d, want %d", r.page.name, line.number, got, line.exit)
 	}
 	out, errs := stdout.String(), stderr.String()
-	if !slices.ContainsFunc([]string{out, out + errs, errs + out}, regexp.MustCompile(shown).MatchString) {
+	if !slices.ContainsFunc([]string{out, out + errs, errs + out}, shown.MatchString) {
 		ts.Fatalf("%s:%d: the page shows other output:\n%s", r.page.name, line.number, line.output)
 	}
 	for pair := range strings.SplitSeq(ts.ReadFile(saved), "\x00") {

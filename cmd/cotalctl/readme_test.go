@@ -6,8 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
-	"strconv"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,20 +23,17 @@ const readmeConf = `authorization { users: [
 
 // TestReadme runs the README's policy and commands as they stand, in an empty folder, and then three clients.
 func TestReadme(t *testing.T) {
-	page, err := os.ReadFile("../../README.md")
+	page, err := readPage("README.md")
 	readmeOK(t, err)
-	policy := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindSubmatch(page)[1]
+	policy := []byte(page.blocks[1].text)
 	t.Chdir(t.TempDir())
 	readmeOK(t, errors.Join(os.WriteFile("policy.yaml", policy, 0o600), os.WriteFile("nats.conf", []byte(readmeConf), 0o600)))
-	began, commands, url := time.Now(), 0, ""
-	for _, block := range regoConsole.FindAllSubmatch(page, -1) {
-		for _, shown := range strings.Split("\n"+string(block[1]), "\n$ ")[1:] {
-			commands++
-			if line, output, _ := strings.Cut(shown, "\n"); strings.HasSuffix(line, "&") {
-				url = runBroker(t, ".", strings.TrimSuffix(line, "&")+"--listen 127.0.0.1:-1")
-			} else {
-				runShown(t, line, strings.TrimSpace(output))
-			}
+	began, commands, url := time.Now(), slices.DeleteFunc(page.lines, func(l shownLine) bool { return !l.isCotalctl() }), ""
+	for _, line := range commands {
+		if serve, ok := strings.CutSuffix(line.text, "&"); ok {
+			url = runBroker(t, ".", serve+"--listen 127.0.0.1:-1")
+		} else if stdout, _ := command(t, line.exit, strings.Fields(line.text)[1:]...); !outputPattern(line.output).MatchString(stdout) {
+			t.Errorf("%s: got\n%s\nthe README shows\n%s", line.text, stdout, line.output)
 		}
 	}
 	web, orders, billing := shopClient(t, url, "web"), shopClient(t, url, "orders"), shopClient(t, url, "billing")
@@ -47,7 +43,7 @@ func TestReadme(t *testing.T) {
 	shopRefuses(t, orders, "orders.events.cancelled", "$KV.sessions.alice.cart", "_INBOX_billing.x")
 	shopRefuses(t, billing, "orders.create", "orders.events.created", "$JS.API.CONSUMER.CREATE.ORDERS.billing.orders.events.>")
 	lines, took := bytes.Count(policy, []byte("\n")), time.Since(began)
-	if t.Logf("%d lines, %d commands, %s", lines, commands, took); lines > 25 || commands > 6 || took > 10*time.Second {
+	if t.Logf("%d lines, %d commands, %s", lines, len(commands), took); lines > 25 || len(commands) > 6 || took > 10*time.Second {
 		t.Error("want at most 25 lines, 6 commands and 10 s")
 	}
 }
@@ -56,17 +52,6 @@ func readmeOK(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// runShown runs a command of the README. Its output must begin with what is shown, where … stands for anything.
-func runShown(t *testing.T, line, shown string) {
-	t.Helper()
-	line, exit, _ := strings.Cut(line, "# exit ")
-	code, _ := strconv.Atoi(exit)
-	stdout, _ := command(t, code, strings.Fields(line)[1:]...)
-	if !regexp.MustCompile(`(?s)\A` + strings.ReplaceAll(regexp.QuoteMeta(shown), "…", ".*")).MatchString(stdout) {
-		t.Errorf("%s: got\n%s\nthe README shows\n%s", line, stdout, shown)
 	}
 }
 
