@@ -37,7 +37,7 @@ func followPage(t *testing.T, name string) {
 	dir, url, stop, commands := t.TempDir(), "", func() {}, 0
 	readmeOK(t, natstest.WriteCertificate(dir, "127.0.0.1"))
 	pageNames := strings.NewReplacer(" --listen 0.0.0.0:8787", "", "site.pem", "cert.pem", "site.key", "key.pem")
-	for _, block := range regoConsole.FindAllStringSubmatch(string(page), -1) {
+	for _, block := range regexp.MustCompile("(?ms)^```console\n(.*?)^```$").FindAllStringSubmatch(string(page), -1) {
 		for _, shown := range strings.Split("\n"+strings.ReplaceAll(block[1], "\\\n", ""), "\n$ ")[1:] {
 			commands++
 			line, want, _ := strings.Cut(strings.TrimSpace(shown), "\n")
