@@ -74,6 +74,7 @@ func TestMeasureWhole(t *testing.T) {
 }
 
 func TestMeasureProvision(t *testing.T) {
+	t.Parallel()
 	c := testCase(t)
 	f, err := measureProvision(t.Context(), c, 1)
 	if err != nil {
@@ -166,12 +167,13 @@ func TestReport(t *testing.T) {
 }
 
 func TestRun(t *testing.T) {
+	t.Parallel()
 	out := filepath.Join(t.TempDir(), "performance.md")
 	if err := os.WriteFile(out, []byte("old"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var stdout bytes.Buffer
-	if err := run(t.Context(), options{few: true, out: out, d: time.Millisecond, spaces: 1}, &stdout); err != nil {
+	if err := run(t.Context(), options{quick: true, out: out, d: time.Millisecond, spaces: 1}, &stdout); err != nil {
 		t.Fatal(err)
 	}
 	data, err := os.ReadFile(out)

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
+	"github.com/cotalctl/cotalctl/internal/identity/local"
 )
 
 const (
@@ -56,9 +57,14 @@ func measureCallout(of *subject, logins, rounds, samples int) (f calloutFigures,
 	if err != nil {
 		return f, err
 	}
+	issuer, err := local.Start()
+	if err != nil {
+		return f, err
+	}
+	defer issuer.Close()
 	for _, c := range cases {
 		for _, clients := range []int{1, 16} {
-			err := withCalloutSite(c, func(s *calloutSite) error {
+			err := withCalloutSite(issuer, c, func(s *calloutSite) error {
 				speed, err := s.compare(clients, rounds, min(max(logins/rounds, 1), 64+16*clients))
 				speed.profile = "`" + c.profile + "` of " + c.contract.Name
 				if c.rows == nil {
@@ -73,7 +79,7 @@ func measureCallout(of *subject, logins, rounds, samples int) (f calloutFigures,
 			}
 		}
 	}
-	err = withCalloutSite(cases[0], func(s *calloutSite) error { return s.soak(&f, samples, max(logins/samples, 1)) })
+	err = withCalloutSite(issuer, cases[0], func(s *calloutSite) error { return s.soak(&f, samples, max(logins/samples, 1)) })
 	return f, err
 }
 

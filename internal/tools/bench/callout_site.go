@@ -104,12 +104,7 @@ type calloutSite struct {
 	buckets        []jetstream.KeyValue // one for each required row
 }
 
-func withCalloutSite(c calloutCase, measure func(*calloutSite) error) error {
-	issuer, err := local.Start()
-	if err != nil {
-		return err
-	}
-	defer issuer.Close()
+func withCalloutSite(issuer *local.Issuer, c calloutCase, measure func(*calloutSite) error) error {
 	rules, err := c.rules(issuer.URL)
 	if err != nil {
 		return err

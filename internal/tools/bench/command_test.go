@@ -4,7 +4,7 @@ import "testing"
 
 func TestMeasureCommand(t *testing.T) {
 	if testing.Short() {
-		t.Skip("TestRun measures it too")
+		t.Skip("it builds cotalctl")
 	}
 	c := testCase(t)
 	c.commands = 3

@@ -26,7 +26,7 @@ type options struct {
 	audit   int           // if not 0, measure only the audit, with this many credentials
 	callout int           // if not 0, measure only the auth callout, with this many logins
 	probe   bool          // measure only the probe
-	few     bool          // a fleet of few credentials, and each command once: for tests
+	quick   bool          // for tests: a small space, and no sections that start processes
 }
 
 func main() {
@@ -63,8 +63,8 @@ func run(ctx context.Context, o options, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if o.few {
-		c.audit.Credentials, c.audit.Rounds, c.commands = 10, 1, 1
+	if o.quick {
+		c.whole.Endpoints = 4
 	}
 	if o.probe {
 		return runProbe(ctx, o, stdout)
@@ -85,13 +85,13 @@ func run(ctx context.Context, o options, stdout io.Writer) error {
 	if f.provision, err = measureProvision(ctx, c, o.spaces); err != nil {
 		return fmt.Errorf("provision: %w", err)
 	}
-	if f.audit, err = measureAudit(ctx, c); err != nil {
-		return fmt.Errorf("audit: %w", err)
-	}
-	if f.command, err = measureCommand(ctx, c); err != nil {
-		return fmt.Errorf("command: %w", err)
-	}
-	if !o.few {
+	if !o.quick {
+		if f.audit, err = measureAudit(ctx, c); err != nil {
+			return fmt.Errorf("audit: %w", err)
+		}
+		if f.command, err = measureCommand(ctx, c); err != nil {
+			return fmt.Errorf("command: %w", err)
+		}
 		if f.many, err = measureMany(ctx, c); err != nil {
 			return fmt.Errorf("many spaces: %w", err)
 		}

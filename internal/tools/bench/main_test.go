@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -20,9 +22,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestMeasureAudit(t *testing.T) {
-	if testing.Short() {
-		t.Skip("TestRun measures it too")
-	}
+	t.Parallel()
 	c := testCase(t)
 	c.audit.Credentials, c.audit.Rounds = 20, 1
 	f, err := measureAudit(t.Context(), c)
@@ -31,5 +31,10 @@ func TestMeasureAudit(t *testing.T) {
 	}
 	if f.few != 2 || len(f.audit) != 1 || f.audit[0].Checks == 0 || f.contract[0].Errors > 0 || f.contract[0].Entries == 0 || f.fewRules[0].Checks <= f.fewAudit[0].Checks {
 		t.Errorf("got %+v, want figures of every way", f)
+	}
+	var text bytes.Buffer
+	figures{audit: f}.auditTable(&text)
+	if got := text.String(); !strings.Contains(got, "| audit, 20 |") || strings.Contains(got, "%!") {
+		t.Errorf("got the report\n%s", got)
 	}
 }

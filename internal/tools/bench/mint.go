@@ -18,7 +18,7 @@ import (
 // Sizes of a measurement.
 const (
 	mintBlock  = 25  // operations that are timed together: about a millisecond
-	mintWarm   = 20  // rounds
+	mintWarm   = 20  // warm-up rounds; fewer in a very short run
 	mintRounds = 5   // minimum number of rounds
 	allocOps   = 200 // operations over which allocations are counted
 )
@@ -206,7 +206,7 @@ func measureMint(s *subject, d time.Duration) (mintFigures, error) {
 		{name: "mint of a scoped user", op: m.mintScoped},
 		{name: "plain jwt/v2: CreateUser and Encode", op: m.plainScoped},
 	}
-	samples, err := alternate(ways, mintBlock, mintWarm, func(round int, elapsed time.Duration) bool {
+	samples, err := alternate(ways, mintBlock, min(mintWarm, int(d.Milliseconds())), func(round int, elapsed time.Duration) bool {
 		return round < mintRounds || elapsed < d
 	})
 	if err != nil {
