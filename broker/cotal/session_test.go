@@ -162,7 +162,7 @@ func TestIssuingSessionConfersNothing(t *testing.T) {
 	s := w.opening()
 	w.Prepare(t, s).KillAfter(t, 6, s.Do)
 	p := w.Start(t)
-	wantRefusal(t, errOf(p.AcceptSession(p.Ctx, w.serving, sessionID)), cotal.FailedPrecondition, "issuing")
+	wantRefusal(t, errOf(p.AcceptSession(p.Ctx, w.serving, sessionID)), cotal.FailedPrecondition, "still being opened")
 	wantRefusal(t, s.Do(p), cotal.Conflict, "already redeemed")
 	s.Check(t, p)
 }
