@@ -34,7 +34,7 @@ type handleWorld struct {
 	*world
 	ann, ben      member
 	parent, child []byte
-	serving       cotal.Credential // of the billing instance
+	serving       cotal.Credential // the billing instance's credential
 	issued        []cotal.Access
 }
 

@@ -72,7 +72,7 @@ func (p *Plane) TakeoverInstance(ctx context.Context, op Op, i Instance) (epoch 
 	return p.runTakeover(ctx, op, kindInstanceTakeover, i.request())
 }
 
-// RetireInstance revokes and evicts the credentials of an instance and closes its gate for good.
+// RetireInstance revokes and evicts the credentials of an instance and closes its gate permanently.
 func (p *Plane) RetireInstance(ctx context.Context, op Op, i Instance) error {
 	return p.run(ctx, op, kindInstanceRetirement, i.request())
 }

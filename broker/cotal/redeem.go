@@ -28,7 +28,7 @@ type Access struct {
 
 // Redemption asks for the credential that a handle confers.
 type Redemption struct {
-	ID        string        // as [Op.ID]: the same id and chain give the same credential
+	ID        string        // same format as [Op.ID]; the same id and chain give the same credential
 	Presenter Credential    // a root credential that the caller has authenticated, as for [Plane.Verify]
 	Chain     [][]byte      // signed handles, root first
 	Commands  wire.Registry // the registered commands; never take them from the presenter

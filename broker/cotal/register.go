@@ -14,7 +14,7 @@ var errNoOutcome = errors.New("no outcome is staged yet")
 
 // Revisions are the store revisions of the records that a registration is based on.
 type Revisions struct {
-	Registration  uint64 `json:"registrationRevision"` // of the instance's service spec
+	Registration  uint64 `json:"registrationRevision"` // the revision of the instance's service spec
 	NameAuthority uint64 `json:"nameAuthorityRevision"`
 }
 

@@ -141,7 +141,7 @@ func (r revocation) evictions() (all []eviction) {
 	if r.also.principal != "" {
 		all = append(all, r.also)
 	}
-	ids := map[string][]string{} // by the principal and the other tags, joined with spaces
+	ids := map[string][]string{} // credential tags, grouped by principal and other tags joined with spaces
 	for _, c := range r.creds {
 		if c.Holder != r.also.principal || r.also.only != nil {
 			group := c.Holder + " " + tagsOf(c)

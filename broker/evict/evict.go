@@ -35,7 +35,7 @@ var (
 	ErrIncomplete = errors.New("the scan is incomplete")            // a server was silent or its answer was unusable; retry
 	ErrTopology   = errors.New("unsupported topology")              // a gateway, a leaf node, or a server without JetStream
 	ErrUntagged   = errors.New("a connection cannot be identified") // see Conn.TagsUnknown
-	ErrReturns    = errors.New("the client keeps reconnecting")         // its credential is still valid
+	ErrReturns    = errors.New("the client keeps reconnecting")     // its credential is still valid
 )
 
 // Config describes an [Evictor]. Both connections are users of the system account, and may be the same.
@@ -45,7 +45,7 @@ type Config struct {
 	Accounts []string   // public keys, or account names if the servers have no operator
 
 	Wait    time.Duration // from the first complete scan to the last; must exceed the auth timeout of every server
-	Timeout time.Duration // for the answers to one request
+	Timeout time.Duration // how long to wait for the answers to one request
 }
 
 // Evictor scans the connections of some accounts. It is safe for concurrent use.
@@ -67,7 +67,7 @@ func New(c Config) (*Evictor, error) {
 		return nil, errors.New("evict: wait and timeout must not be negative")
 	}
 	for _, account := range c.Accounts {
-		if !isToken(account) || account == "PING" { // PING stands for the requester's own account
+		if !isToken(account) || account == "PING" { // in these subjects PING means the requester's own account
 			return nil, fmt.Errorf("evict: account, got %q, want a public key or a name that is one subject token", account)
 		}
 	}

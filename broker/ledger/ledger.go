@@ -42,7 +42,7 @@ var (
 	ErrClosed = errors.New("the gate is closed")
 	// ErrConflict means that the id of an operation is in use with another kind or other arguments.
 	ErrConflict = errors.New("the id belongs to another operation")
-	// ErrAbandoned means that an operation has ended without success, for good.
+	// ErrAbandoned means that an operation has failed permanently.
 	ErrAbandoned = errors.New("the operation was abandoned")
 )
 

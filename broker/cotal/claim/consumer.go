@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	answerWait     = 10 * time.Second // for one answer of a server
+	answerWait     = 10 * time.Second // timeout for one request
 	retryPause     = 5 * time.Millisecond
 	codeNoConsumer = 10014
 )

@@ -15,7 +15,7 @@ const proofLife = 30 * time.Second
 
 // Claim describes the work that a writer wants admitted. Target, Under or both must be set.
 type Claim struct {
-	Caller ep.Caller  // from the subject of the request
+	Caller ep.Caller  // taken from the request's subject
 	Target *ep.Target // the lifecycle that the work is bound to
 	// Under is set for work that needs the endpoint's policy. It is called with the enforced policy before anything is written, and may
 	// refuse.

@@ -23,7 +23,7 @@ type waiting struct {
 	key        string
 	revision   uint64
 	completion string // the subject of the fact that ends it, if that is known
-	due, wait  int    // in rounds
+	due, wait  int    // counted in rounds
 }
 
 // Sweeper closes the obligations of an endpoint whose work has ended. It is not needed for safety; it keeps drains short.

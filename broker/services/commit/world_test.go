@@ -35,7 +35,7 @@ type world struct {
 	t     *testing.T
 	ctx   context.Context
 	def   ep.Definition
-	creds []byte // of the instance "first"
+	creds []byte // the credential file of the instance "first"
 	alice *cotal.Conn
 	e     *cotal.Endpoint
 }

@@ -17,7 +17,7 @@ import (
 
 // Registry reads registrations and mappings from the leader on every call. It caches only contracts, by their digests.
 type Registry struct {
-	Records   store.Store // as mapping-reader
+	Records   store.Store // read with the profile mapping-reader
 	space     ep.Space
 	artifacts *nats.Conn
 	contracts sync.Map // endpoint → *ep.Contract, the last that was resolved

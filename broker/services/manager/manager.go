@@ -54,7 +54,7 @@ type Plane interface {
 
 // Process is a running program.
 type Process interface {
-	io.Writer              // its input; a write fails once it has ended
+	io.Writer              // the process's input; a write fails once it has exited
 	Done() <-chan struct{} // closed when it has ended and all its output is written
 	Err() error            // valid after Done; nil for exit code 0. The text must contain no secret
 	Stop(grace time.Duration)

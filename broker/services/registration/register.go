@@ -26,7 +26,7 @@ const (
 // Request asks for one instance of an endpoint.
 type Request struct {
 	ep.Definition        // if it has no commands, the registered contract is kept
-	Instance      string // its name or its id
+	Instance      string // the instance's name or id
 	Owner         string // defaults to the domain's owner, or to NewOwner if the domain has none
 	NewOwner      string
 	// Grants returns the grants of the instance's agent. kept are its current grants, or nil if it is new. An error rejects the request.
@@ -39,7 +39,7 @@ type Request struct {
 
 // Result says what a registration has done.
 type Result struct {
-	Name, ID   string   // of the instance
+	Name, ID   string   // the requested instance
 	Registered []string // the names of the instances that are new or have lost their credentials, sorted
 }
 

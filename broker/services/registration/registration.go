@@ -42,7 +42,7 @@ type Registrar struct {
 	Plane    *cotal.Plane
 	By       string // the principal of the plane's own connections
 	Now      func() time.Time
-	Registry *duty.Registry // for all reads
+	Registry *duty.Registry // used for all reads
 	// Connect opens a connection with a new credential of a profile, in the profile's own account.
 	Connect func(ctx context.Context, profile string, params cotal.Params) (*nats.Conn, error)
 

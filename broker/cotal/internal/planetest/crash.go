@@ -13,7 +13,7 @@ import (
 
 // Scenario is an operation that is to be interrupted. It must write the same rows each time: use [Rig.Now] and fixed ids.
 type Scenario struct {
-	Setup func(testing.TB, *Process) // on an empty space; may be nil
+	Setup func(testing.TB, *Process) // runs on an empty space; may be nil
 	Do    func(*Process) error       // must use Process.Ctx
 	// Recover runs on the next plane, after Resume. If it is nil, Do runs again.
 	Recover func(*Process) error

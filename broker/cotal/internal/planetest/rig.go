@@ -35,7 +35,7 @@ type Rig struct {
 	Contract *contract.Contract
 	Topology *contract.Topology
 	Fleet    *natstest.Fleet // nil for one server
-	URL      string          // of the server that new connections go to
+	URL      string          // the server that new connections go to
 
 	t         testing.TB
 	accounts  map[string]*natstest.Account

@@ -18,8 +18,8 @@ const Root = "root"
 type Cred struct {
 	ID       string   `json:"credentialId"`
 	Holder   string   `json:"holderPrincipal"`
-	UID      string   `json:"lifecycleUid"`       // in epcred: the instance id
-	Endpoint string   `json:"endpoint,omitempty"` // in epcred only
+	UID      string   `json:"lifecycleUid"`       // in an epcred row, the instance id
+	Endpoint string   `json:"endpoint,omitempty"` // set only in an epcred row
 	Sources  []string `json:"sourceChain"`        // root, or session.<id>, or handle.<issuerKeyId>.<id> for each link
 	State    string   `json:"state"`
 	Expires  int64    `json:"exp"`

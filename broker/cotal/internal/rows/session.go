@@ -12,7 +12,7 @@ type Session struct {
 	ID            string `json:"sessionId"`
 	Endpoint      string `json:"endpoint"`
 	Instance      string `json:"instanceId"`
-	Epoch         uint64 `json:"epoch"` // of the serving instance
+	Epoch         uint64 `json:"epoch"` // the serving instance's epoch
 	Holder        string `json:"holderPrincipal"`
 	UID           string `json:"lifecycleUid"`
 	Target        string `json:"targetPrincipal,omitempty"` // set for an interactive session

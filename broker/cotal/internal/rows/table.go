@@ -40,7 +40,7 @@ var (
 	gateMoves    = moves{Open: {Open, Frozen}, Frozen: {Open, Retired}}
 	sessionMoves = moves{
 		Issuing: {Active, Closed, Expired, Superseded, Retired}, Active: {Closed, Expired, Superseded, Retired},
-		Closed: {Closed}, Expired: {Expired}, Superseded: {Superseded}, Retired: {Retired}, // to set the revocation marks
+		Closed: {Closed}, Expired: {Expired}, Superseded: {Superseded}, Retired: {Retired}, // a final state can be rewritten, to set the revocation marks
 	}
 )
 

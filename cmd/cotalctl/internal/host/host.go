@@ -59,7 +59,7 @@ type entry struct {
 	tried bool               // the first start has succeeded or failed
 	// These fields, like stop and tried, are guarded by Host.mu.
 	running  *Space
-	reason   string // why it does not run
+	reason   string // why the space is not served
 	hint     string
 	failures int
 }

@@ -33,7 +33,7 @@ import (
 const (
 	defaultLifetime = 15 * time.Minute
 	sweepInterval   = 10 * time.Second
-	closeWait       = 5 * time.Second // for calls in flight, and again for the release of the claim
+	closeWait       = 5 * time.Second // timeout for calls in flight, and again for releasing the claim
 )
 
 // Config describes a plane.

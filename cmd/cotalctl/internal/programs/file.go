@@ -27,8 +27,8 @@ const (
 
 // How an endpoint's program is run.
 const (
-	runServe = "serve" // by "cotalctl serve"
-	runLines = "lines" // by "cotalctl serve --lines"
+	runServe = "serve" // through "cotalctl serve"
+	runLines = "lines" // through "cotalctl serve --lines"
 	runSelf  = "self"  // directly: the program reads the credential file itself, like an agent
 )
 
@@ -42,7 +42,7 @@ type Program struct {
 	Env     []string // NAME=VALUE
 	Run     string
 
-	Params map[string]any // of the profile agent
+	Params map[string]any // parameters of the profile agent
 	Calls  []api.Call
 }
 

@@ -22,7 +22,7 @@ type Call = registration.Call
 // Registration asks for an instance of an endpoint, and for its credential file.
 type Registration struct {
 	Definition ep.Definition  `json:"definition"`             // if it has no commands, the registered contract is kept
-	Instance   string         `json:"instance,omitempty"`     // its name or its id
+	Instance   string         `json:"instance,omitempty"`     // the instance's name or id
 	Owner      string         `json:"owner,omitempty"`        // an owner token, or the name of an agent
 	Params     map[string]any `json:"params,omitempty"`       // the parameters of the instance's agent
 	Revise     []string       `json:"reviseTraits,omitempty"` // the commands whose governed traits may be stripped or changed
@@ -41,7 +41,7 @@ type Registered struct {
 // InstanceName names an instance, or all of an endpoint.
 type InstanceName struct {
 	Endpoint string `json:"endpoint,omitempty"`
-	Instance string `json:"instance,omitempty"` // its name or its id
+	Instance string `json:"instance,omitempty"` // the instance's name or id
 }
 
 // InstanceOperation asks for the takeover of an instance. The instance may be omitted if the endpoint has only one.

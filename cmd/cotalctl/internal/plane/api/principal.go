@@ -40,7 +40,7 @@ type Operation struct {
 
 // Grants are what a lifecycle may do. They stay the same until its retirement.
 type Grants struct {
-	Params map[string]any `json:"params,omitempty"` // of the profile agent, without owner, actor and uid
+	Params map[string]any `json:"params,omitempty"` // parameters of the profile agent, except owner, actor and uid
 	Views  []string       `json:"views,omitempty"`  // further profiles that its person may log in with
 
 	Program string `json:"program,omitempty"` // the program that the manager runs as this principal

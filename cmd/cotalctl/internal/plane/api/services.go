@@ -26,7 +26,7 @@ const ServicesSecretPrefix = SecretPrefix + "services:"
 
 // Services has the state of the services' lifecycle, with the space's name and servers.
 type Services struct {
-	ep.Incarnation        // its instance is the lifecycle's UID
+	ep.Incarnation        // Instance is the lifecycle's UID
 	New            bool   `json:"new,omitempty"`     // true if this call activated the lifecycle
 	Pending        bool   `json:"pending,omitempty"` // a takeover is unfinished
 	Space          string `json:"space"`
