@@ -22,11 +22,11 @@ const aepDefaultURL = "http://127.0.0.1:8787"
 
 // aepEndpointFlags reach an AEP endpoint over HTTP.
 type aepEndpointFlags struct {
-	URL       string `help:"The endpoint. Default: AEP_URL, else http://127.0.0.1:8787." placeholder:"URL"`
-	TokenFile string `type:"path" help:"File with the bearer token. Default: the token in AEP_TOKEN." placeholder:"FILE"`
-	TLSCA     string `name:"tlsca" type:"path" help:"CA certificates that the endpoint is checked against." placeholder:"FILE"`
-	TLSCert   string `name:"tlscert" type:"path" help:"Client certificate, for a proxy that asks for one." placeholder:"FILE"`
-	TLSKey    string `name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
+	URL       string `group:"Connection:" help:"The endpoint. Default: AEP_URL, else http://127.0.0.1:8787." placeholder:"URL"`
+	TokenFile string `group:"Connection:" type:"path" help:"File with the bearer token. Default: the token in AEP_TOKEN." placeholder:"FILE"`
+	TLSCA     string `group:"Connection:" name:"tlsca" type:"path" help:"CA certificates that the endpoint is checked against." placeholder:"FILE"`
+	TLSCert   string `group:"Connection:" name:"tlscert" type:"path" help:"Client certificate, for a proxy that asks for one." placeholder:"FILE"`
+	TLSKey    string `group:"Connection:" name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
 
 	localToken string // a file that aep serve writes, for an endpoint on this machine when no token is given
 }
@@ -34,7 +34,7 @@ type aepEndpointFlags struct {
 // aepClientFlags are those of a command that tries again.
 type aepClientFlags struct {
 	aepEndpointFlags
-	Timeout waitFlag `default:"10s" help:"How long an endpoint that fails is tried again. Default: 10s." placeholder:"DURATION"`
+	Timeout waitFlag `group:"Connection:" default:"10s" help:"How long an endpoint that fails is tried again. Default: 10s." placeholder:"DURATION"`
 }
 
 func (f aepClientFlags) client(a *app) (*aepclient.Client, error) {

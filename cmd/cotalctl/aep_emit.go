@@ -55,7 +55,7 @@ func (c *aepEmitCmd) Run(a *app) error {
 	if c.Type != "" {
 		return c.emitOne(a)
 	}
-	for _, flag := range strings.Fields("type agent session run step subject cause severity data capture source seq epoch dry-run") {
+	for _, flag := range strings.Fields("type agent session run step subject cause severity data capture source seq epoch plan") {
 		if a.given[flag] {
 			return exit.Usage(fmt.Errorf("--%s is for an event that --type builds; JSONL is sent as it is", flag), aepEmitHint)
 		}

@@ -213,9 +213,9 @@ func (c *aepHookCmd) commandLine(endpoint string) (string, error) {
 
 // aepHookFlags are those of aep serve for the receiver of hooks.
 type aepHookFlags struct {
-	HookCapture []string `help:"Ceiling for hooks: LEVEL or CATEGORY=LEVEL. Default: metadata; requests at redacted." placeholder:"LEVEL"`
-	HookSecret  []string `help:"Redact the value of this environment variable in hooks." placeholder:"NAME"`
-	HookKeepPII bool     `name:"hook-keep-pii" help:"Leave e-mail addresses and phone numbers in hooks."`
+	HookCapture []string `group:"Hooks:" help:"Ceiling for hooks: LEVEL or CATEGORY=LEVEL. Default: metadata; requests at redacted." placeholder:"LEVEL"`
+	HookSecret  []string `group:"Hooks:" help:"Redact the value of this environment variable in hooks." placeholder:"NAME"`
+	HookKeepPII bool     `group:"Hooks:" name:"hook-keep-pii" help:"Leave e-mail addresses and phone numbers in hooks."`
 }
 
 func (f aepHookFlags) hookPolicy() (policy hooks.Policy, err error) {

@@ -28,9 +28,9 @@ import (
 )
 
 type aepLoginCmd struct {
-	Add    aepLoginAddCmd    `cmd:"" help:"Add a login to the logins file, and write its token."`
-	Remove aepLoginRemoveCmd `cmd:"" help:"Remove a login from the logins file, which ends its streams."`
-	List   aepLoginListCmd   `cmd:"" help:"Show the static logins of the logins file."`
+	Add    aepLoginAddCmd    `cmd:"" next:"aep hook,aep tail" help:"Add a login to the logins file, and write its token."`
+	Remove aepLoginRemoveCmd `cmd:"" next:"aep login list" help:"Remove a login from the logins file, which ends its streams."`
+	List   aepLoginListCmd   `cmd:"" next:"aep login add,aep login remove" help:"Show the static logins of the logins file."`
 }
 
 type aepLoginsFlags struct {
@@ -134,6 +134,13 @@ func (c *aepLoginAddCmd) Run(a *app) error {
 		}
 	}
 	fmt.Fprintf(a.stderr, "cotalctl: an instance that reads %s admits it within a second\n", show.Path(c.Logins))
+	switch {
+	case path == "-":
+	case c.As == "emitter":
+		a.next("cotalctl aep hook claude-code --settings --token-file %s", show.Arg(path))
+	default:
+		a.next("cotalctl aep tail --token-file %s", show.Arg(path))
+	}
 	return nil
 }
 

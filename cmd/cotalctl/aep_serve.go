@@ -43,9 +43,9 @@ type aepServeCmd struct {
 
 	Space string `help:"Space. Default: the logins file's, else the directory's only one, else main." placeholder:"NAME"`
 	dirFlag
-	Broker string `xor:"broker" help:"Address of the broker in this process. Default: 127.0.0.1:4222, else any free port." placeholder:"HOST:PORT"`
-	Server string `xor:"broker" help:"Server URLs. Default: the broker that runs on the directory, else one in this process." placeholder:"URL[,URL…]"`
-	Keys   string `help:"Sign with the keys from callout provision, and need no directory." placeholder:"FILE"`
+	Broker string `group:"Connection:" xor:"broker" help:"Address of the broker in this process. Default: 127.0.0.1:4222, else any free port." placeholder:"HOST:PORT"`
+	Server string `group:"Connection:" xor:"broker" help:"Server URLs. Default: the broker that runs on the directory, else one in this process." placeholder:"URL[,URL…]"`
+	Keys   string `group:"Connection:" help:"Sign with the keys from callout provision, and need no directory." placeholder:"FILE"`
 	tlsFlags
 }
 
@@ -178,7 +178,7 @@ func (c *aepServeCmd) suggest(a *app, url string) {
 	if a.given["listen"] || c.Cert != "" {
 		at = " --url " + url
 	}
-	fmt.Fprintf(a.stderr, "Next:\n  cotalctl aep emit%[1]s --token-file %[3]s --type session.started --session s1\n"+
-		"  cotalctl aep tail%[1]s --token-file %[2]s --all\n"+
-		"The page at %[4]s asks for the token in %[2]s.\n", at, show.Path(admin), show.Path(agent), cmp.Or(c.PublicURL, url))
+	a.next("cotalctl aep emit%s --token-file %s --type session.started --session s1", at, show.Arg(agent))
+	a.next("cotalctl aep tail%s --token-file %s --all", at, show.Arg(admin))
+	a.next("open %s, which asks for the token in %s", cmp.Or(c.PublicURL, url), show.Path(admin))
 }

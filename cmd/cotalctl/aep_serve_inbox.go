@@ -13,9 +13,9 @@ import (
 
 // aepInboxFlags are the flags of aep serve for dangers and calls.
 type aepInboxFlags struct {
-	Dangerous []string `help:"A request that has one of these names is dangerous." placeholder:"NAME"`
-	Calls     string   `type:"path" help:"Call the people in this file by webhooks when a request waits." placeholder:"FILE"`
-	PublicURL string   `name:"public-url" help:"Address of the page, for the link in a call and at the start." placeholder:"URL"`
+	Dangerous []string `group:"Requests to people:" help:"A request that has one of these names is dangerous." placeholder:"NAME"`
+	Calls     string   `group:"Requests to people:" type:"path" help:"Call the people in this file by webhooks when a request waits." placeholder:"FILE"`
+	PublicURL string   `group:"Requests to people:" name:"public-url" help:"Address of the page, for the link in a call and at the start." placeholder:"URL"`
 }
 
 func (f aepInboxFlags) configure(config *aepd.Config) error {

@@ -8,8 +8,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/space"
 )
 
 type applyCmd struct {
@@ -19,7 +21,7 @@ type applyCmd struct {
 	Out      string   `default:"creds" help:"Directory for the credentials of the listed users." placeholder:"DIR"`
 	Renew    []string `help:"Replace the credential of a listed user, or of all of a profile (with --force also the revoked ones); repeatable." placeholder:"NAME"`
 	Adopt    []string `help:"Take over a declared stream or bucket that this policy did not make; repeatable." placeholder:"NAME"`
-	Creds    string   `type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
+	Creds    string   `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
 	Previous bool     `help:"Return to the policy that the last change replaced."`
 	planFlags
 	dirFlag
@@ -57,7 +59,27 @@ func (c *applyCmd) Run(a *app) error {
 	if plan != nil && c.json() {
 		return errors.Join(err, writeJSON(a.stdout, plan))
 	}
+	if err == nil && plan.Pending() && !c.Plan {
+		c.suggest(a, req.Policy)
+	}
 	return err
+}
+
+// suggest names the step after a change. Only a space directory mints single credentials.
+func (c *applyCmd) suggest(a *app, policy *contract.Contract) {
+	profiles := contract.DeclaredProfiles(policy)
+	switch {
+	case c.Conf != "":
+		a.next("cotalctl audit %s", show.Arg(c.Conf))
+	case len(policy.Users) > 0:
+		a.next("cotalctl users %s%s", show.Arg(c.Out), a.repeat("dir"))
+	case c.Nsc == "" && len(profiles) > 0:
+		where := a.repeat("dir")
+		if spaces, _ := space.SpacesIn(c.Dir); len(spaces) > 1 {
+			where += " --space " + policy.Name
+		}
+		a.next("cotalctl %s%s", mintCommand(policy.Profiles[profiles[0]]), where)
+	}
 }
 
 // attempt makes a plan and, unless the request is PlanOnly, applies it. confirmed is the plan that the user agreed to, if any.

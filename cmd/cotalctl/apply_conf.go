@@ -13,11 +13,11 @@ import (
 )
 
 type confFlags struct {
-	Conf       string        `help:"Apply to this nats-server configuration, which uses no JWTs." placeholder:"FILE"`
-	Account    string        `help:"With --conf: the account that takes the users, where there are several." placeholder:"NAME"`
-	AdoptLogin []string      `sep:"none" help:"With --conf: take over a login with its password; repeatable." placeholder:"LOGIN[=USER]"`
-	Without    []string      `help:"With --conf: give up max_payload, max_subscriptions, source_networks or expires." placeholder:"KEY"`
-	Wait       time.Duration `default:"1m" help:"With --conf: longest wait for you to reload the servers." placeholder:"DURATION"`
+	Conf       string        `group:"Other targets:" help:"Apply to this nats-server configuration, which uses no JWTs." placeholder:"FILE"`
+	Account    string        `group:"Other targets:" help:"With --conf: the account that takes the users, where there are several." placeholder:"NAME"`
+	AdoptLogin []string      `group:"Other targets:" sep:"none" help:"With --conf: take over a login with its password; repeatable." placeholder:"LOGIN[=USER]"`
+	Without    []string      `group:"Other targets:" help:"With --conf: give up max_payload, max_subscriptions, source_networks or expires." placeholder:"KEY"`
+	Wait       time.Duration `group:"Other targets:" default:"1m" help:"With --conf: longest wait for you to reload the servers." placeholder:"DURATION"`
 }
 
 func (c *applyCmd) confTarget(*app) (target.Target, error) {

@@ -8,9 +8,9 @@ import (
 )
 
 type nscFlags struct {
-	Nsc      string `help:"Apply to this account of an nsc store." placeholder:"[OPERATOR/]ACCOUNT"`
-	NscStore string `type:"path" help:"With --nsc: directory of the operators. Default: the one that nsc uses." placeholder:"DIR"`
-	NscKeys  string `type:"path" help:"With --nsc: key store. Default: the one that nsc uses." placeholder:"DIR"`
+	Nsc      string `group:"Other targets:" help:"Apply to this account of an nsc store." placeholder:"[OPERATOR/]ACCOUNT"`
+	NscStore string `group:"Other targets:" type:"path" help:"With --nsc: directory of the operators. Default: the one that nsc uses." placeholder:"DIR"`
+	NscKeys  string `group:"Other targets:" type:"path" help:"With --nsc: key store. Default: the one that nsc uses." placeholder:"DIR"`
 }
 
 func (c *applyCmd) nscTarget(*app) (target.Target, error) { return c.findStore() }

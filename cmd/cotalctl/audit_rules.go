@@ -12,9 +12,9 @@ import (
 
 // ruleFlags choose the rules in Rego of an audit.
 type ruleFlags struct {
-	Rules      []string `help:"Directory of your own Rego rules to run too; repeatable. The name builtin adds nothing." placeholder:"DIR" sep:"none"`
-	TestRules  bool     `help:"Run the tests of the rules (*_test.rego), and judge nothing."`
-	PrintInput bool     `help:"Print the document that rules judge, and judge nothing by them."`
+	Rules      []string `group:"Your own rules:" help:"Directory of your own Rego rules to run too; repeatable. The name builtin adds nothing." placeholder:"DIR" sep:"none"`
+	TestRules  bool     `group:"Your own rules:" help:"Run the tests of the rules (*_test.rego), and judge nothing."`
+	PrintInput bool     `group:"Your own rules:" help:"Print the document that rules judge, and judge nothing by them."`
 }
 
 // dirs returns the directories of --rules. It drops "builtin" with a notice.

@@ -19,7 +19,7 @@ type batchCmd struct {
 	File        string `arg:"" help:"File of JSON lines; - is standard input, which is answered as it comes."`
 	Plan        bool   `help:"Print what would change and change nothing."`
 	StopOnError bool   `help:"Do one line after the other, and none after the first that fails or is refused."`
-	Creds       string `type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
+	Creds       string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	dirFlag
 	serverFlags
 	fitFlags

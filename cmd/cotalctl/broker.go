@@ -20,8 +20,8 @@ import (
 )
 
 type brokerCmd struct {
-	Run    brokerRunCmd    `cmd:"" help:"Run the broker of a space directory in the foreground, until SIGTERM."`
-	Config brokerConfigCmd `cmd:"" help:"Print a configuration that a stock nats-server runs unchanged."`
+	Run    brokerRunCmd    `cmd:"" next:"mint,doctor" help:"Run the broker of a space directory in the foreground, until SIGTERM."`
+	Config brokerConfigCmd `cmd:"" next:"doctor" help:"Print a configuration that a stock nats-server runs unchanged."`
 }
 
 // brokerFlags say which directory the broker runs on, and where it listens.
@@ -145,7 +145,7 @@ type brokerConfigCmd struct {
 
 // Help is the example under the flags.
 func (brokerConfigCmd) Help() string {
-	return examples("cotalctl broker config --listen 0.0.0.0:4222 > nats.conf") + "\n\n" +
+	return examplesInSpace("cotalctl broker config --listen 0.0.0.0:4222 > nats.conf") + "\n\n" +
 		"nats-server -c nats.conf runs a server on it. The keys stay in the space directory, also with --store. " +
 		"Other commands need --server URL for a server that runs elsewhere or with --store."
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"sync"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/setup"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
@@ -25,10 +27,10 @@ type calloutProvisionCmd struct {
 	Rotate bool   `help:"Replace all keys of the service, after a leak or a loss. Clients keep their sentinel."`
 	planFlags
 	nscFlags
-	Conf        string `help:"Print what to add to this nats-server configuration, which uses no JWTs." placeholder:"FILE"`
-	Account     string `help:"With --conf: the account that takes the logins, where there are several." placeholder:"NAME"`
-	Write       bool   `help:"With --conf: edit the configuration instead of printing."`
-	Creds       string `type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
+	Conf        string `group:"Other targets:" help:"Print what to add to this nats-server configuration, which uses no JWTs." placeholder:"FILE"`
+	Account     string `group:"Other targets:" help:"With --conf: the account that takes the logins, where there are several." placeholder:"NAME"`
+	Write       bool   `group:"Other targets:" help:"With --conf: edit the configuration instead of printing."`
+	Creds       string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
 	Servers     uint16 `help:"Servers that must answer." placeholder:"N"`
 	serverFlags `set:"or_servers=; those that the store or configuration names"`
 
@@ -64,6 +66,16 @@ func (c *calloutProvisionCmd) Run(a *app) error {
 	}
 	if plan != nil && c.json() {
 		return errors.Join(err, writeJSON(a.stdout, plan))
+	}
+	if err == nil && plan.Applied {
+		serve := "cotalctl callout serve " + show.Arg(c.Logins) + a.repeat("contract", "topology", "space") + a.reach()
+		if a.given["out"] {
+			serve += " --keys " + show.Arg(filepath.Join(c.Out, keys.KeysFile))
+		}
+		if !a.given["server"] && c.Conf+c.Nsc != "" {
+			serve += " --server URL"
+		}
+		a.next("%s", serve)
 	}
 	return err
 }
@@ -140,13 +152,13 @@ func (c *calloutProvisionCmd) attempt(a *app, into setup.Target, req setup.Reque
 		err = cmp.Or(c.mintReader(a, plan), err)
 	}
 	if !c.json() && (err == nil || len(plan.Servers) > 0) {
-		printLines(a.stdout, plan.Outcome(c.next(plan))...)
+		printLines(a.stdout, plan.Outcome(c.noServer(plan))...)
 	}
 	return plan, err
 }
 
-// next says how a server gets the callout.
-func (c *calloutProvisionCmd) next(plan *setup.Plan) string {
+// noServer says how a server gets the callout.
+func (c *calloutProvisionCmd) noServer(plan *setup.Plan) string {
 	switch {
 	case len(plan.Settings) > 0:
 		return "make these edits, then restart the server"

@@ -25,7 +25,7 @@ type calloutServeCmd struct {
 	loginsFlags
 	Keys    string        `default:"callout/keys.json" help:"Keys from callout provision. Default: ${default}." placeholder:"FILE"`
 	Reader  string        `name:"reader-creds" aliases:"reader" help:"Credential that reads the rows under must. Default: reader.creds beside the keys." placeholder:"FILE"`
-	Server  string        `help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
+	Server  string        `group:"Connection:" help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
 	Metrics string        `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Workers int           `default:"64" help:"Logins that are decided at once. Default: ${default}." placeholder:"N"`
 	Queue   int           `default:"1024" help:"Logins that may wait for a worker. Default: ${default}." placeholder:"N"`

@@ -28,8 +28,8 @@ type calloutVerifyCmd struct {
 	loginsFlags
 	Keys       string   `type:"path" default:"callout/keys.json" help:"The service's keys. Default: callout/keys.json." placeholder:"FILE"`
 	Sentinel   string   `type:"path" help:"Credential of the clients. Default: sentinel.creds beside the keys." placeholder:"FILE"`
-	Server     string   `help:"Server URLs, which may hold a system user. Default: the directory's broker." placeholder:"URL[,URL…]"`
-	Creds      string   `type:"path" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
+	Server     string   `group:"Connection:" help:"Server URLs, which may hold a system user. Default: the directory's broker." placeholder:"URL[,URL…]"`
+	Creds      string   `group:"Connection:" type:"path" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
 	Conf       []string `sep:"none" help:"Configuration file of a server; repeatable." placeholder:"FILE"`
 	TokenFile  string   `help:"A valid token, to try a login and measure the login rate; - is standard input." placeholder:"FILE"`
 	TokenBytes int      `default:"2048" help:"Longest token that must fit. Default: 2048." placeholder:"N"`

@@ -2,16 +2,16 @@ package main
 
 type cbqsCmd struct {
 	// One command a line, in the order in which a newcomer needs them.
-	Serve    cbqsServeCmd    `cmd:"" help:"Run a provider's broker, or all that is needed for trying out."`
+	Serve    cbqsServeCmd    `cmd:"" next:"cbqs stream create" help:"Run a provider's broker, or all that is needed for trying out."`
 	Stream   cbqsStreamCmd   `cmd:"" help:"Create, show, fund or close a stream, or revoke its grants."`
 	Grant    cbqsGrantCmd    `cmd:"" help:"Sign a grant for a stream, or say what one allows."`
-	Append   cbqsAppendCmd   `cmd:"" help:"Store records in a stream, and print their sequences."`
-	Consume  cbqsConsumeCmd  `cmd:"" help:"Print the records of a stream, or work on those of a group."`
-	Verify   cbqsVerifyCmd   `cmd:"" help:"Check a stream's receipts and records, and say who is to blame for a fault."`
+	Append   cbqsAppendCmd   `cmd:"" next:"cbqs consume,cbqs verify" help:"Store records in a stream, and print their sequences."`
+	Consume  cbqsConsumeCmd  `cmd:"" next:"cbqs verify,cbqs group create" help:"Print the records of a stream, or work on those of a group."`
+	Verify   cbqsVerifyCmd   `cmd:"" next:"cbqs consume" help:"Check a stream's receipts and records, and say who is to blame for a fault."`
 	Lane     cbqsLaneCmd     `cmd:"" help:"Create, close or list the lanes of a stream."`
 	Group    cbqsGroupCmd    `cmd:"" help:"Create, show, change or delete a consumer group."`
 	Settings cbqsSettingsCmd `cmd:"" help:"Show or change how much a stream keeps, and its rates."`
-	Creds    cbqsCredsCmd    `cmd:"" help:"Turn a grant into a NATS credential, for clients that speak plain NATS."`
+	Creds    cbqsCredsCmd    `cmd:"" next:"cbqs grant show,cbqs consume" help:"Turn a grant into a NATS credential, for clients that speak plain NATS."`
 	Key      cbqsKeyCmd      `cmd:"" help:"Make a private key, or print its public key."`
-	Demo     cbqsDemoCmd     `cmd:"" help:"Show it all at work, in a temporary folder."`
+	Demo     cbqsDemoCmd     `cmd:"" next:"cbqs serve" help:"Show it all at work, in a temporary folder."`
 }

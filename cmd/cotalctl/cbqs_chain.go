@@ -131,8 +131,8 @@ func (a *app) submitCBQS(remote *refchain.Remote, stream cbqs.ID, sender cbqs.Ad
 	return change, nil
 }
 
-// finish prints a change. It says done only if the change is in force.
-func (f cbqsSubmitFlags) finish(a *app, change *cbqsChange, done string) (err error) {
+// finish prints a change. It prints done, and the next step if there is one, only if the change is in force.
+func (f cbqsSubmitFlags) finish(a *app, change *cbqsChange, done, next string) (err error) {
 	switch {
 	case f.json():
 		err = writeJSON(a.stdout, change)
@@ -146,6 +146,9 @@ func (f cbqsSubmitFlags) finish(a *app, change *cbqsChange, done string) (err er
 		return err
 	case change.Submitted:
 		fmt.Fprintln(a.stderr, "cotalctl: "+done)
+		if next != "" {
+			a.next("%s", next)
+		}
 	case f.Print:
 		fmt.Fprintln(a.stderr, "cotalctl: nothing was submitted; a wallet signs and sends each instruction, in this order")
 	default:

@@ -16,7 +16,7 @@ import (
 type cbqsSessionFlags struct {
 	cbqsHolderFlags
 	cbqsDialFlags
-	Timeout waitFlag `default:"30s" help:"Longest wait for one answer. Default: 30s." placeholder:"DURATION"`
+	Timeout waitFlag `group:"Connection:" default:"30s" help:"Longest wait for one answer. Default: 30s." placeholder:"DURATION"`
 }
 
 // A cbqsHolder is the session of a command.

@@ -67,9 +67,9 @@ func (c *cbqsCredsCmd) Run(a *app) error {
 	fmt.Fprintf(a.stderr, "cotalctl: wrote %s for user %s, valid from %s to %s\n", out, claims.Subject,
 		time.Unix(claims.NotBefore, 0).UTC().Format(time.RFC3339), time.Unix(claims.Expires, 0).UTC().Format(time.RFC3339))
 	if c.Key == "" {
-		fmt.Fprintf(a.stderr, "cotalctl: next, the holder adds its key: cotalctl cbqs creds --jwt %s --key holder.key\n", out)
+		a.next("the holder adds its key with cotalctl cbqs creds --jwt %s --key holder.key", out)
 	} else {
-		fmt.Fprintf(a.stderr, "cotalctl: next: nats -s %s --creds %s --inbox-prefix $CBQS_INBOX request $CBQS_DO.append.0 hello\n", c.server(a), out)
+		a.next("nats -s %s --creds %s --inbox-prefix $CBQS_INBOX request $CBQS_DO.append.0 hello", c.server(a), out)
 	}
 	_, err = fmt.Fprintf(a.stdout, "CBQS_DO=%s\nCBQS_LIVE=%s\nCBQS_INBOX=%s\n", prefixes.Do, prefixes.Live, prefixes.Inbox)
 	return err

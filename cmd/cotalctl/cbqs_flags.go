@@ -94,9 +94,9 @@ func (f cbqsChainFlag) location() (string, error) {
 // cbqsDialFlags reach a stream's provider.
 type cbqsDialFlags struct {
 	cbqsChainFlag
-	Endpoint      string `name:"url" aliases:"endpoint" help:"The provider's wss:// endpoint. Default: those on the chain." placeholder:"URL"`
-	CA            string `name:"tlsca" aliases:"ca" type:"path" help:"CA certificates that the provider is checked against. Default: that of cbqs.json, else the system's." placeholder:"FILE"`
-	AllowLoopback bool   `help:"Admit a provider on this machine. Default: as in cbqs.json."`
+	Endpoint      string `group:"Connection:" name:"url" aliases:"endpoint" help:"The provider's wss:// endpoint. Default: those on the chain." placeholder:"URL"`
+	CA            string `group:"Connection:" name:"tlsca" aliases:"ca" type:"path" help:"CA certificates that the provider is checked against. Default: that of cbqs.json, else the system's." placeholder:"FILE"`
+	AllowLoopback bool   `group:"Connection:" help:"Admit a provider on this machine. Default: as in cbqs.json."`
 }
 
 func (f cbqsDialFlags) policy() (dial.Policy, error) {

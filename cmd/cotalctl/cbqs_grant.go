@@ -18,8 +18,8 @@ import (
 )
 
 type cbqsGrantCmd struct {
-	Sign cbqsGrantSignCmd `cmd:"" default:"withargs" help:"Sign a grant with the stream's admin key. The word sign may be left out."`
-	Show cbqsGrantShowCmd `cmd:"" help:"Say what a grant allows, and check it against the chain."`
+	Sign cbqsGrantSignCmd `cmd:"" default:"withargs" next:"cbqs append,cbqs consume,cbqs creds" help:"Sign a grant with the stream's admin key. The word sign may be left out."`
+	Show cbqsGrantShowCmd `cmd:"" next:"cbqs append,cbqs consume" help:"Say what a grant allows, and check it against the chain."`
 }
 
 func (cbqsGrantCmd) Help() string {
@@ -179,7 +179,8 @@ func (c *cbqsGrantSignCmd) notes(a *app, g *cbqs.Grant, s *cbqs.Snapshot) {
 	if c.Holder != nil {
 		next = "send it to the holder"
 	}
-	fmt.Fprintf(a.stderr, "cotalctl: wrote the grant %s; next: %s\n", show.Path(c.Out), next)
+	fmt.Fprintf(a.stderr, "cotalctl: wrote the grant %s\n", show.Path(c.Out))
+	a.next("%s", next)
 }
 
 type cbqsVerb struct {

@@ -10,10 +10,10 @@ import (
 )
 
 type cbqsGroupCmd struct {
-	Create cbqsGroupCreateCmd `cmd:"" help:"Create a consumer group on a lane, and print its id."`
-	Show   cbqsGroupShowCmd   `cmd:"" help:"Print the configuration of a group."`
-	Update cbqsGroupUpdateCmd `cmd:"" help:"Change the configuration of a group."`
-	Delete cbqsGroupDeleteCmd `cmd:"" help:"Delete a group with its leases and subscriptions."`
+	Create cbqsGroupCreateCmd `cmd:"" next:"cbqs consume" help:"Create a consumer group on a lane, and print its id."`
+	Show   cbqsGroupShowCmd   `cmd:"" next:"cbqs group update,cbqs consume" help:"Print the configuration of a group."`
+	Update cbqsGroupUpdateCmd `cmd:"" next:"cbqs consume" help:"Change the configuration of a group."`
+	Delete cbqsGroupDeleteCmd `cmd:"" next:"cbqs group create" help:"Delete a group with its leases and subscriptions."`
 }
 
 type cbqsGroupLaneFlag struct {
@@ -72,7 +72,7 @@ func (c *cbqsGroupCreateCmd) Run(a *app) error {
 			created, err := cbqsAsk[*cbqs.GroupCreated](h, &cbqs.CreateGroup{Config: g})
 			if err == nil {
 				fmt.Fprintln(a.stdout, created.GroupID)
-				h.note("next: cotalctl cbqs consume --lane %d --group %d", g.LaneID, created.GroupID)
+				a.next("cotalctl cbqs consume --lane %d --group %d", g.LaneID, created.GroupID)
 			}
 			return err
 		})

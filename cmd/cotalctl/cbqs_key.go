@@ -13,8 +13,8 @@ import (
 )
 
 type cbqsKeyCmd struct {
-	New  cbqsKeyNewCmd  `cmd:"" help:"Write a new private key, and print its public key."`
-	Show cbqsKeyShowCmd `cmd:"" help:"Print the public key of a private key."`
+	New  cbqsKeyNewCmd  `cmd:"" next:"cbqs grant,cbqs stream create" help:"Write a new private key, and print its public key."`
+	Show cbqsKeyShowCmd `cmd:"" next:"cbqs grant" help:"Print the public key of a private key."`
 }
 
 type cbqsKeyArgs struct {

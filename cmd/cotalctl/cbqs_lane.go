@@ -9,9 +9,9 @@ import (
 )
 
 type cbqsLaneCmd struct {
-	Create cbqsLaneCreateCmd `cmd:"" help:"Create a lane, and print its id."`
-	Close  cbqsLaneCloseCmd  `cmd:"" help:"End the appends to a lane, for good."`
-	List   cbqsLaneListCmd   `cmd:"" help:"List the created lanes that the grant admits."`
+	Create cbqsLaneCreateCmd `cmd:"" next:"cbqs append,cbqs grant" help:"Create a lane, and print its id."`
+	Close  cbqsLaneCloseCmd  `cmd:"" next:"cbqs lane list" help:"End the appends to a lane, for good."`
+	List   cbqsLaneListCmd   `cmd:"" next:"cbqs lane create,cbqs consume" help:"List the created lanes that the grant admits."`
 }
 
 type cbqsLaneCreateCmd struct{ cbqsSessionFlags }
@@ -25,6 +25,7 @@ func (c *cbqsLaneCreateCmd) Run(a *app) error {
 		created, err := cbqsAsk[*cbqs.LaneCreated](h, &cbqs.CreateLane{})
 		if err == nil {
 			fmt.Fprintln(a.stdout, created.LaneID)
+			a.next("cotalctl cbqs append hello --lane %d%s", created.LaneID, a.repeat("grant", "key"))
 		}
 		return err
 	})

@@ -38,12 +38,12 @@ type cbqsServeCmd struct {
 
 	Space string `help:"Space. Default: the directory's only one, else main." placeholder:"NAME"`
 	dirFlag
-	Broker      string `xor:"broker" help:"Address of the NATS server in this process. Default: 127.0.0.1:4222, else any free port." placeholder:"HOST:PORT"`
-	Server      string `xor:"broker" help:"Server URLs. Default: the server that runs on the directory, else one in this process." placeholder:"URL[,URL…]"`
-	Creds       string `type:"path" help:"Credential of the profile plugin in the account store; no directory is needed then." placeholder:"FILE"`
-	FrontCreds  string `type:"path" help:"With --creds: the same in the account front, for native clients." placeholder:"FILE"`
-	DoctorCreds string `type:"path" xor:"doctor" help:"With --creds: the doctor's credential, to ask the servers whether they sync." placeholder:"FILE"`
-	SkipDoctor  string `xor:"doctor" help:"Do not ask the servers whether they sync; the reason goes into the log." placeholder:"REASON"`
+	Broker      string `group:"Connection:" xor:"broker" help:"Address of the NATS server in this process. Default: 127.0.0.1:4222, else any free port." placeholder:"HOST:PORT"`
+	Server      string `group:"Connection:" xor:"broker" help:"Server URLs. Default: the server that runs on the directory, else one in this process." placeholder:"URL[,URL…]"`
+	Creds       string `group:"Connection:" type:"path" help:"Credential of the profile plugin in the account store; no directory is needed then." placeholder:"FILE"`
+	FrontCreds  string `group:"Connection:" type:"path" help:"With --creds: the same in the account front, for native clients." placeholder:"FILE"`
+	DoctorCreds string `group:"Connection:" type:"path" xor:"doctor" help:"With --creds: the doctor's credential, to ask the servers whether they sync." placeholder:"FILE"`
+	SkipDoctor  string `group:"Connection:" xor:"doctor" help:"Do not ask the servers whether they sync; the reason goes into the log." placeholder:"REASON"`
 	tlsFlags
 
 	started func() // the folder's other commands may go on

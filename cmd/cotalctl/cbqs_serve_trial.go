@@ -156,6 +156,6 @@ func (s *cbqsSite) provide(config *cbqsd.Config, endpoint string) error {
 // suggest names the next command, until the folder has a stream.
 func (s *cbqsSite) suggest() {
 	if d, err := readCBQSDefaults(); err == nil && d.Stream == (cbqs.ID{}) {
-		fmt.Fprint(s.app.stderr, "Next, in another terminal in this folder:\n  cotalctl cbqs stream create\n")
+		s.app.next("in another terminal in this folder, run cotalctl cbqs stream create")
 	}
 }

@@ -10,8 +10,8 @@ import (
 )
 
 type cbqsSettingsCmd struct {
-	Show cbqsSettingsShowCmd `cmd:"" help:"Print the stream's settings, and the ceilings of its groups."`
-	Set  cbqsSettingsSetCmd  `cmd:"" help:"Change some of the stream's settings."`
+	Show cbqsSettingsShowCmd `cmd:"" next:"cbqs settings set" help:"Print the stream's settings, and the ceilings of its groups."`
+	Set  cbqsSettingsSetCmd  `cmd:"" next:"cbqs settings show" help:"Change some of the stream's settings."`
 }
 
 type cbqsSettingsShowCmd struct {

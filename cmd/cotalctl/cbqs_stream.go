@@ -15,11 +15,11 @@ import (
 )
 
 type cbqsStreamCmd struct {
-	Create cbqsStreamCreateCmd `cmd:"" help:"Make a stream at a provider, and print its id."`
-	Show   cbqsStreamShowCmd   `cmd:"" help:"Print what the chain says about a stream."`
-	Revoke cbqsStreamRevokeCmd `cmd:"" help:"Revoke all grants of a stream, and perhaps replace its admin key."`
-	Close  cbqsStreamCloseCmd  `cmd:"" help:"End a stream for good."`
-	Topup  cbqsStreamTopupCmd  `cmd:"" help:"Pay into the account that a stream's rent comes from."`
+	Create cbqsStreamCreateCmd `cmd:"" next:"cbqs grant" help:"Make a stream at a provider, and print its id."`
+	Show   cbqsStreamShowCmd   `cmd:"" next:"cbqs stream topup,cbqs grant" help:"Print what the chain says about a stream."`
+	Revoke cbqsStreamRevokeCmd `cmd:"" next:"cbqs grant" help:"Revoke all grants of a stream, and perhaps replace its admin key."`
+	Close  cbqsStreamCloseCmd  `cmd:"" next:"cbqs stream show" help:"End a stream for good."`
+	Topup  cbqsStreamTopupCmd  `cmd:"" next:"cbqs stream show" help:"Pay into the account that a stream's rent comes from."`
 }
 
 type cbqsStreamCreateCmd struct {
@@ -70,7 +70,7 @@ func (c *cbqsStreamCreateCmd) Run(a *app) error {
 	if change.Submitted && c.remember(change.Stream) {
 		next = "cotalctl cbqs grant"
 	}
-	return c.finish(a, change, "created the stream on the reference chain; next: "+next)
+	return c.finish(a, change, "created the stream on the reference chain", next)
 }
 
 // complete takes from a reference chain what the flags leave out.
@@ -118,11 +118,12 @@ func (cbqsStreamRevokeCmd) Help() string {
 }
 
 func (c *cbqsStreamRevokeCmd) Run(a *app) error {
-	done := "revoked all grants on the reference chain; the provider ends their sessions when it next reads it; next: cotalctl cbqs grant"
+	const done = "revoked all grants on the reference chain; the provider ends their sessions when it next reads it"
+	next := "cotalctl cbqs grant"
 	if c.Admin != nil {
-		done += " --key FILE, with the new admin key"
+		next += " --key FILE, with the new admin key"
 	}
-	return c.asOwner(a, c.cbqsStreamFlags, done, func(id cbqs.ID) cbqs.Instruction {
+	return c.asOwner(a, c.cbqsStreamFlags, done, next, func(id cbqs.ID) cbqs.Instruction {
 		return &cbqs.UpdateStream{StreamID: id, AdminKey: (*cbqs.Key)(c.Admin), BumpAuthorizationGeneration: true}
 	})
 }
@@ -138,13 +139,13 @@ func (cbqsStreamCloseCmd) Help() string {
 }
 
 func (c *cbqsStreamCloseCmd) Run(a *app) error {
-	return c.asOwner(a, c.cbqsStreamFlags, "closed the stream on the reference chain", func(id cbqs.ID) cbqs.Instruction {
+	return c.asOwner(a, c.cbqsStreamFlags, "closed the stream on the reference chain", "", func(id cbqs.ID) cbqs.Instruction {
 		return &cbqs.CloseStream{StreamID: id}
 	})
 }
 
 // asOwner changes an active stream. With --print it reads no chain, so that an owner can revoke while its node is away.
-func (f cbqsSubmitFlags) asOwner(a *app, of cbqsStreamFlags, done string, instruction func(cbqs.ID) cbqs.Instruction) error {
+func (f cbqsSubmitFlags) asOwner(a *app, of cbqsStreamFlags, done, next string, instruction func(cbqs.ID) cbqs.Instruction) error {
 	id, err := of.streamID()
 	if err != nil {
 		return err
@@ -167,7 +168,7 @@ func (f cbqsSubmitFlags) asOwner(a *app, of cbqsStreamFlags, done string, instru
 	if err != nil {
 		return err
 	}
-	return f.finish(a, change, done)
+	return f.finish(a, change, done, next)
 }
 
 type cbqsStreamTopupCmd struct {
@@ -195,7 +196,7 @@ func (c *cbqsStreamTopupCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	return c.finish(a, change, fmt.Sprintf("paid %s into the stream's account on the reference chain", c.Amount))
+	return c.finish(a, change, fmt.Sprintf("paid %s into the stream's account on the reference chain", c.Amount), "")
 }
 
 type cbqsStreamShowCmd struct {

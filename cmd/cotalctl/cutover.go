@@ -17,9 +17,9 @@ import (
 )
 
 type cutoverCmd struct {
-	Check  cutoverCheckCmd  `cmd:"" help:"Show what old credentials can still publish or subscribe to after the cut."`
-	Plan   cutoverPlanCmd   `cmd:"" help:"List what to delete, provision, revoke and mint; afterwards verify the revocation on every server."`
-	Delete cutoverDeleteCmd `cmd:"" help:"Delete the old durables that are in the way of a cut in place."`
+	Check  cutoverCheckCmd  `cmd:"" next:"cutover plan" help:"Show what old credentials can still publish or subscribe to after the cut."`
+	Plan   cutoverPlanCmd   `cmd:"" next:"cutover delete,provision space" help:"List what to delete, provision, revoke and mint; afterwards verify the revocation on every server."`
+	Delete cutoverDeleteCmd `cmd:"" next:"provision space,cutover plan" help:"Delete the old durables that are in the way of a cut in place."`
 }
 
 // cutFlags name the space after the cut.
@@ -39,15 +39,15 @@ type cutoverCheckCmd struct {
 	Topology string   `help:"Topology of the new space. Default: the one that it has or would get." placeholder:"NAME"`
 	Verbose  bool     `short:"v" help:"List every overlap with its witness."`
 	Live     bool     `help:"Ask running servers instead of a broker of its own. Nothing is delivered or stored."`
-	Server   string   `help:"With --live: the servers to ask. Default: the directory's." placeholder:"URL[,URL…]"`
-	Timeout  waitFlag `default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
+	Server   string   `group:"Connection:" help:"With --live: the servers to ask. Default: the directory's." placeholder:"URL[,URL…]"`
+	Timeout  waitFlag `group:"Connection:" default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
 	tlsFlags
 	outputFlag
 }
 
 // Help is the example under the flags.
 func (cutoverCheckCmd) Help() string {
-	return examples("cotalctl cutover check alice.creds") + "\n\n" +
+	return examplesInSpace("cotalctl cutover check alice.creds") + "\n\n" +
 		"Exit code 3 if a credential is unknown, or an old one reaches a plane or a host-only store. See cotalctl explain cutover."
 }
 

@@ -14,8 +14,8 @@ const exampleOldSpace = "cotalctl provision space main --contract cotal-v0.3 --d
 
 // cutServerFlags are serverFlags without --offline: a cut needs the servers.
 type cutServerFlags struct {
-	Server  string   `help:"Server URLs. Default: the broker that runs on the directory, else an embedded one." placeholder:"URL[,URL…]"`
-	Timeout waitFlag `default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
+	Server  string   `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one." placeholder:"URL[,URL…]"`
+	Timeout waitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
 	tlsFlags
 }
 

@@ -7,16 +7,16 @@ import (
 )
 
 type deprovisionCmd struct {
-	Principal deprovisionPrincipalCmd `cmd:"" help:"Remove exactly the durables and records of one principal."`
-	Endpoint  deprovisionEndpointCmd  `cmd:"" help:"Remove exactly the durables of one endpoint."`
-	Scoped    deprovisionScopedCmd    `cmd:"" help:"Remove a scoped signing key, which disconnects its users."`
+	Principal deprovisionPrincipalCmd `cmd:"" next:"revoke" help:"Remove exactly the durables and records of one principal."`
+	Endpoint  deprovisionEndpointCmd  `cmd:"" next:"revoke" help:"Remove exactly the durables of one endpoint."`
+	Scoped    deprovisionScopedCmd    `cmd:"" next:"provision scoped" help:"Remove a scoped signing key, which disconnects its users."`
 }
 
 type deprovisionPrincipalCmd struct{ holderFlags }
 
 // Help is the example under the flags.
 func (deprovisionPrincipalCmd) Help() string {
-	return examples("cotalctl deprovision principal "+exampleAgent+" --plan") + "\n\n" +
+	return examplesInSpace("cotalctl deprovision principal "+exampleAgent+" --plan") + "\n\n" +
 		"Readers are removed as the file names them: give the file that they were provisioned with."
 }
 
@@ -31,7 +31,7 @@ type deprovisionEndpointCmd struct {
 
 // Help is the example under the flags.
 func (deprovisionEndpointCmd) Help() string {
-	return examples(exampleServe, "cotalctl deprovision endpoint -f serve.yaml --plan") + "\n\n" +
+	return examplesInSpace(exampleServe, "cotalctl deprovision endpoint -f serve.yaml --plan") + "\n\n" +
 		"The effects and pool durables are those of all instances: until the endpoint's last one, give --instance-only. " +
 		"Stored facts and work stay."
 }
@@ -72,7 +72,7 @@ type deprovisionScopedCmd struct{ scopedKeyFlags }
 
 // Help is the example under the flags.
 func (deprovisionScopedCmd) Help() string {
-	return examples("cotalctl provision scoped agent", "cotalctl deprovision scoped agent --plan") + "\n\n" +
+	return examplesInSpace("cotalctl provision scoped agent", "cotalctl deprovision scoped agent --plan") + "\n\n" +
 		"Every user of the key is disconnected, and its credentials never work again."
 }
 

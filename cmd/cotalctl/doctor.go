@@ -22,9 +22,9 @@ import (
 )
 
 type doctorCmd struct {
-	Server       string            `help:"Server URLs. Default: the broker that runs on the directory." placeholder:"URL[,URL…]"`
-	Creds        string            `type:"path" help:"System-account credential. Default: the directory's doctor credential." placeholder:"FILE"`
-	Context      string            `help:"Connect as a context of the nats command does; --server and --creds win over it. Default, where neither a directory nor a credential is given: the one that nats would take." placeholder:"NAME|FILE.json"`
+	Server       string            `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory." placeholder:"URL[,URL…]"`
+	Creds        string            `group:"Connection:" type:"path" help:"System-account credential. Default: the directory's doctor credential." placeholder:"FILE"`
+	Context      string            `group:"Connection:" help:"Connect as a context of the nats command does; --server and --creds win over it. Default, where neither a directory nor a credential is given: the one that nats would take." placeholder:"NAME|FILE.json"`
 	Servers      int               `help:"Servers of the cluster that must answer. Default: what two agreeing sources say." placeholder:"N"`
 	Cluster      map[string]int    `help:"Servers of a further cluster." placeholder:"NAME=N"`
 	Space        string            `help:"Space whose contract states the floors. Default: the directory's only one." placeholder:"NAME"`
@@ -32,7 +32,7 @@ type doctorCmd struct {
 	From         string            `type:"path" help:"Judge a snapshot of before; nothing is connected to." placeholder:"FILE"`
 	Watch        bool              `help:"Gather again and again and show what changes, until a signal ends it."`
 	Every        waitFlag          `default:"5s" help:"Interval of --watch, at least 1s." placeholder:"DURATION"`
-	Address      map[string]string `help:"Where a server is reached from here, if not where it says." placeholder:"NAME=HOST:PORT"`
+	Address      map[string]string `group:"Connection:" help:"Where a server is reached from here, if not where it says." placeholder:"NAME=HOST:PORT"`
 	Active       bool              `help:"Also connect to each server with the largest credential, and have a schedule fire in a scratch stream."`
 	ActiveCreds  string            `type:"path" help:"Do it with this credential instead of minting with the space's keys." placeholder:"FILE"`
 	EqualConfig  bool              `help:"Every server is meant to have one and the same configuration file."`
@@ -52,7 +52,7 @@ type doctorOutputFlag struct {
 
 // Help is the example under the flags.
 func (doctorCmd) Help() string {
-	return examples("cotalctl doctor") + "\n\n" +
+	return examplesInSpace("cotalctl doctor") + "\n\n" +
 		"A cluster is named by --server and --creds .cotal/creds/doctor.creds, with --servers for how many must answer. Exit 0 all passed, 3 a check failed, 1 a check could not look."
 }
 

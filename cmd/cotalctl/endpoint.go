@@ -10,15 +10,16 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 type endpointCmd struct {
-	Add      endpointAddCmd      `cmd:"" help:"Register an endpoint, or a further instance of it, and write its credential file."`
-	Show     endpointShowCmd     `cmd:"" help:"Show one endpoint, or all, with commands and instances."`
-	Takeover endpointTakeoverCmd `cmd:"" help:"End all credentials and connections of an instance, and begin its next epoch."`
-	Remove   endpointRemoveCmd   `cmd:"" help:"End one instance for good, or all of an endpoint."`
-	Transfer endpointTransferCmd `cmd:"" help:"Give a domain, such as com.acme, to another owner."`
+	Add      endpointAddCmd      `cmd:"" next:"serve,call" help:"Register an endpoint, or a further instance of it, and write its credential file."`
+	Show     endpointShowCmd     `cmd:"" next:"call,endpoint takeover" help:"Show one endpoint, or all, with commands and instances."`
+	Takeover endpointTakeoverCmd `cmd:"" next:"serve" help:"End all credentials and connections of an instance, and begin its next epoch."`
+	Remove   endpointRemoveCmd   `cmd:"" next:"endpoint show" help:"End one instance for good, or all of an endpoint."`
+	Transfer endpointTransferCmd `cmd:"" next:"endpoint add" help:"Give a domain, such as com.acme, to another owner."`
 }
 
 // instanceFileFlags say whether an instance gets a credential file.
@@ -119,10 +120,13 @@ func printInstance(a *app, out api.Outcome, state string) {
 
 func (f instanceFileFlags) store(a *app, out api.Outcome) error {
 	if _, id, _ := strings.Cut(out.Principal.Principal, "."); f.Out == "" && out.Changed {
-		fmt.Fprintf(a.stderr, "cotalctl: note: unless the manager starts it, it needs a file: cotalctl endpoint add %s --instance %s -o FILE\n",
-			out.Principal.Endpoint, id)
+		a.next("unless the manager starts it, it needs a file: cotalctl endpoint add %s --instance %s -o FILE", out.Principal.Endpoint, id)
 	}
-	return f.issue().store(a, out)
+	if err := f.issue().store(a, out); err != nil || f.Out == "" {
+		return err
+	}
+	a.next("cotalctl serve --creds %s -- PROGRAM", show.Arg(f.Out))
+	return nil
 }
 
 type endpointTakeoverCmd struct {

@@ -28,7 +28,7 @@ type explainCmd struct {
 	InboxPrefix string            `help:"Inbox prefix that the client sets. Default: the one that the user may hear." placeholder:"PREFIX"`
 	borderFlags
 	Live   bool   `help:"Log in with --creds and compare the server's view with the files. The call is not made."`
-	Server string `help:"Server URLs for --live." placeholder:"URL[,URL…]"`
+	Server string `group:"Connection:" help:"Server URLs for --live." placeholder:"URL[,URL…]"`
 	timeoutFlag
 	tlsFlags
 	siteFlags
@@ -37,7 +37,7 @@ type explainCmd struct {
 
 // Help is the example under the flags.
 func (explainCmd) Help() string {
-	return examples("cotalctl explain timeout --tried 'kv get sessions alice.cart'", "cotalctl explain kv get sessions alice.cart",
+	return examplesInSpace("cotalctl explain timeout --tried 'kv get sessions alice.cart'", "cotalctl explain kv get sessions alice.cart",
 		"cotalctl explain alice.creds", "cotalctl explain A001", "cotalctl explain contract-format")
 }
 

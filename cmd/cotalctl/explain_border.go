@@ -19,13 +19,13 @@ import (
 
 // borderFlags ask what a call needs to reach another account or server.
 type borderFlags struct {
-	From      string `help:"Where the call is made: an account, leaf or hub." placeholder:"SIDE"`
-	To        string `help:"Where the call must arrive: another account, hub or leaf." placeholder:"SIDE"`
-	Domain    string `help:"JetStream domain of the hub or leaf that --to names." placeholder:"NAME"`
-	APIPrefix string `name:"api-prefix" help:"Prefix under which --from imports the JetStream API." placeholder:"PREFIX"`
-	Deliver   string `help:"With --from: deliver subject of a push consumer, or delivery prefix of a mirror." placeholder:"SUBJECT"`
-	LongAcks  bool   `help:"With --from: the other JetStream runs with js_ack_fc_v2."`
-	Nsc       bool   `help:"With --from: print nsc commands, not configuration lines."`
+	From      string `group:"Across accounts or a leaf node:" help:"Where the call is made: an account, leaf or hub." placeholder:"SIDE"`
+	To        string `group:"Across accounts or a leaf node:" help:"Where the call must arrive: another account, hub or leaf." placeholder:"SIDE"`
+	Domain    string `group:"Across accounts or a leaf node:" help:"JetStream domain of the hub or leaf that --to names." placeholder:"NAME"`
+	APIPrefix string `group:"Across accounts or a leaf node:" name:"api-prefix" help:"Prefix under which --from imports the JetStream API." placeholder:"PREFIX"`
+	Deliver   string `group:"Across accounts or a leaf node:" help:"With --from: deliver subject of a push consumer, or delivery prefix of a mirror." placeholder:"SUBJECT"`
+	LongAcks  bool   `group:"Across accounts or a leaf node:" help:"With --from: the other JetStream runs with js_ack_fc_v2."`
+	Nsc       bool   `group:"Across accounts or a leaf node:" help:"With --from: print nsc commands, not configuration lines."`
 }
 
 const borderHint = "cotalctl explain borders has examples"

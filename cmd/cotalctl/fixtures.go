@@ -17,8 +17,8 @@ import (
 )
 
 type fixturesCmd struct {
-	Verify fixturesVerifyCmd `cmd:"" help:"Rebuild the fixtures of a contract and compare a directory with them, to the byte."`
-	Update fixturesUpdateCmd `cmd:"" help:"Write the fixtures of a contract to a directory."`
+	Verify fixturesVerifyCmd `cmd:"" next:"fixtures update" help:"Rebuild the fixtures of a contract and compare a directory with them, to the byte."`
+	Update fixturesUpdateCmd `cmd:"" next:"fixtures verify" help:"Write the fixtures of a contract to a directory."`
 }
 
 // fixturesFlags say which fixtures, where they stand, and what time it is.

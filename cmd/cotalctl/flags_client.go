@@ -20,8 +20,8 @@ import (
 // clientFlags are those of a command that takes part in a space with nothing but a credential file.
 type clientFlags struct {
 	Creds   string   `required:"" type:"path" help:"Credential file, from principal activate or endpoint add." placeholder:"FILE"`
-	Server  string   `help:"Server URLs. Default: those that the credential file names." placeholder:"URL[,URL…]"`
-	Timeout waitFlag `default:"15s" help:"Longest wait for an answer. Default: 15s." placeholder:"DURATION"`
+	Server  string   `group:"Connection:" help:"Server URLs. Default: those that the credential file names." placeholder:"URL[,URL…]"`
+	Timeout waitFlag `group:"Connection:" default:"15s" help:"Longest wait for an answer. Default: 15s." placeholder:"DURATION"`
 	tlsFlags
 }
 

@@ -17,10 +17,10 @@ import (
 
 // tlsFlags are what a connection needs beside its credential.
 type tlsFlags struct {
-	TLSCA    string `name:"tlsca" type:"path" help:"CA certificates that the server is checked against." placeholder:"FILE"`
-	TLSCert  string `name:"tlscert" type:"path" help:"Client certificate." placeholder:"FILE"`
-	TLSKey   string `name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
-	TLSFirst bool   `name:"tlsfirst" help:"Start TLS before the server greets, without first finding out whether it waits for that."`
+	TLSCA    string `group:"Connection:" name:"tlsca" type:"path" help:"CA certificates that the server is checked against." placeholder:"FILE"`
+	TLSCert  string `group:"Connection:" name:"tlscert" type:"path" help:"Client certificate." placeholder:"FILE"`
+	TLSKey   string `group:"Connection:" name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
+	TLSFirst bool   `group:"Connection:" name:"tlsfirst" help:"Start TLS before the server greets, without first finding out whether it waits for that."`
 }
 
 func (f tlsFlags) tls() connect.TLS {
@@ -47,9 +47,9 @@ func readCAs(file, flag string) (*x509.CertPool, error) {
 
 // serverFlags reach a broker that is not the directory's own.
 type serverFlags struct {
-	Server  string   `help:"Server URLs. Default: the broker that runs on the directory, else an embedded one${or_servers=}." placeholder:"URL[,URL…]"`
-	Offline bool     `help:"Change only files, though there are servers elsewhere: they are told by a later run with --server."`
-	Timeout waitFlag `default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
+	Server  string   `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one${or_servers=}." placeholder:"URL[,URL…]"`
+	Offline bool     `group:"Connection:" help:"Change only files, though there are servers elsewhere: they are told by a later run with --server."`
+	Timeout waitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
 	tlsFlags
 }
 
@@ -64,7 +64,7 @@ func (f serverFlags) request(dir, name string) (space.Request, error) {
 
 // timeoutFlag bounds what a command waits for from a server.
 type timeoutFlag struct {
-	Timeout waitFlag `default:"2s" help:"Longest wait for answers of servers. Default: 2s." placeholder:"DURATION"`
+	Timeout waitFlag `group:"Connection:" default:"2s" help:"Longest wait for answers of servers. Default: 2s." placeholder:"DURATION"`
 }
 
 // checkLogins refuses URLs with a login that nats.go cannot parse, since its error would quote the password. It runs for every --server.

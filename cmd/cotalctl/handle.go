@@ -19,14 +19,14 @@ import (
 const redeemedProfile = "redeemed"
 
 type handleCmd struct {
-	Compile handleCompileCmd `cmd:"" help:"Print what the redemption of a capability handle would mint."`
-	Check   handleCheckCmd   `cmd:"" help:"Hold an attenuation chain of handles against the containment order."`
+	Compile handleCompileCmd `cmd:"" next:"handle sign" help:"Print what the redemption of a capability handle would mint."`
+	Check   handleCheckCmd   `cmd:"" next:"handle register,handle redeem" help:"Hold an attenuation chain of handles against the containment order."`
 
-	Sign     handleSignCmd     `cmd:"" help:"Sign a handle with an issuer's key."`
-	Register handleRegisterCmd `cmd:"" help:"Put a sturdy handle into force."`
-	Redeem   handleRedeemCmd   `cmd:"" help:"Exchange a chain of handles for a short-lived bearer."`
-	Revoke   handleRevokeCmd   `cmd:"" help:"Revoke a handle and all that came from it."`
-	Close    handleCloseCmd    `cmd:"" help:"End the session that a session grant opened."`
+	Sign     handleSignCmd     `cmd:"" next:"handle check,handle register" help:"Sign a handle with an issuer's key."`
+	Register handleRegisterCmd `cmd:"" next:"handle redeem" help:"Put a sturdy handle into force."`
+	Redeem   handleRedeemCmd   `cmd:"" next:"handle revoke,handle close" help:"Exchange a chain of handles for a short-lived bearer."`
+	Revoke   handleRevokeCmd   `cmd:"" next:"login list" help:"Revoke a handle and all that came from it."`
+	Close    handleCloseCmd    `cmd:"" next:"login list" help:"End the session that a session grant opened."`
 }
 
 type handleCompileCmd struct {

@@ -2,7 +2,7 @@ package main
 
 import "strings"
 
-// Parts of a command line that examples share: the principal that "cotalctl --help" begins with, an endpoint, and a handle.
+// Parts of a command line that examples share: the principal of exampleStart, an endpoint, and a handle.
 const (
 	exampleAgent = "--set owner=local --set actor=alice \\\n  --set uid=aaaaaaaaaaaaaaaaaaaaaaaaaa"
 	exampleServe = "echo '{name: com.acme.deploy, instance: a1a1a1a1a1a1a1a1a1a1a1a1a1,\n" +
@@ -24,7 +24,7 @@ var policyStart = []string{
 	"cotalctl broker run",
 }
 
-// exampleStart is what the examples of all commands begin from.
+// exampleStart sets up the space that examplesInSpace need.
 var exampleStart = []string{
 	"cotalctl provision space main",
 	"cotalctl mint agent " + exampleAgent + " -o alice.creds",
@@ -32,9 +32,16 @@ var exampleStart = []string{
 }
 
 // examples are command lines in a help text that can be pasted as they stand: being indented, none is broken where the terminal ends.
-// TestExamples runs each, after exampleStart.
+// TestExamples runs each in an empty folder.
 func examples(lines ...string) string {
 	return "Example:\n\n" + indented(lines)
+}
+
+const inSpaceHeading = "Example, in the space that \"cotalctl help help\" sets up:"
+
+// examplesInSpace are examples that run after exampleStart.
+func examplesInSpace(lines ...string) string {
+	return inSpaceHeading + "\n\n" + indented(lines)
 }
 
 func indented(lines []string) string {

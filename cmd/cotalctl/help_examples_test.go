@@ -24,28 +24,18 @@ func exampleCommands(detail string) []string {
 	return out
 }
 
-// TestExamples pastes the examples of every command into a shell, in a directory where the start that "cotalctl --help" prints was run.
+// TestExamples pastes the examples of every command into a shell: in an empty folder, or after exampleStart if their heading says so.
 func TestExamples(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Skip(err)
 	}
-	parser, err := kong.New(&cli{}, kong.Name("cotalctl"), kong.Description(description()))
+	parser, err := kong.New(&cli{}, kong.Name("cotalctl"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	start := exampleCommands(parser.Model.Help)
-	if len(start) != 2 {
-		t.Fatalf("the start is %q, want a block for a policy and one for Cotal", start)
-	}
-	policy, _, _ := strings.Cut(start[0], "cotalctl broker run")
-	paste(t, t.TempDir(), policy)
 	dir := t.TempDir()
-	setup, found := strings.CutSuffix(strings.TrimSpace(start[1]), "\ncotalctl broker run &")
-	if !found {
-		t.Fatalf("the start does not end with a broker:\n%s", start[1])
-	}
-	paste(t, dir, setup)
+	paste(t, dir, strings.TrimSuffix(strings.Join(exampleStart, "\n"), "cotalctl broker run &"))
 	runBroker(t, dir, "cotalctl broker run --listen 127.0.0.1:-1") // the usual port may be another test's
 	for _, leaf := range parser.Model.Leaves(true) {
 		lines := exampleCommands(leaf.Detail)
@@ -84,8 +74,15 @@ func TestExamples(t *testing.T) {
 			paste(t, other, "cotalctl provision space main")
 			runBroker(t, other, strings.TrimSpace(lines[0]))
 		case "cotalctl callout check", "cotalctl callout explain": // they need a logins file; their testscripts run them
+		case "cotalctl help": // its second block is exampleStart
+			paste(t, dir, lines[0])
 		default:
-			for _, block := range lines {
+			alone, inSpace, _ := strings.Cut(leaf.Detail, inSpaceHeading)
+			empty := t.TempDir()
+			for _, block := range exampleCommands(alone) {
+				paste(t, empty, block)
+			}
+			for _, block := range exampleCommands("Example:" + inSpace) {
 				paste(t, dir, block)
 			}
 		}

@@ -31,10 +31,10 @@ func isDirectory(path string) bool {
 }
 
 func (c *initCmd) Run(a *app) error {
-	what, next, err := "a small contract", "check it with cotalctl matrix check", error(nil)
+	what, next, err := "a small contract", "matrix check", error(nil)
 	switch names := matrix.OverlayNames(); {
 	case c.Extends == "" && matrix.IsPolicyName(c.Dir) && !isDirectory(c.Dir):
-		what, next, err = "a small policy", "edit it, then run cotalctl apply", matrix.ScaffoldPolicy(c.Dir)
+		what, next, err = "a small policy", "apply", matrix.ScaffoldPolicy(c.Dir)
 	case c.Extends == "":
 		err = matrix.Scaffold(c.Dir)
 	case !slices.Contains(names, c.Extends):
@@ -45,6 +45,7 @@ func (c *initCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(a.stdout, "%s: %s; %s %s\n", show.Path(c.Dir), what, next, show.Arg(c.Dir))
+	fmt.Fprintf(a.stdout, "%s: %s\n", show.Path(c.Dir), what)
+	a.next("edit it, then run cotalctl %s %s", next, show.Arg(c.Dir))
 	return nil
 }

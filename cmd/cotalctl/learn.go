@@ -15,7 +15,7 @@ type learnCmd struct {
 	Policy  string   `default:"policy.yaml" help:"Policy file to write, extend or check. Default: policy.yaml." placeholder:"FILE"`
 	Profile string   `help:"Profile that gets the lines. Default: the program's name." placeholder:"NAME"`
 	Set     []string `help:"Value of a placeholder in this run: with user=alice, the token alice becomes {user}." placeholder:"k=v" sep:"none"`
-	Server  string   `help:"Server URLs. Default: an embedded broker with the policy's streams and buckets." placeholder:"URL[,URL…]"`
+	Server  string   `group:"Connection:" help:"Server URLs. Default: an embedded broker with the policy's streams and buckets." placeholder:"URL[,URL…]"`
 	Listen  string   `help:"Loopback address of the relay, for programs that you start yourself. Default: a free port." placeholder:"HOST:PORT"`
 	For     waitFlag `help:"Stop watching after this time. Default: when the program ends, or at Ctrl-C." placeholder:"DURATION"`
 	Check   bool     `help:"Write nothing; name each operation that the policy would refuse."`

@@ -148,7 +148,8 @@ func (l *lesson) finish(a *app, seen record.Seen) error {
 			return err
 		}
 	} else if changed {
-		printLines(a.stdout, "wrote "+l.Policy, "next: "+l.nextStep(r, seen))
+		printLines(a.stdout, "wrote "+l.Policy)
+		a.next("%s", l.nextStep(r, seen))
 	}
 	return learnExit(seen, needsDecision(r))
 }

@@ -7,9 +7,9 @@ import (
 )
 
 type loginCmd struct {
-	List   loginListCmd   `cmd:"" help:"Show who is connected, and by which rule and row."`
-	Revoke loginRevokeCmd `cmd:"" help:"Deny the next login of a person, and drop their connections on every server."`
-	Audit  loginAuditCmd  `cmd:"" help:"Name every connection and issued credential that has no valid row."`
+	List   loginListCmd   `cmd:"" next:"login revoke,login audit" help:"Show who is connected, and by which rule and row."`
+	Revoke loginRevokeCmd `cmd:"" next:"login list,login audit" help:"Deny the next login of a person, and drop their connections on every server."`
+	Audit  loginAuditCmd  `cmd:"" next:"login revoke,revoke" help:"Name every connection and issued credential that has no valid row."`
 }
 
 type loginListCmd struct {

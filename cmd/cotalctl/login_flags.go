@@ -20,9 +20,9 @@ type accessFlags struct {
 	Space    string `help:"Space. Default: the logins file's, or the directory's only one." placeholder:"NAME"`
 	dirFlag
 	Keys    string   `help:"The service's keys, which name the accounts. Default: the directory, else callout/keys.json." placeholder:"FILE"`
-	Server  string   `help:"Server URLs, which may hold a system user. Default: the directory's broker." placeholder:"URL[,URL…]"`
-	Creds   string   `help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
-	Timeout waitFlag `default:"5s" help:"A server is silent after this time. Default: ${default}." placeholder:"DURATION"`
+	Server  string   `group:"Connection:" help:"Server URLs, which may hold a system user. Default: the directory's broker." placeholder:"URL[,URL…]"`
+	Creds   string   `group:"Connection:" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
+	Timeout waitFlag `group:"Connection:" default:"5s" help:"A server is silent after this time. Default: ${default}." placeholder:"DURATION"`
 	tlsFlags
 	outputFlag
 }

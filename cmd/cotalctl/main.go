@@ -45,8 +45,9 @@ type app struct {
 	stderr io.Writer
 	now    func() time.Time
 	rand   io.Reader
-	files  *source.Files   // that the command line names
-	given  map[string]bool // the flags of the command line, by name, and its arguments, as <name>
+	files  *source.Files     // that the command line names
+	given  map[string]bool   // the flags of the command line, by name, and its arguments, as <name>
+	values map[string]string // of the given flags that take a text
 
 	signals []os.Signal // that end ctx
 	release func()      // stops handling them
@@ -78,66 +79,6 @@ func settle(changed time.Time) {
 	if age := time.Since(changed); age >= 0 {
 		time.Sleep(settleTime - age)
 	}
-}
-
-type cli struct {
-	Apply       applyCmd       `cmd:"" help:"Put a policy file into force: plan, confirm, apply."`
-	Sign        signCmd        `cmd:"" help:"Review and sign the change of an nsc account, where the operator's key is kept offline."`
-	Provision   provisionCmd   `cmd:"" help:"Create or verify a space, or what one principal or endpoint owns in it."`
-	Deprovision deprovisionCmd `cmd:"" help:"Remove what one principal or endpoint owns in a space."`
-	Mint        mintCmd        `cmd:"" help:"Make a credential for a profile of a policy or contract."`
-	Batch       batchCmd       `cmd:"" help:"Make many spaces, principals, endpoints, credentials and revocations from JSON lines."`
-	Callout     calloutCmd     `cmd:"" help:"Let clients log in with an OIDC token, a service account, a certificate or a bearer."`
-	Plane       planeCmd       `cmd:"" help:"Run the authority plane of a Cotal space."`
-	Login       loginCmd       `cmd:"" help:"List the logins through a callout, revoke one, or audit them."`
-	Principal   principalCmd   `cmd:"" help:"Activate, take over, retire or show the agents and people of a space that has a plane."`
-	Serve       serveCmd       `cmd:"" help:"Let a program in any language answer the calls of an endpoint."`
-	Call        callCmd        `cmd:"" help:"Call a command of an endpoint, or list its commands."`
-	Agent       agentCmd       `cmd:"" help:"Take part in a space: print the messages that arrive, and send the lines that are typed."`
-	Say         sayCmd         `cmd:"" help:"Send one message to a channel, a peer or a role."`
-	History     historyCmd     `cmd:"" help:"Print what a space has kept of a channel."`
-	Endpoint    endpointCmd    `cmd:"" help:"Register, show, take over or remove the endpoints of a space that has a plane."`
-	Services    servicesCmd    `cmd:"" help:"Run the trusted services of a Cotal space."`
-	Up          upCmd          `cmd:"" help:"Run a whole Cotal space in one process, to try things."`
-	AEP         aepCmd         `cmd:"" help:"Keep the events of agents, and answer their prompts from a page (AEP 0.1)."`
-	CBQS        cbqsCmd        `cmd:"" help:"Run and use a queue whose provider signs for what it stored (CBQS v2)."`
-	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
-	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
-	Space       spaceCmd       `cmd:"" help:"Back up a space, restore it, or move it to another broker."`
-	Cutover     cutoverCmd     `cmd:"" help:"Move from an old contract to its successor, and check what old credentials still reach."`
-	Compile     compileCmd     `cmd:"" help:"Print the permission set of a profile, each entry with its rows."`
-	Handle      handleCmd      `cmd:"" help:"Sign, check, redeem and revoke capability handles."`
-	Signer      signerCmd      `cmd:"" help:"Make, add and revoke the keys that sign handles."`
-	Audit       auditCmd       `cmd:"" help:"Find what a policy, contract, credential or server configuration allows and should not."`
-	Diff        diffCmd        `cmd:"" help:"Show what access is gained and lost between two versions."`
-	Learn       learnCmd       `cmd:"" help:"Watch a program, or read a server's log, and write the policy lines that it needs."`
-	WhoCan      whoCanCmd      `cmd:"" help:"List who can publish or subscribe to a subject, or read or write a stream or bucket."`
-	Users       usersCmd       `cmd:"" help:"List users with their expiry, what they write and read, and their gravest finding."`
-	Probe       probeCmd       `cmd:"" help:"Try what profiles may and may not do on a real broker, and compare with the prediction."`
-	Report      reportCmd      `cmd:"" help:"Write one HTML page that shows who may do what, for people who use no terminal."`
-	Doctor      doctorCmd      `cmd:"" help:"Check that running servers are fit for a policy or contract."`
-	Fixtures    fixturesCmd    `cmd:"" help:"Rebuild the byte-reproducible credentials of a contract, and compare or write them."`
-	Matrix      matrixCmd      `cmd:"" help:"Check a policy or contract, or show its rows."`
-	Init        initCmd        `cmd:"" help:"Write a policy file to start from, or a contract directory."`
-	Explain     explainCmd     `cmd:"" help:"Explain an error, what a call needs, a credential, a rule or a page of the documentation."`
-	Broker      brokerCmd      `cmd:"" help:"Run a broker on a space directory, or print its configuration."`
-	Demo        demoCmd        `cmd:"" help:"Run the interop scenario of Cotal (§12) on an embedded broker."`
-	VersionFlag versionFlag    `name:"version" help:"Print the version."`
-	Version     versionCmd     `cmd:"" help:"Print the versions of the tool, its contracts and its libraries."`
-	Completion  completionCmd  `cmd:"" help:"Print what completes command lines in a shell."`
-	Man         manCmd         `cmd:"" help:"Print the manual page."`
-	Help        helpCmd        `cmd:"" help:"Print the help of a command, as its --help does."`
-	Complete    completeCmd    `cmd:"" hidden:"" help:"Print what the last of the words may become."`
-}
-
-// description is what the help begins with.
-func description() string {
-	return "Who may do what on your NATS, compiled into credentials, and what existing ones really allow. Start with a policy:\n\n" +
-		indented(policyStart) + "\n\n" +
-		"A contract is the long form of a policy. A space is either of them in force, with its keys in ./.cotal.\n\n" +
-		"Exit codes: 0 clean, 1 could not run, 2 usage, 3 findings, drift or refusal.\n\n" +
-		"The help of each command has an example. To paste those as they stand, set up a Cotal space in another folder:\n\n" +
-		indented(exampleStart)
 }
 
 // stopSignals end a command in good order. Under nohup a hangup stays ignored, and services reload on it.
@@ -190,7 +131,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	exited := -1
 	parser, err := kong.New(&cli{},
 		kong.Name("cotalctl"),
-		kong.Description(description()),
+		kong.Help(printHelp),
 		kong.Writers(result, stderr),
 		kong.Exit(func(code int) { exited = code }),
 		kong.UsageOnError(),
@@ -215,11 +156,11 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if err != nil {
 		return a.report(result.complete(hookUsage(a, args, exit.Usage(err, "cotalctl --help, or cotalctl COMMAND --help"))))
 	}
-	a.given = map[string]bool{}
+	a.given, a.values = map[string]bool{}, map[string]string{}
 	for _, p := range command.Path {
 		switch {
 		case p.Flag != nil:
-			a.given[p.Flag.Name] = true
+			a.given[p.Flag.Name], a.values[p.Flag.Name] = true, p.Flag.Target.String()
 			if p.Flag.Name == "server" {
 				err = checkLogins(p.Flag.Target.String())
 			}

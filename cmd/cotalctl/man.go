@@ -23,26 +23,39 @@ func (manCmd) Run(a *app, parser *kong.Kong) error {
 
 // writeManual writes the command tree as a page for man: the same words as --help, for every command.
 func writeManual(w io.Writer, root *kong.Node, version string) {
-	fmt.Fprintf(w, ".TH COTALCTL 1 \"\" \"cotalctl %s\"\n.SH NAME\ncotalctl \\- permissions of NATS from one contract\n.SH SYNOPSIS\n"+
+	fmt.Fprintf(w, ".TH COTALCTL 1 \"\" \"cotalctl %s\"\n.SH NAME\ncotalctl \\- who may do what on your NATS\n.SH SYNOPSIS\n"+
 		".B cotalctl\n.I command\n[flags]\n.SH DESCRIPTION\n", roff(version))
-	manualText(w, root.Help)
-	fmt.Fprintf(w, ".SH COMMANDS\n")
-	for _, leaf := range root.Leaves(true) {
-		fmt.Fprintf(w, ".SS %s\n", roff("cotalctl "+leaf.Summary()))
-		manualText(w, leaf.Help)
-		for _, p := range leaf.Positional {
-			fmt.Fprintf(w, ".TP\n.I %s\n%s\n", roff(p.Summary()), roff(p.Help))
+	manualText(w, "cotalctl compiles who may do what on your NATS into credentials, and shows what existing credentials allow. "+
+		"Start with a policy:\n\n"+indented(policyStart)+"\n\n"+
+		"A contract is the long form of a policy. A space is a policy or contract in force, with its keys in ./.cotal.")
+	for _, g := range commandGroups(root) {
+		fmt.Fprintf(w, ".SH %s\n", strings.ToUpper(g.title))
+		for _, command := range g.commands {
+			if len(command.Children) == 0 {
+				manualCommand(w, command)
+			}
+			for _, leaf := range command.Leaves(true) {
+				manualCommand(w, leaf)
+			}
 		}
-		for _, f := range leaf.Flags {
-			manualFlag(w, f)
-		}
-		manualText(w, leaf.Detail)
 	}
 	fmt.Fprintf(w, ".SH FLAGS OF ALL COMMANDS\n")
 	for _, f := range root.Flags {
 		manualFlag(w, f)
 	}
-	fmt.Fprintf(w, ".SH SEE ALSO\nhttps://github.com/cotalctl/cotalctl\n")
+	fmt.Fprintf(w, ".SH EXIT STATUS\n%s\n.SH SEE ALSO\nhttps://github.com/cotalctl/cotalctl\n", exitCodes)
+}
+
+func manualCommand(w io.Writer, command *kong.Node) {
+	fmt.Fprintf(w, ".SS %s\n", roff("cotalctl "+command.Summary()))
+	manualText(w, command.Help)
+	for _, p := range command.Positional {
+		fmt.Fprintf(w, ".TP\n.I %s\n%s\n", roff(p.Summary()), roff(p.Help))
+	}
+	for _, f := range command.Flags {
+		manualFlag(w, f)
+	}
+	manualText(w, command.Detail+"\n\n"+nextInHelp(command))
 }
 
 func manualFlag(w io.Writer, f *kong.Flag) {

@@ -12,7 +12,7 @@ import (
 // TestManPage: the page has every command and flag, and groff, where it is there, finds nothing wrong with it.
 func TestManPage(t *testing.T) {
 	t.Parallel()
-	parser, err := kong.New(&cli{}, kong.Name("cotalctl"), kong.Description(description()))
+	parser, err := kong.New(&cli{}, kong.Name("cotalctl"))
 	if err != nil {
 		t.Fatal(err)
 	}

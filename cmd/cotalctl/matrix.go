@@ -31,8 +31,8 @@ import (
 //go:generate sh -c "go run . matrix show --scoped -o markdown > ../../docs/scoped.md.new && mv ../../docs/scoped.md.new ../../docs/scoped.md"
 
 type matrixCmd struct {
-	Check matrixCheckCmd `cmd:"" help:"Report everything that is wrong with a policy or contract, and run a policy's tests."`
-	Show  matrixShowCmd  `cmd:"" help:"List the rows of a policy or contract."`
+	Check matrixCheckCmd `cmd:"" next:"apply,provision space,audit" help:"Report everything that is wrong with a policy or contract, and run a policy's tests."`
+	Show  matrixShowCmd  `cmd:"" next:"compile,who-can" help:"List the rows of a policy or contract."`
 }
 
 type matrixCheckCmd struct {

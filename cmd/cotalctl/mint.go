@@ -26,7 +26,7 @@ type mintCmd struct {
 	Key     string       `help:"Keep the user key in this .creds or seed file. Default: a new key." placeholder:"FILE"`
 	TTL     lifetimeFlag `help:"Lifetime, such as 10m, 12h or 30d. Default: the profile's." placeholder:"DURATION"`
 	Gate    int          `help:"Bound of the user JWT in bytes; it must be tighter than what the contract's max_control_line carries. Default: the profile's." placeholder:"BYTES"`
-	Server  string       `help:"Server URLs: the doctor looks first whether they are fit. Default: nobody is asked." placeholder:"URL[,URL…]"`
+	Server  string       `group:"Connection:" help:"Server URLs: the doctor looks first whether they are fit. Default: nobody is asked." placeholder:"URL[,URL…]"`
 
 	ContextOut string `help:"Write a context for the nats command. Default for a policy: web.json beside web.creds." placeholder:"FILE"`
 	NoContext  bool   `help:"Write no context for the nats command."`
@@ -39,8 +39,9 @@ type mintCmd struct {
 
 // Help is the example under the flags.
 func (mintCmd) Help() string {
-	return examples("cotalctl mint agent "+exampleAgent+" \\\n  --set 'allowSubscribe=team.>' --set allowPublish=team.backend -o alice.creds") + "\n\n" +
-		"For a policy, give each {placeholder} of the profile with --set, as in --set user=alice. See cotalctl explain credentials.\n\n" +
+	return examples(policyStart[:3]...) + "\n\n" +
+		"Give each {placeholder} of the profile with --set. See cotalctl explain credentials.\n\n" +
+		examplesInSpace("cotalctl mint agent "+exampleAgent+" \\\n  --set 'allowSubscribe=team.>' --set allowPublish=team.backend -o alice.creds") + "\n\n" +
 		"No broker needs to run; with --server, nothing is minted for servers that are not fit. connId defaults to the new user key. The file is written whole or not at all, mode 0600."
 }
 
@@ -73,10 +74,13 @@ func (c *mintCmd) Run(a *app) error {
 		return err
 	}
 	c.report(a, m)
-	if natsContext == nil {
-		return nil
+	if natsContext != nil {
+		if err := c.writeContext(a, natsContext); err != nil {
+			return err
+		}
 	}
-	return c.writeContext(a, natsContext)
+	c.reportNext(a, m)
+	return nil
 }
 
 func (c *mintCmd) request(params space.Params, fit space.FitRequest, gated bool) (space.MintRequest, error) {

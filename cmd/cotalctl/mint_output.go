@@ -46,16 +46,17 @@ func (c *mintCmd) report(a *app, m *space.Minted) {
 	if m.Of.Leaf() {
 		fmt.Fprintf(a.stdout, "in the leaf node's configuration: leafnodes {remotes: [{url: \"nats-leaf://HOST:7422\", credentials: %q}]}\n", file)
 	}
-	c.reportNext(a, m)
 }
 
-// reportNext names the commands that the credential still needs.
+// reportNext names the commands that the credential still needs, or else the one that shows what it allows.
 func (c *mintCmd) reportNext(a *app, m *space.Minted) {
-	if lifecycle := m.ToProvision(); lifecycle != "" {
-		fmt.Fprintf(a.stderr, "cotalctl: note: its %s is the user key; create its durables with cotalctl provision %s --set %[1]s=%[3]s"+
-			" and the same parameters\n", contract.KeyParam(m.Of), lifecycle, m.PublicKey)
-	}
 	for _, other := range m.Others {
 		fmt.Fprintf(a.stderr, "cotalctl: note: %s also holds rows in account %s: mint a second credential with --account %s\n", m.Profile, other, other)
 	}
+	if lifecycle := m.ToProvision(); lifecycle != "" {
+		a.next("its %s is the user key; create its durables with cotalctl provision %s --set %[1]s=%[3]s and the same parameters",
+			contract.KeyParam(m.Of), lifecycle, m.PublicKey)
+		return
+	}
+	a.next("to see what it allows, run cotalctl explain %s%s", show.Arg(c.Out), a.repeat("dir", "space"))
 }

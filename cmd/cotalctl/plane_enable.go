@@ -40,6 +40,7 @@ func (c *planeEnableCmd) Run(a *app) error {
 		fmt.Fprintf(a.stdout, "space %s: only its plane issues credentials to principals\n", s.Name)
 	}
 	warnOfSystemCreds(a, c.Spaces[0], c.Dir, c.Dir)
+	a.next("unless it runs already, start cotalctl plane serve --all%s", a.repeat("dir"))
 	return nil
 }
 

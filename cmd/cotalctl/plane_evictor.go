@@ -30,10 +30,10 @@ type planeEvictorCmd struct {
 	Kicker      string   `name:"kicker-creds" aliases:"kicker" help:"Credential of the profile connection-evictor. Default: the directory's." placeholder:"FILE"`
 	Account     []string `help:"Public key of another account of the space; repeatable. Default: the directory's." placeholder:"KEY"`
 	Caller      []string `help:"Principal that may ask; repeatable. Default: local.auth and local.manager." placeholder:"OWNER.ACTOR"`
-	Server      string   `help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
+	Server      string   `group:"Connection:" help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
 	Metrics     string   `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	AuthTimeout waitFlag `help:"Longest authorization timeout of the servers. Default: 2s, with TLS 3s." placeholder:"DURATION"`
-	Timeout     waitFlag `default:"5s" help:"A server is silent after this time. Default: ${default}." placeholder:"DURATION"`
+	Timeout     waitFlag `group:"Connection:" default:"5s" help:"A server is silent after this time. Default: ${default}." placeholder:"DURATION"`
 	tlsFlags
 }
 

@@ -29,9 +29,9 @@ type planeServeCmd struct {
 	Audience     string   `help:"Audience that those tokens must have." placeholder:"NAME"`
 	OIDCCA       string   `name:"oidc-ca" help:"CA certificates that the issuer is checked against. Default: the system's." placeholder:"FILE"`
 	TTL          waitFlag `aliases:"lifetime" default:"15m" help:"Lifetime of a bearer, and of a connection with it. Default: ${default}." placeholder:"DURATION"`
-	Server       string   `help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
+	Server       string   `group:"Connection:" help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
 	Metrics      string   `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
-	Timeout      waitFlag `default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
+	Timeout      waitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
 	tlsFlags
 
 	Commands  []string     `help:"Serve file of an endpoint whose commands handles may grant; repeatable." placeholder:"FILE" sep:"none"`

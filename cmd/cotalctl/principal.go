@@ -13,11 +13,11 @@ import (
 )
 
 type principalCmd struct {
-	Activate principalActivateCmd `cmd:"" help:"Admit an agent or a person to the space."`
-	Takeover principalTakeoverCmd `cmd:"" help:"End all credentials and connections of a principal, and keep its messages."`
-	Retire   principalRetireCmd   `cmd:"" help:"End a principal for good, and free its name."`
-	Show     principalShowCmd     `cmd:"" help:"Show the state of one principal, or of all."`
-	Token    principalTokenCmd    `cmd:"" help:"Exchange an OIDC token or an agent's secret for a bearer to connect with."`
+	Activate principalActivateCmd `cmd:"" next:"agent,say,call" help:"Admit an agent or a person to the space."`
+	Takeover principalTakeoverCmd `cmd:"" next:"agent,principal show" help:"End all credentials and connections of a principal, and keep its messages."`
+	Retire   principalRetireCmd   `cmd:"" next:"principal show,principal activate" help:"End a principal for good, and free its name."`
+	Show     principalShowCmd     `cmd:"" next:"principal takeover,principal retire" help:"Show the state of one principal, or of all."`
+	Token    principalTokenCmd    `cmd:"" next:"handle redeem,login list" help:"Exchange an OIDC token or an agent's secret for a bearer to connect with."`
 }
 
 // principalFlags name a principal of a space.
@@ -66,8 +66,7 @@ func (c *principalActivateCmd) Run(a *app) error {
 	if out.Changed && len(out.Principal.Params) == 0 {
 		fmt.Fprintln(a.stderr, "cotalctl: note: it has no channel; to give it one, retire it and activate it with --channel")
 	}
-	c.noteNoFile(a, out, c.Subject)
-	return c.store(a, out)
+	return c.storeAgent(a, out, c.Subject)
 }
 
 func (c *principalActivateCmd) activation(o api.Operation, ct *contract.Contract, name string, p space.Params) (none api.Activation, err error) {
@@ -124,8 +123,7 @@ func (c *principalTakeoverCmd) Run(a *app) error {
 		return err
 	}
 	printOutcome(a, out, "taken over")
-	c.noteNoFile(a, out, c.Subject)
-	return c.store(a, out)
+	return c.storeAgent(a, out, c.Subject)
 }
 
 type principalRetireCmd struct {

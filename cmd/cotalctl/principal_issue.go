@@ -78,10 +78,19 @@ func (f issueFlags) store(a *app, out api.Outcome) error {
 	return nil
 }
 
-// noteNoFile gives the next step if an operation leaves an agent with nothing to connect with.
-func (f issueFlags) noteNoFile(a *app, out api.Outcome, subject string) {
-	if out.Changed && f.Out+f.SecretOut+subject == "" {
-		fmt.Fprintf(a.stderr, "cotalctl: note: unless it logs in by OIDC, it needs a new file: "+
-			"cotalctl principal activate %s with -o FILE or --secret-out FILE\n", out.Principal.Principal)
+// storeAgent stores an agent's files, and says how it connects.
+func (f issueFlags) storeAgent(a *app, out api.Outcome, subject string) error {
+	if err := f.store(a, out); err != nil {
+		return err
 	}
+	switch {
+	case f.Out != "":
+		a.next("cotalctl agent --creds %s", show.Arg(f.Out))
+	case f.SecretOut != "":
+		a.next("cotalctl principal token %s --plane URL -o FILE", show.Arg(f.SecretOut))
+	case out.Changed && subject == "":
+		a.next("unless it logs in by OIDC, it needs a new file: cotalctl principal activate %s with -o FILE or --secret-out FILE",
+			out.Principal.Principal)
+	}
+	return nil
 }

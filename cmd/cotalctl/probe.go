@@ -24,10 +24,10 @@ type probeCmd struct {
 	Account  string   `help:"Only this account. Default: all of the profile; with --creds or --context, its own." placeholder:"NAME"`
 	Verbose  bool     `short:"v" help:"List every disagreement, what was not tried, and how each residual was shown."`
 	Live     bool     `help:"Ask running servers instead of a broker of the probe's own. Nothing is delivered or stored."`
-	Server   string   `help:"With --live: the servers to ask. Default: the directory's or the context's." placeholder:"URL[,URL…]"`
+	Server   string   `group:"Connection:" help:"With --live: the servers to ask. Default: the directory's or the context's." placeholder:"URL[,URL…]"`
 	Creds    string   `type:"path" help:"With --live: try this .creds file or nkey seed instead of minting." placeholder:"FILE"`
 	Context  string   `help:"With --live: try the login of this context of the nats command instead of minting." placeholder:"NAME|FILE"`
-	Timeout  waitFlag `default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
+	Timeout  waitFlag `group:"Connection:" default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
 	tlsFlags
 	contractFlags
 	dirFlag
@@ -37,7 +37,7 @@ type probeCmd struct {
 
 // Help is the example under the flags.
 func (probeCmd) Help() string {
-	return examples("cotalctl probe observer", "cotalctl probe observer --live") + "\n\n" +
+	return examplesInSpace("cotalctl probe observer", "cotalctl probe observer --live") + "\n\n" +
 		"For a policy: cotalctl probe policy.yaml. Without --set, sample values fill the parameters. " +
 		"Exit code 3 if the server disagrees with the prediction. See cotalctl explain probe."
 }

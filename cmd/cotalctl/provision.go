@@ -8,17 +8,17 @@ import (
 )
 
 type provisionCmd struct {
-	Space     provisionSpaceCmd     `cmd:"" help:"Create or verify a space: accounts, streams, buckets, durables, first records."`
-	Principal provisionPrincipalCmd `cmd:"" help:"Create or verify the durables and records of one principal."`
-	Endpoint  provisionEndpointCmd  `cmd:"" help:"Create or verify the durables of one endpoint, as its serve file says."`
-	Scoped    provisionScopedCmd    `cmd:"" help:"Create or verify a scoped signing key: the template of a profile, whose users carry tags alone."`
+	Space     provisionSpaceCmd     `cmd:"" next:"mint,broker run,provision principal" help:"Create or verify a space: accounts, streams, buckets, durables, first records."`
+	Principal provisionPrincipalCmd `cmd:"" next:"mint,deprovision principal" help:"Create or verify the durables and records of one principal."`
+	Endpoint  provisionEndpointCmd  `cmd:"" next:"mint,deprovision endpoint" help:"Create or verify the durables of one endpoint, as its serve file says."`
+	Scoped    provisionScopedCmd    `cmd:"" next:"mint" help:"Create or verify a scoped signing key: the template of a profile, whose users carry tags alone."`
 }
 
 type provisionSpaceCmd struct {
 	Name       string `arg:"" help:"Name of the space."`
 	Deployment string `help:"Deployment profile, which sets the default delivery class (§7): local or public. Default: local." placeholder:"local|public"`
 	Replicas   *int   `help:"Replicas of every stream and bucket, 1 to 5, also of those that a space has already. Default: what it has, or 1." placeholder:"N"`
-	Creds      string `type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
+	Creds      string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	CutFrom    string `help:"Move the space from this contract to that of --contract, for good. See cotalctl cutover plan." placeholder:"CONTRACT"`
 	limitFlags
 	dirFlag
@@ -44,7 +44,13 @@ func (c *provisionSpaceCmd) Run(a *app) error {
 	}
 	defer s.Close()
 	change, err := s.Provision()
-	return c.finish(a, change, err)
+	if err := c.finish(a, change, err); err != nil {
+		return err
+	}
+	if !c.Plan && change.Plan.Pending() > 0 {
+		a.nextOnServers(c.Name, change.Told())
+	}
+	return nil
 }
 
 func (c *provisionSpaceCmd) spaceRequest(a *app) (req space.Request, err error) {

@@ -25,7 +25,7 @@ type provisionPrincipalCmd struct {
 
 // Help is the example under the flags.
 func (provisionPrincipalCmd) Help() string {
-	return examples("cotalctl provision principal "+exampleAgent+" \\\n  --set role=reviewer --set 'allowSubscribe=team.>'") + "\n\n" +
+	return examplesInSpace("cotalctl provision principal "+exampleAgent+" \\\n  --set role=reviewer --set 'allowSubscribe=team.>'") + "\n\n" +
 		"Durables for the read mediator stand where the file names readers: readers: [{dec: {endpoint: com.acme.deploy}}]"
 }
 
@@ -40,7 +40,7 @@ type provisionEndpointCmd struct {
 
 // Help is the example under the flags.
 func (provisionEndpointCmd) Help() string {
-	return examples(exampleServe, "cotalctl provision endpoint -f serve.yaml") + "\n\n" +
+	return examplesInSpace(exampleServe, "cotalctl provision endpoint -f serve.yaml") + "\n\n" +
 		"cotalctl explain files has a serve file with all that it may hold. Its service record and governance are the registration's to write. owner and actor, where they are given, are its principal."
 }
 
@@ -60,7 +60,13 @@ func (c holderFlags) provision(a *app, lifecycle string, f fitFlags) error {
 	}
 	defer s.Close()
 	change, err := s.ProvisionHolder(lifecycle, c.params(a))
-	return c.finish(a, change, err)
+	if err := c.finish(a, change, err); err != nil {
+		return err
+	}
+	if !c.Plan && change.Plan.Pending() > 0 {
+		a.next("unless it has a credential, run cotalctl mint PROFILE -o FILE%s with the same parameters", a.repeat("dir", "space"))
+	}
+	return nil
 }
 
 func (c holderFlags) open(a *app, fit *space.FitRequest) (*space.Space, error) {

@@ -1,12 +1,16 @@
 package main
 
-import "github.com/cotalctl/cotalctl/internal/space"
+import (
+	"cmp"
+
+	"github.com/cotalctl/cotalctl/internal/space"
+)
 
 // scopedKeyFlags name a scoped key of a space.
 type scopedKeyFlags struct {
 	Name  string `arg:"" help:"Name of the scoped key."`
 	Space string `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
-	Creds string `type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
+	Creds string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	dirFlag
 	serverFlags
 	planFlags
@@ -31,7 +35,7 @@ type provisionScopedCmd struct {
 
 // Help is the example under the flags.
 func (provisionScopedCmd) Help() string {
-	return examples("cotalctl provision scoped agent --set reads=mediated") + "\n\n" +
+	return examplesInSpace("cotalctl provision scoped agent --set reads=mediated") + "\n\n" +
 		"Parameters that are given are the template's, and the same for all of its users; the rest each user states in tags. " +
 		"A changed template disconnects its users. See cotalctl compile PROFILE --scoped."
 }
@@ -47,5 +51,10 @@ func (c *provisionScopedCmd) Run(a *app) error {
 	}
 	defer s.Close()
 	change, err := s.ProvisionScoped(space.ScopedRequest{Name: c.Name, Profile: c.Profile, Account: c.Account, Params: c.params(a)})
-	return c.carryOut(a, change, err)
+	if err := c.carryOut(a, change, err); err != nil || c.Plan {
+		return err
+	}
+	a.next("cotalctl mint %s --scoped %s -o FILE%s, with --set for each user's parameters", cmp.Or(c.Profile, c.Name), c.Name,
+		a.repeat("dir", "space", "account"))
+	return nil
 }

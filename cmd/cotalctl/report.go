@@ -27,7 +27,7 @@ type reportCmd struct {
 
 // Help is the example under the flags.
 func (reportCmd) Help() string {
-	return examples("cotalctl report alice.creds -o report.html") + "\n\nExit 1 if the report is partial. Findings do not change the exit code."
+	return examplesInSpace("cotalctl report alice.creds -o report.html") + "\n\nExit 1 if the report is partial. Findings do not change the exit code."
 }
 
 func (c *reportCmd) Run(a *app) error {

@@ -14,7 +14,7 @@ type revokeCmd struct {
 
 // Help is the example under the flags.
 func (revokeCmd) Help() string {
-	return examples("cotalctl revoke alice.creds --plan") + "\n\n" +
+	return examplesInSpace("cotalctl revoke alice.creds --plan") + "\n\n" +
 		"Credentials of the user that were issued until now, or until the one given, stop working and are disconnected. One that is minted\n" +
 		"later works: minting waits for the next second after \"*\" was revoked."
 }

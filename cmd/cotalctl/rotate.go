@@ -9,16 +9,16 @@ import (
 )
 
 type rotateCmd struct {
-	SigningKey rotateSigningKeyCmd `cmd:"" help:"Replace the key that signs the users of a space: first a new one beside the old, then without the old."`
-	System     rotateSystemCmd     `cmd:"" help:"Replace the signing key of the system account and every system credential."`
-	Operator   rotateOperatorCmd   `cmd:"" help:"Replace the key that signs the accounts of the directory; every server is started anew then."`
+	SigningKey rotateSigningKeyCmd `cmd:"" next:"mint,apply,users" help:"Replace the key that signs the users of a space: first a new one beside the old, then without the old."`
+	System     rotateSystemCmd     `cmd:"" next:"doctor" help:"Replace the signing key of the system account and every system credential."`
+	Operator   rotateOperatorCmd   `cmd:"" next:"broker config,broker run" help:"Replace the key that signs the accounts of the directory; every server is started anew then."`
 }
 
 // trustFlags are of the commands that change who is trusted: what they change must be in force on every server.
 type trustFlags struct {
 	Space   string `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
 	Servers int    `help:"Servers of the cluster that must take it. Default: what two agreeing sources say." placeholder:"N"`
-	Creds   string `type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
+	Creds   string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	dirFlag
 	serverFlags
 	planFlags
@@ -52,7 +52,7 @@ type rotateSigningKeyCmd struct {
 
 // Help is the example under the flags.
 func (rotateSigningKeyCmd) Help() string {
-	return examples("cotalctl rotate signing-key", "cotalctl mint agent "+exampleAgent+" -o alice.creds", "cotalctl rotate signing-key --remove-old") + "\n\n" +
+	return examplesInSpace("cotalctl rotate signing-key", "cotalctl mint agent "+exampleAgent+" -o alice.creds", "cotalctl rotate signing-key --remove-old") + "\n\n" +
 		"Every holder gets a new credential in between. Until the old key is removed both sign, and mint uses the new one. A run that was interrupted is taken up by the next. A removal is\n" +
 		"refused while a credential of the old key has no successor, and is done once every server holds it."
 }
@@ -71,14 +71,18 @@ func (c *rotateSigningKeyCmd) Run(a *app) error {
 		return c.carryOut(a, change, err)
 	}
 	change, err := s.AddKey(c.Account)
-	return c.carryOut(a, change, err)
+	if err := c.carryOut(a, change, err); err != nil || c.Plan {
+		return err
+	}
+	a.next("give every user a new credential, then run cotalctl rotate signing-key --remove-old%s", a.repeat("space", "account")+a.reach())
+	return nil
 }
 
 type rotateSystemCmd struct{ trustFlags }
 
 // Help is the example under the flags.
 func (rotateSystemCmd) Help() string {
-	return examples("cotalctl rotate system --plan") + "\n\n" +
+	return examplesInSpace("cotalctl rotate system --plan") + "\n\n" +
 		"The system account keeps its identity and gets a new signing key, whose seed is dropped once every system credential is minted anew;\n" +
 		"those of the old key are then disconnected. Where the credential that pushes account JWTs has expired, stop the servers, run it\n" +
 		"with --offline, and start them with what cotalctl broker config prints."
@@ -91,7 +95,15 @@ func (c *rotateSystemCmd) Run(a *app) error {
 	}
 	defer s.Close()
 	change, err := s.RotateSystem()
-	return c.carryOut(a, change, err)
+	if err := c.carryOut(a, change, err); err != nil || c.Plan {
+		return err
+	}
+	if len(change.Told()) > 0 {
+		a.next("cotalctl doctor%s", a.repeat("space")+a.reach())
+	} else {
+		a.nextRestart()
+	}
+	return nil
 }
 
 type rotateOperatorCmd struct {
@@ -114,5 +126,13 @@ func (c *rotateOperatorCmd) Run(a *app) error {
 		return err
 	}
 	defer release()
-	return c.carryOut(a, change, nil)
+	if err := c.carryOut(a, change, nil); err != nil || c.Plan {
+		return err
+	}
+	a.nextRestart()
+	return nil
+}
+
+func (a *app) nextRestart() {
+	a.next("cotalctl broker run%s, or restart each server on what cotalctl broker config%[1]s prints", a.repeat("dir"))
 }

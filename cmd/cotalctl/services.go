@@ -18,8 +18,8 @@ import (
 )
 
 type servicesCmd struct {
-	Serve  servicesServeCmd  `cmd:"" help:"Run a copy of the trusted services: one works, the others wait."`
-	Secret servicesSecretCmd `cmd:"" help:"Write the secret with which a copy on another machine reaches the plane."`
+	Serve  servicesServeCmd  `cmd:"" next:"endpoint add,principal activate" help:"Run a copy of the trusted services: one works, the others wait."`
+	Secret servicesSecretCmd `cmd:"" next:"services serve" help:"Write the secret with which a copy on another machine reaches the plane."`
 }
 
 // dutyFlags say what the services do, for services serve and for up.
@@ -40,7 +40,7 @@ type servicesServeCmd struct {
 	Plane   string `help:"URL of the plane's exchange. Default: the socket in the space directory." placeholder:"URL"`
 	PlaneCA string `name:"plane-ca" help:"CA certificates that the plane is checked against. Default: the system's." placeholder:"FILE"`
 	Secret  string `help:"With --plane: the file that cotalctl services secret has written." placeholder:"FILE"`
-	Server  string `help:"Server URLs. Default: those of the plane." placeholder:"URL[,URL…]"`
+	Server  string `group:"Connection:" help:"Server URLs. Default: those of the plane." placeholder:"URL[,URL…]"`
 	Metrics string `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	tlsFlags
 	dutyFlags
@@ -116,6 +116,7 @@ func (c *servicesSecretCmd) Run(a *app) error {
 	if err := trust.ReplaceFile(c.Out, []byte(secret+"\n")); err != nil {
 		return exit.Failed(err, "")
 	}
-	fmt.Fprintf(a.stdout, "%s: use it with cotalctl services serve --plane URL --secret FILE\n", show.Path(c.Out))
+	fmt.Fprintf(a.stdout, "%s: secret of the services\n", show.Path(c.Out))
+	a.next("on the other machine, run cotalctl services serve --plane URL --secret %s", show.Arg(c.Out))
 	return nil
 }

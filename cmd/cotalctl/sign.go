@@ -47,6 +47,7 @@ func (c *signCmd) Run(a *app) error {
 	if err := trust.ReplaceFile(c.File, signed); err != nil {
 		return err
 	}
-	printLines(a.stdout, "signed: put "+c.File+" back in its place, then run the same apply again")
+	printLines(a.stdout, "signed: "+c.File)
+	a.next("put the file back in its place, then run the same cotalctl apply again")
 	return nil
 }

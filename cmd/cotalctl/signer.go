@@ -22,9 +22,9 @@ const exampleSigner = `echo '{"keyId": "acme-1", "owner": "com.acme", "roles": [
 cotalctl signer new terms.json --key acme.nk > anchor.json`
 
 type signerCmd struct {
-	New    signerNewCmd    `cmd:"" help:"Make a key, and print the trust anchor for the operator to add."`
-	Add    signerAddCmd    `cmd:"" help:"Trust a key to sign handles or session grants, within its scope."`
-	Revoke signerRevokeCmd `cmd:"" help:"Refuse everything that a key has signed, from now on."`
+	New    signerNewCmd    `cmd:"" next:"signer add" help:"Make a key, and print the trust anchor for the operator to add."`
+	Add    signerAddCmd    `cmd:"" next:"handle sign" help:"Trust a key to sign handles or session grants, within its scope."`
+	Revoke signerRevokeCmd `cmd:"" next:"handle revoke,handle close" help:"Refuse everything that a key has signed, from now on."`
 }
 
 type signerNewCmd struct {
@@ -102,6 +102,7 @@ func (c *signerAddCmd) Run(a *app) error {
 	}
 	stamp := func(millis int64) string { return time.UnixMilli(millis).UTC().Format(time.RFC3339) }
 	fmt.Fprintf(a.stdout, "key %s of %s is trusted from %s to %s\n", anchor.KeyID, anchor.Owner, stamp(anchor.ValidFrom), stamp(anchor.ValidTo))
+	a.next("the key's owner runs cotalctl handle sign FILE --key KEY")
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/backup"
 	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -28,6 +30,7 @@ func (c *spaceKeyCmd) Run(a *app) error {
 	recipient, err := backup.NewIdentity(c.File)
 	if err == nil {
 		fmt.Fprintln(a.stdout, recipient)
+		a.next("cotalctl space backup --all --to FOLDER --recipient %s", recipient)
 	}
 	return err
 }
@@ -37,8 +40,8 @@ type backupFlags struct {
 	Name string `arg:"" optional:"" help:"Space; may be left out where there is one."`
 	All  bool   `help:"Every space. One that fails does not stop the others."`
 	dirFlag
-	Server  string   `help:"Server URLs. Default: the broker that runs on the directory, else an embedded one." placeholder:"URL[,URL…]"`
-	Timeout waitFlag `default:"30s" help:"Longest wait for a server." placeholder:"DURATION"`
+	Server  string   `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one." placeholder:"URL[,URL…]"`
+	Timeout waitFlag `group:"Connection:" default:"30s" help:"Longest wait for a server." placeholder:"DURATION"`
 	tlsFlags
 }
 
@@ -114,7 +117,7 @@ type spaceBackupCmd struct {
 
 // Help is the example under the flags.
 func (spaceBackupCmd) Help() string {
-	return examples("cotalctl space key daily.key > daily.pub", "cotalctl space backup --all --to daily --recipient daily.pub --keep 7") + "\n\n" +
+	return examplesInSpace("cotalctl space key daily.key > daily.pub", "cotalctl space backup --all --to daily --recipient daily.pub --keep 7") + "\n\n" +
 		"Clients go on working meanwhile. Keys and messages are encrypted; names and counts are not. See cotalctl explain backup."
 }
 
@@ -156,7 +159,11 @@ func (c *spaceBackupCmd) Run(a *app) error {
 	if c.json() {
 		_ = writeJSON(a.stdout, spacesDocument{"cotalctl/space-backup/v1", all, failures.Failed}) // stdout remembers a write that failed
 	}
-	return failures.err(len(names), "failed")
+	if err := failures.err(len(names), "failed"); err != nil {
+		return err
+	}
+	a.next("to check the backup, run cotalctl space restore %s --from %s --plan", cmp.Or(c.Name, "--all"), show.Arg(c.To))
+	return nil
 }
 
 // spacesHere lists the spaces of the directory. --all leaves out those that are away.

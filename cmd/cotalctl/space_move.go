@@ -29,8 +29,8 @@ type spaceMoveCmd struct {
 	Undo     bool     `xor:"verb" help:"Open the source again. Refused once --url was seen to lead to the target."`
 	Drop     bool     `xor:"verb" help:"Delete the old streams and keys of a space that has moved."`
 	dirFlag
-	Server  string   `help:"Server URLs of the source. Default: the one that runs on the directory." placeholder:"URL[,URL…]"`
-	Timeout waitFlag `default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
+	Server  string   `group:"Connection:" help:"Server URLs of the source. Default: the one that runs on the directory." placeholder:"URL[,URL…]"`
+	Timeout waitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
 	tlsFlags
 	fitFlags
 	planFlags

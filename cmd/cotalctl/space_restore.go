@@ -33,7 +33,7 @@ type spaceRestoreCmd struct {
 
 // Help is the example under the flags.
 func (spaceRestoreCmd) Help() string {
-	return examples("cotalctl space key backup.key > backup.pub", "cotalctl space backup main --to backups --recipient backup.pub",
+	return examplesInSpace("cotalctl space key backup.key > backup.pub", "cotalctl space backup main --to backups --recipient backup.pub",
 		"cotalctl space restore main --from backups --dir restored --plan",
 		"cotalctl space restore main --from backups --dir restored --identity backup.key --yes") + "\n\n" +
 		"A missing directory is made. A restore that was interrupted goes on when it is run again. " +
@@ -241,6 +241,9 @@ func (c *spaceRestoreCmd) restore(a *app, r *restoration) error {
 		printLines(a.stdout, "space "+r.Space+" "+result)
 	}
 	warnOfSystemCreds(a, r.Space, c.Dir, c.Dir)
+	if !c.Plan && !c.All {
+		a.nextOnServers(r.Space, change.Told())
+	}
 	return nil
 }
 

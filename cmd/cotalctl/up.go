@@ -14,7 +14,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/embedded"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login/service"
-	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
@@ -118,7 +117,7 @@ func (c *upCmd) serveAll(life context.Context, a *app, parts host.Parts, started
 		for _, name := range all.Served() {
 			fmt.Fprintf(a.stdout, "space %s is ready on %s\n", name, parts.Plane.Space.Server)
 		}
-		fmt.Fprintln(a.stderr, "For a further space: cotalctl provision space NAME, then cotalctl plane enable NAME")
+		a.next("for another space, run cotalctl provision space NAME%s, then cotalctl plane enable NAME%[1]s", a.repeat("dir"))
 		started()
 	})
 }
@@ -193,14 +192,8 @@ func hostBroker(life context.Context, end context.CancelCauseFunc, a *app, flags
 }
 
 func (c *upCmd) greet(a *app, url string) {
-	dir := ""
-	if a.given["dir"] {
-		dir = " --dir " + show.Path(c.Dir)
-	}
-	if a.given["space"] {
-		dir += " --space " + c.Space
-	}
 	fmt.Fprintf(a.stdout, "space %s is ready on %s\n", c.Space, url)
-	fmt.Fprintf(a.stderr, "Next:\n  cotalctl endpoint add com.acme.dice roll%s -o dice.creds\n"+
-		"  cotalctl principal activate alice%[1]s --channel team.backend --call com.acme.dice -o alice.creds\n", dir)
+	where := a.repeat("dir", "space")
+	a.next("cotalctl endpoint add com.acme.dice roll%s -o dice.creds", where)
+	a.next("cotalctl principal activate alice%s --channel team.backend --call com.acme.dice -o alice.creds", where)
 }

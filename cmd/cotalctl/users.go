@@ -21,7 +21,7 @@ type usersCmd struct {
 
 // Help is the example under the flags.
 func (usersCmd) Help() string {
-	return examples("cotalctl users alice.creds") + "\n\nExit 1 if the list is partial. Findings do not change the exit code."
+	return examplesInSpace("cotalctl users alice.creds") + "\n\nExit 1 if the list is partial. Findings do not change the exit code."
 }
 
 func (c *usersCmd) Run(a *app) error {

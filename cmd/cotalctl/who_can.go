@@ -21,7 +21,7 @@ type whoCanCmd struct {
 
 // Help is the example under the flags.
 func (whoCanCmd) Help() string {
-	return examples("cotalctl who-can publish 'cotal.main.>' alice.creds") + "\n\nExit 1 if the answer is partial."
+	return examplesInSpace("cotalctl who-can publish 'cotal.main.>' alice.creds") + "\n\nExit 1 if the answer is partial."
 }
 
 func (c *whoCanCmd) Run(a *app) error {
