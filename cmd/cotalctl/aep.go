@@ -8,5 +8,5 @@ type aepCmd struct {
 	Tail   aepTailCmd   `cmd:"" next:"aep replay" help:"Print events as they come."`
 	Replay aepReplayCmd `cmd:"" next:"aep check,aep emit" help:"Write the events of sessions as JSONL."`
 	Check  aepCheckCmd  `cmd:"" next:"aep emit" help:"Check the events of JSONL files against the protocol."`
-	Demo   aepDemoCmd   `cmd:"" next:"aep serve" help:"Show it all at work, in a temporary folder."`
+	Demo   aepDemoCmd   `cmd:"" next:"aep serve" help:"Run a demonstration in a temporary folder."`
 }

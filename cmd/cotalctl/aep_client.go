@@ -22,7 +22,7 @@ const aepDefaultURL = "http://127.0.0.1:8787"
 
 // aepEndpointFlags reach an AEP endpoint over HTTP.
 type aepEndpointFlags struct {
-	URL       string `group:"Connection:" help:"The endpoint. Default: AEP_URL, else http://127.0.0.1:8787." placeholder:"URL"`
+	URL       string `group:"Connection:" help:"URL of the AEP endpoint. Default: AEP_URL, else http://127.0.0.1:8787." placeholder:"URL"`
 	TokenFile string `group:"Connection:" type:"path" help:"File with the bearer token. Default: the token in AEP_TOKEN." placeholder:"FILE"`
 	TLSCA     string `group:"Connection:" name:"tlsca" type:"path" help:"CA certificates that the endpoint is checked against." placeholder:"FILE"`
 	TLSCert   string `group:"Connection:" name:"tlscert" type:"path" help:"Client certificate, for a proxy that asks for one." placeholder:"FILE"`
@@ -34,7 +34,7 @@ type aepEndpointFlags struct {
 // aepClientFlags are those of a command that tries again.
 type aepClientFlags struct {
 	aepEndpointFlags
-	Timeout waitFlag `group:"Connection:" default:"10s" help:"How long an endpoint that fails is tried again. Default: 10s." placeholder:"DURATION"`
+	Timeout waitFlag `group:"Connection:" default:"10s" help:"How long to retry a failing endpoint. Default: 10s." placeholder:"DURATION"`
 }
 
 func (f aepClientFlags) client(a *app) (*aepclient.Client, error) {

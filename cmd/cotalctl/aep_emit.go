@@ -34,7 +34,7 @@ type aepEmitCmd struct {
 	Cause    string       `help:"The id of the event that caused it." placeholder:"ID"`
 	Severity aep.Severity `help:"debug, info, notice, warning, error or critical. Default: info." placeholder:"LEVEL"`
 	Data     string       `help:"Its payload, a JSON object." placeholder:"JSON"`
-	Capture  aep.Capture  `help:"Its ceiling: none, metadata, redacted or full. Default: redacted for attention.*, else metadata." placeholder:"LEVEL"`
+	Capture  aep.Capture  `help:"Its capture level: none, metadata, redacted or full. Default: redacted for attention.*, else metadata." placeholder:"LEVEL"`
 	Source   string       `help:"Its source. Default: aep://HOST/agent/AGENT/session/SESSION." placeholder:"URI"`
 	Seq      int64        `help:"Its seq, if the caller counts. Default: 0, in an epoch of its own." placeholder:"N"`
 	Epoch    int64        `help:"Its epoch. Default: 0 with --seq, else the time in microseconds." placeholder:"N"`

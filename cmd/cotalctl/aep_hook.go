@@ -213,7 +213,7 @@ func (c *aepHookCmd) commandLine(endpoint string) (string, error) {
 
 // aepHookFlags are those of aep serve for the receiver of hooks.
 type aepHookFlags struct {
-	HookCapture []string `group:"Hooks:" help:"Ceiling for hooks: LEVEL or CATEGORY=LEVEL. Default: metadata; requests at redacted." placeholder:"LEVEL"`
+	HookCapture []string `group:"Hooks:" help:"Capture level for hooks: LEVEL or CATEGORY=LEVEL. Default: metadata; requests at redacted." placeholder:"LEVEL"`
 	HookSecret  []string `group:"Hooks:" help:"Redact the value of this environment variable in hooks." placeholder:"NAME"`
 	HookKeepPII bool     `group:"Hooks:" name:"hook-keep-pii" help:"Leave e-mail addresses and phone numbers in hooks."`
 }

@@ -19,7 +19,7 @@ type aepSelectFlags struct {
 	Session  []string     `help:"Only this session; repeatable." placeholder:"ID" sep:"none"`
 	Severity aep.Severity `help:"Only this severity and above." placeholder:"LEVEL"`
 	Filter   string       `help:"Only what this attr-match filter matches." placeholder:"JSON"`
-	Capture  aep.Capture  `help:"Cut events to this ceiling: none, metadata, redacted or full. Default: all that the login may see." placeholder:"LEVEL"`
+	Capture  aep.Capture  `help:"Reduce events to this capture level: none, metadata, redacted or full. Default: all that the login may see." placeholder:"LEVEL"`
 	From     []string     `help:"Replay a session after this position; repeatable." placeholder:"SESSION:EPOCH:SEQ" sep:"none"`
 }
 

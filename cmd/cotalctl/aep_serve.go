@@ -33,8 +33,8 @@ type aepServeCmd struct {
 	Cert        string `name:"https-cert" aliases:"tls-cert" type:"path" and:"https" help:"Serve HTTPS with this certificate chain." placeholder:"FILE"`
 	Key         string `name:"https-key" aliases:"tls-key" type:"path" and:"https" help:"Key of that certificate." placeholder:"FILE"`
 	BehindProxy bool   `xor:"local" help:"A proxy in front ends TLS, so plain HTTP may listen on any address."`
-	Anonymous   string `xor:"local" help:"Give local requests without a token this login, without its commands." placeholder:"LOGIN"`
-	Replay      int    `default:"10000" help:"Positions of a session that are replayed. Default: ${default}." placeholder:"N"`
+	Anonymous   string `xor:"local" help:"Let local requests without a token use this login, except for its commands." placeholder:"LOGIN"`
+	Replay      int    `default:"10000" help:"How many of a session's latest events can be replayed. Default: ${default}." placeholder:"N"`
 	Metrics     string `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Verbose     bool   `short:"v" help:"Log all that happens, not only warnings."`
 	aepInboxFlags

@@ -17,7 +17,7 @@ import (
 type applyCmd struct {
 	File     string   `arg:"" optional:"" help:"Policy file. With --previous it only names the policy." placeholder:"FILE"`
 	Yes      bool     `short:"y" help:"Apply without asking."`
-	Force    bool     `help:"With --yes: also do what cannot be undone: lose messages, delete an adopted password, take out most users."`
+	Force    bool     `help:"With --yes: also make changes that cannot be undone, which lose messages, delete an adopted password or revoke most users."`
 	Out      string   `default:"creds" help:"Directory for the credentials of the listed users." placeholder:"DIR"`
 	Renew    []string `help:"Replace the credential of a listed user, or of all of a profile (with --force also the revoked ones); repeatable." placeholder:"NAME"`
 	Adopt    []string `help:"Take over a declared stream or bucket that this policy did not make; repeatable." placeholder:"NAME"`
@@ -34,7 +34,7 @@ type applyCmd struct {
 // Help is the example under the flags.
 func (applyCmd) Help() string {
 	return examples("cotalctl init shop.yaml", "cotalctl apply shop.yaml --plan") + "\n\n" +
-		"A changed grant reaches connected users without a new credential, but users of a callout only at their next login. " +
+		"A changed permission reaches connected users without a new credential, but users of a callout only at their next login. " +
 		"No stream or bucket is ever deleted. See cotalctl explain apply."
 }
 

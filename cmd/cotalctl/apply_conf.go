@@ -16,7 +16,7 @@ type confFlags struct {
 	Conf       string        `group:"Other targets:" help:"Apply to this nats-server configuration, which uses no JWTs." placeholder:"FILE"`
 	Account    string        `group:"Other targets:" help:"With --conf: the account that takes the users, where there are several." placeholder:"NAME"`
 	AdoptLogin []string      `group:"Other targets:" sep:"none" help:"With --conf: take over a login with its password; repeatable." placeholder:"LOGIN[=USER]"`
-	Without    []string      `group:"Other targets:" help:"With --conf: give up max_payload, max_subscriptions, source_networks or expires." placeholder:"KEY"`
+	Without    []string      `group:"Other targets:" help:"With --conf: apply the policy without its max_payload, max_subscriptions, source_networks or expires." placeholder:"KEY"`
 	Wait       time.Duration `group:"Other targets:" default:"1m" help:"With --conf: longest wait for you to reload the servers." placeholder:"DURATION"`
 }
 

@@ -13,17 +13,17 @@ import (
 )
 
 type auditCmd struct {
-	Paths    []string `arg:"" optional:"" help:"One policy file, or credentials (.creds), JWTs of users, accounts and operators, server configurations, ConfigMaps, compiled sets (JSON), directories of these, - for stdin. Default: the contract itself. With --contract none: no contract judges them." placeholder:"PATH"`
-	Deputies bool     `help:"Print what users can make the server publish, by class, store and row. The exit code is the findings'."`
-	Notes    bool     `help:"Show the notes, in text and SARIF: what the contract declares, and what is only worth knowing."`
-	Verbose  bool     `short:"v" help:"Text: every finding in full, with its entry, witness and place, and the notes."`
-	Space    string   `help:"Space whose record names the contract. Default: the directory's only one." placeholder:"NAME"`
+	Paths    []string `arg:"" optional:"" help:"One policy file, or credentials (.creds), JWTs of users, accounts and operators, server configurations, ConfigMaps, compiled sets (JSON), directories of these, - for stdin. Default: the contract itself. With --contract none, only the general checks run." placeholder:"PATH"`
+	Deputies bool     `help:"Print what users can make the server publish, by class, store and row. The findings still set the exit code."`
+	Notes    bool     `help:"Also show notes in text and SARIF: accepted risks, and things that are only worth knowing."`
+	Verbose  bool     `short:"v" help:"Print every finding in full, with its permission, an example subject and its location, and the notes."`
+	Space    string   `help:"Space whose contract to use. Default: the directory's only one." placeholder:"NAME"`
 	// ControlLine is asked for, not taken from the contract: the servers of foreign credentials are not known.
-	ControlLine int    `help:"Judge whether a JWT's CONNECT fits a max_control_line of so many bytes. Default: that of the configurations among the paths." placeholder:"N"`
+	ControlLine int    `help:"Check that each JWT's CONNECT fits this max_control_line, in bytes. Default: that of the configurations among the paths." placeholder:"N"`
 	FailOn      string `enum:"error,warning,note" default:"error" help:"Exit 3 on findings of this severity and above: error, warning or note." placeholder:"SEVERITY"`
-	Known       string `name:"baseline" xor:"baseline" help:"File of findings that are known: they are reported apart and do not count." placeholder:"FILE"`
-	Write       string `name:"write-baseline" xor:"baseline" help:"Write the findings that would fail to FILE, and take them for known." placeholder:"FILE"`
-	List        bool   `help:"List every rule that the audit judges by, and judge nothing."`
+	Known       string `name:"baseline" xor:"baseline" help:"File of known findings. They are listed separately and do not fail the audit." placeholder:"FILE"`
+	Write       string `name:"write-baseline" xor:"baseline" help:"Write the failing findings to FILE as a baseline, and treat them as known." placeholder:"FILE"`
+	List        bool   `help:"Only list the checks."`
 	dirFlag
 	contractFlags
 	auditOutputFlag
@@ -38,7 +38,8 @@ type auditOutputFlag struct {
 
 // Help is the example under the flags.
 func (auditCmd) Help() string {
-	return examplesInSpace("cotalctl audit alice.creds") + "\n\nExit 3 where a finding is an error, or as severe as --fail-on says; exit 1, which comes before it, where something could not be read or run. Residuals that the contract declares are notes; --notes shows them."
+	return examplesInSpace("cotalctl audit alice.creds") + "\n\nExit 1 if something could not be read or run. Otherwise exit 3 if a finding " +
+		"is an error, or as severe as --fail-on. Risks that the contract accepts (residuals) are notes; --notes shows them."
 }
 
 func (c *auditCmd) Run(a *app) error {

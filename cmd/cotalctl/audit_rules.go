@@ -13,8 +13,8 @@ import (
 // ruleFlags choose the rules in Rego of an audit.
 type ruleFlags struct {
 	Rules      []string `group:"Your own rules:" help:"Directory of your own Rego rules to run too; repeatable. The name builtin adds nothing." placeholder:"DIR" sep:"none"`
-	TestRules  bool     `group:"Your own rules:" help:"Run the tests of the rules (*_test.rego), and judge nothing."`
-	PrintInput bool     `group:"Your own rules:" help:"Print the document that rules judge, and judge nothing by them."`
+	TestRules  bool     `group:"Your own rules:" help:"Only run the tests of the rules (*_test.rego)."`
+	PrintInput bool     `group:"Your own rules:" help:"Only print the input document that the rules get."`
 }
 
 // dirs returns the directories of --rules. It drops "builtin" with a notice.

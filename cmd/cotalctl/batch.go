@@ -16,9 +16,9 @@ import (
 )
 
 type batchCmd struct {
-	File        string `arg:"" help:"File of JSON lines; - is standard input, which is answered as it comes."`
+	File        string `arg:"" help:"File of JSON lines; - is standard input, where each line is answered as it arrives."`
 	Plan        bool   `help:"Print what would change and change nothing."`
-	StopOnError bool   `help:"Do one line after the other, and none after the first that fails or is refused."`
+	StopOnError bool   `help:"Run the lines in order, and stop at the first that fails or is refused."`
 	Creds       string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	dirFlag
 	serverFlags

@@ -92,8 +92,9 @@ type brokerRunCmd struct{ brokerFlags }
 
 // Help is the example under the flags.
 func (brokerRunCmd) Help() string {
-	return examples("cotalctl broker run --listen 127.0.0.1:-1") + "\n\nIts URL is printed once clients can connect and what the contracts keep in memory is made; its log goes to standard error. " +
-		"The URL of each further listener follows on a line of its own."
+	return examples("cotalctl broker run --listen 127.0.0.1:-1") + "\n\nIt prints its URL once clients can connect and the in-memory " +
+		"streams exist. It logs to standard error. " +
+		"Each further listener's URL follows on its own line."
 }
 
 func (c *brokerRunCmd) Run(a *app) error {
@@ -140,7 +141,7 @@ func printURLs(a *app, s *embedded.Server) error {
 
 type brokerConfigCmd struct {
 	brokerFlags
-	Store string `help:"Directory of what this server writes, which it makes: each server of a cluster needs one of its own. Default: the space directory." placeholder:"DIR"`
+	Store string `help:"Data directory of this server, made if missing. Each server of a cluster needs its own. Default: the space directory." placeholder:"DIR"`
 }
 
 // Help is the example under the flags.

@@ -31,7 +31,7 @@ type calloutProvisionCmd struct {
 	Account     string `group:"Other targets:" help:"With --conf: the account that takes the logins, where there are several." placeholder:"NAME"`
 	Write       bool   `group:"Other targets:" help:"With --conf: edit the configuration instead of printing."`
 	Creds       string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
-	Servers     uint16 `help:"Servers that must answer." placeholder:"N"`
+	Servers     uint16 `help:"Number of servers that must answer." placeholder:"N"`
 	serverFlags `set:"or_servers=; those that the store or configuration names"`
 
 	rules *login.Rules

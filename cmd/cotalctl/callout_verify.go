@@ -33,7 +33,7 @@ type calloutVerifyCmd struct {
 	Conf       []string `sep:"none" help:"Configuration file of a server; repeatable." placeholder:"FILE"`
 	TokenFile  string   `help:"A valid token, to try a login and measure the login rate; - is standard input." placeholder:"FILE"`
 	TokenBytes int      `default:"2048" help:"Longest token that must fit. Default: 2048." placeholder:"N"`
-	Rate       float64  `help:"Logins per second that the site takes, instead of measuring it." placeholder:"N"`
+	Rate       float64  `help:"Logins per second that the broker can handle. Default: measured." placeholder:"N"`
 	Allow      []string `sep:"none" help:"User, profile:NAME or account that is an intended exception; repeatable." placeholder:"NAME"`
 	Skip       []string `help:"Checks to leave out." placeholder:"CHECK"`
 	timeoutFlag
@@ -43,7 +43,7 @@ type calloutVerifyCmd struct {
 
 // Help is the example under the flags.
 func (calloutVerifyCmd) Help() string {
-	return examples("cotalctl callout verify logins.yaml") + "\n\nExit 0 no problem, 3 a check failed, 1 a check could not look."
+	return examples("cotalctl callout verify logins.yaml") + "\n\nExit 0 no problem, 3 a check failed, 1 a check could not run."
 }
 
 func (c *calloutVerifyCmd) Run(a *app) (err error) {

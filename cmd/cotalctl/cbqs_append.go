@@ -17,7 +17,7 @@ type cbqsAppendCmd struct {
 	Records []string `arg:"" optional:"" name:"record" help:"The records. Default: each line of standard input."`
 	File    string   `help:"Append this whole file as one record; - is standard input." placeholder:"FILE"`
 	Lane    *uint64  `help:"The lane. Default: the grant's if it has one only, else 0." placeholder:"N"`
-	Window  uint16   `default:"1024" help:"How many records may be on their way. With 1, none is ever stored after one that was not. Default: 1024." placeholder:"N"`
+	Window  uint16   `default:"1024" help:"How many records may be unconfirmed at once. With 1, no record is stored after a failed one. Default: 1024." placeholder:"N"`
 	cbqsSessionFlags
 }
 

@@ -23,8 +23,8 @@ type cbqsCredsCmd struct {
 	cbqsGrantFlag
 	Key   string `help:"The holder's private key, for a whole .creds file. Default: none; with --jwt, holder.key." placeholder:"FILE"`
 	JWT   string `name:"jwt" help:"As the holder: join this JWT from the provider with the key. Needs no space and no chain." placeholder:"FILE"`
-	Out   string `short:"o" help:"File to write; a credential that it holds is replaced. Default: holder.jwt; with a key, holder.creds." placeholder:"FILE"`
-	Space string `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
+	Out   string `short:"o" help:"File to write. An older credential in it is replaced. Default: holder.jwt; with a key, holder.creds." placeholder:"FILE"`
+	Space string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
 	dirFlag
 	cbqsChainFlag
 }

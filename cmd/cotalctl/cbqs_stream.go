@@ -17,7 +17,7 @@ import (
 type cbqsStreamCmd struct {
 	Create cbqsStreamCreateCmd `cmd:"" next:"cbqs grant" help:"Make a stream at a provider, and print its id."`
 	Show   cbqsStreamShowCmd   `cmd:"" next:"cbqs stream topup,cbqs grant" help:"Print what the chain says about a stream."`
-	Revoke cbqsStreamRevokeCmd `cmd:"" next:"cbqs grant" help:"Revoke all grants of a stream, and perhaps replace its admin key."`
+	Revoke cbqsStreamRevokeCmd `cmd:"" next:"cbqs grant" help:"Revoke all grants of a stream, and optionally replace its admin key."`
 	Close  cbqsStreamCloseCmd  `cmd:"" next:"cbqs stream show" help:"End a stream for good."`
 	Topup  cbqsStreamTopupCmd  `cmd:"" next:"cbqs stream show" help:"Pay into the account that a stream's rent comes from."`
 }

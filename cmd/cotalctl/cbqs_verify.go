@@ -23,7 +23,7 @@ type cbqsVerifyCmd struct {
 	Save         string  `help:"Keep the receipts and records in this new file, whatever the verdict." placeholder:"FILE"`
 	Anchor       string  `help:"The chain must pass through the receipt in this file, and only later records are fetched. A valid run writes its last receipt there." placeholder:"FILE"`
 	All          bool    `help:"Also fetch what is before the anchor."`
-	ReceiptsOnly bool    `help:"Check the receipts, and miss no records."`
+	ReceiptsOnly bool    `help:"Check only the receipts; missing records are no fault."`
 	Stream       cbqs.ID `help:"The stream that the evidence must be of. Default: the one that it names." placeholder:"ID"`
 	cbqsJSONFlag
 	cbqsSessionFlags

@@ -19,29 +19,29 @@ type cli struct {
 	Apply   applyCmd   `cmd:"" group:"State a policy" brief:"put a policy into force" next:"mint,broker run,audit" help:"Put a policy file into force: plan, confirm, apply."`
 	Probe   probeCmd   `cmd:"" group:"State a policy" brief:"test it on a real broker" next:"apply,explain" help:"Try what profiles may and may not do on a real broker, and compare with the prediction."`
 	Diff    diffCmd    `cmd:"" group:"State a policy" brief:"compare two versions" next:"apply,audit" help:"Show what access is gained and lost between two versions."`
-	Compile compileCmd `cmd:"" group:"State a policy" brief:"list a profile's permissions" next:"mint,probe" help:"Print the permission set of a profile, each entry with its rows."`
+	Compile compileCmd `cmd:"" group:"State a policy" brief:"list a profile's permissions" next:"mint,probe" help:"Print the permissions of a profile, each with the rows that give it."`
 
 	Audit   auditCmd   `cmd:"" group:"See what is allowed" brief:"find dangerous permissions" next:"explain,who-can,report" help:"Find what a policy, contract, credential or server configuration allows and should not."`
 	Explain explainCmd `cmd:"" group:"See what is allowed" brief:"explain an error or a call" next:"learn,apply" help:"Explain an error, what a call needs, a credential, a rule or a page of the documentation."`
 	WhoCan  whoCanCmd  `cmd:"" group:"See what is allowed" brief:"list who may use a subject" next:"explain,revoke" help:"List who can publish or subscribe to a subject, or read or write a stream or bucket."`
-	Users   usersCmd   `cmd:"" group:"See what is allowed" brief:"list users and their expiry" next:"audit,mint,revoke" help:"List users with their expiry, what they write and read, and their gravest finding."`
+	Users   usersCmd   `cmd:"" group:"See what is allowed" brief:"list users and their expiry" next:"audit,mint,revoke" help:"List users with their expiry, what they write and read, and their worst finding."`
 	Report  reportCmd  `cmd:"" group:"See what is allowed" brief:"write it as one HTML page" next:"audit,diff" help:"Write one HTML page that shows who may do what, for people who use no terminal."`
 
 	Mint    mintCmd    `cmd:"" group:"Let people in" brief:"make a credential" next:"explain,revoke" help:"Make a credential for a profile of a policy or contract."`
-	Revoke  revokeCmd  `cmd:"" group:"Let people in" brief:"end a user's credentials" next:"users,mint" help:"Take back what a user was issued, and disconnect it."`
+	Revoke  revokeCmd  `cmd:"" group:"Let people in" brief:"end a user's credentials" next:"users,mint" help:"Revoke the credentials of a user, and disconnect it."`
 	Callout calloutCmd `cmd:"" group:"Let people in" brief:"admit by token, certificate" help:"Let clients log in with an OIDC token, a service account, a certificate or a bearer."`
 	Login   loginCmd   `cmd:"" group:"Let people in" brief:"list or revoke such logins" help:"List the logins through a callout, revoke one, or audit them."`
 	Batch   batchCmd   `cmd:"" group:"Let people in" brief:"mint or revoke in bulk" next:"audit,principal show" help:"Make many spaces, principals, endpoints, credentials and revocations from JSON lines."`
 
 	Broker brokerCmd `cmd:"" group:"Keep a broker fit" brief:"run or configure a server" help:"Run a broker on a space directory, or print its configuration."`
 	Doctor doctorCmd `cmd:"" group:"Keep a broker fit" brief:"check running servers" next:"explain,broker config" help:"Check that running servers are fit for a policy or contract."`
-	Rotate rotateCmd `cmd:"" group:"Keep a broker fit" brief:"replace signing keys" help:"Replace the keys that sign users, of a space or of the system account."`
+	Rotate rotateCmd `cmd:"" group:"Keep a broker fit" brief:"replace signing keys" help:"Replace the signing key of a space, of the system account or of the operator."`
 	Space  spaceCmd  `cmd:"" group:"Keep a broker fit" brief:"back up, restore or move" help:"Back up a space, restore it, or move it to another broker."`
 
 	Provision   provisionCmd   `cmd:"" group:"Wire contracts" help:"Create or verify a space, or what one principal or endpoint owns in it."`
 	Deprovision deprovisionCmd `cmd:"" group:"Wire contracts" help:"Remove what one principal or endpoint owns in a space."`
 	Matrix      matrixCmd      `cmd:"" group:"Wire contracts" help:"Check a policy or contract, or show its rows."`
-	Fixtures    fixturesCmd    `cmd:"" group:"Wire contracts" help:"Rebuild the byte-reproducible credentials of a contract, and compare or write them."`
+	Fixtures    fixturesCmd    `cmd:"" group:"Wire contracts" help:"Verify or write the sample credentials of a contract, which are reproducible to the byte."`
 	Cutover     cutoverCmd     `cmd:"" group:"Wire contracts" help:"Move from an old contract to its successor, and check what old credentials still reach."`
 	AEP         aepCmd         `cmd:"" group:"Wire contracts" help:"Keep the events of agents, and answer their prompts from a page (AEP 0.1)."`
 	CBQS        cbqsCmd        `cmd:"" group:"Wire contracts" help:"Run and use a queue whose provider signs for what it stored (CBQS v2)."`
@@ -53,16 +53,16 @@ type cli struct {
 	Call      callCmd      `cmd:"" group:"Cotal" next:"serve,endpoint show" help:"Call a command of an endpoint, or list its commands."`
 	Agent     agentCmd     `cmd:"" group:"Cotal" next:"say,history" help:"Take part in a space: print the messages that arrive, and send the lines that are typed."`
 	Say       sayCmd       `cmd:"" group:"Cotal" next:"history,agent" help:"Send one message to a channel, a peer or a role."`
-	History   historyCmd   `cmd:"" group:"Cotal" next:"agent,say" help:"Print what a space has kept of a channel."`
-	Plane     planeCmd     `cmd:"" group:"Cotal" help:"Run the authority plane of a Cotal space."`
+	History   historyCmd   `cmd:"" group:"Cotal" next:"agent,say" help:"Print the stored messages of a channel."`
+	Plane     planeCmd     `cmd:"" group:"Cotal" help:"Run the authority plane of a Cotal space, which issues and revokes its credentials."`
 	Services  servicesCmd  `cmd:"" group:"Cotal" help:"Run the trusted services of a Cotal space."`
 	Handle    handleCmd    `cmd:"" group:"Cotal" help:"Sign, check, redeem and revoke capability handles."`
 	Signer    signerCmd    `cmd:"" group:"Cotal" help:"Make, add and revoke the keys that sign handles."`
 	Demo      demoCmd      `cmd:"" group:"Cotal" next:"up" help:"Run the interop scenario of Cotal (§12) on an embedded broker."`
 
-	Sign       signCmd       `cmd:"" group:"Other" next:"apply" help:"Review and sign the change of an nsc account, where the operator's key is kept offline."`
+	Sign       signCmd       `cmd:"" group:"Other" next:"apply" help:"Review and sign a change to an nsc account with an operator key that is kept offline."`
 	Version    versionCmd    `cmd:"" group:"Other" next:"explain" help:"Print the versions of the tool, its contracts and its libraries."`
-	Completion completionCmd `cmd:"" group:"Other" next:"init" help:"Print what completes command lines in a shell."`
+	Completion completionCmd `cmd:"" group:"Other" next:"init" help:"Print a completion script for a shell."`
 	Man        manCmd        `cmd:"" group:"Other" next:"explain" help:"Print the manual page."`
 	Help       helpCmd       `cmd:"" group:"Other" next:"explain" help:"Print the help of a command, as its --help does."`
 

@@ -18,7 +18,7 @@ type compileCmd struct {
 	Profile string `arg:"" help:"Profile to compile."`
 	Space   string `help:"Space to compile for. Default: the directory's only one, else main." placeholder:"NAME"`
 	Account string `help:"Account of the topology. Default: every account in which the profile has rows." placeholder:"NAME"`
-	Scoped  bool   `help:"Print the template of a scoped signing key: what is given is fixed, the rest is left to its users' tags."`
+	Scoped  bool   `help:"Print the template of a scoped signing key. The given parameters are fixed; the others come from each user's tags."`
 	dirFlag
 	contractFlags
 	paramFlags
@@ -28,7 +28,7 @@ type compileCmd struct {
 // Help is the example under the flags.
 func (compileCmd) Help() string {
 	return examples("cotalctl compile agent "+exampleAgent+" --set 'allowSubscribe=team.>'") + "\n\n" +
-		"Where connId is not given, a key of A's stands for the credential's own key."
+		"Without --set connId, a placeholder (UAAA…) is shown for the credential's own key."
 }
 
 func (c *compileCmd) Run(a *app) error {

@@ -37,7 +37,7 @@ type cutoverCheckCmd struct {
 	Paths []string `arg:"" name:"path" help:"Credentials, JWTs, nsc stores, or directories of them."`
 	cutFlags
 	Topology string   `help:"Topology of the new space. Default: the one that it has or would get." placeholder:"NAME"`
-	Verbose  bool     `short:"v" help:"List every overlap with its witness."`
+	Verbose  bool     `short:"v" help:"List every overlap, with an example subject."`
 	Live     bool     `help:"Ask running servers instead of a broker of its own. Nothing is delivered or stored."`
 	Server   string   `group:"Connection:" help:"With --live: the servers to ask. Default: the directory's." placeholder:"URL[,URL…]"`
 	Timeout  waitFlag `group:"Connection:" default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`

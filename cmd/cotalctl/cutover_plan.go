@@ -15,7 +15,7 @@ const exampleOldSpace = "cotalctl provision space main --contract cotal-v0.3 --d
 // cutServerFlags are serverFlags without --offline: a cut needs the servers.
 type cutServerFlags struct {
 	Server  string   `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one." placeholder:"URL[,URL…]"`
-	Timeout waitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
+	Timeout waitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
 	tlsFlags
 }
 
@@ -43,7 +43,7 @@ type cutoverPlanCmd struct {
 	Beside   string `help:"The old space, if --space is a new one beside it. Default: cut in place." placeholder:"NAME"`
 	Topology string `help:"With --beside: topology of the new space. Default: the contract's." placeholder:"NAME"`
 	Verify   bool   `help:"Exit with code 3 unless the cut is done and every server has the revocation."`
-	Servers  int    `help:"Servers that must answer at least. Default: as many as they report." placeholder:"N"`
+	Servers  int    `help:"Least number of servers that must answer. Default: as many as they report." placeholder:"N"`
 	cutServerFlags
 	outputFlag
 }

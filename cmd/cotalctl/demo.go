@@ -20,7 +20,8 @@ type demoCmd struct {
 
 // Help is the example under the flags.
 func (demoCmd) Help() string {
-	return "The seven steps of §12 with real clients on minted credentials, and beside each the attempt that must be refused.\n\nNothing is kept. Exit 3 where any line fails.\n\n" + examples("cotalctl demo")
+	return "It runs the seven steps of §12 with real clients and minted credentials. Each step also makes an attempt that must be " +
+		"refused.\n\nNothing is kept. Exit 3 if a step fails.\n\n" + examples("cotalctl demo")
 }
 
 func (c *demoCmd) Run(a *app) error {

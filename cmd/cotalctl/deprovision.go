@@ -7,8 +7,8 @@ import (
 )
 
 type deprovisionCmd struct {
-	Principal deprovisionPrincipalCmd `cmd:"" next:"revoke" help:"Remove exactly the durables and records of one principal."`
-	Endpoint  deprovisionEndpointCmd  `cmd:"" next:"revoke" help:"Remove exactly the durables of one endpoint."`
+	Principal deprovisionPrincipalCmd `cmd:"" next:"revoke" help:"Remove the durable consumers and records of one principal."`
+	Endpoint  deprovisionEndpointCmd  `cmd:"" next:"revoke" help:"Remove the durable consumers of one endpoint."`
 	Scoped    deprovisionScopedCmd    `cmd:"" next:"provision scoped" help:"Remove a scoped signing key, which disconnects its users."`
 }
 
@@ -17,7 +17,7 @@ type deprovisionPrincipalCmd struct{ holderFlags }
 // Help is the example under the flags.
 func (deprovisionPrincipalCmd) Help() string {
 	return examplesInSpace("cotalctl deprovision principal "+exampleAgent+" --plan") + "\n\n" +
-		"Readers are removed as the file names them: give the file that they were provisioned with."
+		"To remove its readers too, give -f the file that they were provisioned with."
 }
 
 func (c *deprovisionPrincipalCmd) Run(a *app) error {
@@ -25,14 +25,14 @@ func (c *deprovisionPrincipalCmd) Run(a *app) error {
 }
 
 type deprovisionEndpointCmd struct {
-	InstanceOnly bool `help:"Remove what is this instance's alone: the effects and pool durables, which all instances share, stay."`
+	InstanceOnly bool `help:"Remove only what belongs to this instance. The effects and pool durables, which all instances share, stay."`
 	holderFlags
 }
 
 // Help is the example under the flags.
 func (deprovisionEndpointCmd) Help() string {
 	return examplesInSpace(exampleServe, "cotalctl deprovision endpoint -f serve.yaml --plan") + "\n\n" +
-		"The effects and pool durables are those of all instances: until the endpoint's last one, give --instance-only. " +
+		"All instances share the effects and pool durables, so give --instance-only for each instance but the last. " +
 		"Stored facts and work stay."
 }
 

@@ -17,7 +17,7 @@ type diffCmd struct {
 	Path        string `arg:"" optional:"" help:"With --git: the file or directory to compare."`
 	Git         bool   `help:"Take the first two arguments as git revisions."`
 	NoNewAccess bool   `help:"Exit 3 if any access is gained."`
-	View        string `enum:"auto,access,outline" default:"auto" help:"access, or outline: how two contracts differ in rails and stores."`
+	View        string `enum:"auto,access,outline" default:"auto" help:"What to compare: access, or outline for the subjects and stores of two contracts. Default: chosen by the input."`
 	dirFlag
 	Output string `short:"o" enum:"text,json,markdown" default:"text" help:"Output format: text, json, or markdown for an outline."`
 }

@@ -24,20 +24,20 @@ import (
 type doctorCmd struct {
 	Server       string            `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory." placeholder:"URL[,URL…]"`
 	Creds        string            `group:"Connection:" type:"path" help:"System-account credential. Default: the directory's doctor credential." placeholder:"FILE"`
-	Context      string            `group:"Connection:" help:"Connect as a context of the nats command does; --server and --creds win over it. Default, where neither a directory nor a credential is given: the one that nats would take." placeholder:"NAME|FILE.json"`
-	Servers      int               `help:"Servers of the cluster that must answer. Default: what two agreeing sources say." placeholder:"N"`
-	Cluster      map[string]int    `help:"Servers of a further cluster." placeholder:"NAME=N"`
-	Space        string            `help:"Space whose contract states the floors. Default: the directory's only one." placeholder:"NAME"`
-	Snapshot     string            `name:"save" aliases:"snapshot" type:"path" help:"Write what was gathered to FILE, also where checks fail." placeholder:"FILE"`
-	From         string            `type:"path" help:"Judge a snapshot of before; nothing is connected to." placeholder:"FILE"`
-	Watch        bool              `help:"Gather again and again and show what changes, until a signal ends it."`
-	Every        waitFlag          `default:"5s" help:"Interval of --watch, at least 1s." placeholder:"DURATION"`
-	Address      map[string]string `group:"Connection:" help:"Where a server is reached from here, if not where it says." placeholder:"NAME=HOST:PORT"`
-	Active       bool              `help:"Also connect to each server with the largest credential, and have a schedule fire in a scratch stream."`
-	ActiveCreds  string            `type:"path" help:"Do it with this credential instead of minting with the space's keys." placeholder:"FILE"`
-	EqualConfig  bool              `help:"Every server is meant to have one and the same configuration file."`
-	SingleServer bool              `help:"The space relies on the single-server proof: one server, no cluster, gateway or leaf node."`
-	Verbose      bool              `short:"v" help:"Text: every row that passed, and every name."`
+	Context      string            `group:"Connection:" help:"Connect with this context of the nats command; --server and --creds override it. Default without a space directory or credential: the selected context." placeholder:"NAME|FILE.json"`
+	Servers      int               `help:"Number of servers that must answer. Default: the number that two sources agree on." placeholder:"N"`
+	Cluster      map[string]int    `help:"Number of servers that must answer in another cluster." placeholder:"NAME=N"`
+	Space        string            `help:"Space whose contract sets the requirements. Default: the directory's only one." placeholder:"NAME"`
+	Snapshot     string            `name:"save" aliases:"snapshot" type:"path" help:"Save the collected facts to FILE as a snapshot, even if checks fail." placeholder:"FILE"`
+	From         string            `type:"path" help:"Check a snapshot that --save wrote, without connecting." placeholder:"FILE"`
+	Watch        bool              `help:"Repeat the checks and show what changes, until Ctrl-C."`
+	Every        waitFlag          `default:"5s" help:"Interval of --watch, at least 1s. Default: ${default}." placeholder:"DURATION"`
+	Address      map[string]string `group:"Connection:" help:"Address of a server, if the one that it announces cannot be reached from here." placeholder:"NAME=HOST:PORT"`
+	Active       bool              `help:"Also connect to each server with the largest credential, and test a message schedule in a temporary stream."`
+	ActiveCreds  string            `type:"path" help:"Run the checks of --active with this credential instead of minting one." placeholder:"FILE"`
+	EqualConfig  bool              `help:"Require the same configuration file on every server."`
+	SingleServer bool              `help:"Require a single server, with no cluster, gateway or leaf node."`
+	Verbose      bool              `short:"v" help:"Also print the checks that passed, and every name."`
 	timeoutFlag
 	tlsFlags
 	dirFlag
@@ -53,7 +53,8 @@ type doctorOutputFlag struct {
 // Help is the example under the flags.
 func (doctorCmd) Help() string {
 	return examplesInSpace("cotalctl doctor") + "\n\n" +
-		"A cluster is named by --server and --creds .cotal/creds/doctor.creds, with --servers for how many must answer. Exit 0 all passed, 3 a check failed, 1 a check could not look."
+		"For a cluster, give --server, --creds .cotal/creds/doctor.creds, and the number of servers with --servers. Exit 0 all passed, 3 a " +
+		"check failed, 1 a check could not run."
 }
 
 func (c *doctorCmd) Run(a *app) error {

@@ -139,7 +139,7 @@ type endpointTakeoverCmd struct {
 
 func (endpointTakeoverCmd) Help() string {
 	return examples("cotalctl endpoint takeover com.acme.dice -o dice.creds") + "\n\n" +
-		"Use it after a leak, or when an instance hangs or moves. It ends once no server has a connection of the instance. " +
+		"Use it after a leak, or when an instance hangs or moves. The command returns once no server has a connection of the instance. " +
 		"If a takeover is unfinished, this finishes it."
 }
 
@@ -165,7 +165,7 @@ type endpointRemoveCmd struct {
 
 func (endpointRemoveCmd) Help() string {
 	return examples("cotalctl endpoint remove com.acme.dice") + "\n\n" +
-		"It ends once no server has a connection of the instances. The contract and accepted work stay, for a later instance."
+		"The command returns once no server has a connection of the instances. The contract and accepted work stay, for a later instance."
 }
 
 func (c *endpointRemoveCmd) Run(a *app) error {

@@ -25,7 +25,7 @@ type fixturesCmd struct {
 type fixturesFlags struct {
 	Path     string     `arg:"" optional:"" default:"./fixtures/jwt" help:"Directory of the fixtures. Default: ./fixtures/jwt." type:"path"`
 	Contract string     `default:"cotal-v0.5" help:"Contract: an embedded name, a policy file or a directory. Default: cotal-v0.5." placeholder:"NAME|FILE|DIR"`
-	Now      *time.Time `help:"Time to take for now; it must not be before the epoch of the fixtures. Default: the clock." format:"2006-01-02T15:04:05Z07:00" placeholder:"TIME"`
+	Now      *time.Time `help:"Use this as the current time; not before the date of the fixtures. Default: the clock." format:"2006-01-02T15:04:05Z07:00" placeholder:"TIME"`
 }
 
 // build makes the fixtures of the contract.
@@ -66,8 +66,8 @@ type fixturesVerifyCmd struct {
 // Help is the example under the flags.
 func (fixturesVerifyCmd) Help() string {
 	return examples("cotalctl fixtures verify") + "\n\n" +
-		"Exit 0 where every file is what the contract gives, 3 where one differs, is missing or does not belong, or the clock is before the epoch. " +
-		"Where no directory is named and ./fixtures/jwt is not there, the copy inside cotalctl is compared."
+		"Exit 3 if a file differs, is missing or does not belong there, or if the clock is before the date of the fixtures. " +
+		"If no directory is named and ./fixtures/jwt does not exist, it verifies the copy inside cotalctl."
 }
 
 func (c *fixturesVerifyCmd) Run(a *app) error {

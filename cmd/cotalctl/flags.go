@@ -49,7 +49,7 @@ func (o outputFlag) json() bool { return o.Output == "json" }
 
 // dirFlag names the space directory. Where it was not given, its absence is nothing wrong.
 type dirFlag struct {
-	Dir string `default:"./.cotal" help:"Space directory. Default: ./.cotal." type:"path" placeholder:"D"`
+	Dir string `default:"./.cotal" help:"Space directory. Default: ./.cotal." type:"path" placeholder:"DIR"`
 }
 
 // defaultContract is compiled where neither a flag nor the space names another.
@@ -72,8 +72,8 @@ func (f contractFlags) loadFor(a *app, dir, name string, absent space.Absence) (
 
 // paramFlags give a profile's parameters.
 type paramFlags struct {
-	Set    []string `help:"Parameter of the profile; a list is comma-separated; the last of one name wins." placeholder:"k=v" sep:"none"`
-	Params []string `short:"f" help:"YAML or JSON file of parameters, such as a capabilities or a serve file; repeatable, each key in one of them; - is standard input; --set wins over it. Default: the file that COTALCTL_PARAMS names." placeholder:"FILE" sep:"none"`
+	Set    []string `help:"Parameter of the profile; repeatable. Separate the values of a list by commas." placeholder:"k=v" sep:"none"`
+	Params []string `short:"f" help:"YAML or JSON file of parameters; - is standard input. Repeatable, if no key is in two files. --set overrides it. Default: the file that COTALCTL_PARAMS names." placeholder:"FILE" sep:"none"`
 }
 
 func (f paramFlags) params(a *app) space.Params {

@@ -16,9 +16,9 @@ import (
 
 // fitFlags say what the doctor is to find before a command writes something for a server, or why it is not asked.
 type fitFlags struct {
-	Servers    int            `group:"Check of the servers:" help:"Servers of the cluster that must answer. Default: what two agreeing sources say." placeholder:"N"`
-	Cluster    map[string]int `group:"Check of the servers:" help:"Servers of a further cluster that must answer the doctor." placeholder:"NAME=N"`
-	SkipDoctor string         `group:"Check of the servers:" help:"Do not ask the doctor. The reason, 10 to 200 characters, goes into the log of the space." placeholder:"REASON"`
+	Servers    int            `group:"Check of the servers:" help:"Number of servers that must answer. Default: the number that two sources agree on." placeholder:"N"`
+	Cluster    map[string]int `group:"Check of the servers:" help:"Number of servers that must answer in another cluster." placeholder:"NAME=N"`
+	SkipDoctor string         `group:"Check of the servers:" help:"Skip the doctor's checks. The reason, 10 to 200 characters, goes into the log of the space." placeholder:"REASON"`
 }
 
 // Bounds of a reason, in characters.

@@ -18,7 +18,7 @@ import (
 
 // siteFlags say which contract and space directory describe the files that a command reads.
 type siteFlags struct {
-	Space string `help:"Space whose record names the contract. Default: the directory's only one." placeholder:"NAME"`
+	Space string `help:"Space whose contract to use. Default: the directory's only one." placeholder:"NAME"`
 	dirFlag
 	contractFlags
 }

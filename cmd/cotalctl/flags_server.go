@@ -20,7 +20,7 @@ type tlsFlags struct {
 	TLSCA    string `group:"Connection:" name:"tlsca" type:"path" help:"CA certificates that the server is checked against." placeholder:"FILE"`
 	TLSCert  string `group:"Connection:" name:"tlscert" type:"path" help:"Client certificate." placeholder:"FILE"`
 	TLSKey   string `group:"Connection:" name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
-	TLSFirst bool   `group:"Connection:" name:"tlsfirst" help:"Start TLS before the server greets, without first finding out whether it waits for that."`
+	TLSFirst bool   `group:"Connection:" name:"tlsfirst" help:"Start with the TLS handshake, for a server with handshake_first. Default: detected."`
 }
 
 func (f tlsFlags) tls() connect.TLS {
@@ -48,8 +48,8 @@ func readCAs(file, flag string) (*x509.CertPool, error) {
 // serverFlags reach a broker that is not the directory's own.
 type serverFlags struct {
 	Server  string   `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one${or_servers=}." placeholder:"URL[,URL…]"`
-	Offline bool     `group:"Connection:" help:"Change only files, though there are servers elsewhere: they are told by a later run with --server."`
-	Timeout waitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
+	Offline bool     `group:"Connection:" help:"Change only the files. A later run with --server updates the servers."`
+	Timeout waitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
 	tlsFlags
 }
 

@@ -19,8 +19,8 @@ import (
 const redeemedProfile = "redeemed"
 
 type handleCmd struct {
-	Compile handleCompileCmd `cmd:"" next:"handle sign" help:"Print what the redemption of a capability handle would mint."`
-	Check   handleCheckCmd   `cmd:"" next:"handle register,handle redeem" help:"Hold an attenuation chain of handles against the containment order."`
+	Compile handleCompileCmd `cmd:"" next:"handle sign" help:"Print the permissions that redeeming a capability handle would give."`
+	Check   handleCheckCmd   `cmd:"" next:"handle register,handle redeem" help:"Check that each handle of a chain grants no more than its parent."`
 
 	Sign     handleSignCmd     `cmd:"" next:"handle check,handle register" help:"Sign a handle with an issuer's key."`
 	Register handleRegisterCmd `cmd:"" next:"handle redeem" help:"Put a sturdy handle into force."`
@@ -31,8 +31,8 @@ type handleCmd struct {
 
 type handleCompileCmd struct {
 	File     string   `arg:"" help:"Capability handle (JSON)." placeholder:"FILE"`
-	Commands []string `required:"" help:"Registered commands of the handle's endpoints: serve files whose commands say targets, or lists of endpoints in their shape. Repeatable." placeholder:"REGISTRY" sep:"none"`
-	Set      []string `help:"Parameter of the profile redeemed: connId, or owner, actor and uid to hold the handle's holder against." placeholder:"k=v" sep:"none"`
+	Commands []string `required:"" help:"The commands of the handle's endpoints: a serve file with targets, or a list of endpoints in that form. Repeatable." placeholder:"REGISTRY" sep:"none"`
+	Set      []string `help:"Parameter: connId, or the owner, actor and uid that the handle's holder must have." placeholder:"k=v" sep:"none"`
 	Space    string   `help:"Space that the handle must be bound to. Default: the handle's own." placeholder:"NAME"`
 	dirFlag
 	contractFlags
@@ -48,7 +48,7 @@ func (handleCompileCmd) Help() string {
 		"    - {name: start, class: journal, action: true, targets: [self, owner, handle]}\n\n" +
 		"or a list of such endpoints, in the file itself or below endpoints:, of which only the name and the commands are read. " +
 		"rails are one, all, inst (default one and inst) of an ephemeral command; targets are [untargeted], or modes of self, owner, " +
-		"child, ledger, handle. cotalctl explain handles tells of every key.\n\n" +
+		"child, ledger, handle. cotalctl explain handles describes every key.\n\n" +
 		"It verifies nothing: neither signature, issuer, revocation, time, nor the target's lifecycle.\n\n" +
 		"Exit codes: 0 clean, 1 the handle is contract-invalid or cannot be read, 2 usage, 3 the handle is bound to another space or holder."
 }
@@ -192,7 +192,8 @@ type handleCheckCmd struct {
 // Help is the example under the flags.
 func (handleCheckCmd) Help() string {
 	return examples(exampleHandle, "cotalctl handle check handle.json") + "\n\n" +
-		"A chain is given from its root on: cotalctl handle check root.json child.json grandchild.json. Every handle must be within the one before it: endpoint, instance, commands, mode, target, read subtrees, space, validity window, sturdiness; " +
+		"Give the chain from its root: cotalctl handle check root.json child.json grandchild.json. Every handle must be within the one before " +
+		"it: endpoint, instance, commands, mode, target, read subtrees, space, validity window, sturdiness; " +
 		"and must name it by digest. A widening is shown with a subject that the child admits and its parent does not.\n\n" +
 		"It verifies no signature, issuer, revocation or time.\n\n" +
 		"Exit codes: 0 contained, 1 a handle is contract-invalid or cannot be read, 2 usage, 3 a widening or a broken link."

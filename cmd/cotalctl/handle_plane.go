@@ -120,7 +120,7 @@ type handleRevokeCmd struct {
 
 func (handleRevokeCmd) Help() string {
 	return examples("cotalctl handle revoke acme-1.h-1") + "\n\n" +
-		"It ends once no server has a connection that came from the handle or a descendant. It cannot be undone. " +
+		"The command returns once no server has a connection that came from the handle or a descendant. It cannot be undone. " +
 		"The operator may ask, and the principal who owns the issuing key."
 }
 

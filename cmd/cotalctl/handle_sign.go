@@ -20,7 +20,7 @@ import (
 type handleSignCmd struct {
 	File   string       `arg:"" help:"Handle (JSON); v, iat, exp, parentDigest and sig may be missing." placeholder:"FILE"`
 	Key    string       `required:"" help:"Seed of the issuer's key." placeholder:"FILE"`
-	Parent string       `help:"Signed handle that this one passes on a part of." placeholder:"FILE"`
+	Parent string       `help:"Signed handle from which this one is derived." placeholder:"FILE"`
 	TTL    lifetimeFlag `help:"Lifetime, if the file has no exp. Default: 1h, or until the parent ends." placeholder:"DURATION"`
 }
 

@@ -20,7 +20,7 @@ type historyCmd struct {
 	clientFlags
 	outputFlag
 	Channel string   `arg:"" help:"A channel, or a pattern such as 'team.>'."`
-	Since   waitFlag `help:"Only what the broker took within this time, such as 2h." placeholder:"DURATION"`
+	Since   waitFlag `help:"Only messages stored within this time, such as 2h." placeholder:"DURATION"`
 }
 
 func (historyCmd) Help() string {

@@ -21,7 +21,7 @@ type learnCmd struct {
 	Check   bool     `help:"Write nothing; name each operation that the policy would refuse."`
 	Yes     bool     `short:"y" help:"Write the policy without asking. Without a terminal, learn never asks."`
 	Grant   []string `enum:"words,acks,create,refused" help:"Answer yes to the questions about: words, acks, create, refused." placeholder:"TOPIC"`
-	Unused  bool     `help:"Name the grants of the given credentials that are not used while learn watches."`
+	Unused  bool     `help:"List the permissions of the given credentials that are not used while learn watches."`
 	outputFlag
 	tlsFlags
 

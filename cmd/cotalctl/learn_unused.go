@@ -17,7 +17,7 @@ import (
 type unusedFlags struct {
 	Creds      string   `type:"path" help:"Credential to watch with. Default: the user in --server." placeholder:"FILE"`
 	Account    string   `help:"For the users of a policy: its name for the watcher's account." placeholder:"NAME"`
-	Servers    uint16   `help:"Servers that must answer. Default: what the server and the files imply." placeholder:"N"`
+	Servers    uint16   `help:"Number of servers that must answer. Default: what the server and the files imply." placeholder:"N"`
 	Timeout    waitFlag `default:"5s" help:"Longest wait for a server. Default: 5s." placeholder:"DURATION"`
 	AcceptLoss bool     `help:"Also watch where a consumer may deliver to the watcher, which can lose that message."`
 	siteFlags

@@ -75,7 +75,9 @@ func (matrixCheckCmd) Help() string {
 
 // Help is the example under the flags.
 func (matrixShowCmd) Help() string {
-	return examples("cotalctl matrix show --profile agent") + "\n\nLists of records go into a file for -f, in the shape that is shown: capabilities: [{endpoint: com.acme.deploy, commands: [{name: start, class: ephemeral, rails: [one], targets: [self]}]}]"
+	return examples("cotalctl matrix show --profile agent") + "\n\nA parameter that is a list of records goes into a file for -f, in the " +
+		"form that is shown, such as capabilities: [{endpoint: com.acme.deploy, commands: [{name: start, class: ephemeral, rails: [one], " +
+		"targets: [self]}]}]"
 }
 
 // compiles compiles every profile in every account of every topology for sample parameters: what only the compiler sees, such
@@ -151,8 +153,8 @@ func problemsOf(err error, t *contract.Topology, p *contract.Profile) contract.P
 
 type matrixShowCmd struct {
 	Profile  string `help:"Only the rows of this profile, and its parameters." placeholder:"NAME"`
-	Deputies bool   `help:"With -o markdown: what every profile can have the server place, in place of the page of the contract."`
-	Space    string `help:"Space whose record names the contract. Default: the directory's only one." placeholder:"NAME"`
+	Deputies bool   `help:"With -o markdown: the page of what each profile can make the server publish."`
+	Space    string `help:"Space whose contract to use. Default: the directory's only one." placeholder:"NAME"`
 	dirFlag
 	contractFlags
 	Invariants bool   `help:"With -o markdown: the page of the contract's invariants."`

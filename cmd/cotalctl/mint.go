@@ -19,14 +19,14 @@ import (
 
 type mintCmd struct {
 	Profile string       `arg:"" help:"Profile to mint."`
-	Out     string       `short:"o" required:"" help:"File to write the credential to; a credential that it holds is replaced." placeholder:"FILE"`
-	Space   string       `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
+	Out     string       `short:"o" required:"" help:"File to write the credential to. An older credential in it is replaced." placeholder:"FILE"`
+	Space   string       `help:"Space. Default: the directory's only one." placeholder:"NAME"`
 	Account string       `help:"Account of the topology. Default: the profile's own." placeholder:"NAME"`
-	Scoped  string       `help:"Scoped signing key to mint with: the credential carries tags alone, and connId is its own key. Default for a policy: the profile's." placeholder:"NAME"`
-	Key     string       `help:"Keep the user key in this .creds or seed file. Default: a new key." placeholder:"FILE"`
+	Scoped  string       `help:"Mint with this scoped signing key. The credential then has only tags, and connId is its public key. Default for a policy: the profile's." placeholder:"NAME"`
+	Key     string       `help:"Reuse the user key from this .creds or seed file. Default: a new key." placeholder:"FILE"`
 	TTL     lifetimeFlag `help:"Lifetime, such as 10m, 12h or 30d. Default: the profile's." placeholder:"DURATION"`
-	Gate    int          `help:"Bound of the user JWT in bytes; it must be tighter than what the contract's max_control_line carries. Default: the profile's." placeholder:"BYTES"`
-	Server  string       `group:"Connection:" help:"Server URLs: the doctor looks first whether they are fit. Default: nobody is asked." placeholder:"URL[,URL…]"`
+	Gate    int          `help:"Largest size of the user JWT in bytes; less than the contract's max_control_line allows. Default: the profile's." placeholder:"BYTES"`
+	Server  string       `group:"Connection:" help:"Run the doctor's checks on these servers first. Default: no check." placeholder:"URL[,URL…]"`
 
 	ContextOut string `help:"Write a context for the nats command. Default for a policy: web.json beside web.creds." placeholder:"FILE"`
 	NoContext  bool   `help:"Write no context for the nats command."`
@@ -42,7 +42,8 @@ func (mintCmd) Help() string {
 	return examples(policyStart[:3]...) + "\n\n" +
 		"Give each {placeholder} of the profile with --set. See cotalctl explain credentials.\n\n" +
 		examplesInSpace("cotalctl mint agent "+exampleAgent+" \\\n  --set 'allowSubscribe=team.>' --set allowPublish=team.backend -o alice.creds") + "\n\n" +
-		"No broker needs to run; with --server, nothing is minted for servers that are not fit. connId defaults to the new user key. The file is written whole or not at all, mode 0600."
+		"No broker needs to run. With --server, nothing is minted if a check fails. connId defaults to the new user key. The file is written " +
+		"whole or not at all, mode 0600."
 }
 
 func (c *mintCmd) Run(a *app) error {

@@ -11,7 +11,7 @@ import (
 
 // planeFlags name the space whose plane the operator asks.
 type planeFlags struct {
-	Space string `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
+	Space string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
 	dirFlag
 }
 

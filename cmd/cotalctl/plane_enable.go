@@ -15,8 +15,8 @@ type planeEnableCmd struct {
 }
 
 func (planeEnableCmd) Help() string {
-	return "It is for good: from then on agents come from cotalctl principal, not from mint. It changes only the directory. " +
-		"A running plane serve --all or up --all takes the spaces up at once. See cotalctl explain plane/spaces.\n\n" +
+	return "This cannot be undone: from then on agents come from cotalctl principal, not from mint. It changes only the directory. " +
+		"A running plane serve --all or up --all starts to serve the spaces at once. See cotalctl explain plane/spaces.\n\n" +
 		examples("cotalctl provision space acme --dir many", "cotalctl plane enable acme --dir many")
 }
 

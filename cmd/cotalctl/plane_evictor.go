@@ -23,7 +23,7 @@ import (
 )
 
 type planeEvictorCmd struct {
-	Space string `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
+	Space string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
 	dirFlag
 	Creds       string   `help:"Credential of the profile evictor. Default: minted with the directory's key." placeholder:"FILE"`
 	Observer    string   `name:"observer-creds" aliases:"observer" help:"Credential of the profile membership-observer. Default: the directory's." placeholder:"FILE"`

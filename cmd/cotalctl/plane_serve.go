@@ -21,10 +21,10 @@ import (
 
 type planeServeCmd struct {
 	planeFlags
-	Exchange     string   `default:"127.0.0.1:4280" help:"Address for holders. Default: ${default}." placeholder:"HOST:PORT"`
+	Exchange     string   `default:"127.0.0.1:4280" help:"Address of the exchange, where clients get bearers. Default: ${default}." placeholder:"HOST:PORT"`
 	ExchangeCert string   `name:"https-cert" aliases:"exchange-cert" help:"Certificate for HTTPS, which every address but loopback needs." placeholder:"FILE"`
 	ExchangeKey  string   `name:"https-key" aliases:"exchange-key" help:"Key of that certificate." placeholder:"FILE"`
-	URL          string   `name:"public-url" aliases:"url" help:"URL of the exchange as holders know it. Default: made from its address." placeholder:"URL"`
+	URL          string   `name:"public-url" aliases:"url" help:"URL by which clients reach the exchange. Default: made from its address." placeholder:"URL"`
 	OIDC         string   `name:"oidc" help:"Issuer whose tokens identify people." placeholder:"URL"`
 	Audience     string   `help:"Audience that those tokens must have." placeholder:"NAME"`
 	OIDCCA       string   `name:"oidc-ca" help:"CA certificates that the issuer is checked against. Default: the system's." placeholder:"FILE"`

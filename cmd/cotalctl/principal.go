@@ -32,7 +32,7 @@ func (f principalFlags) who() api.Who { return api.Who{Name: f.Name, Subject: f.
 type principalActivateCmd struct {
 	principalFlags
 	grantFlags
-	Reads string   `help:"mediated: it reads only through the services, and holds no JetStream right. Default: direct." placeholder:"direct|mediated"`
+	Reads string   `help:"With mediated, it reads only through the services and has no JetStream permission. Default: direct." placeholder:"direct|mediated"`
 	View  []string `help:"With --subject: a further profile that the person may log in with, such as observer or admin." placeholder:"NAME"`
 	issueFlags
 	paramFlags
@@ -108,7 +108,7 @@ type principalTakeoverCmd struct {
 
 func (principalTakeoverCmd) Help() string {
 	return examples("cotalctl principal takeover alice -o alice.creds") + "\n\n" +
-		"Use it after a leak, or when an agent moves. It ends once no server has a connection of the principal. " +
+		"Use it after a leak, or when an agent moves. The command returns once no server has a connection of the principal. " +
 		"If a takeover is unfinished, this finishes it."
 }
 
@@ -133,7 +133,7 @@ type principalRetireCmd struct {
 
 func (principalRetireCmd) Help() string {
 	return examples("cotalctl principal retire alice") + "\n\n" +
-		"It ends once no server has a connection of the principal. A later principal of the same name inherits nothing."
+		"The command returns once no server has a connection of the principal. A later principal of the same name inherits nothing."
 }
 
 func (c *principalRetireCmd) Run(a *app) error {

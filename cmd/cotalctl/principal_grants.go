@@ -51,5 +51,5 @@ func (f grantFlags) grant(params map[string]any) (calls []api.Call, err error) {
 }
 
 type epochFlag struct {
-	Epoch uint64 `help:"The epoch to end, for scripts that retry: if it has ended already, nothing more is ended." placeholder:"N"`
+	Epoch uint64 `help:"End only this epoch, so that a script can retry safely." placeholder:"N"`
 }

@@ -22,7 +22,7 @@ type probeCmd struct {
 	All      bool     `help:"Probe every profile that the policy or contract declares."`
 	Space    string   `help:"Space. Default: the directory's only one." placeholder:"NAME"`
 	Account  string   `help:"Only this account. Default: all of the profile; with --creds or --context, its own." placeholder:"NAME"`
-	Verbose  bool     `short:"v" help:"List every disagreement, what was not tried, and how each residual was shown."`
+	Verbose  bool     `short:"v" help:"List every disagreement, what was not tried, and how each accepted risk was demonstrated."`
 	Live     bool     `help:"Ask running servers instead of a broker of the probe's own. Nothing is delivered or stored."`
 	Server   string   `group:"Connection:" help:"With --live: the servers to ask. Default: the directory's or the context's." placeholder:"URL[,URL…]"`
 	Creds    string   `type:"path" help:"With --live: try this .creds file or nkey seed instead of minting." placeholder:"FILE"`

@@ -9,15 +9,15 @@ import (
 
 type provisionCmd struct {
 	Space     provisionSpaceCmd     `cmd:"" next:"mint,broker run,provision principal" help:"Create or verify a space: accounts, streams, buckets, durables, first records."`
-	Principal provisionPrincipalCmd `cmd:"" next:"mint,deprovision principal" help:"Create or verify the durables and records of one principal."`
-	Endpoint  provisionEndpointCmd  `cmd:"" next:"mint,deprovision endpoint" help:"Create or verify the durables of one endpoint, as its serve file says."`
-	Scoped    provisionScopedCmd    `cmd:"" next:"mint" help:"Create or verify a scoped signing key: the template of a profile, whose users carry tags alone."`
+	Principal provisionPrincipalCmd `cmd:"" next:"mint,deprovision principal" help:"Create or verify the durable consumers and records of one principal."`
+	Endpoint  provisionEndpointCmd  `cmd:"" next:"mint,deprovision endpoint" help:"Create or verify the durable consumers of one endpoint, from its serve file."`
+	Scoped    provisionScopedCmd    `cmd:"" next:"mint" help:"Create or verify a scoped signing key, which gives its users the permissions of a profile."`
 }
 
 type provisionSpaceCmd struct {
 	Name       string `arg:"" help:"Name of the space."`
 	Deployment string `help:"Deployment profile, which sets the default delivery class (§7): local or public. Default: local." placeholder:"local|public"`
-	Replicas   *int   `help:"Replicas of every stream and bucket, 1 to 5, also of those that a space has already. Default: what it has, or 1." placeholder:"N"`
+	Replicas   *int   `help:"Replicas of every stream and bucket, new or existing, 1 to 5. Default: unchanged, else 1." placeholder:"N"`
 	Creds      string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	CutFrom    string `help:"Move the space from this contract to that of --contract, for good. See cotalctl cutover plan." placeholder:"CONTRACT"`
 	limitFlags
@@ -30,7 +30,8 @@ type provisionSpaceCmd struct {
 
 // Help is the example under the flags.
 func (provisionSpaceCmd) Help() string {
-	return examples("cotalctl provision space main --plan") + "\n\nA second run changes nothing. A change that would weaken a protected setting is refused."
+	return examples("cotalctl provision space main --plan") + "\n\nA second run changes nothing. A change that would weaken a protected " +
+		"setting is refused."
 }
 
 func (c *provisionSpaceCmd) Run(a *app) error {

@@ -11,7 +11,7 @@ import (
 
 // holderFlags name the holder of a lifecycle in a space.
 type holderFlags struct {
-	Space string `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
+	Space string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
 	dirFlag
 	paramFlags
 	serverFlags
@@ -26,7 +26,7 @@ type provisionPrincipalCmd struct {
 // Help is the example under the flags.
 func (provisionPrincipalCmd) Help() string {
 	return examplesInSpace("cotalctl provision principal "+exampleAgent+" \\\n  --set role=reviewer --set 'allowSubscribe=team.>'") + "\n\n" +
-		"Durables for the read mediator stand where the file names readers: readers: [{dec: {endpoint: com.acme.deploy}}]"
+		"For durables of the read mediator, name them in the file of -f, such as readers: [{dec: {endpoint: com.acme.deploy}}]"
 }
 
 func (c *provisionPrincipalCmd) Run(a *app) error {
@@ -41,7 +41,8 @@ type provisionEndpointCmd struct {
 // Help is the example under the flags.
 func (provisionEndpointCmd) Help() string {
 	return examplesInSpace(exampleServe, "cotalctl provision endpoint -f serve.yaml") + "\n\n" +
-		"cotalctl explain files has a serve file with all that it may hold. Its service record and governance are the registration's to write. owner and actor, where they are given, are its principal."
+		"See cotalctl explain files for a complete serve file. owner and actor, if given, name the endpoint's principal. It writes no service " +
+		"record or governance: registration does that."
 }
 
 func (c *provisionEndpointCmd) Run(a *app) error {

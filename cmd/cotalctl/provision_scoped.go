@@ -9,7 +9,7 @@ import (
 // scopedKeyFlags name a scoped key of a space.
 type scopedKeyFlags struct {
 	Name  string `arg:"" help:"Name of the scoped key."`
-	Space string `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
+	Space string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
 	Creds string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	dirFlag
 	serverFlags
@@ -36,7 +36,7 @@ type provisionScopedCmd struct {
 // Help is the example under the flags.
 func (provisionScopedCmd) Help() string {
 	return examplesInSpace("cotalctl provision scoped agent --set reads=mediated") + "\n\n" +
-		"Parameters that are given are the template's, and the same for all of its users; the rest each user states in tags. " +
+		"The given parameters are the same for all users of the key. The others come from each user's tags. " +
 		"A changed template disconnects its users. See cotalctl compile PROFILE --scoped."
 }
 

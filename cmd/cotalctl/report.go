@@ -21,13 +21,14 @@ type reportCmd struct {
 	Out   string     `short:"o" default:"report.html" help:"File to write, or - for standard output. Default: report.html." placeholder:"FILE"`
 	Since string     `help:"An earlier report: show what has changed since. It may be the file of --out." placeholder:"FILE"`
 	Title string     `help:"Name at the top of the page. Default: that of the policy or operator." placeholder:"TEXT"`
-	Now   *time.Time `help:"Time to take for now, such as 2026-12-24T09:00:00Z." format:"2006-01-02T15:04:05Z07:00" placeholder:"TIME"`
+	Now   *time.Time `help:"Use this as the current time, such as 2026-12-24T09:00:00Z." format:"2006-01-02T15:04:05Z07:00" placeholder:"TIME"`
 	siteFlags
 }
 
 // Help is the example under the flags.
 func (reportCmd) Help() string {
-	return examplesInSpace("cotalctl report alice.creds -o report.html") + "\n\nExit 1 if the report is partial. Findings do not change the exit code."
+	return examplesInSpace("cotalctl report alice.creds -o report.html") + "\n\nExit 1 if the report is partial. Findings do not change the " +
+		"exit code."
 }
 
 func (c *reportCmd) Run(a *app) error {

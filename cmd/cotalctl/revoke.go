@@ -8,15 +8,15 @@ import (
 
 type revokeCmd struct {
 	User    string `arg:"" help:"A policy's user (web.alice), public user key, .creds or .jwt file, \"*\" for all users, or another program's signing key."`
-	Account string `help:"Account of the topology. Default: the credential's; of what is not on record, and of \"*\": all." placeholder:"NAME"`
+	Account string `help:"Account of the topology. Default: the credential's; all accounts for \"*\" or an unknown user." placeholder:"NAME"`
 	trustFlags
 }
 
 // Help is the example under the flags.
 func (revokeCmd) Help() string {
 	return examplesInSpace("cotalctl revoke alice.creds --plan") + "\n\n" +
-		"Credentials of the user that were issued until now, or until the one given, stop working and are disconnected. One that is minted\n" +
-		"later works: minting waits for the next second after \"*\" was revoked."
+		"It ends all credentials that the user has been issued so far, up to and including a given file, and drops their connections. A " +
+		"credential that is minted later works."
 }
 
 func (c *revokeCmd) Run(a *app) error {

@@ -9,15 +9,15 @@ import (
 )
 
 type rotateCmd struct {
-	SigningKey rotateSigningKeyCmd `cmd:"" next:"mint,apply,users" help:"Replace the key that signs the users of a space: first a new one beside the old, then without the old."`
+	SigningKey rotateSigningKeyCmd `cmd:"" next:"mint,apply,users" help:"Replace the key that signs the users of a space, in two steps: add the new key, then remove the old."`
 	System     rotateSystemCmd     `cmd:"" next:"doctor" help:"Replace the signing key of the system account and every system credential."`
-	Operator   rotateOperatorCmd   `cmd:"" next:"broker config,broker run" help:"Replace the key that signs the accounts of the directory; every server is started anew then."`
+	Operator   rotateOperatorCmd   `cmd:"" next:"broker config,broker run" help:"Replace the key that signs the accounts of the directory. Every server then needs a restart."`
 }
 
 // trustFlags are of the commands that change who is trusted: what they change must be in force on every server.
 type trustFlags struct {
-	Space   string `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
-	Servers int    `help:"Servers of the cluster that must take it. Default: what two agreeing sources say." placeholder:"N"`
+	Space   string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
+	Servers int    `help:"Number of servers that must accept the change. Default: the number that two sources agree on." placeholder:"N"`
 	Creds   string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	dirFlag
 	serverFlags
@@ -46,15 +46,17 @@ func (f trustFlags) request() (space.Request, error) {
 type rotateSigningKeyCmd struct {
 	Account   string `help:"Account of the topology. Default: all of the space." placeholder:"NAME"`
 	RemoveOld bool   `help:"Remove the old key: its users are disconnected and stay out."`
-	Abandon   bool   `help:"With --remove-old: also where that leaves somebody without a credential."`
+	Abandon   bool   `help:"With --remove-old: even if a user has no new credential yet."`
 	trustFlags
 }
 
 // Help is the example under the flags.
 func (rotateSigningKeyCmd) Help() string {
-	return examplesInSpace("cotalctl rotate signing-key", "cotalctl mint agent "+exampleAgent+" -o alice.creds", "cotalctl rotate signing-key --remove-old") + "\n\n" +
-		"Every holder gets a new credential in between. Until the old key is removed both sign, and mint uses the new one. A run that was interrupted is taken up by the next. A removal is\n" +
-		"refused while a credential of the old key has no successor, and is done once every server holds it."
+	return examplesInSpace("cotalctl rotate signing-key", "cotalctl mint agent "+exampleAgent+" -o alice.creds", "cotalctl rotate "+
+		"signing-key --remove-old") + "\n\n" +
+		"Give every user a new credential between the two steps. Until then both keys are valid, and mint uses the new one. --remove-old is " +
+		"refused while a credential of the old key has not been replaced, and ends once every server has the change. After an interruption, " +
+		"run it again."
 }
 
 func (c *rotateSigningKeyCmd) Run(a *app) error {
@@ -83,9 +85,9 @@ type rotateSystemCmd struct{ trustFlags }
 // Help is the example under the flags.
 func (rotateSystemCmd) Help() string {
 	return examplesInSpace("cotalctl rotate system --plan") + "\n\n" +
-		"The system account keeps its identity and gets a new signing key, whose seed is dropped once every system credential is minted anew;\n" +
-		"those of the old key are then disconnected. Where the credential that pushes account JWTs has expired, stop the servers, run it\n" +
-		"with --offline, and start them with what cotalctl broker config prints."
+		"The system account keeps its identity and gets a new signing key. All system credentials are minted again, the key's seed is " +
+		"discarded, and clients of the old key are disconnected. If the credential that pushes account JWTs has expired, stop the servers, run " +
+		"this with --offline, and start them with what cotalctl broker config prints."
 }
 
 func (c *rotateSystemCmd) Run(a *app) error {
@@ -107,8 +109,8 @@ func (c *rotateSystemCmd) Run(a *app) error {
 }
 
 type rotateOperatorCmd struct {
-	Offline bool     `help:"Change the directory, though it has servers elsewhere: start them anew afterwards."`
-	Timeout waitFlag `default:"10s" help:"Longest wait for another command that edits the directory." placeholder:"DURATION"`
+	Offline bool     `help:"Change the directory even if it has servers elsewhere. Restart them afterwards."`
+	Timeout waitFlag `default:"10s" help:"Longest wait for another command that edits the directory. Default: ${default}." placeholder:"DURATION"`
 	dirFlag
 	planFlags
 }
@@ -116,8 +118,8 @@ type rotateOperatorCmd struct {
 // Help is the example under the flags.
 func (rotateOperatorCmd) Help() string {
 	return examples("cotalctl provision space main --dir D", "cotalctl rotate operator --dir D --plan") + "\n\n" +
-		"No broker may run on the directory. Accounts, streams and credentials stay as they are. A server trusts the new key once it is started on what cotalctl broker config\n" +
-		"prints then; until it is, it goes on trusting the old one."
+		"No broker may run on the directory. Accounts, streams and credentials stay as they are. A server trusts the old key until you restart " +
+		"it on the new output of cotalctl broker config."
 }
 
 func (c *rotateOperatorCmd) Run(a *app) error {

@@ -24,7 +24,8 @@ type sayCmd struct {
 
 func (sayCmd) Help() string {
 	return "Ends when the broker has stored the message, and prints nothing; -o json prints its id. " +
-		"For a peer that is not present, or a role, it does not check that anybody gets it. The exit code is 3 if the sender may not post there.\n\n" +
+		"For a peer that is not present, or a role, it does not check that anybody gets it. The exit code is 3 if the sender may not post " +
+		"there.\n\n" +
 		examples("cotalctl say --creds alice.creds team.backend I rolled a 4", "cotalctl say --creds alice.creds @bob are you there")
 }
 

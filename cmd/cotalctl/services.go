@@ -101,7 +101,7 @@ type servicesSecretCmd struct {
 
 func (servicesSecretCmd) Help() string {
 	return examples("cotalctl services secret -o services.secret") + "\n\n" +
-		"Guard it as the space directory: its holder can read all messages and activate agents. " +
+		"Protect it like the space directory: its holder can read all messages and activate agents. " +
 		"cotalctl principal retire local.manager ends it."
 }
 

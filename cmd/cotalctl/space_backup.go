@@ -23,7 +23,7 @@ type spaceKeyCmd struct {
 // Help is the example under the flags.
 func (spaceKeyCmd) Help() string {
 	return examples("cotalctl space key on-call.key > on-call.pub") + "\n\n" +
-		"It is a key of age. Keep the file away from the broker: only a restore needs it. Exit code 3 if the file exists."
+		"It is an age key. Keep the file away from the broker: only a restore needs it. Exit code 3 if the file exists."
 }
 
 func (c *spaceKeyCmd) Run(a *app) error {
@@ -37,11 +37,11 @@ func (c *spaceKeyCmd) Run(a *app) error {
 
 // backupFlags are what backup and restore share. They have no --offline: the streams are on the servers.
 type backupFlags struct {
-	Name string `arg:"" optional:"" help:"Space; may be left out where there is one."`
+	Name string `arg:"" optional:"" help:"Space. Default: the only one."`
 	All  bool   `help:"Every space. One that fails does not stop the others."`
 	dirFlag
 	Server  string   `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one." placeholder:"URL[,URL…]"`
-	Timeout waitFlag `group:"Connection:" default:"30s" help:"Longest wait for a server." placeholder:"DURATION"`
+	Timeout waitFlag `group:"Connection:" default:"30s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
 	tlsFlags
 }
 
@@ -109,7 +109,7 @@ func (a *app) readKeyFile(path string) ([]byte, error) { return a.files.Read(pat
 
 type spaceBackupCmd struct {
 	To        string   `required:"" help:"Folder, or s3://BUCKET/PREFIX with endpoint, region and key from the AWS_* variables and files." placeholder:"LOCATION"`
-	Recipient []string `required:"" sep:"none" help:"Who can restore: a public key of age or SSH, or a file of them; repeatable." placeholder:"KEY|FILE"`
+	Recipient []string `required:"" sep:"none" help:"Who can restore: an age or SSH public key, or a file of them; repeatable." placeholder:"KEY|FILE"`
 	Keep      int      `help:"After a backup has succeeded, drop all but the newest N that this operator made of the space." placeholder:"N"`
 	backupFlags
 	outputFlag
@@ -117,7 +117,8 @@ type spaceBackupCmd struct {
 
 // Help is the example under the flags.
 func (spaceBackupCmd) Help() string {
-	return examplesInSpace("cotalctl space key daily.key > daily.pub", "cotalctl space backup --all --to daily --recipient daily.pub --keep 7") + "\n\n" +
+	return examplesInSpace("cotalctl space key daily.key > daily.pub", "cotalctl space backup --all --to daily --recipient daily.pub --keep "+
+		"7") + "\n\n" +
 		"Clients go on working meanwhile. Keys and messages are encrypted; names and counts are not. See cotalctl explain backup."
 }
 

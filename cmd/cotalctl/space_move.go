@@ -19,10 +19,10 @@ import (
 
 type spaceMoveCmd struct {
 	Name     string   `arg:"" help:"Name of the space."`
-	To       string   `type:"path" help:"The target: the space directory of the new broker." placeholder:"D"`
+	To       string   `type:"path" help:"The target: the space directory of the new broker." placeholder:"DIR"`
 	ToServer string   `help:"Server URLs of the target. Default: the one that runs on that directory." placeholder:"URL[,URL…]"`
 	URL      string   `help:"What clients connect to: a DNS name that you switch, else the target's own URL. The move goes on when it leads to the target." placeholder:"URL[,URL…]"`
-	Switch   string   `help:"Shell command that leads --url to the target. Default: you are told when to do it." placeholder:"COMMAND"`
+	Switch   string   `help:"Shell command that points --url at the target. Default: you are asked to do it." placeholder:"COMMAND"`
 	Via      string   `type:"path" help:"Folder for the encrypted copy. Default: in the space directory." placeholder:"FOLDER"`
 	Replicas int      `help:"Replicas of every stream at the target, 1 to 5. Default: as they are." placeholder:"N"`
 	Wait     waitFlag `default:"10m" help:"Longest wait for --url, and for a plane. Default: ${default}." placeholder:"DURATION"`
@@ -30,7 +30,7 @@ type spaceMoveCmd struct {
 	Drop     bool     `xor:"verb" help:"Delete the old streams and keys of a space that has moved."`
 	dirFlag
 	Server  string   `group:"Connection:" help:"Server URLs of the source. Default: the one that runs on the directory." placeholder:"URL[,URL…]"`
-	Timeout waitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
+	Timeout waitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
 	tlsFlags
 	fitFlags
 	planFlags

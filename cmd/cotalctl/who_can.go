@@ -14,7 +14,7 @@ type whoCanCmd struct {
 	Paths    []string `arg:"" optional:"" help:"A policy file, credentials, nsc stores, server configurations. Default: the contract." placeholder:"PATH"`
 	Account  string   `help:"Account that has the subject, stream or bucket. Default: each one." placeholder:"NAME"`
 	Subjects []string `help:"Subjects of the stream, where no policy declares them." placeholder:"SUBJECT"`
-	Verbose  bool     `short:"v" help:"Text: every grant, and every name in the folded lists."`
+	Verbose  bool     `short:"v" help:"Print every permission, and shorten no list of names."`
 	siteFlags
 	outputFlag
 }
