@@ -340,7 +340,7 @@ func testSelected(t *testing.T, h *contextHome) {
 		{"NATS_CONTEXT", []string{"NATS_CONTEXT=creds-path"}, nil, "with the context creds-path", 0},
 		{"a file", nil, []string{"--context", h.path("config/nats/context/creds-path.json")}, "", 0},
 		{"an unknown one", nil, []string{"--context", "creds-pth"}, "context creds-pth: it does not exist, want one of: .*creds-path, ", 1},
-		{"another home", []string{"XDG_CONFIG_HOME=" + h.path("tls")}, []string{"--context", "creds-path"}, "neither does another one", 1},
+		{"another home", []string{"XDG_CONFIG_HOME=" + h.path("tls")}, []string{"--context", "creds-path"}, "there is no other context", 1},
 		{"--server wins", nil, []string{"--context", "creds-path", "--server", "nats://127.0.0.1:1"}, "no server is reachable", 1},
 		{"--creds wins", nil, []string{"--context", "creds-path", "--creds", h.path("none.creds")}, "none.creds", 1},
 	} {

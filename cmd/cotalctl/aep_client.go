@@ -138,7 +138,7 @@ func aepClientError(err error) error {
 	case refusal.Status == http.StatusUnauthorized:
 		return exit.Refused(err, "give a valid token with --token-file or AEP_TOKEN")
 	case refusal.Status == http.StatusForbidden && strings.Contains(refusal.Detail, eventlog.ErrForeignSource.Error()):
-		return exit.Refused(err, "a source stays with the login that used it first")
+		return exit.Refused(err, "a source belongs to the first login that used it: use that login, or another source")
 	case refusal.Status == http.StatusForbidden:
 		return exit.Refused(err, "the endpoint's logins file says what a login may emit and see")
 	case refusal.Status == http.StatusBadRequest || refusal.Status == http.StatusRequestEntityTooLarge:

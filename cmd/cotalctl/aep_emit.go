@@ -126,7 +126,7 @@ func (c *aepEmitCmd) build(a *app) (*aep.Event, error) {
 	}
 	event := c.adapter(a).Apply(whole)
 	if !bytes.Equal(event.Data, whole.Data) {
-		a.aepNote(fmt.Errorf("the ceiling %s has changed the payload; --capture sets another", event.Capture))
+		a.aepNote(fmt.Errorf("the capture level %s has changed the payload; --capture sets another", event.Capture))
 	}
 	return event, nil
 }

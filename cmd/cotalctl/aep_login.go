@@ -60,7 +60,7 @@ func (f aepLoginsFlags) save(a *app, old, text []byte) error {
 		}
 	}
 	if err := yamledit.Save(f.Logins, old, text); err != nil {
-		return exit.Failed(fmt.Errorf("%s: %w", show.Path(f.Logins), err), "nothing has changed in it: run it again")
+		return exit.Failed(fmt.Errorf("%s: %w", show.Path(f.Logins), err), "the file was not changed: run the command again")
 	}
 	if dir, err := trust.OpenRecords(f.Dir); err == nil && dir.Announced(a.ctx) != nil {
 		time.Sleep(3 * aepd.WatchInterval)

@@ -26,7 +26,7 @@ func (aepReplayCmd) Help() string {
 func (c *aepReplayCmd) Run(a *app) error {
 	sessions := append(c.Sessions, c.Session...)
 	if c.Session = nil; slices.Contains(sessions, "") {
-		return exit.Usage(errors.New("a session has no name"), "")
+		return exit.Usage(errors.New("a session argument is empty"), "")
 	}
 	request, err := c.request(a)
 	if err != nil {

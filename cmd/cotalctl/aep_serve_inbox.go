@@ -23,7 +23,7 @@ func (f aepInboxFlags) configure(config *aepd.Config) error {
 	if u, err := url.Parse(f.PublicURL); f.PublicURL != "" &&
 		(err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || u.User != nil || u.RawQuery != "" || u.Fragment != "") {
 		return exit.Usage(errors.New("--public-url must be an http or https URL without user, query or fragment"),
-			"every call shows it, so it must hold no token")
+			"every webhook call includes this URL, so it must contain no token")
 	}
 	if f.Calls == "" {
 		return nil

@@ -138,7 +138,7 @@ func (c *applyCmd) refusal(plan, confirmed *apply.Plan) error {
 	case len(refused) > 0:
 		return exit.Refused(fmt.Errorf("%s cannot be applied; nothing was changed", apply.Names(refused)), "the lines with ! say why")
 	case c.Plan && len(repairs) > 0:
-		return exit.Refused(fmt.Errorf("not as last applied: %s", apply.Names(repairs)), "run it without --plan to set that right")
+		return exit.Refused(fmt.Errorf("not as last applied: %s", apply.Names(repairs)), "run it without --plan to repair that")
 	case c.Plan || !c.Yes || c.Force:
 	case slices.ContainsFunc(plan.Items, func(i apply.Item) bool { return i.Effect == apply.Revokes && i.Kind == apply.KindUser }):
 		return exit.Refused(errors.New("an adopted login would be deleted with its password; nothing was changed"),

@@ -31,7 +31,7 @@ func cut(text string, most int) string {
 func (c *auditCmd) list(a *app, rules []audit.Rule) error {
 	switch {
 	case len(c.Paths) > 0:
-		return exit.Usage(errors.New("--list beside a path"), "it lists the rules and judges nothing")
+		return exit.Usage(errors.New("--list takes no path"), "it only lists the checks")
 	case c.Output == audit.FormatJSON:
 		return writeJSON(a.stdout, rulesDocument{"cotalctl/rules/v1", rules})
 	case c.Output != audit.FormatText:

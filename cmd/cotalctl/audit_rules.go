@@ -30,7 +30,7 @@ func (f ruleFlags) ruler(a *app) (audit.Ruler, error) {
 	dirs := f.dirs(a)
 	switch {
 	case f.PrintInput && len(f.Rules) > 0:
-		return nil, exit.Usage(errors.New("--print-input judges by no rules, got --rules beside it"), "leave one of them out")
+		return nil, exit.Usage(errors.New("--print-input runs no rules, so it does not go with --rules"), "leave one of them out")
 	case f.PrintInput:
 		return &audit.Collector{}, nil
 	case len(dirs) == 0:

@@ -94,7 +94,7 @@ type batchFiles struct {
 func (f *batchFiles) mint(l *batchLine, c *mintCmd) {
 	for _, needed := range l.needs {
 		if needed != nil && !f.Plan && needed.result.Error != "" {
-			l.result.Status, l.result.Error = batch.Skipped, fmt.Sprintf("line %d has not provisioned what it is for", needed.pos.Line)
+			l.result.Status, l.result.Error = batch.Skipped, fmt.Sprintf("this line needs line %d, which did not succeed", needed.pos.Line)
 			f.report.Add(l.n, l.result)
 			return
 		}

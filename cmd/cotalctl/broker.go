@@ -154,7 +154,7 @@ func (brokerConfigCmd) Help() string {
 func (c *brokerConfigCmd) Run(a *app) error {
 	if a.given["store"] { // "" is an unset variable of a script, and would be the directory in which the command runs
 		if c.Store == "" {
-			return exit.Usage(errors.New("--store, got nothing, want a directory"), "leave it out for the stores of the space directory")
+			return exit.Usage(errors.New("--store, got nothing, want a directory"), "leave it out to keep the data in the space directory")
 		}
 		c.Store = kong.ExpandPath(c.Store)
 	}
@@ -171,7 +171,7 @@ func (c *brokerConfigCmd) Run(a *app) error {
 		return err
 	}
 	if err := space.RecordConfig(a.env(), d, c.Listen); err != nil { // such as a directory that may only be read
-		fmt.Fprintf(a.stderr, "cotalctl: warning: that a server will run elsewhere is not recorded: %s\n", err)
+		fmt.Fprintf(a.stderr, "cotalctl: warning: cannot record in the space directory that a server runs elsewhere: %s\n", err)
 	}
 	return nil
 }

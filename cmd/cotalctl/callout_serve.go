@@ -91,7 +91,7 @@ func (c *calloutServeCmd) service(a *app, log *slog.Logger, buffer *service.LogB
 	}
 	// Only a warning, and none for the group: Kubernetes mounts a secret with 0644 by default, and fsGroup needs 0440.
 	if info, err := os.Stat(c.Keys); err == nil && info.Mode()&0o006 != 0 && runtime.GOOS != "windows" {
-		log.Warn("the keys are open to all users", "file", c.Keys, "hint", "chmod 600 the file; in Kubernetes set defaultMode: 0440 and fsGroup")
+		log.Warn("the keys file is readable by all users", "file", c.Keys, "hint", "chmod 600 the file; in Kubernetes set defaultMode: 0440 and fsGroup")
 	}
 	c.Topology = cmp.Or(c.Topology, k.Topology)
 	reader := cmp.Or(c.Reader, filepath.Join(filepath.Dir(c.Keys), keys.ReaderFile))

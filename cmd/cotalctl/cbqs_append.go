@@ -74,7 +74,7 @@ func (h *cbqsHolder) lane(flag *uint64) uint64 {
 	return 0
 }
 
-var errCBQSRecordSize = errors.New("it is larger than 1 MiB, which no stream takes")
+var errCBQSRecordSize = errors.New("the record is larger than 1 MiB, which no stream accepts")
 
 // read sends the input in chunks of what is at hand.
 func (c *cbqsAppendCmd) read(a *app, chunks chan<- [][]byte) error {

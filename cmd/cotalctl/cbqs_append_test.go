@@ -77,7 +77,7 @@ func TestCBQSAppendSaysWhatIsStored(t *testing.T) {
 		"larger ends a round": {"..l", "a\nb\nlong\nd\n", nil, 3, "a,b,", "1 2", "it is not stored, nor any after it"},
 		"connection lost":     {"..xX", four, nil, 1, "a,b,", "1 2 ? ?", "it is unknown whether"},
 		"internal":            {"i", four, nil, 1, "", "?", "none is stored from record 2 on"},
-		"line too long":       {"", "a\n" + strings.Repeat("b", 1<<20+1) + "\nc\n", nil, 1, "a,", "1", "record 2: it is larger than 1 MiB"},
+		"line too long":       {"", "a\n" + strings.Repeat("b", 1<<20+1) + "\nc\n", nil, 1, "a,", "1", "record 2: the record is larger than 1 MiB"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -65,7 +65,7 @@ func (f cbqsSessionFlags) connect(a *app, stream cbqs.ID) (*client.Conn, error) 
 	case err == nil:
 		return conn, nil
 	case errors.Is(err, client.ErrUnavailable):
-		return nil, exit.Failed(err, "a standby answers so until it takes over: try again in a few seconds")
+		return nil, exit.Failed(err, "this is a standby that has not taken over yet: try again in a few seconds")
 	case errors.As(err, &certificate):
 		return nil, exit.Failed(err, "name the authority of the provider's certificate with --tlsca")
 	case errors.Is(err, dial.ErrRefused):
@@ -145,13 +145,13 @@ func cbqsRefusalHint(e *cbqs.Error) string {
 	case cbqs.LaneNotClosable:
 		return "lane 0 stays open as long as the stream"
 	case cbqs.LaneLimitExceeded, cbqs.GroupLimitExceeded:
-		return "the stream has as many as the chain allows"
+		return "the stream has reached the chain's limit"
 	case cbqs.GroupNotFound:
 		return "a group belongs to one lane: check --lane, or create one with cotalctl cbqs group create"
 	case cbqs.GroupConfigInvalid, cbqs.SettingsInvalid:
 		return fmt.Sprintf("the field is %q; cotalctl cbqs settings show has the ceilings of groups, and the chain those of settings", e.Details)
 	case cbqs.SettingsRejected:
-		return "the provider does not serve these settings: ask it which it does"
+		return "the provider does not support these settings: ask which ones it does"
 	case cbqs.LeaseStale, cbqs.DeliveryTerminal, cbqs.LeaseNotYours:
 		return "the lease has ended; a longer --visibility of the group gives more time"
 	case cbqs.HolderInFlightLimitExceeded:

@@ -136,7 +136,7 @@ func (c *cbqsConsumeCmd) openCursor(h *cbqsHolder) (*cbqsCursor, error) {
 		return err
 	})
 	if errors.Is(err, cbqs.VerbDenied) && h.Grant().Verbs&cbqs.VerbConsume != 0 {
-		return nil, exit.Refused(err, "old records take the verb replay; this grant can use --from head or --group")
+		return nil, exit.Refused(err, "reading old records needs the verb replay; this grant can use --from head or --group")
 	}
 	if err != nil || c.Follow {
 		return cursor, err

@@ -117,7 +117,7 @@ func (w *cbqsWorker) handle(d *cbqs.Delivery) error {
 	case failure != nil && !errors.As(failure, &exited):
 		return failure
 	case err != nil && !late:
-		return fmt.Errorf("it is handled, and may come again: %w", err)
+		return fmt.Errorf("the record was handled, but may be delivered again: %w", err)
 	case failure != nil:
 		w.failed++
 		w.h.note("record %d: %s: %v", d.Sequence, w.Command[0], failure)

@@ -146,5 +146,5 @@ func readCBQSJWT(text []byte) (*jwt.UserClaims, native.Prefixes, error) {
 			return claims, native.PrefixesOf(name, g), nil
 		}
 	}
-	return nil, native.Prefixes{}, errors.New("it holds no JWT of a grant")
+	return nil, native.Prefixes{}, errors.New("the file contains no JWT for a grant")
 }

@@ -44,7 +44,7 @@ func readCBQSDefaults() (d cbqsDefaults, err error) {
 		return d, err
 	}
 	if err := json.Unmarshal(text, &d, json.RejectUnknownMembers(true)); err != nil {
-		return d, exit.Failed(fmt.Errorf("%s: %w", cbqsDefaultsFile, err), "its members are chain, ca, allow_loopback and stream")
+		return d, exit.Failed(fmt.Errorf("%s: %w", cbqsDefaultsFile, err), "the valid keys are chain, ca, allow_loopback and stream")
 	}
 	return d, nil
 }

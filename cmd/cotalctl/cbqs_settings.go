@@ -80,7 +80,7 @@ func (c *cbqsSettingsSetCmd) Run(a *app) error {
 		cbqsSet(&s.MaxAppendBytesPerSec, c.AppendRate)
 		cbqsSet(&s.MaxDeliveredBytesPerSec, c.DeliveredRate)
 		if !c.Yes && (s.RetentionMS < old.RetentionMS || s.RetainedBytesLimit < old.RetainedBytesLimit) {
-			return exit.Refused(errors.New("to keep less drops records at once and for good; nothing is changed"), "add --yes if you mean it")
+			return exit.Refused(errors.New("a lower retention deletes records at once and permanently; nothing was changed"), "add --yes if you mean it")
 		}
 		if _, err := cbqsAsk[*cbqs.OK](h, &cbqs.SetStreamSettings{Settings: *s}); err != nil {
 			return err

@@ -233,7 +233,7 @@ func describeCBQSAccount(s *cbqs.Snapshot) string {
 	case account == nil:
 		return "none"
 	case !account.Serviceable(s.Height):
-		return "suspended, for the rent is not paid; see cotalctl cbqs stream topup"
+		return "suspended, because the rent is not paid; see cotalctl cbqs stream topup"
 	}
 	rent := new(big.Int).Mul(account.RatePerBlock.Big(), new(big.Int).SetUint64(account.ActiveStreams))
 	if rent.Sign() == 0 {

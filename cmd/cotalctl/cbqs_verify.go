@@ -110,7 +110,7 @@ func (c *cbqsVerifyCmd) fetch(a *app, o evidence.Options) (path string, remove f
 			return exit.Failed(fmt.Errorf("the anchor %s is of the stream %s", c.Anchor, o.Anchor.StreamID), "keep one anchor for each stream")
 		}
 		if !o.ReceiptsOnly && !evidence.ReadsAll(h.Grant()) {
-			h.note("only receipts are fetched: to check records takes a grant with replay on all lanes")
+			h.note("only receipts are fetched: checking records needs a grant with replay on all lanes")
 		}
 		return evidence.Fetch(a.ctx, file, h.Session, o)
 	})
@@ -223,7 +223,7 @@ func cbqsGapText(cause evidence.Cause) string {
 	case evidence.BeforeAnchor:
 		return "the run began after an anchor"
 	case evidence.NotRetained:
-		return "they are gone, which is put down to retention"
+		return "they are gone, presumably dropped by retention"
 	case evidence.SplitBatch:
 		return "retention took a part of their batch, and a receipt covers only the whole"
 	}

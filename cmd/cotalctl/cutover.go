@@ -130,7 +130,7 @@ func (c *cutoverCheckCmd) check(a *app, site cutover.Site, jwts []string) (*cuto
 	case len(estate.Unread) > 0:
 		return nil, estate.Unread.Err()
 	case len(estate.Users) == 0:
-		return nil, exit.Failed(errors.New("the paths hold no user"), "name .creds files, user JWTs, or directories of them")
+		return nil, exit.Failed(errors.New("the paths contain no user"), "name .creds files, user JWTs, or directories of them")
 	}
 	return cut.Check(estate, site)
 }

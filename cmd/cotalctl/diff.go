@@ -34,7 +34,7 @@ func (c *diffCmd) Run(a *app) error {
 		return exit.Usage(errors.New("want two paths, or --git with two revisions and a path"), "cotalctl diff --git main HEAD policy.yaml")
 	}
 	if c.Before == source.StdinPath && c.After == source.StdinPath {
-		return exit.Usage(errors.New("standard input, got it twice, want it for one version at most"), "")
+		return exit.Usage(errors.New("only one of the two versions can be standard input"), "")
 	}
 	if c.wantsOutline() {
 		return c.outline(a)

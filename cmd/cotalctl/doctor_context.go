@@ -80,7 +80,7 @@ func refusedContext(name string, read *natscontext.Context, err error) error {
 	var file *fs.PathError
 	switch known := natscontext.KnownContexts(); {
 	case errors.Is(err, natscontext.ErrNotFound) && len(known) == 0:
-		return exit.Failed(fmt.Errorf("%s: it does not exist, and neither does another one", what), "make it with nats context add, or see that XDG_CONFIG_HOME is that of the nats command")
+		return exit.Failed(fmt.Errorf("%s: it does not exist, and there is no other context", what), "make it with nats context add, or see that XDG_CONFIG_HOME is that of the nats command")
 	case errors.Is(err, natscontext.ErrNotFound):
 		return exit.Failed(fmt.Errorf("%s: it does not exist, want one of: %s", what, strings.Join(known, ", ")), "")
 	case errors.As(err, &file):

@@ -20,7 +20,7 @@ func (c *doctorCmd) check(given map[string]bool) error {
 		for _, name := range []string{"server", "creds", "context", "tlsca", "tlscert", "tlskey", "tlsfirst", "timeout", "save", "watch", "every", "address",
 			"active", "active-creds"} {
 			if given[name] {
-				return exit.Usage(fmt.Errorf("--from beside --%s: a snapshot is judged without a connection", name), "leave one of them out")
+				return exit.Usage(fmt.Errorf("--from does not go with --%s: a snapshot is checked without a connection", name), "leave one of them out")
 			}
 		}
 	}
@@ -38,7 +38,7 @@ func (c *doctorCmd) check(given map[string]bool) error {
 	case c.Every < leastEvery:
 		return exit.Usage(fmt.Errorf("--every, got %s, want at least %s", c.Every.duration(), leastEvery.duration()), "")
 	case c.Watch && c.Output == doctor.FormatJUnit:
-		return exit.Usage(errors.New("--watch with -o junit, got a form of one report, want -o text or -o json"), "")
+		return exit.Usage(errors.New("--watch does not go with -o junit, which is a single report; use -o text or -o json"), "")
 	}
 	return nil
 }

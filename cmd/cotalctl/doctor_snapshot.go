@@ -87,7 +87,7 @@ func snapshotTarget(path string) error {
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular():
-		return &contract.Problem{What: what, Got: "no regular file", Want: "a name that is free, or a snapshot to replace", Hint: "name another file"}
+		return &contract.Problem{What: what, Got: "no regular file", Want: "a new file, or a snapshot to replace", Hint: "name another file"}
 	}
 	data, err := source.ReadFileUpTo(path, maxSnapshot)
 	if err != nil {
@@ -96,7 +96,7 @@ func snapshotTarget(path string) error {
 	data, _ = source.Text(path, data) // a file that is not text is refused below
 	var head struct{ Schema string }
 	if err := json.Unmarshal(data, &head); err != nil || !strings.HasPrefix(head.Schema, "cotalctl/snapshot/") {
-		return &contract.Problem{What: what, Got: "a file that holds something else", Want: "a name that is free, or a snapshot to replace",
+		return &contract.Problem{What: what, Got: "a file that is no snapshot", Want: "a new file, or a snapshot to replace",
 			Hint: "name another file, or remove it first"}
 	}
 	return nil
@@ -109,7 +109,7 @@ func (c *doctorCmd) writeSnapshot(a *app, s *doctor.Snapshot) error {
 		return err
 	}
 	if text.Len() > maxSnapshot {
-		return exit.Failed(fmt.Errorf("snapshot, got %d bytes, want at most %d, which --from reads", text.Len(), maxSnapshot), "the report is whole without it")
+		return exit.Failed(fmt.Errorf("snapshot, got %d bytes, want at most %d, which --from reads", text.Len(), maxSnapshot), "the report is complete, but the snapshot was not saved")
 	}
 	if err := trust.ReplaceFile(c.Snapshot, text.Bytes()); err != nil {
 		return err

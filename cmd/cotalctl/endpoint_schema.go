@@ -41,7 +41,7 @@ func checkKeywords(schema source.Node) {
 		case !slices.Contains(valueKeywords, f.Name) && !strings.HasPrefix(f.Name, "x-"):
 			f.Key.Fail(fmt.Sprintf("%.80q is no keyword of JSON Schema 2020-12, and would check nothing", f.Name), "", "",
 				cmp.Or(source.Suggest(f.Name, slices.Concat(valueKeywords, namingKeywords, schemaKeywords)),
-					"the fields of an object stand under properties; a note of your own begins with x-"))
+					"the fields of an object belong under properties; a note of your own begins with x-"))
 		}
 	}
 }

@@ -41,7 +41,7 @@ func (f fitFlags) check(a *app) error {
 // checkCounts refuses numbers of servers that state nothing.
 func checkCounts(given bool, servers int, clusters map[string]int) error {
 	if given && servers < 1 {
-		return exit.Usage(fmt.Errorf("--servers, got %d, want at least 1", servers), "leave it out where two sources name the servers")
+		return exit.Usage(fmt.Errorf("--servers, got %d, want at least 1", servers), "leave it out to have the servers counted")
 	}
 	for _, name := range contract.SortedKeys(clusters) {
 		if name == "" || clusters[name] < 1 {
@@ -64,7 +64,7 @@ func checkAddress(name, address string) error {
 }
 
 func checkReason(reason string) error {
-	const hint = "say what an auditor is to read, such as --skip-doctor 'n3 is being replaced, ticket 4711'"
+	const hint = "give a reason for the log, such as --skip-doctor 'n3 is being replaced, ticket 4711'"
 	n := utf8.RuneCountInString(strings.TrimSpace(reason))
 	switch {
 	case n < leastReason || n > mostReason:

@@ -23,7 +23,7 @@ type siteFlags struct {
 	contractFlags
 }
 
-var errNothingNamed = exit.Usage(errors.New("--contract none, got nothing to judge"), "name credentials, or a directory of them")
+var errNothingNamed = exit.Usage(errors.New("--contract none needs a path to check"), "name credentials, or a directory of them")
 
 // open reads the paths, or the contract if there are none. A policy file among the paths is the contract.
 func (c siteFlags) open(a *app, paths ...string) (*site.Site, error) {
@@ -115,7 +115,7 @@ const noContract = "none"
 func (c siteFlags) contract(a *app, cfg *audit.Config) error {
 	if c.Contract == noContract {
 		if c.Topology != "" || c.Space != "" || a.given["dir"] {
-			return exit.Usage(errors.New("--contract none beside --topology, --space or --dir, which are of a contract"), "leave them out")
+			return exit.Usage(errors.New("--contract none does not go with --topology, --space or --dir, which need a contract"), "leave them out")
 		}
 		return nil
 	}

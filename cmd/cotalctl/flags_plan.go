@@ -32,7 +32,7 @@ func (f planFlags) finish(a *app, change *space.Change, err error) error {
 		return err
 	}
 	if drift := change.Plan.Drift(); drift > 0 {
-		return exit.Refused(fmt.Errorf("%d of %d differ from the contract", drift, len(change.Plan.Actions)), "run it without --plan to bring them back")
+		return exit.Refused(fmt.Errorf("%d of %d differ from the contract", drift, len(change.Plan.Actions)), "run it without --plan to repair them")
 	}
 	return nil
 }
@@ -48,7 +48,7 @@ func (f planFlags) carryOut(a *app, change *space.Change, err error) error {
 			return err
 		}
 		if len(refusal) > 0 {
-			return exit.Refused(&provision.RefusedError{Actions: refusal}, "put right what the refused lines say, then run it again")
+			return exit.Refused(&provision.RefusedError{Actions: refusal}, "fix the cause that each refused line gives, then run it again")
 		}
 		return nil
 	}

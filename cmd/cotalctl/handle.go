@@ -76,7 +76,7 @@ func (c *handleCompileCmd) Run(a *app) error {
 	}
 	profile, ok := ct.Profiles[redeemedProfile]
 	if !ok {
-		return exit.Failed(fmt.Errorf("contract %s declares no profile %s, so that nothing can be conferred by a handle", ct.Name, redeemedProfile),
+		return exit.Failed(fmt.Errorf("contract %s declares no profile %s, so a handle can grant nothing", ct.Name, redeemedProfile),
 			"name another with --contract")
 	}
 	in, err := c.input(handle, profile, conferral)
@@ -276,7 +276,7 @@ func checkChain(files []string, handles []*wire.Handle) *chainDocument {
 		case i > 0:
 			parent, found = files[i-1], wire.Widenings(handles[i-1], h)
 		case h.ParentDigest != "":
-			found = append(found, wire.Widening{Path: "parentDigest", Rule: "link", What: "the first handle has a parent, and a chain is presented in full"})
+			found = append(found, wire.Widening{Path: "parentDigest", Rule: "link", What: "the first handle has a parent; give the whole chain"})
 		}
 		for _, w := range found {
 			line, col := h.Place(w.Path)

@@ -155,7 +155,7 @@ func registryTargets(n source.Node) []string {
 
 func registryTarget(n source.Node) string {
 	if n.IsText() && n.Text() == "any" {
-		n.Fail("any is never conferred", "", "", "leave it out: a handle has no case for it")
+		n.Fail("a handle never grants the mode any", "", "", "leave it out of targets")
 		return ""
 	}
 	return n.OneOf(targetForms...)

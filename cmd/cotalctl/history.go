@@ -49,7 +49,7 @@ func (c *historyCmd) Run(a *app) error {
 	defer silence.Stop()
 	for m, err := range conn.History(ctx, channel, since) {
 		if !silence.Stop() && a.ctx.Err() == nil {
-			err = ep.Refuse(ep.DeadlineExceeded, "the history of %s has not come in time", channel)
+			err = ep.Refuse(ep.DeadlineExceeded, "the history of %s did not arrive in time", channel)
 		}
 		if err != nil {
 			return clientError(err)

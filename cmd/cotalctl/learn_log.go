@@ -96,7 +96,7 @@ func (c *learnCmd) refuseLog(s tracelog.Summary, seen record.Seen) error {
 		return exit.Failed(because("the log has no traced operation and no permissions violation"),
 			"set trace: true in the server's configuration, reload it, and restart the program")
 	case c.Profile != "" && len(c.User) == 0 && s.SeveralUsers():
-		return exit.Usage(fmt.Errorf("--profile %s would stand for several users: %s", c.Profile, s.Users()), "choose among them with --user NAME")
+		return exit.Usage(fmt.Errorf("--profile %s would cover several users: %s", c.Profile, s.Users()), "choose among them with --user NAME")
 	}
 	return nil
 }

@@ -62,7 +62,7 @@ func (c *matrixCheckCmd) Run(a *app) error {
 		fmt.Fprintf(a.stdout, "%s: ok: %d rows, %d profiles, %d resources, %d consumers, %d invariants, %d residuals\n", ct.Name,
 			len(ct.Rows), len(ct.Profiles), len(ct.Resources), len(ct.Consumers), len(ct.Invariants), len(ct.Residuals))
 		for _, name := range withoutInbox(ct) {
-			fmt.Fprintf(a.stderr, "cotalctl: warning: %s: profile %s, as which cotalctl works, hears no answers; %s\n", ct.Name, name, connect.InboxHint)
+			fmt.Fprintf(a.stderr, "cotalctl: warning: %s: profile %s, which cotalctl uses, cannot receive replies; %s\n", ct.Name, name, connect.InboxHint)
 		}
 	}
 	return nil

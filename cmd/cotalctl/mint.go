@@ -95,7 +95,7 @@ func (c *mintCmd) request(params space.Params, fit space.FitRequest, gated bool)
 }
 
 // checkTarget refuses what a credential must not be written to: a name that was meant as a format, anything that is not a
-// regular file, and a file that holds something else than a credential.
+// regular file, and a file that holds something other than a credential.
 func checkTarget(path string) error {
 	switch path {
 	case "", "-", "text", "json":
@@ -122,7 +122,7 @@ func checkTarget(path string) error {
 	}
 	text, _ := source.Text(path, head)
 	if len(head) > 0 && !bytes.HasPrefix(text, []byte(credsHead)) && !bytes.HasPrefix(text, []byte(mint.PlaneHead)) {
-		return exit.Refused(fmt.Errorf("%s holds something else than a credential", show.Path(path)), "name another file, or remove it first")
+		return exit.Refused(fmt.Errorf("%s holds something other than a credential", show.Path(path)), "name another file, or remove it first")
 	}
 	return nil
 }
@@ -136,11 +136,11 @@ func (c *mintCmd) checkServer(a *app) error {
 		return err
 	}
 	if a.given["server"] { // such as an unset variable of a script, which must not skip the doctor
-		return exit.Usage(errors.New("--server, got nothing, want a URL"), "leave it out to mint without asking anybody")
+		return exit.Usage(errors.New("--server, got nothing, want a URL"), "leave it out to mint without checking servers")
 	}
 	for _, flag := range []string{"servers", "cluster", "skip-doctor", "timeout", "tlsca", "tlscert", "tlskey"} {
 		if a.given[flag] {
-			return exit.Usage(fmt.Errorf("--%s, and no server: without --server nobody is asked", flag), "name a server with --server URL, or leave it out")
+			return exit.Usage(fmt.Errorf("--%s needs --server", flag), "name a server with --server URL, or leave it out")
 		}
 	}
 	return nil

@@ -30,7 +30,7 @@ func (f issueFlags) operation(who api.Who) (o api.Operation, err error) {
 	o = api.Operation{Who: who, Creds: f.Out != "", TTL: time.Duration(f.TTL), Secret: f.SecretOut != ""}
 	switch {
 	case !o.Creds && o.TTL != 0:
-		return o, exit.Usage(errors.New("--ttl is the lifetime of a credential"), "add -o FILE")
+		return o, exit.Usage(errors.New("--ttl needs a credential to apply to"), "add -o FILE")
 	case o.Creds && o.Secret && kong.ExpandPath(f.Out) == kong.ExpandPath(f.SecretOut):
 		return o, exit.Usage(errors.New("-o and --secret-out name the same file"), "")
 	case o.Creds:

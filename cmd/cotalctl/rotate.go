@@ -61,7 +61,7 @@ func (rotateSigningKeyCmd) Help() string {
 
 func (c *rotateSigningKeyCmd) Run(a *app) error {
 	if c.Abandon && !c.RemoveOld {
-		return exit.Usage(errors.New("--abandon, got it without --remove-old"), "a new key beside the old one leaves nobody out")
+		return exit.Usage(errors.New("--abandon needs --remove-old"), "adding a key locks out no user, so leave --abandon out")
 	}
 	s, err := c.open(a, false)
 	if err != nil {

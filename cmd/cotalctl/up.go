@@ -180,7 +180,7 @@ func hostBroker(life context.Context, end context.CancelCauseFunc, a *app, flags
 		select {
 		case err := <-broker.Broken():
 			end(exit.Failed(fmt.Errorf("the broker can store no more: %w", err),
-				"free some space or mend the disk, and run it again: it goes on from what is stored"))
+				"free some space or repair the disk, and run it again: the stored data is kept"))
 		case <-life.Done():
 		}
 	}()
