@@ -119,7 +119,7 @@ func TestForgedCopies(t *testing.T) {
 	for _, tt := range []struct{ name, reply, got string }{
 		{"no JWT", "hello", "1 of 5 bytes: not an account JWT"},
 		{"an account JWT of nobody", foreign, "1 signed by O"},
-		{"the JWT of another account", other.JWT(t), "1 are of account A"},
+		{"the JWT of another account", other.JWT(t), "1 belong to account A"},
 		{"an old JWT", app.Sign(t, time.Now().Add(-time.Hour), func(*jwt.AccountClaims) {}), "older than the directory's"},
 		{"the JWT once more", app.JWT(t), "4 answers of 3 servers"},
 		{"none", "", "4 answers of 3 servers"},

@@ -21,7 +21,7 @@ func judgeFanOut(j *judging) []Result {
 		c := v.cluster(name)
 		r := c.judge(e.of(v, name), v.faults(c))
 		if s.Interrupted != "" || s.Varz.Endless != "" {
-			r.Status, r.Hint = Skip, "run again; a set of answers that was cut off proves nothing"
+			r.Status, r.Hint = Skip, "run it again: the answers were cut off, so they prove nothing"
 			r.Got += "; " + strings.Join(nonEmpty(s.Interrupted, s.Varz.Endless), "; ")
 		}
 		if r.Status != Pass && s.Routez.Refused != "" && r.Hint == hintUnprovable {
@@ -49,9 +49,9 @@ func nonEmpty(in ...string) []string {
 const (
 	hintUnprovable = "pass --servers N: nothing that was gathered proves how many servers there are"
 	hintMissing    = "start the missing servers, or remove one that is gone for good from the routes and from JetStream's peers"
-	hintUnnamed    = "start the missing servers; where there are none, correct the number or the name of the cluster that was stated"
-	hintNamed      = "a server that was named answers there, and not here: name servers of one deployment, and see whether its routes hold"
-	hintFaults     = "find out who answers: only servers and holders of unrestricted system credentials can"
+	hintUnnamed    = "start the missing servers; if there are none, correct the stated number or cluster name"
+	hintNamed      = "a server in --server did not answer through this connection: list only servers of one broker, and check their routes"
+	hintFaults     = "find out who sent these answers: only a server or an unrestricted system user can"
 )
 
 // judge compares the members with the stated count (0 if none) and with the servers that routes and peers name.
@@ -151,7 +151,7 @@ func repeated(texts []string) []string {
 		}
 	}
 	if more > 0 {
-		out = append(out, fmt.Sprintf("and %d faults more", more))
+		out = append(out, fmt.Sprintf("and %d more faults", more))
 	}
 	return out
 }

@@ -28,7 +28,7 @@ func TestFloodIsToldInFewWords(t *testing.T) {
 			for i := range 5000 {
 				stray(s, i)
 			}
-		}, "a reply of 19 bytes is malformed: not a JSON answer; and 4980 faults more"},
+		}, "a reply of 19 bytes is malformed: not a JSON answer; and 4980 more faults"},
 	} {
 		s := recorded(t)
 		tt.edit(s)

@@ -32,7 +32,7 @@ func judgeIdentity(j *judging) []Result {
 				silent = append(silent, strings.TrimPrefix(id.Address+": "+id.Error, ": "))
 			}
 		}
-		const hint = "state where it is reached from here with --address "
+		const hint = "give its address from this machine with --address "
 		switch {
 		case len(elsewhere) > 0:
 			return strings.Join(append(elsewhere, silent...), "; "), Fail, "find out who answers in its name, or " + hint + m.Name + "=HOST:PORT"

@@ -43,7 +43,7 @@ func judgeLimits(j *judging) []Result {
 
 // limits describes what the space needs from a server's JetStream.
 func (e Expect) limits() string {
-	want := "limits that refuse nothing"
+	want := "limits that fit the space"
 	for _, n := range []struct {
 		what  string
 		value int64
@@ -70,7 +70,7 @@ func (f *verdict) room(what string, limit int64, taken uint64, need int64, text 
 		f.fail(fmt.Sprintf("%s: %s taken of %s", what, text(have), text(limit)), "raise "+setting)
 	case need > 0 && have > limit-need:
 		f.note(fmt.Sprintf("%s: %s taken of %s", what, text(have), text(limit)),
-			fmt.Sprintf("the %s that the space needs fit only where they are among the %s taken", text(need), text(have)))
+			fmt.Sprintf("the space needs %s, which fits only if it is already part of the %s taken", text(need), text(have)))
 	}
 }
 

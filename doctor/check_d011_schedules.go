@@ -46,7 +46,7 @@ func (j *judging) scheduled(h *seenAccount, d shape.Stream) []Result {
 	var out []Result
 	if actual.Config[schedules] != true {
 		row.Status, row.Server, row.Got = Fail, at(server), "schedules off"
-		row.Hint = "find out who turned them off and turn them on again: what a client schedules is refused, and what was armed does not fire"
+		row.Hint = "find out who turned them off and turn them on again: new schedules are refused, and existing ones do not fire"
 		out = append(out, row)
 	}
 	for _, c := range s.copies {

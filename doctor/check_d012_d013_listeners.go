@@ -9,7 +9,7 @@ import (
 
 const (
 	hintLeafs    = "remove the leafnodes block of this server, or have the accounts of the space admit no leaf node (limits.leaf 0)"
-	hintNoLimits = "name the space, so that its accounts are looked into: nothing shows that they admit no leaf node"
+	hintNoLimits = "name the space, so that the doctor can check whether its accounts admit leaf nodes"
 )
 
 // judgeLeafs (D012) fails if a leaf node is or could be connected in an account of the space. A listener is harmless only if every account
@@ -53,11 +53,11 @@ func (j *judging) leafIn(f *verdict, m *member, account, what string) {
 	switch {
 	case account == m.varz.SystemAccount, slices.Contains(j.expect.LeafDeclared, account):
 	case slices.Contains(j.spaceAccounts(), account):
-		f.fail(what+" in "+j.accountLabel(account), hintLeafs+"; whoever connected holds a credential without connection types")
+		f.fail(what+" in "+j.accountLabel(account), hintLeafs+"; the leaf node's credential does not restrict its connection types")
 	case len(j.spaceAccounts()) == 0:
 		f.fail(what+" in account "+account, hintNoLimits)
 	default:
-		f.note(what+" in account "+account, "it is no account of the space")
+		f.note(what+" in account "+account, "that account does not belong to the space")
 	}
 }
 
@@ -80,7 +80,7 @@ func (j *judging) leafListener(f *verdict, port int) {
 		return
 	}
 	if len(j.expect.LeafDeclared) == 0 {
-		f.note(what, "no account of the space admits a leaf node; whoever changes that opens this listener")
+		f.note(what, "no account of the space admits a leaf node; if one ever does, leaf nodes can use this listener")
 	}
 }
 
@@ -135,7 +135,7 @@ func judgeMQTT(j *judging) []Result {
 			return "none", Pass, ""
 		}
 		return fmt.Sprintf("a listener on port %d", m.varz.MQTTPort), Fail,
-			"remove the mqtt block of this server: one user without connection types, and MQTT makes streams and consumers of its own in the account"
+			"remove the mqtt block of this server: any user without connection types can use it, and MQTT then creates streams and consumers in the account"
 	})
 }
 

@@ -10,8 +10,8 @@ import (
 var harmfulFlags = map[string]string{
 	"js_ack_fc_v2": "messages then ask for acknowledgement on $JS.ACK.<domain>.<account hash>.<stream>.<consumer>.…, which grants of the " +
 		"form $JS.ACK.<stream>.<consumer>.> do not cover: every acknowledgement is refused and the message comes again",
-	"js_api_reply_v2": "servers then answer each other on $JSC.R.<domain>.<account hash>.<stream>.<consumer>.…: what was written for $JSC.R.<id> " +
-		"between accounts and on leaf nodes does not cover it",
+	"js_api_reply_v2": "servers then answer each other on $JSC.R.<domain>.<account hash>.<stream>.<consumer>.…: exports, imports and leaf node " +
+		"permissions for $JSC.R.<id> do not cover that",
 }
 
 // judgeFlags (D014) fails on harmful feature flags, and notes other flags that differ between servers.
@@ -39,7 +39,7 @@ func judgeFlags(j *judging) []Result {
 		for _, flag := range flags {
 			if groups := mixed[flag]; len(groups) > 1 && !groups[0].has(m.ID) {
 				f.note(fmt.Sprintf("%s is %s here and %s on %s", flag, flagText(m.varz.FeatureFlags, flag), groups[0].value, memberNames(groups[0].members)),
-					"set it alike on every server")
+					"set it to the same value on every server")
 			}
 		}
 		return f.row("none")

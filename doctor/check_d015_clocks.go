@@ -45,8 +45,8 @@ func judgeClocks(j *judging) []Result {
 	var out []Result
 	if here != 0 {
 		out = append(out, Result{Status: Fail, Object: "the clock here", Want: within,
-			Got:  fmt.Sprintf("the servers agree, and are %s of it", distance(here)),
-			Hint: "set the clock of this machine by NTP: what is minted here is dated by it"})
+			Got:  fmt.Sprintf("the servers agree with each other, and are %s of this machine", distance(here)),
+			Hint: "set the clock of this machine by NTP: credentials minted here take their times from it"})
 	}
 	return append(out, j.perServing(within, func(m *member) (string, Status, string) {
 		d := j.skew(m)
@@ -58,7 +58,7 @@ func judgeClocks(j *judging) []Result {
 			f.fail(distance(by)+" of "+norm.m.Name, hintClock)
 		}
 		if took := d.high - d.low; len(f.got) == 0 && took > 2*maxSkew { // the round trip is too long to measure the skew
-			return fmt.Sprintf("its answer took %v, in which a difference hides", took.Round(time.Millisecond)), Skip,
+			return fmt.Sprintf("its answer took %v, too long to compare the clocks", took.Round(time.Millisecond)), Skip,
 				"run again; see whether the server is overloaded"
 		}
 		return f.row("no difference above the limit is certain")
@@ -67,7 +67,7 @@ func judgeClocks(j *judging) []Result {
 
 var within = fmt.Sprintf("clocks within %v", maxSkew)
 
-const hintClock = "synchronise the clock of this server by NTP: expiry, not-before and revocation are judged by it"
+const hintClock = "synchronise the clock of this server by NTP: the server uses it for expiry, not-before and revocation"
 
 // medianSkew returns the median skew. Of exactly two, it returns the one closer to the local clock.
 func medianSkew(skews []skew) skew {

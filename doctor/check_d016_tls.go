@@ -39,11 +39,11 @@ func judgeTLS(j *judging) []Result {
 			case left < certFail:
 				f.fail(got, "renew the certificate of this server, then reload it")
 			case left < certNote:
-				f.note(got, "it ends soon")
+				f.note(got, "the certificate expires soon: renew it")
 			}
 		}
 		for _, l := range m.varz.withoutTLS() {
-			f.note(fmt.Sprintf("the %s listener on %s has no TLS", l.Kind, l.Host), "servers pass messages and claims of every account there")
+			f.note(fmt.Sprintf("the %s listener on %s has no TLS", l.Kind, l.Host), "enable TLS on it: it carries the messages and claims of every account")
 		}
 		return f.row(clean)
 	})

@@ -8,7 +8,7 @@ import (
 
 // judgeSystemUsers (D019) fails on a connected system user that is not restricted enough.
 func judgeSystemUsers(j *judging) []Result {
-	return j.perAccount(idSystemUsers, "each restricted, with an end, on no leaf node or MQTT connection",
+	return j.perAccount(idSystemUsers, "only restricted users that expire and cannot connect as a leaf node or over MQTT",
 		func(c *accountCase) bool { return c.Key == j.view.systemKey() },
 		func(c *accountCase, m *member, a *Accountz) (string, Status, string) {
 			users, why, hint := c.users(m.ID)
@@ -24,11 +24,11 @@ func judgeSystemUsers(j *judging) []Result {
 			}
 			switch {
 			case len(faults) > 0:
-				return listed(faults), Fail, "end the connection and revoke the user: who holds such a credential can answer for servers, and stop them"
+				return listed(faults), Fail, "close the connection and revoke the user: such a credential can impersonate servers and stop them"
 			case why != "":
 				return why, Skip, hint
 			case len(notes) > 0:
-				return listed(notes) + " without a known profile", Pass, "find out whose they are; a system user of the contract says so in a tag"
+				return listed(notes) + " without a known profile", Pass, "find out who owns them: the contract's system users have a profile tag"
 			}
 			return plural(len(users), "user"), Pass, ""
 		})
@@ -37,7 +37,7 @@ func judgeSystemUsers(j *judging) []Result {
 // excesses lists the ways in which a system user is not restricted enough.
 func (u *Connection) excesses(claims *Claims) []string {
 	if u.IssuedAt == 0 {
-		return []string{"does not show its JWT, as bearers do not"}
+		return []string{"does not show its JWT, so it may be a bearer token"}
 	}
 	var out []string
 	publish, subscribe := u.reach(claims)

@@ -34,9 +34,9 @@ func (j *judging) settings() []setting {
 		{"JetStream limits", js(func(s *JetStream) string {
 			return fmt.Sprintf("%d consumers, %d ack pending, %s duplicates, %d HA assets",
 				s.MostConsumers, s.MostAckPending, s.MostDuplicates, s.MostHAAssets)
-		}), false, "what a request is refused for depends on the server that leads"},
+		}), false, "whether a request is refused depends on which server is the leader"},
 		{"JetStream strict", js(func(s *JetStream) string { return fmt.Sprintf("strict %t", s.Strict) }), false,
-			"a request with an unknown field is refused on one server and taken on another"},
+			"a request with an unknown field is refused on one server and accepted on another"},
 		{"config_digest", func(m *member) string { return m.varz.shortDigest() }, j.expect.EqualConfig, j.digestHint()},
 	}
 }

@@ -13,11 +13,12 @@ func judgeAccountJWT(j *judging) []Result {
 		func(c *accountCase, m *member, a *Accountz) (string, Status, string) {
 			switch {
 			case a == nil && !c.notFound(m.ID):
-				return "no client of the account has come to this server yet", Skip, "grant CONNZ: with it the server looks for the account"
+				return "no client of the account has connected to this server yet", Skip,
+					"let the doctor's credential request CONNZ, which makes the server load the account"
 			case a == nil && c.absence() != idAccountJWT:
 				return "the account is not there", Skip, "see " + c.absence()
 			case a == nil:
-				return "the account is not there, nor does its resolver find it", Fail,
+				return "the account is not there, and the server's resolver cannot find it", Fail,
 					hintPush + ", or preload it in its configuration and reload"
 			case a.Claims == nil:
 				return "the account, without a JWT", Fail, "run this server with the operator and the resolver of the others"
@@ -33,7 +34,7 @@ func judgeAccountJWT(j *judging) []Result {
 				lines = []string{"otherwise the same"}
 			}
 			return c.label(a.Claims) + c.age(a.Claims) + "; " + listed(lines), Fail,
-				hintPush + "; with accounts in its configuration, correct that and reload"
+				hintPush + "; if the account is in the server's configuration file, correct it there and reload"
 		})
 }
 
@@ -46,7 +47,7 @@ func (c *accountCase) label(got *Claims) string {
 func (c *accountCase) age(got *Claims) string {
 	of := "the newest seen, " + stamp(c.want.IssuedAt)
 	if c.hasExpectedJWT() {
-		of = "the directory's of " + stamp(c.want.IssuedAt)
+		of = "the directory's JWT of " + stamp(c.want.IssuedAt)
 	}
 	switch cmp.Compare(got.IssuedAt, c.want.IssuedAt) {
 	case -1:
@@ -54,5 +55,5 @@ func (c *accountCase) age(got *Claims) string {
 	case 1:
 		return ", newer than " + of
 	}
-	return ", another than " + of
+	return ", different from " + of
 }

@@ -40,9 +40,9 @@ func (j *judging) copies(c *accountCase) (string, Status, string) {
 		case copied.Claims == nil:
 			empty += copied.Count
 		case copied.Claims.Key != c.Key:
-			faults = append(faults, fmt.Sprintf("%d are of account %s", copied.Count, copied.Claims.Key))
+			faults = append(faults, fmt.Sprintf("%d belong to account %s", copied.Count, copied.Claims.Key))
 		case !j.view.trusts(c, copied.Claims.Issuer):
-			faults = append(faults, fmt.Sprintf("%d signed by %s, no operator of the servers", copied.Count, copied.Claims.Issuer))
+			faults = append(faults, fmt.Sprintf("%d signed by %s, which is not an operator of the servers", copied.Count, copied.Claims.Issuer))
 		case copied.Claims.SHA256 == c.want.SHA256:
 			same += copied.Count
 		default:
@@ -62,8 +62,8 @@ func (j *judging) copies(c *accountCase) (string, Status, string) {
 		wanted = c.label(c.want)
 	}
 	got := fmt.Sprintf("%d of %s with %s", same, plural(total, "answer"), wanted)
-	const push = "push the directory's JWT: cotalctl provision space NAME, with --server at one server after the other; " +
-		"an answer that no resolver gave is one of a holder of an unrestricted system credential"
+	const push = "push the directory's JWT: cotalctl provision space NAME, once for each server with --server; " +
+		"any extra answer was forged with an unrestricted system credential"
 	switch {
 	case len(faults) > 0:
 		return got + "; " + listed(faults), Fail, push
@@ -72,7 +72,7 @@ func (j *judging) copies(c *accountCase) (string, Status, string) {
 	case same == 0:
 		return "none of " + plural(empty, "resolver") + " holds it", Fail, push
 	case empty > 0:
-		return fmt.Sprintf("%s, %d hold none", got, empty), Pass, "push it there too: such a resolver asks the others when a client comes"
+		return fmt.Sprintf("%s, %d hold none", got, empty), Pass, "push it to those too; until then they ask the other resolvers when a client connects"
 	}
 	return got, Pass, ""
 }

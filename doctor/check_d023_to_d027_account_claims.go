@@ -10,7 +10,7 @@ import (
 
 // judgeAccountClaims (D023) fails if an account allows more than is declared.
 func judgeAccountClaims(j *judging) []Result {
-	const hint = "find out who added it, and " + hintPush + "; what is to stay is declared in the contract first"
+	const hint = "find out who added it, and " + hintPush + "; to keep it, declare it in the contract first"
 	return j.perAccount(idAccountClaims, "what is declared, and nothing beyond", func(c *accountCase) bool { return c.expect != nil },
 		func(c *accountCase, _ *member, a *Accountz) (string, Status, string) {
 			if a.Claims == nil {
@@ -90,7 +90,7 @@ func judgeRevocations(j *judging) []Result {
 			}
 			switch {
 			case len(faults) > 0:
-				return c.verdict(idRevocations, a, faults, hintPush+", and end connections that stay")
+				return c.verdict(idRevocations, a, faults, hintPush+", and close any connections that remain")
 			case why != "":
 				return why, Skip, hint
 			}
@@ -106,7 +106,7 @@ func judgeSigners(j *judging) []Result {
 				return "no JWT", Skip, "see " + idAccountJWT
 			}
 			if unknown := compare(a.Claims, c.want, c.now).signers; len(unknown) > 0 {
-				return c.verdict(idSigners, a, unknown, "whoever holds the key makes users: find out who added it, and "+hintPush)
+				return c.verdict(idSigners, a, unknown, "this key can sign any user: find out who added it, and "+hintPush)
 			}
 			var lost []string
 			for _, s := range a.Claims.Signers {
@@ -126,7 +126,7 @@ func judgeSigners(j *judging) []Result {
 func judgeUsable(j *judging) []Result {
 	out := j.perAccount(idUsable, "in force, complete, JetStream where it is allowed", anyAccount,
 		func(c *accountCase, m *member, a *Accountz) (string, Status, string) {
-			const renew = "sign the account anew and push it; its users are disconnected"
+			const renew = "sign the account again and push it: until then its users cannot connect"
 			switch {
 			case a == nil && c.absence() == idUsable && c.notFound(m.ID):
 				return "the account is not there: its JWT expired at " + stamp(c.want.Expires), Fail, renew
@@ -135,7 +135,7 @@ func judgeUsable(j *judging) []Result {
 			case a.Claims != nil && (a.Expired || a.Claims.expired(c.now)):
 				return c.verdict(idUsable, a, []string{"expired at " + stamp(a.Claims.Expires)}, renew)
 			case !a.Complete:
-				return "incomplete", Fail, "an account that it imports from is not known there: push or preload that one too"
+				return "incomplete", Fail, "this server does not know an account that it imports from: push or preload that account too"
 			case a.Claims != nil && a.Claims.JetStream && !a.JetStream && m.varz.JetStream != nil:
 				return "JetStream is off for the account", Fail, "its JWT allows JetStream: see the server's log for why it is off"
 			}
@@ -165,7 +165,7 @@ func (j *judging) connectionLimit(c *accountCase) []Result {
 		}
 	}
 	r := Result{Object: c.object(), Status: Pass, Got: plural(n, "connection"), Want: fmt.Sprintf("fewer than %d", most)}
-	const hint = "raise the account's limit of connections, or end some"
+	const hint = "raise the account's connection limit, or close some connections"
 	switch {
 	case n >= most:
 		r.Status, r.Hint = Fail, hint
@@ -198,7 +198,7 @@ func judgeFixtureKeys(j *judging) []Result {
 					faults = append(faults, u.String()+" signed by "+u.Issuer)
 				}
 			}
-			const remedy = "everybody can sign with this key: take it out of the account, and mint its users anew"
+			const remedy = "this key is public, so anyone can sign with it: remove it from the account, and mint its users again"
 			switch {
 			case len(faults) > 0 && a.Claims != nil:
 				return c.verdict(idFixtureKeys, a, faults, remedy)

@@ -26,7 +26,7 @@ func judgeStreams(j *judging) []Result {
 				continue
 			}
 			r := Result{Object: "stream " + d.Name, Status: Fail, Got: "absent",
-				Hint: j.provisioner() + " makes it anew, without what it held: find out first who deleted it"}
+				Hint: j.provisioner() + " creates it again, empty; first find out who deleted it"}
 			if j.expect.Shape.Unmanaged(h.account, d.Name) {
 				r.Hint = "it is declared with manage: false, so its owner has to create it"
 			}
@@ -67,7 +67,7 @@ func judgeSettings(j *judging) []Result {
 				}
 				f.rows = append(f.rows, Result{Object: "stream " + d.Name, Status: Fail, Server: at(c.server), Got: texts(changes, nil),
 					Want: "the settings of its leader" + on(server) + " (held → the leader's)",
-					Hint: "its copy is stale: restart this server, and see whether it follows the leader then"})
+					Hint: "this replica is out of date: restart the server, and check that it then matches the leader"})
 			}
 		}
 		if n > 0 { // otherwise D030 reports the missing streams
@@ -93,7 +93,7 @@ func (j *judging) drift(d shape.Stream, actual shape.Config) (Result, bool) {
 	r := Result{Object: "stream " + d.Name, Status: Fail, Got: texts(changes, d.Protect),
 		Hint: "find out who changed it; " + j.provisioner() + " --plan shows the same difference, and without --plan it is changed back"}
 	if slices.ContainsFunc(changes, shape.Irreversible) {
-		r.Hint = "the broker refuses to change this back: find out who made it so, move what it holds, and provision it anew"
+		r.Hint = "the broker refuses to change this back: find out who changed it, save its messages, and provision it again"
 	}
 	return r, true
 }

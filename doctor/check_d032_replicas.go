@@ -41,7 +41,7 @@ func judgeReplicas(j *judging) []Result {
 			switch {
 			case len(state.faults) > 0:
 				f.rows = append(f.rows, Result{Object: "stream " + d.Name, Status: Fail, Server: at(server), Got: strings.Join(state.faults, "; "),
-					Hint: "the log of the server that is named says why; a replica that is gone for good is replaced with nats stream cluster peer-remove"})
+					Hint: "see the log of the named server; a replica that is gone for good is replaced with nats stream cluster peer-remove"})
 			case state.away.why != "":
 				away = append(away, d.Name)
 				f.unseen = cmp.Or(f.unseen, state.away)
@@ -88,7 +88,7 @@ func (h *seenAccount) leaderless(s *seenStream) groupState {
 func (h *seenAccount) group(g *Group, want int64) groupState {
 	var state groupState
 	if g == nil {
-		state.away = skipReason{"nobody told which servers hold it", "run again"}
+		state.away = skipReason{"no server reported its replicas", "run again"}
 		return state
 	}
 	for _, r := range g.Replicas {
@@ -102,7 +102,7 @@ func (h *seenAccount) group(g *Group, want int64) groupState {
 		case r.Lag > maxLag:
 			state.faults = append(state.faults, fmt.Sprintf("%s lags by %d operations", r.Name, r.Lag))
 		case !r.Current && r.Active == 0:
-			state.away = skipReason{"the leader has not heard of " + r.Name + " yet", hintMoving}
+			state.away = skipReason{"the leader has not heard from " + r.Name + " yet", hintMoving}
 		case !r.Current && r.Active > maxSilence:
 			state.faults = append(state.faults, fmt.Sprintf("%s was last heard %v ago", r.Name, r.Active.Round(time.Second)))
 		}

@@ -9,7 +9,7 @@ import (
 
 // judgeUndeclared (D033) reports streams in the space's accounts that the contract does not declare.
 func judgeUndeclared(j *judging) []Result {
-	return j.perSpaceAccount("declared streams alone", func(h *seenAccount) finding {
+	return j.perSpaceAccount("only declared streams", func(h *seenAccount) finding {
 		f := finding{unseen: h.unseen, got: "none"}
 		known := j.known(h)
 		for _, name := range h.names() {
@@ -18,12 +18,12 @@ func judgeUndeclared(j *judging) []Result {
 			}
 			actual, server := h.streams[name].anyCopy()
 			r := Result{Object: "stream " + name, Status: Fail, Server: at(server), Got: "in account " + h.account,
-				Hint: "find out who made it, and delete it: what it captures is acknowledged and kept where no row of the contract reaches"}
+				Hint: "find out who made it, and delete it: it acknowledges and stores messages outside the contract's control"}
 			if actual != nil {
 				r.Got += ", " + captures(actual)
 			}
 			if name == j.expect.Scratch {
-				r.Hint = "a schedule is being proved there, or a proof was killed: run cotalctl doctor --active once, which takes it and removes it"
+				r.Hint = "this is the scratch stream of a running or killed probe: run cotalctl doctor --active once to remove it"
 			}
 			f.rows = append(f.rows, r)
 		}

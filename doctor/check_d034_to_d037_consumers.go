@@ -30,7 +30,7 @@ func judgeDurables(j *judging) []Result {
 			}
 			f.rows = append(f.rows, Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: texts(changes, nil),
 				Want: "what " + d.ID + " declares (held → declared)",
-				Hint: "find out who made it so; delete it, and have its owner, or cotalctl provision, make it anew"})
+				Hint: "find out who changed it; then delete it, and let its owner or cotalctl provision create it again"})
 		})
 		for _, d := range j.expect.Shape.Durables {
 			if d.Account == h.account {
@@ -83,7 +83,7 @@ func (h *seenAccount) missingDurable(d shape.Consumer) []Result {
 		r.Got, r.Hint = "not seen: "+s.unseen.why, s.unseen.hint
 	default:
 		r.Status, r.Got = Fail, "absent"
-		r.Hint = "cotalctl provision space makes it anew: find out first who deleted it, and what was not delivered since"
+		r.Hint = "find out who deleted it and which messages were missed; cotalctl provision space creates it again"
 	}
 	return []Result{r}
 }
@@ -91,7 +91,7 @@ func (h *seenAccount) missingDurable(d shape.Consumer) []Result {
 // judgeUndeclaredConsumers (D035) reports consumers of declared streams whose name matches no declaration. Ephemeral consumers are accepted
 // on streams where the contract lets the client library choose the name.
 func judgeUndeclaredConsumers(j *judging) []Result {
-	return j.perDeclared("consumers with declared names alone", func(h *seenAccount) finding {
+	return j.perDeclared("only consumers with declared names", func(h *seenAccount) finding {
 		var f finding
 		n := 0
 		f.unseen = h.eachConsumer(j.known(h), func(c seenConsumer) {
@@ -106,7 +106,7 @@ func judgeUndeclaredConsumers(j *judging) []Result {
 					what = "durable"
 				}
 				f.rows = append(f.rows, Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: what + ", " + filters(c.Config),
-					Hint: "find out who made it, and delete it: it reads the stream, and no row of the contract lets anybody make it"})
+					Hint: "find out who made it, and delete it: it reads the stream, and no row of the contract allows creating it"})
 			}
 		})
 		f.got = "none"
@@ -149,7 +149,7 @@ func judgePush(j *judging) []Result {
 				n++
 			default:
 				f.rows = append(f.rows, Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: "delivers to " + to,
-					Hint: "find out who made it, and delete it: it sends what the stream holds to that subject with the broker's own authority"})
+					Hint: "find out who made it, and delete it: it sends the stream's messages to that subject, and no permission restricts it"})
 			}
 		})
 		f.got = "none"
@@ -183,12 +183,13 @@ func judgeConsumerHealth(j *judging) []Result {
 			switch {
 			case len(state.faults) > 0:
 				f.rows = append(f.rows, Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: strings.Join(state.faults, "; "),
-					Hint: "the log of the server that is named says why"})
+					Hint: "see the log of the named server"})
 			case state.away.why != "":
 				away = state.away
 			case c.AckPending > 0 && int64(c.AckPending) >= shape.Number(c.Config["max_ack_pending"]) && shape.Number(c.Config["max_ack_pending"]) > 0:
 				f.rows = append(f.rows, Result{Object: c.object(), Status: Pass, Server: at(c.server),
-					Got:  fmt.Sprintf("%d messages wait for an acknowledgement, its bound; %d more wait for that", c.AckPending, c.Pending),
+					Got: fmt.Sprintf("%d messages wait for an acknowledgement, which is its max_ack_pending; %d more are not delivered yet",
+						c.AckPending, c.Pending),
 					Hint: "see whether its holder is alive: nothing more is delivered until it acknowledges"})
 			}
 		})
@@ -240,7 +241,7 @@ func (h *seenAccount) consumerState(c seenConsumer) groupState {
 		if c.Group.Leader == "" {
 			return groupState{faults: []string{"no leader"}}
 		}
-		return groupState{away: skipReason{c.Group.Leader + " is named as the leader of " + c.object() + ", and does not lead", hintMoving}}
+		return groupState{away: skipReason{c.Group.Leader + " is named as the leader of " + c.object() + ", but does not lead", hintMoving}}
 	}
 	return h.group(c.Group, shape.Number(c.Config["num_replicas"]))
 }

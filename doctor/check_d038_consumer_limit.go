@@ -31,7 +31,8 @@ func judgeRoom(j *judging) []Result {
 				continue
 			}
 			r := Result{Object: "stream " + d.Name, Status: Pass, Got: fmt.Sprintf("%d of %d consumers, %s", have[d.Name], most, whose),
-				Hint: "raise the limit before it refuses a durable: cotalctl provision space NAME brings the account's up to date; a stream's own is max_consumers"}
+				Hint: "raise the limit before it refuses a durable: cotalctl provision space NAME updates the account's limit; " +
+					"a stream's own limit is max_consumers"}
 			if have[d.Name] >= most {
 				r.Status = Fail
 			}

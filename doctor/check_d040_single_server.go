@@ -20,9 +20,9 @@ func judgeProof(j *judging) []Result {
 	switch {
 	case len(broken) > 0:
 		r.Got = strings.Join(broken, "; ")
-		r.Hint = "no absence of a connection proves here that its holder is gone: a verdict that rests on it stays unknown"
+		r.Hint = "on this broker a missing connection does not prove that its client is gone, so decisions that need that proof stay open"
 		if j.expect.SingleServer {
-			r.Status, r.Hint = Fail, "run the space on one server without these, or do without --single-server"
+			r.Status, r.Hint = Fail, "run the space on one server without gateways or leaf nodes, or omit --single-server"
 		}
 	case unseen.why != "":
 		r.Status, r.Got, r.Hint = Skip, unseen.why, unseen.hint
@@ -74,7 +74,7 @@ func (j *judging) extends(account string) bool {
 func (j *judging) unprovenSingle() skipReason {
 	for _, r := range judgeFanOut(j) {
 		if r.Status != Pass {
-			return skipReason{"who answered is not proven", hintFanOut}
+			return skipReason{"the list of servers is not proven complete", hintFanOut}
 		}
 	}
 	for _, m := range j.view.members {
@@ -82,7 +82,7 @@ func (j *judging) unprovenSingle() skipReason {
 			return skipReason{m.Name + " gave " + why, hintFanOut}
 		}
 		if m.gateways == nil || m.leafs == nil {
-			return skipReason{m.Name + " has not told of its gateways and leaf nodes", hintCredential}
+			return skipReason{m.Name + " did not report its gateways and leaf nodes", hintCredential}
 		}
 	}
 	if len(j.view.members) == 0 {

@@ -33,7 +33,7 @@ func judgeExpiry(j *judging) []Result {
 		case left <= 0:
 			return "expired at " + end.Format(time.RFC3339), Fail, hintRemint
 		case left < life/4:
-			return fmt.Sprintf("expires at %s, in %s of a life of %s", end.Format(time.RFC3339), left.Round(time.Second), life), Fail, hintRemint
+			return fmt.Sprintf("expires at %s, in %s; its lifetime is %s", end.Format(time.RFC3339), left.Round(time.Second), life), Fail, hintRemint
 		}
 		return "until " + end.Format(time.RFC3339), Pass, ""
 	})
@@ -45,7 +45,7 @@ func judgeBounds(j *judging) []Result {
 		case c.Unread != "":
 			return "", Skip, ""
 		case c.Expires == 0:
-			return "never expires", Fail, "mint it again: whoever copies the file holds its authority for ever"
+			return "never expires", Fail, "mint it again: a copy of this file would stay valid forever"
 		}
 		return "it has an expiry", Pass, ""
 	})
@@ -58,8 +58,8 @@ func judgeIssueTime(j *judging) []Result {
 		}
 		// The iat claim has a resolution of one second.
 		if at := time.Unix(c.IssuedAt, 0).UTC(); at.After(now.Add(time.Second)) {
-			return "issued at " + at.Format(time.RFC3339) + ", which is to come", Fail,
-				"a revocation of everything until now does not reach it: set the clock right and mint it again"
+			return "issued at " + at.Format(time.RFC3339) + ", which is in the future", Fail,
+				"revoking all users now would not cover it: correct the clock and mint it again"
 		}
 		return "issued in the past", Pass, ""
 	})

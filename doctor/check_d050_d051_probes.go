@@ -20,9 +20,9 @@ func judgeConnects(j *judging) []Result {
 		}
 		i := slices.IndexFunc(p.Connects, func(c ConnectProof) bool { return c.Of == m.ID })
 		if i < 0 {
-			return "not tried, since no address that its neighbours advertise leads to it", Skip, "state one with --address " + m.Name + "=HOST:PORT"
+			return "not tried, since no advertised address leads to it", Skip, "state one with --address " + m.Name + "=HOST:PORT"
 		}
-		return p.Connects[i].verdict("connected at "+p.Connects[i].Address, "its log says why; "+setting+" is what bounds the line")
+		return p.Connects[i].verdict("connected at "+p.Connects[i].Address, "the server's log says why; "+setting+" limits the CONNECT line")
 	})
 }
 
@@ -31,7 +31,7 @@ func judgeSchedule(j *judging) []Result {
 		return nil
 	}
 	s := j.snap.Proof.Schedule
-	r := Result{Want: "a message that was scheduled comes"}
+	r := Result{Want: "the scheduled message arrives"}
 	r.Got, r.Status, r.Hint = s.verdict(fmt.Sprintf("fired %s after its time", s.Late.Round(time.Millisecond)),
 		"schedules need JetStream's API level 2 on every server, and a leader of the stream")
 	return []Result{r}

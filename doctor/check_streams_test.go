@@ -152,7 +152,7 @@ var says = map[string]string{
 	"a server gone":                 "n3 has not answered",
 	"no grant":                      "no grant",
 	"endless":                       "cut off",
-	"another space's accounts":      "does not look into the account",
+	"another space's accounts":      "does not include the account",
 	"an answer for another account": "n1 answers for another account",
 	"a durable not told":            "2 did not answer",
 }

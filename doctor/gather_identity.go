@@ -47,7 +47,7 @@ func (g *gathering) dialServer(ctx context.Context) {
 		addresses, stated = []string{hostPort(at)}, true
 	}
 	if len(addresses) == 0 {
-		g.snap.Identities = append(g.snap.Identities, Identity{Of: a.Server.ID, Error: "it tells no address for clients"})
+		g.snap.Identities = append(g.snap.Identities, Identity{Of: a.Server.ID, Error: "it advertises no client address"})
 	}
 	for _, address := range addresses {
 		key := a.Server.ID + " " + address

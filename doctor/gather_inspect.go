@@ -205,7 +205,7 @@ func (p *inspector) take(m *nats.Msg) error {
 	var d inspectedData
 	switch {
 	case len(m.Data) == 0 && m.Header.Get("Status") == "503":
-		p.fail(token, "no server of JetStream listens in the account")
+		p.fail(token, "JetStream does not answer in the account")
 		return nil
 	case shape.Unmarshal(m.Data, &d) != nil:
 		p.fail(token, "the answer is not readable")

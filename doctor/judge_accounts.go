@@ -161,7 +161,7 @@ func (r *Round[T]) noAnswer(what, id string) (why, hint string) {
 	case r.Refused != "":
 		return r.Refused, hintRefused
 	case r.Endless != "":
-		return r.Endless, "run again; a set of answers that was cut off proves nothing"
+		return r.Endless, "run it again: the answers were cut off, so they prove nothing"
 	}
 	return "no answer to " + what, "raise --timeout; see whether the server is overloaded"
 }
@@ -207,7 +207,7 @@ func (c *accountCase) verdict(id string, a *Accountz, faults []string, hint stri
 			soleCheck = compare(a.Claims, c.want, c.now).soleCheck()
 		}
 		if soleCheck != id {
-			return "the JWT there is another one", Skip, "see " + soleCheck
+			return "the server has a different JWT", Skip, "see " + soleCheck
 		}
 	}
 	return listed(faults), Fail, hint
@@ -232,7 +232,7 @@ func (c *accountCase) users(id string) (out []Connection, why, hint string) {
 		out = append(out, page.Connections...)
 	}
 	if bound := pageSize * len(c.Connz); total > bound { // too many connections, or new ones arrived while paging
-		return out, fmt.Sprintf("only %d of %d connections were looked at", bound, total), "run again, or list them with nats server report connections"
+		return out, fmt.Sprintf("only %d of %d connections were checked", bound, total), "run again, or list them with nats server report connections"
 	}
 	return out, "", ""
 }

@@ -22,7 +22,7 @@ type seenAccount struct {
 // skipReason says why a check could not see everything, and what to do. The zero value means that it saw everything.
 type skipReason struct{ why, hint string }
 
-var notInSnapshot = skipReason{"the snapshot does not look into the account", "gather again with this space's accounts"}
+var notInSnapshot = skipReason{"the snapshot does not include the account", "gather again with this space's accounts"}
 
 // seenStream is one stream with each server's copy of it.
 type seenStream struct {
@@ -160,7 +160,7 @@ func (j *judging) addConsumers(h *seenAccount, a *AccountView) {
 		case s.inspected != nil:
 			s.unseen = skipReason{"the consumers of " + name + ": " + s.inspected.Partial, "run again"}
 		default: // the inspector is asked about declared streams only
-			s.unseen = skipReason{"nobody was asked for the consumers of " + name, "see " + idUndeclared}
+			s.unseen = skipReason{"the snapshot does not include the consumers of " + name, "see " + idUndeclared}
 		}
 	}
 }
@@ -247,7 +247,7 @@ func noAnswer[T any](j *judging, r *Round[T], key string, read func(*T) (disable
 	case r.Refused != "":
 		return skipReason{r.Refused, hintRefused}
 	case cut != "":
-		return skipReason{cut, "run again; a set of answers that was cut off proves nothing"}
+		return skipReason{cut, "run it again: the answers were cut off, so they prove nothing"}
 	}
 	u := unusableAnswers{missing: j.missing()}
 	for _, m := range j.view.members {
@@ -280,7 +280,7 @@ func (j *judging) missing() []string {
 	out := j.gone()
 	if n := j.expect.of(j.view, j.view.home); n > 0 && len(out) == 0 {
 		if c := j.view.clusters[j.view.home]; c == nil || len(c.members) < n {
-			out = append(out, "a server that nobody names")
+			out = append(out, "an unidentified server")
 		}
 	}
 	return out
@@ -299,7 +299,7 @@ func (u unusableAnswers) skipReason() skipReason {
 	case len(u.erring) > 0:
 		return skipReason{strings.Join(u.erring, "; "), "the log of that server may say why"}
 	case len(u.silent) > 0:
-		return skipReason{strings.Join(u.silent, ", ") + " has not told of the account in time", "raise --timeout"}
+		return skipReason{strings.Join(u.silent, ", ") + " did not report on the account in time", "raise --timeout"}
 	case len(u.off) > 0:
 		return skipReason{"JetStream is off on " + strings.Join(u.off, ", "), "see D006"}
 	}

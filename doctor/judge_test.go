@@ -406,8 +406,8 @@ func TestReadSnapshotRefuses(t *testing.T) {
 	if err := s.Write(&undated); err != nil {
 		t.Fatal(err)
 	}
-	cases[undated.String()] = "taken, got no time"
-	cases[strings.Replace(healthy.String(), `"accounts": []`, `"accounts": [{"connz":[null]}]`, 1)] = "a request, got null, want one"
+	cases[undated.String()] = "taken is missing"
+	cases[strings.Replace(healthy.String(), `"accounts": []`, `"accounts": [{"connz":[null]}]`, 1)] = "a request is null"
 	for in, want := range cases {
 		if _, err := doctor.ReadSnapshot(strings.NewReader(in)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

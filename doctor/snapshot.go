@@ -50,7 +50,7 @@ func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("read snapshot: something follows it")
+		return nil, errors.New("read snapshot: more data follows the JSON value")
 	}
 	if s.Schema != SnapshotSchema {
 		return nil, fmt.Errorf("snapshot schema, got %q, want %q", s.Schema, SnapshotSchema)
@@ -61,7 +61,7 @@ func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 		}
 	}
 	if s.Taken.IsZero() { // expiry checks need it
-		return nil, errors.New("snapshot: taken, got no time, want when it was gathered")
+		return nil, errors.New("snapshot: the field taken is missing; it must say when the snapshot was gathered")
 	}
 	return &s, nil
 }

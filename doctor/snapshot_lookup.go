@@ -79,7 +79,7 @@ func (l *Lookup) sort() {
 func (l *Lookup) check() error {
 	for _, c := range l.Copies {
 		if c.Count < 1 || c.Claims != nil && c.Malformed != nil {
-			return errors.New("copies of " + l.Subject + ", got one that is nothing or two things, want one thing")
+			return errors.New("copies of " + l.Subject + ": one has no count, or is both a JWT and malformed")
 		}
 	}
 	return nil

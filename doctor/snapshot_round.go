@@ -99,7 +99,7 @@ func (r *Round[T]) sort() {
 
 func (r *Round[T]) check() error {
 	if r == nil {
-		return errors.New("a request, got null, want one")
+		return errors.New("a request is null")
 	}
 	for _, a := range r.Answers {
 		n := 0
@@ -158,7 +158,7 @@ type envelope struct {
 
 var (
 	errNoServer  = errors.New("names no server")
-	errOversized = errors.New("names a server by a text that is longer than any id or name")
+	errOversized = errors.New("has a server id, name, version or cluster that is too long")
 )
 
 // maxName limits the bytes of a server's id, name, version and cluster. They appear in every row, and a forged answer could make them

@@ -84,7 +84,7 @@ func New(env *space.Env, r Request) (*Case, error) {
 	switch {
 	case !r.Active && r.ActiveCreds == "" || c.space != nil:
 	case r.ActiveCreds == "":
-		return nil, exit.Failed(errors.New("--active, got no space whose keys are kept here"),
+		return nil, exit.Failed(errors.New("--active needs the keys of a space, and none were found"),
 			"name its directory with --dir D, or a credential with --active-creds FILE")
 	default:
 		c.space = &Space{env: env, contract: r.Contract, topology: r.Topology, name: r.Space, replicas: 1}
@@ -159,7 +159,7 @@ func (c *Case) addDirectory(env *space.Env, d *trust.Dir) error {
 		return err
 	}
 	if name == "" && len(names) > 1 {
-		fmt.Fprintf(env.Notes, "cotalctl: note: the directory has %d spaces, and none was looked into: name one with --space\n", len(names))
+		fmt.Fprintf(env.Notes, "cotalctl: note: the directory has %d spaces, and none was checked: name one with --space\n", len(names))
 	}
 	if !slices.Contains(names, name) {
 		name = ""

@@ -86,9 +86,9 @@ func (s signers) judge(c *doctor.Credential, u *jwt.UserClaims) {
 	claims := s[account]
 	switch {
 	case claims == nil:
-		c.Foreign = "it is of account " + account + ", which is none of this directory's"
+		c.Foreign = "it belongs to account " + account + ", which is not in this directory"
 	case u.Issuer != account && !slices.Contains(claims.SigningKeys.Keys(), u.Issuer):
-		c.Foreign = "key " + u.Issuer + " is none that account " + claims.Name + " names"
+		c.Foreign = "key " + u.Issuer + " is not a signing key of account " + claims.Name
 	default:
 		c.Revoked = claims.IsClaimRevoked(u)
 	}

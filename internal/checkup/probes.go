@@ -155,7 +155,7 @@ func (s *Space) scratch() (*scratch, error) {
 		}
 	}
 	if out.Stream == "" || out.Armed == "" {
-		return nil, fmt.Errorf("profile %s, got no grant to create a stream or none to publish, want one of each: it is the role %s",
+		return nil, fmt.Errorf("profile %s must be allowed to create a stream and to publish, because it has the role %s",
 			p.Name, contract.RoleSchedules)
 	}
 	out.Fire = out.Armed[:strings.LastIndexByte(out.Armed, '.')+1] + "fire"

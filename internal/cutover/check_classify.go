@@ -125,7 +125,7 @@ func (c *Cut) classify(u *inventory.User, old, next *matcher) *Credential {
 	case is != nil:
 		cred.Class, cred.Of = New, []string{c.New.Name}
 	case u.Tags[contract.Tag] != "":
-		cred.Why = "its tag contract does not name one of the two, or its permissions do not fit that one"
+		cred.Why = "its contract tag names neither contract, or its permissions do not fit the one that it names"
 	default:
 		if cred.Of = c.generations(u, next.placed[0].Space(name)); len(cred.Of) > 0 {
 			cred.Class = Old

@@ -10,9 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-const (
-	pageSize = 64 // connections in one answer: each carries its whole JWT
-)
+const pageSize = 64 // connections in one answer: each carries its whole JWT
 
 // LiveUser is a user that is connected to an account.
 type LiveUser struct {
@@ -98,7 +96,7 @@ func readConnections(answer []byte) (listed []Connection, total int, err error) 
 	case page.Error != nil:
 		return nil, 0, fmt.Errorf("server refused: %s", page.Error.Description)
 	case page.Data == nil:
-		return nil, 0, errors.New("answer, got neither connections nor an error, want one")
+		return nil, 0, errors.New("the answer has neither connections nor an error")
 	}
 	return page.Data.Connections, page.Data.Total, nil
 }

@@ -129,7 +129,7 @@ func parseUpdate(reply []byte, account string) (server, said string, err error) 
 	case r.Error != nil:
 		err = fmt.Errorf("server refused, code %d: %s", r.Error.Code, r.Error.Description)
 	case r.Data == nil || r.Data.Code != 200:
-		err = errors.New("answer, got neither code 200 nor an error, want one")
+		err = errors.New("the answer has neither code 200 nor an error")
 	case r.Data.Account != account:
 		err = fmt.Errorf("answer, got account %s, want %s", r.Data.Account, account)
 	default:

@@ -40,7 +40,7 @@ func broadcast(ctx context.Context, nc *nats.Conn, subject string, body []byte, 
 }
 
 // ErrNobody means that no server listens for a request. Servers with a cache or memory resolver do not listen for lookups.
-var ErrNobody = errors.New("no server answers, want one with a full resolver and a connection in its system account")
+var ErrNobody = errors.New("no server answers: this needs a server with a full resolver, and a connection in its system account")
 
 // unanswered explains a failed request. It checks the connection's last error, because denials arrive asynchronously.
 func unanswered(nc *nats.Conn, subject string, err error) error {

@@ -94,7 +94,7 @@ func decideConsumer(a *Action, changes []shape.Change, refilter bool) {
 	for _, c := range changes {
 		a.Diff = append(a.Diff, c.String())
 		if !slices.Contains(mutable, c.Field) && !(refilter && strings.HasPrefix(c.Field, "filter_subject")) {
-			a.Action, a.Reason = Refuse, c.Field+" of a durable cannot be changed in place: its pending deliveries would be another consumer's"
+			a.Action, a.Reason = Refuse, c.Field+" of a durable cannot be changed in place: that would make it a different consumer"
 		} else if a.Action != Refuse {
 			a.Action = Update
 		}
@@ -122,7 +122,7 @@ func writeConsumer(ctx context.Context, c *Conn, verb, stream, name string, decl
 		}
 	}
 	if left := shape.DiffConsumer(made.Config, declared); len(left) > 0 {
-		return fmt.Errorf("the broker changed what it was given: %v", left)
+		return fmt.Errorf("the broker stored other settings than were sent: %v", left)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func (e *DeniedError) Unwrap() error { return e.Cause }
 
 // Hint says what to do next.
 func (e *DeniedError) Hint() string {
-	return "a row of the contract must grant it to the profile that the tool works as"
+	return "add a row to the contract that grants it to the profile that cotalctl uses for this step"
 }
 
 // remedies maps JetStream error codes (nats-server errors.json) to what the operator can do about them.

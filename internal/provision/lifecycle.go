@@ -74,7 +74,7 @@ func (l *lifecycle) durables(do func(*contract.LifecycleDurable, *contract.Consu
 				return err
 			}
 			if taken[stream+"/"+name] {
-				return fmt.Errorf("two durables of one name, got %s/%s, want a name for each", stream, name)
+				return fmt.Errorf("two durables are named %s/%s; give each its own name", stream, name)
 			}
 			taken[stream+"/"+name] = true
 			return do(d, &c, scope)
@@ -165,7 +165,7 @@ func (l *lifecycle) record(ctx context.Context, r *contract.LifecycleRecord, fro
 	}
 	if l.decl.Once && existing != nil && existing.deleted {
 		// A successor must use a new identity, so that the retired holder's credentials and durables do not apply to it.
-		a.Action, a.Reason = Refuse, "this lifecycle was retired, and one is never reused: take a new identity"
+		a.Action, a.Reason = Refuse, "this lifecycle was retired and cannot be reused: take a new identity"
 		return a, nil
 	}
 	if existing.exists() {

@@ -64,7 +64,7 @@ func TestLifecycleOneName(t *testing.T) {
 		"provision":   func() error { _, err := w.session(t, c).PlanLifecycle(bounded(t), "user", alice("news")); return err },
 		"deprovision": func() error { _, err := w.session(t, c).PlanRemoval(bounded(t), "user", alice("news")); return err },
 	} {
-		if err := plan(); err == nil || !strings.Contains(err.Error(), "two durables of one name, got LOG_main/side_alice") {
+		if err := plan(); err == nil || !strings.Contains(err.Error(), "two durables are named LOG_main/side_alice") {
 			t.Errorf("%s: got %v, want a refusal of the name", verb, err)
 		}
 	}

@@ -110,7 +110,7 @@ func (e *StepError) Hint() string {
 	if errors.As(e.Err, &inner) && inner.Hint() != "" {
 		return inner.Hint()
 	}
-	return "run it again once this is put right: what was done stays done"
+	return "fix this and run it again: finished steps are kept"
 }
 
 // Apply runs the plan's steps in order, or none if any is refused. after, if not nil, is called for each finished step. At the end Apply

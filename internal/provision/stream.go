@@ -89,11 +89,12 @@ func decide(a *Action, changes []shape.Change, r rules) {
 	}
 	for _, c := range changes {
 		if slices.Contains(r.protect, c.Field) && shape.Weakens(c) {
-			a.Action, a.Reason = Refuse, "the update could weaken the protected setting "+c.Field+": where the contract is wrong, restore it there; where the broker is, restore it by hand"
+			a.Action, a.Reason = Refuse, "the update could weaken the protected setting "+c.Field+
+				": if the contract is wrong, correct it; if the stream is wrong, correct it by hand"
 			return
 		}
 		if shape.Irreversible(c) {
-			a.Action, a.Reason = Refuse, "the broker cannot take back "+c.Field+" of an existing stream: change the contract, or make the stream anew"
+			a.Action, a.Reason = Refuse, "the broker cannot change "+c.Field+" of an existing stream: change the contract, or recreate the stream"
 			return
 		}
 	}
@@ -109,12 +110,12 @@ func decide(a *Action, changes []shape.Change, r rules) {
 func (r rules) refusal(changes []shape.Change) string {
 	switch {
 	case !onlyReplicas(changes):
-		return "it is create-or-verify, so that no run changes it: bring it by hand to what the contract and the space's settings say, or change those"
+		return "it is create-or-verify, so provisioning never changes it: edit it by hand to match the contract and the space's settings, or change those"
 	case shape.Weakens(changes[0]):
-		return fmt.Sprintf("it keeps its %d replicas: with fewer, what it holds could be lost with a server. Provision the space with --replicas %[1]d",
+		return fmt.Sprintf("it keeps its %d replicas: with fewer, losing a server could lose its messages. Provision the space with --replicas %[1]d",
 			shape.Number(changes[0].Old))
 	case !r.grows:
-		return "the contract names no profile that may raise the replicas of what is create-or-verify: name one under roles, as " + contract.RoleReplicas
+		return "the contract names no profile that may raise the replicas of a create-or-verify stream: name one under roles, as " + contract.RoleReplicas
 	}
 	return ""
 }
@@ -205,7 +206,7 @@ func writeStream(ctx context.Context, c *Conn, verb, name string, declared shape
 		return err
 	}
 	if left := shape.Diff(made.Config, declared); len(left) > 0 {
-		return fmt.Errorf("the broker changed what it was given: %v", left)
+		return fmt.Errorf("the broker stored other settings than were sent: %v", left)
 	}
 	return nil
 }

@@ -146,12 +146,12 @@ func (g *growth) next(ctx context.Context) (done, progress bool, err error) {
 		return false, progress, nil
 	}
 	g.steady++
-	g.seen += ", those of its consumers are not"
+	g.seen += ", but its consumers' replicas are not"
 	if working || !g.reportsChanges && g.steady < steadyPolls {
 		return false, progress, nil
 	}
 	if changes := shape.Diff(info.Config, g.declared); len(changes) > 0 {
-		return false, false, fmt.Errorf("the broker changed what it was given: %v", changes)
+		return false, false, fmt.Errorf("the broker stored other settings than were sent: %v", changes)
 	}
 	return true, true, nil
 }

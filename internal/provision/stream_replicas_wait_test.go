@@ -35,7 +35,7 @@ func TestGrowth(t *testing.T) {
 		Done, Nearer bool
 		Seen         string
 	}
-	const three, consumers = "3 of 3 replicas are current", "3 of 3 replicas are current, those of its consumers are not"
+	const three, consumers = "3 of 3 replicas are current", "3 of 3 replicas are current, but its consumers' replicas are not"
 	for _, c := range []struct {
 		name     string
 		clusters []string

@@ -110,7 +110,7 @@ func StreamConfig(s *compile.Scope, r *contract.Resource, replicas int) (Config,
 // starts after the frontier begins at sequence frontier+1.
 func ConsumerConfig(s *compile.Scope, d *contract.Consumer, frontier uint64) (stream string, config Config, err error) {
 	if d.Filter == nil && !d.Unpinned {
-		return "", nil, fmt.Errorf("a durable needs a filter, which the broker pins to the request")
+		return "", nil, fmt.Errorf("a durable needs a filter, because the broker checks it against the subject of the create request")
 	}
 	if stream, err = s.StreamName(d.Resource); err != nil {
 		return "", nil, err
