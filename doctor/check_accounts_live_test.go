@@ -25,7 +25,7 @@ func fit(c *jwt.UserClaims) {
 	c.Tags.Add("profile:doctor")
 }
 
-// accountDoctor is the doctor's connection with what it needs to look into accounts.
+// accountDoctor connects as a doctor that may also send the requests about accounts.
 func accountDoctor(t *testing.T, s *natstest.Server) *nats.Conn {
 	t.Helper()
 	return s.Connect(t, s.System.User(t, accountGrants(), fit), nats.CustomInboxPrefix(inbox), nats.MaxReconnects(0))

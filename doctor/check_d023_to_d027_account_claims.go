@@ -156,7 +156,7 @@ func (j *judging) connectionLimit(c *accountCase) []Result {
 	all := len(j.gone()) == 0
 	for _, m := range j.view.members {
 		why, _ := m.unreadable()
-		a, err, _, _ := c.of(m.ID)
+		a, err, _, _ := c.answerOf(m.ID)
 		switch {
 		case why == "" && a != nil:
 			n += a.Connections

@@ -19,7 +19,7 @@ const (
 
 const hintMoving = "run again: the leadership was moving"
 
-// groupState is what is wrong with the servers that hold a stream or a consumer.
+// groupState is the health of the Raft group of a stream or consumer.
 type groupState struct {
 	faults []string
 	away   skipReason // set if another check reports the cause

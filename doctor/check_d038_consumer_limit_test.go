@@ -54,7 +54,7 @@ func TestRoom(t *testing.T) {
 }
 
 // countAssets checks each threshold of D029 against the count that real servers report. All three report the same.
-func (s *stand) countAssets(t *testing.T) {
+func (s *rig) countAssets(t *testing.T) {
 	s.awaitHealthy()
 	snap := gather(t, s.nc, s.opts)
 	have := snap.Varz.Answers[0].Data.JetStream.HAAssets
@@ -77,7 +77,7 @@ func (s *stand) countAssets(t *testing.T) {
 
 // fullStreams lowers the account's consumer limit until two streams are full.
 func fullStreams() injected {
-	return injected{"an account without room for a consumer", "its JWT names one consumer a stream", func(s *stand) {
+	return injected{"an account without room for a consumer", "its JWT names one consumer a stream", func(s *rig) {
 		s.issue(s.app.Sign(s.t, time.Now(), func(c *jwt.AccountClaims) { c.Limits.Consumer = 1 }), s.servers...)
 	}, []string{"D038 - stream CHAT_main", "D038 - stream INBOX_main"}, nil, 0}
 }

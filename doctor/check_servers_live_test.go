@@ -97,7 +97,6 @@ func TestSettingsOfRealServers(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			servers := natstest.StartCluster(t, 3, only("n2", tt.edit))
-			awaitMesh(t, servers)
 			snap := gather(t, doctorUser(t, servers[0]), doctor.Options{Timeout: time.Minute, Servers: 3, Identify: true, TLS: trusting})
 			r := doctor.Judge(snap, floors, three(tt.expect))
 			if diff := cmp.Diff(tt.want, brief(r)); diff != "" {
@@ -136,7 +135,7 @@ func TestAnotherSystemAccountIsSilent(t *testing.T) {
 				o.TrustedOperators, o.SystemAccount = []*jwt.OperatorClaims{&claims}, claims.SystemAccount
 			}
 		})
-		awaitMesh(t, []*natstest.Server{a, b})
+		natstest.AwaitRoutes(t, []*natstest.Server{a, b})
 		snap := gather(t, doctorUser(t, a), doctor.Options{Timeout: 500 * time.Millisecond})
 		got := find(t, doctor.Judge(snap, floors, doctor.Expect{Servers: 2}), "D001")
 		if missing := strings.Contains(got.Got, "missing: b (by a route)"); missing == same || (got.Status == doctor.Pass) != same {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -39,7 +40,7 @@ func siteOf(t *testing.T, space *spacetest.Space) *site {
 	s, c, servers := &site{Space: space, t: t}, space.Contract, len(space.Servers)
 	var err error
 	if servers > 1 {
-		awaitMesh(t, s.Servers)
+		natstest.AwaitRoutes(t, s.Servers)
 	}
 	s.expect = doctor.Expect{Servers: servers, Keys: map[string]string{}}
 	if s.expect.Shape, err = shape.Declare(c, s.Topology, s.Name, servers); err != nil {

@@ -51,8 +51,8 @@ type Expect struct {
 	LeafDeclared []string // public keys of the accounts with a profile for leaf nodes, or a stream in another domain
 }
 
-// of returns the number of servers that the operator stated for a cluster, or 0.
-func (e Expect) of(v *view, cluster string) int {
+// statedServers returns the number of servers that the operator stated for a cluster, or 0.
+func (e Expect) statedServers(v *view, cluster string) int {
 	if n := e.Clusters[cluster]; n > 0 {
 		return n
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// lookingInto makes the stand examine the space's account and the system account, and expect their current JWTs.
-func (s *stand) lookingInto(t *testing.T, app, system *natstest.Account) {
+// lookingInto makes the rig examine the space's account and the system account, and expect their current JWTs.
+func (s *rig) lookingInto(t *testing.T, app, system *natstest.Account) {
 	t.Helper()
 	s.app, s.system = app, system
 	s.opts = doctor.Options{Timeout: 4 * time.Second, Servers: 3, Identify: true, Accounts: []doctor.Account{
@@ -26,9 +26,9 @@ func (s *stand) lookingInto(t *testing.T, app, system *natstest.Account) {
 	s.floors = floors
 }
 
-func newProcessStand(t *testing.T) *stand {
+func newProcessRig(t *testing.T) *rig {
 	t.Helper()
-	s := &stand{t: t, fleet: natstest.StartProcesses(t, 3)}
+	s := &rig{t: t, fleet: natstest.StartProcesses(t, 3)}
 	s.lookingInto(t, s.fleet.Account, s.fleet.System)
 	s.nc = s.fleet.Server(t, "n1").Connect(t, s.system.User(t, accountGrants(), fit), nats.CustomInboxPrefix(inbox), nats.MaxReconnects(0))
 	return s
@@ -36,7 +36,7 @@ func newProcessStand(t *testing.T) *stand {
 
 func TestFaultsOfProcesses(t *testing.T) {
 	t.Parallel()
-	s := newProcessStand(t)
+	s := newProcessRig(t)
 	if testing.Short() { // half a minute of restarts
 		s.try(t, endedFaults())
 		return
@@ -45,14 +45,14 @@ func TestFaultsOfProcesses(t *testing.T) {
 }
 
 // reloaded edits a server's configuration and reloads it.
-func (s *stand) reloaded(server string, edit func(config string) string) {
+func (s *rig) reloaded(server string, edit func(config string) string) {
 	s.configured(server, edit, func(p *natstest.Process, edit func(string) string) {
 		p.Edit(edit)
 		p.Reload()
 	})
 }
 
-func (s *stand) restarted(server string, edit func(config string) string) {
+func (s *rig) restarted(server string, edit func(config string) string) {
 	s.configured(server, edit, func(p *natstest.Process, edit func(string) string) {
 		p.Kill()
 		p.Edit(edit)
@@ -66,7 +66,7 @@ func (s *stand) restarted(server string, edit func(config string) string) {
 	})
 }
 
-func (s *stand) configured(server string, edit func(config string) string, apply func(p *natstest.Process, edit func(string) string)) {
+func (s *rig) configured(server string, edit func(config string) string, apply func(p *natstest.Process, edit func(string) string)) {
 	s.t.Helper()
 	p, before := s.fleet.Server(s.t, server), ""
 	apply(p, func(config string) string {
@@ -82,7 +82,7 @@ func (s *stand) configured(server string, edit func(config string) string, apply
 
 // ended is a fault that stops, kills or freezes a process.
 func ended(name, how, server, row string, do, undo func(p *natstest.Process)) injected {
-	return injected{name, how + " to " + server, func(s *stand) {
+	return injected{name, how + " to " + server, func(s *rig) {
 		p := s.fleet.Server(s.t, server)
 		do(p)
 		s.t.Cleanup(func() { undo(p) })
@@ -111,13 +111,13 @@ func configFaults() []injected {
 		return func(config string) string { return config + text + "\n" }
 	}
 	reload := func(name, how, check string, edit func(string) string) injected {
-		return injected{name, how + " on n2, SIGHUP", func(s *stand) { s.reloaded("n2", edit) }, []string{check}, nil, 0}
+		return injected{name, how + " on n2, SIGHUP", func(s *rig) { s.reloaded("n2", edit) }, []string{check}, nil, 0}
 	}
 	restart := func(name, how, check string, edit func(string) string) injected {
-		return injected{name, how + " on n2, restarted", func(s *stand) { s.restarted("n2", edit) }, []string{check}, nil, 0}
+		return injected{name, how + " on n2, restarted", func(s *rig) { s.restarted("n2", edit) }, []string{check}, nil, 0}
 	}
 	claim := func(name, what, check string, skips []string, edit func(c *jwt.AccountClaims)) injected {
-		return injected{name, what + " in the account JWT in the configuration of n2, SIGHUP", func(s *stand) {
+		return injected{name, what + " in the account JWT in the configuration of n2, SIGHUP", func(s *rig) {
 			s.reloaded("n2", func(config string) string {
 				return strings.Replace(config, s.app.JWT(s.t), s.app.Sign(s.t, time.Now().Add(-time.Hour), edit), 1)
 			})
@@ -141,12 +141,12 @@ func configFaults() []injected {
 	}
 }
 
-// newSuperStand is two clusters, and a leaf node of the system account at the first server.
-func newSuperStand(t *testing.T) *stand {
+// newSuperRig is two clusters, and a leaf node of the system account at the first server.
+func newSuperRig(t *testing.T) *rig {
 	t.Helper()
 	clusters := natstest.StartSupercluster(t, []natstest.Cluster{{Name: "east", Size: 2}, {Name: "west", Size: 2}},
 		only("east1", natstest.LeafListener), natstest.FullResolver(t))
-	s := &stand{t: t, servers: append(append([]*natstest.Server{}, clusters[0]...), clusters[1]...)}
+	s := &rig{t: t, servers: append(append([]*natstest.Server{}, clusters[0]...), clusters[1]...)}
 	hub := s.servers[0]
 	s.app = hub.Account
 	s.admitLeafs(0)
@@ -162,21 +162,21 @@ func newSuperStand(t *testing.T) *stand {
 }
 
 // admitLeafs re-signs the account with a limit of n leaf nodes, for the first server and for servers started later.
-func (s *stand) admitLeafs(n int64) {
+func (s *rig) admitLeafs(n int64) {
 	s.t.Helper()
 	s.servers[0].UpdateAccount(s.t, s.app, func(c *jwt.AccountClaims) { c.Limits.LeafNodeConn = n })
 }
 
-// joined makes the stand expect a second cluster and a leaf node in the system account.
-func (s *stand) joined(leaf string) {
+// joined makes the rig expect a second cluster and a leaf node in the system account.
+func (s *rig) joined(leaf string) {
 	s.opts.Servers, s.expect.Servers = 2, 2
 	s.stated(map[string]int{"west": 2, leaf: 1})
 }
 
-func newSuperProcessStand(t *testing.T) *stand {
+func newSuperProcessRig(t *testing.T) *rig {
 	t.Helper()
 	clusters := []natstest.Cluster{{Name: "east", Size: 2}, {Name: "west", Size: 2}}
-	s := &stand{t: t, fleet: natstest.StartFleet(t, natstest.Layout{Clusters: clusters, Leaf: "SYS"})}
+	s := &rig{t: t, fleet: natstest.StartFleet(t, natstest.Layout{Clusters: clusters, Leaf: "SYS"})}
 	s.lookingInto(t, s.fleet.Account, s.fleet.System)
 	s.nc = s.fleet.Server(t, "east1").Connect(t, s.system.User(t, accountGrants(), fit), nats.CustomInboxPrefix(inbox), nats.MaxReconnects(0))
 	s.joined("leaf")
@@ -196,7 +196,7 @@ func TestFaultsOfASuperclusterOfProcesses(t *testing.T) {
 		t.Skip("five processes that elect and restart")
 	}
 	t.Parallel()
-	newSuperProcessStand(t).try(t, superProcessFaults())
+	newSuperProcessRig(t).try(t, superProcessFaults())
 }
 
 func superProcessFaults() []injected {
@@ -204,13 +204,13 @@ func superProcessFaults() []injected {
 		f := ended(name, "SIGKILL", server, "D001 - cluster "+cluster, (*natstest.Process).Kill, (*natstest.Process).Restart)
 		kill := f.inject
 		// The other cluster's gateways must reconnect to a surviving server before this cluster answers again.
-		f.inject = func(s *stand) { kill(s); s.answering(4) }
+		f.inject = func(s *rig) { kill(s); s.answering(4) }
 		return f
 	}
 	return []injected{
 		{"one low max_control_line in the other cluster", "`max_control_line: 4096` on west2, SIGHUP",
-			func(s *stand) { s.reloaded("west2", lowLine) }, []string{"D004 west2"}, nil, 0},
-		{"a stale account JWT in the other cluster", "an older issue and a tag in the account JWT in the configuration of west1, SIGHUP", func(s *stand) {
+			func(s *rig) { s.reloaded("west2", lowLine) }, []string{"D004 west2"}, nil, 0},
+		{"a stale account JWT in the other cluster", "an older issue and a tag in the account JWT in the configuration of west1, SIGHUP", func(s *rig) {
 			s.reloaded("west1", func(config string) string {
 				old := s.app.Sign(s.t, time.Now().Add(-time.Hour), func(c *jwt.AccountClaims) {
 					c.Limits.LeafNodeConn = 0
@@ -226,12 +226,12 @@ func superProcessFaults() []injected {
 }
 
 // stated sets the expected number of servers in the other clusters.
-func (s *stand) stated(clusters map[string]int) {
+func (s *rig) stated(clusters map[string]int) {
 	s.opts.Clusters, s.expect.Clusters = clusters, clusters
 }
 
 // answering waits until n servers answer.
-func (s *stand) answering(n int) {
+func (s *rig) answering(n int) {
 	s.t.Helper()
 	natstest.Await(s.t, func() string {
 		if got := len(natstest.Ping(s.t, s.nc, "VARZ", "", n+1, 300*time.Millisecond)); got != n {
@@ -242,7 +242,7 @@ func (s *stand) answering(n int) {
 }
 
 // leaf starts a leaf node of the first server in account a. A leaf node in the system account knows no other account.
-func (s *stand) leaf(t *testing.T, name string, a *natstest.Account) *natstest.Server {
+func (s *rig) leaf(t *testing.T, name string, a *natstest.Account) *natstest.Server {
 	t.Helper()
 	edits := []func(*server.Options){func(o *server.Options) { o.ServerName = name }}
 	if a == s.servers[0].System {
@@ -253,12 +253,12 @@ func (s *stand) leaf(t *testing.T, name string, a *natstest.Account) *natstest.S
 
 func TestFaultsOfASupercluster(t *testing.T) {
 	t.Parallel()
-	s := newSuperStand(t)
+	s := newSuperRig(t)
 	s.try(t, superFaults())
 }
 
 func superFaults() []injected {
-	stop := func(s *stand, name string) {
+	stop := func(s *rig, name string) {
 		n := s.server(name)
 		n.Shutdown()
 		n.WaitForShutdown()
@@ -266,8 +266,8 @@ func superFaults() []injected {
 	}
 	return []injected{
 		{"one low max_control_line in the other cluster", "`max_control_line: 4096` on west2, reloaded",
-			func(s *stand) { s.reload("west2", func(o *server.Options) { o.MaxControlLine = 4096 }) }, []string{"D004 west2"}, nil, 0},
-		{"a leaf node in the account of the space", "the account's next JWT admits leaf nodes, and a server joins east1 in it", func(s *stand) {
+			func(s *rig) { s.reload("west2", func(o *server.Options) { o.MaxControlLine = 4096 }) }, []string{"D004 west2"}, nil, 0},
+		{"a leaf node in the account of the space", "the account's next JWT admits leaf nodes, and a server joins east1 in it", func(s *rig) {
 			base := s.app.JWT(s.t)
 			s.admitLeafs(-1)
 			next := s.app.JWT(s.t)
@@ -280,9 +280,9 @@ func superFaults() []injected {
 			s.leaf(s.t, "stray", s.app)
 		}, []string{"D012 east1"}, nil, 0},
 		{"a leaf node that is not there", "two leaf nodes are stated",
-			func(s *stand) { s.stated(map[string]int{"west": 2, "edge": 1, "edge2": 1}); s.missing() }, []string{"D001 - cluster edge2"}, nil, 0},
+			func(s *rig) { s.stated(map[string]int{"west": 2, "edge": 1, "edge2": 1}); s.missing() }, []string{"D001 - cluster edge2"}, nil, 0},
 		{"a node down while another cluster makes the number right", "east2 is shut down, and a further leaf node answers in its place",
-			func(s *stand) {
+			func(s *rig) {
 				s.leaf(s.t, "edge2", s.system)
 				s.answering(6)
 				stop(s, "east2")

@@ -13,7 +13,7 @@ import (
 )
 
 // awaitReplicas waits until every replica of every stream is configured as the others are.
-func (s *stand) awaitReplicas() {
+func (s *rig) awaitReplicas() {
 	s.t.Helper()
 	natstest.Await(s.t, func() string {
 		held := map[string][]server.StreamConfig{}
@@ -41,7 +41,7 @@ func (s *stand) awaitReplicas() {
 
 func streamFaults() []injected {
 	fault := func(name, how string, do func(h *hand) (undo func()), skips []string, fails ...string) injected {
-		return injected{name, how, func(s *stand) {
+		return injected{name, how, func(s *rig) {
 			s.t.Cleanup(do(s.hand))
 			s.awaitReplicas()
 		}, fails, skips, 0}
@@ -76,7 +76,7 @@ func streamFaults() []injected {
 // fileFaults are faults of the credential files that the operator keeps.
 func fileFaults() []injected {
 	file := func(name, what, check string, edit func(c *doctor.Credential)) injected {
-		return injected{name, "a credential file " + what, func(s *stand) {
+		return injected{name, "a credential file " + what, func(s *rig) {
 			c := s.expect.Credentials[0]
 			edit(&c)
 			s.expect.Credentials = []doctor.Credential{c}
@@ -114,7 +114,7 @@ func aged(s *doctor.Snapshot, version string) {
 // recordedFaults edit the snapshot, because no test server can be made to give these answers.
 func recordedFaults() []injected {
 	fault := func(name, how string, edit func(*doctor.Snapshot), skips []string, fails ...string) injected {
-		f := injected{name, how, func(s *stand) { s.altered = edit }, fails, skips, 0}
+		f := injected{name, how, func(s *rig) { s.altered = edit }, fails, skips, 0}
 		if len(fails) == 0 {
 			f.code = 1
 		}
@@ -147,7 +147,7 @@ func recordedFaults() []injected {
 			a := &s.Varz.Answers[1]
 			a.Data, a.Error = nil, &doctor.APIError{Code: 500, Description: "boom"}
 		}, with("n2")),
-		{"one that syncs to disk now and then", "n2 says `sync_interval: 2m`, the others `always`, and the contract asks for `always`", func(s *stand) {
+		{"one that syncs to disk now and then", "n2 says `sync_interval: 2m`, the others `always`, and the contract asks for `always`", func(s *rig) {
 			s.floors.Sync = true
 			s.altered = func(snap *doctor.Snapshot) {
 				for _, a := range snap.Varz.Answers {

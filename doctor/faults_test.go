@@ -17,8 +17,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// stand is a live broker with the doctor's options and expectations. Every check passes until a fault is injected.
-type stand struct {
+// rig is a live broker with the doctor's options and expectations. Every check passes until a fault is injected.
+type rig struct {
 	t       *testing.T // the subtest of the current fault
 	nc      *nats.Conn
 	system  *natstest.Account
@@ -37,10 +37,10 @@ type stand struct {
 // injected is one fault, with the failures and skips that it must cause.
 type injected struct {
 	name, how string
-	inject    func(s *stand) // undoes the fault in s.t.Cleanup, where possible
-	fails     []string       // check, server and object of each row; * is any server
-	skips     []string       // servers or objects that have skipped rows
-	code      int            // exit code; 0 means 3
+	inject    func(s *rig) // undoes the fault in s.t.Cleanup, where possible
+	fails     []string     // check, server and object of each row; * is any server
+	skips     []string     // servers or objects that have skipped rows
+	code      int          // exit code; 0 means 3
 }
 
 // stage is one kind of broker with the faults that are injected into it.
@@ -52,15 +52,15 @@ type stage struct {
 func stages() []stage {
 	return []stage{
 		{"A cluster of three with a space", "three servers in one process that hold a provisioned space, each with a resolver of its own", clusterFaults()},
-		{"What nobody answers here", "the same cluster; its answers are changed on the way from the broker to the judge", recordedFaults()},
+		{"Edited answers", "the same cluster, with a snapshot that is edited before it is judged, because no test server gives these answers", recordedFaults()},
 		{"Stock servers", "three nats-server processes with their accounts in the configuration", processFaults()},
 		{"A supercluster and a leaf node", "two clusters of two joined by gateways, and a leaf node of the system account", superFaults()},
-		{"A supercluster and a leaf node of stock servers", "the same as five nats-server processes", superProcessFaults()},
+		{"A supercluster and a leaf node of stock servers", "the same layout, run as five nats-server processes", superProcessFaults()},
 	}
 }
 
 // report gathers and judges.
-func (s *stand) report() *doctor.Report {
+func (s *rig) report() *doctor.Report {
 	s.t.Helper()
 	snap := gather(s.t, s.nc, s.opts)
 	if s.altered != nil {
@@ -87,8 +87,8 @@ func kept(t *testing.T, s *doctor.Snapshot) *doctor.Snapshot {
 	return back
 }
 
-// awaitHealthy returns once nothing is wrong with the stand. A cluster that was healed needs a moment.
-func (s *stand) awaitHealthy() {
+// awaitHealthy returns once nothing is wrong with the rig. A cluster that was healed needs a moment.
+func (s *rig) awaitHealthy() {
 	s.t.Helper()
 	natstest.Await(s.t, func() string {
 		r := s.report()
@@ -100,7 +100,7 @@ func (s *stand) awaitHealthy() {
 }
 
 // settled returns the first report in which no row says to run again.
-func (s *stand) settled() (r *doctor.Report) {
+func (s *rig) settled() (r *doctor.Report) {
 	s.t.Helper()
 	natstest.Await(s.t, func() string {
 		r = s.report()
@@ -115,7 +115,7 @@ func (s *stand) settled() (r *doctor.Report) {
 }
 
 // try injects each fault alone.
-func (s *stand) try(t *testing.T, faults []injected) {
+func (s *rig) try(t *testing.T, faults []injected) {
 	t.Helper()
 	for _, f := range faults {
 		healthy := false
@@ -194,14 +194,14 @@ func (f injected) exit() int {
 }
 
 // missing shortens the timeout, because a gathering with a missing server always runs into it.
-func (s *stand) missing() { s.opts.Timeout = 2 * time.Second }
+func (s *rig) missing() { s.opts.Timeout = 2 * time.Second }
 
 // docs/doctor/faults.md must list the faults that these tests inject. go test ./doctor -run TestFaultTable -update rewrites it.
 func TestFaultTable(t *testing.T) {
 	var b bytes.Buffer
 	b.WriteString("# Faults, and what the doctor says\n\n<!-- Generated: go test ./doctor -run TestFaultTable -update -->\n\n" +
-		"Each fault is injected into a healthy deployment, whose report has nothing but passes before. It is then the only failure, on the\n" +
-		"server that has it. Where a row says what could not be looked at, each of these skips names the failure that explains it.\n" +
+		"Each fault is injected into a broker on which every check passes. It must then be the only failure, on the server that has it.\n" +
+		"The column \"could not look\" lists the skipped rows, each of which points to the failure that explains it.\n" +
 		"`make doctor-faults` injects all of them.\n")
 	n := 0
 	for _, st := range stages() {
@@ -209,7 +209,7 @@ func TestFaultTable(t *testing.T) {
 			st.name, strings.ToUpper(st.what[:1]), st.what[1:])
 		for _, f := range st.faults {
 			n++
-			fmt.Fprintf(&b, "| %s | %s | %s | %s | %d |\n", f.name, f.how, told(f.fails), strings.Join(f.skips, ", "), f.exit())
+			fmt.Fprintf(&b, "| %s | %s | %s | %s | %d |\n", f.name, f.how, failureLinks(f.fails), strings.Join(f.skips, ", "), f.exit())
 		}
 	}
 	fmt.Fprintf(&b, "\n%d faults.\n", n)
@@ -219,8 +219,8 @@ func TestFaultTable(t *testing.T) {
 	golden(t, filepath.Join("..", "..", "docs", "doctor", "faults.md"), b.Bytes())
 }
 
-// told formats failing rows for the table, linking each check to its page.
-func told(rows []string) string {
+// failureLinks formats failing rows for the table, linking each check to its page.
+func failureLinks(rows []string) string {
 	var out []string
 	for _, row := range rows {
 		id, rest, _ := strings.Cut(row, " ")

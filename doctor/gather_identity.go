@@ -20,7 +20,7 @@ type Identity struct {
 	Of       string    `json:"of"`                 // id of the server that claims the address
 	Address  string    `json:"address"`            // host:port that was dialed; "" if the server advertises none
 	Stated   bool      `json:"stated"`             // the operator stated the address
-	Found    Server    `json:"found"`              // the server that is there; zero where none was reached
+	Found    Server    `json:"found"`              // the server at the address; zero if none was reached
 	Error    string    `json:"error"`              // why the dial or the TLS verification failed, or ""
 	NotAfter time.Time `json:"not_after,omitzero"` // expiry of the server's TLS certificate; zero without TLS
 }

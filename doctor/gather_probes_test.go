@@ -25,7 +25,6 @@ func TestConnectProof(t *testing.T) {
 			o.MaxControlLine = 16384
 		}
 	})
-	awaitMesh(t, servers)
 	large := servers[0].User(t, jwt.Permissions{}, func(u *jwt.UserClaims) { u.Name = strings.Repeat("x", 15000) })
 	active := &doctor.Active{
 		Line: len(large.JWT) + 261,

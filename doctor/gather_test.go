@@ -42,42 +42,6 @@ func gather(t *testing.T, nc *nats.Conn, o doctor.Options) *doctor.Snapshot {
 	return s
 }
 
-// awaitMesh waits until every server has a route to every other one.
-func awaitMesh(t *testing.T, servers []*natstest.Server) {
-	t.Helper()
-	deadline := time.After(30 * time.Second)
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		if meshed(t, servers) {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("no full mesh of %d servers", len(servers))
-		}
-	}
-}
-
-func meshed(t *testing.T, servers []*natstest.Server) bool {
-	t.Helper()
-	for _, s := range servers {
-		z, err := s.Routez(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		remotes := map[string]bool{}
-		for _, r := range z.Routes {
-			remotes[r.RemoteID] = true
-		}
-		if len(remotes) != len(servers)-1 {
-			return false
-		}
-	}
-	return true
-}
-
 // brief is the report without its passes: "status id server", one a line.
 func brief(r *doctor.Report) []string {
 	out := []string{}
@@ -107,7 +71,6 @@ func find(t *testing.T, r *doctor.Report, id string) doctor.Result {
 
 func TestClusterHealthyThenDegraded(t *testing.T) {
 	servers := natstest.StartCluster(t, 3)
-	awaitMesh(t, servers)
 	nc := doctorUser(t, servers[0])
 
 	// 1. Healthy: complete by its own sources, before the timeout.
@@ -138,7 +101,7 @@ func TestClusterHealthyThenDegraded(t *testing.T) {
 	// 3. A stopped server is named, whether or not the number is stated.
 	servers[2].Shutdown()
 	servers[2].WaitForShutdown()
-	awaitMesh(t, servers[:2])
+	natstest.AwaitRoutes(t, servers[:2])
 	down := gather(t, nc, doctor.Options{Timeout: 500 * time.Millisecond, Servers: 3})
 	for name, e := range map[string]doctor.Expect{"proved": {}, "stated": {Servers: 3}} {
 		r := doctor.Judge(down, floors, e)
@@ -160,7 +123,6 @@ func TestLowSettingsAreTheOnlyFailures(t *testing.T) {
 			o.MaxPayload = 64 << 10
 		}
 	})
-	awaitMesh(t, servers)
 	r := doctor.Judge(gather(t, doctorUser(t, servers[0]), doctor.Options{Servers: 3}), floors, doctor.Expect{Servers: 3})
 	if diff := cmp.Diff([]string{"fail D004 n2", "fail D005 n3"}, brief(r)); diff != "" || r.ExitCode() != 3 {
 		t.Errorf("exit %d: %s", r.ExitCode(), diff)

@@ -68,7 +68,7 @@ func (r *Report) conclude(j *judging) {
 	for _, c := range r.Checks {
 		r.Complete = r.Complete && (c.ID != idFanOut || c.Status == Pass)
 	}
-	r.ExpectedServers = j.expect.of(v, v.home)
+	r.ExpectedServers = j.expect.statedServers(v, v.home)
 	if c := v.clusters[v.home]; r.ExpectedServers == 0 && r.Complete && c != nil {
 		r.ExpectedServers = len(c.members)
 	}

@@ -118,7 +118,7 @@ func (j *judging) perAccount(id, want string, asked func(*accountCase) bool, jud
 			r := Result{Server: &m.Name, Object: c.object(), Want: want, Status: Skip}
 			a, err := (*Accountz)(nil), (*APIError)(nil)
 			if r.Got, r.Hint = m.unreadable(); r.Got == "" {
-				a, err, r.Got, r.Hint = c.of(m.ID)
+				a, err, r.Got, r.Hint = c.answerOf(m.ID)
 			}
 			switch {
 			case r.Got != "":
@@ -139,8 +139,8 @@ func (j *judging) perAccount(id, want string, asked func(*accountCase) bool, jud
 
 func anyAccount(*accountCase) bool { return true }
 
-// of returns a server's answer about the account, or a reason and a hint if there is none.
-func (c *accountCase) of(id string) (*Accountz, *APIError, string, string) {
+// answerOf returns a server's answer about the account, or a reason and a hint if there is none.
+func (c *accountCase) answerOf(id string) (*Accountz, *APIError, string, string) {
 	for _, a := range c.Accountz.Answers {
 		if a.Server.ID == id && a.Malformed == nil {
 			return a.Data, a.Error, "", ""

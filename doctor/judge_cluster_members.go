@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// cluster is what is known about the servers of one cluster.
+// cluster collects the evidence of which servers belong to one cluster.
 type cluster struct {
 	name     string
 	members  []*member
@@ -139,7 +139,7 @@ func (v *view) adopt(e Expect) {
 	for _, name := range v.orphans {
 		into := v.cluster(v.home)
 		for _, other := range slices.Sorted(maps.Keys(v.clusters)) {
-			if c := v.clusters[other]; e.of(v, other) > len(c.members)+len(c.absent()) {
+			if c := v.clusters[other]; e.statedServers(v, other) > len(c.members)+len(c.absent()) {
 				into = c
 				break
 			}

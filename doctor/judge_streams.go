@@ -11,7 +11,7 @@ import (
 type finding struct {
 	rows   []Result
 	got    string     // text of the passing row, used if no other row fails or skips
-	unseen skipReason // what the check could not look at
+	unseen skipReason // why the check could not see everything
 }
 
 // perSpaceAccount returns a check's rows for each account of the space: the rows from judge, then a skip if something was unseen, or else a pass

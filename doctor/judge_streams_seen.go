@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// seenAccount is what is known of the streams of one account of the space.
+// seenAccount holds the streams that were seen in one account of the space.
 type seenAccount struct {
 	account string // name in the topology
 	streams map[string]*seenStream
@@ -278,7 +278,7 @@ func noAnswer[T any](j *judging, r *Round[T], key string, read func(*T) (disable
 // missing returns the servers that did not answer VARZ, by name where it is known.
 func (j *judging) missing() []string {
 	out := j.gone()
-	if n := j.expect.of(j.view, j.view.home); n > 0 && len(out) == 0 {
+	if n := j.expect.statedServers(j.view, j.view.home); n > 0 && len(out) == 0 {
 		if c := j.view.clusters[j.view.home]; c == nil || len(c.members) < n {
 			out = append(out, "an unidentified server")
 		}

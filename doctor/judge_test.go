@@ -42,7 +42,6 @@ func TestRecord(t *testing.T) {
 		t.Skip("only with -record")
 	}
 	servers := natstest.StartCluster(t, 3)
-	awaitMesh(t, servers)
 	snap := gather(t, doctorUser(t, servers[0]), doctor.Options{Timeout: time.Minute, Identify: true})
 	var b bytes.Buffer
 	if err := snap.Write(&b); err != nil {

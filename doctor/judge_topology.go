@@ -29,7 +29,7 @@ type malformedReply struct {
 // member is a server that answered VARZ, with everything that it said.
 type member struct {
 	Server
-	roundTrip time.Duration // of its first answer to VARZ
+	roundTrip time.Duration // time until its first answer to VARZ
 	varz      *Varz         // nil if the answer is an error, malformed or contradicted
 	err       *APIError     // set with an error answer
 	routes    *Routez       // routes, gateways and leafs are nil without an answer
@@ -198,7 +198,7 @@ func (v *view) settled(unanswered func(id string) string, e Expect) bool {
 		v.cluster(name)
 	}
 	for name, c := range v.clusters {
-		stated := e.of(v, name)
+		stated := e.statedServers(v, name)
 		switch {
 		case len(c.absent()) > 0 || len(c.members) < stated:
 			return false

@@ -40,7 +40,7 @@ type Result struct {
 	Object string  `json:"object"` // such as "stream ORDERS"; may be empty
 	Got    string  `json:"got"`
 	Want   string  `json:"want"`
-	Hint   string  `json:"hint"` // what to do next; "" where there is nothing to do
+	Hint   string  `json:"hint"` // what to do next; may be empty
 }
 
 // ReportServer is a server that answered.

@@ -64,7 +64,7 @@ func New(env *space.Env, r Request) (*Case, error) {
 	if err != nil {
 		return nil, err
 	}
-	var accounts []*trust.Account // of all spaces; there may be hundreds, so load them once
+	var accounts []*trust.Account // loaded once: all spaces together may have hundreds
 	if d != nil {
 		if accounts, err = d.Accounts(); err != nil {
 			return nil, err

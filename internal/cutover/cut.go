@@ -1,6 +1,5 @@
-// Package cutover moves a space from one contract to its successor. It finds what old credentials still reach, tries that on a broker,
-// and plans and verifies the steps. What must not be reached is declared under the key cutover of the new contract. See ADR 59.
-// Start at check.go for "cutover check", and at plan.go for "cutover plan".
+// Package cutover moves a space from one contract to its successor (ADR 59). check.go finds what old credentials still reach, of the parts
+// that the new contract declares under the key cutover, and tries that on a broker. plan.go plans and verifies the steps.
 package cutover
 
 import (

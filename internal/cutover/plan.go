@@ -59,7 +59,7 @@ func (p *Plan) Failed() bool {
 
 // Request says which cut to plan.
 type Request struct {
-	space.Request        // of the new space
+	space.Request        // describes the new space
 	Beside        string // the old space; "" for a cut in place
 	Servers       int    // servers that must answer; 0 uses the count that they report
 	DirFlag       string // for the printed commands

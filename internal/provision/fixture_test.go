@@ -66,7 +66,7 @@ type world struct {
 	server     *natstest.Server
 	accounts   map[string]*natstest.Account
 	topology   string
-	timeout    time.Duration // of the connections of provisioning
+	timeout    time.Duration // timeout of provisioning's connections
 	replicas   int
 	standstill time.Duration
 	deny       string // a publish subject that the next credentials lack

@@ -174,7 +174,7 @@ func TestReadBack(t *testing.T) {
 	control.apply(t, load(t))
 }
 
-// TestDenied: a credential that lacks the right is told so at once, not by a timeout.
+// A missing permission is reported at once, not as a timeout.
 func TestDenied(t *testing.T) {
 	t.Parallel()
 	w, c := newWorld(t, "joint"), load(t)

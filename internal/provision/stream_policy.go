@@ -188,7 +188,7 @@ func overlap(a, b shape.Config) bool {
 	return false
 }
 
-// streams reads every stream of the account, by name. A nil connection stands for an account that is yet to be made.
+// streams reads every stream of the account, by name. It returns none if c is nil, which means that the account does not exist yet.
 func (c *Conn) streams(ctx context.Context) (map[string]*streamInfo, error) {
 	out := map[string]*streamInfo{}
 	for offset, more := 0, c != nil; more; {

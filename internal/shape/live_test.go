@@ -63,7 +63,7 @@ func (b *broker) must(account, tail string, body any) shape.Config {
 	return config
 }
 
-// consumer makes a consumer anew from a configuration, and reads it back.
+// consumer recreates a consumer from a configuration, and reads it back.
 func (b *broker) consumer(account, stream string, config shape.Config) shape.Config {
 	b.t.Helper()
 	name := config["name"].(string)

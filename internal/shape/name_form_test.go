@@ -52,7 +52,7 @@ func consumer(text string) edit {
 	return edit{"resources.yaml", "  indexD:", "  xD: {stream: LOG, pull: true, ack: explicit, ack_wait: 60s, unique: \"as it is\", " + text + "}\n  indexD:"}
 }
 
-// pairs is a profile with two parameters that may contain a dash, and a list parameter.
+// Edits of the tiny contract. pairs adds a profile with two parameters that may contain a dash, and a list parameter.
 var (
 	aimed = edit{"profiles/profiles.yaml", "writer:", "aimed:\n  account: main\n  trust: untrusted\n  lifetime: {class: standing, default: 24h}\n" +
 		"  params: {user: user, t: {record: target}, connId: {grammar: connId, default: user-key}}\nwriter:"}

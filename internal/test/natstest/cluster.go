@@ -30,7 +30,7 @@ func StartCluster(t testing.TB, n int, edit ...func(*server.Options)) []*Server 
 			clustered(opts, "test", ports, i)
 		}}, edit...)...)
 	}
-	awaitRoutes(t, out)
+	AwaitRoutes(t, out)
 	AwaitLeader(t, inner(out))
 	return out
 }
@@ -63,7 +63,7 @@ func StartSupercluster(t testing.TB, clusters []Cluster, edit ...func(*server.Op
 		}
 	}
 	for _, servers := range out {
-		awaitRoutes(t, servers)
+		AwaitRoutes(t, servers)
 	}
 	awaitGateways(t, clusters, out)
 	AwaitLeader(t, inner(all))

@@ -11,7 +11,7 @@ func (p *Process) Freeze() {
 // Thaw has nothing to do where Freeze skips.
 func (p *Process) Thaw() {}
 
-// Reload skips the test: the server is told by a signal.
+// Reload skips the test, because a reload needs SIGHUP.
 func (p *Process) Reload() {
 	p.t.Helper()
 	p.t.Skip("a server reloads by a signal on Unix only")

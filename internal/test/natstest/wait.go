@@ -61,8 +61,8 @@ func missingPeers(meta *server.MetaClusterInfo, servers int) string {
 	return fmt.Sprintf("JetStream peers that are current: got %d, want %d", current, servers)
 }
 
-// awaitRoutes returns once every server has a route to every other.
-func awaitRoutes(t testing.TB, servers []*Server) {
+// AwaitRoutes returns once every server has a route to every other.
+func AwaitRoutes(t testing.TB, servers []*Server) {
 	t.Helper()
 	Await(t, func() string {
 		for _, s := range servers {
