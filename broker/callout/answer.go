@@ -12,14 +12,14 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// exchange is one request on the way to its answer.
+// exchange holds the state of one request until it is answered.
 type exchange struct {
 	reply    string
 	received time.Time
-	request  *jwt.AuthorizationRequest // nil until it is read
+	request  *jwt.AuthorizationRequest // nil until the request is decoded
 }
 
-// receive never waits, so that no request ages unnoticed in the connection's buffer.
+// receive never blocks, so that requests do not pile up unnoticed in the connection's buffer.
 func (s *Service) receive(msg *nats.Msg) {
 	x := exchange{reply: msg.Reply, received: time.Now()}
 	if !s.places.TryAcquire(1) {
@@ -71,7 +71,7 @@ func (s *Service) decide(ctx context.Context, request *jwt.AuthorizationRequest)
 		case nil:
 		case runtime.Error:
 			refusal = refuse(ReasonInternal, "panic: %v\n%s", cause, debug.Stack())
-		default: // the value may hold a token
+		default: // the panic value may contain a token, so only its type is logged
 			refusal = refuse(ReasonInternal, "panic with a %T\n%s", cause, debug.Stack())
 		}
 	}()
@@ -94,7 +94,7 @@ func (s *Service) answer(x exchange, grant Grant, refusal *Refusal) {
 		}
 	}
 	if refusal != nil && isServerInbox(x.reply) {
-		_ = s.publish(x, jwt.AuthorizationResponse{Error: refusal.Reason}) // without an answer the server refuses too
+		_ = s.publish(x, jwt.AuthorizationResponse{Error: refusal.Reason}) // if this fails, the server times out and refuses the login anyway
 	}
 	if s.config.Observe != nil {
 		s.config.Observe(Outcome{Request: x.request, Refusal: refusal, Attrs: grant.Attrs, Took: time.Since(x.received)})
@@ -103,7 +103,7 @@ func (s *Service) answer(x exchange, grant Grant, refusal *Refusal) {
 
 func (s *Service) publish(x exchange, response jwt.AuthorizationResponse) error {
 	if x.request == nil {
-		return s.conn.Publish(x.reply, nil) // the server takes an empty answer for a refusal
+		return s.conn.Publish(x.reply, nil) // the server treats an empty answer as a refusal
 	}
 	data, err := s.codec.seal(x.request, response)
 	if err != nil {

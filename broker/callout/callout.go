@@ -1,9 +1,9 @@
-// Package callout answers the auth callout of nats-server, in operator mode and in configuration mode. A [Handler] decides on each
-// login. The package decrypts and checks requests, bounds the work, and answers before the server gives up.
+// Package callout answers the auth callout of nats-server, in operator mode and in configuration mode. [Start] (service.go) runs it, and a
+// [Handler] decides each login. The package decrypts and checks requests, limits concurrency, and answers before the server times out.
 //
-// Anybody can make a server key, so the signature of a request does not prove that a server sent it. Two things do protect the
-// service: no client may publish to [Subject] in the callout's account, and answers go only to the reply subjects of servers, to which
-// no client may subscribe. Keep other users, imports and exports out of that account.
+// Any program can generate a server key, so a request's signature does not prove that a server sent it. Two things protect the service: no
+// client may publish to [Subject] in the callout's account, and answers go only to servers' reply subjects, to which no client may
+// subscribe. Keep other users, imports and exports out of that account.
 package callout
 
 import (
@@ -43,22 +43,22 @@ type Grant struct {
 // Config describes a service. SignerSeed, CurveSeed and Handler are required.
 type Config struct {
 	Account    string // operator mode: the public key of the callout's account; "" in configuration mode
-	SignerSeed []byte // of a key of that account, or of the configuration's issuer
-	CurveSeed  []byte // of the xkey to which servers encrypt requests
+	SignerSeed []byte // seed of a key of that account, or of the configuration's issuer
+	CurveSeed  []byte // seed of the xkey to which servers encrypt requests
 
 	Handler Handler
 	Observe func(Outcome) // called once for each request, after its answer, concurrently; must not block
 
-	Workers int           // handlers that run at once
+	Workers int           // maximum number of concurrent handlers
 	Queue   int           // requests that wait for a worker; more are refused at once
-	Timeout time.Duration // from a request to its answer; shortened to three quarters of the whole seconds that the server waits
+	Timeout time.Duration // time allowed for an answer; capped at three quarters of the server's auth timeout in whole seconds
 }
 
-// Outcome is what became of one request.
+// Outcome describes how one request was answered.
 type Outcome struct {
-	Request *jwt.AuthorizationRequest // nil if it was not read; holds the client's secrets
+	Request *jwt.AuthorizationRequest // nil if it could not be decoded; contains the client's secrets
 	Refusal *Refusal                  // nil if the client was admitted
-	Attrs   []slog.Attr               // of the Grant
+	Attrs   []slog.Attr               // copied from the Grant
 	Took    time.Duration
 }
 
@@ -68,7 +68,7 @@ type Refusal struct {
 	Err    error
 }
 
-// Error is the reason and its cause.
+// Error returns the reason and its cause.
 func (r *Refusal) Error() string {
 	if r.Err == nil {
 		return r.Reason
@@ -79,14 +79,14 @@ func (r *Refusal) Error() string {
 // Unwrap returns the cause.
 func (r *Refusal) Unwrap() error { return r.Err }
 
-// The reasons of the refusals that this package makes.
+// Reasons for which this package refuses a login.
 const (
-	ReasonBadRequest = "bad_request"       // not a request as a server sends it to this callout
+	ReasonBadRequest = "bad_request"       // malformed, or not addressed to this callout by a server
 	ReasonWrongKey   = "wrong_xkey"        // not encrypted, or encrypted to another key
 	ReasonTooLarge   = "request_too_large" // above the 1 MiB that a JWT may have
 	ReasonClock      = "clock_skew"        // the clocks of server and service differ by more than a minute
 	ReasonOverloaded = "overloaded"        // the queue was full, or no worker became free in time
 	ReasonTimeout    = "timeout"           // the handler did not return in time
-	ReasonInternal   = "internal"          // the handler panicked, or its error is no Refusal
+	ReasonInternal   = "internal"          // the handler panicked, or returned an error that is not a Refusal
 	ReasonNotSent    = "not_sent"          // the grant could not be published
 )

@@ -21,7 +21,7 @@ const (
 // codec reads requests and writes answers.
 type codec struct {
 	signer, curve nkeys.KeyPair
-	subject       string // of the requests for this callout
+	subject       string // the JWT subject that requests for this callout must have
 	issuerAccount string // set if signer is a signing key
 }
 
@@ -59,7 +59,7 @@ func isServerInbox(subject string) bool {
 	return ok && server != "" && request != "" && !strings.ContainsAny(server+request, ".*>")
 }
 
-// open decrypts and checks a request. Its errors quote nothing of the message, which holds a client's secrets.
+// open decrypts and checks a request. Its errors never quote the message, which contains a client's secrets.
 func (k *codec) open(msg *nats.Msg) (*jwt.AuthorizationRequestClaims, *Refusal) {
 	if !isServerInbox(msg.Reply) {
 		return nil, refuse(ReasonBadRequest, "the reply subject is not a server's")
@@ -99,7 +99,7 @@ func (k *codec) seal(request *jwt.AuthorizationRequest, response jwt.Authorizati
 	return k.curve.Seal([]byte(token), request.Server.XKey)
 }
 
-// checkClock refuses where the server would read a minted expiry differently from the service.
+// checkClock refuses a login if the clocks of server and service differ too much to agree on when a JWT expires.
 func checkClock(claims *jwt.AuthorizationRequestClaims, now time.Time) *Refusal {
 	if skew := now.Sub(time.Unix(claims.IssuedAt, 0)).Abs(); skew > maxSkew {
 		return refuse(ReasonClock, "the time of the request differs from the service's clock by %s", skew.Round(time.Second))
@@ -107,7 +107,8 @@ func checkClock(claims *jwt.AuthorizationRequestClaims, now time.Time) *Refusal 
 	return nil
 }
 
-// serverBudget is three quarters of the server's timeout. A request tells that in whole seconds, independently of the service's clock.
+// serverBudget returns three quarters of the server's auth timeout. The request gives the timeout in whole seconds, as expiry minus issue
+// time, so the service's clock does not matter.
 func serverBudget(claims *jwt.AuthorizationRequestClaims) time.Duration {
 	return max(time.Duration(claims.Expires-claims.IssuedAt)*time.Second*3/4, time.Second/4)
 }

@@ -106,7 +106,7 @@ func TestClientsCannotSendRequests(t *testing.T) {
 		if err := own.LastError(); !errors.Is(err, nats.ErrPermissionViolation) {
 			t.Errorf("the service's own user: got %v, want a permission violation", err)
 		}
-		r.drain(s) // fails if a request arrived
+		r.drain(s) // fails if the service received a request
 	})
 }
 

@@ -37,7 +37,7 @@ type rig struct {
 	*loopback.Site
 	t       *testing.T
 	server  *server.Server
-	reasons chan string // of each outcome; "" is admitted
+	reasons chan string // the refusal reason of each login; "" if admitted
 }
 
 func newRig(t *testing.T, operatorMode bool, edits ...func(*server.Options)) *rig {
@@ -63,7 +63,7 @@ func (r *rig) connect() *nats.Conn {
 	return conn
 }
 
-// config fills in what c leaves out.
+// config fills the unset fields of c with working values.
 func (r *rig) config(c callout.Config) callout.Config {
 	c.SignerSeed = []byte(r.Keys.Callout.Seed)
 	if c.CurveSeed == nil {
@@ -110,7 +110,7 @@ func (r *rig) login(token string) error {
 	return err
 }
 
-// expect logs in. A refusal must come before the server's timeout and tell the client nothing.
+// expect logs in and checks the outcome. A refusal must arrive before the server's timeout and must not reveal its reason to the client.
 func (r *rig) expect(token, reason string) {
 	r.t.Helper()
 	began := time.Now()

@@ -19,11 +19,11 @@ type Service struct {
 	conn   *nats.Conn
 	sub    *nats.Subscription
 
-	places   *semaphore.Weighted // one is held for each unanswered request
-	workers  chan struct{}       // one element for each running handler
-	overdue  atomic.Int64        // handlers that run beyond their deadline
+	places   *semaphore.Weighted // counts the unanswered requests
+	workers  chan struct{}       // counts the running handlers
+	overdue  atomic.Int64        // number of handlers still running after their deadline
 	draining atomic.Bool
-	closed   chan struct{} // the subscription delivers no more
+	closed   chan struct{} // closed once the subscription has ended
 }
 
 // Start answers requests on a connection of the callout's user, and returns once the server has the subscription.

@@ -135,7 +135,7 @@ func TestDrainUnderLoad(t *testing.T) {
 	})
 }
 
-// The victim holds a login of each client when its connection ends. The server asks no other instance for those.
+// An instance loses its connection while it handles one login of each client. The server does not retry those logins on another instance.
 func TestKillUnderLoad(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for the server's timeout")

@@ -2,10 +2,10 @@ package apply
 
 import "slices"
 
-// TokensStay is what to know when a credential is revoked in a space that has a callout.
+// TokensStay is the warning for revoking a credential in a space that has a callout.
 const TokensStay = "revoking a credential does not stop a login with a token: add a rule with refuse: true to the logins file"
 
-// NoteCallout says which changes of a finished plan do not reach the logins of a callout.
+// NoteCallout adds notes about changes that do not affect logins through the callout. Call it once the plan is complete.
 func (p *Plan) NoteCallout() {
 	if slices.ContainsFunc(p.Items, func(i Item) bool { return i.Kind == KindProfile && i.Effect != Note }) {
 		p.Warn(Note, KindPolicy, p.Policy,

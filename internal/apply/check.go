@@ -35,7 +35,7 @@ func refuse(probs contract.Problems) error {
 	return exit.Refused(probs.Err(), "")
 }
 
-// Invalid reports an error at the test or user that caused it.
+// Invalid returns err as a problem at the position of the test or user that caused it.
 func Invalid(pos contract.Pos, who string, err error) error {
 	p := &contract.Problem{What: err.Error()}
 	if probs := (contract.Problems{}); errors.As(err, &probs) {
@@ -156,7 +156,7 @@ func (u *user) refused(t contract.Test, part subject.Pattern, s *store) string {
 	return ""
 }
 
-// admitted finds some way in which the user can do the operation of a test on a subject of part, or returns nil.
+// admitted returns proof that the user can do the test's operation on some subject of part, or nil.
 func (u *user) admitted(t contract.Test, part subject.Pattern, stores map[string]*store) *proof {
 	switch s := stores[t.Resource]; {
 	case s != nil && !s.local:

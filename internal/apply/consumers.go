@@ -13,23 +13,23 @@ import (
 type Consumer struct {
 	Name      string   // STREAM/NAME
 	Filters   []string // none: the whole stream
-	DeliverTo string   // "" if it is pulled
+	DeliverTo string   // "" for a pull consumer
 	Durable   bool
 	Declared  bool     // the policy knows its name
-	Granted   []string // its filters in the policy; none: any
+	Granted   []string // its filters in the policy; empty allows any
 }
 
 // Readers says who may read what of one store. The server checks a filter only when a consumer is made, so one that exists can deliver
 // more than the policy grants now.
 type Readers struct {
 	stored   []string
-	profiles []*contract.Profile // of the store's account
+	profiles []*contract.Profile // the profiles in the store's account
 	filters  map[string][]string // by profile, with placeholders
 	pullAny  bool                // some profile may pull a consumer of any name
-	trusted  map[string]bool     // profiles with admin or rows, which are not judged
+	trusted  map[string]bool     // profiles with admin or raw rows, whose consumers are not checked
 }
 
-// NewReaders collects the grants on a store, which captures the subjects stored.
+// NewReaders collects the grants on a store. stored lists the subjects that the store captures.
 func NewReaders(c *contract.Contract, resource, account string, stored []string) *Readers {
 	topology, _ := c.Topology("")
 	r := &Readers{stored: stored, filters: map[string][]string{}, trusted: map[string]bool{}}
@@ -72,7 +72,8 @@ func (r *Readers) Exceeds(c Consumer) []Item {
 	return nil
 }
 
-// granted is what a consumer may deliver, and the effect of more. The effect is "" if the policy does not limit the consumer.
+// granted returns the subjects that a consumer may deliver, and the effect to report if it delivers more. The effect is "" if the policy
+// does not limit the consumer.
 func (r *Readers) granted(c Consumer) (granted []subject.Pattern, effect Effect) {
 	if c.Declared {
 		for _, filter := range c.Granted {
@@ -96,7 +97,7 @@ func (r *Readers) granted(c Consumer) (granted []subject.Pattern, effect Effect)
 			granted = append(granted, bindFilter(filter, values, p))
 		}
 	}
-	if trusted && effect != "" { // the server does not say who made it
+	if trusted && effect != "" { // a trusted profile may have created it; the server does not say
 		effect = Note
 	}
 	return granted, effect
@@ -114,7 +115,8 @@ func inboxValues(prefix, to string) (map[string]string, bool) {
 	return values, true
 }
 
-// bindFilter fills in placeholders. One without a value becomes "*" if it is known to be one token in profile p, else all the rest.
+// bindFilter fills in a filter's placeholders. A placeholder without a value becomes "*" if it is a single token in profile p. Otherwise it
+// and the rest of the filter become ">".
 func bindFilter(filter string, values map[string]string, p *contract.Profile) subject.Pattern {
 	tokens := strings.Split(filter, ".")
 	for i, token := range tokens {

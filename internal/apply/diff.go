@@ -10,7 +10,7 @@ import (
 var kindOfSection = map[string]string{"": KindPolicy, "profiles": KindProfile, "streams": KindStream, "buckets": KindBucket,
 	"objects": KindObjects}
 
-// Diff lists what next says and old does not, and the reverse. old is nil if no policy was applied before.
+// Diff lists the statements that next adds to old or removes from it. old is nil if no policy was applied before.
 func Diff(old, next *contract.Contract) []Item {
 	was, is := statements(old), statements(next)
 	return append(onlyIn(was, is, Remove, next.Name), onlyIn(is, was, Add, next.Name)...)
@@ -37,7 +37,7 @@ func onlyIn(a, b []contract.Statement, mark, policy string) []Item {
 	return out
 }
 
-// statements are those of the file, and the inboxes that each service may answer on, which follow from the lines of other profiles.
+// statements returns the policy's statements, plus the inboxes that each service may answer on. Those depend on other profiles' lines.
 func statements(c *contract.Contract) []contract.Statement {
 	if c == nil {
 		return nil
@@ -59,7 +59,7 @@ func Profiles(c *contract.Contract) []*contract.Profile {
 	return slices.DeleteFunc(contract.Sorted(c.Profiles), func(p *contract.Profile) bool { return p.Builtin })
 }
 
-// Notes are the loader's warnings, what a shared inbox costs, and what a change of the policy cannot do by itself.
+// Notes returns the loader's warnings, a warning about shared inboxes, and the follow-up steps that a policy change needs.
 func Notes(old, next *contract.Contract) []Item {
 	var out []Item
 	note := func(kind, name, text string) {
@@ -100,7 +100,7 @@ func refiltered(old, next *contract.Contract) []string {
 		return nil
 	}
 	was, is := clientFilters(old), clientFilters(next)
-	for _, d := range old.Consumers { // apply made these, and leaves them to the clients from now on
+	for _, d := range old.Consumers { // apply created these, but clients manage them from now on
 		was[d.Resource+"/"+d.Name.Source] = filterText(d.Filter)
 	}
 	return slices.DeleteFunc(contract.SortedKeys(is), func(name string) bool { return was[name] == "" || was[name] == is[name] })

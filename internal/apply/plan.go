@@ -1,5 +1,5 @@
-// Package apply holds the part of applying a policy that is the same for every target: the checks that a policy must pass, the
-// difference between two versions of it, and the plan that the user confirms. It reads no files and connects to nothing.
+// Package apply holds the part of applying a policy that is the same for every target: the checks that a policy must pass (check.go), the
+// difference between two versions (diff.go), and the plan that the user confirms (plan.go). It reads no files and connects to nothing.
 package apply
 
 import (
@@ -37,8 +37,8 @@ type Effect string
 
 // The effects.
 const (
-	Note    Effect = "note"    // nothing is done about it
-	Change  Effect = "change"  // the file asks for it
+	Note    Effect = "note"    // information only
+	Change  Effect = "change"  // the policy file has changed
 	Repair  Effect = "repair"  // the target differs from the policy as it was last applied
 	Deletes Effect = "deletes" // a setting that can delete stored messages
 	Revokes Effect = "revokes" // more than half of the users are taken out, or a user loses a password for good
@@ -51,9 +51,9 @@ type Item struct {
 	Mark     string  `json:"mark"`
 	Kind     string  `json:"kind"`
 	Name     string  `json:"name"`
-	Text     string  `json:"text"` // "" if the whole of it is added or removed
+	Text     string  `json:"text"` // "" if the whole profile, stream or user is added or removed
 	Effect   Effect  `json:"effect"`
-	Messages *uint64 `json:"messages,omitempty"` // that a store holds
+	Messages *uint64 `json:"messages,omitempty"` // number of messages in the stream or bucket
 }
 
 // Reissue names a profile whose credentials must be minted and handed out again.
@@ -67,7 +67,7 @@ type Reissue struct {
 // Credential is a file that was written for a listed user.
 type Credential struct {
 	User    string `json:"user"`
-	Key     string `json:"key"` // public
+	Key     string `json:"key"` // the user's public key
 	File    string `json:"file"`
 	Inbox   string `json:"inbox"`   // the prefix that its client must set
 	Expires int64  `json:"expires"` // Unix seconds
@@ -76,18 +76,18 @@ type Credential struct {
 	Password string `json:"-"`
 }
 
-// Plan is what applying a policy changes, and what came of it.
+// Plan lists what applying a policy changes and, after the run, the results.
 type Plan struct {
 	Schema    string         `json:"schema"`
 	Policy    string         `json:"policy"`
-	Target    string         `json:"target"` // in words
+	Target    string         `json:"target"` // a description for the user
 	Items     []Item         `json:"items"`
 	Reissue   []Reissue      `json:"reissue"`
 	Reconnect map[string]int `json:"reconnect"` // connected users, by profile
 	Written   []Credential   `json:"written"`
 	Applied   bool           `json:"applied"`
-	Servers   []string       `json:"servers"` // that hold the policy
-	Counted   bool           `json:"counted"` // these are known to be all servers
+	Servers   []string       `json:"servers"` // the servers on which the policy is in force
+	Counted   bool           `json:"counted"` // true if Servers is known to be complete
 }
 
 // NewPlan returns an empty plan.
@@ -96,7 +96,7 @@ func NewPlan(policy, target string) *Plan {
 		Written: []Credential{}, Servers: []string{}}
 }
 
-// Add puts items in their places and drops repeats.
+// Add adds items, keeping the list sorted and free of duplicates.
 func (p *Plan) Add(items ...Item) {
 	const marks = Look + Remove + Add
 	p.Items = append(p.Items, items...)
@@ -107,7 +107,7 @@ func (p *Plan) Add(items ...Item) {
 	p.Items = slices.Compact(p.Items)
 }
 
-// Warn adds an item that needs a look.
+// Warn adds an item marked "!".
 func (p *Plan) Warn(effect Effect, kind, name, text string) {
 	p.Add(Item{Mark: Look, Kind: kind, Name: name, Text: text, Effect: effect})
 }

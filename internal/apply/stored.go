@@ -18,7 +18,7 @@ type store struct {
 	local    bool // in the user's account
 }
 
-// stores are those of the policy, by id. One whose subjects are not declared may hold any.
+// stores returns the policy's streams and buckets, by id. A store without declared subjects is assumed to capture every subject.
 func (u *user) stores() (map[string]*store, error) {
 	out := map[string]*store{}
 	for _, r := range contract.Sorted(u.policy.Resources) {
@@ -66,11 +66,11 @@ func (s *store) written(keys subject.Pattern) subject.Pattern {
 	return keys
 }
 
-// way is a part of a store that a user can read.
+// way is a filter through which a user can read a store.
 type way struct {
 	filter subject.Pattern
 	row    *contract.Row
-	usual  bool // by the ordinary calls of a client
+	usual  bool // true if ordinary client calls can use it
 }
 
 // ways lists what the user's requests to the JetStream API can get out of a store.
@@ -83,7 +83,8 @@ func (u *user) ways(s *store) []way {
 			case r.Consumer == "":
 				out = append(out, way{r.Filter, g.Row, r.Usual})
 			case g.Row.Short == "consume" || g.Row.Short == "":
-				// A consumer that exists delivers what its filter selects. The other short keys pull only from consumers of the user's own.
+				// An existing consumer delivers whatever its filter selects. Policy keys other than consume only pull from the user's own
+				// consumers.
 				for _, stored := range u.pulled(g) {
 					out = append(out, way{stored, g.Row, true})
 				}

@@ -41,7 +41,7 @@ func (p *Plan) Lines() []string {
 	return append(out, p.users()...)
 }
 
-// folded joins the users of whom the plan says the same into one item.
+// folded merges user items that differ only in the name into one item.
 func (p *Plan) folded() []Item {
 	var out []Item
 	names := map[Item][]string{}

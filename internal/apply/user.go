@@ -14,7 +14,7 @@ type user struct {
 	policy  *contract.Contract
 	scope   *compile.Scope
 	account string
-	grants  []compile.Grant     // as the rows give them, without the denies that the compiler adds
+	grants  []compile.Grant     // as the rows state them, without the denies that the compiler adds
 	perms   subject.Permissions // as the server reads the credential
 }
 
@@ -83,7 +83,7 @@ func (u *user) some(dir subject.Dir, patterns ...subject.Pattern) *proof {
 	return nil
 }
 
-// lacks finds a subject of p that the user may not publish or subscribe, or returns "". Lines with a key of except do not count.
+// lacks returns a subject of p that the user may not publish or subscribe to, or "". It ignores grants from the policy keys in except.
 func (u *user) lacks(dir subject.Dir, p subject.Pattern, except ...string) string {
 	var allowed []subject.Pattern
 	for _, g := range u.allows(dir) {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Within reports whether policy b allows a profile everything that policy a allows it. In doubt the answer is no.
+// Within reports whether policy b allows a profile everything that policy a allows it. If that cannot be proved, it returns false.
 func Within(a, b *contract.Contract, profile string) bool {
 	if a == nil || b == nil {
 		return false
@@ -30,7 +30,7 @@ func Within(a, b *contract.Contract, profile string) bool {
 	return true
 }
 
-// sampleUser gives each parameter another value, so that swapping two of them is a difference.
+// sampleUser gives each parameter a different value, so that swapping two parameters changes the grants.
 func sampleUser(c *contract.Contract, p *contract.Profile, round int) compile.Input {
 	in := compile.Input{Values: map[string]any{compile.SpaceParam: c.Name}}
 	for i, param := range p.Params {
@@ -78,7 +78,7 @@ func covers(outer, inner []compile.Grant, deny bool) bool {
 	return true
 }
 
-// ChangedParam names a parameter that both versions of a profile have, with different forms, or is "".
+// ChangedParam returns a parameter whose type or grammar differs between two versions of a profile, or "".
 func ChangedParam(p, q *contract.Profile) string {
 	for _, was := range p.Params {
 		if slices.ContainsFunc(q.Params, func(is *contract.Param) bool { return is.Name == was.Name && !sameType(was.Type, is.Type) }) {

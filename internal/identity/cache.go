@@ -20,7 +20,7 @@ var errNotFetched = errors.New("the issuer has not answered yet")
 type keyCache struct {
 	options Options
 	static  bool          // the keys come from a file
-	first   chan struct{} // closed after the first fetch
+	first   chan struct{} // closed when the first fetch ends
 	wake    chan struct{}
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -28,14 +28,14 @@ type keyCache struct {
 	mu        sync.Mutex
 	users     int
 	keys      []jose.JSONWebKey
-	err       error         // of the last fetch
-	fetched   time.Time     // the last success
+	err       error         // result of the last fetch
+	fetched   time.Time     // time of the last successful fetch
 	requested time.Time     // when a token last caused a fetch
 	pending   chan struct{} // closed when the current fetch ends; nil between fetches
-	started   time.Time     // of the current fetch
+	started   time.Time     // start of the current fetch
 }
 
-// newKeyCache takes an issuer that has passed Check.
+// newKeyCache starts a cache. The issuer must have passed Check.
 func newKeyCache(issuer Issuer, options Options) *keyCache {
 	ctx, stop := context.WithCancel(context.Background())
 	c := &keyCache{options: options, users: 1, stop: stop, first: make(chan struct{}), wake: make(chan struct{}, 1)}
@@ -50,7 +50,7 @@ func newKeyCache(issuer Issuer, options Options) *keyCache {
 	return c
 }
 
-// retain adds a user, unless the cache has been stopped.
+// retain increments the reference count. It returns false if the cache has already stopped.
 func (c *keyCache) retain() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

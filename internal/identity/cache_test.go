@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/identity"
 )
 
-// With patient options no timer fires during a test, so a login that waits by mistake hangs the test.
+// patient has such long timers that none fires during a test. A login that waits by mistake therefore hangs the test.
 var patient = identity.Options{Refresh: time.Hour, Cooldown: time.Hour, Timeout: time.Hour, MaxWait: time.Hour}
 
 func TestRotationAndUnknownKeys(t *testing.T) {

@@ -78,7 +78,7 @@ func (i Issuer) checkTokens(earlier []Issuer) error {
 	return checkURL(i.URL)
 }
 
-// roots returns the issuer's CA. Nil stands for the system's roots, which serve for HTTPS and never for client certificates.
+// roots parses the issuer's CA. A nil pool means the system's roots, which are used for HTTPS but never for client certificates.
 func (i Issuer) roots() (*x509.CertPool, error) {
 	if i.CA == nil && i.Kind != Certificate {
 		return nil, nil
@@ -95,7 +95,7 @@ func checkURL(text string) error {
 	if err != nil || u.Hostname() == "" || u.User != nil {
 		return errors.New("the URL must have the form https://host/path, without user or password")
 	}
-	addr, _ := netip.ParseAddr(u.Hostname()) // a name gives the zero address, which is not loopback
+	addr, _ := netip.ParseAddr(u.Hostname()) // for a host name, addr is zero and so not loopback
 	if u.Scheme == "https" || u.Scheme == "http" && (addr.IsLoopback() || u.Hostname() == "localhost") {
 		return nil
 	}

@@ -63,7 +63,7 @@ func fetchKeys(ctx context.Context, issuer Issuer, timeout time.Duration) ([]jos
 func discover(ctx context.Context, client *http.Client, issuer Issuer) (string, error) {
 	provider, err := oidc.NewProvider(oidc.ClientContext(ctx, client), issuer.URL)
 	if err != nil {
-		return "", fmt.Errorf("discovery: %.400s", err.Error()) // it may quote the response
+		return "", fmt.Errorf("discovery: %.400s", err.Error()) // truncated, because it may quote the whole response
 	}
 	var document struct {
 		Keys string `json:"jwks_uri"`
@@ -109,7 +109,7 @@ type transport struct {
 
 func (t transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	if t.tokenFile != "" {
-		token, err := os.ReadFile(t.tokenFile) // every time, because the kubelet replaces it
+		token, err := os.ReadFile(t.tokenFile) // read for every request, because the kubelet rotates the token
 		if err != nil {
 			return nil, err
 		}

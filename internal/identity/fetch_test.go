@@ -96,7 +96,6 @@ func TestKubernetesAPIServer(t *testing.T) {
 	equal(t, "requests to the advertised address", advertised.fetches.Load(), 0)
 }
 
-// Check opens no connection.
 func TestCheckURL(t *testing.T) {
 	for url, want := range map[string]string{
 		issuerURL: "", "http://127.0.0.1:8080": "", "http://[::1]": "", "http://localhost/realms/shop": "",

@@ -22,7 +22,7 @@ import (
 
 const (
 	admitted  = "admitted"
-	issuerURL = "https://sso.invalid" // only with keys from a file
+	issuerURL = "https://sso.invalid" // never contacted: tests that use it load the keys from a file
 	discovery = "/.well-known/openid-configuration"
 )
 
@@ -44,7 +44,7 @@ func equal[T any](t testing.TB, what string, got, want T) {
 	}
 }
 
-// failsWith expects no error if want is empty.
+// failsWith checks that err contains want, or is nil if want is empty.
 func failsWith(t *testing.T, err error, want string) {
 	t.Helper()
 	if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
@@ -100,7 +100,7 @@ func outcome(t testing.TB, v *identity.Verifier, token string) string {
 	return reason(t, id, err)
 }
 
-// reason also checks what holds for every refusal.
+// reason returns the reason of a refusal, or admitted. It also checks that the refusal is well formed.
 func reason(t testing.TB, id identity.Identity, err error) string {
 	t.Helper()
 	if err == nil {

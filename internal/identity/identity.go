@@ -1,5 +1,7 @@
-// Package identity verifies what a client presents at a login: an OIDC token, a Kubernetes service account token, a client certificate
-// or a static bearer. It says who that is, and decides nothing about permissions.
+// Package identity verifies what a client presents at login, and returns who the client is. It decides nothing about permissions.
+//
+// Start in login_kinds.go, which lists the kinds of login and says how to add one. Each kind is verified in its own file: oidc.go,
+// kubernetes.go, certificate.go and bearer.go.
 package identity
 
 import (
@@ -7,10 +9,14 @@ import (
 	"time"
 )
 
-// Kind is how an issuer proves identities.
+// Kind is a kind of login. Its value is the key that declares such an issuer in a logins file.
 type Kind string
 
-// The kinds of issuers.
+// The kinds of login. To add one:
+//
+// Write its verification in a file named after it, and add a constant here and a case to each function below. Then read its YAML in
+// internal/login/loader/issuer.go, and describe it in logins.schema.json beside that file and in docs/callout/issuers.md. A kind that is a
+// JWT with other claims needs only a case in Check and a step in identify (oidc.go); see kubernetes.go.
 const (
 	OIDC        Kind = "oidc"
 	Kubernetes  Kind = "kubernetes"
@@ -23,10 +29,10 @@ type Issuer struct {
 	Name string
 	Kind Kind
 
-	URL        string // the iss of its tokens
+	URL        string // must equal the iss claim of its tokens
 	Audience   string
 	Algorithms []string
-	KeysURL    string // of its key set; "" finds it by discovery
+	KeysURL    string // URL of its key set; "" uses OIDC discovery
 	Keys       []byte // a key set from a file, in place of any URL
 	TokenFile  string // the service's own token for reading the keys of Kubernetes
 	CA         []byte // PEM: the roots for HTTPS, or those that a client's certificate must chain to
@@ -41,7 +47,7 @@ type Bearer struct {
 	Claims map[string]any
 }
 
-// Identity is who the holder of the secret is.
+// Identity returns the identity of a client that presents this secret.
 func (b Bearer) Identity(issuer string) Identity {
 	claims := map[string]any{}
 	maps.Copy(claims, b.Claims)
@@ -49,25 +55,25 @@ func (b Bearer) Identity(issuer string) Identity {
 	return Identity{Issuer: issuer, Subject: b.Name, Claims: claims}
 }
 
-// Presented is what a client brought.
+// Presented holds the credentials that a client sent.
 type Presented struct {
 	Token  string
 	Chains [][]string // PEM, as the server verified them, each with the client's certificate first
 }
 
-// Identity is who a client has proven to be.
+// Identity describes a verified client.
 type Identity struct {
-	Issuer  string // its Name
+	Issuer  string // the issuer's name in the logins file
 	Subject string
 	Claims  map[string]any // as JSON decodes them, with json.Number
-	Expires time.Time      // zero if the proof does not end
+	Expires time.Time      // zero if the token or secret never expires
 }
 
-// Refusal is why a login fails. It is for the operator, and holds no secret.
+// Refusal explains to the operator why a login failed. It contains no secret.
 type Refusal struct {
 	Reason string // one of a fixed set, for metrics: "expired", "no_rule"
 	Detail string
-	Hint   string // what would let it in
+	Hint   string // how to make the login succeed
 }
 
 func (r *Refusal) Error() string { return r.Reason + ": " + r.Detail }

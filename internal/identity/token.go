@@ -122,7 +122,7 @@ func (i *tokenIssuer) verifySignature(ctx context.Context, t token) error {
 	if i.tryKeys(signed) == nil {
 		return nil
 	}
-	// Also after a bad signature: some issuers give a new key the old id, or none.
+	// Refresh after a bad signature too: some issuers reuse the old key id for a new key, or use no ids.
 	i.cache.refresh(ctx)
 	return i.tryKeys(signed)
 }

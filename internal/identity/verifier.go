@@ -17,11 +17,11 @@ const MaxToken = 64 << 10
 
 // Options set how key sets are cached. A zero field has the default in parentheses.
 type Options struct {
-	Refresh  time.Duration // between background fetches (1m)
-	Cooldown time.Duration // between fetches that tokens cause, and the longest pause after a failed fetch (10s)
-	Timeout  time.Duration // of one fetch, with discovery (10s)
-	MaxWait  time.Duration // from the start of a fetch until logins stop waiting for it (1s)
-	MaxAge   time.Duration // from the last successful fetch until its keys stop working (1h)
+	Refresh  time.Duration // time between background fetches (1m)
+	Cooldown time.Duration // least time between fetches caused by tokens, and longest pause after a failed fetch (10s)
+	Timeout  time.Duration // limit for one fetch, including discovery (10s)
+	MaxWait  time.Duration // how long after the start of a fetch logins still wait for it (1s)
+	MaxAge   time.Duration // how long keys stay valid after the last successful fetch (1h)
 
 	OnFetch func(issuer string, err error) // called after each fetch, on the goroutine of that issuer
 }
@@ -77,7 +77,7 @@ func (v *Verifier) Reload(issuers []Issuer) (*Verifier, error) {
 func (v *Verifier) add(issuer Issuer) {
 	switch issuer.Kind {
 	case Certificate:
-		roots, _ := issuer.roots() // Check has parsed them
+		roots, _ := issuer.roots() // Check has already reported any error
 		v.authorities = append(v.authorities, authority{issuer.Name, roots})
 	case Bearers:
 		for _, b := range issuer.Bearers {
@@ -121,7 +121,7 @@ func (v *Verifier) Verify(ctx context.Context, p Presented, now time.Time) (Iden
 		return Identity{}, refuse(TokenTooLarge, "have the issuer put fewer claims into it",
 			"the token has %d bytes; the limit is %d", len(p.Token), MaxToken)
 	}
-	// The time of this lookup depends on the hash only, which tells nothing about a secret.
+	// The lookup is by hash, so its timing reveals nothing about the secrets.
 	if id, ok := v.bearers[sha256.Sum256([]byte(p.Token))]; ok {
 		id.Claims = maps.Clone(id.Claims)
 		return id, nil
@@ -136,8 +136,8 @@ func (v *Verifier) Verify(ctx context.Context, p Presented, now time.Time) (Iden
 // Status is the state of the keys of one issuer of tokens.
 type Status struct {
 	Issuer string
-	Keys   int   // usable now; with none, the issuer's tokens are refused
-	Err    error // of the last fetch; never nil without keys
+	Keys   int   // number of usable keys; at 0 the issuer's tokens are refused
+	Err    error // error of the last fetch; always set if Keys is 0
 }
 
 // Status reports on the issuers of tokens, in their order.

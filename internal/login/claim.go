@@ -64,7 +64,7 @@ func (p Path) wrong(v any, want string) *contract.Problem {
 	return &contract.Problem{What: "claim " + p.String(), Got: describe(v), Want: want}
 }
 
-// describe shows a hostile value in a bounded message.
+// describe formats an untrusted value for a message, with a bounded length.
 func describe(v any) string {
 	switch v := v.(type) {
 	case nil:
@@ -85,7 +85,7 @@ func describe(v any) string {
 	return "an object"
 }
 
-// Put sets a claim, and makes the objects above it.
+// Put sets a claim, creating its parent objects as needed.
 func (p Path) Put(claims map[string]any, v any) map[string]any {
 	if claims == nil {
 		claims = map[string]any{}

@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/identity"
 )
 
-// Decide returns what an identity gets on a connection. Every error is an [*identity.Refusal]. The first rule that matches decides:
-// if its values are bad, no later rule is tried.
+// Decide returns the grant for an identity on a connection. Every error is an [*identity.Refusal]. The first matching rule decides: if its
+// values are invalid, no later rule is tried.
 func (r *Rules) Decide(id *identity.Identity, conn Connection, now time.Time) (*Grant, error) {
 	rule, err := r.Match(id)
 	if err != nil {
@@ -39,7 +39,7 @@ func (r *Rules) Decide(id *identity.Identity, conn Connection, now time.Time) (*
 	return &g, nil
 }
 
-// Apply returns what a rule grants for the claims, whatever its conditions say, and without a lifetime.
+// Apply returns what a rule grants for the claims. It ignores the rule's conditions and sets no lifetime.
 func (r *Rules) Apply(rule *Rule, claims map[string]any, conn Connection) (g Grant, err error) {
 	in := compile.Input{Values: map[string]any{compile.SpaceParam: r.Space}, Pos: map[string]contract.Pos{}, UserKey: conn.UserKey}
 	for _, name := range contract.SortedKeys(rule.Params) {
@@ -77,14 +77,14 @@ func checkClientID(param *contract.Param, id string) error {
 	return nil
 }
 
-// refuse reports the first problem only, which bounds the line in the log.
+// refuse turns err into a refusal. It keeps only the first problem, so that the log line stays short.
 func (r *Rule) refuse(reason string, err error) error {
 	var all contract.Problems
 	if errors.As(err, &all) {
 		err = all[0]
 	}
 	hint := ""
-	if p := (*contract.Problem)(nil); errors.As(err, &p) && !strings.Contains(p.Hint, "-f FILE") { // a login has no flags
+	if p := (*contract.Problem)(nil); errors.As(err, &p) && !strings.Contains(p.Hint, "-f FILE") { // a hint about command-line flags does not apply to a login
 		hint = p.Hint
 		if r.Kind == identity.OIDC && hint != "" && strings.Contains(p.What, "grammar") {
 			hint += "; or fill the parameter from a claim that always fits, such as a UUID in {sub}"
@@ -99,6 +99,6 @@ func (r *Rule) SampleConnection() Connection {
 	if !r.ClientID {
 		return Connection{}
 	}
-	const variant = 123456789 // unlike the other generated values
+	const variant = 123456789 // differs from all other generated values
 	return Connection{User: compile.LongestText(InboxParam(r.Profile).Type.Grammar, variant)}
 }

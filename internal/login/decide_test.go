@@ -70,7 +70,7 @@ rules:`
 	return must(loader.Parse("logins.yaml", []byte("logins: "+c.Name+head+rules), loader.Options{Loaded: c, Space: "main"}))
 }
 
-// who reads the members of a JSON object. Of two with one name, the last counts.
+// who returns an identity whose claims are the given JSON members. If a name repeats, the last value wins.
 func who(members string) *identity.Identity {
 	id := &identity.Identity{Issuer: "sso"}
 	d := json.NewDecoder(strings.NewReader("{" + members + "}"))

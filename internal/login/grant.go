@@ -25,15 +25,15 @@ type Grant struct {
 	Params   map[string]any
 	Set      *compile.PermissionSet
 	Tags     []string
-	Inbox    string // the prefix that the client has to use; "" if it hears no answers
-	JWTBytes int    // when signed with an account's signing key
+	Inbox    string // the inbox prefix that the client must use; "" if it cannot receive replies
+	JWTBytes int    // size of the JWT when signed with an account's signing key
 	Gate     int
 	TTL      time.Duration
 	Expires  time.Time
-	Needs    []Need // the caller must find that these rows hold before it mints
+	Needs    []Need // rows that the caller must check before it mints the JWT
 }
 
-// Request asks for the JWT of the grant. now is the time that was given to [Rules.Decide].
+// Request returns the request that mints the grant's JWT. now must be the time that was passed to [Rules.Decide].
 func (g *Grant) Request(userKey string, now time.Time) mint.Request {
 	return mint.Request{Set: g.Set, Profile: g.Profile, Name: g.Name, UserPublic: userKey, Tags: g.Tags, Now: now, TTL: g.TTL, Gate: g.Gate}
 }
@@ -46,7 +46,7 @@ func (g *Grant) MayPublish(pattern string) bool {
 	return may
 }
 
-// NewJudge returns a judge for the sets of these rules.
+// NewJudge returns a judge that checks permission sets against the invariants of the rules' contract.
 func (r *Rules) NewJudge() (*audit.Judge, error) {
 	return audit.NewJudge(audit.Config{Contract: r.Contract, Topology: r.Topology.Name, Space: r.Space})
 }
@@ -105,10 +105,10 @@ func (g *Grant) complete(scope *compile.Scope, rowTags []string) (err error) {
 	return nil
 }
 
-// measure sets the size, and adds the contract's tag if the gate leaves room for it.
+// measure sets JWTBytes, and adds the contract's tag if the size gate leaves room for it.
 func (g *Grant) measure(c *contract.Contract) (err error) {
 	named := *g.Profile
-	named.Name = g.Name // Size counts the profile's name as the user's
+	named.Name = g.Name // Measure uses the profile's name as the user name
 	g.Tags, g.JWTBytes, err = issue.Measure(c, &named, g.Set, g.Tags)
 	return err
 }
@@ -123,7 +123,7 @@ func (g *Grant) outsideInbox(id string) bool {
 
 const principalTag = "principal"
 
-// Principal returns how a contract names the holders of a profile: a derived name "principal" that is also a tag.
+// Principal returns the template that names a profile's users. That is the derived value "principal", if it is also a tag.
 func Principal(p *contract.Profile) (contract.Template, bool) {
 	for _, d := range p.Derive {
 		if d.Name == principalTag && slices.Contains(p.Tags, principalTag) {
@@ -133,7 +133,7 @@ func Principal(p *contract.Profile) (contract.Template, bool) {
 	return contract.Template{}, false
 }
 
-// UserName is the [Principal], else the profile and the values of its tags, as in web.alice.
+// UserName returns the user's [Principal] if there is one. Otherwise it joins the profile and its tag values, as in web.alice.
 func UserName(p *contract.Profile, tags []string) string {
 	parts, keys := []string{p.Name}, p.Tags
 	named := slices.ContainsFunc(tags, func(tag string) bool { return strings.HasPrefix(tag, principalTag+":") })

@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	mostJudges = 8       // bounds their memory on large machines
-	mostForms  = 1 << 14 // the list is emptied when it is full
+	mostJudges = 8       // limits the judges' memory on machines with many cores
+	mostForms  = 1 << 14 // the cache of passed forms is cleared at this size
 )
 
-// judges holds compiled sets to the invariants, and remembers the forms of those that passed. See ADR 60.
+// judges checks compiled permission sets against the invariants, and caches the forms of the sets that passed. See ADR 60.
 type judges struct {
 	once  sync.Once
 	forms *holder.Forms
@@ -26,7 +26,7 @@ type judges struct {
 	passed map[holder.Class]bool
 }
 
-// violations returns what the invariants find in a set that was compiled in scope, from in.
+// violations returns the invariants that set violates. in and scope are the input and scope that it was compiled with.
 func (r *Rules) violations(rule *Rule, in compile.Input, scope *compile.Scope, set *compile.PermissionSet) ([]audit.Finding, error) {
 	js := &r.judges
 	js.once.Do(func() {
@@ -64,7 +64,7 @@ func (r *Rules) judge(rule *Rule, scope *compile.Scope, set *compile.PermissionS
 			return nil, err
 		}
 	}
-	if found, err = judge.Compiled(scope, rule.Profile, set); err == nil { // else it is dropped: it reports a problem only once
+	if found, err = judge.Compiled(scope, rule.Profile, set); err == nil { // drop a judge after an error, because it reports each error only once
 		js.idle <- judge
 	}
 	return found, err

@@ -8,7 +8,8 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// The names collide with each other and with words of the contract, and some sets are those of another user.
+// The random names collide with each other and with words of the contract. Some sets are compiled for a different user, and must be
+// refused.
 func TestRememberedFormsAgreeWithTheJudge(t *testing.T) {
 	c, err := matrix.Embedded("cotal-v0.5")
 	if err != nil {

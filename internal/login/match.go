@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/identity"
 )
 
-// maxSearched bounds a list that a condition searches.
+// maxSearched limits the length of a list claim that a "has" condition searches.
 const maxSearched = 1024
 
 // Condition is a test of one claim.
@@ -36,7 +36,8 @@ func (c Condition) String() string {
 	return c.Claim.String() + verb + strings.Join(values, " or ")
 }
 
-// Holds returns an error for a claim of the wrong type, which must not lead past a narrow rule to a wider one.
+// Holds reports whether the claims meet the condition. A claim of the wrong type is an error rather than a mismatch, so that it cannot skip
+// a narrow rule and reach a wider one.
 func (c Condition) Holds(claims map[string]any) (bool, error) {
 	v, err := c.Claim.Lookup(claims)
 	switch {
@@ -75,7 +76,8 @@ func (r *Rule) Unmet(claims map[string]any) (unmet []Condition, err error) {
 	return unmet, err
 }
 
-// Match returns the first rule that the identity does not fail. It comes with a refusal if it refuses, or cannot test a claim.
+// Match returns the first rule whose conditions the identity does not fail. It also returns a refusal if that rule has refuse: true, or if
+// one of its claims has the wrong type.
 func (r *Rules) Match(id *identity.Identity) (*Rule, error) {
 	var nearest *Rule
 	var missing []Condition

@@ -22,7 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/service"
 )
 
-// drawnRule is the test's own model of a rule. Each parameter is a constant, or the claim of its name.
+// drawnRule is an independent model of a rule. Each parameter is a constant, or comes from the claim of the same name.
 type drawnRule struct {
 	profile   *contract.Profile
 	constants map[string]any
@@ -65,7 +65,7 @@ func drawRules(r *rand.Rand, c *contract.Contract, profiles []string) (model []d
 	return model, text
 }
 
-// minted is the part of a JWT that is compared. Pub and Sub keep their bytes.
+// minted is the part of a JWT that the test compares. Pub and Sub are compared byte for byte.
 type minted struct {
 	Pub, Sub json.RawMessage
 	Tags     []string

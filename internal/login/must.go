@@ -14,11 +14,11 @@ import (
 type Must struct {
 	Pos      contract.Pos
 	Resource string // the contract's name of the bucket
-	Bucket   string // the server's
+	Bucket   string // the bucket's name on the server
 	Key      Template
-	Where    []Condition // on the fields of the row
+	Where    []Condition // conditions on the row's fields
 	Bound    []Binding
-	Until    Path // the field that says when the row ends, or nil
+	Until    Path // the field that holds the row's expiry, or nil
 }
 
 // Binding requires a field of a row to equal a value that claims fill.
@@ -43,13 +43,14 @@ type Ref struct {
 
 func (r Ref) String() string { return r.Key + " of " + r.Resource }
 
-// The tags of a login that required rows. No parameter has a dot in its name, so no profile has such a tag.
+// Tag prefixes for a login that required rows. They contain a dot, which parameter names cannot, so they never collide with a profile's
+// tags.
 const (
 	ruleTag = "login.rule:"
 	rowTag  = "login.row:"
 )
 
-// HeldTag marks a login whose key a service holds, in place of a client behind the callout. That service admits it again at each reconnect.
+// HeldTag marks a login whose key is held by a service instead of a client. That service checks the login again at each reconnect.
 const HeldTag = "login.held:yes"
 
 // Tag is the tag of the logins that required the row.
@@ -120,7 +121,7 @@ func (f filler) key(t Template) (string, error) {
 	return key, err
 }
 
-// scalar returns a value to compare a field with. A whole claim keeps its type.
+// scalar returns the value to compare a row's field with. A template that is a single claim keeps the claim's type.
 func (f filler) scalar(t Template) (any, error) {
 	if !t.Whole() {
 		return f.join(t)
@@ -139,7 +140,7 @@ func (f filler) scalar(t Template) (any, error) {
 	return v, nil
 }
 
-// Covers reports whether some claims make m require the row.
+// Covers reports whether ref can be the row that m requires, for some values of the claims.
 func (m *Must) Covers(ref Ref) bool {
 	_, ok := m.Key.split(ref.Key)
 	return ok && ref.Resource == m.Resource && ValidKey(ref.Key)
@@ -166,7 +167,7 @@ func (r *Rules) RowsOf(name string) (refs []Ref) {
 	return refs
 }
 
-// claimsIn undoes [UserName] for a profile without a derived principal. It returns nil if the rule gives no such name.
+// claimsIn is the inverse of [UserName] for a profile without a derived principal. It returns nil if the rule cannot produce the name.
 func (r *Rule) claimsIn(name string) (claims map[string]any) {
 	parts := strings.Split(name, ".")
 	if _, derived := Principal(r.Profile); derived || parts[0] != r.Profile.Name || len(parts) != 1+len(r.Profile.Tags) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// CanName reports whether the rule may admit a login with a name. Where the name cannot be taken apart, the answer is yes.
+// CanName reports whether the rule could admit a login with the given name. It returns true if the name cannot be split into parameters.
 func (r *Rule) CanName(name string) bool {
 	if _, derived := Principal(r.Profile); derived {
 		return true
@@ -32,8 +32,8 @@ func (r *Rule) CanName(name string) bool {
 	return true
 }
 
-// OwnRow returns the first row that the rule requires of a name such as web.alice, if the name decides its key and no other name
-// of the rule has the same key.
+// OwnRow returns the rule's first required row for a name such as web.alice. It returns false unless the name alone determines the row's
+// key and no other name shares that key.
 func (r *Rule) OwnRow(name string) (Ref, bool) {
 	if len(r.Must) == 0 || len(r.Must[0].Key.Claims) == 0 {
 		return Ref{}, false

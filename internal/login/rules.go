@@ -1,5 +1,8 @@
-// Package login decides what a verified identity may do. The first rule that matches its claims names a profile of a contract, and the
-// claims fill the profile's parameters. The package reads no files and no clock.
+// Package login decides what a verified identity may do. The first rule that matches its claims names a profile, and the claims fill the
+// profile's parameters. Start at [Rules.Decide] in decide.go. The package reads no files and no clock.
+//
+// A login arrives in service/admit.go, is verified by internal/identity, is decided here, and is minted in inforce. To add a kind of login,
+// start in internal/identity/login_kinds.go.
 package login
 
 import (
@@ -20,7 +23,7 @@ type Rules struct {
 	Issuers  []identity.Issuer
 	List     []*Rule
 	Reader   *Rule    // the profile and account that read required rows; nil if no rule has any
-	Signs    []string // accounts for which the service gets a key, also if no rule reaches them
+	Signs    []string // extra accounts for which the service gets a signing key, even if no rule uses them
 	Files    []string // the files and directories that it was loaded from
 
 	judges judges
@@ -32,21 +35,21 @@ type Rule struct {
 	ID        string
 	Pos       contract.Pos
 	Issuer    string
-	Kind      identity.Kind // of the issuer
+	Kind      identity.Kind // the issuer's kind
 	When      []Condition
-	Refuses   bool // it has no profile, account or parameters
+	Refuses   bool // if set, Profile, Account and Params are empty
 	Profile   *contract.Profile
 	Account   string
-	Params    map[string]any // of [Template], string, bool, []any and map[string]any
-	Wildcards []string       // parameters in which a claim may have the wildcards that their grammar admits
-	MaxItems  int            // of each list in a claim that fills a parameter
-	MaxBytes  int            // of each text in such a claim; some grammars have no bound
+	Params    map[string]any // values are [Template], string, bool, []any or map[string]any
+	Wildcards []string       // parameters that may take wildcards from a claim
+	MaxItems  int            // maximum length of a list claim that fills a parameter
+	MaxBytes  int            // maximum length of a string in such a claim; some grammars have no limit
 	ClientID  bool           // the client chooses the value of [InboxParam]
 	Lifetime  time.Duration  // 0 is the profile's default
 	Must      []*Must
 }
 
-// The bounds of a rule that states none.
+// Default values of max_items and max_bytes.
 const (
 	DefaultMaxItems = 16
 	DefaultMaxBytes = 64
@@ -55,7 +58,7 @@ const (
 // Connection is what the server reports of a connection.
 type Connection struct {
 	User    string // the user name of CONNECT, which the client chooses freely
-	UserKey string // the key that the server made for it; "" in a dry run
+	UserKey string // the user key that the server generated; "" in a dry run
 }
 
 // The reasons for which the rules refuse a login.
@@ -69,7 +72,7 @@ const (
 	Expired       = identity.Expired
 )
 
-// Reasons lists them, for metrics.
+// Reasons lists the refusal reasons above, for metrics.
 var Reasons = []string{NoRule, ByRule, BadClaim, BadConnection, NotGranted, TooLarge, Expired}
 
 // Granting returns the rules that have a profile.
@@ -92,7 +95,7 @@ func (r *Rules) SignedAccounts() []string {
 	return slices.Compact(slices.Sorted(slices.Values(append(r.Accounts(), r.Signs...))))
 }
 
-// Longest is the lifetime of a login whose token does not end earlier.
+// Longest returns the maximum lifetime of a login. The token's expiry can shorten it.
 func (r *Rule) Longest() time.Duration {
 	l := r.Profile.Lifetime
 	return min(cmp.Or(r.Lifetime, l.Default), cmp.Or(l.Max, l.Default))

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/identity"
 )
 
-// Template is a value with claims in it. Texts[i] stands before Claims[i], and the last text ends it.
+// Template is a string with claim placeholders. Texts[i] precedes Claims[i], and the last of Texts follows the last claim.
 type Template struct {
 	Texts  []string
 	Claims []Path
@@ -97,7 +97,7 @@ func (f filler) claim(p Path) (any, error) {
 	return v, f.screen(p, v)
 }
 
-// join builds one text. Different claims always give different texts.
+// join fills a template to build one string. Different claim values always give different strings.
 func (f filler) join(t Template) (string, error) {
 	out := t.Texts[0]
 	for i, p := range t.Claims {
@@ -118,7 +118,8 @@ func (f filler) join(t Template) (string, error) {
 	return out, nil
 }
 
-// screen refuses what a grammar may admit from an operator, but not from a claim.
+// screen rejects claim values that are too long or contain wildcards. A parameter's grammar may allow them, but a claim is less trusted
+// than the operator.
 func (f filler) screen(p Path, v any) error {
 	var items []any
 	switch v := v.(type) {
@@ -166,7 +167,7 @@ func TakesWildcards(t *contract.Type) bool {
 	return t.Kind == contract.TypePattern || t.Kind == contract.TypeRecord
 }
 
-// split undoes [filler.join]: it returns the claims that give a text.
+// split is the inverse of [filler.join]: it returns the claim values that produce text.
 func (t Template) split(text string) (values []string, ok bool) {
 	text, ok = strings.CutPrefix(text, t.Texts[0])
 	for i := 0; ok && i < len(t.Claims); i++ {

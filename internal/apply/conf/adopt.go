@@ -15,12 +15,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// adoptions reads --adopt-login, and returns the site's login for each user of the policy.
+// adoptions parses --adopt-login. It maps each named user of the policy to an existing login of the configuration.
 func (r *rollout) adoptions() (map[string]string, error) {
 	out, taken := map[string]string{}, map[string]bool{}
 	for _, arg := range r.AdoptLogins {
 		id, name := arg, arg
-		if i := strings.LastIndexByte(arg, '='); i >= 0 { // the name from a certificate has = too
+		if i := strings.LastIndexByte(arg, '='); i >= 0 { // split at the last "=": a certificate's name contains "=" too
 			id, name = arg[:i], arg[i+1:]
 		}
 		var users []string
@@ -41,7 +41,7 @@ func (r *rollout) adoptions() (map[string]string, error) {
 	return out, nil
 }
 
-// adopt gives a user a login of the site.
+// adopt assigns the existing login id to a user of the policy.
 func (r *rollout) adopt(u contract.User, id string) error {
 	e := r.adoptable(id)
 	switch p := r.Policy.Profiles[u.Profile]; {
@@ -66,7 +66,7 @@ func (r *rollout) adopt(u contract.User, id string) error {
 	return nil
 }
 
-// adoptable is the entry of a login that no user of the policy has. Its Node is nil if there is none.
+// adoptable returns the entry with this id, if it belongs to no user of the policy. Otherwise the entry's Node is nil.
 func (r *rollout) adoptable(id string) entry { return cmp.Or(r.outside[id], r.strays[id]) }
 
 // ignoresSharedInbox reports whether a profile serves requests, but may not answer on the default inbox.
@@ -86,7 +86,8 @@ func (r *rollout) ignoresSharedInbox(profile string) (serves bool) {
 // identityKeys are the fields that an adopted entry keeps.
 var identityKeys = []string{"user", "username", "pass", "password", "nkey", "proxy_required"}
 
-// adoptedIdentity returns those fields as they are written, so a password may stay a variable. It moves the entry if need be.
+// adoptedIdentity returns the identity fields of an adopted entry as written, so that a password can stay a variable. If the entry is
+// outside the marks, it is scheduled to move inside.
 func (r *rollout) adoptedIdentity(l *login) (string, error) {
 	e, moved := r.inside[l.ID]
 	if !moved {

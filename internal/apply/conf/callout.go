@@ -28,14 +28,14 @@ type calloutRollout struct {
 	result  *setup.Plan
 	secrets *setup.Secrets
 	exempt  []string        // existing logins that the server would hand to the callout
-	edits   []setup.Setting // that the files still lack
+	edits   []setup.Setting // settings that the files still lack
 }
 
 // PlanCallout implements setup.Target.
 func (t Target) PlanCallout(req setup.Request) (setup.Rollout, error) {
 	r := &calloutRollout{want: req, result: setup.NewPlan(req.Space, t.Path), rollout: &rollout{Target: t, Request: req.Request,
 		state: target.State{Home: t.Home(), Policy: req.Policy.Name}, topology: req.Topology, unlock: func() {}}}
-	r.PlanOnly = r.PlanOnly || !req.Write // nothing is written beside the configuration then, not even a lock
+	r.PlanOnly = r.PlanOnly || !req.Write // without --write, not even a lock file is created beside the configuration
 	if err := target.InTurn(r.open, r.readRecord, r.checkSite, r.findExempt, r.planKeys, r.planEdits); err != nil {
 		r.Close()
 		return nil, err

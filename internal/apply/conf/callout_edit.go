@@ -19,7 +19,7 @@ type calloutSetting struct {
 	lines      []string
 }
 
-// says reports whether a value is exactly these strings, in any order.
+// says reports whether n holds exactly the strings in want, in any order.
 func says(n *natsconf.Node, want ...string) bool {
 	var got []string
 	for _, item := range n.Items() {
@@ -29,7 +29,7 @@ func says(n *natsconf.Node, want ...string) bool {
 	return slices.Equal(got, slices.Sorted(slices.Values(want)))
 }
 
-// missing are the settings that a site lacks. The account comes before the block that names it.
+// missing returns the callout settings that s lacks. The account comes before the block that refers to it.
 func (r *calloutRollout) missing(s *site) (out []calloutSetting) {
 	user, account := r.secrets.User(), s.block(calloutAccount)
 	if !s.hasCalloutAccount() || !says(account.Get(usersKey).Items()[0].Get("nkey"), user) {
@@ -58,7 +58,7 @@ func (r *calloutRollout) missing(s *site) (out []calloutSetting) {
 	return out
 }
 
-// tooShort reads a timeout in seconds or as a duration. Zero is the server's default.
+// tooShort reports whether an auth timeout, in seconds or as a duration, is too short for a callout. Zero means the server's default.
 func tooShort(n *natsconf.Node) bool {
 	d, _ := time.ParseDuration(cmp.Or(n.Text(), fmt.Sprintf("%vs", n.Value)))
 	return d > 0 && d < setup.AuthTimeout*time.Second
@@ -129,7 +129,7 @@ func (s *site) put(set calloutSetting) (splice, setup.Setting, error) {
 	return s.atEnd(set.lines), setup.Setting{Where: s.path + ": add " + set.key + " at the end", Lines: set.lines}, nil
 }
 
-// spanOf also finds a single value on the line of its key. It returns nil if there is none.
+// spanOf returns the text range of a node, or nil. It also finds a scalar value that is on the same line as its key.
 func (s *site) spanOf(n *natsconf.Node) *natsconf.Span {
 	if n == nil || s.spans[n] != nil {
 		return s.spans[n]

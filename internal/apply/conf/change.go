@@ -15,7 +15,7 @@ import (
 type change struct {
 	draft
 	digest string
-	texts  map[string]string // of the files that differ
+	texts  map[string]string // new contents of the changed files, by path
 	after  *site
 	order  []string
 }
@@ -58,7 +58,8 @@ func (r *rollout) planChange() error {
 	return err
 }
 
-// keptVariables are those that the tool's login, the first entry of a section, keeps in use.
+// keptVariables returns the variables that apply's own login refers to only to keep them in use. That login is the first entry of a
+// section.
 func (r *rollout) keptVariables() map[place][]string {
 	kept := map[place][]string{}
 	for p, c := range r.site.sections {
@@ -83,7 +84,7 @@ func (s *site) defines(variable string) bool {
 	return false
 }
 
-// keep adds variables to the lists whose entries referred to them, and reports whether any is new.
+// keep adds each named variable to kept, for every list whose entries referred to it. It reports whether it added any.
 func (r *rollout) keep(kept map[place][]string, names []string) (added bool) {
 	for _, name := range names {
 		for _, e := range slices.Concat(r.draft.cuts, contract.Sorted(r.inside)) {

@@ -1,6 +1,6 @@
 // Package conf applies a policy to a nats-server configuration without JWTs. It keeps the policy's users, exports and imports between
-// marks in the lists that the server reads, proves that nothing else changes, and asks each server whether it has reloaded.
-// See docs/apply-conf.md and ADR 49.
+// marker comments ("marks"), proves that nothing else changes, and asks each server whether it has reloaded. Plan and Apply in rollout.go
+// list the steps. A "site" is a parsed configuration with its includes. See docs/apply-conf.md and ADR 49.
 package conf
 
 import (
@@ -16,11 +16,11 @@ import (
 
 // Target is a server configuration.
 type Target struct {
-	Path        string        // of the file that the server is started with
-	Account     string        // of the site, for the policy's first account; "" if there is no choice
+	Path        string        // the file that the server is started with
+	Account     string        // the configuration's account for the policy's first account; "" if there is only one
 	AdoptLogins []string      // LOGIN or LOGIN=USER
-	Without     []string      // settings of profiles that are given up
-	Wait        time.Duration // for servers that the user must reload
+	Without     []string      // profile settings that the user agrees not to enforce
+	Wait        time.Duration // how long to wait for the user to reload the servers
 }
 
 // Home implements target.Target.
@@ -34,16 +34,16 @@ type rollout struct {
 	now      int64
 	unlock   func()
 	plan     *apply.Plan
-	items    []apply.Item // for the plan, which sorts at each addition
+	items    []apply.Item // added to the plan in one call, because every Plan.Add sorts
 
 	site            *site
-	inside, outside map[string]entry   // the site's logins, see site.logins
+	inside, outside map[string]entry   // logins inside and outside the marks, by id
 	accounts        map[string]string  // the site's name for each account of the policy
-	old             *contract.Contract // as last applied, or nil
+	old             *contract.Contract // the policy as last applied, or nil
 	stored          []byte             // the record as it was read
 	rec             *record
-	drifted         bool             // the sections are not as they were written
-	deleted         []*login         // by hand, since the last run
+	drifted         bool             // the sections differ from what apply last wrote
+	deleted         []*login         // logins deleted by hand since the last run
 	strays          map[string]entry // logins between the marks that are not on record, by id
 
 	draft  draft
@@ -52,8 +52,8 @@ type rollout struct {
 	addresses  []string
 	servers    []server
 	unreached  bool     // no server answers, although one is expected to run
-	firstReach bool     // no earlier run reached a server
-	unproven   bool     // a server was signaled and cannot be asked
+	firstReach bool     // this is the first run that reached a server
+	unproven   bool     // a server was signaled, but cannot be asked whether it reloaded
 	lingering  []string // leaf nodes that have old grants
 }
 
@@ -72,7 +72,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 }
 
 func (r *rollout) open() error {
-	if _, err := os.Stat(r.Path); err == nil { // the lock would make the folders of a mistyped path
+	if _, err := os.Stat(r.Path); err == nil { // lock only if the file exists: locking would create the folders of a mistyped path
 		unlock, err := target.Lock(r.Request, r.Home())
 		if err != nil {
 			return err
@@ -96,7 +96,7 @@ func (r *rollout) warn(effect apply.Effect, text string) {
 
 func (r *rollout) step(name string) func() error { return func() error { return r.Step(name) } }
 
-// finishPlan adds the file's own changes, and makes the plan pending for work that no item names.
+// finishPlan adds the policy's own changes to the plan. If there is work to do but no item for it, it adds one.
 func (r *rollout) finishPlan() error {
 	if names := contract.Sorted(r.accounts); len(names) > 1 {
 		r.plan.Target = "accounts " + apply.Names(names) + " of " + r.Path

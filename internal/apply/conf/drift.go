@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 )
 
-// review compares the sections with the record, and notes who was deleted by hand.
+// review compares the sections with the record, and notes the logins that were edited or deleted by hand.
 func (r *rollout) review() error {
 	r.inside, r.outside = r.site.logins()
 	r.strays = map[string]entry{}
@@ -51,7 +51,7 @@ func (r *rollout) reviewLogin(l *login) {
 	oldGone := l.Old != nil && c != nil && c.revision == l.Since-1 && r.inside[l.Old.ID].Node == nil // during an interrupted renewal
 	switch {
 	case l.Kind == removed:
-	case !present && (written || oldGone || l.Kind == adopted && !outside): // only the configuration has an adopted password
+	case !present && (written || oldGone || l.Kind == adopted && !outside): // an adopted password exists only in the configuration, so it cannot be restored
 		r.end(l)
 		r.deleted = append(r.deleted, l)
 		r.rec.Logins[l.User] = &login{User: l.User, Kind: removed, ID: l.ID, Account: l.Account}
@@ -73,7 +73,7 @@ func (r *rollout) reviewLogin(l *login) {
 	}
 }
 
-// restoreLeaving puts the logins back on record whose removal a killed run never wrote to the configuration.
+// restoreLeaving puts logins back on record if a killed run removed them from the record but not from the configuration.
 func (r *rollout) restoreLeaving() {
 	for _, l := range r.rec.Leaving {
 		if e, ok := r.inside[l.ID]; ok && r.site.sections[e.place].revision < r.rec.Revision {
@@ -84,7 +84,7 @@ func (r *rollout) restoreLeaving() {
 	r.rec.Leaving = nil
 }
 
-// reportStrays names the logins between the marks that end because no user has them.
+// reportStrays reports the logins between the marks that will be removed because they belong to no user.
 func (r *rollout) reportStrays() error {
 	for _, l := range r.rec.Logins {
 		if l.Kind == adopted || l.Kind == ownKey {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 )
 
-// draft is what a site is to hold of a policy.
+// draft is the content that a policy wants between its marks.
 type draft struct {
 	revision int
 	lines    map[place][]string // entries and comments

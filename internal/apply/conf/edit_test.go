@@ -15,7 +15,7 @@ import (
 func TestInsertion(t *testing.T) {
 	t.Parallel()
 	const a = "{user: a, password: pw}"
-	for name, c := range map[string]struct{ config, want string }{ // § is the section
+	for name, c := range map[string]struct{ config, want string }{ // § stands for the inserted section
 		"lines":       {"authorization {\n users = [ # all\n" + a + "\n]}", "authorization {\n users = [ # all\n§" + a + "\n]}"},
 		"one line":    {"authorization {users: [" + a + "]}", "authorization {users: [\n§  " + a + "]}"},
 		"CRLF":        {"authorization {users: [\r\n" + a + "]}\r\n", "authorization {users: [\r\n§" + a + "]}\r\n"},
@@ -36,7 +36,7 @@ func TestInsertion(t *testing.T) {
 	}
 }
 
-// drawConfig makes a configuration in any of the parser's styles, with text that looks like a list of users and is none.
+// drawConfig generates a configuration in a random mix of the parser's styles. It includes decoys that only look like user lists.
 func drawConfig(t *rapid.T, users int) string {
 	pick := func(choices ...string) string { return rapid.SampledFrom(choices).Draw(t, "style") }
 	nl := pick("\n", "\r\n")
@@ -60,7 +60,7 @@ func drawConfig(t *rapid.T, users int) string {
 	return text + key("authorization") + "{" + gap() + key("users") + list + gap() + "}" + pick("", nl)
 }
 
-// The server's own reader decides what an edited text means.
+// The server's own parser checks the edited text.
 func TestInsertionKeepsEveryUser(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -100,7 +100,7 @@ func TestInsertionKeepsEveryUser(t *testing.T) {
 	})
 }
 
-// FuzzInsertion: no text makes the editor panic, and what passes the proof has exactly one user more.
+// FuzzInsertion checks that no text makes the editor panic, and that an edit which passes prove adds exactly one user.
 func FuzzInsertion(f *testing.F) {
 	for _, seed := range []string{twoUsers, "U=[{user:a}];authorization {users:$U}", "{a: (\n)\n}", "accounts {A {users: [{user: 'x'}]}}"} {
 		f.Add(seed)

@@ -15,14 +15,14 @@ import (
 
 const expiresKey = "expires"
 
-// limits are the settings of a profile that a plain configuration does not have.
+// limits are the profile settings that a configuration without JWTs cannot enforce for one user.
 var limits = map[string]func(*contract.Profile) bool{
 	"max_payload":       func(p *contract.Profile) bool { return p.MaxPayload > 0 },
 	"max_subscriptions": func(p *contract.Profile) bool { return p.Subs > 0 },
 	"source_networks":   func(p *contract.Profile) bool { return len(p.SourceNetworks) > 0 },
 }
 
-// position is where the policy has the value at a path of keys, or the nearest value above it.
+// position returns the position of a key path in the policy file, or of its nearest existing parent.
 func (r *rollout) position(keys ...string) contract.Pos {
 	file := r.Policy.Name
 	if profiles := apply.Profiles(r.Policy); len(profiles) > 0 {
@@ -39,7 +39,7 @@ func (r *rollout) position(keys ...string) contract.Pos {
 	return n.Pos()
 }
 
-// checkLimits refuses each limit that was not given up by name.
+// checkLimits refuses each unenforceable limit that is not named in --without.
 func (r *rollout) checkLimits() error {
 	known := append(contract.SortedKeys(limits), expiresKey)
 	for _, key := range r.Without {
@@ -79,8 +79,8 @@ func (s *site) candidates() (names []string) {
 	return names
 }
 
-// chooseAccounts finds the site's account for each of the policy. It makes none: a first accounts block takes JetStream from
-// everybody outside it at the next restart.
+// chooseAccounts maps each account of the policy to an account of the configuration. It never creates one: adding the first accounts block
+// would disable JetStream for all users outside it at the next restart.
 func (r *rollout) chooseAccounts() error {
 	r.accounts = map[string]string{}
 	free := r.site.candidates()

@@ -153,7 +153,7 @@ func (f *fixture) try(policy string, options ...option) (plan *apply.Plan, err e
 	return plan, r.Conclude()
 }
 
-// apply also checks that a second run has nothing to do.
+// apply applies a policy, and checks that a second run has nothing to do.
 func (f *fixture) apply(policy string, options ...option) *apply.Plan {
 	f.Helper()
 	plan, err := f.try(policy, options...)
@@ -174,7 +174,7 @@ func (f *fixture) refused(want, policy string, options ...option) {
 	f.matches(err.Error(), want)
 }
 
-// key is the login that a user's file holds now.
+// key returns the option that logs in with the current seed in a user's file.
 func (f *fixture) key(user string) nats.Option {
 	f.Helper()
 	pair, err := nkeys.ParseDecoratedNKey([]byte(f.read("creds/" + user + ".nk")))

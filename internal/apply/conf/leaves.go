@@ -18,7 +18,7 @@ const connections = "$SYS.REQ.ACCOUNT.PING.CONNZ"
 type staleLeaf struct {
 	User    string    `json:"user"`
 	Account string    `json:"account"`
-	Before  time.Time `json:"before"` // connections from before this time have the old grants
+	Before  time.Time `json:"before"` // connections opened before this time have the old grants
 }
 
 func (s *site) takesLeaves() bool {
@@ -56,7 +56,8 @@ func (r *rollout) markStale(id, user, account string) {
 	r.say(apply.Look, apply.Note, user, "a leaf node with this login keeps its old grants until it reconnects")
 }
 
-// settleLeaves runs after the reload, until which a leaf node could still connect with the old grants.
+// settleLeaves moves each stale login's cutoff to now. It runs after the reload, because until then a leaf node could still connect with
+// the old grants.
 func (r *rollout) settleLeaves() {
 	for id, stale := range r.rec.Stale {
 		stale.Before = r.Now()
@@ -90,7 +91,8 @@ func (r *rollout) checkLeaves() (found []string) {
 	return found
 }
 
-// hasLeaf compares ages, since the server's clock may differ from this one.
+// hasLeaf reports whether a leaf node with the old grants is connected. It compares ages instead of times, because the server's clock may
+// differ.
 func (r *rollout) hasLeaf(s server, id string, stale staleLeaf) (bool, error) {
 	conn, err := r.dial(s.url, stale.Account)
 	if err != nil {

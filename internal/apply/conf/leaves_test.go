@@ -29,7 +29,7 @@ func TestLeafNodeWithOldGrantsIsNamed(t *testing.T) {
 		})
 	}
 	inForce := leaves
-	for _, policy := range []string{strings.Replace(leaves, "up", "other", 1), alice} { // changed, then taken out
+	for _, policy := range []string{strings.Replace(leaves, "up", "other", 1), alice} { // first change the profile, then remove it
 		leaf := natstest.StartConfigured(t, f.path("leaf.conf"))
 		await(1)
 		f.apply(inForce, clock)

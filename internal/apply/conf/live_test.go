@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// randomPolicy has users in each account of the site, and lists those of them who may publish on their own subject.
+// randomPolicy returns a policy with users in each account, and what each user may publish.
 func randomPolicy(random *mathrand.Rand) (policy string, granted map[string]string) {
 	profiles, users, granted := "", "", map[string]string{}
 	for _, account := range []string{"a", "b", "c"} {
@@ -97,7 +97,7 @@ func TestKilledAfterEachStep(t *testing.T) {
 			f.equal(steps, 11)
 			return
 		}
-		for range 2 { // also if the server reads what the killed run left
+		for range 2 { // check before and after the server reloads what the killed run left
 			f.equal(f.admits(first, f.key("web.alice"), siteUser("app"), siteUser("admin")), []bool{true, true, true, true})
 			f.check(f.servers[0].Reload())
 		}
@@ -145,7 +145,7 @@ func TestServerThatDidNotReloadIsNamed(t *testing.T) {
 	two := func(t *Target, r *target.Request) {
 		t.Wait, r.Notes = 0, natstest.Reloader(f, f.servers[0], f.servers[2])
 	}
-	for _, policy := range []string{alice, aliceBob} { // n2 lacks the tool's login, then only the digest
+	for _, policy := range []string{alice, aliceBob} { // n2 first lacks apply's own login, then only the digest
 		f.refused("^in force on 2 of 3 servers, not on n2$", policy, two)
 		plan := f.apply(policy)
 		f.says(plan, "not in force on n2")

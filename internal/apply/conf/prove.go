@@ -19,8 +19,8 @@ type setting struct {
 	list, used, unset bool
 }
 
-// foreign lists every value but those of the policy: its sections, the logins that it adopts, and lists that hold nothing else.
-// nodes correspond to settings.
+// foreign flattens the configuration into a list of values. It omits the policy's sections, the logins that it adopts, and lists that
+// contain nothing else. nodes[i] is the source of settings[i].
 func (s *site) foreign(d draft) (settings []setting, nodes []*natsconf.Node) {
 	ours, lists := map[*natsconf.Span]bool{}, map[*natsconf.Node]bool{}
 	for _, e := range d.cuts {
@@ -51,7 +51,7 @@ func (s *site) foreign(d draft) (settings []setting, nodes []*natsconf.Node) {
 
 func byKey(a, b *natsconf.Node) int { return cmp.Compare(a.Key, b.Key) }
 
-// unused names the variables to which only the replaced text referred. The server takes such a variable for an unknown key.
+// unused returns the variables that only the replaced text referred to. The server rejects an unused variable as an unknown key.
 func unused(before, after *site, d draft) (names []string) {
 	was, _ := before.foreign(d)
 	is, _ := after.foreign(d)
@@ -90,8 +90,8 @@ func prove(before, after *site, d draft) error {
 	return nil
 }
 
-// accepted fails if the server refuses the edited site for a new reason. It returns the reasons that were there before, such as a key
-// of a newer server.
+// accepted fails if the server would reject the edited configuration for a new reason. It returns the reasons that existed before the edit,
+// such as a key that only a newer server knows.
 func accepted(before, after *site) ([]natsconf.Refusal, error) {
 	found := after.Refusals()
 	if len(found) == 0 {

@@ -23,44 +23,44 @@ const (
 	recordVersion = 1
 )
 
-// The kinds of a login, as the comment beside it names them.
+// The kinds of login. The comment after each entry in the configuration uses these names.
 const (
 	madeKey      = "nkey"
 	madePassword = "password"
 	ownKey       = "own-key"
 	adopted      = "adopted"
-	removed      = "removed"  // by hand
+	removed      = "removed"  // the entry was deleted by hand
 	replaced     = "replaced" // only in comments: see login.Old
 )
 
-// record is what the sections are to hold. It is written before them.
+// record is the intended content of the sections. It is written to logins.json before the sections are.
 type record struct {
 	Version  int               `json:"version"`
 	Revision int               `json:"revision"`
-	Seed     []byte            `json:"seed"`     // of the tool's own logins
-	Digest   string            `json:"digest"`   // that the servers must show
+	Seed     []byte            `json:"seed"`     // the keys of apply's own logins derive from it
+	Digest   string            `json:"digest"`   // a server shows this digest once it has loaded the sections
 	Accounts map[string]string `json:"accounts"` // the site's name for each account of the policy
-	Files    []string          `json:"files"`    // with sections, relative to the folder of the configuration
+	Files    []string          `json:"files"`    // files that contain sections, relative to the configuration's folder
 	Sections map[string]string `json:"sections"` // checksums, by place
 	Logins   map[string]*login `json:"logins"`   // by user
-	Ended    []*login          `json:"ended"`    // whose files are yet to be removed
+	Ended    []*login          `json:"ended"`    // ended logins whose secret files still have to be removed
 
 	Stale map[string]staleLeaf `json:"stale"` // by public key or user name
 
-	Leaving []login `json:"leaving,omitempty"` // ended by this revision; kept only until the sections are written
+	Leaving []login `json:"leaving,omitempty"` // logins that this revision ends; kept only until the sections are written
 	Reached bool    `json:"reached,omitempty"` // a server has answered in some run
 }
 
-// login is how a listed user gets in.
+// login records how one listed user authenticates.
 type login struct {
 	User      string            `json:"user"`
 	Values    map[string]string `json:"values,omitempty"`
 	Kind      string            `json:"kind"`
 	ID        string            `json:"id"`             // public key or user name
-	Hash      string            `json:"hash,omitempty"` // of a password that apply made
-	Account   string            `json:"account"`        // of the site
+	Hash      string            `json:"hash,omitempty"` // bcrypt hash of a generated password
+	Account   string            `json:"account"`        // the account's name in the configuration
 	Since     int               `json:"since"`          // the first revision that has it
-	Sum       string            `json:"sum,omitempty"`  // of its entry
+	Sum       string            `json:"sum,omitempty"`  // checksum of its entry
 	Expires   int64             `json:"expires,omitempty"`
 	Secret    string            `json:"secret,omitempty"`    // seed or password, only until its file is written
 	Protected bool              `json:"protected,omitempty"` // adopted with a password
@@ -69,7 +69,7 @@ type login struct {
 	inbox string
 }
 
-// oldKey stays valid beside the key that renewed it.
+// oldKey is the previous key of a renewed login. It stays valid for a while beside the new key.
 type oldKey struct {
 	ID      string `json:"id"`
 	Expires int64  `json:"expires"`
@@ -81,7 +81,7 @@ func (l *login) profile() string {
 	return name
 }
 
-// checksum ignores indentation and line ends.
+// checksum hashes text, ignoring indentation and line endings.
 func checksum(text string) string {
 	h := sha256.New()
 	for line := range strings.Lines(text) {
@@ -151,7 +151,8 @@ var (
 	removedComment = regexp.MustCompile(`(?m)^\s*# (\w[\w.-]*) removed "([^"]*)"`)
 )
 
-// catchUp reads the logins from the comments of sections that are newer than the record: it was lost, or another machine applied.
+// catchUp rebuilds the record from the comments in the sections, if those are newer. That happens when the record was lost or another
+// machine ran apply.
 func (r *rollout) catchUp() error {
 	if r.site.revision() <= r.rec.Revision {
 		return nil

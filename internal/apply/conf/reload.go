@@ -21,7 +21,7 @@ import (
 
 const reloadCommand = "nats-server --signal reload"
 
-// signal reports whether the server of the configuration's pid_file took the signal. 0 only tests that it runs.
+// signal sends a signal to the server named by the configuration's pid_file, and reports success. Signal 0 only tests that it runs.
 func (r *rollout) signal(signal syscall.Signal) bool {
 	name := cmp.Or(r.site.Root.Get("pid_file"), r.site.Root.Get("pidfile")).Text()
 	for _, path := range []string{name, filepath.Join(filepath.Dir(r.Path), name)} {
@@ -58,7 +58,7 @@ func (r *rollout) reload() error {
 	return cmp.Or(r.Context.Err(), r.Step("reload"))
 }
 
-// await asks the servers at least once, and then less and less often: each refused login is a line in their logs.
+// await polls the servers at least once, until done or limit. It backs off, because each refused login adds a line to their logs.
 func (r *rollout) await(limit time.Duration, done func() bool) {
 	ctx, cancel := context.WithTimeout(r.Context, limit)
 	defer cancel()

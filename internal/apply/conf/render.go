@@ -19,7 +19,7 @@ import (
 
 const userInfo = "$SYS.REQ.USER.INFO"
 
-// lookups let the tool plan a stream or consumer that the policy in force does not declare yet. They show no message.
+// lookups are permissions that let apply plan a stream or consumer that the current policy does not declare yet. They expose no messages.
 var lookups = []string{"$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.INFO.*.*", "$JS.API.CONSUMER.LIST.*"}
 
 func quoted(texts []string) string {
@@ -49,7 +49,7 @@ func userEntry(identity string, p *contract.Profile, perms jwt.Permissions) stri
 
 func keyIdentity(key string) string { return "nkey: " + natsconf.Literal(key) }
 
-// comment is what entryComment reads.
+// comment returns the comment that follows a user's entry. entryComment parses it.
 func comment(user, kind string, expires int64) string {
 	if expires == 0 {
 		return " # " + user + " " + kind
@@ -124,7 +124,7 @@ func (r *rollout) draftLogin(l *login, p *contract.Profile) error {
 	return r.site.checkListeners(l, p)
 }
 
-// identity is the fields of an entry that say who logs in.
+// identity returns the fields of an entry that identify the user: nkey, or user and password.
 func (r *rollout) identity(l *login) (string, error) {
 	switch e, taken := r.outside[l.ID]; {
 	case l.Kind == adopted:
@@ -138,7 +138,7 @@ func (r *rollout) identity(l *login) (string, error) {
 	return keyIdentity(l.ID), nil
 }
 
-// draftExports writes each export for its importers alone, and their imports.
+// draftExports drafts each export, restricted to its importers, and the matching imports.
 func (r *rollout) draftExports() error {
 	for _, row := range r.Policy.Rows {
 		op := row.Op
@@ -181,13 +181,14 @@ func (r *rollout) checkExport(row *contract.Row) error {
 	return nil
 }
 
-// proofSubject is the grant by which a server shows what it has loaded.
+// proofSubject returns a subject that contains the digest. A server allows apply's own login to subscribe to it only after loading that
+// version.
 func (r *rollout) proofSubject(digest string) string {
 	return "_cotalctl." + r.Policy.Name + "." + digest
 }
 
-// sealed completes the draft with the tool's own logins, which carry the digest. The digest covers the revision: a server that
-// loaded a hand edit must not look like one that loaded its repair. kept are the variables that each list must go on using.
+// sealed completes the draft with apply's own logins, whose permissions contain the digest. The digest includes the revision, so that a
+// server which loaded a hand edit differs from one that loaded its repair. kept lists the variables that each list must keep using.
 func (r *rollout) sealed(revision int, kept map[place][]string) (d draft, digest string, err error) {
 	d = draft{revision, maps.Clone(r.draft.lines), r.draft.cuts}
 	all := []string{strconv.Itoa(revision)}

@@ -42,7 +42,7 @@ func keyFrom(raw [seedBytes]byte) userKey {
 	return userKey{pair, public, string(seed)}
 }
 
-// toolKey is the tool's own login in an account of the site.
+// toolKey derives the key of apply's own login in an account.
 func (r *rollout) toolKey(account string) userKey {
 	return keyFrom(sha256.Sum256(slices.Concat(r.rec.Seed, []byte(account))))
 }
@@ -77,7 +77,7 @@ func (l *login) file() string {
 	return ""
 }
 
-// opens reports whether the text of a file is a secret of the login.
+// opens reports whether text is the login's password or seed.
 func (l *login) opens(text []byte) bool {
 	if text = bytes.TrimSpace(text); l.Kind == madePassword {
 		return bcrypt.CompareHashAndPassword([]byte(l.Hash), text) == nil
@@ -113,8 +113,8 @@ func (r *rollout) planFiles() error {
 	return r.Out.Check()
 }
 
-// deliver writes the files and forgets the secrets. A renewed key replaces one that works, so it waits until every server admits it.
-// The file of an ended login stays until one server admits the new login.
+// deliver writes the secret files and removes the secrets from the record. A renewed key replaces a working one, so its file waits until
+// every server accepts it. The file of an ended login stays until one server accepts the new login.
 func (r *rollout) deliver() error {
 	inForce := len(r.servers) > 0 && len(r.lacking()) == 0
 	unloaded := (r.unreached || len(r.servers) > 0) && r.serverThat(func(s server) bool { return s.holds }) == ""
@@ -143,7 +143,7 @@ func (r *rollout) deliver() error {
 	return target.InTurn(r.step("credentials"), r.removeEnded, r.writeRecord)
 }
 
-// removeEnded removes the files that still hold the secret of an ended login. A user may have taken its key as its own.
+// removeEnded removes the files that still hold the secret of an ended login. It keeps a file whose key the user now lists as its own.
 func (r *rollout) removeEnded() error {
 	var waiting []*login
 	for _, l := range r.rec.Ended {

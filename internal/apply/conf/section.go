@@ -24,10 +24,10 @@ type section struct {
 	policy, file string
 	start, end   int
 	text, indent string
-	revision     int // counts the writes
+	revision     int // incremented at each write
 }
 
-// holds reports whether a value stands in the section, which may be nil.
+// holds reports whether span lies inside the section. c may be nil.
 func (c *section) holds(span *natsconf.Span) bool {
 	return c != nil && c.file == span.File && c.start <= span.From && span.End <= c.end
 }
@@ -63,7 +63,7 @@ func readMarks(file, text string) (out []*section, err error) {
 	return out, nil
 }
 
-// findSections gives each section of the policy its list.
+// findSections matches each of the policy's sections to the list that contains it.
 func (s *site) findSections() error {
 	for _, file := range contract.SortedKeys(s.texts) {
 		found, err := readMarks(file, s.texts[file])
@@ -90,7 +90,7 @@ func (s *site) findSections() error {
 	return nil
 }
 
-// revision is the highest one of the policy's sections.
+// revision returns the highest revision of the policy's sections.
 func (s *site) revision() (n int) {
 	for _, c := range s.sections {
 		n = max(n, c.revision)

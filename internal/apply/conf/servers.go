@@ -29,15 +29,15 @@ const maxAddresses = 256
 // server is what one address answered.
 type server struct {
 	url, id, name string
-	admits        bool  // the tool's logins
-	holds         bool  // the digest of the record
+	admits        bool  // it accepts apply's own logins
+	holds         bool  // it has loaded the record's digest
 	err           error // why it could not be asked
 	peers         []string
 }
 
 // String names the server for the user.
 func (s server) String() string {
-	if s.name == s.id { // none, or the generated one
+	if s.name == s.id { // the server has no configured name
 		return connect.Redacted(s.url)
 	}
 	return s.name
@@ -59,14 +59,14 @@ func (s *site) listener() string {
 	return "nats://" + net.JoinHostPort(name, number)
 }
 
-// named are the URLs of --server. A password in one would replace the tool's login.
+// named returns the URLs of --server without user and password, which would override apply's own login.
 func (r *rollout) named() []string {
 	return strings.Fields(strings.ReplaceAll(connect.Redacted(r.Server), ",", " "))
 }
 
 const noAnswer = "no server answers, so the policy is not known to be in force"
 
-// findServers accepts that no server answers only for a single server that was never seen to run.
+// findServers looks for running servers. Finding none is acceptable only for a single server that no earlier run has reached.
 func (r *rollout) findServers() error {
 	switch err := r.askServers(); {
 	case err != nil || r.Offline:
@@ -80,7 +80,7 @@ func (r *rollout) findServers() error {
 	return nil
 }
 
-// askServers asks the servers what they hold. It finds none if nothing listens on the configuration's own port.
+// askServers asks the servers which version they have loaded. It is not an error if nothing listens on the configuration's own port.
 func (r *rollout) askServers() error {
 	if r.addresses = r.named(); r.Server == "" {
 		r.addresses = strings.Fields(r.site.listener())
@@ -108,7 +108,7 @@ func (r *rollout) survey() {
 	seen := map[string]bool{}
 	for done := 0; done < len(r.addresses); {
 		for _, s := range r.askAll(r.addresses[done:]) {
-			// Several URLs after --server are taken for the whole list where the advertised addresses cannot be reached from here.
+			// If --server names several URLs, treat them as the complete list and ignore advertised addresses that are unreachable.
 			hidden := s.id == "" && s.err != nil && len(r.named()) > 1 && done >= len(r.named())
 			if id := cmp.Or(s.id, s.url); !seen[id] && !hidden {
 				found, seen[id] = append(found, s), true
@@ -139,7 +139,7 @@ func (r *rollout) askAll(addresses []string) []server {
 	return out
 }
 
-// ask logs in to each account on record, since they may be in different files.
+// ask queries one server. It logs in to each account, because the accounts may be in different files.
 func (r *rollout) ask(address string) server {
 	s, accounts, holds := server{url: address}, r.rec.Accounts, true
 	if len(accounts) == 0 {
@@ -182,7 +182,7 @@ func hostPort(url string) string {
 	return address
 }
 
-// dial tries one address alone. After a failure the client library would go on to the advertised ones, and report their result.
+// dial connects to exactly one address. By default the client library would fail over to advertised addresses and report their result.
 func (r *rollout) dial(address, account string) (*provision.Conn, error) {
 	return r.dialWith(address, account, nats.IgnoreDiscoveredServers())
 }
@@ -202,11 +202,12 @@ func (r *rollout) advertised(address, account string) ([]string, error) {
 		return nil, err
 	}
 	defer conn.Close()
-	err = conn.NATS().FlushTimeout(r.Timeout) // they may follow the login
+	err = conn.NATS().FlushTimeout(r.Timeout) // the server may send the URLs only after the login
 	return slices.Sorted(slices.Values(conn.NATS().DiscoveredServers())), err
 }
 
-// hostName accepts, at an advertised IP address, a certificate for the host that the user named.
+// hostName returns an option for connecting to an advertised IP address. It verifies the certificate against the host name that the user
+// gave.
 func (r *rollout) hostName(address string) nats.Option {
 	return func(o *nats.Options) error {
 		name := greeting.HostName(r.addresses[:1])
@@ -222,7 +223,7 @@ func (r *rollout) hostName(address string) nats.Option {
 
 // granted reports whether the server lets this login subscribe to the proof subject by name.
 func (r *rollout) granted(nc *nats.Conn, proof string) bool {
-	if r.site.Root.Get("no_system_account").True() { // nobody answers userInfo
+	if r.site.Root.Get("no_system_account").True() { // without a system account, userInfo gets no answer
 		allowed := func(name string) bool {
 			_, err := nc.SubscribeSync(name)
 			return cmp.Or(err, nc.FlushTimeout(r.Timeout), nc.LastError()) == nil
@@ -235,11 +236,11 @@ func (r *rollout) granted(nc *nats.Conn, proof string) bool {
 	return r.request(nc, userInfo, nil, &answer) == nil && slices.Contains(answer.Permissions.Subscribe.Allow, proof)
 }
 
-// request reads the data of a system request's answer.
+// request sends a system request and decodes the "data" field of the answer.
 func (r *rollout) request(nc *nats.Conn, name string, options map[string]any, data any) error {
 	ctx, cancel := context.WithTimeout(r.Context, r.Timeout)
 	defer cancel()
-	body, _ := json.Marshal(options) // strings and booleans
+	body, _ := json.Marshal(options) // cannot fail: options holds only strings and booleans
 	msg, err := nc.RequestWithContext(ctx, name, body)
 	if err != nil {
 		return err

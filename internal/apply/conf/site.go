@@ -31,7 +31,7 @@ type site struct {
 	texts        map[string]string // by path
 	spans        map[*natsconf.Node]*natsconf.Span
 	sections     map[place]*section
-	marked       []*section // of all policies
+	marked       []*section // the sections of all policies
 }
 
 func refusal(at contract.Pos, what, hint string) error {
@@ -39,7 +39,8 @@ func refusal(at contract.Pos, what, hint string) error {
 	return exit.Refused(contract.Problems{{Pos: at, What: what, Hint: hint}}.Err(), "")
 }
 
-// readSite leaves every environment variable unknown: the server's environment is not that of this process.
+// readSite parses a configuration. It leaves environment variables unresolved, because the server's environment differs from this
+// process's.
 func readSite(path, policy string, read func(string) ([]byte, error)) (*site, error) {
 	s := &site{path: path, policy: policy, texts: map[string]string{}, sections: map[place]*section{}}
 	keep := func(path string) ([]byte, error) {
@@ -60,12 +61,12 @@ func readSite(path, policy string, read func(string) ([]byte, error)) (*site, er
 	return s, target.InTurn(s.checkMode, s.checkRepeats, s.findSections)
 }
 
-// with reads the site with other texts for some files.
+// with parses the configuration again, with the contents of some files replaced.
 func (s *site) with(changed map[string]string) (*site, error) {
 	return readSite(s.path, s.policy, func(path string) ([]byte, error) { return []byte(cmp.Or(changed[path], s.texts[path])), nil })
 }
 
-// checkMode refuses a server that reads no lists of users.
+// checkMode refuses a configuration in which the server would not use a list of users.
 func (s *site) checkMode() error {
 	auth := s.Root.Get("authorization")
 	if n := cmp.Or(s.Root.Get("operator"), s.Root.Get("trusted")); n != nil {
@@ -95,7 +96,7 @@ func notExtensible(n *natsconf.Node) error {
 		"write an account as NAME: { ... }, and its users, exports and imports as lists in [ ]")
 }
 
-// checkRepeats refuses a block or list of users that another one replaces: the author believes in logins that do not exist.
+// checkRepeats refuses a block or user list that a later one overrides, because the server silently drops the logins in it.
 func (s *site) checkRepeats() error {
 	repeated := slices.Clone(s.Overwritten)
 	for n := range s.Root.All() {
@@ -183,5 +184,5 @@ func (s *site) logins() (inside, outside map[string]entry) {
 	return inside, outside
 }
 
-// text is a value as it is written, with its key.
+// text returns the source text of a value, including its key.
 func (s *site) text(span *natsconf.Span) string { return s.texts[span.File][span.From:span.End] }

@@ -54,8 +54,8 @@ func (r *rollout) compareStores(plan *apply.Plan, url string) (*target.Stores, e
 	return stores, nil
 }
 
-// planStores shows only the file's changes until a server admits the tool's login. A fault of JetStream must not keep grants from
-// being taken away, so it fails the run only after the reload.
+// planStores compares streams and buckets with a server. If none accepts apply's login yet, it shows only the policy's changes. A JetStream
+// failure must not block the removal of grants, so it fails the run only after the reload.
 func (r *rollout) planStores() error {
 	if url := r.serverThat(func(s server) bool { return s.admits }); url != "" {
 		stores, err := r.compareStores(r.plan, url)
@@ -81,7 +81,7 @@ func (r *rollout) planStores() error {
 	return nil
 }
 
-// storesFailed adds to an error of the stores on which servers the logins are in force.
+// storesFailed wraps a stream or bucket error with the names of the servers on which the logins are already in force.
 func (r *rollout) storesFailed(err error) error {
 	if unmet := r.checkServers(); unmet != nil {
 		r.tell("! streams and buckets: " + err.Error())
@@ -90,7 +90,7 @@ func (r *rollout) storesFailed(err error) error {
 	return fmt.Errorf("the logins are applied, on %s, but not all streams and buckets: %w", apply.Names(r.plan.Servers), err)
 }
 
-// tell prints a line after the plan. It may hold names that a server sent.
+// tell prints a line after the plan. It escapes control characters, because the line may contain names that a server sent.
 func (r *rollout) tell(line string) {
 	line = strconv.QuoteToGraphic(line)
 	fmt.Fprintln(r.Notes, strings.NewReplacer(`\"`, `"`, `\\`, `\`).Replace(line[1:len(line)-1]))
@@ -107,7 +107,7 @@ func (r *rollout) applyStores() error {
 	return r.Step("stores")
 }
 
-// applyShownStores compares again, now with the new grants of the tool's login. What exists is changed only as the plan showed.
+// applyShownStores compares again, now that apply's login has its new permissions. It changes existing streams only as the plan showed.
 func (r *rollout) applyShownStores(url string) error {
 	found, news := apply.NewPlan(r.Policy.Name, r.plan.Target), apply.NewPlan(r.Policy.Name, r.plan.Target)
 	stores, err := r.compareStores(found, url)

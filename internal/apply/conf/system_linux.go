@@ -15,7 +15,7 @@ import (
 func copyAttributes(from, to string) error {
 	get := func(path, name string) []byte {
 		value := make([]byte, 64<<10)
-		n, _ := syscall.Getxattr(path, name, value) // most files have none
+		n, _ := syscall.Getxattr(path, name, value) // an error usually means that the file has no such attribute
 		return value[:max(0, n)]
 	}
 	for _, name := range []string{"system.posix_acl_access", "security.selinux"} {
@@ -31,7 +31,7 @@ func copyAttributes(from, to string) error {
 // signalServer reports whether the process is a nats-server on this configuration and took the signal. A pid file may be stale or
 // come from a container, and SIGHUP ends most other programs.
 func signalServer(pid int, config string, signal syscall.Signal) bool {
-	process, err := os.FindProcess(pid) // holds on to the process, so its number cannot be reused after the check
+	process, err := os.FindProcess(pid) // keeps a handle, so the pid cannot be reused after the check
 	if err != nil {
 		return false
 	}

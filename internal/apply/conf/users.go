@@ -51,7 +51,8 @@ func (r *rollout) planUsers() error {
 	return nil
 }
 
-// removeUnlisted keeps those who were removed by hand on record, so that an older version of the policy does not let them in again.
+// removeUnlisted ends the logins of users that the policy no longer lists. Users removed by hand stay on record, so that an older version
+// of the policy cannot readmit them.
 func (r *rollout) removeUnlisted() {
 	listed, before, gone := map[string]bool{}, 0, 0
 	for _, u := range r.Policy.Users {
@@ -165,8 +166,8 @@ func (r *rollout) lifetime(l *login) int64 {
 	return int64(r.Policy.Profiles[l.profile()].Lifetime.Default.Seconds())
 }
 
-// planExpiry renews a key in two runs: the first adds a key and announces the end of the old one, a later one removes that. A user
-// name has only one password, so a password is never replaced unasked.
+// planExpiry renews a key in two runs: the first adds a new key and announces when the old one ends, and a later run removes the old key. A
+// user name has only one password, so passwords are replaced only by --renew.
 func (r *rollout) planExpiry(l *login) error {
 	life := r.lifetime(l)
 	switch {

@@ -24,7 +24,7 @@ func TestAdoptedLoginShrinksWhileConnected(t *testing.T) {
 	f.edit(`password: \$PW, `, "")
 	f.refused("has lost its password", policy)
 	f.edit(`user: app, `, "user: app, password: $$PW, ")
-	f.apply(alice) // the server still reads the file, though no user needs the variables
+	f.apply(alice) // the file must still load, although no user refers to the variables any more
 	f.equal(f.admits(siteUser("app"), f.key("web.alice")), []bool{false, true})
 }
 
@@ -76,7 +76,7 @@ func TestRenewalOverlaps(t *testing.T) {
 	first, file := f.key("web.alice"), f.read("creds/web.alice.nk")
 	f.now = f.now.AddDate(0, 0, 19)
 	f.equal(f.apply(alice).Pending(), false)
-	f.now = time.Date(2030, 6, 1, 0, 0, 0, 0, time.UTC) // long after the date
+	f.now = time.Date(2030, 6, 1, 0, 0, 0, 0, time.UTC) // long after the expiry
 	f.says(f.apply(alice, func(_ *Target, r *target.Request) { r.Offline = true }), "waits for a run that reaches the servers")
 	f.refused("in force on 0 of 1", alice, noReload)
 	f.equal(f.read("creds/web.alice.nk"), file)
@@ -109,7 +109,7 @@ func TestOwnKey(t *testing.T) {
 	f, key := running(t, twoUsers), keyFrom([seedBytes]byte{1})
 	policy := web + "users: {web: {alice: {key: " + key.public + "}}}"
 	f.equal(len(f.apply(policy).Written), 0)
-	f.apply(strings.Replace(web, "web.", "new.", 1)) // without users, nobody is taken out
+	f.apply(strings.Replace(web, "web.", "new.", 1)) // a policy without "users" revokes no user
 	f.equal(f.can(f.connect(nats.Nkey(key.public, key.Sign)), "web.alice", "new.alice"), "pub new.alice")
 	f.edit(`.*web\.alice.*\n`, "")
 	f.refused("its key was removed by hand as web.alice", strings.Replace(policy, "alice", "eve", 1))

@@ -24,7 +24,7 @@ func sameFile(a, b string) bool {
 	return os.SameFile(first, second)
 }
 
-// writeChange needs all its disk space before the first rename.
+// writeChange stages all files before it renames any, so that a full disk changes nothing.
 func (r *rollout) writeChange() error {
 	if r.change == nil {
 		return nil
@@ -68,7 +68,7 @@ func (r *rollout) replace(files []staged) error {
 	return r.writeRecord()
 }
 
-// rename puts staged files in place. It calls restore if not even the first one can be.
+// rename moves the staged files into place. If the first rename fails, it calls restore.
 func (r *rollout) rename(files []staged, restore func() error) error {
 	for i, file := range files {
 		if err := os.Rename(file.temporary, file.path); err != nil && i == 0 {
@@ -103,7 +103,7 @@ func (r *rollout) stage(path string) (file staged, err error) {
 		return file, err
 	}
 	file.temporary = filepath.Join(filepath.Dir(file.path), "."+filepath.Base(file.path)+"."+r.Policy.Name+".tmp")
-	_ = os.Remove(file.temporary) // of a killed run; if it stays, the next call fails
+	_ = os.Remove(file.temporary) // left by a killed run; if this fails, OpenFile reports it
 	f, err := os.OpenFile(file.temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return file, err

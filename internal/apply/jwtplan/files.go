@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// fileOf is where a listed user's credential goes. Who keeps the seed gets only the JWT.
+// fileOf returns the path of a listed user's credential. A user with its own key gets only a .jwt file.
 func (r *Planner) fileOf(u contract.User) string {
 	if u.Key != "" {
 		return r.Req.Out.Path(u.Name + ".jwt")
@@ -64,7 +64,7 @@ func (r *Planner) PrepareOut() error {
 	return r.Req.Out.Prepare()
 }
 
-// WriteFiles hands out what Mint signed.
+// WriteFiles writes the credentials that Mint signed.
 func (r *Planner) WriteFiles() error {
 	if err := target.WriteFiles(r.Req.Context, r.files); err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// SignerID names a signing key: a scoped one, or for "" the account's own.
+// SignerID names a signing key of an account. Scoped is a scoped key, or "" for the account's unscoped key.
 type SignerID struct{ Account, Scoped string }
 
 // UserOrder is the credential that a listed user is to get.
@@ -26,8 +26,8 @@ type UserOrder struct {
 	inbox  string
 }
 
-// tryIssuing makes an order for each user who is due, and signs it with a key that nobody trusts. So what cannot be minted stops the
-// run before the old credential is revoked.
+// tryIssuing makes an order for each user who needs a credential, and signs it with a throwaway key. A credential that cannot be minted
+// thus stops the run before the old one is revoked.
 func (r *Planner) tryIssuing() error {
 	if len(r.due) == 0 {
 		return nil
@@ -92,7 +92,7 @@ func (r *Planner) orderFor(u contract.User, templates map[string]*compile.Templa
 	return o, err
 }
 
-// keyOf is the holder's own key, else the one on the roster, else a new one.
+// keyOf returns the user's own key if the policy has one, else the key on the roster, else a new key.
 func (r *Planner) keyOf(u contract.User) (seed []byte, public string, err error) {
 	if u.Key != "" {
 		if !nkeys.IsValidPublicUserKey(u.Key) {
@@ -106,7 +106,7 @@ func (r *Planner) keyOf(u contract.User) (seed []byte, public string, err error)
 	return r.Minter().NewUserKey()
 }
 
-// Signer signs users of an account that has these revocations.
+// Signer signs users of an account. Revoked is that account's revocation list.
 type Signer struct {
 	*mint.Issuer
 	Revoked jwt.RevocationList
@@ -114,7 +114,7 @@ type Signer struct {
 
 // Mint signs the orders and puts them on the roster. The target writes the roster before WriteFiles, so that each can be revoked.
 func (r *Planner) Mint(open func(SignerID) (*Signer, error)) (err error) {
-	r.Roster.Leaving = nil // the accounts revoke them by now
+	r.Roster.Leaving = nil // the accounts already contain their revocations
 	signers := map[SignerID]*Signer{}
 	for n, o := range r.Orders {
 		if signers[o.Signer] == nil {
@@ -149,7 +149,7 @@ func (r *Planner) issueUser(u contract.User, o *UserOrder, signer *Signer) ([]by
 		r.Roster.Users[u.Name] = m
 	}
 	alias := o.UserName()
-	if alias == u.Profile { // without values, nothing says that it is the same user
+	if alias == u.Profile { // a profile without parameters does not identify the user
 		alias = ""
 	}
 	m.Add(trust.Issued{User: cred.PublicKey, Account: signer.Account(), Issuer: signer.PublicKey(), Profile: u.Profile, Name: u.Name,

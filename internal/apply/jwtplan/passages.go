@@ -9,14 +9,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Passage is what a row lets through from one account of a topology to another.
+// Passage is a subject that a contract's row exports from one account and imports into another.
 type Passage struct {
 	Row, From, To string
 	Subject       jwt.Subject
 	Kind          jwt.ExportType
 }
 
-// Passages are those of a space, in the order of the rows.
+// Passages returns the exports and imports of a space, in the order of the rows.
 func Passages(ct *contract.Contract, t *contract.Topology, space string) ([]Passage, error) {
 	scope, err := compile.NewScope(ct, t, nil, compile.Input{Values: map[string]any{compile.SpaceParam: space}})
 	if err != nil {
@@ -38,7 +38,7 @@ func Passages(ct *contract.Contract, t *contract.Topology, space string) ([]Pass
 		}
 		from := t.Account(row.ID, op.From)
 		for _, to := range op.To {
-			if importer := t.Account(row.ID, to); importer != from { // one account: nothing to cross
+			if importer := t.Account(row.ID, to); importer != from { // within one account no export is needed
 				out = append(out, Passage{row.ID, from, importer, jwt.Subject(text), kind})
 			}
 		}

@@ -1,5 +1,5 @@
 // Package jwtplan makes the decisions that all targets with account JWTs share: which profile has which scoped signing key, who gets a
-// credential, and whose credential ends. Where accounts, keys and records are stored is up to the target.
+// credential, and whose credential is revoked. The target stores the results. Start in planner.go.
 package jwtplan
 
 import (
@@ -23,7 +23,7 @@ type Planner struct {
 	Diff     []apply.Item       // from Old to the new policy
 
 	// For PlanProfiles.
-	Keys          []trust.ScopedKey                    // it replaces them with those of the new policy
+	Keys          []trust.ScopedKey                    // PlanProfiles replaces them with the keys of the new policy
 	Issued        []trust.Issued                       // credentials that the accounts admit
 	System        string                               // public key of the system account
 	OwnSystemKeys bool                                 // the target plans the keys of that account itself
@@ -33,7 +33,7 @@ type Planner struct {
 	// For PlanUsers.
 	Roster   *trust.Roster
 	Accounts map[string]*Account // by public key
-	Altered  map[string]bool     // by name: users whose JWT somebody else signed again
+	Altered  map[string]bool     // by name: users whose JWT another program has signed again
 	Unfiled  map[string]bool     // by name: users whose JWT the target has yet to store
 	Marks    []string            // further tags for each credential
 
@@ -70,8 +70,8 @@ func (r *Planner) setKey(name string, k *trust.ScopedKey) {
 
 // Account is an account before the run.
 type Account struct {
-	Claims  *jwt.AccountClaims   // as the target stores them
-	Held    []*jwt.AccountClaims // as servers hold them
+	Claims  *jwt.AccountClaims   // the version in the target
+	Held    []*jwt.AccountClaims // the versions on the servers
 	Signing string               // the key that must have signed full credentials; "" if any will do
 }
 

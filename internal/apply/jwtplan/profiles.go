@@ -41,19 +41,19 @@ func (r *Planner) Recorded(key string) bool {
 	return slices.ContainsFunc(r.Keys, func(k trust.ScopedKey) bool { return k.Key == key })
 }
 
-// Credentials selects from Issued.
+// Credentials returns the entries of Issued that match.
 func (r *Planner) Credentials(match func(trust.Issued) bool) []trust.Issued {
 	return slices.DeleteFunc(slices.Clone(r.Issued), func(i trust.Issued) bool { return !match(i) })
 }
 
-// Reissue says that credentials must be replaced, if there are any and their profile still exists.
+// Reissue adds to the plan that creds must be replaced, unless there are none or their profile was removed.
 func (r *Planner) Reissue(creds []trust.Issued, ended bool, reason string) {
 	if len(creds) > 0 && r.Req.Policy.Profiles[creds[0].Profile] != nil {
 		r.Plan.Reissue = append(r.Plan.Reissue, apply.Reissue{Profile: creds[0].Profile, Credentials: len(creds), Ended: ended, Reason: reason})
 	}
 }
 
-// planFull looks at the credentials that carry their own grants. A push cannot change these, so it revokes those that allow too much.
+// planFull handles credentials that carry their own permissions. A push cannot change those, so it revokes the ones that allow too much.
 func (r *Planner) planFull() {
 	byProfile := map[string][]trust.Issued{}
 	for _, i := range r.Credentials(func(i trust.Issued) bool { return !r.Recorded(i.Issuer) && i.Account != r.System }) {
@@ -107,7 +107,7 @@ func (r *Planner) OldTemplate(k trust.ScopedKey) *compile.Template {
 		return nil
 	}
 	topology, _ := r.Old.Topology("")
-	if !slices.Contains(topology.Accounts, k.Account) && k.Account != contract.SystemAccount { // renamed by a killed run
+	if !slices.Contains(topology.Accounts, k.Account) && k.Account != contract.SystemAccount { // a killed run has already renamed the account
 		k.Account = topology.Accounts[0]
 	}
 	t, err := Template(r.Old, k)
@@ -117,7 +117,7 @@ func (r *Planner) OldTemplate(k trust.ScopedKey) *compile.Template {
 	return t
 }
 
-// nextTemplate is the new template of a key, or the reason why its users cannot go on.
+// nextTemplate returns the new template of a key, or the reason why the key's users need new credentials.
 func (r *Planner) nextTemplate(k trust.ScopedKey, was *compile.Template) (*compile.Template, string) {
 	p := r.Req.Policy.Profiles[k.Profile]
 	if p == nil || r.Topology.Account(p.Name, p.Home) != k.Account {
@@ -141,7 +141,7 @@ func (r *Planner) nextTemplate(k trust.ScopedKey, was *compile.Template) (*compi
 	return is, ""
 }
 
-// ensureKey draws a key for a profile that has none, if the profile can be a template.
+// ensureKey generates a scoped key for a profile that has none, if the profile can be a template.
 func (r *Planner) ensureKey(p *contract.Profile) error {
 	k := trust.ScopedKey{Name: p.Name, Profile: p.Name, Account: r.Topology.Account(p.Name, p.Home)}
 	if _, has := r.keyNamed(p.Name); has || k.Account == contract.SystemAccount && r.OwnSystemKeys {
@@ -169,7 +169,7 @@ func (r *Planner) ensureKey(p *contract.Profile) error {
 	return nil
 }
 
-// Edited reports whether the file says something else about a profile or store than it did.
+// Edited reports whether the policy's lines for a profile or store have changed since the last apply.
 func (r *Planner) Edited(kind, name string) bool {
 	return slices.ContainsFunc(r.Diff, func(item apply.Item) bool { return item.Kind == kind && item.Name == name })
 }

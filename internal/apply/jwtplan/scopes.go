@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// Fixed are the parameters that a template fixes.
+// Fixed returns the parameter values that are built into a scoped key's template.
 func Fixed(k trust.ScopedKey, space string, pos map[string]contract.Pos) compile.Input {
 	in := compile.Input{Values: map[string]any{compile.SpaceParam: space}, Pos: pos}
 	for name, v := range k.Params {
@@ -41,7 +41,7 @@ func ScopeIn(claims *jwt.AccountClaims, key string) *jwt.UserScope {
 	return scope
 }
 
-// ScopeEdits says what was done to one scope to get another: "added publish a.>".
+// ScopeEdits describes the differences between two scopes, such as "added publish a.>".
 func ScopeEdits(from, to *jwt.UserScope) []string {
 	switch {
 	case from == nil:
@@ -90,7 +90,7 @@ func (r *Planner) NoteScope(profile string, had, next *jwt.UserScope) {
 	}
 }
 
-// NoteDrift reports what somebody else did to the scope of a profile.
+// NoteDrift reports changes that another program made to a profile's scope.
 func (r *Planner) NoteDrift(profile string, applied, found *jwt.UserScope) {
 	for _, edit := range ScopeEdits(applied, found) {
 		r.Plan.Warn(apply.Repair, apply.KindProfile, profile,

@@ -21,7 +21,7 @@ type userPlan struct {
 	items    []apply.Item
 }
 
-// KeepUnrevoked puts listed users back on the roster whom a killed run took off but did not revoke. It comes before PlanUsers.
+// KeepUnrevoked puts listed users back on the roster if a killed run removed them without revoking them. Call it before PlanUsers.
 func (r *Planner) KeepUnrevoked() {
 	for _, u := range r.Req.Policy.Users {
 		m := r.Roster.Leaving[u.Name]
@@ -70,7 +70,7 @@ func (p *userPlan) reviewRoster() {
 		switch {
 		case m.Revoked || p.Accounts[newest.Account].Revokes(newest):
 			m.Revoked, p.barred[newest.User] = true, name
-		case p.outdated[newest.User] && p.Req.Policy.Users == nil: // else it would look revoked by hand afterwards
+		case p.outdated[newest.User] && p.Req.Policy.Users == nil: // otherwise a later run would take it for revoked by hand
 			p.Roster.End(name)
 		case slices.ContainsFunc(p.Plan.Reissue, func(r apply.Reissue) bool { return r.Profile == newest.Profile && !r.Ended }):
 			m.Digest = ""
@@ -82,7 +82,7 @@ func (p *userPlan) say(mark string, effect apply.Effect, name, text string) {
 	p.items = append(p.items, apply.Item{Mark: mark, Kind: apply.KindUser, Name: name, Text: text, Effect: effect})
 }
 
-// takeOff ends a user's credentials. For one that may have leaked, this holds even if the run is killed.
+// takeOff ends a user's credentials. If they may have leaked, they stay ended even if the run is killed.
 func (p *userPlan) takeOff(name string) {
 	if p.Altered[name] || slices.Contains(p.Req.Renew, name) || slices.Contains(p.Req.Renew, p.Roster.Users[name].Newest().Profile) {
 		p.Roster.End(name)
@@ -91,7 +91,8 @@ func (p *userPlan) takeOff(name string) {
 	}
 }
 
-// removeUnlisted leaves those who were revoked by hand on the roster, so that an older version of the policy does not let them in again.
+// removeUnlisted revokes the users that the policy no longer lists. Users revoked by hand stay on the roster, so that an older version of
+// the policy cannot readmit them.
 func (p *userPlan) removeUnlisted() {
 	gone := p.Roster.Admitted()
 	before := len(gone)
@@ -117,7 +118,7 @@ func (p *userPlan) removeUnlisted() {
 	}
 }
 
-// needsCredential plans one listed user.
+// needsCredential plans one listed user, and reports whether it needs a new credential.
 func (p *userPlan) needsCredential(u contract.User) bool {
 	m := p.Roster.Users[u.Name]
 	if other := p.barred[u.Key]; other != "" && (m == nil || m.Newest().User != u.Key) && !slices.Contains(p.Req.Renew, u.Name) {

@@ -23,17 +23,17 @@ import (
 
 // account is one account of the store during a run.
 type account struct {
-	name    string // in the store
-	role    string // its name in the policy; "" if the policy has left it
+	name    string // its name in the store
+	role    string // its name in the policy; "" if the policy no longer uses it
 	stored  version
 	held    map[string]version // by server id; empty where the server does not know the account
 	users   map[string]storedUser
 	part    part
-	next    version // stored, with the part in it; the operator's signature is added by signAccounts
+	next    version // the stored version with the policy's part applied; signAccounts signs it
 	changes bool
 }
 
-// versions are the stored one, and each other one that a server holds.
+// versions returns the stored JWT of the account, followed by each different one that a server has.
 func (a *account) versions() []version {
 	out := []version{a.stored}
 	for _, v := range contract.Sorted(a.held) {
@@ -66,7 +66,7 @@ func (r *rollout) accountOf(i trust.Issued) *account {
 	return r.find(func(a *account) bool { return a.stored.Subject == i.Account })
 }
 
-// readTopology gives the policy's first account to the named one. The others go by their names, in any case of letters.
+// readTopology maps the policy's first account to the account named by --nsc. It matches the others by name, ignoring case.
 func (r *rollout) readTopology() error {
 	all := r.store.accounts()
 	for n, role := range r.Topology.Accounts {
@@ -158,7 +158,7 @@ func isKeyOf(operator *jwt.OperatorClaims, key string) bool {
 	return key == operator.Subject || operator.SigningKeys.Contains(key)
 }
 
-// draft makes the next version of an account. It is signed with a key that nobody trusts, so a plan needs no secret.
+// draft builds the next version of an account. It signs with a throwaway key, so that planning needs no secret.
 func (r *rollout) draft(a *account) (changes []string, err error) {
 	key, err := nkeys.CreatePairWithRand(nkeys.PrefixByteOperator, r.Req.Rand)
 	if err != nil {
@@ -207,7 +207,7 @@ func (r *rollout) noteSetBack(a *account, changes []string) {
 	}
 }
 
-// compareServers refuses to push over a difference that is not the policy's.
+// compareServers refuses to push if a server's account differs from the store outside the policy's part.
 func (r *rollout) compareServers(a *account) error {
 	var unknown, behind []string
 	for _, id := range contract.SortedKeys(a.held) {

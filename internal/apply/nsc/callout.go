@@ -24,7 +24,7 @@ type calloutRollout struct {
 	want    setup.Request
 	plan    *setup.Plan
 	had     trust.Callout
-	own     *account // the callout's; nil until it is made
+	own     *account // the callout's own account; nil until it is created
 	callout *setup.Operator
 }
 
@@ -52,7 +52,7 @@ func (r *calloutRollout) Plan() *setup.Plan { return r.plan }
 
 func (r *calloutRollout) ownName() string { return r.store.Account + "_CALLOUT" }
 
-// mark is the description by which the callout's account is told from somebody else's.
+// mark returns the account description that identifies the callout's own account.
 func (r *calloutRollout) mark() string { return "auth callout of " + r.want.Space }
 
 func (r *calloutRollout) readOwn() error {
@@ -69,7 +69,7 @@ func (r *calloutRollout) readOwn() error {
 	return nil
 }
 
-// readFormer reads the record, and the accounts that the contract has left but that still trust the service.
+// readFormer reads the callout's record, and the accounts that the contract no longer uses but that still trust the service.
 func (r *calloutRollout) readFormer() error {
 	text, err := r.state.Read(trust.CalloutFile)
 	if err != nil || text == nil {
@@ -128,7 +128,7 @@ func (r *calloutRollout) planParts() error {
 	return nil
 }
 
-// planPart gives the callout a part of the account. No policy can have its name, so it owns only the recorded keys.
+// planPart drafts the callout's part of an account. The part's name is not a valid policy name, so it owns only the recorded keys.
 func (r *calloutRollout) planPart(a *account) error {
 	a.part = part{Policy: r.mark(), Keys: r.callout.Record.Keys(), plain: strings.Fields(r.callout.Record.Signers[a.role])}
 	if a == r.own {
@@ -168,7 +168,7 @@ func (r *calloutRollout) makeOwn(operator string) error {
 	if r.own != nil {
 		return nil
 	}
-	var keys [2]string // identity, and the key that signs sentinels
+	var keys [2]string // the account's identity key, and the key that signs sentinels
 	seeds := map[string][]byte{}
 	for i := range keys {
 		key, public, err := trust.NewSigningKey(r.Req.Rand)
@@ -188,7 +188,7 @@ func (r *calloutRollout) makeOwn(operator string) error {
 		return err
 	}
 	defer key.Wipe()
-	token, err := trust.SignNewAccount(claims, key, r.Req.Now().Add(-time.Second)) // so that the next version is not dated ahead
+	token, err := trust.SignNewAccount(claims, key, r.Req.Now().Add(-time.Second)) // backdated, so that the next version is not dated in the future
 	if err != nil {
 		return err
 	}

@@ -20,10 +20,10 @@ import (
 
 const (
 	clientName    = "cotalctl"
-	loginLifetime = 30 * time.Minute // of the system user that is made for one run
+	loginLifetime = 30 * time.Minute // lifetime of the temporary system user
 )
 
-// servers are those that a run asks and tells.
+// servers holds a run's connections and what it knows about the servers.
 type servers struct {
 	links    []link            // one for each group of servers that are connected to each other
 	names    map[string]string // by id
@@ -123,7 +123,8 @@ func (r *rollout) options(login []nats.Option) []nats.Option {
 	return slices.Concat(login, own, r.Req.Options)
 }
 
-// systemLogin is --creds, else a temporary user as nsc push makes it, else a stored user of the system account, else nil.
+// systemLogin returns the options to log in to the system account. It tries --creds, then a temporary user as nsc push does, then a stored
+// user. It returns nil if none is available.
 func (r *rollout) systemLogin() ([]nats.Option, error) {
 	if r.Req.Creds != "" {
 		login, _, err := connect.File(r.Req.Creds)

@@ -42,7 +42,8 @@ func (r *rollout) planExports(a *account) error {
 	return nil
 }
 
-// activation keeps a token that is still good. A new one has the date of the importing account, so that each run makes the same.
+// activation returns the activation token for an import, reusing a valid one. A new token takes the importing account's date, so that every
+// run produces the same token.
 func (r *rollout) activation(in *jwt.Import, from, to *account) (string, error) {
 	for _, had := range to.stored.Imports {
 		if had == nil || had.Name != in.Name || had.Subject != in.Subject || had.Account != in.Account || had.Type != in.Type {

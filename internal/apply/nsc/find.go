@@ -91,7 +91,7 @@ func (s Search) data(name, old string) string {
 	return s.newOrOld("XDG_DATA_HOME", ".local/share", name, old)
 }
 
-// newOrOld is a path below an XDG directory, unless only that of earlier versions of nsc exists.
+// newOrOld returns a path below an XDG directory. If only the path of older nsc versions exists, it returns that.
 func (s Search) newOrOld(variable, fallback, name, old string) string {
 	path := filepath.Join(cmp.Or(s.env(variable), filepath.Join(s.Home, fallback)), "nats", "nsc", name)
 	if old = filepath.Join(s.Home, old); !exists(path) && exists(old) {

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// planKeys decides on the signing keys. One that somebody took out of the store's account is not put back: it may have leaked.
+// planKeys decides on the signing keys. A key that was removed from the account by hand is not put back, because it may have leaked.
 func (r *rollout) planKeys() error {
 	for _, a := range r.accounts {
 		r.readKeys(a)
@@ -65,7 +65,8 @@ func (r *rollout) readKeys(a *account) {
 	}
 }
 
-// newKey prefers the key that an earlier run drew, which the operator may have signed since.
+// newKey returns a new signing key for a profile. It reuses the key that an earlier run generated, which the operator may have signed
+// since.
 func (r *rollout) newKey(profile string) (string, error) {
 	if r.drawn[profile] = r.store.firstHeld(r.rec.Drawn[profile]); r.drawn[profile] != "" {
 		return r.drawn[profile], nil
@@ -100,7 +101,7 @@ func (r *rollout) dropStrays(a *account) error {
 
 // planScopes puts the keys into the part, and says how the store and the servers differ from them.
 func (r *rollout) planScopes(a *account) error {
-	changed := map[string]string{} // profiles, by key
+	changed := map[string]string{} // profile names, by signing key
 	for _, k := range r.Keys {
 		if k.Account != a.role {
 			continue
@@ -123,9 +124,9 @@ func (r *rollout) planScopes(a *account) error {
 				continue
 			}
 			changed[k.Key] = k.Profile
-			applied := jwtplan.Scope(r.Old, r.OldTemplate(k), k, next.Role) // a key without an old template was replaced
+			applied := jwtplan.Scope(r.Old, r.OldTemplate(k), k, next.Role) // the old template exists, or the key would have been replaced
 			r.NoteScope(k.Profile, applied, next)
-			if v.IssuedAt >= a.stored.IssuedAt { // else the server is only behind
+			if v.IssuedAt >= a.stored.IssuedAt { // an older version is not drift: that server is only behind
 				r.NoteDrift(k.Profile, applied, found)
 			}
 		}
@@ -185,7 +186,7 @@ func (r *rollout) checkSeeds() error {
 	return nil
 }
 
-// userSeed notes the seed of a new user for the key store, or reads that of a renewed one from there.
+// userSeed queues a new user's seed for the key store, or reads a renewed user's seed from it.
 func (r *rollout) userSeed(o *jwtplan.UserOrder) (err error) {
 	switch m := r.rec.Users[o.Name]; {
 	case o.Seed != nil:

@@ -16,19 +16,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// part is a policy's share of an account, and what it is to hold. The policy owns the signing keys, exports and imports whose role or
-// name starts with "POLICY/", the keys in Keys, and the revocations of Users.
+// part is the portion of an account that a policy manages. The policy owns the signing keys, exports and imports whose role or name starts
+// with "POLICY/", the keys in Keys, and the revocations of Users.
 type part struct {
 	Policy  string           `json:"policy"`
-	Keys    []string         `json:"keys"`  // on record, whatever became of their role
-	Users   map[string]int64 `json:"users"` // revoked until then; 0 if not revoked
+	Keys    []string         `json:"keys"`  // recorded keys, which are owned even if their role was edited
+	Users   map[string]int64 `json:"users"` // revocation time by user key; 0 if not revoked
 	Scopes  []*jwt.UserScope `json:"scopes"`
 	Exports jwt.Exports      `json:"exports"`
 	Imports jwt.Imports      `json:"imports"`
 
 	// Only for the part of an auth callout.
 	plain   []string           // signing keys without a scope
-	callout *jwt.AccountClaims // in its own account: the authorization, and the limits on leaf nodes and bearer tokens
+	callout *jwt.AccountClaims // set for the callout's own account: its authorization, and its limits on leaf nodes and bearer tokens
 }
 
 func (p *part) owns(name string) bool { return strings.HasPrefix(name, p.Policy+"/") }
@@ -58,7 +58,7 @@ func (p *part) outside(v version) (doc trust.Document, body map[string]any, err 
 	for user := range p.Users {
 		delete(revoked, user)
 	}
-	if limits, ok := body["limits"].(map[string]any); ok && p.callout != nil { // set alike in every version, so they never differ
+	if limits, ok := body["limits"].(map[string]any); ok && p.callout != nil { // overwrite these in every version, so that they never count as a difference
 		body["authorization"] = nil
 		limits["leaf"], limits["disallow_bearer"] = p.callout.Limits.LeafNodeConn, p.callout.Limits.DisallowBearer
 	}
@@ -117,7 +117,7 @@ func extend[T any](body map[string]any, name string, entries []T) {
 	}
 }
 
-// same reports whether two versions say the same, whoever signed them and when.
+// same reports whether two versions have the same content, ignoring signer and date.
 func (p *part) same(a, b version) bool {
 	if a.token == b.token || a.token == "" || b.token == "" {
 		return a.token == b.token

@@ -61,7 +61,8 @@ func (r *rollout) lacking(a *account) (names []string) {
 	return names
 }
 
-// push tells the servers. One that does not take it is reported by Conclude: the users of the others need their credentials now.
+// push sends the accounts to the servers. A server that rejects one does not stop the run, because users of the other servers need their
+// credentials; Conclude reports it.
 func (r *rollout) push() error {
 	for _, a := range r.accounts {
 		if len(r.lacking(a)) == 0 {
@@ -134,7 +135,7 @@ func (r *rollout) proveInForce(what, command string) error {
 	return nil
 }
 
-// countReconnects counts the connected users of keys whose scope changes. changed holds their profiles.
+// countReconnects counts the connected users of keys whose scope changes. changed maps those keys to their profiles.
 func (r *rollout) countReconnects(a *account, changed map[string]string) error {
 	if len(changed) == 0 {
 		return nil

@@ -23,7 +23,7 @@ type record struct {
 	Schema     string            `json:"schema"`
 	Accounts   []string          `json:"accounts"` // names in the store
 	Keys       map[string]string `json:"keys"`     // signing keys, by profile
-	Drawn      map[string]string `json:"drawn"`    // the same for new keys, which have signed nobody yet
+	Drawn      map[string]string `json:"drawn"`    // new signing keys that have not signed a user yet, by profile
 	Seeds      []string          `json:"seeds"`    // keys whose seed apply put into the key store
 	Filed      map[string]string `json:"filed"`    // by user: digest of the JWT that is known to have been stored
 	Unfinished bool              `json:"unfinished"`
@@ -57,7 +57,7 @@ func (rec *record) complete() bool {
 	return rec.Users != nil && rec.Filed != nil
 }
 
-// checkRecord refuses to go on with half of what the last run kept, which would replace every key.
+// checkRecord refuses to continue if only one of policy.yaml and record.json exists, because that would replace every key.
 func (r *rollout) checkRecord() error {
 	lost := r.Old == nil && len(r.rec.Keys)+len(r.rec.Users) > 0 || r.Old != nil && len(r.rec.Accounts) == 0
 	if !lost || r.Req.Force {

@@ -1,5 +1,5 @@
-// Package nsc applies a policy to accounts of an existing nsc store. It changes only the policy's part of each account, and stores
-// listed users where nsc looks for them (ADR 48).
+// Package nsc applies a policy to accounts of an existing nsc store. It changes only the policy's part of each account, and stores listed
+// users where nsc looks for them (ADR 48). Plan and Apply in rollout.go list the steps.
 package nsc
 
 import (
@@ -27,14 +27,14 @@ type rollout struct {
 	state    target.State
 	rec      *record
 	operator *jwt.OperatorClaims
-	accounts []*account // those of the policy, then those that it has left
+	accounts []*account // the policy's accounts, followed by those that it no longer uses
 	servers  servers
 	stores   *target.Stores // nil if no server is asked
 	unlock   func()
 
 	drawn     map[string]string // new signing keys, by profile
 	seeds     map[string][]byte // not yet in the key store, by public key
-	missing   error             // a key that Apply needs and a plan does not
+	missing   error             // reports a missing key that only Apply needs
 	storesErr error             // why the streams could not be compared
 }
 
@@ -45,7 +45,7 @@ func (t Target) Plan(req target.Request) (_ target.Rollout, err error) {
 	if r.operator, err = t.readOperator(); err != nil {
 		return nil, err
 	}
-	if r.unlock, err = target.Lock(req, filepath.Dir(t.Home())); err != nil { // one for all accounts: a policy may span several
+	if r.unlock, err = target.Lock(req, filepath.Dir(t.Home())); err != nil { // one lock for all accounts, because a policy may span several
 		return nil, err
 	}
 	read := func() error {
@@ -141,7 +141,7 @@ func (r *rollout) begin() error {
 	return r.keepSeeds()
 }
 
-// keepSeeds records the new keys first, so that a later run can remove a seed that was never used.
+// keepSeeds writes the new seeds to the key store. It records their keys first, so that a later run can remove a seed that was never used.
 func (r *rollout) keepSeeds() error {
 	for _, a := range r.accounts {
 		r.rec.Accounts = union(r.rec.Accounts, []string{a.name})

@@ -17,12 +17,12 @@ import (
 // markTag is the tag that names the policy in the JWT of a listed user.
 const markTag = "apply"
 
-// mendRoster corrects the record after a killed run, a damaged file or a restored backup.
+// mendRoster repairs the record after a killed run, a damaged file or a restored backup.
 func (r *rollout) mendRoster() error {
 	mark := markTag + ":" + r.state.Policy
 	r.Roster, r.Marks = &r.rec.Roster, []string{mark}
 	r.KeepUnrevoked()
-	latest := map[string]int64{} // by key
+	latest := map[string]int64{} // latest issue time, by user key
 	for _, i := range r.rec.Records() {
 		latest[i.User] = max(latest[i.User], i.IssuedAt)
 	}
@@ -30,7 +30,7 @@ func (r *rollout) mendRoster() error {
 		var found []trust.Issued
 		for _, name := range contract.SortedKeys(a.users) {
 			r.forgetDamaged(a, name)
-			if u, m := a.users[name], r.rec.Users[name]; m != nil && m.Newest().User == u.User { // left to reviewFile
+			if u, m := a.users[name], r.rec.Users[name]; m != nil && m.Newest().User == u.User { // reviewFile handles this user
 				latest[u.User] = max(latest[u.User], u.IssuedAt)
 			} else {
 				u.Name = name
@@ -48,7 +48,7 @@ func (r *rollout) mendRoster() error {
 	return r.Req.Context.Err()
 }
 
-// forgetDamaged has a listed user's file written again if it holds no valid JWT.
+// forgetDamaged marks a listed user's file for rewriting if it contains no valid JWT.
 func (r *rollout) forgetDamaged(a *account, name string) {
 	u, m := a.users[name], r.rec.Users[name]
 	if m == nil || m.Newest().Account != a.stored.Subject || jwtplan.Digest([]byte(u.token)) == r.rec.Filed[name] {
@@ -78,8 +78,8 @@ func (r *rollout) connected(a *account) (users []trust.Issued) {
 	return users
 }
 
-// endUnrecorded ends a credential that apply issued and the record lacks. Who was revoked by hand stays out. If the credential is filed in
-// the store, a revocation of the recorded one is taken for that of a later apply.
+// endUnrecorded ends a credential that apply issued but the record lacks. A user revoked by hand stays revoked. If the credential is filed
+// in the store, a revocation of the recorded credential is attributed to a later apply instead.
 func (r *rollout) endUnrecorded(i trust.Issued, filed bool) {
 	const text = "has a credential of this policy that " + recordFile + " lacks"
 	if r.Req.Policy.Users == nil {

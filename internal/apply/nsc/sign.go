@@ -34,7 +34,7 @@ type accountChange struct {
 	Base   string            `json:"base"` // the account's JWT in the store
 	Part   part              `json:"part"`
 	After  int64             `json:"after"`           // date of the latest version on any server
-	Names  map[string]string `json:"names,omitempty"` // of revoked users, by key; sign cannot check them
+	Names  map[string]string `json:"names,omitempty"` // names of revoked users, by key; sign cannot verify them
 	Signed string            `json:"signed,omitempty"`
 }
 
@@ -62,7 +62,8 @@ func (r *rollout) operatorKey(a *account) string {
 	return r.store.firstHeld(signers...)
 }
 
-// signAccounts also signs an unchanged account if a server has another one that is not older: resolvers pass the latest on.
+// signAccounts signs the changed accounts. It also signs an unchanged account if a server has a different version that is not older,
+// because resolvers spread the newest version.
 func (r *rollout) signAccounts() error {
 	if r.store.firstHeld(signersOf(r.operator)...) == "" {
 		return r.takeSigned()
@@ -104,7 +105,7 @@ func (r *rollout) takeSigned() error {
 	if why == "" {
 		return nil
 	}
-	if r.rec, err = readRecord(r.state); err != nil { // nobody's credential ends before the change is signed
+	if r.rec, err = readRecord(r.state); err != nil { // discard this run's edits: no credential may end before the change is signed
 		return err
 	}
 	maps.DeleteFunc(r.seeds, func(public string, _ []byte) bool { return !r.Recorded(public) })
@@ -134,8 +135,8 @@ func (r *rollout) take(a *account, returned change) string {
 	return "the change waits for a signature: " + show.Path(r.store.Keys) + " has no key of operator " + r.operator.Name
 }
 
-// Sign signs the file at path in memory, and returns its new text. The review compares what was signed with the account as the operator
-// last signed it. operatorJWT may be nil if this same key did that.
+// Sign signs the change file at path in memory, and returns its new text. review lists the differences from each account's last signed
+// version. operatorJWT may be nil if the same key signed those versions.
 func Sign(path string, seed, operatorJWT []byte, now time.Time) (review []string, text []byte, err error) {
 	key, trusted, err := holderKeys(seed, operatorJWT)
 	if err != nil {

@@ -24,7 +24,7 @@ import (
 
 // Target is one account of an nsc store.
 type Target struct {
-	Dir     string // of the operator
+	Dir     string // the operator's directory
 	Keys    string // the key store
 	Account string
 }
@@ -57,7 +57,7 @@ func readFile(path string) ([]byte, error) {
 	return plainText(data), err
 }
 
-// plainText undoes what editors and shells on Windows do to a file. What is no text is left for its parser to refuse.
+// plainText undoes the encoding changes of Windows editors and shells. It leaves binary data for the parser to reject.
 func plainText(data []byte) []byte {
 	if text, err := source.Text("", data); err == nil {
 		data = text
@@ -134,7 +134,7 @@ func (t Target) readAccount(name string) (version, error) {
 	return v, inFile(t.accountFile(name), err)
 }
 
-// storedUser is a file in an account's users/. Its signature is not checked, so it may end a credential but never grants one.
+// storedUser is a file in an account's users/ folder. Its signature is not verified, so it may cause a revocation but never a grant.
 type storedUser struct {
 	trust.Issued // empty if the file holds no JWT
 	path, token  string
@@ -197,7 +197,7 @@ func (t Target) noSeed(what, otherwise string) error {
 		"name the key store that has it with --nsc-keys, or "+otherwise)
 }
 
-// writeFiles also makes the directories.
+// writeFiles writes files, creating their directories, and reports the step.
 func writeFiles(req target.Request, step string, files map[string][]byte) error {
 	if len(files) == 0 {
 		return nil

@@ -61,7 +61,7 @@ func (r *rollout) planStores() error {
 	return r.compareStores(unasked)
 }
 
-// compareStores leaves a failure to Conclude, so that a stream which is unavailable does not keep access from being taken away.
+// compareStores compares streams and buckets. It defers a failure to Conclude, so that an unavailable stream cannot block a revocation.
 func (r *rollout) compareStores(unasked []string) error {
 	err := r.stores.Compare(r.Req.Context, unasked)
 	if err == nil || r.Old == nil || r.Req.Context.Err() != nil {
@@ -73,7 +73,7 @@ func (r *rollout) compareStores(unasked []string) error {
 	return nil
 }
 
-// skipStores shows only what the file changes.
+// skipStores lists the policy's stream and bucket changes as notes, without asking a server.
 func (r *rollout) skipStores(lacking string) {
 	r.Plan().Warn(apply.Note, apply.KindPolicy, r.state.Policy, "streams and buckets are neither compared nor changed without "+lacking)
 	for _, item := range r.Diff {
@@ -84,7 +84,7 @@ func (r *rollout) skipStores(lacking string) {
 	}
 }
 
-// applyStores needs only that the servers know the accounts.
+// applyStores creates and updates streams and buckets. The servers only need to know the accounts, not their latest version.
 func (r *rollout) applyStores() error {
 	if r.stores == nil {
 		return nil

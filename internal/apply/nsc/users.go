@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// planUsers adds to the shared planning what people did to listed users with nsc.
+// planUsers runs the shared user planning, and adds the changes that were made to listed users with nsc.
 func (r *rollout) planUsers() error {
 	admitted := r.Roster.Admitted()
 	var items []apply.Item
@@ -66,7 +66,7 @@ func (r *rollout) reviewFile(name string, m *trust.Member) {
 	case u.User != newest.User:
 		m.Revoked = true
 	case jwtplan.Digest([]byte(u.token)) != r.rec.Filed[name]:
-		// The revocation must also cover the edited JWT. One that covers only apply's own was still made by hand.
+		// The revocation must also cover the edited JWT. A revocation that covers only apply's own JWT still counts as made by hand.
 		if r.Altered[name] = true; r.Req.Policy.Users != nil {
 			u.Name, u.Profile, u.Account = name, newest.Profile, newest.Account
 			r.rec.Ended = append(r.rec.Ended, u.Issued)

@@ -11,8 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// CheckConsumers adds the consumers that deliver more than the policy grants, in place of those found before.
-// Clients have their old grants until the servers are told, so a target calls it again after that.
+// CheckConsumers lists in the plan the consumers that deliver more than the policy grants, replacing earlier results. Clients keep their
+// old grants until the servers are updated, so a target calls it again afterwards.
 func (s *Stores) CheckConsumers(ctx context.Context) error {
 	declared, err := shape.Declare(s.Space.Contract, s.Space.Topology, s.Space.Name, 1)
 	if err != nil {
@@ -30,7 +30,7 @@ func (s *Stores) CheckConsumers(ctx context.Context) error {
 		}
 		configs, err := s.session.Consumers(ctx, stream.Account, stream.Name)
 		if err != nil {
-			// An error that a busy or broken consumer causes must not keep grants from being taken away.
+			// A busy or broken consumer must not block the removal of grants, so only report the error.
 			found = append(found, apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: stream.Name, Effect: apply.Unmet,
 				Text: "its consumers cannot be checked: " + err.Error()})
 		}

@@ -35,7 +35,7 @@ func (o Out) Check() error {
 	return nil
 }
 
-// Occupied refuses a user whose file would replace somebody else's.
+// Occupied returns the plan item that refuses to overwrite a file that apply did not write for this user.
 func (o Out) Occupied(user string) apply.Item {
 	return apply.Item{Mark: apply.Look, Kind: apply.KindUser, Name: user, Effect: apply.Refused,
 		Text: "refused: the file in " + string(o) + " was not written for this policy; move it away, or use --out"}
@@ -57,7 +57,7 @@ func (o Out) Prepare() error {
 	return os.Remove(probe)
 }
 
-// ReadFile reads a file that apply wrote. It follows no link and waits for no pipe.
+// ReadFile reads a file that apply wrote. It rejects symlinks, pipes and oversized files.
 func ReadFile(path string) ([]byte, error) {
 	switch info, err := os.Lstat(path); {
 	case err != nil:
@@ -70,7 +70,7 @@ func ReadFile(path string) ([]byte, error) {
 	return os.ReadFile(path)
 }
 
-// WriteFiles replaces files, given by path. Each is private to this user, and whole or as it was.
+// WriteFiles atomically replaces each file, given by path. Only the current user can read the new files.
 func WriteFiles(ctx context.Context, files map[string][]byte) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(writers)

@@ -69,7 +69,8 @@ func (s State) Applied() (*contract.Contract, error) {
 	return policy, nil
 }
 
-// Begin comes before the first change of a target. If the run is then killed, --previous undoes it, or finishes it if it was a return.
+// Begin must be called before a run's first change. If the run is then killed, --previous undoes it, or finishes it if it was itself a
+// --previous run.
 func (s State) Begin(req Request) error {
 	old, err := s.Read(appliedFile)
 	switch {
@@ -145,7 +146,7 @@ func Policies(home string) ([]string, error) {
 	return names, err
 }
 
-// Lock keeps other runs out of a home until unlock is called. A plan alone makes no file, and needs no right to write.
+// Lock locks a home directory against other runs until unlock is called. A plan-only run creates no lock file and needs no write access.
 func Lock(req Request, home string) (unlock func(), err error) {
 	path := filepath.Join(home, ".lock")
 	switch _, err := ReadFile(path); {

@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// clusterReplicas is how many replicas a new stream gets where there are at least so many servers.
+// clusterReplicas is the replica count of a new stream on a broker with at least that many servers.
 const clusterReplicas = 3
 
 // storeName is the kind and name of a stream in the words of a policy.
@@ -87,7 +87,7 @@ func Adopted(policy *contract.Contract, names []string) ([]string, error) {
 type Stores struct {
 	Plan     *apply.Plan
 	Old      *contract.Contract          // the policy as last applied, or nil
-	Space    *provision.Space            // the new policy, and the way to its accounts
+	Space    *provision.Space            // the new policy, and how to connect to its accounts
 	Fleeting func(provision.Action) bool // reports a store in the memory of a broker that ends with this run; may be nil
 
 	diff    []apply.Item
@@ -221,7 +221,7 @@ func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before shap
 		drifted := slices.ContainsFunc(drift, func(d shape.Change) bool { return d.Field == c.Field })
 		switch {
 		case c.Field == "metadata":
-		case before != nil && drifted && !(edited && c.Field == "num_replicas"): // unstated replicas may have been any number
+		case before != nil && drifted && !(edited && c.Field == "num_replicas"): // if the policy stated no replica count, any count was valid
 			s.Plan.Warn(apply.Repair, item.Kind, item.Name, "differs from the policy as last applied: "+c.String())
 		case before == nil || !edited:
 			s.Plan.Warn(apply.Change, item.Kind, item.Name, c.String())

@@ -30,9 +30,9 @@ type Target interface {
 // Rollout is one run against a target.
 type Rollout interface {
 	Plan() *apply.Plan
-	// Apply carries out a pending plan, in an order that lets the next run finish a killed one.
+	// Apply carries out a pending plan. If it is killed, the next run can finish the work.
 	Apply() error
-	// Conclude names the servers in a plan that was applied or has nothing to do. It fails if one of them lacks the policy.
+	// Conclude adds the servers' names to a plan that was applied or is empty. It fails if a server does not have the policy.
 	Conclude() error
 	Close()
 }
@@ -40,25 +40,25 @@ type Rollout interface {
 // Request asks for a policy to be put into force.
 type Request struct {
 	Policy    *contract.Contract
-	Text      []byte   // that Policy was loaded from
-	Returning bool     // it is the previous policy of the target
+	Text      []byte   // the source of Policy
+	Returning bool     // true for --previous
 	Adopt     []string // streams to take over, see Adopted
 	Out       Out
 	Renew     []string // users, or profiles, whose credentials are replaced
-	Force     bool     // a profile in Renew includes its users who were revoked by hand, and lost records are started again
+	Force     bool     // also renew users revoked by hand when Renew names their profile, and recreate lost records
 	PlanOnly  bool     // nothing may be written
 
-	Server  string        // URLs; "" is the target's own
-	Servers int           // how many there must be; 0 if the user did not say
-	Offline bool          // no server is asked or told
-	Creds   string        // file of a system credential; "" is the target's own
-	Options []nats.Option // of every connection, beside its credential
+	Server  string        // comma-separated URLs; "" uses the target's default
+	Servers int           // expected number of servers; 0 if not given
+	Offline bool          // contact no server
+	Creds   string        // path of a system credential; "" uses the target's default
+	Options []nats.Option // added to every connection
 	Timeout time.Duration // longest wait for a server or a lock
 
 	Context context.Context
 	Now     func() time.Time
 	Rand    io.Reader
-	Notes   io.Writer               // for what the user must read while the run waits
+	Notes   io.Writer               // receives progress messages while the run waits
 	Wrote   func(step string) error // see Step; may be nil
 }
 

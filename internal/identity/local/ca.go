@@ -27,7 +27,7 @@ func NewCA(name string, now time.Time) (*Certificate, error) {
 func NewLastingCA(name string, now time.Time, lifetime time.Duration) (*Certificate, error) {
 	return create(&x509.Certificate{
 		Subject: pkix.Name{CommonName: name}, NotBefore: now.Add(-time.Hour), NotAfter: now.Add(lifetime), IsCA: true,
-		KeyUsage: x509.KeyUsageCertSign, // strict verifiers want it
+		KeyUsage: x509.KeyUsageCertSign, // required by strict verifiers
 	}, nil)
 }
 

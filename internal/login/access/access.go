@@ -1,4 +1,5 @@
-// Package access compares who is connected with the rows that a logins file requires, and shuts a login out.
+// Package access implements login list, audit and revoke, each in the file of that name. It compares the live connections with the rows
+// that a logins file requires.
 package access
 
 import (
@@ -31,9 +32,9 @@ type Holder struct {
 	Profile string      `json:"profile,omitempty"`
 	UserKey string      `json:"user_key,omitempty"`
 	Rule    string      `json:"rule,omitempty"`
-	Rows    []login.Ref `json:"rows,omitempty"` // its own row is the first
+	Rows    []login.Ref `json:"rows,omitempty"` // the holder's own row comes first
 
-	// Of a connection only.
+	// The remaining fields are set only for a connection.
 	Server   string    `json:"server,omitempty"`
 	ServerID string    `json:"server_id,omitempty"`
 	CID      uint64    `json:"cid,omitempty"`
@@ -41,7 +42,7 @@ type Holder struct {
 	Since    time.Time `json:"since,omitzero"`
 }
 
-// Problem is something that a command found, or could not find out.
+// Problem is a finding, or something that a command could not check.
 type Problem struct {
 	Reason string  `json:"reason"`
 	Detail string  `json:"detail"`
@@ -49,7 +50,7 @@ type Problem struct {
 	Holder *Holder `json:"holder,omitempty"`
 }
 
-// Coverage says whether an answer rests on every server and row.
+// Coverage says whether every server answered and every row could be read.
 type Coverage struct {
 	Partial bool      `json:"partial"`
 	Unknown []Problem `json:"unknown,omitempty"`
@@ -89,7 +90,8 @@ type Listing struct {
 // ExitCode is 1 for a partial list.
 func (l *Listing) ExitCode() int { return l.exitCode(nil) }
 
-// List returns the connections with a name, or with that last part of a name; "" is any. all includes services.
+// List returns the connections whose name is name or ends in "."+name. An empty name lists all connections, but services only if all is
+// set.
 func (s *Site) List(ctx context.Context, name string, all bool) *Listing {
 	l := &Listing{Schema: "cotalctl/login-list/v1"}
 	l.Connections = slices.DeleteFunc(s.connections(ctx, &l.Coverage), func(h Holder) bool {
@@ -101,7 +103,7 @@ func (s *Site) List(ctx context.Context, name string, all bool) *Listing {
 	return l
 }
 
-// connections leaves out those of this command, and those that a server cannot identify.
+// connections lists the live connections, except this command's own and those whose tags the server does not report.
 func (s *Site) connections(ctx context.Context, coverage *Coverage) []Holder {
 	conns, err := s.evictor.Sweep(ctx, func(c evict.Conn) bool { return !s.owns(c) })
 	coverage.missServers(err)
@@ -127,7 +129,7 @@ func (s *Site) holderOf(c evict.Conn) Holder {
 	if p := s.Rules.Contract.Profiles[h.Profile]; p != nil {
 		h.Name = login.UserName(p, c.Tags)
 	} else if !nkeys.IsValidPublicAccountKey(c.Account) {
-		h.Name = c.User // without JWTs, the server has verified it
+		h.Name = c.User // in configuration mode the server has verified the user name
 	}
 	h.Name = cmp.Or(h.Name, c.UserKey, "(unnamed)")
 	byCallout := c.UserKey == "" && !nkeys.IsValidPublicUserKey(c.User) // a bearer JWT shows its key as the user
@@ -140,8 +142,8 @@ func (s *Site) holderOf(c evict.Conn) Holder {
 	return h
 }
 
-// isService reports whether a holder is static and has a profile of the contract that no login gets, or only a plane's
-// services. It needs no row.
+// isService reports whether a holder is a static user of a service, and so needs no row. Its profile is one that no login rule grants, or
+// one of the plane's service profiles.
 func (s *Site) isService(h Holder) bool {
 	if h.Kind != kindStatic || s.Rules.Contract.Profiles[h.Profile] == nil {
 		return false
@@ -150,12 +152,12 @@ func (s *Site) isService(h Holder) bool {
 		!slices.ContainsFunc(s.Rules.List, func(r *login.Rule) bool { return !r.Refuses && r.Profile.Name == h.Profile })
 }
 
-// issued returns the static credentials on record that can still connect to the accounts of logins.
+// issued returns the recorded static credentials that can still connect to an account used by logins.
 func (s *Site) issued() (holders []Holder, err error) {
 	if s.dir == nil {
 		return nil, nil
 	}
-	claims := map[string]*jwt.AccountClaims{} // read now, because a plane revokes keys
+	claims := map[string]*jwt.AccountClaims{} // read afresh, because the plane may have revoked keys since Open
 	for id, name := range s.accounts {
 		account, err := s.storedAccount(name)
 		if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
 
-// Counts sorts the holders of one kind. The rest of Total are findings, or could not be checked.
+// Counts classifies connections or credentials. The remainder of Total are findings, or could not be checked.
 type Counts struct {
 	Total    int `json:"total"`
 	Resolved int `json:"resolved"`
@@ -36,7 +36,7 @@ type auditor struct {
 	result     *Audit
 	allow      []string
 	rows       *rows.Reader
-	readerKey  string // without JWTs, the service's reader has no tags
+	readerKey  string // identifies the service's reader in configuration mode, where users have no tags
 	unreadable bool
 }
 
@@ -86,7 +86,7 @@ func (a *auditor) judge(ctx context.Context, h Holder, c *Counts) {
 	case p == nil:
 		c.Resolved++
 	case p.Reason == rows.Unavailable || p.Reason == rows.Shape:
-		a.unreadable, p.Holder = true, nil // each further read would wait as long
+		a.unreadable, p.Holder = true, nil // skip further reads, which would each time out too
 		a.result.miss(*p)
 	case p.Reason == reasonNoRow && slices.ContainsFunc(a.allow, h.answersTo):
 		c.Allowed++
@@ -99,7 +99,7 @@ func (h Holder) answersTo(name string) bool {
 	return name == h.Name || h.UserKey != "" && name == h.UserKey || h.Profile != "" && name == "profile:"+h.Profile
 }
 
-// resolve returns nil if the holder has rows and all of them hold.
+// resolve returns nil if the holder has rows and all of them are still valid.
 func (a *auditor) resolve(ctx context.Context, h Holder) *Problem {
 	if len(h.Rows) == 0 {
 		return new(withoutRow(h))
@@ -122,7 +122,7 @@ func (a *auditor) resolve(ctx context.Context, h Holder) *Problem {
 	return nil
 }
 
-// standing judges a row by a rule, or by the first one that requires it if ruleID is "".
+// standing checks a row against the rule ruleID. If ruleID is "", it uses the first rule that requires the row.
 func (s *Site) standing(ctx context.Context, reader *rows.Reader, ruleID string, ref login.Ref) *identity.Refusal {
 	if rule := s.requiring(ref); ruleID == "" && rule != nil {
 		ruleID = rule.ID

@@ -24,11 +24,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// duty is what one connection is for.
+// duty describes the purpose of a connection and the permissions that it needs.
 type duty struct {
 	purpose, flag, file string
 	account             string
-	subjects            []string // that it sends requests to
+	subjects            []string // the request subjects that it must be allowed to publish
 }
 
 func (s *Site) connectReader(ctx context.Context) (*nats.Conn, error) {
@@ -78,7 +78,7 @@ func (s *Site) credential(d duty) ([]nats.Option, error) {
 	return []nats.Option{nats.UserCredentialBytes(text), nats.CustomInboxPrefix(cmp.Or(inbox, connect.SharedInbox))}, nil
 }
 
-// exampleProfiles are the manual's profiles for the flags outside the system account.
+// exampleProfiles maps a credential flag to the profile that the manual suggests for it. System account flags are not listed.
 var exampleProfiles = map[string]string{"--reader-creds": "login-reader", "--writer-creds": "login-writer"}
 
 func (s *Site) credentialText(d duty) ([]byte, error) {
@@ -102,8 +102,8 @@ func (s *Site) credentialText(d duty) ([]byte, error) {
 	return s.mint(profile.Name, d.account)
 }
 
-// able returns the grant of the first profile without parameters that may do a duty, or the zero grant. The rules' reader is tried
-// first. If user is not nil, its tags must name the profile.
+// able returns the grant of the first parameterless profile that has the permissions for d, or the zero grant. It tries the reader profile
+// first. If user is not nil, only the profile in the user's tags is considered.
 func (s *Site) able(d duty, userKey string, user *jwt.UserClaims) login.Grant {
 	profiles := contract.Sorted(s.Rules.Contract.Profiles)
 	if s.Rules.Reader != nil {

@@ -12,7 +12,7 @@ import (
 
 const checkName = "cotalctl login list shows names and rows"
 
-// findRows reads KEY or RESOURCE:KEY.
+// findRows parses arguments of the form KEY or RESOURCE:KEY.
 func (s *Site) findRows(keys []string) (refs []login.Ref, err error) {
 	for _, text := range keys {
 		var found []login.Ref
@@ -34,7 +34,7 @@ func (s *Site) findRows(keys []string) (refs []login.Ref, err error) {
 	return refs, nil
 }
 
-// rowsOf returns the own rows of a name. A rule that can admit the name without one is a finding.
+// rowsOf returns the rows that belong to r.Name alone. It adds a finding for each rule that can admit the name without such a row.
 func (s *Site) rowsOf(r *Revocation, connected []Holder) (refs []login.Ref, err error) {
 	for _, rule := range s.Rules.Granting() {
 		if _, own := rule.OwnRow(r.Name); !own && rule.CanName(r.Name) {

@@ -25,16 +25,16 @@ type Row struct {
 type Revocation struct {
 	Schema string `json:"schema"`
 	Name   string `json:"name,omitempty"`
-	Done   bool   `json:"done"` // every server was verified, and no way back is known
+	Done   bool   `json:"done"` // all servers were checked, and the user has no known way to reconnect
 	Coverage
 	Rows     []Row     `json:"rows"`
 	Dropped  int       `json:"dropped"`
-	Findings []Problem `json:"findings"` // the ways back
+	Findings []Problem `json:"findings"` // ways in which the user can still connect
 
 	StaticChecked bool `json:"static_checked"` // whether a space directory listed the issued credentials
 }
 
-// ExitCode is 0 exactly if it is done.
+// ExitCode is 0 if and only if Done is set.
 func (r *Revocation) ExitCode() int { return r.exitCode(r.Findings) }
 
 func (r *Revocation) revoked(ref login.Ref) bool {
@@ -44,7 +44,7 @@ func (r *Revocation) revoked(ref login.Ref) bool {
 func (r *Revocation) denies(h Holder) bool   { return slices.ContainsFunc(h.Rows, r.revoked) }
 func (r *Revocation) concerns(h Holder) bool { return h.Name == r.Name || r.denies(h) }
 
-// Revoke shuts out a name, or else the logins that require the rows with some keys. It can be repeated.
+// Revoke revokes the rows of a name, or the rows with the given keys, and disconnects their logins. It is idempotent.
 func (s *Site) Revoke(ctx context.Context, name string, keys []string) (*Revocation, error) {
 	refs, err := s.findRows(keys)
 	if err != nil {
@@ -55,7 +55,7 @@ func (s *Site) Revoke(ctx context.Context, name string, keys []string) (*Revocat
 	if s.Plane != nil {
 		revoke = s.revokeByPlane
 	}
-	// A silent server does not delay the denial of new logins. The last scan reports it.
+	// Ignore silent servers here, so that new logins are denied without delay. The final scan reports them.
 	if err := revoke(ctx, r, refs, s.connections(ctx, new(Coverage))); err != nil {
 		return nil, err
 	}
@@ -155,7 +155,7 @@ func (s *Site) prepare(ctx context.Context, refs []login.Ref) (reader, writer *n
 	return reader, writer, err
 }
 
-// drop evicts the logins. It leaves static users of the same name, which would be back at once.
+// drop disconnects the revoked logins. It skips static users of the same name, which would reconnect at once.
 func (s *Site) drop(ctx context.Context, r *Revocation) {
 	dropped, err := s.evictor.EvictFunc(ctx, func(c evict.Conn) bool {
 		h := s.holderOf(c)
@@ -171,7 +171,7 @@ func (s *Site) drop(ctx context.Context, r *Revocation) {
 	r.missServers(err)
 }
 
-// checkKnown keeps a mistyped name or key from ending in "done".
+// checkKnown fails for a name or key that matches no row and no connection, so that a typo is not reported as "done".
 func (s *Site) checkKnown(ctx context.Context, reader *rows.Reader, name string, refs []login.Ref, connected []Holder) error {
 	unknown := slices.DeleteFunc(slices.Clone(refs), func(ref login.Ref) bool {
 		refusal := s.standing(ctx, reader, "", ref)

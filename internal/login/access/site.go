@@ -17,36 +17,36 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// Plane is a process that alone writes the rows, and keeps rows for static credentials too.
+// Plane is a process that is the only writer of the rows. It also keeps rows for static credentials.
 type Plane interface {
 	StaticRows(userKey string, tags []string) []login.Ref
-	// ServiceProfiles are given to logins of trusted services. The plane itself uses some of them as a static user.
+	// ServiceProfiles returns the profiles of trusted services. The plane itself uses some of them as a static user.
 	ServiceProfiles() []string
-	// Revoke revokes the rows and, if name is not "", all that the name holds. It returns when their connections are gone.
+	// Revoke revokes the given rows and, if name is not "", all rows of that name. It returns once their connections are closed.
 	Revoke(ctx context.Context, name string, refs []login.Ref) (fullName string, revoked []Row, err error)
 }
 
-// Config says where the logins are. A credential that is not given comes from the space directory.
+// Config names the rules, the servers and the credentials to use. Missing credentials come from the space directory.
 type Config struct {
 	Rules *login.Rules
-	Keys  *keys.Keys // names the accounts; nil: the directory does
+	Keys  *keys.Keys // source of the account ids; if nil, they come from the space directory
 	Dir   string
 	Env   *space.Env
-	Plane Plane // or nil
+	Plane Plane // may be nil
 
-	Server                           string // may hold a system user
+	Server                           string // the URL may include a system user and password
 	Options                          []nats.Option
-	Observer, Kicker, Reader, Writer string // files
+	Observer, Kicker, Reader, Writer string // paths of credential files
 	Timeout                          time.Duration
-	AuthTimeout                      time.Duration // 0 is the default of a server
+	AuthTimeout                      time.Duration // 0 means the server's default
 	Now                              func() time.Time
 }
 
-// Site is the servers of one logins file.
+// Site is an open session with the broker that a logins file applies to.
 type Site struct {
 	Config
 	dir      *trust.Dir        // nil if no directory has the accounts
-	accounts map[string]string // the contract's names, by the server's
+	accounts map[string]string // maps the server's account id to the contract's account name
 	conns    []*nats.Conn
 	scan     evict.Config
 	evictor  *evict.Evictor
@@ -118,7 +118,7 @@ func (s *Site) Close() {
 
 func (s *Site) owns(c evict.Conn) bool {
 	return slices.ContainsFunc(s.conns, func(nc *nats.Conn) bool {
-		cid, _ := nc.GetClientID() // 0 if it has closed
+		cid, _ := nc.GetClientID() // 0 for a closed connection
 		return cid == c.CID && nc.ConnectedServerId() == c.ServerID
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// printable keeps a foreign credential's tags from controlling the terminal.
+// printable quotes text with control characters, so that a credential's tags cannot control the terminal.
 func printable(text string) string {
 	if strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
 		return strconv.Quote(text)
@@ -66,7 +66,7 @@ func (a *Audit) Write(w io.Writer) {
 	writeProblems(w, "partial", a.Unknown)
 }
 
-// Write prints what is in force, and what is not.
+// Write prints the revoked rows, the problems, and whether the revocation is complete.
 func (r *Revocation) Write(w io.Writer) {
 	for _, row := range r.Rows {
 		state := "revoked"

@@ -46,7 +46,7 @@ func (c *checker) tryTokens(rule *login.Rule) error {
 	result := Result{Rule: rule.ID, Issuer: rule.Issuer, Profile: rule.Profile.Name, Account: rule.Account,
 		Gate: c.Contract.GateOf(rule.Profile)}
 	tokens, static := c.bearers(rule)
-	if static && len(tokens) == 0 { // a rule stays proven while all its bearers are shut out
+	if static && len(tokens) == 0 { // all its bearers are refused by earlier rules: audit it as if they were not
 		granting := checker{Rules: &login.Rules{Issuers: c.Issuers, List: c.Granting()}}
 		tokens, _ = granting.bearers(rule)
 	}
@@ -112,7 +112,7 @@ func (c *checker) refused(rule *login.Rule, t token, refusal *identity.Refusal, 
 
 const hintUnsized = "larger credentials may be possible; one above the gate is refused at login"
 
-// fittingBound names the largest max_items with which the rule fits its gate.
+// fittingBound returns a hint with the largest max_items at which the rule's JWT fits the size gate.
 func (c *checker) fittingBound(rule login.Rule) string {
 	most := sort.Search(rule.MaxItems, func(i int) bool {
 		smaller := rule
@@ -142,7 +142,7 @@ func (c *checker) audit(g login.Grant) error {
 	return err
 }
 
-// settings reports what is valid and probably not meant.
+// settings warns of settings that are valid but probably unintended.
 func (c *checker) settings(rule *login.Rule) {
 	warn := func(code, message, hint string) { c.report.add(rule, audit.Warning, code, message, hint) }
 	if id := login.InboxParam(rule.Profile); id != nil && !rule.ClientID && rule.Params[id.Name] == nil {

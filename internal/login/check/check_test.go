@@ -104,7 +104,7 @@ func TestAuditErrorIsReported(t *testing.T) {
 	}
 }
 
-// The hint names the exact bound, and the reported size is that of the largest token written by hand.
+// The hint must name the exact max_items that fits, and the reported JWT size must equal that of a hand-written largest token.
 func TestLargestToken(t *testing.T) {
 	c := must(matrix.ParsePolicy("shop.yaml", []byte(policy)))
 	c.Profiles["writer"].Gate = 3000

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
-// token is the claims of one trial.
+// token holds the claims of one generated test login.
 type token struct {
 	name    string
 	claims  map[string]any
@@ -76,7 +76,7 @@ type generator struct {
 	claims map[string]any
 }
 
-// generate returns tokens that meet the conditions of a rule: every size with every value that a condition or a type enumerates.
+// generate returns tokens that meet a rule's conditions. It combines every size with every value that a condition or a type enumerates.
 func generate(rules *login.Rules, rule *login.Rule) (tokens []token) {
 	slots, rounds, last := slotsOf(rule), 1, largest
 	choices := make([][]any, len(slots))

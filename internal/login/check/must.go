@@ -28,7 +28,7 @@ func (g *generator) rowClaims() {
 	}
 }
 
-// rowAccess reports a login that could undo a revocation.
+// rowAccess reports a login that could write its required rows, and so undo a revocation.
 func (c *checker) rowAccess(g login.Grant) {
 	if c.Reader == nil || g.Account != c.Reader.Account {
 		return

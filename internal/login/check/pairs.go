@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
-// compare reports a rule that an earlier one hides, or whose principals another issuer can claim.
+// compare reports a rule that an earlier rule shadows, or whose principal names can also come from another issuer.
 func (c *checker) compare(earlier, rule *login.Rule) {
 	if earlier.Issuer != rule.Issuer {
 		if !earlier.Refuses && !rule.Refuses {
@@ -45,7 +45,8 @@ func within(inner, outer login.Path) bool {
 	return len(inner) >= len(outer) && slices.Equal(inner[:len(outer)], outer)
 }
 
-// sharedPrincipal is an error if a claim decides the name. Constants, or equal values in two profiles, may be meant and give a warning.
+// sharedPrincipal reports two rules that can produce the same principal. This is an error if a claim decides the name. It is a warning for
+// constants, or for equal values in two profiles, which may be intended.
 func (c *checker) sharedPrincipal(a, b *login.Rule) {
 	kindA, names := naming(a)
 	kindB, others := naming(b)
@@ -71,7 +72,8 @@ func (c *checker) sharedPrincipal(a, b *login.Rule) {
 	c.report.add(b, severity, "shared_principal", message, `give each issuer's values their own prefix, as in "`+b.Issuer+`_{sub}"`)
 }
 
-// naming returns a text that is equal for profiles whose principals can be equal, and the parameters in their names.
+// naming returns the parameters that make up a rule's principal names. Two rules can produce the same principal only if their kind is
+// equal.
 func naming(rule *login.Rule) (kind string, params []string) {
 	p := rule.Profile
 	t, ok := login.Principal(p)
@@ -90,7 +92,7 @@ func naming(rule *login.Rule) (kind string, params []string) {
 	return t.Source, params
 }
 
-// form is a set of texts: those with a prefix and a suffix, or exactly one.
+// form is a set of strings: all that have the prefix and the suffix, or a single one if exact is set.
 type form struct {
 	prefix, suffix string
 	exact          bool

@@ -21,7 +21,7 @@ type Report struct {
 	Errors   int       `json:"errors"`
 }
 
-// Result says what was tried for one rule.
+// Result summarizes the test logins of one rule.
 type Result struct {
 	Rule     string `json:"rule"`
 	Issuer   string `json:"issuer"`
@@ -29,7 +29,7 @@ type Result struct {
 	Account  string `json:"account"`
 	Tokens   int    `json:"tokens"`
 	Admitted int    `json:"admitted"`
-	JWTBytes int    `json:"jwt_bytes"` // of the largest that was admitted
+	JWTBytes int    `json:"jwt_bytes"` // size of the largest admitted JWT
 	Gate     int    `json:"gate"`
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
-// candidates returns texts to try for a slot, those that suit the size first. Different n give different texts.
+// candidates returns strings to try in a slot, best match for g.size first. Each n gives different strings.
 func (g *generator) candidates(s slot, n int) (texts []string) {
 	bounded := *s.element().Grammar
 	bounded.Max = cmp.Or(bounded.Max, g.rule.MaxBytes)
@@ -31,7 +31,8 @@ func (g *generator) candidates(s slot, n int) (texts []string) {
 	return texts
 }
 
-// longest pads a short text where the grammar admits that, because LongestText is slow for nested repeats.
+// longest returns a string of the grammar's maximum length. It pads a short string where possible, because LongestText is slow for nested
+// repeats.
 func longest(g contract.Grammar, n int) string {
 	const stemBytes = 8
 	short := g
@@ -64,7 +65,7 @@ func (g *generator) list(s slot) []any {
 	return items
 }
 
-// text gives each open claim of a slot a value that suits all slots that use it.
+// text sets each unset claim of a slot to a value that is valid in every slot that uses the claim.
 func (g *generator) text(s slot, n int) {
 	open := slices.DeleteFunc(slices.Clone(s.Claims), func(p login.Path) bool { return g.get(p) != nil })
 	for _, p := range open {
@@ -92,7 +93,7 @@ func (g *generator) misfit(s slot) bool {
 	return complete && compile.CheckGrammar(s.of.Grammar, text) != nil
 }
 
-// render fills a template if all its claims are texts.
+// render fills a template. It returns false unless all its claims are strings.
 func render(t login.Template, claims map[string]any) (string, bool) {
 	out := t.Texts[0]
 	for i, p := range t.Claims {

@@ -1,4 +1,4 @@
-// Package explain is the dry run of one login. It signs nothing, and its output never holds the token.
+// Package explain simulates one login for callout explain. It signs nothing, and its output never contains the token.
 package explain
 
 import (
@@ -27,7 +27,7 @@ type Explanation struct {
 	Grant    *Grant    `json:"grant"`
 	Refusal  *Refusal  `json:"refusal"`
 	Must     []Row     `json:"must,omitempty"`
-	RowsRead bool      `json:"rows_read,omitempty"` // else Admitted assumes that they hold
+	RowsRead bool      `json:"rows_read,omitempty"` // if false, Admitted assumes that the required rows are valid
 
 	grant *login.Grant
 }
@@ -73,14 +73,14 @@ type Grant struct {
 	Pub       compile.List   `json:"pub"`
 	Sub       compile.List   `json:"sub"`
 	Inbox     string         `json:"inbox_prefix"`
-	SampleID  string         `json:"sample_id"` // stands for the id that the client chooses, if none was given
+	SampleID  string         `json:"sample_id"` // placeholder for the client's inbox id, if none was given
 	JWTBytes  int            `json:"jwt_bytes"`
 	Gate      int            `json:"gate"`
 	Expires   time.Time      `json:"expires"`
 	LimitedBy string         `json:"limited_by"` // identity, rule, profile or row
 }
 
-// Login verifies what a client presents and applies the rules. user is the user name of its CONNECT; "" takes a sample.
+// Login verifies a client's credentials and applies the rules. user is the user name in CONNECT; if it is "", a sample is used.
 func Login(ctx context.Context, rules *login.Rules, p identity.Presented, user string, now time.Time) (*Explanation, error) {
 	verifier, err := identity.NewVerifier(rules.Issuers, identity.Options{})
 	if err != nil {

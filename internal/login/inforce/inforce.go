@@ -1,5 +1,5 @@
-// Package inforce holds the rules of a logins file that a process follows now: it admits by them, and replaces them when the files
-// change. The auth callout uses it, and so does any other service that takes tokens.
+// Package inforce holds the current rules of a logins file, and reloads them when the files change. [Rules.Decide] and [Decision.Mint] are
+// the whole path from a token to a user JWT. The auth callout and every other service that accepts tokens use them.
 package inforce
 
 import (
@@ -19,9 +19,9 @@ import (
 // Config says where the rules come from. Only Fetched may be nil.
 type Config struct {
 	Load     func() (*login.Rules, error)       // reads rules and contract, at the start and at each reload
-	Check    func(old, next *login.Rules) error // refuses rules that the process cannot follow; old is nil at the start
-	Reloaded func(error)                        // is told of each reload, with nil if new rules are in force
-	Fetched  func(issuer string, err error)     // is told of each fetch of an issuer's keys
+	Check    func(old, next *login.Rules) error // rejects rules that the process cannot use; old is nil at the start
+	Reloaded func(error)                        // called after each reload, with nil on success
+	Fetched  func(issuer string, err error)     // called after each fetch of an issuer's keys
 	Log      *slog.Logger
 }
 
@@ -31,11 +31,11 @@ type Rules struct {
 	current atomic.Pointer[ruleset]
 
 	reloading sync.Mutex
-	digest    string // of the files, taken before the last load
-	failure   string // of the last load, or ""
+	digest    string // hash of the files, taken before the last load
+	failure   string // error of the last load, or ""
 }
 
-// ruleset is what a reload replaces in one step.
+// ruleset is the state that a reload swaps atomically.
 type ruleset struct {
 	rules    *login.Rules
 	verifier *identity.Verifier
@@ -88,15 +88,15 @@ func (s *ruleset) waitForKeys() {
 	s.verifier.Wait(ctx)
 }
 
-// Decision is what the rules give an identity, before its required rows are read.
+// Decision is the grant for an identity, before its required rows are checked.
 type Decision struct {
 	*login.Grant
-	Who     identity.Identity // also beside an error, if the identity was verified
+	Who     identity.Identity // set whenever the identity was verified, even if the rules refuse it
 	UserKey string
 	At      time.Time
 }
 
-// Decide verifies an identity and applies the rules, with one version of both. Every error is an [*identity.Refusal].
+// Decide verifies an identity and applies the rules. A concurrent reload does not affect it. Every error is an [*identity.Refusal].
 func (r *Rules) Decide(ctx context.Context, p identity.Presented, conn login.Connection) (d Decision, err error) {
 	set := r.current.Load()
 	who, err := set.verifier.Verify(ctx, p, time.Now())
@@ -116,7 +116,7 @@ func (r *Rules) Match(ctx context.Context, p identity.Presented) error {
 	return err
 }
 
-// DecideFor is [Rules.Decide] for an identity that needs no proof.
+// DecideFor is [Rules.Decide] for an identity that is already verified.
 func DecideFor(rules *login.Rules, who identity.Identity, conn login.Connection) (d Decision, err error) {
 	d = Decision{Who: who, UserKey: conn.UserKey, At: time.Now()}
 	d.Grant, err = rules.Decide(&who, conn, d.At)
@@ -139,11 +139,11 @@ func (d Decision) Mint(ctx context.Context, reader *rows.Reader, signer Signer) 
 }
 
 const (
-	longestText    = 2048 // bytes of a logged value
-	shortestSecret = 8    // replacing shorter passwords would let a client garble the log
+	longestText    = 2048 // maximum bytes of a logged value
+	shortestSecret = 8    // shorter secrets are not redacted, or a client could garble the log with a one-letter password
 )
 
-// ForLog bounds a text that may quote what a client sent, and removes the client's secrets from it.
+// ForLog removes the client's secrets from a text and truncates it.
 func ForLog(text string, secrets ...string) string {
 	for _, secret := range secrets {
 		if len(secret) >= shortestSecret {

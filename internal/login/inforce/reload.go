@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// load puts new rules in force, or leaves the old ones. It takes the digest before it reads, so that Watch sees a change during the
-// load. That needs a second pass if the rules come from other files than expected.
+// load activates new rules, or keeps the old ones on an error. It hashes the files before reading them, so that Watch notices a change
+// during the load. If the new rules come from different files, it hashes those and loads again.
 func (r *Rules) load(files []string) error {
 	r.digest = digest(files)
 	rules, err := r.config.Load()
@@ -35,7 +35,7 @@ func (r *Rules) load(files []string) error {
 	}
 	defer old.verifier.Close()
 	if old.rules != nil {
-		next.waitForKeys() // the old rules answer meanwhile
+		next.waitForKeys() // logins use the old rules meanwhile
 	}
 	r.current.Store(next)
 	return nil
@@ -64,8 +64,8 @@ func (r *Rules) reload() error {
 	return nil
 }
 
-// Watch reloads at each signal and when the files change, until ctx ends. A change counts once the files are the same at two ticks, so
-// that a file is not read while it is written. After a failure it tries at each tick: the cause may be a file that it does not know yet.
+// Watch reloads on each signal and when the files change, until ctx ends. It waits until the files are the same at two ticks, to avoid
+// reading a half-written file. After a failure it retries at each tick, because the cause may be a file that it does not watch yet.
 func (r *Rules) Watch(ctx context.Context, signals <-chan os.Signal, ticks <-chan time.Time) {
 	var previous string
 	for {
@@ -73,12 +73,12 @@ func (r *Rules) Watch(ctx context.Context, signals <-chan os.Signal, ticks <-cha
 		case <-ctx.Done():
 			return
 		case <-signals:
-			_ = r.Reload() // logged
+			_ = r.Reload() // the error is logged
 		case <-ticks:
 			r.reloading.Lock()
 			now := digest(r.Current().Files)
 			if now == previous && (now != r.digest || r.failure != "") {
-				_ = r.reload() // logged
+				_ = r.reload() // the error is logged
 			}
 			previous = now
 			r.reloading.Unlock()
@@ -86,7 +86,7 @@ func (r *Rules) Watch(ctx context.Context, signals <-chan os.Signal, ticks <-cha
 	}
 }
 
-// digest covers the content of files, and of the YAML files in directories. It follows links to files, as Kubernetes mounts them.
+// digest hashes the given files, and the YAML files in the given directories. It follows symlinks to files, which Kubernetes mounts use.
 func digest(paths []string) string {
 	sum := sha256.New()
 	add := func(path string) {

@@ -1,4 +1,4 @@
-// Package keys is the file of secrets that callout provision writes and callout serve runs on.
+// Package keys reads the secrets file that callout provision writes for callout serve.
 package keys
 
 // Schema names the format.
@@ -8,7 +8,7 @@ const Schema = "cotalctl/callout-keys/v1"
 const (
 	KeysFile     = "keys.json"
 	ReaderFile   = "reader.creds"   // reads the rows that rules require
-	SentinelFile = "sentinel.creds" // operator mode: what clients connect with beside their token; no secret
+	SentinelFile = "sentinel.creds" // operator mode: the credential that all clients send with their token; not secret
 )
 
 // Keys are all the secrets of the service.
@@ -17,18 +17,18 @@ type Keys struct {
 	Space    string `json:"space"`
 	Topology string `json:"topology"`
 
-	UserSeed string `json:"user_seed"`          // of the service's own login
+	UserSeed string `json:"user_seed"`          // seed of the service's own user
 	UserJWT  string `json:"user_jwt,omitempty"` // operator mode only
 	Curve    string `json:"curve_seed"`         // the server encrypts requests to it
 
-	Callout  Signer            `json:"callout"`  // signs answers
-	Accounts map[string]Signer `json:"accounts"` // sign users, by the contract's name of the account
+	Callout  Signer            `json:"callout"`  // signs the answers to the server
+	Accounts map[string]Signer `json:"accounts"` // keys that sign users, by the contract's account name
 }
 
 // Signer signs for one account.
 type Signer struct {
-	Account string `json:"account"` // operator mode: its public key; else its name in the configuration
-	Seed    string `json:"seed"`    // operator mode: of a signing key without a scope; else of the callout's issuer
+	Account string `json:"account"` // the account's public key in operator mode, else its name in the configuration
+	Seed    string `json:"seed"`    // seed of an unscoped signing key in operator mode, else of the callout's issuer
 }
 
 // OperatorMode reports whether the servers use JWTs.

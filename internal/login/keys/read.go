@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// Read reads and checks a file of keys. Its errors quote nothing of the file.
+// Read reads and validates a keys file. Its errors never quote the file.
 func Read(path string) (*Keys, error) {
 	const hint = "cotalctl callout provision writes this file; --keys names it"
 	data, err := source.ReadFile(path)
@@ -64,7 +64,7 @@ func isSeed(seed string, want nkeys.PrefixByte) bool {
 	return err == nil && got == want && len(raw) == 32
 }
 
-// Fit refuses the rules of another space or topology.
+// Fit returns an error if the keys were made for another space or topology.
 func (k *Keys) Fit(space, topology string) error {
 	if space != k.Space || topology != k.Topology {
 		return fmt.Errorf("the rules are for space %q with topology %q, the keys for %q with %q", space, topology, k.Space, k.Topology)
@@ -72,7 +72,7 @@ func (k *Keys) Fit(space, topology string) error {
 	return nil
 }
 
-// Login makes a connection that of the service's own user.
+// Login returns the option that connects as the service's own user.
 func (k *Keys) Login() nats.Option {
 	if k.OperatorMode() {
 		return nats.UserJWTAndSeed(k.UserJWT, k.UserSeed)

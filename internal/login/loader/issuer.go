@@ -26,7 +26,7 @@ func (l *loader) issuer(f source.Field) identity.Issuer {
 	default:
 		n.Fail("issuer "+f.Name+" has no kind", "", "one of oidc, kubernetes, certificate, bearers", "write {oidc: URL, audience: NAME}")
 	}
-	if err := is.Check(l.rules.Issuers...); err != nil && l.report.Err() == nil { // otherwise it may only repeat an error from above
+	if err := is.Check(l.rules.Issuers...); err != nil && l.report.Err() == nil { // after an earlier error, this one is probably a duplicate
 		f.Key.Fail("issuer "+is.Name+": "+err.Error(), "", "", "")
 	}
 	return is
@@ -78,7 +78,7 @@ func bearers(n source.Node) (out []identity.Bearer) {
 		copy(b.SHA256[:], sum)
 		switch {
 		case text == "":
-		case err != nil || len(sum) != sha256.Size: // not quoted: it may be the secret itself
+		case err != nil || len(sum) != sha256.Size: // do not quote the value: it may be the secret itself
 			m.Get("sha256").Fail("sha256 is not a hash", "", "64 hexadecimal digits", howToHash)
 		case b.SHA256 == sha256.Sum256(nil):
 			m.Get("sha256").Fail("sha256 is the hash of an empty secret", "", "", howToHash)

@@ -26,7 +26,7 @@ type Options struct {
 
 type loader struct {
 	report source.Report
-	dir    string // of the file
+	dir    string // directory of the logins file
 	rules  *login.Rules
 	chosen []string // parameters under connection:
 }
@@ -61,7 +61,7 @@ func Parse(path string, data []byte, o Options) (*login.Rules, error) {
 		l.rules.Issuers = append(l.rules.Issuers, l.issuer(f))
 	}
 	l.connection(m.Get("connection"))
-	for _, n := range m.Need("rules").Elements() { // none refuses everybody, as after the last login was removed
+	for _, n := range m.Need("rules").Elements() { // may be empty, which refuses every login
 		l.rules.List = append(l.rules.List, l.rule(n))
 	}
 	l.reader(m.Get("reader"))

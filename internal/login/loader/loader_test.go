@@ -50,7 +50,7 @@ var mistakes = []struct {
 	old, new string
 	line     int
 	want     string
-	schema   bool // the schema refuses it too
+	schema   bool // true if the JSON schema rejects the mistake too
 }{
 	{"space: main", "spaec: main", 2, "space", true},
 	{"space: main", "", 1, "add space:", false},

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// mostRows bounds the reads of one login.
+// mostRows limits how many rows one login may require.
 const mostRows = 8
 
 func (l *loader) must(n source.Node) (list []*login.Must) {
@@ -38,7 +38,7 @@ func (l *loader) must(n source.Node) (list []*login.Must) {
 	return list
 }
 
-// bucket refuses early what the service would find when it proves the shape.
+// bucket returns the bucket that n names. It rejects unsuitable buckets at load time, before the service would at run time.
 func (l *loader) bucket(n source.Node) string {
 	c, name := l.rules.Contract, n.Text()
 	const hint = "keep the rows in a bucket of their own, on disk and without ttl or limits"
@@ -86,7 +86,7 @@ func where(row *login.Must, f source.Field) {
 	row.Bound = append(row.Bound, login.Binding{Field: c.Claim, Value: t})
 }
 
-// reader checks that the profile under reader: can read every required row, and names the buckets.
+// reader checks that the reader profile can read every required row, and resolves the rows' bucket names.
 func (l *loader) reader(n source.Node) {
 	r := l.rules
 	var rows []*login.Must

@@ -90,7 +90,8 @@ func (p *paramReader) fail(path, got, hint string) {
 	p.report.Add(source.Error{Pos: p.at[path], What: "parameter " + path, Got: got, Hint: hint})
 }
 
-// checkConstants has the compiler report unknown and missing parameters and bad constants. What claims fill is checked at each login.
+// checkConstants runs the compiler to report unknown or missing parameters and invalid constants. Values from claims are checked at each
+// login.
 func (p *paramReader) checkConstants(written map[string]any) {
 	in := compile.Input{Values: map[string]any{}, Pos: p.at}
 	maps.Copy(in.Values, written)

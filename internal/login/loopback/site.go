@@ -19,14 +19,14 @@ import (
 type Site struct {
 	Keys     *keys.Keys
 	Config   string
-	Sentinel nats.Option // what a client needs beside its token; nil in configuration mode
+	Sentinel nats.Option // the option that a client needs besides its token; nil in configuration mode
 	System   nats.Option // logs in to the system account
 
 	SentinelFile []byte // the sentinel as a .creds file
 	rows         key    // operator mode: the account with JetStream
 }
 
-// must is for making keys and signing with them, which cannot fail.
+// must panics on an error. It wraps key generation and signing, which cannot fail.
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)
@@ -100,7 +100,7 @@ func (s *Site) addOperator(account string, user, curve, signer key) {
 
 // Start runs a server on the configuration. The caller shuts it down.
 func (s *Site) Start(edits ...func(*server.Options)) (*server.Server, error) {
-	options := &server.Options{NoLog: true, NoSigs: true, MaxClosedClients: 1} // their records would look like a leak
+	options := &server.Options{NoLog: true, NoSigs: true, MaxClosedClients: 1} // records of closed clients would look like a memory leak
 	if err := options.ProcessConfigString(s.Config); err != nil {
 		return nil, err
 	}

@@ -14,14 +14,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
-// Credential is the login of the rules' reader.
+// Credential is the parsed credential of the user that reads required rows.
 type Credential struct {
 	Options []nats.Option
-	Expires time.Time // zero if it has no end
+	Expires time.Time // zero if it never expires
 	Due     bool      // half of its lifetime has passed
 }
 
-// ParseCredential reads the text of a .creds file, or an nkey seed for a server without JWTs. Its errors quote nothing.
+// ParseCredential parses a .creds file, or an nkey seed for a server without JWTs. Its errors never quote the text.
 func ParseCredential(rules *login.Rules, text []byte, now time.Time) (c Credential, err error) {
 	pair, err := jwt.ParseDecoratedUserNKey(text)
 	if err != nil {

@@ -22,7 +22,7 @@ rules: [{id: A, issuer: i, profile: observer, must: [{resource: auth, key: "cred
 			t.Errorf("%s: got %v, %v", topology, report, err)
 		}
 		readers, _ := loopback.New(true, "main", topology, "space").AddRows(rules, t.TempDir())
-		for _, age := range []time.Duration{0, 40 * time.Minute, 2 * time.Hour} { // it lasts an hour
+		for _, age := range []time.Duration{0, 40 * time.Minute, 2 * time.Hour} { // the credential is valid for an hour
 			c, err := rows.ParseCredential(rules, readers[0], time.Now().Add(age))
 			if c.Due != (age > 0) || (err != nil) != (age > time.Hour) {
 				t.Errorf("%s after %s: got due = %v, %v", topology, age, c.Due, err)

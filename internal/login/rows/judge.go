@@ -12,13 +12,13 @@ import (
 const (
 	// maxSkew is how far ahead of the service's clock a row may have been stored.
 	maxSkew = time.Minute
-	// A Unix time from firstMillis on counts milliseconds: it is in 1973, and would be in the year 5138 as seconds.
+	// Unix times from firstMillis up are read as milliseconds. The value is in 1973 as milliseconds, and in the year 5138 as seconds.
 	firstMillis = 100_000_000_000
 
 	corruptHint = "correct the program that writes the row"
 )
 
-// judge quotes no value of the row, which may hold more than the log should.
+// judge checks a row against n and returns its expiry. Refusals never quote the row's values, which may be sensitive.
 func judge(n login.Need, row ledger.Row, now time.Time) (end time.Time, err error) {
 	fields := decode(row.Value)
 	if fields == nil {
@@ -69,5 +69,5 @@ func timeOf(v any) (time.Time, bool) {
 	if n < firstMillis {
 		return time.Unix(n, 0), err == nil && n >= 0
 	}
-	return time.UnixMilli(n), err == nil && n < 1000*firstMillis // a finer unit would never end
+	return time.UnixMilli(n), err == nil && n < 1000*firstMillis // reject microseconds and finer units, which would never expire
 }

@@ -24,7 +24,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// verdict gives a read the time that it has at a login.
+// verdict checks the row with the timeout of a real login, and returns the refusal reason or "".
 func verdict(r *Reader) string {
 	ctx, cancel := context.WithTimeout(context.Background(), 1200*time.Millisecond)
 	defer cancel()

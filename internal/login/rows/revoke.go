@@ -28,7 +28,7 @@ func Revoke(ctx context.Context, reader, writer *nats.Conn, rules *login.Rules, 
 	if err != nil {
 		return false, err
 	}
-	// Any state may be revoked, so the table follows a field that rows do not have.
+	// Any state may be revoked, so the ledger's state machine is pointed at a field that no row has.
 	s, err := ledger.Open(ctx, reader, bucket, ledger.Table{{Pattern: ref.Key, Field: "\x00", Moves: map[string][]string{"": {""}}}})
 	if err != nil {
 		return false, err

@@ -26,13 +26,13 @@ const (
 	Unavailable = "store_unavailable"
 )
 
-// Reasons lists them, for metrics.
+// Reasons lists the refusal reasons above, for metrics.
 var Reasons = []string{Absent, Mismatch, Expired, Marked, Corrupt, FromFuture, Shape, Unavailable}
 
 // Reader reads rows through one connection. It is safe for concurrent use. A nil Reader can read nothing.
 type Reader struct {
 	nc     *nats.Conn
-	stores sync.Map // of *ledger.Store, by bucket
+	stores sync.Map // bucket name to *ledger.Store
 }
 
 // New returns a reader on a connection of the rules' reader profile.
@@ -53,7 +53,7 @@ func (r *Reader) store(ctx context.Context, bucket string) (*ledger.Store, error
 	return s.(*ledger.Store), nil
 }
 
-// Prove checks the shape of each bucket. One of the wrong shape then refuses logins until it is right again.
+// Prove checks the settings of each bucket. Logins that need a bucket with unsafe settings are refused until a later Prove succeeds.
 func (r *Reader) Prove(ctx context.Context, buckets []string) (all error) {
 	for _, bucket := range buckets {
 		s, err := r.store(ctx, bucket)
@@ -65,8 +65,8 @@ func (r *Reader) Prove(ctx context.Context, buckets []string) (all error) {
 	return all
 }
 
-// Check reads all rows at once. It returns when the first of them ends, which is the zero time if none does, and
-// otherwise at least a whole second of a JWT after now. The error is the [*identity.Refusal] of the first row that fails.
+// Check reads all required rows concurrently and returns their earliest expiry, or the zero time if none expires. An expiry always falls in
+// a later second than now. The error is the [*identity.Refusal] of the first row that fails.
 func (r *Reader) Check(ctx context.Context, needs []login.Need, now time.Time) (end time.Time, err error) {
 	if len(needs) == 0 {
 		return end, nil
@@ -89,8 +89,8 @@ func (r *Reader) Check(ctx context.Context, needs []login.Need, now time.Time) (
 	return end, nil
 }
 
-// Standing reports whether a row in the tags of a connection still holds. Fields that the rule compares with claims
-// are not tested, because the claims are gone. The error is an [*identity.Refusal].
+// Standing checks that a row named in a connection's tags is still valid. It skips fields that the rule compares with claims, because the
+// claims are no longer known. The error is an [*identity.Refusal].
 func (r *Reader) Standing(ctx context.Context, rules *login.Rules, ruleID string, ref login.Ref, now time.Time) error {
 	for _, rule := range rules.List {
 		for _, m := range rule.Must {

@@ -15,7 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/inforce"
 )
 
-// waitShare is the part of a login's time that it may wait for an issuer's keys and for rows. What hangs is then named in the refusal.
+// waitShare is the fraction of a login's deadline spent waiting for issuer keys and rows. The rest leaves time to send a refusal that names
+// what timed out.
 const waitShare = 0.8
 
 func (s *Service) handle(ctx context.Context, request *jwt.AuthorizationRequest) (callout.Grant, error) {
@@ -31,7 +32,8 @@ func (s *Service) handle(ctx context.Context, request *jwt.AuthorizationRequest)
 	return answer, err
 }
 
-// admit decides with one version of the rules. Beside an error, the attributes say what was known by then.
+// admit runs one login: it verifies the identity, applies the rules, checks limits and rows, and mints the JWT. On an error, answer.Attrs
+// still holds what was learned so far, for the log.
 func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) (answer callout.Grant, err error) {
 	grant, err := s.rules.Decide(ctx, presented(request), login.Connection{User: request.ConnectOptions.Username, UserKey: request.UserNkey})
 	if who := grant.Who; who.Issuer != "" {
@@ -57,7 +59,7 @@ func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) 
 	return answer, nil
 }
 
-// presented takes only the chains that the server verified: a certificate alone proves nothing.
+// presented extracts the client's credentials from a request. It takes only certificate chains that the server has verified.
 func presented(request *jwt.AuthorizationRequest) identity.Presented {
 	options := &request.ConnectOptions
 	p := identity.Presented{Token: cmp.Or(options.Token, options.Password)}

@@ -28,8 +28,8 @@ func appliesLimits(version string) bool {
 	return semver.Compare(v, "v2.15.3") >= 0 || semver.MajorMinor(v) == "v2.14" && semver.Compare(v, "v2.14.11") >= 0
 }
 
-// checkLimits enforces the limits that the request shows, for every server, so that the reason is in the service's log. It refuses a
-// limit that neither the service nor this server can enforce.
+// checkLimits enforces the profile's connection types and source networks itself, so that the service logs the reason. It also refuses the
+// login if the profile has a limit that neither the service nor this server version can enforce.
 func checkLimits(p *contract.Profile, request *jwt.AuthorizationRequest) error {
 	client, version := &request.ClientInformation, request.Server.Version
 	types := possibleTypes(client)

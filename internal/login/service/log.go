@@ -14,7 +14,8 @@ import (
 
 const ruleKey = "rule"
 
-// observe counts a request and writes its one line. It leaves out the client's user and name: either can hold the token.
+// observe updates the metrics and logs one line for a request. It omits the client's user name and connection name, because either may
+// contain the token.
 func (s *Service) observe(o callout.Outcome) {
 	s.metrics.count(o)
 	level, message, attrs := slog.LevelInfo, "admitted", make([]slog.Attr, 0, 16)

@@ -9,9 +9,9 @@ import (
 
 const bufferedLines = 4096
 
-// LogBuffer is a writer that never blocks. It drops and counts the lines that its output does not take.
+// LogBuffer is a writer that never blocks. If its output is too slow, it drops lines and counts them.
 type LogBuffer struct {
-	lines   chan []byte // nil ends the output
+	lines   chan []byte // a nil line stops the writing goroutine
 	done    chan struct{}
 	dropped atomic.Uint64
 }
@@ -48,7 +48,7 @@ func (b *LogBuffer) Dropped() float64 {
 	return float64(b.dropped.Load())
 }
 
-// Close waits for the queued lines. It returns false if the output is still blocked after that time.
+// Close waits up to wait for the queued lines to be written, and reports whether they were.
 func (b *LogBuffer) Close(wait time.Duration) bool {
 	go func() { b.lines <- nil }()
 	select {

@@ -16,12 +16,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
 
-// ownReasons are those beside the reasons of issuers and rules.
+// ownReasons are the refusal reasons of the service itself, as opposed to those of issuers, rules and rows.
 var ownReasons = []string{callout.ReasonBadRequest, callout.ReasonWrongKey, callout.ReasonClock, callout.ReasonOverloaded,
 	callout.ReasonTooLarge, callout.ReasonTimeout, callout.ReasonInternal, callout.ReasonNotSent,
 	reasonConnectionType, reasonSourceNetwork, reasonOldServer}
 
-// metrics have no label whose value a client chooses.
+// metrics holds the service's metrics. Clients cannot choose any label value.
 type metrics struct {
 	registry          *prometheus.Registry
 	admitted, refused *prometheus.CounterVec
@@ -93,7 +93,7 @@ func (m *metrics) fetched(issuer string, err error) {
 	m.fetches.WithLabelValues(issuer, result).Inc()
 }
 
-// Metrics takes further metrics of the process that runs the service.
+// Metrics returns the registry, to which the enclosing process may add its own metrics.
 func (s *Service) Metrics() *prometheus.Registry { return s.metrics.registry }
 
 // Endpoints serves /metrics, /healthz and /readyz.
@@ -127,7 +127,7 @@ func probe(ok func() bool) http.HandlerFunc {
 	}
 }
 
-// issuerKeys reports the keys of the issuers in force. They are no part of readiness, because the other issuers still work.
+// issuerKeys exports the number of usable keys of each issuer. Missing keys do not affect readiness, because other issuers still work.
 type issuerKeys struct {
 	service *Service
 	desc    *prometheus.Desc

@@ -22,22 +22,22 @@ import (
 )
 
 const (
-	readerInterval = 2 * time.Second // between looks at the reader's credential and the shapes of its buckets
+	readerInterval = 2 * time.Second // time between checks of the reader's credential and buckets
 	proofWait      = 5 * time.Second
 )
 
 // reader is the second connection of the service, with which it reads required rows.
 type reader struct {
 	rows atomic.Pointer[rows.Reader]
-	used chan struct{} // a login has come
+	used chan struct{} // signaled at each login
 
 	mu      sync.Mutex
 	dial    func(login []nats.Option) (*nats.Conn, error) // set while Run runs
 	conn    *nats.Conn
 	text    []byte       // the credential of conn
-	rules   *login.Rules // that text was checked against
-	expires time.Time    // of text
-	failure string       // that was logged last
+	rules   *login.Rules // the rules that text was checked against
+	expires time.Time    // expiry of the credential in text
+	failure string       // the last error that was logged
 }
 
 // ReadWith gives a service that is not run by [Service.Run] its connection for required rows. The caller closes it.
@@ -46,8 +46,8 @@ func (s *Service) ReadWith(ctx context.Context, conn *nats.Conn) error {
 	return s.prove(ctx, s.reader.rows.Load(), s.rules.Current())
 }
 
-// startReader keeps the reader connected until stop is called. A store that is only away does not keep the service from
-// starting: the logins that need it are refused meanwhile.
+// startReader keeps the reader connected until stop is called. An unavailable bucket does not stop the service from starting: logins that
+// need it are refused until it is back.
 func (s *Service) startReader(ctx context.Context, dial func([]nats.Option) (*nats.Conn, error)) (stop func(), err error) {
 	r := &s.reader
 	r.mu.Lock()
@@ -69,13 +69,14 @@ func (s *Service) startReader(ctx context.Context, dial func([]nats.Option) (*na
 	}
 	group.Go(func() {
 		for s.pauseReader(ctx) {
-			_ = s.tendReader(ctx) // logged
+			_ = s.tendReader(ctx) // the error is logged
 		}
 	})
 	return stop, nil
 }
 
-// pauseReader waits until the reader is to be tended. One that works may rest until a login comes.
+// pauseReader waits until the next check of the reader is due, and returns false if ctx ends. A healthy reader also waits for a login, up
+// to Config.Rest.
 func (s *Service) pauseReader(ctx context.Context) bool {
 	r := &s.reader
 	r.mu.Lock()
@@ -97,7 +98,7 @@ func (s *Service) pauseReader(ctx context.Context) bool {
 	}
 }
 
-// tendReader takes up a new credential, proves the buckets again, and logs when the result changes.
+// tendReader reconnects if the credential has changed, checks the buckets again, and logs when the result changes.
 func (s *Service) tendReader(ctx context.Context) (err error) {
 	r := &s.reader
 	r.mu.Lock()
@@ -135,7 +136,7 @@ func (s *Service) prove(ctx context.Context, through *rows.Reader, rules *login.
 	return err
 }
 
-// connectReader connects if the credential has changed. A connection that works is only replaced by one that works.
+// connectReader connects if the credential has changed. It keeps a working connection unless the new one works too.
 func (s *Service) connectReader(ctx context.Context, rules *login.Rules) error {
 	r := &s.reader
 	failed := func(err error) error {
@@ -170,7 +171,7 @@ func (s *Service) connectReader(ctx context.Context, rules *login.Rules) error {
 			conn.Close()
 			return failed(err)
 		}
-		time.AfterFunc(cmp.Or(s.config.Timeout, callout.DefaultTimeout), r.conn.Close) // after the logins that use it
+		time.AfterFunc(cmp.Or(s.config.Timeout, callout.DefaultTimeout), r.conn.Close) // let logins in flight finish first
 		s.log.Info("reader renewed")
 	}
 	r.conn, r.text, r.rules, r.expires = conn, text, rules, credential.Expires
@@ -179,7 +180,7 @@ func (s *Service) connectReader(ctx context.Context, rules *login.Rules) error {
 	return nil
 }
 
-// prepareReader refuses new rules that need a new bucket which cannot be read. Other reloads work while the store is away.
+// prepareReader rejects a reload that adds a bucket which cannot be read. Other reloads succeed even while the buckets are unavailable.
 func (s *Service) prepareReader(old, next *login.Rules) error {
 	if old == nil || !slices.ContainsFunc(next.Buckets(), func(name string) bool { return !slices.Contains(old.Buckets(), name) }) {
 		return nil

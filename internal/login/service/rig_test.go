@@ -63,7 +63,7 @@ type rig struct {
 	lines  chan string
 	stop   func() error
 
-	readers [2][]byte // these are set if the rules require rows
+	readers [2][]byte // this and the next two fields are set only if the rules require rows
 	admin   *nats.Conn
 	kv      nats.KeyValue
 }
@@ -123,7 +123,7 @@ type entry struct {
 	Expires            time.Time
 }
 
-// await reads the log up to a message. It fails on a refusal before it, and on any JWT.
+// await reads the log until it finds message. It fails on an unexpected refusal, and on any line that contains a JWT.
 func (r *rig) await(message string) (e entry) {
 	r.t.Helper()
 	for deadline := time.After(patience); e.Msg != message; {
@@ -170,7 +170,7 @@ func (r *rig) wantLine(path string, status int, line string) {
 	}
 }
 
-// publish returns the server's complaint, if any.
+// publish returns the error that the server reports for a publish, if any.
 func publish(conn *nats.Conn, subject string) error {
 	if err := conn.Publish(subject, nil); err != nil {
 		return err

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	retryWait    = 250 * time.Millisecond // shorter than that of clients, so that the service is back before them
+	retryWait    = 250 * time.Millisecond // shorter than the clients' wait, so that the service reconnects first
 	pingInterval = 5 * time.Second
 )
 
-// Run connects, answers logins until ctx ends, and drains. It waits without end for a server that is away. It fails if the first login
-// is refused, or if the server closes the connection for good. The attributes go into the log line "ready".
+// Run connects, answers logins until ctx ends, and then drains. It retries an unreachable server forever. It fails if the server refuses
+// the service's first connection or closes the connection for good. attrs are added to the log line "ready".
 func (s *Service) Run(ctx context.Context, servers string, options []nats.Option, attrs ...any) error {
 	closed := make(chan struct{})
 	own := []nats.Option{s.config.Keys.Login(), nats.ErrorHandler(s.connectionError)}
@@ -64,7 +64,8 @@ const provisionHint = "the server must run with the settings that cotalctl callo
 
 const keysHint = "if the keys were rotated, restart the service with the current keys.json; else check the server's address and load"
 
-// unanswered is how replaced keys look: the server passes the unknown user to the callout, and nobody answers.
+// unanswered reports whether err is a read timeout. That is the symptom of outdated keys: the server sends the service's own login to the
+// callout, and no instance answers.
 func unanswered(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	return ok && op.Op == "read" && op.Timeout()
@@ -105,15 +106,15 @@ func (s *Service) dial(ctx context.Context, servers string, options []nats.Optio
 	}
 }
 
-// lasting are the options of a connection that is never given up.
+// lasting returns the options for a connection that reconnects forever.
 func lasting(name string, log *slog.Logger) []nats.Option {
 	return []nats.Option{
 		nats.Name(name), nats.PingInterval(pingInterval), nats.NoCallbacksAfterClientClose(),
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait), nats.ReconnectJitter(retryWait/2, retryWait/2),
-		nats.ReconnectBufSize(-1), // a buffered answer would be logged as admitted and come too late
+		nats.ReconnectBufSize(-1), // no buffering: a buffered answer would be logged as admitted but arrive too late
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { log.Warn("disconnected", "error", err) }),
 		nats.ReconnectHandler(func(conn *nats.Conn) {
-			_ = conn.FlushTimeout(pingInterval) // until the server has the subscription again; a lost connection is logged next
+			_ = conn.FlushTimeout(pingInterval) // wait until the server has the subscription again; a failure is logged as a disconnect
 			log.Info("reconnected", "url", connect.Redacted(conn.ConnectedUrl()))
 		}),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { log.Error("connection error", "error", err) }),

@@ -1,5 +1,5 @@
-// Package service is the auth callout of a logins file: it verifies an identity, applies the rules and mints the user. It also reloads
-// the rules, logs each login and counts it.
+// Package service is callout serve: the auth callout for a logins file. admit.go handles one login, and run.go keeps the connection. The
+// service also reloads the rules, and logs and counts each login.
 package service
 
 import (
@@ -25,19 +25,19 @@ type Config struct {
 	Keys   *keys.Keys
 	Load   func() (*login.Rules, error) // reads rules and contract, at the start and at each reload
 	Log    *slog.Logger                 // nil logs nothing
-	Buffer *LogBuffer                   // the one that Log writes to, if any
+	Buffer *LogBuffer                   // the buffer behind Log, if any; its dropped lines are a metric
 
 	// Reader returns the credential that reads required rows, as the text of its file. Run asks again every few seconds,
 	// and connects anew when the text has changed.
 	Reader func() ([]byte, error)
-	Rest   time.Duration // how long Run may leave that out, and the proof of the buckets, while nobody logs in
+	Rest   time.Duration // while no client logs in, how long Run may pause the checks of credential and buckets
 
 	// As in [callout.Config].
 	Workers, Queue int
 	Timeout        time.Duration
 }
 
-// Service is one instance.
+// Service is one running instance of the callout.
 type Service struct {
 	config  Config
 	log     *slog.Logger
@@ -77,7 +77,7 @@ func New(c Config) (*Service, error) {
 	return s, nil
 }
 
-// Callout is the configuration that Start runs.
+// Callout returns the configuration that Start passes to [callout.Start].
 func (s *Service) Callout() callout.Config {
 	k := s.config.Keys
 	c := callout.Config{SignerSeed: []byte(k.Callout.Seed), CurveSeed: []byte(k.Curve), Handler: s.handle, Observe: s.observe,
@@ -88,7 +88,7 @@ func (s *Service) Callout() callout.Config {
 	return c
 }
 
-// check refuses rules that the service could not follow.
+// check rejects rules for which the service lacks a signing key or a readable bucket.
 func (s *Service) check(old, next *login.Rules) error {
 	if err := s.config.Keys.Fit(next.Space, next.Topology.Name); err != nil {
 		return exit.Failed(err, keysForRulesHint)
@@ -122,7 +122,7 @@ func (s *Service) Start(conn *nats.Conn) error {
 	return err
 }
 
-// Drain answers the logins that have arrived and takes no more. The caller closes the connection afterwards.
+// Drain stops taking logins and answers those that have arrived. The caller closes the connection afterwards.
 func (s *Service) Drain() error {
 	defer s.rules.Close()
 	if running := s.running.Swap(nil); running != nil {

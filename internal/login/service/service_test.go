@@ -24,7 +24,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/identity"
 )
 
-// badTokens are tokens by the reason of their refusal.
+// badTokens returns invalid tokens, grouped by the expected refusal reason.
 func (r *rig) badTokens() map[string][]string {
 	with := func(claim string, value any) string {
 		claims := r.issuer.Keycloak("alice", []string{"web"}, time.Now(), time.Hour)

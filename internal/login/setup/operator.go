@@ -17,7 +17,7 @@ import (
 // SentinelConfig is the file in the output folder that sets default_sentinel.
 const SentinelConfig = "sentinel.conf"
 
-// Stored is what a target with JWTs holds.
+// Stored is the callout state found in a space directory or an nsc store.
 type Stored struct {
 	Record   trust.Callout
 	Callout  *jwt.AccountClaims            // nil if the account is not made yet
@@ -28,7 +28,7 @@ type Stored struct {
 // Operator is the callout of servers that use JWTs.
 type Operator struct {
 	*Secrets
-	Record      trust.Callout // as the run leaves it
+	Record      trust.Callout // the record to store after this run
 	newSentinel bool
 }
 
@@ -85,10 +85,10 @@ func (o *Operator) planRecord(old trust.Callout) {
 	}
 }
 
-// planSentinels keeps those that still work, also when the service's keys are replaced: every client has a copy.
+// planSentinels keeps sentinels that still work, even when the service's keys are rotated, because every client has a copy.
 func (o *Operator) planSentinels(had Stored) {
 	path := o.req.Out.Path(keys.SentinelFile)
-	text, _ := target.ReadFile(path) // one that cannot be read is written again
+	text, _ := target.ReadFile(path) // an unreadable file is written again
 	token, _ := jwt.ParseDecoratedJWT(text)
 	if _, err := jwt.ParseDecoratedUserNKey(text); err != nil || !o.works(token, had.Callout, false) {
 		o.newSentinel = true
@@ -137,7 +137,7 @@ func (o *Operator) sentinel(key string, bearer bool) *jwt.UserClaims {
 	return c
 }
 
-// Delegate makes an account the callout's.
+// Delegate configures c as the callout's account.
 func (o *Operator) Delegate(c *jwt.AccountClaims) {
 	c.Authorization = jwt.ExternalAuthorization{AuthUsers: []string{o.User()}, XKey: o.Curve()}
 	for _, signer := range contract.Sorted(o.keys.Accounts) {
@@ -162,7 +162,7 @@ func (o *Operator) Commit(account string, sentinelKey nkeys.KeyPair, record func
 	return target.InTurn(o.signService, func() error { return o.signSentinels(sentinelKey) }, o.Write, mark(true), accounts, mark(false))
 }
 
-// signService uses the key that signs answers, so that replacing it disconnects whoever has the old keys.
+// signService signs the service's user with the key that signs answers. Rotating that key then disconnects any process with the old keys.
 func (o *Operator) signService() error {
 	key, err := nkeys.FromSeed([]byte(o.keys.Callout.Seed))
 	if err != nil || o.keys.UserJWT != "" {

@@ -25,18 +25,19 @@ import (
 
 const rotateHint = "name the folder of the current keys with --out, or replace them with --rotate"
 
-// Secrets are the keys of the service as a run leaves them.
+// Secrets holds the service's keys as they will be after this run.
 type Secrets struct {
 	req   Request
 	plan  *Plan
 	keys  keys.Keys
-	files map[string][]byte // to be written beside the keys, by name
-	err   error             // of drawing a key
+	files map[string][]byte // further files to write beside the keys, by name
+	err   error             // errors from generating keys
 
 	replaced bool // the run replaces earlier keys
 }
 
-// open reads the keys of an earlier run, or draws new ones. account is the callout's; trusted says that the target names keys already.
+// open reads the keys of an earlier run, or generates new ones. account is the callout's account. trusted is true if the target already
+// refers to callout keys.
 func open(req Request, plan *Plan, account string, trusted bool) (*Secrets, error) {
 	s, path := &Secrets{req: req, plan: plan, files: map[string][]byte{}}, req.Out.Path(keys.KeysFile)
 	if err := req.Out.Check(); err != nil {
@@ -70,23 +71,23 @@ func open(req Request, plan *Plan, account string, trusted bool) (*Secrets, erro
 	return s, s.err
 }
 
-// checkMode only warns: a group may be meant to read the keys.
+// checkMode warns if every user of the machine can access the keys. Group access may be intended.
 func (s *Secrets) checkMode(path string) {
 	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o006 != 0 && runtime.GOOS != "windows" {
 		s.plan.Note(path + " is open to every user of this machine: chmod 600 it, and use --rotate if somebody may have read it")
 	}
 }
 
-// Supersede reports whether the keys may take the place of a configuration's issuer. A rotation records the two public keys, so that
-// a later run can make the edits. Any other keys may be the ones that leaked.
+// Supersede reports whether these keys may replace the issuer in a configuration. A rotation records the old and new public key, so that a
+// later run can still make the edit. Any other keys are rejected, because they may be the leaked ones.
 func (s *Secrets) Supersede(issuer string) bool {
-	const file = ".rotation" // sorts before the keys, and so is written first
+	const file = ".rotation" // sorts before keys.json, so it is written first
 	step := issuer + " " + s.Issuer() + "\n"
 	if s.replaced {
 		s.files[file] = []byte(step)
 		return true
 	}
-	recorded, _ := target.ReadFile(s.req.Out.Path(file)) // one that cannot be read permits nothing
+	recorded, _ := target.ReadFile(s.req.Out.Path(file)) // an unreadable file matches nothing
 	return issuer == s.Issuer() || string(recorded) == step
 }
 
@@ -103,7 +104,7 @@ func ForConfig(req Request, plan *Plan, account string, trusted bool, accounts m
 	return s, nil
 }
 
-// reach leaves a signer for exactly the accounts that the rules reach.
+// reach gives the keys a signer for each account that the rules use, and removes all others.
 func (s *Secrets) reach(labels map[string]string, signer func(name string) keys.Signer) {
 	next := map[string]keys.Signer{}
 	for _, name := range s.req.Accounts {
@@ -132,7 +133,7 @@ func (s *Secrets) draw(kind nkeys.PrefixByte) string {
 	return string(seed)
 }
 
-// public returns "" for what is no seed.
+// public returns the public key of a seed, or "" if the seed is invalid.
 func public(seed string) string {
 	key, err := nkeys.FromSeed([]byte(seed))
 	if err != nil {
@@ -151,10 +152,10 @@ func (s *Secrets) Curve() string { return public(s.keys.Curve) }
 // Issuer is the public key that signs answers.
 func (s *Secrets) Issuer() string { return public(s.keys.Callout.Seed) }
 
-// Login makes a connection that of the service user.
+// Login returns the option that connects as the service's user.
 func (s *Secrets) Login() nats.Option { return s.keys.Login() }
 
-// Write stores the files. It comes before the target trusts the keys.
+// Write stores the files. Call it before the target starts to trust the keys.
 func (s *Secrets) Write() error {
 	text, err := json.MarshalIndent(s.keys, "", "  ")
 	if err := errors.Join(err, s.err, os.MkdirAll(string(s.req.Out), 0o700)); err != nil {

@@ -25,8 +25,8 @@ type Request struct {
 	target.Request
 	Space      string
 	Topology   *contract.Topology
-	Accounts   []string // that the rules reach, sorted
-	MQTT, Leaf bool     // a rule gives a profile that connects this way
+	Accounts   []string // the accounts that the rules use, sorted
+	MQTT, Leaf bool     // true if some rule grants a profile that connects this way
 	Rotate     bool     // replace all keys of the service
 	Write      bool     // edit the server configuration
 }
@@ -40,23 +40,23 @@ type Target interface {
 // Rollout is one run against a target.
 type Rollout interface {
 	Plan() *Plan
-	// Apply carries out a pending plan, in an order that lets the next run finish a killed one.
+	// Apply carries out a pending plan. If it is killed, the next run can finish the work.
 	Apply() error
-	// Conclude names the servers in the plan. It fails if one that answers lacks the callout.
+	// Conclude adds the servers' names to the plan. It fails if a reachable server does not have the callout.
 	Conclude() error
 	Close()
 }
 
-// Plan is what a run changes. Changes name no new key, so two plans for the same state have the same ones.
+// Plan lists what a run changes. It never names a new key, so planning the same state twice gives the same Changes.
 type Plan struct {
 	Schema   string    `json:"schema"`
 	Space    string    `json:"space"`
 	Target   string    `json:"target"`
 	Changes  []string  `json:"changes"`
 	Notes    []string  `json:"notes"`
-	Settings []Setting `json:"settings"` // left to the user; known once the keys are stored
+	Settings []Setting `json:"settings"` // edits that the user must make; filled once the keys are stored
 	Applied  bool      `json:"applied"`
-	Servers  []string  `json:"servers"` // on which it is in force
+	Servers  []string  `json:"servers"` // the servers on which the callout is in force
 }
 
 // Setting is text for a server configuration.
@@ -94,7 +94,7 @@ func (p *Plan) Lines() []string {
 	return slices.Insert(lines, 0, "callout of "+p.Space+" in "+p.Target)
 }
 
-// Outcome is the text after a run. next says what to do if no server has the callout.
+// Outcome returns the lines to print after a run. next says what to do if no server has the callout.
 func (p *Plan) Outcome(next string) (lines []string) {
 	for _, s := range p.Settings {
 		lines = append(append(lines, "", "# "+s.Where), s.Lines...)

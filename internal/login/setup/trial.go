@@ -14,10 +14,10 @@ import (
 
 const trialName = "cotalctl callout provision"
 
-// Try logs in with an invalid token of the given size, and fails unless the server makes a request for these keys of it.
-// nc is a connection of the service user, and dial connects to the same server. No service has to run.
+// Try logs in with an invalid token of the given size, and checks that the server sends a callout request for these keys. nc is a
+// connection of the service's user, and dial connects to the same server. The service does not have to be running.
 func (s *Secrets) Try(nc *nats.Conn, tokenBytes int, dial func(...nats.Option) (*nats.Conn, error)) error {
-	sub, err := nc.SubscribeSync(Requests) // in no queue group, so that it takes no request from the service
+	sub, err := nc.SubscribeSync(Requests) // no queue group, so that it does not steal requests from the service
 	if err := cmp.Or(err, nc.FlushTimeout(s.req.Timeout)); err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func (s *Secrets) Try(nc *nats.Conn, tokenBytes int, dial func(...nats.Option) (
 	for {
 		msg, err := sub.NextMsgWithContext(ctx)
 		if err != nil {
-			msg, err = sub.NextMsg(0) // one that arrived before the login ended
+			msg, err = sub.NextMsg(0) // a request may have arrived just before the login ended
 		}
 		if err != nil {
 			return fmt.Errorf("a trial login with a token of %d bytes caused no request for these keys: %w",

@@ -17,8 +17,8 @@ import (
 
 const requestSubject jwt.Subject = "$SYS.REQ.USER.AUTH"
 
-// minted reports whether the callout admitted a connection. Such a one has an issuer, unlike a user with a password. It shows neither
-// a JWT nor a user key, unlike any other. Tags would not do: older servers drop them.
+// minted reports whether the callout admitted a connection. Only such a connection has an issuer but shows neither a JWT nor a user key.
+// Tags cannot be used to tell, because older servers drop them.
 func (s *site) minted(c provision.Connection) bool {
 	if c.Issuer == "" || c.JWT != "" || nkeys.IsValidPublicUserKey(c.User) {
 		return false
@@ -57,7 +57,7 @@ func (s *site) isReader(c provision.Connection) bool {
 	return s.Rules != nil && s.Rules.Reader != nil && slices.Contains(c.Tags, "profile:"+s.Rules.Reader.Profile.Name)
 }
 
-// namesOf prefers what a JWT states to what the client sent.
+// namesOf returns a connection's names. It prefers the signed JWT to the user name that the client sent.
 func namesOf(c provision.Connection) []string {
 	if u, err := jwt.DecodeUserClaims(c.JWT); err == nil && u.Issuer == c.Issuer {
 		return []string{u.Name, u.Subject}

@@ -208,7 +208,7 @@ func TestSystemAccountIsDelegatedByDefault(t *testing.T) {
 	service.refused("unknown_bearer")
 }
 
-// TestHerdAfterAReload limits the service to 4 logins a second, so that 16 clients are a herd.
+// TestHerdAfterAReload limits the service to 4 logins a second, so that 16 reconnecting clients overload it.
 func TestHerdAfterAReload(t *testing.T) {
 	r := slowRig(t).start()
 	service := r.serve()

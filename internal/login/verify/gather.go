@@ -26,17 +26,17 @@ const (
 	hintSetup = "run cotalctl callout provision, or name the keys of these servers with --keys FILE"
 )
 
-// site is what the servers said.
+// site holds the data gathered from the servers.
 type site struct {
 	Request
-	url       string   // of the connected server, without the system user
-	servers   []server // by name
-	connected server   // the one that trial logins go to
+	url       string   // URL of the connected server, without the system user
+	servers   []server // sorted by name
+	connected server   // the server that trial logins go to
 	absent    []Problem
 	issuers   map[string]bool // public keys that the service signs users with
 
-	configs     seen[*natsconf.Config]                // those that a server runs on
-	accounts    map[string]seen[*jwt.AccountClaims]   // operator mode: the version of each server, by public key
+	configs     seen[*natsconf.Config]                // the files that some server is running on
+	accounts    map[string]seen[*jwt.AccountClaims]   // operator mode: each server's copy of an account, by public key
 	connections map[string]seen[provision.Connection] // by Signer.Account
 }
 
@@ -99,7 +99,7 @@ func (s *site) findServers(ctx context.Context, nc *nats.Conn) error {
 	} else if err != nil {
 		return err
 	}
-	// Without a number of servers, Gather waits for its whole timeout on a cluster without JetStream.
+	// Pass the number of servers. Otherwise Gather waits for its whole timeout on a cluster without JetStream.
 	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Servers: len(census.Names), Timeout: nc.Opts.Timeout, Now: s.Now})
 	if err != nil {
 		return err
@@ -143,7 +143,7 @@ func (s *site) findAccount(ctx context.Context, nc *nats.Conn, account string) s
 	return found
 }
 
-// matchConfigs keeps the files that are in force. Any other says nothing about the servers.
+// matchConfigs keeps the configuration files whose digest matches a running server, and ignores the others.
 func (s *site) matchConfigs() error {
 	s.configs.gaps = s.absent
 	if len(s.Configs) == 0 {
@@ -182,7 +182,7 @@ func (s *site) targets() (accounts []string) {
 	return slices.Compact(accounts)
 }
 
-// label names an account for a person.
+// label returns an account's name for messages.
 func (s *site) label(account string) string {
 	for _, name := range contract.SortedKeys(s.Keys.Accounts) {
 		if s.Keys.OperatorMode() && s.Keys.Accounts[name].Account == account {

@@ -19,7 +19,7 @@ type Status string
 const (
 	Pass    Status = "pass"
 	Fail    Status = "fail"
-	Unknown Status = "unknown" // it could not look
+	Unknown Status = "unknown" // the check lacked the data that it needs
 	Skipped Status = "skipped" // it does not apply, or was not asked for
 )
 
@@ -38,7 +38,7 @@ type Result struct {
 	Problems []Problem `json:"problems"`
 }
 
-// Problem is a finding, or something that could not be looked at.
+// Problem is a failure, or a reason why something could not be checked.
 type Problem struct {
 	Status  Status `json:"status"`
 	Message string `json:"message"`
@@ -56,7 +56,7 @@ func (r *Result) unknown(hint, format string, args ...any) {
 func (r *Result) add(problems ...Problem) {
 	for _, p := range problems {
 		p.Message = contract.Redact(p.Message)
-		if !slices.Contains(r.Problems, p) { // servers that agree give the same problem
+		if !slices.Contains(r.Problems, p) { // several servers often report the same problem
 			r.Problems = append(r.Problems, p)
 		}
 		if r.Status != Fail {
@@ -79,7 +79,7 @@ func (r *Report) count(status Status) (n int) {
 	return n
 }
 
-// ExitCode is that of findings if a check failed, and that of a failure if one could not look.
+// ExitCode is 3 if a check failed, else 1 if a check's status is unknown, else 0.
 func (r *Report) ExitCode() int {
 	switch {
 	case r.count(Fail) > 0:
@@ -93,7 +93,7 @@ func (r *Report) ExitCode() int {
 // maxShown bounds the problems of one check in the text form.
 const maxShown = 10
 
-// Write prints the report for a person.
+// Write prints the report as text.
 func (r *Report) Write(s answer.Screen) {
 	for _, c := range r.Checks {
 		if len(c.Problems) == 0 {

@@ -178,7 +178,8 @@ func (r *rig) run(name, conf string) *server.Server {
 
 func (r *rig) clustered() { r.conf += "cluster {name: c, listen: \"127.0.0.1:-1\", pool_size: -1}\n" }
 
-// join starts a second server of the cluster, and returns when it hears requests to all servers, if it can.
+// join starts a second server in the cluster. It waits for the route and, if both share a system account, for the peer's system
+// subscriptions.
 func (r *rig) join() *server.Server {
 	r.edit("name: c,", fmt.Sprintf(`name: c, routes: ["nats://%s"],`, r.server.ClusterAddr()))
 	peer := r.run("n2", r.conf)

@@ -16,7 +16,7 @@ const (
 	hintSentinel     = "use the sentinel that cotalctl callout provision writes"
 	hintSentinelFile = "name the credential that clients connect with: --sentinel FILE"
 
-	// clientFields is the room in CONNECT for the client's name, its user and the field names of user and token.
+	// clientFields is the number of bytes reserved in CONNECT for the client's name, its user, and the JSON keys of user and token.
 	clientFields = 128
 )
 

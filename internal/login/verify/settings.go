@@ -12,12 +12,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 )
 
-// settings are those of the callout on one server, from the account JWT or the configuration.
+// settings holds one server's callout settings, from the account JWT or from the configuration.
 type settings struct {
 	jwt.ExternalAuthorization
 	where  string
 	config *natsconf.Config // nil in operator mode
-	block  *natsconf.Node   // its auth_callout
+	block  *natsconf.Node   // the auth_callout block of config
 }
 
 func (s *site) settings(r *Result) (out []settings) {

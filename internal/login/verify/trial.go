@@ -20,12 +20,12 @@ const (
 	trialUser    = "cotalctlcalloutverifytrial" // for rules that read connect.user
 	hintLog      = "the reason is in the service's log, or else in the server's"
 
-	// The login rate is measured with so many clients, each of which logs in so often.
+	// To measure the login rate, trialClients clients log in trialRounds times each.
 	trialClients = 8
 	trialRounds  = 8
 )
 
-// login waits longer than the server does, so that the server decides.
+// login makes a trial login. Its timeout is longer than the server's, so that the server's verdict arrives first.
 func (s *site) login(ctx context.Context, token string) error {
 	wait := s.connected.AuthTimeout + time.Second
 	opts := append(slices.Clip(s.Client), nats.Name(ClientName), nats.UserInfo(trialUser, ""), nats.Token(token),
@@ -106,7 +106,7 @@ func (s *site) measure(ctx context.Context, r *Result) float64 {
 		return 0
 	}
 	began := s.Now()
-	var group errgroup.Group // a failure cancels no other login: an abandoned one would still reach the server after the check
+	var group errgroup.Group // no context: a canceled login could still reach the server after the check has ended
 	for range trialClients {
 		group.Go(func() (err error) {
 			for i := 0; i < trialRounds && err == nil; i++ {

@@ -1,4 +1,4 @@
-// Package verify checks an auth callout on live servers. It changes nothing on them.
+// Package verify checks an auth callout on live servers, without changing them. The table checks in verify.go lists all checks.
 package verify
 
 import (
@@ -24,22 +24,22 @@ type Request struct {
 	Keys     *keys.Keys
 	Rules    *login.Rules
 	Sentinel string             // the JWT that clients connect with in operator mode; "" if it is not known
-	Configs  []*natsconf.Config // of the servers; each is matched by its digest
+	Configs  []*natsconf.Config // the servers' configuration files, matched to servers by digest
 	Allow    []string           // users, tags and accounts that are intended exceptions
 	Skip     []string           // names of checks
 
-	Token      string  // a valid one, or ""
-	TokenBytes int     // of the longest token that must fit
+	Token      string  // a valid token, or ""
+	TokenBytes int     // size of the longest token that must fit
 	Rate       float64 // logins per second; 0 measures it with Token
 
-	Client      []nats.Option // of trial logins: TLS and the sentinel
+	Client      []nats.Option // options for trial logins: TLS and the sentinel
 	Certificate bool          // Client has a client certificate, which may admit it whatever the token
 	Now         func() time.Time
 }
 
 type check struct {
 	name string
-	// run records problems in the result, and returns what holds if there are none.
+	// run records problems in the result. It returns the summary to show if there are none.
 	run func(*site, context.Context, *Result) string
 }
 

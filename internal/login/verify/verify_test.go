@@ -22,11 +22,11 @@ const (
 
 // fixture is a setup with at most one fault.
 type fixture struct {
-	name, mode    string     // mode "" is both
-	before, after func(*rig) // the start of server and service
+	name, mode    string     // an empty mode runs in both modes
+	before, after func(*rig) // run before and after server and service start
 	noService     bool
 	slow          bool   // it waits for a timeout
-	want, says    string // the checks that fail, and with "?" those that cannot look; a part of the report
+	want, says    string // want lists the failing checks ("?" marks unknown); says is a substring of the report
 }
 
 func replace(old, text string) func(*rig) { return func(r *rig) { r.edit(old, text) } }
