@@ -135,7 +135,8 @@ func (r *Report) Known(b *Baseline) {
 		}
 		r.Findings = append(r.Findings, newFinding(nil, checks.Lookup(checks.StaleBaseline).Complete(checks.Hit{Subject: cmp.Or(e.Subject, e.File, e.Code),
 			Grant: subject.Allow(0, subject.Pattern(e.Entry)), Rows: []string{}, At: contract.Pos{File: b.file, Line: e.line},
-			Says: fmt.Sprintf("%d of %d findings of %s that the baseline knows are no more", left[i], e.Count, e.Code)})))
+			Says: fmt.Sprintf("%d of %d findings of %s in the baseline no longer occur", left[i], e.Count, e.Code),
+			Was:  fmt.Sprintf("%d of %d findings of %s that the baseline knows are no more", left[i], e.Count, e.Code)})))
 	}
 	r.sort()
 }

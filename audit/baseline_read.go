@@ -68,7 +68,7 @@ func BaselineTarget(file string) error {
 	return nil
 }
 
-const hintBaseline = "write it anew with --write-baseline"
+const hintBaseline = "write it again with --write-baseline"
 
 func (b *Baseline) read(data []byte, rules []Rule) error {
 	fail := func(at int64, what, got, want string) error {
@@ -126,7 +126,7 @@ func (b *Baseline) read(data []byte, rules []Rule) error {
 func (e *baselineEntry) validate(rules []Rule) (what, got, want string) {
 	switch {
 	case !acceptable(e.Code):
-		return "entry of " + e.Code, "", "a finding: what could not be judged, and what is said of waivers and baselines, is in no baseline"
+		return "entry of " + e.Code, "", "another code: A013 and A080 to A083 cannot be in a baseline"
 	case e.Code == "" || e.Count < 1:
 		return "entry", fmt.Sprintf("code %q, count %d", e.Code, e.Count), "a code, and a count of 1 or more"
 	case rank(e.Severity) < 0:

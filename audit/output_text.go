@@ -81,9 +81,9 @@ func (r *Report) headline(groups []*group) string {
 		says = fmt.Sprintf("What %d of %s may do is not known.", r.users.unknown, describe.Count(len(r.users.seen), "user"))
 	}
 	if r.unread > 0 {
-		return says + fmt.Sprintf(" %d of %d files could not be read, so this is a part.", r.unread, r.unread+len(r.files))
+		return says + fmt.Sprintf(" %d of %d files could not be read, so this report is incomplete.", r.unread, r.unread+len(r.files))
 	} else if len(r.problems) > 0 {
-		return says + " Not all could be judged, so this is a part."
+		return says + " Not everything could be judged, so this report is incomplete."
 	}
 	return says
 }

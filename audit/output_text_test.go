@@ -22,7 +22,7 @@ func TestText(t *testing.T) {
 		t.Fatal(err)
 	}
 	fmt.Fprintln(&b, r.Verdict(Render{}))
-	want := `These files hold no user. Not all could be judged, so this is a part.
+	want := `These files hold no user. Not everything could be judged, so this report is incomplete.
 error   worker: m [A002]
   A002 worker: m
     entry    a

@@ -83,7 +83,7 @@ func checkCodes(cfg Config) error {
 			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code of the rule", Got: strconv.Quote(r.Code),
 				Want: "upper case letters, digits and -, such as R001"})
 		case genericCode().MatchString(r.Code):
-			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code " + r.Code + ": A and digits are the generic checks'",
+			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code " + r.Code + ": codes of the form A001 are reserved for the generic checks",
 				Hint: "take another letter, such as R001"})
 		case taken[r.Code] != "":
 			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code " + r.Code + " is taken: " + taken[r.Code], Hint: "a code is never reused"})

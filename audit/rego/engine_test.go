@@ -104,7 +104,7 @@ func TestBadRules(t *testing.T) {
 		{"severity", strings.Replace(finding("{}"), "warning", "fatal", 1), `metadata: custom.severity, got "fatal", want one of error, warning, note`},
 		{"no severity", strings.Replace(finding("{}"), "# custom:\n#   severity: warning\n", "", 1), `metadata: custom.severity, got ""`},
 		{"restates", strings.Replace(finding("{}"), "#   severity", "#   restates: check\n#   severity", 1), "custom.restates is not supported"},
-		{"generic code", strings.Replace(finding("{}"), "R001", "A900", 1), "r.rego:10:1: code A900: A and digits are the generic checks'"},
+		{"generic code", strings.Replace(finding("{}"), "R001", "A900", 1), "r.rego:10:1: code A900: codes of the form A001 are reserved for the generic checks"},
 		{"lower code", strings.Replace(finding("{}"), "R001", "r001", 1), `r.rego:10:1: code of the rule, got "r001"`},
 		{"no entry point", header + "\nfinding contains 1\n", "r.rego:8:1: package mine states a severity and has no findings"},
 		{"library alone", "package mine\n\nx := 1\n", `rules, got no package with findings, want one or more`},

@@ -15,7 +15,7 @@
     </testcase>
     <testcase classname="generic.A005" name="A005 a subscribe allow that ends in * admits deeper subjects" time="0"></testcase>
     <testcase classname="generic.A006" name="A006 a key or filter that ends in * admits &gt;" time="0"></testcase>
-    <testcase classname="generic.A007" name="A007 a wildcard stands inside a token" time="0"></testcase>
+    <testcase classname="generic.A007" name="A007 a wildcard is inside a token" time="0"></testcase>
     <testcase classname="generic.A008" name="A008 the credential never expires" time="0"></testcase>
     <testcase classname="generic.A009" name="A009 the credential was issued in the future" time="0"></testcase>
     <testcase classname="generic.A010" name="A010 allow_responses widens publish: worker" time="0">
@@ -44,7 +44,7 @@
     <testcase classname="generic.A029" name="A029 hears every write of a bucket or object store" time="0"></testcase>
     <testcase classname="generic.A030" name="A030 a grant reaches the server&#39;s own MQTT subjects" time="0"></testcase>
     <testcase classname="generic.A031" name="A031 the credential has expired" time="0"></testcase>
-    <testcase classname="generic.A032" name="A032 the credential lives very long" time="0"></testcase>
+    <testcase classname="generic.A032" name="A032 the credential is valid for too long" time="0"></testcase>
     <testcase classname="generic.A033" name="A033 can forge an answer to anybody" time="0"></testcase>
     <testcase classname="generic.A034" name="A034 a grant reaches subjects that servers use among themselves" time="0"></testcase>
     <testcase classname="generic.A035" name="A035 the server refuses the login now, or from some clients" time="0"></testcase>
@@ -54,7 +54,7 @@
     <testcase classname="generic.A040" name="A040 a mapping changes which subject permissions are checked on" time="0"></testcase>
     <testcase classname="generic.A041" name="A041 an account exports too much" time="0"></testcase>
     <testcase classname="generic.A042" name="A042 an account imports what it should not" time="0"></testcase>
-    <testcase classname="generic.A043" name="A043 a user without permissions of its own gets some" time="0"></testcase>
+    <testcase classname="generic.A043" name="A043 default permissions are missing or too wide" time="0"></testcase>
     <testcase classname="generic.A044" name="A044 an account limit is off" time="0"></testcase>
     <testcase classname="generic.A045" name="A045 an auth callout decides who gets in" time="0"></testcase>
     <testcase classname="generic.A046" name="A046 a signing key without a scope can issue any permission" time="0"></testcase>
@@ -71,29 +71,29 @@
     <testcase classname="generic.A057" name="A057 message traces are published on a subject of the account" time="0"></testcase>
     <testcase classname="generic.A058" name="A058 the JWT alone connects" time="0"></testcase>
     <testcase classname="generic.A059" name="A059 anybody can sign with the key" time="0"></testcase>
-    <testcase classname="generic.A060" name="A060 the server asks nobody for credentials" time="0"></testcase>
+    <testcase classname="generic.A060" name="A060 the server requires no credentials" time="0"></testcase>
     <testcase classname="generic.A061" name="A061 connections without credentials are given a user&#39;s powers" time="0"></testcase>
     <testcase classname="generic.A062" name="A062 a plaintext password, or one token for everybody" time="0"></testcase>
     <testcase classname="generic.A063" name="A063 a leaf node or MQTT listener serves an account with limited users" time="0"></testcase>
     <testcase classname="generic.A064" name="A064 a cluster or gateway listener asks for neither credentials nor certificates" time="0"></testcase>
     <testcase classname="generic.A065" name="A065 a mapping in a configuration changes which subject permissions are checked on" time="0"></testcase>
     <testcase classname="generic.A066" name="A066 an account of a configuration exports too much" time="0"></testcase>
-    <testcase classname="generic.A067" name="A067 a user of the system account stands in the data path" time="0"></testcase>
+    <testcase classname="generic.A067" name="A067 the system account is used for application data" time="0"></testcase>
     <testcase classname="generic.A068" name="A068 the server refuses the configuration" time="0"></testcase>
     <testcase classname="generic.A069" name="A069 max_control_line is too small for the credentials" time="0"></testcase>
-    <testcase classname="generic.A070" name="A070 can make the server write where no residual says so" time="0"></testcase>
+    <testcase classname="generic.A070" name="A070 can make the server write into a store, and no residual declares it" time="0"></testcase>
     <testcase classname="generic.A071" name="A071 a residual declares a deputy class that its row does not give" time="0"></testcase>
     <testcase classname="generic.A072" name="A072 can make the server publish stored messages anywhere" time="0"></testcase>
     <testcase classname="generic.A080" name="A080 a waiver has expired" time="0"></testcase>
     <testcase classname="generic.A081" name="A081 a waiver matches no finding" time="0"></testcase>
     <testcase classname="generic.A082" name="A082 an entry of the baseline matches no finding" time="0"></testcase>
-    <testcase classname="generic.A083" name="A083 a waiver reaches more than a year ahead" time="0"></testcase>
+    <testcase classname="generic.A083" name="A083 a waiver expires in more than a year" time="0"></testcase>
     <testcase classname="generic.A090" name="A090 a user has no password" time="0"></testcase>
     <testcase classname="generic.A091" name="A091 connections without a JWT become the default sentinel" time="0"></testcase>
     <testcase classname="generic.A092" name="A092 a leaf node remote joins an account with limited users to another server" time="0"></testcase>
     <testcase classname="generic.A093" name="A093 an auth callout sends logins unencrypted" time="0"></testcase>
     <testcase classname="generic.A094" name="A094 a variable in quotes is itself the password" time="0"></testcase>
-    <testcase classname="generic.A095" name="A095 a secret of the server itself stands in plain text" time="0"></testcase>
+    <testcase classname="generic.A095" name="A095 a secret of the server itself is in plain text" time="0"></testcase>
     <testcase classname="generic.A096" name="A096 variables or files of a configuration are not available here" time="0"></testcase>
     <testcase classname="generic.A097" name="A097 the accounts of an operator were not given" time="0"></testcase>
     <testcase classname="generic.A098" name="A098 no listener serves the connection types of a user" time="0"></testcase>

@@ -11,29 +11,31 @@ import (
 )
 
 var accountChecks = []*Check{{
-	Code: "A043", Severity: Warning, Title: "a user without permissions of its own gets some", Cite: fact("default-permissions"),
+	Code: "A043", Severity: Warning, Title: "default permissions are missing or too wide", Cite: fact("default-permissions"),
 	Account: ofAccountJWT(defaults),
-	Why: "A user without permissions gets the account's defaults, or everything if there are none. Missing defaults are a note without a " +
-		"contract. Under a contract, defaults that grant something are an error.",
+	Why: "A user without permissions gets the account's defaults, or everything if there are none. Without a contract, missing defaults " +
+		"are only a note. Under a contract, defaults that grant something are an error.",
 	Fix:    `set default_permissions to deny [">"] in both directions, and give each user its own`,
 	Limits: "Only account JWTs are checked. Defaults do not protect a user that has any permission of its own, even `resp` alone.",
 }, {
 	Code: "A044", Severity: Note, Title: "an account limit is off", Cite: "jwt/v2 OperatorLimits", Account: ofAccountJWT(limits),
-	Why: "Without a storage limit, one account can fill the server's disk. `leaf: 0` keeps out leaf nodes, and `disallow_bearer` users " +
-		"without a key. An expired account is reported too. JetStream in the system account is an error.",
-	Fix:    "limit storage and leaf nodes and disallow bearer tokens (nsc edit account); push the account anew if it has expired",
-	Limits: "The right numbers depend on the deployment. The server's own limits and listeners are not in the JWT.",
+	Why: "Without a storage limit, one account can fill the server's disk. `leaf: 0` keeps out leaf nodes, and `disallow_bearer` keeps " +
+		"out users that have no private key. An expired account is reported too. JetStream in the system account is an error.",
+	Fix:    "limit storage and leaf nodes and disallow bearer tokens (nsc edit account); push the account again if it has expired",
+	Limits: "The audit cannot tell which limits are right for your broker. The server's own limits and listeners are not in the JWT.",
 }, {
 	Code: "A045", Severity: Warning, Title: "an auth callout decides who gets in", Cite: fact("auth-callout"), Account: ofAccountJWT(callout),
-	Why: "The callout service decides who connects, and with which permissions. Allowing it all accounts (`*`) is an error. With `xkey`, " +
-		"the server does not check who signed an encrypted response; the user JWT inside still needs a key of its account.",
-	Fix:    "name the accounts that it may bind, and guard its users and its curve key like signing keys",
-	Limits: "What the service answers is not known. The users in `auth_users` bypass it, and are judged by their own JWTs.",
+	Why: "The callout service decides who connects, and with which permissions. It is an error if the service may put users into every " +
+		"account (`*`). With `xkey`, the server does not check who signed an encrypted response; the user JWT inside still needs a key " +
+		"of its account.",
+	Fix:    "name the accounts that the callout may put users into, and protect its users and its curve key like signing keys",
+	Limits: "The audit does not see the service's answers. The users in `auth_users` bypass it, and are judged by their own JWTs.",
 }, {
 	Code: "A057", Severity: Warning, Title: "message traces are published on a subject of the account", Cite: "nats-server: message tracing",
 	Account: ofAccountJWT(traces),
-	Why: "A `traceparent` header makes the server publish an event on this subject, with its own rights and with content that the sender " +
-		"partly chooses. A stream may store it. It is an error under a contract, and on subjects of the server, buckets or inboxes.",
+	Why: "A `traceparent` header makes the server publish an event on this subject, with its own rights and with content that the " +
+		"sender partly chooses. A stream may store the event. The finding is an error under a contract, or if the subject belongs to " +
+		"the server, a bucket or an inbox.",
 	Fix:    "send traces to a subject that no stream captures and no other user reads",
 	Limits: "Traces requested by the header `Nats-Trace-Dest` are not reported: the server checks that the sender may publish there.",
 }}
@@ -78,7 +80,7 @@ func defaults(ctx *Context, a *inventory.Account) (hits []Hit) {
 		for g := range a.Defaults.Allows(dir) {
 			if witness, ok := a.Defaults.Reaches(g, ">"); ok && ctx.governs(a) {
 				hits = append(hits, Hit{Severity: Error, Grant: g, Witness: witness,
-					Says: "the contract gives every user its own permissions; the default lets one without any " + dir.Verb()})
+					Says: "default_permissions let a user " + dir.Verb() + " this; under a contract they must deny everything"})
 				break
 			}
 		}

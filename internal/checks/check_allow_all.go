@@ -24,8 +24,9 @@ var allowAllChecks = []*Check{{
 	Brief: "controls every stream and bucket", Set: rawGrants,
 	Why: "The entry covers `>`, `$JS.>`, `$JS.ACK.>`, `$SYS.>` or `$SYS.REQ.>`, several verbs of the JetStream API, or every bucket. So it " +
 		"grants verbs, streams and consumers that were never reviewed, and those that a later server adds.",
-	Fix:    "name the verb, the stream or bucket, and the consumer or key",
-	Limits: "Finer checks, such as A014 to A024, skip the entry. In an account without JetStream only `$SYS` counts, and `>` is left to A001.",
+	Fix: "name the verb, the stream or bucket, and the consumer or key",
+	Limits: "The more specific checks, such as A014 to A024, skip such an entry. In an account without JetStream only `$SYS` is checked, " +
+		"and only A001 reports `>`.",
 }}
 
 func allowAll(s *Set) (hits []Hit) {

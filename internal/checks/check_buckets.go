@@ -10,26 +10,27 @@ import (
 var bucketChecks = []*Check{{
 	Code: "A024", Severity: Warning, Title: "message headers reach beyond the granted subject", Cite: fact("headers"), Power: true,
 	Set: headers,
-	Why: "Permissions do not cover headers. With `Nats-Rollup: all`, the writer of one key empties a bucket as clients create it. Schedules " +
-		"publish on other subjects, others' batches can be joined or aborted, and marker TTLs turn roll-up on and `deny_purge` off.",
+	Why: "Permissions do not cover headers. With `Nats-Rollup: all`, the writer of one key can empty a bucket that has the default " +
+		"settings. Other stream settings have similar effects: a schedule publishes on other subjects, a client can join or abort " +
+		"another client's batch, and marker TTLs turn roll-up on and `deny_purge` off.",
 	Fix: "turn off allow_rollup_hdrs, allow_atomic, allow_batched, allow_msg_counter, allow_msg_schedules and marker TTLs unless they are needed",
-	Limits: "A contract's stream settings are believed; `cotalctl doctor` compares them with the server. Of other stores only `$KV.` and " +
-		"`$O.` are known.",
+	Limits: "The audit trusts the stream settings in a contract; `cotalctl doctor` compares them with the server. Outside a contract it " +
+		"knows only buckets (`$KV.`) and object stores (`$O.`).",
 }, {
 	Code: "A029", Severity: Warning, Title: "hears every write of a bucket or object store",
 	Cite: fact("subscribers-receive-the-writes-of-a-bucket"), Power: true, Set: bucketListeners,
 	Why: "A write is a publish on `$KV.<bucket>.<key>`, so a plain subscription receives every new value without any API grant. A key-value " +
 		"client watches through a consumer and does not need this entry.",
-	Fix:    "subscribe the keys that it may read, or leave the reading to the key-value client",
+	Fix:    "subscribe only to the keys that the user may read, or read through the key-value client",
 	Limits: "An entry for some of the keys passes, although it receives their values.",
 }}
 
 // headerKeys lists the stream settings that let a publisher's headers affect other messages.
 var headerKeys = []struct{ key, power string }{
-	{"allow_rollup_hdrs", "Nats-Rollup purges what other subjects hold"},
+	{"allow_rollup_hdrs", "Nats-Rollup purges the messages of other subjects"},
 	{"allow_msg_schedules", "schedules publish on other subjects, and turn roll-up on"},
-	{"allow_atomic", "an atomic batch of another can be joined or aborted"},
-	{"allow_batched", "a batch of another can be joined or aborted"},
+	{"allow_atomic", "another client's atomic batch can be joined or aborted"},
+	{"allow_batched", "another client's batch can be joined or aborted"},
 	{"allow_msg_counter", "counters of a subject can be moved by any amount"},
 	{"subject_delete_marker_ttl", "marker TTLs turn roll-up on and deny_purge off"},
 }

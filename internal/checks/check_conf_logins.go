@@ -14,31 +14,33 @@ import (
 )
 
 var confLoginChecks = []*Check{{
-	Code: "A060", Severity: Error, Title: "the server asks nobody for credentials", Cite: confFact("open-doors"), Door: true, Server: noLogin,
-	Why: "A server without an operator, a user or a token lets every client into the account `$G` with all permissions. An empty `users` " +
-		"list, an empty token or user name, a password without a user, and accounts without users all count as nothing. The server also " +
-		"does this if the system account is the only account and there is no `authorization` block. With `tls { verify: true }` it " +
+	Code: "A060", Severity: Error, Title: "the server requires no credentials", Cite: confFact("open-doors"), Door: true, Server: noLogin,
+	Why: "A server without an operator, a user or a token lets every client into the account `$G` with all permissions. It does the " +
+		"same with an empty `users` list, an empty token or user name, a password without a user, or accounts without users. It also " +
+		"does so if the system account is the only account and there is no `authorization` block. With `tls { verify: true }` it " +
 		"admits every certificate of the CA in the same way.",
 	Fix:    "configure an operator, or users with permissions of their own",
-	Limits: "A firewall or a proxy in front of the port is not in the file. The command line may add a user that the file does not have.",
+	Limits: "The audit does not see a firewall or proxy in front of the port. The command line may add a user that the file does not have.",
 }, {
 	Code: "A061", Severity: Error, Title: "connections without credentials are given a user's powers", Cite: confFact("open-doors"),
 	Door: true, Server: noAuthUsers,
 	Why: "A client that sends no credentials becomes the `no_auth_user`, so that user's password protects nothing. The `websocket` and " +
 		"`mqtt` blocks have a `no_auth_user` of their own. The finding is a warning if the user has allow lists in both directions.",
-	Fix:    "remove no_auth_user, or name a user that may do next to nothing",
-	Limits: "The check does not decide whether a guest should have its subjects. They are judged like those of any other user.",
+	Fix: "remove no_auth_user, or name a user with minimal permissions",
+	Limits: "The check does not decide which subjects an anonymous client should have. The other checks judge its permissions like those " +
+		"of any user.",
 }, {
 	Code: "A064", Severity: Error, Title: "a cluster or gateway listener asks for neither credentials nor certificates",
 	Cite: confFact("open-doors"), Door: true, Server: openPeers,
-	Why: "Whoever reaches the port joins as a server. A route carries every account, and the permissions of users do not apply to it. " +
-		"An `authorization` block without a user name asks for nothing. With `tls`, servers always require a certificate of each other.",
+	Why: "Anyone who reaches the port can join as a server. A route carries every account, and the permissions of users do not apply to " +
+		"it. An `authorization` block without a user name requires no login. With `tls`, servers always require a certificate of each " +
+		"other.",
 	Fix:    "give the block an authorization of its own, or tls, which then asks for certificates",
-	Limits: "A firewall in front of the port is not in the file. The strength of a certificate is not judged.",
+	Limits: "The audit does not see a firewall in front of the port. The strength of a certificate is not judged.",
 }, {
 	Code: "A090", Severity: Error, Title: "a user has no password", Cite: confFact("open-doors"), Door: true, Server: noPasswords,
-	Why: "The server compares a missing password with the empty one, so the name alone logs in. This holds for users lists and for the " +
-		"user of any listener. It does not hold where a client certificate names the user (`verify_and_map`), an auth callout decides, " +
+	Why: "The server compares a missing password with the empty one, so the name alone logs in. This applies to users lists and to the " +
+		"user of any listener. It does not apply if a client certificate names the user (`verify_and_map`), an auth callout decides, " +
 		"or a trusted proxy is required. The finding is a warning if each port that the user can use requires a client certificate.",
 	Fix:    "give it a password (nats server passwd) or an nkey",
 	Limits: "A variable that is empty only on the server's machine is not seen.",
@@ -49,7 +51,7 @@ var confLoginChecks = []*Check{{
 		"auth callout. In any other account, everybody gets the sentinel's permissions. The finding is a warning if the sentinel has " +
 		"allow lists in both directions, or if the JWT of its account was not given.",
 	Fix:    `use a sentinel of an account with an auth callout, and deny it ">" in both directions`,
-	Limits: "What the callout service admits is not seen.",
+	Limits: "The audit does not see which clients the callout service admits.",
 }}
 
 // noLogin follows the server's configureAuthorization and configureAccounts.
@@ -176,10 +178,12 @@ func calloutDecides(u *inventory.User) bool {
 
 func noPasswords(_ *Context, s *inventory.Server) (hits []Hit) {
 	report := func(name, says string, login inventory.Login, ports ...*inventory.Listener) {
-		h := Hit{Subject: name, At: login.ID.At, Says: says + ": whoever gives the name is in",
+		h := Hit{Subject: name, At: login.ID.At, Says: says + ": the name alone logs in",
+			Was:      says + ": whoever gives the name is in",
 			Headline: "A user name alone is enough to log in."}
 		if !slices.ContainsFunc(ports, func(l *inventory.Listener) bool { return !l.Certificates }) {
-			h.Severity, h.Says, h.Headline = Warning, says+": whoever holds a certificate of the CA and gives the name is in", ""
+			h.Severity, h.Says, h.Headline = Warning, says+": the name and any certificate of the CA log in", ""
+			h.Was = says + ": whoever holds a certificate of the CA and gives the name is in"
 		}
 		hits = append(hits, when(len(ports) > 0, h)...)
 	}

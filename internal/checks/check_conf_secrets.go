@@ -14,33 +14,33 @@ import (
 
 var confSecretChecks = []*Check{{
 	Code: "A062", Severity: Warning, Title: "a plaintext password, or one token for everybody", Cite: confFact("secrets"), Server: plainLogins,
-	Why: "Whoever reads the file, a backup or a repository that holds it can connect with the password. A bcrypt hash starts with `$2a$`, " +
-		"`$2b$`, `$2x$` or `$2y$`; the server takes anything else for the password itself. A password from the environment is not " +
-		"reported. The holders of a token cannot be told apart or revoked one by one, and have every permission in `$G`.",
+	Why: "Anyone who reads the file, or a copy in a backup or repository, can connect with the password. A bcrypt hash starts with " +
+		"`$2a$`, `$2b$`, `$2x$` or `$2y$`; the server treats anything else as the password itself. A password from the environment is " +
+		"not reported. The holders of a token cannot be told apart or revoked one by one, and have every permission in `$G`.",
 	Fix:    "use nkeys or JWTs, or write the password as a bcrypt hash (nats server passwd)",
-	Limits: "A weak password is not seen behind its hash. A095 reports the passwords that servers use with each other.",
+	Limits: "The audit cannot tell whether a hashed password is weak. A095 reports the passwords that servers use with each other.",
 }, {
 	Code: "A093", Severity: Error, Title: "an auth callout sends logins unencrypted", Cite: confFact("secrets"), Server: calloutInClear,
 	Why: "The server publishes the name, password and token of every login on `$SYS.REQ.USER.AUTH` in the callout's account. Without " +
-		"`xkey`, each user of that account who bypasses the callout (`auth_users`, or all if `allowed_accounts` leaves the account out) " +
-		"can read them, and so can an account that imports the subject as a stream. The finding is a " +
-		"warning if there is only one such reader, which is then the service itself.",
+		"`xkey`, every user of that account that bypasses the callout can read them. Those are the `auth_users`, or all users if " +
+		"`allowed_accounts` leaves the account out. An account that imports the subject as a stream can read them too. The finding is " +
+		"a warning if there is only one such reader, which is then the service itself.",
 	Fix:    "set xkey, and give the callout an account of its own with the service as its only user",
-	Limits: "nats-server 2.15.3 denies the subject to the users that the callout admits. A server that does not is not detected.",
+	Limits: "nats-server 2.15.3 denies the subject to the users that the callout admits. The check assumes that other versions do the same.",
 }, {
 	Code: "A094", Severity: Error, Title: "a variable in quotes is itself the password", Cite: confFact("secrets"), Door: true,
 	Server: quotedVariables,
 	Why: "The server expands a variable only if it is the whole value and has no quotes. With `\"$PASSWORD\"`, `\"${PASSWORD}\"` or a " +
-		"variable inside a URL, the secret is that very text, which is easy to guess.",
+		"variable inside a URL, the secret is the literal text, which is easy to guess.",
 	Fix:    "write $NAME without quotes and braces; for a URL, put the whole URL into the variable",
 	Limits: "A template that `envsubst` or a similar tool fills in before the server starts looks the same. Audit the rendered file.",
 }, {
-	Code: "A095", Severity: Warning, Title: "a secret of the server itself stands in plain text", Cite: confFact("secrets"),
+	Code: "A095", Severity: Warning, Title: "a secret of the server itself is in plain text", Cite: confFact("secrets"),
 	Server: plainSecrets,
-	Why: "Whoever reads the password of a route or gateway can join as a server, with access to every account. The password or seed of " +
-		"a leaf node opens its account, and the JetStream key decrypts the stored messages.",
+	Why: "Anyone who reads the password of a route or gateway can join as a server, with access to every account. The password or seed " +
+		"of a leaf node opens its account, and the JetStream key decrypts the stored messages.",
 	Fix:    "take the value, or the whole URL, from the environment ($NAME), or use certificates or a credentials file",
-	Limits: "Who may read the file is not judged. An included file counts as a part of the configuration.",
+	Limits: "The audit does not check the file's permissions. An included file counts as a part of the configuration.",
 }}
 
 var (
@@ -59,7 +59,8 @@ func plainLogins(_ *Context, s *inventory.Server) (hits []Hit) {
 		if u.Login.ID.Name == "token" {
 			hits = append(hits, Hit{At: u.At, Says: "one token for everybody: its holders cannot be told apart, and each may do everything"})
 		} else if inPlainText(u.Login.Secret) {
-			hits = append(hits, Hit{Subject: u.Name, At: u.At, Says: "the password stands in plain text: whoever reads the file connects with it"})
+			hits = append(hits, Hit{Subject: u.Name, At: u.At, Says: "the password is in plain text: anyone who reads the file can log in",
+				Was: "the password stands in plain text: whoever reads the file connects with it"})
 		}
 	}
 	return hits

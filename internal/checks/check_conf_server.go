@@ -17,20 +17,22 @@ import (
 var confServerChecks = []*Check{{
 	Code: "A063", Severity: Error, Title: "a leaf node or MQTT listener serves an account with limited users", Cite: fact("connection-types"),
 	Brief: "may connect as a leaf node or by MQTT", User: leafOrMQTTLogins, Server: leafLogins,
-	Why: "A user of the `leafnodes` block has an account and no permissions, so it publishes and hears everything there (error). A limited " +
-		"user that connects as a leaf node can publish below `_R_`, where replies of services travel between accounts; the rest of its " +
-		"permissions holds. An MQTT session makes the server create and fill streams in the account (both warnings).",
+	Why: "A user of the `leafnodes` block has an account and no permissions, so it can publish and subscribe to everything there. That " +
+		"is an error. Two other cases are warnings. A limited user that connects as a leaf node can publish below `_R_`, which carries " +
+		"the replies of services between accounts; its other permissions still apply. And an MQTT session makes the server create and " +
+		"fill streams in the account.",
 	Fix: "set allowed_connection_types of the user to STANDARD and WEBSOCKET, and bind leaf nodes to an account without limited users",
-	Limits: "A user that may connect only as a leaf node, or only by MQTT, is taken to be meant for that and is not reported. " +
-		"Remotes are the subject of A092. Certificates are not read.",
+	Limits: "A user that may connect only as a leaf node, or only by MQTT, is assumed to be meant for that and is not reported. A092 " +
+		"checks remotes. Certificates are not read.",
 }, {
-	Code: "A067", Severity: Error, Title: "a user of the system account stands in the data path", Cite: "nats-server events.go",
+	Code: "A067", Severity: Error, Title: "the system account is used for application data", Cite: "nats-server events.go",
 	User: systemData, Server: systemJetStream,
-	Why: "The system account hears about every account and commands the server. Data published there reaches no other account, and a " +
-		"program that handles it holds an operator's powers. Without `system_account`, an account named `$SYS` is the system account. " +
-		"`no_system_account` changes neither case.",
-	Fix:    "keep the system account for operations: grant its users $SYS subjects and an inbox, and put programs into another account",
-	Limits: "A system user without permissions is reported as A001. That a person uses one credential for both purposes is not seen.",
+	Why: "The system account receives events from every account and controls the server. Data published there reaches no other account, " +
+		"and a program that handles such data has an operator's powers. Without `system_account`, an account named `$SYS` is the " +
+		"system account. `no_system_account` does not change which account that is.",
+	Fix: "keep the system account for operations: grant its users $SYS subjects and an inbox, and put programs into another account",
+	Limits: "A system user without permissions is reported as A001. The audit cannot tell whether one credential is used for both " +
+		"operations and data.",
 }, {
 	Code: "A069", Severity: Error, Title: "max_control_line is too small for the credentials", Cite: fact("sizes"), Server: shortControlLine,
 	Why: "The server refuses a CONNECT line above the limit, which is 4096 bytes by default. The line holds the JWT, about 261 more " +
@@ -40,25 +42,27 @@ var confServerChecks = []*Check{{
 }, {
 	Code: "A092", Severity: Warning, Title: "a leaf node remote joins an account with limited users to another server",
 	Cite: confFact("open-doors"), Shown: true, Server: leafRemotes,
-	Why: "A remote connects a local account, by default `$G`, with an account of another server. Everybody in that account publishes and " +
-		"subscribes here, and the permissions of the local users do not apply to them.",
+	Why: "A remote connects a local account, by default `$G`, with an account of another server. Every user of the remote account can " +
+		"publish and subscribe in the local one, and the permissions of the local users do not apply to them.",
 	Fix:    "limit the remote with deny_imports and deny_exports, or bind it to an account of its own and export what it needs",
 	Limits: "The other server may limit the connection; its configuration is not compared. With both deny lists set, the finding is a note.",
 }, {
 	Code: "A096", Severity: Note, Title: "variables or files of a configuration are not available here", Cite: confFact("variables-and-files"),
 	Shown: true, Server: unknownValues,
-	Why: "The server takes variables from its environment, and certificates and operator JWTs from its disk. The audit lists those that " +
-		"it lacks and judges the rest. The finding is an error if a variable stands for users, permissions or a whole listener, because " +
-		"they could be anything.",
-	Fix:    "provide them here, or audit the file where the server runs",
-	Limits: "Whether the server has them is not known. While a name or a limit is unknown, A068 reports single wrong values only.",
+	Why: "The server takes variables from its environment, and certificates and operator JWTs from its disk. The audit lists the ones " +
+		"that it cannot find and judges the rest. The finding is an error if a missing variable supplies users, permissions or a whole " +
+		"listener, because they could be anything.",
+	Fix: "provide them here, or audit the file where the server runs",
+	Limits: "The audit cannot tell whether the server has them. While a name or limit is unknown, A068 reports only invalid values, not " +
+		"conflicts between settings.",
 }, {
 	Code: "A097", Severity: Warning, Title: "the accounts of an operator were not given", Cite: confFact("open-doors"),
 	Server: accountsElsewhere,
 	Why: "Under an operator, accounts and users are JWTs that a resolver or the clients hold. The configuration alone says nothing about " +
 		"their permissions, so an audit of it without findings would mean little.",
-	Fix:    "audit the nsc store, or the resolver's directory and the credentials, together with this file",
-	Limits: "One account beside the system account is enough. Whether all accounts and users were given is not known.",
+	Fix: "audit the nsc store, or the resolver's directory and the credentials, together with this file",
+	Limits: "The check passes once the input has one account other than the system account. It cannot tell whether all accounts and users " +
+		"were given.",
 }, {
 	Code: "A098", Severity: Warning, Title: "no listener serves the connection types of a user", Cite: confFact("ignored-settings"),
 	User: unserved,

@@ -18,17 +18,19 @@ var confSettingChecks = []*Check{{
 	Why: "The server does not start with an unknown key, a value of the wrong type, an invalid subject, two users of one name, or " +
 		"settings that contradict each other. After a failed reload it keeps its old configuration, which is not the one that was " +
 		"audited. The finding has the server's reason and the line.",
-	Fix: "correct it and start a server with it; nats-server -t does not run the checks of the start",
-	Limits: "The verdict is that of the nats-server version that is built in, without command-line flags such as `-js` or `--routes`. " +
-		"Certificates, free ports, memory and disk space are not checked. Contradictions are reported once every single value is right.",
+	Fix: "correct it and start a server with it; nats-server -t skips the startup checks",
+	Limits: "The audit uses the nats-server version that is built into cotalctl, without command-line flags such as `-js` or `--routes`. " +
+		"Certificates, free ports, memory and disk space are not checked. Conflicts between settings are reported only after all " +
+		"invalid values are fixed.",
 }, {
 	Code: "A099", Severity: Warning, Title: "the server ignores a setting, or reads it at random", Cite: confFact("ignored-settings"),
 	Server: func(_ *Context, s *inventory.Server) []Hit {
 		return slices.Concat(repeatedKeys(s), ineffectivePermissions(s), ineffectiveSettings(s))
 	},
-	Why: "The server starts, but does not do what the file seems to say. Of two spellings of one key (`pub` and `publish`) it takes " +
-		"either, and it ignores `System_Account`; both are errors. Of two equal keys it keeps the last. Some settings have no effect " +
-		"beside others, such as `permissions` beside a single user or token.",
+	Why: "The server starts, but does not do what the file seems to say. If a key appears in two spellings (`pub` and `publish`), the " +
+		"server picks one at random. It ignores `System_Account`, which must be in lower case. These two cases are errors. If the same " +
+		"key appears twice, the server keeps the last. Some settings have no effect next to others, such as `permissions` next to a " +
+		"single user or token.",
 	Fix:    "keep one of the settings, or remove the one that has no effect",
 	Limits: "A repeated key is found only if it starts a line and is about logins, permissions or `tls`.",
 }}

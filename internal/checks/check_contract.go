@@ -23,15 +23,15 @@ var contractChecks = []*Check{{
 	Code: NotAsCompiled, Severity: Error, Title: "the credential differs from what its profile compiles to",
 	Cite: page("audit-contracts#rows"), Brief: "differs from its profile", FilesOnly: true, Set: notAsCompiled,
 	User: ofJWT(looserLimits),
-	Why: "The credential has an allow entry that no row of its profile gives, or lacks a deny of the profile that would withhold something. " +
-		"It may also have a wider `max_payload` or `source_networks`. " +
-		"It was edited by hand, tampered with, or minted under an earlier contract.",
-	Fix:    "mint the credential anew from its contract; if it was tampered with, revoke it and rotate the signing key",
-	Limits: "A parameter that is not in the tags may have any value, so another channel passes. The contract's invariants still apply.",
+	Why: "The credential has an allow entry that no row of its profile gives, lacks a deny that the profile needs, or has a wider " +
+		"`max_payload` or `source_networks`. It was edited by hand, tampered with, or minted under an earlier contract.",
+	Fix: "mint the credential again from its contract; if it was tampered with, revoke it and rotate the signing key",
+	Limits: "A parameter that is not in the tags may have any value, so an entry for a different channel, for example, is not reported. " +
+		"The contract's invariants still apply.",
 }, {
 	Code: Residual, Severity: Note, Title: "a risk that the contract accepts", Cite: page("audit-contracts#accepted-risks"), Set: residuals,
-	Why: "The contract says that holders of a row can still do this, and operators should know. It is reported once per profile and row, " +
-		"and is a warning in the topologies that the residual lists in `warn:`.",
+	Why: "A residual of the contract describes a risk that remains for the holders of a row. The audit shows it to operators once per " +
+		"profile and row. It is a warning in the topologies that the residual lists in `warn:`.",
 	Limits: "A residual belongs to a row, so its text may state a condition that this user does not meet. Compare it with the entry in the finding.",
 }}
 
@@ -66,8 +66,10 @@ func looserLimits(ctx *Context, u *inventory.User) []Hit {
 	elsewhere := len(u.Limits.Src) == 0 ||
 		slices.ContainsFunc(u.Limits.Src, func(block string) bool { return !slices.Contains(p.SourceNetworks, block) })
 	return slices.Concat(
-		when(p.MaxPayload > 0 && larger, Hit{Says: "is not held to the max_payload of profile " + p.Name}),
-		when(len(p.SourceNetworks) > 0 && elsewhere, Hit{Says: "is not held to the source_networks of profile " + p.Name}))
+		when(p.MaxPayload > 0 && larger, Hit{Says: "exceeds the max_payload of profile " + p.Name,
+			Was: "is not held to the max_payload of profile " + p.Name}),
+		when(len(p.SourceNetworks) > 0 && elsewhere, Hit{Says: "may connect from outside the source_networks of profile " + p.Name,
+			Was: "is not held to the source_networks of profile " + p.Name}))
 }
 
 // withoutRow lists the allow entries that no row gives.

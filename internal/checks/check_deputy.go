@@ -14,26 +14,29 @@ import (
 )
 
 var deputyChecks = []*Check{{
-	Code: "A070", Severity: Error, Title: "can make the server write where no residual says so", Cite: fact("redirected-replies"),
+	Code: "A070", Severity: Error, Title: "can make the server write into a store, and no residual declares it", Cite: fact("redirected-replies"),
 	Brief: "can make the server write into the contract's stores", Set: undeclaredWrites,
-	Why: "Permissions do not cover the reply subject, and the server publishes its answer there with its own rights. So any API request, " +
-		"pull or publish into a stream can write into another store. The contract must declare this at each row that allows it.",
+	Why: "Permissions do not cover the reply subject, and the server publishes its answer there with its own rights. So any API " +
+		"request, pull or publish into a stream can write into another store. Each row that allows this needs a residual that declares " +
+		"it.",
 	Fix:    "give the row a residual that declares the class (deputy:), remove the entry, or move the stores to an account without this user",
 	Limits: "Streams outside the contract, and services that answer to any reply subject, are not seen. A JWT's account is inferred from its entries.",
 }, {
 	Code: "A071", Severity: Warning, Title: "a residual declares a deputy class that its row does not give", Cite: fact("redirected-replies"),
 	Samples: staleClasses,
-	Why: "The contract lists a risk that does not exist, which misleads its readers. Often the row was narrowed, or its stream became " +
+	Why: "The contract lists a risk that does not exist. That misleads its readers. Often the row was narrowed, or its stream became " +
 		"`no_ack` or lost `allow_direct`, and the residual stayed.",
-	Fix:    "take the residual off the row, or the class off the residual",
-	Limits: "Only rows that a sample reaches in the audited topology count. An entry of several rows counts for each, which can hide a stale class.",
+	Fix: "take the residual off the row, or the class off the residual",
+	Limits: "The check covers only rows that produce an entry for some sample in the audited topology. If several rows produce one entry, " +
+		"its classes count for all of them, which can hide a stale class.",
 }, {
 	Code: "A072", Severity: Warning, Title: "can make the server publish stored messages anywhere", Cite: fact("redirected-replies"),
 	Brief: "can copy stored messages anywhere", Set: redirects,
 	Why: "Direct gets, snapshots and push consumers send stored messages to a subject that the requester chooses, and a stream can be " +
 		"configured to republish and source. Permissions restrict none of this. For users of a contract, A070 names the stores instead.",
-	Fix:    "read through a trusted service, or keep what this user must not write in another account",
-	Limits: "Pulls pass, since their messages keep their subject. So do other API replies and acknowledgements, which can be redirected too.",
+	Fix: "read through a trusted service, or move the data that this user must not write to another account",
+	Limits: "Pulls are not reported, because their messages keep their subject. Other API replies and acknowledgements are not reported " +
+		"either, although they can be redirected too.",
 }}
 
 // undeclaredWrites reports deputy powers that no residual declares. A sample is reported once per row. A credential is reported only if it

@@ -26,19 +26,22 @@ var sharingChecks = []*Check{{
 	Account: ofAccountJWT(jwtExports),
 	Why: "Every account of the operator can import a public export, and then receive the stream or publish to the service under any " +
 		"sender's name. A private export is reported if it covers subjects such as `$JS.API.>`, or if the contract has no share row for it.",
-	Fix:    "require activation tokens; under a contract, export only what its share rows name",
-	Limits: "A holder of the account's signing key can activate any importer. `account_token_position` is taken to confine each importer (a note).",
+	Fix: "require activation tokens; under a contract, export only what its share rows name",
+	Limits: "A holder of the account's signing key can activate any importer. An export with `account_token_position` is assumed to " +
+		"confine each importer, and is only a note.",
 }, {
 	Code: "A042", Severity: Error, Title: "an account imports what it should not", Cite: fact("mappings-and-exports"), Account: imports,
 	Why: "A stream import lets another account publish here, even into a bucket. A service import sends requests there, and can rename " +
 		"them: with `$JS.API.>` imported as `far.>`, a grant of `far.>` can delete the other account's streams.",
-	Fix:    "import onto subjects that no store and no inbox uses; under a contract, only what its share rows name",
-	Limits: "Whether a stream captures the local subject is not known. The signer of a token is checked only if the exporter is given.",
+	Fix: "import onto subjects that no store and no inbox uses; under a contract, only what its share rows name",
+	Limits: "The audit cannot tell whether a stream captures the local subject. The signer of a token is checked only if the exporter is " +
+		"given.",
 }, {
 	Code: "A065", Severity: Warning, Title: "a mapping in a configuration changes which subject permissions are checked on",
 	Cite: fact("publish-permissions-apply-after-a-mapping"), Account: confMappings,
-	Why: "The server checks a publish against the destination of a mapping. A grant of the destination admits every source, and a grant of " +
-		"the source alone admits nothing. It is an error under a contract, and onto subjects of the server, buckets or inboxes.",
+	Why: "The server checks a publish against the destination of a mapping. A grant of the destination admits every source, and a grant " +
+		"of the source alone admits nothing. The finding is an error under a contract, or if the destination belongs to the server, a " +
+		"bucket or an inbox.",
 	Fix:    "write grants and denies for the destination of the mapping",
 	Limits: "Weights and clusters are ignored. Denies that a mapping bypasses, and mappings of JWTs in `resolver_preload`, are A040.",
 }, {
@@ -47,7 +50,7 @@ var sharingChecks = []*Check{{
 	Why: "Any account may import an export that lists no accounts, and the permissions of the exporter's users do not apply to it. An " +
 		"export with a list is reported if it covers subjects such as `$JS.API.>`, or if the contract has no share row for it.",
 	Fix:    "list the accounts that may import it; an empty list admits all",
-	Limits: "What a listed account does with the export, and which data a stream shows, is not judged. Imports are A042.",
+	Limits: "The check does not judge what a listed account does with the export, or which data the export carries. A042 checks imports.",
 }}
 
 // about returns a hit on a subject that is not a permission entry.
@@ -252,7 +255,7 @@ func (ctx *Context) importRisk(a *inventory.Account, in inventory.Import) (sever
 		if in.JWT != nil && ctx.Estate.AccountByKey[in.From] == nil {
 			says += "; that account was not given, so what it exports is not known"
 		}
-		return severity, "a grant on this subject is one on " + string(in.Subject) + " of the account " + in.From + ": it " + says
+		return severity, "a grant on this subject reaches " + string(in.Subject) + " of the account " + in.From + ": it " + says
 	case in.JWT != nil && in.JWT.Share:
 		return Note, "shares details of its connections with the account " + in.From
 	}

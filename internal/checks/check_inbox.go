@@ -12,22 +12,26 @@ import (
 var inboxChecks = []*Check{{
 	Code: "A002", Severity: Error, Title: "can read the answers that others get", Cite: fact("an-inbox-is-an-ordinary-subject"),
 	Brief: "reads the answers that others get", Set: foreignInboxes,
-	Why: "Replies carry data and nonces. A user can read the replies to others if it may subscribe to `_INBOX.>`, to another user's prefix, " +
-		"or to a wildcard that reaches them, such as `*.x.>`. An inbox that profiles share by their `inbox:` is a warning.",
-	Fix:    "give each connection an inbox prefix of its own, _INBOX_<nonce>.>, and connect with it",
-	Limits: "Two credentials with the same nonce are each judged alone. Only prefixes that begin with `_INBOX` are known as inboxes.",
+	Why: "Replies carry data and nonces. A user can read the replies to others if it may subscribe to `_INBOX.>`, to another user's " +
+		"prefix, or to a wildcard that reaches them, such as `*.x.>`. If profiles share an inbox through their `inbox:` key, the " +
+		"finding is only a warning.",
+	Fix: "give each connection an inbox prefix of its own, _INBOX_<nonce>.>, and connect with it",
+	Limits: "Each credential is judged alone, so two with the same nonce are not reported. Only prefixes that begin with `_INBOX` are " +
+		"known as inboxes.",
 }, {
 	Code: "A010", Severity: Warning, Title: "allow_responses widens publish", Cite: fact("responses"), Brief: "may answer past its denies",
 	Under: AllowAll, FilesOnly: true, Set: responses,
-	Why:    "The user may publish to the reply subject of each request that it receives, even if that is denied. The requester chooses it.",
-	Fix:    "grant the reply subjects by name instead",
-	Limits: "Who may send it requests is not checked. Restrict that if the service has unknown clients and cannot list their inboxes.",
+	Why: "The user may publish to the reply subject of each request that it receives, even if that subject is denied. The requester " +
+		"chooses the subject.",
+	Fix: "grant the reply subjects by name instead",
+	Limits: "The check does not look at which users may send requests to this one. If a service cannot list the inboxes of its clients, " +
+		"restrict who may call it.",
 }, {
 	Code: "A033", Severity: Warning, Title: "can forge an answer to anybody", Cite: fact("an-inbox-is-an-ordinary-subject"), Set: anyInbox,
 	Why: "This common grant for responders lets the user publish to every inbox with the default prefix, whether it was asked or not. It " +
 		"can forge the answer of another service, or of JetStream.",
 	Fix:    "give its requesters inbox prefixes of their own, and grant only those",
-	Limits: "Whether the user can learn the random inbox subject is not checked. Every receiver of a request learns it.",
+	Limits: "The check assumes that the user can learn the random inbox subject, as every receiver of a request does.",
 }}
 
 const (

@@ -12,46 +12,52 @@ import (
 var jetStreamChecks = []*Check{{
 	Code: "A014", Severity: Error, Title: "can create a consumer with any filter",
 	Cite: fact("a-create-grant-without-a-filter-covers-the-whole-stream"), Power: true, Set: anyFilter,
-	Why: "The server enforces a filter only if it is in the subject of the create request. Otherwise the body chooses any filters, and the " +
-		"user can read the whole stream. Denying one filter does not help: a wider one includes it.",
-	Fix:    "grant CONSUMER.CREATE.<stream>.<consumer>.<filter> with a literal name and a filter that covers only what it may read",
-	Limits: "A named filter passes even if it covers all subjects of the stream. The body still chooses `deliver_subject` and durability.",
+	Why: "The server enforces a filter only if it is in the subject of the create request. Otherwise the request body can set any " +
+		"filters, and the user can read the whole stream. Denying one filter does not help: a wider one includes it.",
+	Fix: "grant CONSUMER.CREATE.<stream>.<consumer>.<filter> with a literal name and a filter that covers only what it may read",
+	Limits: "A named filter passes even if it covers all subjects of the stream. The request body can still set `deliver_subject` and make " +
+		"the consumer durable.",
 }, {
 	Code: "A015", Severity: Error, Title: "can create a durable by the old request, which has no filter",
 	Cite: fact("a-create-grant-without-a-filter-covers-the-whole-stream"), Power: true, Set: oldDurables,
-	Why:    "`CONSUMER.DURABLE.CREATE` has no filter in its subject, so the body chooses any. The consumer outlives the credential.",
+	Why: "`CONSUMER.DURABLE.CREATE` has no filter in its subject, so the request body can set any filter. The consumer outlives the " +
+		"credential.",
 	Fix:    "grant the extended create, CONSUMER.CREATE.<stream>.<consumer>.<filter>; clients of 2.9 and later use it",
 	Limits: "Client libraries from before nats-server 2.9 need this request and are reported too. Upgrade them, or give them their own stream.",
 }, {
 	Code: "A016", Severity: Error, Title: "can act on the consumers of others", Cite: fact("j4"), Power: true, Set: foreignConsumers,
-	Why: "Consumers have no owner. A create request for an existing name changes that consumer, and pull, acknowledge, delete, pause, reset " +
-		"and unpin act on it too. With a wildcard as the consumer or stream, a user can stop, drain or redirect the work of others.",
+	Why: "Consumers have no owner. A create request for an existing name changes that consumer, and any user with a matching grant can " +
+		"pull from it, acknowledge, delete, pause, reset or unpin it. With a wildcard as the consumer or stream, a user can stop, " +
+		"drain or redirect the work of others.",
 	Fix:    "write out the names of the stream and of a consumer that only this user has",
 	Limits: "Each credential is judged alone, so two users with the same literal consumer name pass.",
 }, {
 	Code: "A017", Severity: Error, Title: "can read a whole stream", Cite: fact("a-get-grant-without-a-subject-covers-the-whole-stream"),
 	Power: true, Set: wholeStreams,
-	Why: "The body of the request selects the message, or the key is a wildcard that matches all. `STREAM.MSG.GET` has no form with a " +
-		"subject. Denying one key does not help: a request with a wildcard returns it anyway.",
-	Fix:    "name the keys or subjects in the DIRECT.GET or the filter; if it may read all, accept it with --write-baseline",
-	Limits: "A key other than `>` or a whole bucket passes even if it covers the stream. So does a bucket's consumer that a contract row gives.",
+	Why: "The grant lets the user read any message: either the request body selects it, or the key in the subject is a wildcard. " +
+		"`STREAM.MSG.GET` always selects by the body. Denying one key does not help: a request with a wildcard returns it anyway.",
+	Fix: "name the keys or subjects in the DIRECT.GET or the filter; if it may read all, accept it with --write-baseline",
+	Limits: "Only the key `>` and whole buckets are reported, even if another key also covers the stream. A consumer on a bucket is not " +
+		"reported if a row of the contract gives it.",
 }, {
 	Code: "A018", Severity: Warning, Title: "can read metadata of streams or consumers", Cite: fact("stream-info-lists-every-subject"),
 	Power: true, Set: metadata,
-	Why: "`STREAM.INFO` lists the stored subjects, which often name tenants and users. Consumer lists show filters, and stream lists the " +
-		"whole account. A subscription below `$JS.API` is an error: it receives the requests of others, with their inboxes.",
+	Why: "`STREAM.INFO` lists the stored subjects, which often name tenants and users. A list of consumers shows their filters, and a " +
+		"list of streams shows all streams of the account. A subscription below `$JS.API` is an error: it receives the requests of " +
+		"others, with their inboxes.",
 	Fix:    "remove it, unless it is STREAM.INFO of a bucket that the client opens: then keep secrets out of key names",
-	Limits: "Whether the names are confidential is not known.",
+	Limits: "The audit cannot tell whether the names are confidential.",
 }, {
 	Code: "A019", Severity: Warning, Title: "can pull messages by acknowledging", Cite: fact("j4c"), Power: true, Set: pullingAcks,
 	Why: "An acknowledgement with the payload `+NXT` has the next messages sent to its reply subject. So the user can pull although " +
-		"`CONSUMER.MSG.NEXT` is denied or not granted. This holds for both forms of the acknowledgement subject.",
+		"`CONSUMER.MSG.NEXT` is denied or not granted. This works with both forms of the acknowledgement subject.",
 	Fix:    "grant MSG.NEXT too if the user may pull, else drop the acknowledgement grant; a push consumer refuses the pull anyway",
 	Limits: "The user of a push consumer is reported too: permissions do not show the kind of a consumer.",
 }, {
 	Code: "A020", Severity: Error, Title: "a grant names an unknown verb of the JetStream API", Cite: "nats-server 2.15.3 jetstream_api.go",
 	Power: true, Set: unknownVerbs,
-	Why:    "The server has no such request. The entry grants nothing today, and an unreviewed power if a later server adds the verb.",
+	Why: "The server has no such request. The entry grants nothing today. If a later server adds the verb, the user gets it without any " +
+		"review.",
 	Fix:    "correct the verb: a later server may give it a meaning",
 	Limits: "The verbs are those of nats-server 2.15. A known verb with the wrong number of tokens is A036.",
 }, {
@@ -59,15 +65,16 @@ var jetStreamChecks = []*Check{{
 	Set: management,
 	Why: "A user who creates, updates or restores a stream can make it capture any subject, source any stream and republish anywhere. Purge " +
 		"and delete destroy data, leader and peer requests move it, and pause, reset and unpin disturb a consumer.",
-	Fix:    "leave it to a provisioning credential that lives for minutes",
+	Fix:    "grant this only to a provisioning credential that expires within minutes",
 	Limits: "Creating and deleting consumers is not reported here, since clients do that with their own. See A016.",
 }, {
 	Code: "A028", Severity: Warning, Title: "can read every JetStream request of the account", Cite: "nats-server 2.15.3 JSAuditAdvisory",
 	Power: true, Set: advisories,
 	Why: "The server reports JetStream API requests on `$JS.EVENT.ADVISORY.API`: who asked, from where, the body and the answer. That " +
 		"includes the configurations and filters of streams and consumers.",
-	Fix:    "name the advisories that are needed, such as $JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.<stream>.<consumer>",
-	Limits: "Other advisories, which show names and times, pass. So does a publish grant, with which a user can forge advisories.",
+	Fix: "name the advisories that are needed, such as $JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.<stream>.<consumer>",
+	Limits: "Other advisories, which show only names and times, are not reported. Neither is a publish grant, although a user can forge " +
+		"advisories with it.",
 }}
 
 func anyFilter(s *Set) []Hit {
@@ -132,7 +139,7 @@ func bucketConsumers(s *Set) (hits []Hit) {
 		args := strings.SplitN(string(r.Pattern[len(r.root+r.verb)+1:]), ".", 3) // stream, consumer, filter
 		if len(args) == 3 && subject.Covers(subject.Pattern(args[2]), keysOf(args[0])) && bucketStream(subject.Pattern(args[2])) == args[0] {
 			if witness, ok := s.Reaches(r.Grant, r.Pattern); ok {
-				hits = append(hits, Hit{Grant: r.Grant, Witness: endInFullWildcard(witness), Says: "can create a consumer of all that the bucket holds"})
+				hits = append(hits, Hit{Grant: r.Grant, Witness: endInFullWildcard(witness), Says: "can create a consumer that reads the whole bucket"})
 			}
 		}
 	}
@@ -155,7 +162,7 @@ func (s *Set) bypassedDenies(verb string, names int) (hits []Hit) {
 			i := slices.IndexFunc(denies, func(deny subject.Pattern) bool { return subject.Overlaps(deny, subject.Pattern(text)) })
 			if i >= 0 && s.CanPublish(text).Allowed {
 				hits = append(hits, Hit{Grant: r.Grant, Witness: text,
-					Says: fmt.Sprintf("the deny %s does not hold: the API reads the wildcards of this request, and gives what is denied too", denies[i])})
+					Says: fmt.Sprintf("the deny %s is bypassed: the API expands the wildcards of this request and returns the denied messages too", denies[i])})
 				break
 			}
 		}

@@ -31,15 +31,15 @@ var scopedChecks = []*Check{{
 }, {
 	Code: "A049", Severity: Error, Title: "a tag or name puts wildcards or tokens into a template",
 	Cite: fact("tags-and-names-can-contain-wildcards"), User: ofScoped(injected),
-	Why: "The server inserts tags and names as they are, and the holder of the scoped key chooses them. A wildcard or template in a value " +
-		"widens the entry. Dots shift the tokens that follow, which is a warning.",
+	Why: "The server inserts tags and names into a template without escaping, and the holder of the scoped key chooses them. A wildcard " +
+		"or template in a value widens the entry. A dot in a value shifts the tokens that follow, and is only a warning.",
 	Fix:    "revoke the user, and check tag values wherever users of the key are issued",
 	Limits: "Another tenant's name is a valid value, and passes. The other checks judge the user with the values inserted.",
 }, {
 	Code: "A050", Severity: Warning, Title: "tags with several values multiply in a template",
 	Cite: fact("a-template-expands-once-for-each-tag-value"), User: ofScoped(multiplied),
-	Why: "Two tags with several values in one entry grant every combination, although often only some pairs are meant. Above 4,096 subjects " +
-		"in a list the server refuses the user, which is an error.",
+	Why: "Two tags with several values in one entry grant every combination, although often only some pairs are meant. If a list " +
+		"expands to more than 4,096 subjects, the server refuses the user, and the finding is an error.",
 	Fix:    "use at most one tag with several values in an entry",
 	Limits: "The same template function twice in one entry does not multiply, and is not reported.",
 }, {
@@ -117,7 +117,8 @@ func lostEntries(u *inventory.User, rules map[string]*compile.TagRule) []Hit {
 		case d.Tag != "":
 			hits = append(hits, Hit{Severity: Warning, Says: fmt.Sprintf("the user lacks the tag %q: the entry is dropped: %s", d.Tag, d.Entry)})
 		case len(strings.Fields(d.Entry)) < 2: // badTemplates reports a queue entry once for all users
-			hits = append(hits, Hit{Severity: Warning, Says: "becomes no subject for this user: the entry is dropped: " + d.Entry})
+			hits = append(hits, Hit{Severity: Warning, Says: "an entry expands to an invalid subject for this user and is dropped: " + d.Entry,
+				Was: "becomes no subject for this user: the entry is dropped: " + d.Entry})
 		}
 	}
 	return hits

@@ -15,10 +15,12 @@ var signerChecks = []*Check{{
 	Code: "A052", Severity: Error, Title: "signed by a key that the account or operator does not have",
 	Cite: "nats-server: a user's issuer is its account or one of its signing keys", User: ofJWT(userSigner),
 	Account: ofAccountJWT(accountSigner),
-	Why: "A signature proves only which key signed. The account lists the keys that may sign its users, and the operator those that may " +
-		"sign accounts: with strict signing key usage, not its own. A JWT in the wrong folder of an nsc store is reported too.",
-	Fix:    "find out who issued it; issue it anew with a key that the account or operator names",
-	Limits: "A listed key may still be stolen. Of several JWTs of one account the newest counts; a server may hold another.",
+	Why: "A signature proves only which key signed. The account lists the keys that may sign its users, and the operator lists the keys " +
+		"that may sign accounts. With strict signing key usage, the operator's own key may not. A JWT in the wrong folder of an nsc " +
+		"store is reported too.",
+	Fix: "find out who issued it; issue it again with a key that the account or operator names",
+	Limits: "A listed key may still be stolen. If the input has several JWTs of one account, the audit uses the newest; a server may have " +
+		"an older one.",
 }, {
 	Code: "A053", Severity: Note, Title: "the signer's JWT was not given", Cite: page("audit#what-is-read"), Estate: missingSigners,
 	Why: "Without the signer's JWT, the audit cannot tell whether the key is trusted, and does not see the account's mappings, defaults and " +
@@ -42,7 +44,7 @@ var signerChecks = []*Check{{
 	}),
 	Why: "The account key and the signing key of the fixtures are derived from published labels, so that every machine builds the same " +
 		"bytes. Anybody can derive them, and issue users of an account that trusts one.",
-	Fix:    "remove the key from the account, issue its users anew, and keep fixtures out of every space",
+	Fix:    "remove the key from the account, issue its users again, and keep fixtures out of every space",
 	Limits: "Only these two keys are known. A key derived from other public text looks like any other.",
 }}
 
@@ -124,7 +126,7 @@ func operatorKeys(ctx *Context, o *inventory.Operator) []Hit {
 		when(c.Issuer != c.Subject && !byKey, Hit{Severity: Error, Says: "is signed by " + c.Issuer + ", not by itself"}),
 		when(strict && !hasKeys, Hit{Says: "signing keys are required, and there is none: no account can be signed"}),
 		when(!strict && hasKeys, Hit{Says: "has signing keys, but its own key can still sign accounts",
-			Fix: "issue accounts and users anew with signing keys, then: nsc edit operator --require-signing-keys",
+			Fix: "issue accounts and users again with signing keys, then: nsc edit operator --require-signing-keys",
 			Was: "it has signing keys, and accounts signed by its own key are taken too: strict signing key usage is off"}),
 		when(!strict && !hasKeys, Hit{Severity: Note, Says: "its own key signs the accounts, so it cannot be kept offline" + asProvisioned(o.Provisioned),
 			Was: "accounts are signed by its own key, which then is in use wherever they are" + asProvisioned(o.Provisioned)}),

@@ -25,15 +25,16 @@ var systemChecks = []*Check{{
 	Set: mqttSubjects,
 	Why: "The server keeps MQTT sessions, retained messages and messages of QoS 1 and 2 in streams below `$MQTT.`. A grant there writes or " +
 		"receives them for every topic, whatever the user's grants on the topics are.",
-	Fix:    "remove it: MQTT clients need the subjects of their topics, and the server does the rest",
-	Limits: "Whether the account has MQTT clients is not known. Reads of these streams through `$JS.API` are left to A017 and others.",
+	Fix: "remove it: MQTT clients need the subjects of their topics, and the server does the rest",
+	Limits: "The audit cannot tell whether the account has MQTT clients. A017 and other checks report reads of these streams through " +
+		"`$JS.API`.",
 }, {
 	Code: "A034", Severity: Error, Title: "a grant reaches subjects that servers use among themselves",
 	Cite: page("adr/0030-subjects-of-servers"), Brief: "reaches the servers' own subjects", Power: true, Set: serverSubjects,
 	Why: "Servers send their own traffic over subjects of an account, and ordinary permissions apply to them. A grant there can read or " +
 		"forge answers to other accounts, or read streams while they are replicated, mirrored or restored.",
 	Fix:    "remove it, or replace the wildcard by the application's own subjects: no client needs these",
-	Limits: "Whether the account has exported services, replicated streams or gateways is not considered.",
+	Limits: "The check reports the grant even if the account has no exported services, replicated streams or gateways.",
 }}
 
 func systemGrants(s *Set) (hits []Hit) {
@@ -51,7 +52,7 @@ func systemGrants(s *Set) (hits []Hit) {
 		if g.Dir == subject.Sub {
 			hits = append(hits, s.reaching([]subject.Grant{g}, target{g.Dir, "$SYS.>", "hears subjects of the servers" + doubt})...)
 		} else if witness, ok := s.Reaches(g, "$SYS.REQ.>", "$SYS.REQ.USER.INFO"); ok {
-			hits = append(hits, Hit{Grant: g, Witness: witness, Says: "asks the servers about more than this user" + doubt})
+			hits = append(hits, Hit{Grant: g, Witness: witness, Says: "can send $SYS requests other than USER.INFO" + doubt})
 		} else if witness, ok := s.Reaches(g, "$SYS.>", "$SYS.REQ.USER.INFO"); ok {
 			hits = append(hits, Hit{Grant: g, Witness: witness, Says: "can imitate the servers' events in this account" + doubt})
 		}

@@ -22,7 +22,7 @@ var unjudgedChecks = []*Check{{
 	Why: "The audit lacks something that it needs, and silence would look like a pass. Examples are an unknown profile, a tag with two " +
 		"values, a set of another contract or topology, and the users of an auth callout. No waiver or baseline covers this finding.",
 	Fix:    "give what is missing: the tags that minting writes, the contract, or the account's JWT",
-	Limits: "Tags are believed: they are whatever the signer of the JWT wrote.",
+	Limits: "The audit cannot verify tags: the signer of a JWT can write any.",
 }, {
 	Code: "A055", Severity: Note, Title: "a JWT has a field that is not known", Cite: "jwt/v2 drops unknown fields",
 	User:     func(_ *Context, u *inventory.User) []Hit { return unknownFields(u.Origin) },
@@ -63,7 +63,7 @@ func notCompared(s *Set) []Hit {
 func unjudgedUser(ctx *Context, u *inventory.User) (hits []Hit) {
 	if u.May != nil && u.May.Unknown {
 		return []Hit{{Severity: Error,
-			Says: "what it may do is not known: that stands in the JWT of its account " + u.AccountKey(),
+			Says: "its permissions are not known: they are in the JWT of its account " + u.AccountKey(),
 			Was: "what it may do is not known: it stands in a signing key of its account " + u.AccountKey() +
 				" if that key is scoped, and is everything if it is not, and the account was not given",
 			Fix: "add the account's JWT (cotalctl audit user.creds account.jwt), audit the whole nsc store, or name the space directory with --dir D"}}
@@ -127,7 +127,8 @@ func untagged(ctx *Context) []Hit {
 }
 
 func unknownFields(o inventory.Origin) []Hit {
-	return when(len(o.UnknownFields) > 0, Hit{Says: "not known, and left out of this judgement: " + strings.Join(o.UnknownFields, ", ")})
+	return when(len(o.UnknownFields) > 0, Hit{Says: "has unknown fields, which the audit ignores: " + strings.Join(o.UnknownFields, ", "),
+		Was: "not known, and left out of this judgement: " + strings.Join(o.UnknownFields, ", ")})
 }
 
 func otherJWTs(ctx *Context) (hits []Hit) {

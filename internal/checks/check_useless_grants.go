@@ -12,8 +12,9 @@ import (
 var uselessGrantChecks = []*Check{{
 	Code: "A025", Severity: Warning, Title: "a grant is wholly denied, or its answers cannot be heard", Cite: fact("a-request-needs-an-inbox"),
 	Set: uselessGrants, Samples: policyWarnings,
-	Why: "A deny wins over an allow, so a wholly denied entry grants nothing. A user that may send JetStream or system requests and has no " +
-		"inbox gets no answers: that is a mistake, or it sends them elsewhere (A072). In a policy it marks a line that cannot work as written.",
+	Why: "A deny wins over an allow, so a wholly denied entry grants nothing. A user that may send JetStream or system requests but has " +
+		"no inbox gets no answers. Either that is a mistake, or the user sends the answers elsewhere (A072). In a policy, this check " +
+		"also reports any line that cannot work as written.",
 	Fix:    "grant an inbox, _INBOX_<nonce>.>, that no deny withholds, or remove the entry",
 	Limits: "Inboxes are guessed from their names. Requests to the application's own services are recognised only in a policy.",
 }, {
@@ -28,8 +29,9 @@ var uselessGrantChecks = []*Check{{
 	Set: misspelt,
 	Why: "The server accepts the entry, but what clients send does not match it. As an allow it makes calls time out; as a deny it protects " +
 		"nothing.",
-	Fix:    "correct the entry, or remove it",
-	Limits: "Only known mistakes are found, and none in entries that a contract gives. The server's domain is known only from its configuration.",
+	Fix: "correct the entry, or remove it",
+	Limits: "The check finds only common mistakes, and skips entries that a contract gives. The server's domain is known only from its " +
+		"configuration.",
 }, {
 	Code: "A037", Severity: Warning, Title: "js_ack_fc_v2 moves acknowledgements out of their grant",
 	Cite: fact("acknowledgement-subjects-have-two-forms"), Set: shortAcks,
@@ -42,7 +44,7 @@ var uselessGrantChecks = []*Check{{
 	Cite: fact("jetstream-grants-need-an-account-with-jetstream"), Set: withoutJetStream,
 	Why:    "The grants do nothing today, so the JetStream checks skip them. They take effect as soon as the account gets JetStream.",
 	Fix:    "enable JetStream for the account and audit again, or remove the grants",
-	Limits: "The account must be in the same run. JetStream that a leaf node brings to an account JWT is not seen.",
+	Limits: "The account must be in the same run. For an account JWT, the audit does not see JetStream that is reached through a leaf node.",
 }}
 
 // inboxLike matches the usual names of inbox prefixes. A contract may choose any.

@@ -19,20 +19,21 @@ import (
 var userJWTChecks = []*Check{{
 	Code: "A003", Severity: Error, Title: "connection types are missing or too wide", Cite: fact("connection-types"),
 	Brief: "may connect as a leaf node", Under: AllowAll, User: ofJWT(connectionTypes),
-	Why: "A user without connection types may connect as a leaf node, with a whole server behind it. Its permissions hold there, except " +
-		"below `_R_.`, where replies of imported services travel. An MQTT login makes the server create streams in the account.",
+	Why: "A user without connection types may connect as a leaf node, with a whole server behind it. Its permissions still apply, " +
+		"except below `_R_.`, where replies of imported services travel. An MQTT login makes the server create streams in the account.",
 	Fix:    "set allowed_connection_types to STANDARD and WEBSOCKET (nsc --conn-type); give leaf nodes their own user",
-	Limits: "Which listeners the server has is not considered. The types of a scoped user are seen only with the account's JWT.",
+	Limits: "The check ignores which listeners the server has. The types of a scoped user are seen only with the account's JWT.",
 }, {
 	Code: "A008", Severity: Error, Title: "the credential never expires", Cite: "jwt/v2: exp 0 never expires", Brief: "never expires",
 	Under: AllowAll, User: ofJWT(neverExpires),
-	Why:    "A JWT without `exp`, and every leaked copy of it, is valid until the user is revoked or the signing key is removed.",
-	Fix:    "issue it with an expiry; under a contract only a profile of lifetime none may lack one",
-	Limits: "Any expiry passes. A032 judges the length of the lifetime. The deny-all sentinel of a callout passes if its account is given.",
+	Why: "A JWT without `exp`, and every leaked copy of it, is valid until the user is revoked or the signing key is removed.",
+	Fix: "issue it with an expiry; under a contract only a profile of lifetime none may lack one",
+	Limits: "Any expiry passes this check; A032 reports long lifetimes. The deny-all sentinel of a callout is not reported if its account " +
+		"JWT is in the input.",
 }, {
 	Code: "A009", Severity: Error, Title: "the credential was issued in the future", Cite: fact("revocation"), User: ofJWT(issuedInFuture),
 	Why:    "A revocation covers the JWTs that were issued up to its time. A JWT whose `iat` is in the future survives a revocation made now.",
-	Fix:    "set the clock of the machine that issued it, and issue it anew",
+	Fix:    "set the clock of the machine that issued it, and issue it again",
 	Limits: "The clock of the auditing machine is trusted.",
 }, {
 	Code: "A027", Severity: Error, Title: "the credential is too long for the server", Cite: fact("sizes"), User: ofJWT(tooLong),
@@ -44,15 +45,16 @@ var userJWTChecks = []*Check{{
 	Code: "A031", Severity: Note, Title: "the credential has expired", Cite: fact("refused-logins-look-alike"), Shown: true,
 	User:   ofJWT(expired),
 	Why:    "The server refuses an expired JWT, so its other findings matter only if it is issued again.",
-	Fix:    "delete it, or issue it anew if it is still needed",
+	Fix:    "delete it, or issue it again if it is still needed",
 	Limits: "The clock is that of the auditing machine. A server whose clock is behind still admits the user.",
 }, {
-	Code: "A032", Severity: Warning, Title: "the credential lives very long", Cite: "jwt/v2: exp", Brief: "lives very long",
+	Code: "A032", Severity: Warning, Title: "the credential is valid for too long", Cite: "jwt/v2: exp", Brief: "lives very long",
 	Under: AllowAll, User: ofJWT(longLived),
-	Why: "A leaked credential works until it expires or is revoked. More than a year from now is a warning. A longer life than its profile " +
-		"allows (`max`, else `default`) is an error: the contract did not mint it.",
-	Fix:    "issue it for days and renew it",
-	Limits: "A JWT without `exp` is left to A008. A profile of lifetime class `none` is held to the year if its JWT has one.",
+	Why: "A leaked credential works until it expires or is revoked. An expiry more than a year away is a warning. A lifetime longer " +
+		"than the profile allows (`max`, else `default`) is an error, because minting never produces one.",
+	Fix: "issue it for days and renew it",
+	Limits: "A008 reports a JWT without `exp`. If a JWT of a profile with lifetime class `none` has an expiry, the limit of one year " +
+		"applies.",
 }, {
 	Code: "A035", Severity: Note, Title: "the server refuses the login now, or from some clients",
 	Cite: fact("a-jwt-can-restrict-when-and-how-its-user-logs-in"), Shown: true, User: ofJWT(refusedLogins),
@@ -63,17 +65,19 @@ var userJWTChecks = []*Check{{
 }, {
 	Code: "A047", Severity: Note, Title: "the credential is revoked, or a revocation misses it", Cite: fact("revocation"), Shown: true,
 	User: ofJWT(revoked), Account: ofAccountJWT(futureRevocations),
-	Why: "The server refuses a user whose `iat` is not later than the revocation of its key or of `*`. A user that escapes by an `iat` in " +
-		"the future is an error. A revoked key that was signed again, and a revocation dated in the future, are warnings.",
-	Fix:    "revoke at the later of now and iat",
+	Why: "The server refuses a user whose `iat` is not later than the revocation of its key or of `*`. It is an error if a user escapes " +
+		"a revocation because its `iat` is in the future. A revoked key that was signed again, and a revocation dated in the future, " +
+		"are warnings.",
+	Fix:    "revoke it with a time that is not before its iat, and not before now",
 	Limits: "The clock is that of the auditing machine. A server may hold an older account JWT without the revocation.",
 }, {
 	Code: "A058", Severity: Error, Title: "the JWT alone connects", Cite: "nats-server does not verify the nonce of a bearer token",
 	User: ofJWT(bearer),
-	Why: "With `bearer_token` in the user or its scope, the server asks for no signature, so a JWT copied from a log or the network logs " +
-		"in. It is a warning if the account disallows bearer tokens, and otherwise a note for an MQTT-only user, which needs one.",
+	Why: "With `bearer_token` in the user or its scope, the server asks for no signature, so a JWT copied from a log or the network " +
+		"logs in. The finding is a warning if the account disallows bearer tokens. Otherwise it is a note for an MQTT-only user, " +
+		"because MQTT needs a bearer token.",
 	Fix:    "issue it without bearer_token; set disallow_bearer in the account",
-	Limits: "How secrets are stored is not judged. A seed that is kept beside its JWT leaks with it.",
+	Limits: "The audit does not check how secrets are stored. A seed that is kept beside its JWT leaks with it.",
 }}
 
 // ofJWT limits a check to user JWTs.
@@ -154,7 +158,8 @@ func longLived(ctx *Context, u *inventory.User) []Hit {
 	if p := ctx.Contract.ProfileOf(u); p != nil && p.Lifetime.Class != contract.LifetimeNone {
 		most := max(p.Lifetime.Default, p.Lifetime.Max)
 		if life := time.Duration(c.Expires-c.IssuedAt) * time.Second; most > 0 && life > most+time.Minute { // allow for rounded clocks
-			return []Hit{{Severity: Error, Says: fmt.Sprintf("it lives %s, and the profile %s at most %s", life, p.Name, most)}}
+			return []Hit{{Severity: Error, Says: fmt.Sprintf("is valid for %s, but the profile %s allows at most %s", life, p.Name, most),
+				Was: fmt.Sprintf("it lives %s, and the profile %s at most %s", life, p.Name, most)}}
 		}
 	}
 	if ctx.Now.IsZero() {

@@ -9,18 +9,21 @@ import (
 
 var wildcardChecks = []*Check{{
 	Code: "A005", Severity: Error, Title: "a subscribe allow that ends in * admits deeper subjects", Cite: fact("p1"), Set: finalStars,
-	Why: "The server matches the text of a subscription against the allow list, so a final `*` also matches the token `>`, and all deeper " +
-		"subjects are delivered. A closing deny prevents that, but is reported if it also blocks what another entry grants.",
-	Fix:    "list the last tokens, write > if all depths are meant, or add the deny <entry>.> if no other entry needs those subjects",
-	Limits: "A closing deny can also withhold messages pulled from JetStream. That is seen only if their subjects are subscribe entries too.",
+	Why: "The server matches the text of a subscription against the allow list, so a final `*` also matches the token `>`, and all " +
+		"deeper subjects are delivered. A closing deny, which is the entry with `.>` appended, prevents that. The check also reports a " +
+		"closing deny that blocks what another entry grants.",
+	Fix: "list the last tokens, write > if all depths are meant, or add the deny <entry>.> if no other entry needs those subjects",
+	Limits: "A closing deny can also block messages pulled from JetStream. The audit sees that only if their subjects are subscribe " +
+		"entries too.",
 }, {
 	Code: "A006", Severity: Error, Title: "a key or filter that ends in * admits >", Cite: fact("j1"), Set: filterStars,
 	Why: "A final `*` in the key of a direct get or the filter of a consumer also matches the token `>`. The JetStream API reads that as a " +
 		"wildcard, and returns deeper keys or subjects than the grant names.",
-	Fix:    "write the last token out; no deny can take back only the > form",
-	Limits: "Whether deeper keys exist is not known. A final `*` in place of a stream or consumer is not reported here: `>` names nothing there.",
+	Fix: "replace the final * by literal tokens; a deny cannot block the > request alone",
+	Limits: "The audit cannot tell whether deeper keys exist. A final `*` in place of a stream or consumer name is not reported, because " +
+		"`>` matches nothing there.",
 }, {
-	Code: "A007", Severity: Error, Title: "a wildcard stands inside a token", Cite: fact("p13"), Set: starsInTokens,
+	Code: "A007", Severity: Error, Title: "a wildcard is inside a token", Cite: fact("p13"), Set: starsInTokens,
 	Why: "`*` and `>` are wildcards only as whole tokens. Inside a token they are ordinary characters, so the entry does not allow or deny " +
 		"what was meant. Spaces, control characters and invalid UTF-8 are reported too.",
 	Fix:    "make the wildcard a whole token, or list the names; as a deny this entry does not deny what was meant",

@@ -34,7 +34,7 @@ var confCases = map[string]struct{ causes, says string }{
 	"quoted-variable":           {"A094", "expands nothing in quotes"},
 	"system-account-kept":       {"A002 A062 A067 A099", "is of the system account S and is granted data.x"},
 	"system-account-only":       {"A060", "only the system account has users"},
-	"user-without-password":     {"A090", "whoever gives the name is in"},
+	"user-without-password":     {"A090", "the name alone logs in"},
 }
 
 // confCase audits a case as the file nats-server.conf of a directory.

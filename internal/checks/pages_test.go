@@ -24,9 +24,11 @@ const (
 	generated = "<!-- Generated from internal/checks by go generate. DO NOT EDIT. -->\n"
 	indexHead = generated + `# Generic checks
 
-The [audit](audit.md) runs these checks beside the [invariants of a contract](audit-contracts.md). The severity is the usual one; the page
-of a check says when it differs. The examples on a page are tested. They show only what matters to that check, so other checks may still
-report a good one. Claims are written as YAML, with dates for times and names in angle brackets for keys and JWTs.
+The [audit](audit.md) always runs these checks. With a contract it also checks the [contract's invariants](audit-contracts.md). The table
+gives each check's usual severity, and its page lists the exceptions.
+
+Each page has a bad and a good example, and both are tested. An example shows only what matters to its check, so other checks may still
+report the good one. JWT claims are written as YAML, with dates for times and names in angle brackets for keys and JWTs.
 
 | code | severity | finding |
 |---|---|---|

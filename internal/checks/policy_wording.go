@@ -45,7 +45,7 @@ func (s *Set) inPolicyTerms(hits []Hit) (kept []Hit) {
 			hit.Fix = "remove that setting from the stream, unless its publishers may be trusted with all of its subjects"
 		case hit.Code == "A033" && s.fromKeys(hit, "serve"):
 			hit.Says, hit.At = "serve lets it write to the shared inbox of any client, asked or not", s.policyLine(hit.Grant)
-			hit.Fix = "give those who request it a private inbox"
+			hit.Fix = "give its requesters a private inbox"
 		}
 		kept = append(kept, hit)
 	}

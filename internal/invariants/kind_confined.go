@@ -30,7 +30,7 @@ var confined = &Kind{
 				within = append(within, b.Family)
 			}
 		}
-		says := "may " + g.Dir.Verb() + " outside what it is confined to"
+		says := "may " + g.Dir.Verb() + " outside its permitted subjects"
 		if g.Queue != "" {
 			says += ", with queue " + g.Queue
 		}

@@ -10,8 +10,8 @@ import (
 )
 
 var disjoint = &Kind{
-	Fix:   "give the two to different profiles",
-	title: func(*contract.Invariant) string { return "no credential holds both of two sides" },
+	Fix:   "give the two permissions to different profiles",
+	title: func(*contract.Invariant) string { return "no credential has permissions from both of two sets" },
 	resolve: func(space *holder.Space, r *Rule) (err error) {
 		for n, side := range r.Between {
 			pub, badPub := space.Patterns(side.Publish)

@@ -9,7 +9,7 @@ var exclusiveWrite = &Kind{
 	Fix:   "remove the entry, or name the profile in the invariant's by: if it is a writer",
 	title: func(inv *contract.Invariant) string { return may("publish", inv.By) + " on " + familiesText(inv) },
 	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) {
-		return j.ifReached(g, f, "publishes on a family of "+only(r.By))
+		return j.ifReached(g, f, "publishes on subjects that are for "+only(r.By))
 	},
 }
 
@@ -22,6 +22,6 @@ var exclusiveRead = &Kind{
 		if r.heldBy(j.Holder) {
 			return wrongQueue(j, r, g, f)
 		}
-		return j.ifReached(g, f, "subscribes on a family of "+only(r.By))
+		return j.ifReached(g, f, "subscribes on subjects that are for "+only(r.By))
 	},
 }

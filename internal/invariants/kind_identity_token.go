@@ -21,7 +21,7 @@ var identityToken = &Kind{
 				params = append(params, inv.Tokens[at])
 			}
 		}
-		return "whoever publishes on " + familiesText(inv) + " carries the own " + strings.Join(params, ", ") + " there"
+		return "a publisher on " + familiesText(inv) + " must use its own " + strings.Join(params, ", ") + " there"
 	},
 	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) {
 		if witness, ok := j.Reaches(g, f.Pattern, ownIn(f.Pattern, r.Tokens, j.self())...); ok {

@@ -13,7 +13,7 @@ import (
 
 // verbHolders reports API verbs that are reserved for other profiles, and rows of the permitted profiles that lack the required why:.
 var verbHolders = &Kind{
-	Fix: "remove the grant, or name the profile in the invariant's by: if it is a holder",
+	Fix: "remove the grant, or add the profile to the invariant's by: if it needs the verb",
 	title: func(inv *contract.Invariant) string {
 		return may("hold "+some(inv.AllVerbs(), ""), inv.By) + " on " + some(inv.On, "any stream")
 	},

@@ -95,7 +95,7 @@ func readSet(text []byte, path string) ([]*User, error) {
 	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&d); err != nil {
-		return nil, fmt.Errorf("%sis none that this release can read: %s", at, source.JSONReason(err))
+		return nil, fmt.Errorf("%sis not in a form that this release can read: %s", at, source.JSONReason(err))
 	}
 	if d.Schema != compile.DocumentSchema {
 		return nil, fmt.Errorf("%sschema, got %q, want %q", at, d.Schema, compile.DocumentSchema)

@@ -106,7 +106,7 @@ func TestUnreadableSets(t *testing.T) {
 		{"commented", "// worker\n" + good, ":1:1: compiled set: is not readable JSON"},
 		{"unknown key of a read", add(good, `"reads":[{"all":true}]`), `unknown field "all"`},
 		{"another is null", add(good, `"accounts":[null]`), `accounts[0]: schema, got ""`},
-		{"another is a text", add(good, `"accounts":["x"]`), "accounts[0]: is none that this release can read"},
+		{"another is a text", add(good, `"accounts":["x"]`), "accounts[0]: is not in a form that this release can read"},
 		{"another of another schema", add(good, `"accounts":[`+good+`,{"schema":"x/v1"}]`), `accounts[1]: schema, got "x/v1"`},
 		{"another without a direction", add(good, `"accounts":[{"schema":"cotalctl/permissions/v1"}]`), `accounts[0]: pub: mode, got ""`},
 		{"nested twice", add(good, `"accounts":[`+add(good, `"accounts":[`+good+`]`)+`]`),

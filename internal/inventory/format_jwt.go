@@ -85,7 +85,7 @@ func typeOf(claims jwt.Claims) string {
 
 // errSecond returns the error for a second JWT in one file.
 func errSecond(text []byte, at int, what string) error {
-	return &contract.Problem{Pos: source.At("", text, at), What: what, Got: "something behind the first one", Want: "one per file", Hint: "split the file"}
+	return &contract.Problem{Pos: source.At("", text, at), What: what, Got: "more text after the first one", Want: "one per file", Hint: "split the file"}
 }
 
 func checkVersion(claims jwt.Claims) error {

@@ -37,10 +37,10 @@ func TestBadJWTs(t *testing.T) {
 		code       string // the expected finding
 	}{
 		{"armoured.txt", "", armoured, "A046"},
-		{"armoured twice.txt", "4:1: JWT, got something behind the first one",
+		{"armoured twice.txt", "4:1: JWT, got more text after the first one",
 			append(bytes.TrimRight(armoured, "\n"), append([]byte("\n"), armoured...)...), ""},
-		{"two.jwt", "2:1: JWT, got something behind the first one", []byte(account + "\n" + account), ""},
-		{"two users.creds", "user, got something behind the first one", append(slices.Clone(good), good...), ""},
+		{"two.jwt", "2:1: JWT, got more text after the first one", []byte(account + "\n" + account), ""},
+		{"two users.creds", "user, got more text after the first one", append(slices.Clone(good), good...), ""},
 		{"cut.jwt", "JWT, got none with a valid signature", []byte(account[:len(account)-30]), ""},
 		{"wrong.jwt", "JWT, got none with a valid signature", []byte(account[:len(account)-4] + "AAAA"), ""},
 		{"v1 account.jwt", "JWT, got version 1", v1(files["account"], h.OperatorKey), ""},

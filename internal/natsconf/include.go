@@ -57,8 +57,8 @@ func (u *unit) include(written string, at contract.Pos) (*Node, *contract.Proble
 	path := filepath.Join(filepath.Dir(u.path), written)
 	switch {
 	case u.Read == nil:
-		return nil, problem(at, "include", "a file relative to nothing", "none in a text without a path",
-			"give the path of the configuration in the place of stdin")
+		return nil, problem(at, "include", "a relative path in a configuration that has no directory", "no include",
+			"give the path of the configuration instead of stdin")
 	case slices.Contains(u.open, path):
 		return nil, problem(at, "include", "a file that includes itself", "an end", "")
 	case len(u.includes) == maxIncludes:

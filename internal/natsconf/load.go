@@ -124,7 +124,7 @@ func (l *loader) text(path, text string) (*Node, *contract.Problem) {
 
 var (
 	errUnbalanced = errors.New("unbalanced brackets")
-	errTooMuch    = errors.New("takes too much reading, with its includes")
+	errTooMuch    = errors.New("is too large, counting its includes")
 )
 
 func (u *unit) parse(text string) (m map[string]any, err error) {
