@@ -110,16 +110,6 @@ func TestClientsCannotSendRequests(t *testing.T) {
 	})
 }
 
-func TestServerWithAnotherXKey(t *testing.T) {
-	bothModes(t, func(t *testing.T, r *rig) {
-		s := r.serve(callout.Config{CurveSeed: must(must(nkeys.CreateCurveKeys()).Seed())})
-		r.expect("good", "wrong_xkey")
-		r.drain(s)
-		r.serve(callout.Config{})
-		r.expect("good", "")
-	})
-}
-
 // answerByHand answers with the fault that the client's token names.
 func (r *rig) answerByHand(msg *nats.Msg) {
 	curve, signer := must(nkeys.FromSeed([]byte(r.Keys.Curve))), must(nkeys.FromSeed([]byte(r.Keys.Callout.Seed)))

@@ -65,10 +65,7 @@ func (r *rig) connect() *nats.Conn {
 
 // config fills the unset fields of c with working values.
 func (r *rig) config(c callout.Config) callout.Config {
-	c.SignerSeed = []byte(r.Keys.Callout.Seed)
-	if c.CurveSeed == nil {
-		c.CurveSeed = []byte(r.Keys.Curve)
-	}
+	c.SignerSeed, c.CurveSeed = []byte(r.Keys.Callout.Seed), []byte(r.Keys.Curve)
 	if r.Keys.OperatorMode() {
 		c.Account = r.Keys.Callout.Account
 	}

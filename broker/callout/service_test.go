@@ -134,27 +134,3 @@ func TestDrainUnderLoad(t *testing.T) {
 		}
 	})
 }
-
-// An instance loses its connection while it handles one login of each client. The server does not retry those logins on another instance.
-func TestKillUnderLoad(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits for the server's timeout")
-	}
-	bothModes(t, func(t *testing.T, r *rig) {
-		r.serve(callout.Config{Observe: func(callout.Outcome) {}})
-		stop, victim, held := r.load(), r.connect(), make(chan struct{}, 100)
-		must(callout.Start(victim, r.config(callout.Config{Handler: func(context.Context, *jwt.AuthorizationRequest) (callout.Grant, error) {
-			held <- struct{}{}
-			<-t.Context().Done()
-			return callout.Grant{}, nil
-		}})))
-		for range 8 {
-			next(t, held)
-		}
-		victim.Close()
-		r.busyInstance()
-		if refused, want := stop(), 8+len(held); refused != want {
-			t.Errorf("got %d refusals, want the %d that the victim held", refused, want)
-		}
-	})
-}

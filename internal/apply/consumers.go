@@ -132,3 +132,10 @@ func bindFilter(filter string, values map[string]string, p *contract.Profile) su
 	}
 	return subject.Pattern(strings.Join(tokens, "."))
 }
+
+func filterText(filter *contract.Template) string {
+	if filter == nil {
+		return ">"
+	}
+	return filter.Source
+}

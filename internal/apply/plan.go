@@ -56,6 +56,9 @@ type Item struct {
 	Messages *uint64 `json:"messages,omitempty"` // number of messages in the stream or bucket
 }
 
+// AboutStore reports whether an item of [Diff] concerns a stream, bucket or object store.
+func (i Item) AboutStore() bool { return i.Kind != KindProfile && i.Kind != KindPolicy }
+
 // Reissue names a profile whose credentials must be minted and handed out again.
 type Reissue struct {
 	Profile     string `json:"profile"`

@@ -83,3 +83,20 @@ func certificateIdentity(issuer string, chain []*x509.Certificate) (Identity, er
 	earliest := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 	return Identity{Issuer: issuer, Subject: names[0], Claims: claims, Expires: earliest.NotAfter}, nil
 }
+
+// roots parses the issuer's CA. A nil pool means the system's roots, which are used for HTTPS but never for client certificates.
+func (i Issuer) roots() (*x509.CertPool, error) {
+	if i.CA == nil && i.Kind != Certificate {
+		return nil, nil
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(i.CA) {
+		return nil, errors.New("the CA holds no certificate in PEM format")
+	}
+	return pool, nil
+}
+
+type authority struct {
+	name  string
+	roots *x509.CertPool
+}

@@ -3,11 +3,7 @@ package identity
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"crypto/x509"
 	"fmt"
-	"maps"
-	"strings"
 	"sync"
 	"time"
 )
@@ -44,16 +40,6 @@ type Verifier struct {
 	closed      sync.Once
 }
 
-type tokenIssuer struct {
-	Issuer
-	cache *keyCache
-}
-
-type authority struct {
-	name  string
-	roots *x509.CertPool
-}
-
 // NewVerifier starts to fetch the issuers' keys and returns without waiting for them. The caller must Close the result.
 func NewVerifier(issuers []Issuer, options Options) (*Verifier, error) {
 	return (&Verifier{options: options.withDefaults()}).Reload(issuers)
@@ -74,23 +60,6 @@ func (v *Verifier) Reload(issuers []Issuer) (*Verifier, error) {
 	return next, nil
 }
 
-func (v *Verifier) add(issuer Issuer) {
-	switch issuer.Kind {
-	case Certificate:
-		roots, _ := issuer.roots() // Check has already reported any error
-		v.authorities = append(v.authorities, authority{issuer.Name, roots})
-	case Bearers:
-		for _, b := range issuer.Bearers {
-			v.bearers[b.SHA256] = b.Identity(issuer.Name)
-		}
-	default:
-		if len(issuer.Algorithms) == 0 {
-			issuer.Algorithms = Algorithms()
-		}
-		v.tokens = append(v.tokens, tokenIssuer{Issuer: issuer})
-	}
-}
-
 func (v *Verifier) cacheFor(issuer Issuer) *keyCache {
 	for _, old := range v.tokens {
 		if sameKeySource(old.Issuer, issuer) && old.cache.retain() {
@@ -107,30 +76,6 @@ func (v *Verifier) Close() {
 			issuer.cache.release()
 		}
 	})
-}
-
-// Verify returns who the client is, or a *Refusal. If there is a token, it alone decides: a bad one never falls back to the certificate.
-func (v *Verifier) Verify(ctx context.Context, p Presented, now time.Time) (Identity, error) {
-	switch {
-	case p.Token == "" && len(p.Chains) == 0:
-		return Identity{}, refuse(NoIdentity, "send a token as auth_token or password; for certificates, set tls.verify on the server",
-			"the client presented neither a token nor a verified certificate")
-	case p.Token == "":
-		return v.verifyChains(p.Chains, now)
-	case len(p.Token) > MaxToken:
-		return Identity{}, refuse(TokenTooLarge, "have the issuer put fewer claims into it",
-			"the token has %d bytes; the limit is %d", len(p.Token), MaxToken)
-	}
-	// The lookup is by hash, so its timing reveals nothing about the secrets.
-	if id, ok := v.bearers[sha256.Sum256([]byte(p.Token))]; ok {
-		id.Claims = maps.Clone(id.Claims)
-		return id, nil
-	}
-	if len(v.bearers) > 0 && strings.Count(p.Token, ".") != 2 {
-		return Identity{}, refuse(UnknownBearer, "list the SHA-256 of the secret, hashed without a final newline",
-			"the token is not a JWT, and no bearer has its hash")
-	}
-	return v.verifyToken(ctx, p.Token, now)
 }
 
 // Status is the state of the keys of one issuer of tokens.

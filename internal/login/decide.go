@@ -58,7 +58,7 @@ func (r *Rules) Apply(rule *Rule, claims map[string]any, conn Connection) (g Gra
 	if err != nil {
 		return g, rule.refuse(BadClaim, err)
 	}
-	g, err = r.cache.get(rule, in, rule.rowTags(needs), r.grant)
+	g, err = r.cachedGrant(rule, in, rule.rowTags(needs))
 	g.Needs = needs
 	return g, err
 }

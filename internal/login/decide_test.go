@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/identity/local"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/mint"
@@ -157,9 +160,11 @@ func TestRulesOfAnotherIssuerDoNotMatch(t *testing.T) {
 }
 
 func TestOneNameOfACertificateFillsAParameter(t *testing.T) {
-	rules := load(shop(), shopRules)
-	rules.List[0].Kind = identity.Certificate
-	for names, want := range map[string]string{`["a"]`: "writer.a", `["a", "b"]`: login.BadClaim, `["*"]`: login.BadClaim} {
+	ca := filepath.Join(t.TempDir(), "ca.pem")
+	must(0, os.WriteFile(ca, must(local.NewCA("devices", now)).PEM, 0o600))
+	text := fmt.Appendf(nil, "logins: shop\nissuers: {sso: {certificate: %q}}\nrules:%s", ca, shopRules)
+	rules, bad := must(loader.Parse("logins.yaml", text, loader.Options{Loaded: shop()})), login.BadClaim
+	for names, want := range map[string]string{`["a"]`: "writer.a", `["a", "b"]`: bad, `["*"]`: bad, `[]`: bad, `[null]`: bad} {
 		if got := outcome(rules.Decide(who(writer+`, "name": `+names), login.Connection{}, now)); got != want {
 			t.Errorf("%s: got %s, want %s", names, got, want)
 		}

@@ -46,22 +46,18 @@ func (g *Grant) MayPublish(pattern string) bool {
 	return may
 }
 
-// NewJudge returns a judge that checks permission sets against the invariants of the rules' contract.
-func (r *Rules) NewJudge() (*audit.Judge, error) {
-	return audit.NewJudge(audit.Config{Contract: r.Contract, Topology: r.Topology.Name, Space: r.Space})
-}
-
+// grant compiles the rule's profile, checks it against the contract's invariants, and enforces the size gate.
 func (r *Rules) grant(rule *Rule, in compile.Input, rowTags []string) (Grant, error) {
 	g := Grant{Rule: rule, Profile: rule.Profile, Account: rule.Account, Params: in.Values, Gate: r.Contract.GateOf(rule.Profile)}
 	scope, err := compile.NewScope(r.Contract, r.Topology, rule.Profile, in)
 	if err != nil {
 		return Grant{}, rule.refuse(BadClaim, err)
 	}
-	if g.Set, err = r.gatedSet(rule, in, scope); err == nil {
-		err = g.complete(scope, rowTags)
-	}
+	judge := func(set *compile.PermissionSet) ([]audit.Finding, error) { return r.violations(rule, in, scope, set) }
+	sets, err := issue.GrantedBy(judge, scope, rule.Profile, []string{rule.Account})
 	if err == nil {
-		err = g.measure(r.Contract)
+		g.Set = sets[0]
+		err = g.complete(r.Contract, scope, rowTags)
 	}
 	if err != nil {
 		return Grant{}, rule.refuse(NotGranted, err)
@@ -73,17 +69,8 @@ func (r *Rules) grant(rule *Rule, in compile.Input, rowTags []string) (Grant, er
 	return g, nil
 }
 
-func (r *Rules) gatedSet(rule *Rule, in compile.Input, scope *compile.Scope) (_ *compile.PermissionSet, err error) {
-	judge := func(set *compile.PermissionSet) ([]audit.Finding, error) { return r.violations(rule, in, scope, set) }
-	sets, err := issue.GrantedBy(judge, scope, rule.Profile, []string{rule.Account})
-	if err != nil {
-		return nil, err
-	}
-	return sets[0], nil
-}
-
-// complete adds the tags, name and inbox.
-func (g *Grant) complete(scope *compile.Scope, rowTags []string) (err error) {
+// complete adds the tags, name, inbox and JWT size.
+func (g *Grant) complete(c *contract.Contract, scope *compile.Scope, rowTags []string) (err error) {
 	if g.Tags, err = scope.Tags(); err != nil {
 		return err
 	}
@@ -101,15 +88,9 @@ func (g *Grant) complete(scope *compile.Scope, rowTags []string) (err error) {
 		return &contract.Problem{What: "the id that the client chose appears outside the inbox of profile " + g.Profile.Name,
 			Hint: "use a random id; if the contract puts it into other subjects or tags, fill it from a claim under params"}
 	}
-	g.Tags = append(g.Tags, rowTags...)
-	return nil
-}
-
-// measure sets JWTBytes, and adds the contract's tag if the size gate leaves room for it.
-func (g *Grant) measure(c *contract.Contract) (err error) {
 	named := *g.Profile
 	named.Name = g.Name // Measure uses the profile's name as the user name
-	g.Tags, g.JWTBytes, err = issue.Measure(c, &named, g.Set, g.Tags)
+	g.Tags, g.JWTBytes, err = issue.Measure(c, &named, g.Set, append(g.Tags, rowTags...))
 	return err
 }
 
@@ -121,31 +102,9 @@ func (g *Grant) outsideInbox(id string) bool {
 		slices.ContainsFunc(slices.Concat(g.Set.Sub.Allow, g.Set.Sub.Deny), beside)
 }
 
-const principalTag = "principal"
-
-// Principal returns the template that names a profile's users. That is the derived value "principal", if it is also a tag.
-func Principal(p *contract.Profile) (contract.Template, bool) {
-	for _, d := range p.Derive {
-		if d.Name == principalTag && slices.Contains(p.Tags, principalTag) {
-			return d.Text, true
-		}
+// EndBy shortens the grant so that it ends no later than a required row. The zero time changes nothing.
+func (g *Grant) EndBy(end time.Time) {
+	if end = end.Truncate(time.Second); !end.IsZero() && end.Before(g.Expires) {
+		g.TTL, g.Expires = g.TTL-g.Expires.Sub(end), end
 	}
-	return contract.Template{}, false
-}
-
-// UserName returns the user's [Principal] if there is one. Otherwise it joins the profile and its tag values, as in web.alice.
-func UserName(p *contract.Profile, tags []string) string {
-	parts, keys := []string{p.Name}, p.Tags
-	named := slices.ContainsFunc(tags, func(tag string) bool { return strings.HasPrefix(tag, principalTag+":") })
-	if _, ok := Principal(p); ok && named {
-		parts, keys = nil, []string{principalTag}
-	}
-	for _, key := range keys {
-		for _, tag := range tags {
-			if value, ok := strings.CutPrefix(tag, key+":"); ok {
-				parts = append(parts, value)
-			}
-		}
-	}
-	return strings.Join(parts, ".")
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
@@ -155,43 +154,4 @@ func (r *Rules) Buckets() (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// RowsOf returns the [Rule.OwnRow] of each rule that has one for a name.
-func (r *Rules) RowsOf(name string) (refs []Ref) {
-	for _, rule := range r.List {
-		if ref, own := rule.OwnRow(name); own && !slices.Contains(refs, ref) {
-			refs = append(refs, ref)
-		}
-	}
-	return refs
-}
-
-// claimsIn is the inverse of [UserName] for a profile without a derived principal. It returns nil if the rule cannot produce the name.
-func (r *Rule) claimsIn(name string) (claims map[string]any) {
-	parts := strings.Split(name, ".")
-	if _, derived := Principal(r.Profile); derived || parts[0] != r.Profile.Name || len(parts) != 1+len(r.Profile.Tags) {
-		return nil
-	}
-	for i, tag := range r.Profile.Tags {
-		t, ok := r.Params[tag].(Template)
-		if !ok {
-			t = Template{Texts: []string{fmt.Sprint(r.Params[tag])}}
-		}
-		values, ok := t.split(parts[i+1])
-		if !ok {
-			return nil
-		}
-		for k, p := range t.Claims {
-			claims = p.Put(claims, values[k])
-		}
-	}
-	return claims
-}
-
-// EndBy shortens the grant so that it ends no later than a required row. The zero time changes nothing.
-func (g *Grant) EndBy(end time.Time) {
-	if end = end.Truncate(time.Second); !end.IsZero() && end.Before(g.Expires) {
-		g.TTL, g.Expires = g.TTL-g.Expires.Sub(end), end
-	}
 }

@@ -94,7 +94,7 @@ func (f filler) claim(p Path) (any, error) {
 			v = list[0]
 		}
 	}
-	return v, f.screen(p, v)
+	return v, f.checkValue(p, v)
 }
 
 // join fills a template to build one string. Different claim values always give different strings.
@@ -118,9 +118,9 @@ func (f filler) join(t Template) (string, error) {
 	return out, nil
 }
 
-// screen rejects claim values that are too long or contain wildcards. A parameter's grammar may allow them, but a claim is less trusted
+// checkValue rejects claim values that are too long or contain wildcards. A parameter's grammar may allow them, but a claim is less trusted
 // than the operator.
-func (f filler) screen(p Path, v any) error {
+func (f filler) checkValue(p Path, v any) error {
 	var items []any
 	switch v := v.(type) {
 	case bool:
@@ -147,7 +147,7 @@ func (f filler) screen(p Path, v any) error {
 		return p.wrong(v, "a text, true, false, or a list or object of them")
 	}
 	for _, item := range items {
-		if err := f.screen(p, item); err != nil {
+		if err := f.checkValue(p, item); err != nil {
 			return err
 		}
 	}

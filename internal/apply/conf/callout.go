@@ -1,7 +1,6 @@
 package conf
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -46,8 +45,6 @@ func (t Target) PlanCallout(req setup.Request) (setup.Rollout, error) {
 // Plan implements setup.Rollout.
 func (r *calloutRollout) Plan() *setup.Plan { return r.result }
 
-func (s *site) callout() *natsconf.Node { return s.Root.Get("authorization", "auth_callout") }
-
 // hasCalloutAccount reports whether the site has the account as callout provision writes it.
 func (s *site) hasCalloutAccount() bool {
 	block := s.block(calloutAccount)
@@ -72,14 +69,16 @@ func (r *calloutRollout) checkSite() error {
 	if r.site.open() {
 		r.result.Note("clients connect without a login now, and the callout locks them out")
 	}
-	r.noteAnonymous()
+	for _, n := range r.site.anonymous() {
+		r.result.Note(n.At.String() + ": no_auth_user admits clients without a token, and the callout is not asked; remove it to require one")
+	}
 	return nil
 }
 
 // findExempt lists the logins that allowed_accounts does not protect: those of the global account, and leaf nodes.
 func (r *calloutRollout) findExempt() error {
 	var ids []*natsconf.Node
-	leaves := cmp.Or(r.site.Root.Get("leafnodes", "port"), r.site.Root.Get("leafnodes", "listen")) != nil
+	leaves := r.site.takesLeaves()
 	for _, u := range r.site.Users() {
 		leaf := len(u.Types()) == 0 || strings.Contains(strings.Join(u.Types(), " "), "LEAFNODE")
 		if u.ID != nil && (u.Account == "" || leaves && leaf) {
@@ -139,13 +138,9 @@ func (r *calloutRollout) Conclude() error {
 	if r.result.Settings = append(r.result.Settings, r.edits...); len(r.edits) > 0 || r.Offline {
 		return nil
 	}
-	urls := r.named()
-	if r.Server == "" {
-		urls = strings.Fields(r.site.listener())
-	}
 	var lacking []string
 	seen := map[string]bool{}
-	for _, url := range urls {
+	for _, url := range r.urls() {
 		if s, err := r.try(url); err == nil {
 			if !seen[s.id] {
 				r.result.Servers, seen[s.id] = append(r.result.Servers, s.String()), true
@@ -184,13 +179,4 @@ func (r *calloutRollout) try(url string) (server, error) {
 		size = 32
 	}
 	return server{url: url, id: nc.ConnectedServerId(), name: nc.ConnectedServerName()}, r.secrets.Try(nc, size, dial)
-}
-
-// noteAnonymous names each listener that admits clients without credentials.
-func (r *calloutRollout) noteAnonymous() {
-	for _, block := range []*natsconf.Node{r.site.Root, r.site.Root.Get("websocket"), r.site.Root.Get("mqtt")} {
-		if n := block.Get("no_auth_user"); n != nil {
-			r.result.Note(n.At.String() + ": no_auth_user admits clients without a token, and the callout is not asked; remove it to require one")
-		}
-	}
 }

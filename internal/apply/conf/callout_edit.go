@@ -19,34 +19,30 @@ type calloutSetting struct {
 	lines      []string
 }
 
-// says reports whether n holds exactly the strings in want, in any order.
-func says(n *natsconf.Node, want ...string) bool {
+// hasValues reports whether n holds exactly the strings in want, in any order.
+func hasValues(n *natsconf.Node, want ...string) bool {
 	var got []string
 	for _, item := range n.Items() {
 		got = append(got, item.Text())
 	}
-	slices.Sort(got)
-	return slices.Equal(got, slices.Sorted(slices.Values(want)))
+	return slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want)))
 }
 
 // missing returns the callout settings that s lacks. The account comes before the block that refers to it.
 func (r *calloutRollout) missing(s *site) (out []calloutSetting) {
 	user, account := r.secrets.User(), s.block(calloutAccount)
-	if !s.hasCalloutAccount() || !says(account.Get(usersKey).Items()[0].Get("nkey"), user) {
+	if !s.hasCalloutAccount() || !hasValues(account.Get(usersKey).Items()[0].Get("nkey"), user) {
 		out = append(out, calloutSetting{"accounts", calloutAccount, account, enclose(calloutAccount+": {", enclose("users: [{", []string{
 			"nkey: " + user,
 			fmt.Sprintf("permissions: {subscribe: %q, publish: %q}", setup.Requests, setup.Answers),
 			`allowed_connection_types: ["STANDARD", "WEBSOCKET"]`}, "}]"), "}")})
 	}
 	users := append([]string{user}, r.exempt...)
-	if n := s.callout(); !says(n.Get("issuer"), r.secrets.Issuer()) || !says(n.Get("xkey"), r.secrets.Curve()) ||
-		!says(n.Get("auth_users"), users...) || !says(n.Get("allowed_accounts"), calloutAccount) {
-		for i, name := range users {
-			users[i] = natsconf.Literal(name)
-		}
+	if n := s.callout(); !hasValues(n.Get("issuer"), r.secrets.Issuer()) || !hasValues(n.Get("xkey"), r.secrets.Curve()) ||
+		!hasValues(n.Get("auth_users"), users...) || !hasValues(n.Get("allowed_accounts"), calloutAccount) {
 		out = append(out, calloutSetting{"authorization", "auth_callout", n, enclose("auth_callout: {", []string{
 			"account: " + calloutAccount, "issuer: " + r.secrets.Issuer(), "xkey: " + r.secrets.Curve(),
-			"auth_users: [" + strings.Join(users, ", ") + "]",
+			"auth_users: " + quoted(users),
 			"allowed_accounts: [" + calloutAccount + "] # the users of all other accounts log in as before"}, "}")})
 	}
 	if n := s.Root.Get("authorization", "timeout"); n != nil && tooShort(n) {

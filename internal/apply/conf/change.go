@@ -21,7 +21,7 @@ type change struct {
 }
 
 func (r *rollout) changeTo(revision int, kept map[place][]string) (c change, err error) {
-	if c.draft, c.digest, err = r.sealed(revision, kept); err == nil {
+	if c.draft, c.digest, err = r.withOwnLogins(revision, kept); err == nil {
 		c.texts, err = r.site.edit(c.draft)
 	}
 	return c, err

@@ -154,9 +154,7 @@ func TestServerThatDidNotReloadIsNamed(t *testing.T) {
 	f.refused("3 of 4 servers", aliceBob, noReload, func(_ *Target, r *target.Request) { r.Servers = 4 })
 	f.refused("3 of 6 servers", aliceBob, noReload, func(_ *Target, r *target.Request) { r.Servers = 6 })
 	f.refused("not on n2$", stream+alice, two) // the stream fails too: there is no JetStream
-	plan, err := f.try(stream+alice, planOnly)
-	f.check(err)
-	f.says(plan, "(?s)not in force on n2.*cannot be compared")
+	f.says(f.plan(stream+alice), "(?s)not in force on n2.*cannot be compared")
 }
 
 func TestProofWithoutSystemAccount(t *testing.T) {

@@ -19,9 +19,9 @@ type setting struct {
 	list, used, unset bool
 }
 
-// foreign flattens the configuration into a list of values. It omits the policy's sections, the logins that it adopts, and lists that
+// otherSettings flattens the configuration into a list of values. It omits the policy's sections, the logins that it adopts, and lists that
 // contain nothing else. nodes[i] is the source of settings[i].
-func (s *site) foreign(d draft) (settings []setting, nodes []*natsconf.Node) {
+func (s *site) otherSettings(d draft) (settings []setting, nodes []*natsconf.Node) {
 	ours, lists := map[*natsconf.Span]bool{}, map[*natsconf.Node]bool{}
 	for _, e := range d.cuts {
 		ours[e.span] = true
@@ -53,8 +53,8 @@ func byKey(a, b *natsconf.Node) int { return cmp.Compare(a.Key, b.Key) }
 
 // unused returns the variables that only the replaced text referred to. The server rejects an unused variable as an unknown key.
 func unused(before, after *site, d draft) (names []string) {
-	was, _ := before.foreign(d)
-	is, _ := after.foreign(d)
+	was, _ := before.otherSettings(d)
+	is, _ := after.otherSettings(d)
 	for i := range min(len(was), len(is)) {
 		if was[i].key == is[i].key && was[i].used && !is[i].used {
 			names = append(names, was[i].key)
@@ -66,8 +66,8 @@ func unused(before, after *site, d draft) (names []string) {
 // prove fails unless the server reads the draft in the edited site, and everything else as before.
 func prove(before, after *site, d draft) error {
 	const hint = "write the list directly in its block, and use it nowhere else"
-	was, nodes := before.foreign(d)
-	if is, _ := after.foreign(d); !slices.Equal(was, is) {
+	was, nodes := before.otherSettings(d)
+	if is, _ := after.otherSettings(d); !slices.Equal(was, is) {
 		i := 0
 		for i < min(len(was), len(is)) && was[i] == is[i] {
 			i++

@@ -136,14 +136,10 @@ func (r *rollout) checkSameSite() error {
 }
 
 func (r *rollout) writeRecord() error {
-	data, err := json.MarshalIndent(r.rec, "", " ")
-	if err != nil {
-		return err
-	}
 	if err := r.state.Write(r.Request, ".gitignore", []byte(recordFile+"\n.*.tmp\n")); err != nil {
 		return err
 	}
-	return r.state.Write(r.Request, recordFile, append(data, '\n'))
+	return r.state.WriteJSON(r.Request, recordFile, r.rec)
 }
 
 var (

@@ -40,9 +40,7 @@ func TestOldCopyWithEndedLogins(t *testing.T) {
 	old, bob := f.read("nats.conf"), f.key("web.bob")
 	f.apply(alice)
 	f.write("nats.conf", old)
-	plan, err := f.try(all, planOnly)
-	f.check(err)
-	f.says(plan, "it ends; .* --adopt-login app=web.app keeps it")
+	f.says(f.plan(all), "it ends; .* --adopt-login app=web.app keeps it")
 	f.says(f.apply(all, adopting("app=web.app")), "web.bob .* it ends")
 	f.equal(f.admits(bob, f.key("web.bob"), siteUser("app")), []bool{false, true, true})
 }
@@ -93,6 +91,6 @@ func TestAdoptedServiceNamesAskers(t *testing.T) {
 func TestLateLinesEscapeOnlyControls(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	(&rollout{Request: target.Request{Notes: &out}}).tell("\x1b \"a\"")
+	(&rollout{Request: target.Request{Notes: &out}}).printLine("\x1b \"a\"")
 	(&fixture{T: t}).equal(out.String(), `\x1b "a"`+"\n")
 }

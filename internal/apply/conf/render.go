@@ -187,9 +187,9 @@ func (r *rollout) proofSubject(digest string) string {
 	return "_cotalctl." + r.Policy.Name + "." + digest
 }
 
-// sealed completes the draft with apply's own logins, whose permissions contain the digest. The digest includes the revision, so that a
+// withOwnLogins completes the draft with apply's own logins, whose permissions contain the digest. The digest includes the revision, so that a
 // server which loaded a hand edit differs from one that loaded its repair. kept lists the variables that each list must keep using.
-func (r *rollout) sealed(revision int, kept map[place][]string) (d draft, digest string, err error) {
+func (r *rollout) withOwnLogins(revision int, kept map[place][]string) (d draft, digest string, err error) {
 	d = draft{revision, maps.Clone(r.draft.lines), r.draft.cuts}
 	all := []string{strconv.Itoa(revision)}
 	for _, account := range r.topology.Accounts {

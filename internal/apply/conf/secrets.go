@@ -77,8 +77,8 @@ func (l *login) file() string {
 	return ""
 }
 
-// opens reports whether text is the login's password or seed.
-func (l *login) opens(text []byte) bool {
+// matchesSecret reports whether text is the login's password or seed.
+func (l *login) matchesSecret(text []byte) bool {
 	if text = bytes.TrimSpace(text); l.Kind == madePassword {
 		return bcrypt.CompareHashAndPassword([]byte(l.Hash), text) == nil
 	}
@@ -100,8 +100,8 @@ func (r *rollout) planFiles() error {
 	due := r.undelivered()
 	for _, l := range due {
 		text, err := target.ReadFile(r.Out.Path(l.file()))
-		if !errors.Is(err, fs.ErrNotExist) && !l.opens(text) &&
-			!slices.ContainsFunc(r.rec.Ended, func(e *login) bool { return e.User == l.User && e.opens(text) }) {
+		if !errors.Is(err, fs.ErrNotExist) && !l.matchesSecret(text) &&
+			!slices.ContainsFunc(r.rec.Ended, func(e *login) bool { return e.User == l.User && e.matchesSecret(text) }) {
 			r.items = append(r.items, r.Out.Occupied(l.User))
 		} else if l.Since <= r.rec.Revision {
 			r.say(apply.Add, apply.Change, l.User, "its file is still to be written")
@@ -152,7 +152,7 @@ func (r *rollout) removeEnded() error {
 			waiting = append(waiting, l)
 			continue
 		}
-		if text, err := target.ReadFile(path); err != nil || !l.opens(text) || r.outside[l.ID].Node != nil ||
+		if text, err := target.ReadFile(path); err != nil || !l.matchesSecret(text) || r.outside[l.ID].Node != nil ||
 			next != nil && (next.Kind == ownKey || next.Kind == adopted) && next.ID == l.ID {
 			continue
 		}

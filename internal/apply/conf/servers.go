@@ -59,9 +59,10 @@ func (s *site) listener() string {
 	return "nats://" + net.JoinHostPort(name, number)
 }
 
-// named returns the URLs of --server without user and password, which would override apply's own login.
-func (r *rollout) named() []string {
-	return strings.Fields(strings.ReplaceAll(connect.Redacted(r.Server), ",", " "))
+// urls returns the URLs of --server, or else that of the configuration's client port. It strips user and password, which would override
+// apply's own login.
+func (r *rollout) urls() []string {
+	return strings.Fields(strings.ReplaceAll(connect.Redacted(cmp.Or(r.Server, r.site.listener())), ",", " "))
 }
 
 const noAnswer = "no server answers, so the policy is not known to be in force"
@@ -82,10 +83,7 @@ func (r *rollout) findServers() error {
 
 // askServers asks the servers which version they have loaded. It is not an error if nothing listens on the configuration's own port.
 func (r *rollout) askServers() error {
-	if r.addresses = r.named(); r.Server == "" {
-		r.addresses = strings.Fields(r.site.listener())
-	}
-	if r.Offline || len(r.addresses) == 0 {
+	if r.addresses = r.urls(); r.Offline || len(r.addresses) == 0 {
 		return nil
 	}
 	r.survey()
@@ -109,7 +107,7 @@ func (r *rollout) survey() {
 	for done := 0; done < len(r.addresses); {
 		for _, s := range r.askAll(r.addresses[done:]) {
 			// If --server names several URLs, treat them as the complete list and ignore advertised addresses that are unreachable.
-			hidden := s.id == "" && s.err != nil && len(r.named()) > 1 && done >= len(r.named())
+			hidden := s.id == "" && s.err != nil && len(r.urls()) > 1 && done >= len(r.urls())
 			if id := cmp.Or(s.id, s.url); !seen[id] && !hidden {
 				found, seen[id] = append(found, s), true
 			}
@@ -148,7 +146,7 @@ func (r *rollout) ask(address string) server {
 	for _, account := range contract.Sorted(accounts) {
 		conn, err := r.dial(address, account)
 		if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrNkeysNotSupported) {
-			return r.greet(s)
+			return r.readName(s)
 		} else if s.err = err; err != nil {
 			return s
 		}
@@ -162,8 +160,8 @@ func (r *rollout) ask(address string) server {
 	return s
 }
 
-// greet reads the name of a server that refuses the tool's login. If that fails, its URL names it.
-func (r *rollout) greet(s server) server {
+// readName reads the name of a server that refuses the tool's login. If that fails, its URL names it.
+func (r *rollout) readName(s server) server {
 	ctx, cancel := context.WithTimeout(r.Context, r.Timeout)
 	defer cancel()
 	if !strings.Contains(s.url, "ws://") && !strings.Contains(s.url, "wss://") {

@@ -186,3 +186,11 @@ func (s *site) logins() (inside, outside map[string]entry) {
 
 // text returns the source text of a value, including its key.
 func (s *site) text(span *natsconf.Span) string { return s.texts[span.File][span.From:span.End] }
+
+// anonymous returns the no_auth_user settings.
+func (s *site) anonymous() []*natsconf.Node {
+	const key = "no_auth_user"
+	return slices.Concat(s.Root.Get(key).Items(), s.Root.Get("websocket", key).Items(), s.Root.Get("mqtt", key).Items())
+}
+
+func (s *site) callout() *natsconf.Node { return s.Root.Get("authorization", "auth_callout") }

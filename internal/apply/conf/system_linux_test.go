@@ -46,9 +46,7 @@ func TestSignal(t *testing.T) {
 		t.Skip("builds nats-server")
 	}
 	stock := natstest.StartStock(t, f.path("nats.conf"))
-	plan, err := f.try(alice, planOnly)
-	f.check(err)
-	f.says(plan, "no server answers")
+	f.says(f.plan(alice), "no server answers")
 	f.write("copy.conf", f.read("nats.conf"))
 	f.equal(signalServer(stock.PID(), f.path("copy.conf"), syscall.SIGHUP), false)
 	f.equal(f.apply(alice, noReload, func(_ *Target, r *target.Request) { r.Server = stock.URL() }).Servers, []string{stock.URL()})

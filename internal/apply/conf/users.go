@@ -2,7 +2,6 @@ package conf
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -10,7 +9,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 )
 
 const staysOutside = "leaves the policy, but its login stands outside the marks and goes on working"
@@ -78,11 +76,9 @@ func (r *rollout) removeUnlisted() {
 			r.say(apply.Remove, apply.Change, l.User, "revoked")
 		}
 	}
-	if 2*gone > before {
-		r.warn(apply.Revokes, fmt.Sprintf("takes out %d of %s", gone, describe.Count(before, "user")))
-	}
+	r.plan.NoteRemoved(gone, before)
 	if r.Policy.Users == nil && before > gone {
-		r.warn(apply.Note, describe.Count(before-gone, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
+		r.plan.NoteUnlisted(before - gone)
 	} else if r.Policy.Users == nil && r.site.callout() == nil {
 		r.warn(apply.Note, "lists no users, so nobody gets a login: add users: {PROFILE: [alice, bob]}")
 	}

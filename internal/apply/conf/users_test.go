@@ -38,9 +38,7 @@ func TestHandEdits(t *testing.T) {
 	f.check(f.servers[0].Reload())
 	nc := f.connect(f.key("web.alice"))
 	f.equal(f.can(nc, "other"), "pub other")
-	plan, err := f.try(aliceBob, planOnly)
-	f.check(err)
-	f.equal(plan.With(apply.Repair), []string{"shop", "guest", "web.alice"})
+	f.equal(f.plan(aliceBob).With(apply.Repair), []string{"shop", "guest", "web.alice"})
 	f.refused("in force on 0 of 1", aliceBob, noReload) // the file is repaired, but the server still has the edit
 	f.apply(aliceBob)
 	f.equal(f.can(nc, "web.alice", "other"), "pub web.alice")

@@ -18,7 +18,7 @@ func (r *Planner) PlanProfiles() error {
 			n := len(r.Credentials(func(i trust.Issued) bool { return i.Profile == item.Name }))
 			item.Text = "profile removed: " + describe.Count(n, "credential") + " will be refused for good"
 		}
-		if item.Kind == apply.KindProfile || item.Kind == apply.KindPolicy {
+		if !item.AboutStore() {
 			r.Plan.Add(item)
 		}
 	}

@@ -2,14 +2,12 @@ package jwtplan
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -48,8 +46,7 @@ func (r *Planner) PlanUsers() error {
 	if r.Req.Policy.Users != nil {
 		p.removeUnlisted()
 	} else if n := len(r.Roster.Admitted()); n > 0 {
-		r.Plan.Warn(apply.Note, apply.KindPolicy, r.Req.Policy.Name,
-			describe.Count(n, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
+		r.Plan.NoteUnlisted(n)
 	}
 	for _, u := range r.Req.Policy.Users {
 		if p.needsCredential(u) {
@@ -112,10 +109,7 @@ func (p *userPlan) removeUnlisted() {
 		p.takeOff(name)
 		p.say(apply.Remove, apply.Change, name, "revoked")
 	}
-	if 2*len(gone) > before {
-		p.Plan.Warn(apply.Revokes, apply.KindPolicy, p.Req.Policy.Name,
-			fmt.Sprintf("takes out %d of %s", len(gone), describe.Count(before, "user")))
-	}
+	p.Plan.NoteRemoved(len(gone), before)
 }
 
 // needsCredential plans one listed user, and reports whether it needs a new credential.

@@ -249,7 +249,7 @@ func moved(a *account, where string) error {
 // checkUnmoved reads the accounts again, because nsc and other machines do not take the lock.
 func (r *rollout) checkUnmoved() error {
 	for _, a := range r.accounts {
-		if err := cmp.Or(r.checkFile(a), r.checkHeld(a)); err != nil {
+		if err := cmp.Or(r.checkFile(a), r.checkServerVersions(a)); err != nil {
 			return err
 		}
 	}

@@ -159,7 +159,7 @@ func (r *calloutRollout) Apply() error {
 		return err
 	}
 	defer key.Wipe()
-	record := func(c trust.Callout) error { return r.write(trust.CalloutFile, c) }
+	record := func(c trust.Callout) error { return r.state.WriteJSON(r.Req, trust.CalloutFile, c) }
 	return r.callout.Commit(r.own.stored.Subject, key, record, func() error { return target.InTurn(r.writeAccounts, r.push) })
 }
 

@@ -84,7 +84,7 @@ func (r *rollout) connect() error {
 		return err
 	}
 	for _, a := range r.accounts {
-		if a.held, err = r.heldOf(a); err != nil {
+		if a.held, err = r.serverVersions(a); err != nil {
 			return err
 		}
 		planned := r.Accounts[a.stored.Subject]
@@ -139,7 +139,7 @@ func (r *rollout) systemLogin() ([]nats.Option, error) {
 	}
 	users, err := r.store.readUsers(name)
 	for _, u := range append([]storedUser{users["sys"]}, contract.Sorted(users)...) {
-		if r.store.firstHeld(u.User) != "" && u.Expires > r.Req.Now().Unix() && !jwtplan.IsRevoked(system.Revocations, u.Issued) {
+		if r.store.firstWithSeed(u.User) != "" && u.Expires > r.Req.Now().Unix() && !jwtplan.IsRevoked(system.Revocations, u.Issued) {
 			key, err := r.store.key(u.User)
 			if err != nil {
 				return nil, err

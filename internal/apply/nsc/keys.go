@@ -23,7 +23,7 @@ func (r *rollout) planKeys() error {
 	}
 	r.NewKey = r.newKey
 	r.Usable = func(k trust.ScopedKey) (bool, error) { // a seed that is missing here may be in a colleague's key store
-		return !r.Req.Force || !slices.Contains(r.Req.Renew, k.Profile) || r.store.firstHeld(k.Key) != "", nil
+		return !r.Req.Force || !slices.Contains(r.Req.Renew, k.Profile) || r.store.firstWithSeed(k.Key) != "", nil
 	}
 	for _, i := range r.rec.Records() {
 		acc := r.Accounts[i.Account]
@@ -68,7 +68,7 @@ func (r *rollout) readKeys(a *account) {
 // newKey returns a new signing key for a profile. It reuses the key that an earlier run generated, which the operator may have signed
 // since.
 func (r *rollout) newKey(profile string) (string, error) {
-	if r.drawn[profile] = r.store.firstHeld(r.rec.Drawn[profile]); r.drawn[profile] != "" {
+	if r.drawn[profile] = r.store.firstWithSeed(r.rec.Drawn[profile]); r.drawn[profile] != "" {
 		return r.drawn[profile], nil
 	}
 	key, public, err := trust.NewSigningKey(r.Req.Rand)
@@ -142,7 +142,7 @@ func (r *rollout) plainKey(v version) string {
 	if !r.operator.StrictSigningKeyUsage {
 		keys = append(keys, v.Subject)
 	}
-	return r.store.firstHeld(keys...)
+	return r.store.firstWithSeed(keys...)
 }
 
 func (r *rollout) noPlainKey(a *account, purpose string) error {
@@ -171,7 +171,7 @@ func (r *rollout) checkSeeds() error {
 	tried := map[jwtplan.SignerID]bool{}
 	for n, o := range r.Orders {
 		if key := o.Signer.Scoped; !tried[o.Signer] && r.seeds[key] == nil {
-			if tried[o.Signer] = true; key != "" && r.store.firstHeld(key) == "" {
+			if tried[o.Signer] = true; key != "" && r.store.firstWithSeed(key) == "" {
 				return r.store.noSeed("the signing key of profile "+o.Profile.Name,
 					"replace it and all its credentials: --renew "+o.Profile.Name+" --force")
 			}
@@ -194,7 +194,7 @@ func (r *rollout) userSeed(o *jwtplan.UserOrder) (err error) {
 		return err
 	case m == nil || !m.Stored:
 		return nil
-	case r.store.firstHeld(o.Key) == "":
+	case r.store.firstWithSeed(o.Key) == "":
 		return r.store.noSeed("the key of user "+o.Name, "replace it: --renew "+o.Name)
 	}
 	key, err := r.store.key(o.Key)

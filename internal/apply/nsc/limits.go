@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/show"
 )
 
@@ -25,7 +26,7 @@ func (r *rollout) checkLimits(a *account) {
 	}
 	const jetStream = "--js-disk-storage -1 --js-mem-storage -1"
 	limits := a.stored.Limits
-	refuse(hasStores(r.Req.Policy, a.role) && !limits.IsJSEnabled(), "it has no JetStream, which streams and buckets need", jetStream)
+	refuse(target.HasStores(r.Req.Policy, a.role) && !limits.IsJSEnabled(), "it has no JetStream, which streams and buckets need", jetStream)
 	for _, p := range r.profilesIn(a.role) {
 		needs := fmt.Sprintf(", which profile %s at %s needs", p.Name, p.Pos)
 		refuse(a.stored.Expires > 0 && a.stored.Expires < r.Req.Now().Unix(), "it has expired", "--expiry 0")

@@ -20,8 +20,8 @@ import (
 
 const askAgain = 20 * time.Millisecond
 
-// heldOf asks each server which version of an account it enforces.
-func (r *rollout) heldOf(a *account) (map[string]version, error) {
+// serverVersions asks each server which version of an account it enforces.
+func (r *rollout) serverVersions(a *account) (map[string]version, error) {
 	held := map[string]version{}
 	for _, l := range r.servers.links {
 		tokens, err := provision.AccountByServer(r.Req.Context, l.nc, a.stored.Subject, len(l.ids))
@@ -41,8 +41,8 @@ func (r *rollout) heldOf(a *account) (map[string]version, error) {
 	return held, nil
 }
 
-func (r *rollout) checkHeld(a *account) error {
-	now, err := r.heldOf(a)
+func (r *rollout) checkServerVersions(a *account) error {
+	now, err := r.serverVersions(a)
 	for _, id := range contract.SortedKeys(now) {
 		if !a.part.same(now[id], a.held[id]) && !a.part.same(now[id], a.next) {
 			return moved(a, "on server "+r.servers.names[id])
@@ -68,16 +68,15 @@ func (r *rollout) push() error {
 		if len(r.lacking(a)) == 0 {
 			continue
 		}
-		if err := r.checkHeld(a); err != nil {
+		if err := r.checkServerVersions(a); err != nil {
 			return err
 		}
 		for _, l := range r.servers.links {
 			load := func(ctx context.Context) error { return provision.LoadAccount(ctx, l.nc, a.stored.Subject, len(l.ids)) }
 			r.servers.pushErr = cmp.Or(r.servers.pushErr, provision.Push(r.Req.Context, l.nc, a.next.token, l.ids, load))
 		}
-		if err := r.await(a); err != nil {
-			r.servers.pushErr = cmp.Or(r.servers.pushErr, err)
-		}
+		err := r.await(a)
+		r.servers.pushErr = cmp.Or(r.servers.pushErr, err)
 		if err := r.Req.Step("push " + a.name); err != nil {
 			return err
 		}
@@ -90,7 +89,7 @@ func (r *rollout) await(a *account) (err error) {
 	ctx, cancel := context.WithTimeout(r.Req.Context, r.Req.Timeout)
 	defer cancel()
 	for {
-		if a.held, err = r.heldOf(a); err != nil || r.servers.pushErr != nil || len(r.lacking(a)) == 0 {
+		if a.held, err = r.serverVersions(a); err != nil || r.servers.pushErr != nil || len(r.lacking(a)) == 0 {
 			return err
 		}
 		select {

@@ -1,7 +1,6 @@
 package nsc
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -67,19 +66,11 @@ func (r *rollout) checkRecord() error {
 		"restore it from a backup or from version control; --force replaces the signing keys, which locks their users out")
 }
 
-func (r *rollout) write(name string, v any) error {
-	data, err := json.MarshalIndent(v, "", " ")
-	if err != nil {
-		return err
-	}
-	return r.state.Write(r.Req, name, append(data, '\n'))
-}
-
 func (r *rollout) writeRecord() error {
 	for _, m := range r.rec.Users {
 		m.Stored, m.Seed = m.Stored || m.Seed != nil, nil
 	}
-	return r.write(recordFile, r.rec)
+	return r.state.WriteJSON(r.Req, recordFile, r.rec)
 }
 
 func union(a, b []string) []string {

@@ -57,7 +57,7 @@ func (t Target) Plan(req target.Request) (_ target.Rollout, err error) {
 		r.rec, err = readRecord(r.state)
 		return err
 	}
-	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.connect, r.planKeys, r.mendRoster, r.planUsers, r.planAccounts,
+	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.connect, r.planKeys, r.repairRoster, r.planUsers, r.planAccounts,
 		r.planStores, r.planRecord); err != nil {
 		r.Close()
 		return nil, err
@@ -138,11 +138,11 @@ func (r *rollout) begin() error {
 	if err := r.state.Begin(r.Req); err != nil {
 		return err
 	}
-	return r.keepSeeds()
+	return r.storeSeeds()
 }
 
-// keepSeeds writes the new seeds to the key store. It records their keys first, so that a later run can remove a seed that was never used.
-func (r *rollout) keepSeeds() error {
+// storeSeeds writes the new seeds to the key store. It records their keys first, so that a later run can remove a seed that was never used.
+func (r *rollout) storeSeeds() error {
 	for _, a := range r.accounts {
 		r.rec.Accounts = union(r.rec.Accounts, []string{a.name})
 	}
@@ -194,7 +194,7 @@ func (r *rollout) removeSeeds() error {
 	for _, public := range r.rec.Seeds {
 		if used[public] || r.Recorded(public) {
 			kept = append(kept, public)
-		} else if r.store.firstHeld(public) != "" {
+		} else if r.store.firstWithSeed(public) != "" {
 			if err := remove(r.store.seedFile(public)); err != nil {
 				return err
 			}

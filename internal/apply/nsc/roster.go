@@ -17,8 +17,8 @@ import (
 // markTag is the tag that names the policy in the JWT of a listed user.
 const markTag = "apply"
 
-// mendRoster repairs the record after a killed run, a damaged file or a restored backup.
-func (r *rollout) mendRoster() error {
+// repairRoster repairs the record after a killed run, a damaged file or a restored backup.
+func (r *rollout) repairRoster() error {
 	mark := markTag + ":" + r.state.Policy
 	r.Roster, r.Marks = &r.rec.Roster, []string{mark}
 	r.KeepUnrevoked()

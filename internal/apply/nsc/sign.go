@@ -59,13 +59,13 @@ func (r *rollout) operatorKey(a *account) string {
 	if slices.Contains(signers, a.stored.Issuer) {
 		signers = append([]string{a.stored.Issuer}, signers...)
 	}
-	return r.store.firstHeld(signers...)
+	return r.store.firstWithSeed(signers...)
 }
 
 // signAccounts signs the changed accounts. It also signs an unchanged account if a server has a different version that is not older,
 // because resolvers spread the newest version.
 func (r *rollout) signAccounts() error {
-	if r.store.firstHeld(signersOf(r.operator)...) == "" {
+	if r.store.firstWithSeed(signersOf(r.operator)...) == "" {
 		return r.takeSigned()
 	}
 	for _, a := range r.accounts {
@@ -109,7 +109,7 @@ func (r *rollout) takeSigned() error {
 		return err
 	}
 	maps.DeleteFunc(r.seeds, func(public string, _ []byte) bool { return !r.Recorded(public) })
-	if err := target.InTurn(r.keepSeeds, func() error { return r.write(changeFile, wanted) }); err != nil {
+	if err := target.InTurn(r.storeSeeds, func() error { return r.state.WriteJSON(r.Req, changeFile, wanted) }); err != nil {
 		return err
 	}
 	return exit.Refused(errors.New(why+"; no account was changed"), "the holder of the operator's key runs: cotalctl sign "+

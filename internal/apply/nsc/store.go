@@ -166,8 +166,8 @@ func (t Target) readUsers(account string) (map[string]storedUser, error) {
 	return users, nil
 }
 
-// firstHeld returns the first key whose seed is in the key store, or "".
-func (t Target) firstHeld(keys ...string) string {
+// firstWithSeed returns the first key whose seed is in the key store, or "".
+func (t Target) firstWithSeed(keys ...string) string {
 	for _, public := range keys {
 		if nkeys.IsValidPublicKey(public) && exists(t.seedFile(public)) {
 			return public

@@ -18,17 +18,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
 
-// hasStores reports whether a policy, which may be nil, has streams or buckets in an account of these servers.
-func hasStores(policy *contract.Contract, role string) bool {
-	if policy == nil {
-		return false
-	}
-	topology, _ := policy.Topology("")
-	return slices.ContainsFunc(contract.Sorted(policy.Resources), func(res *contract.Resource) bool {
-		return res.Domain == "" && topology.Account(res.ID, res.Home) == role
-	})
-}
-
 // planStores logs in only to the accounts in which the policy has or had streams or buckets.
 func (r *rollout) planStores() error {
 	if len(r.Plan().With(apply.Refused)) > 0 {
@@ -37,7 +26,7 @@ func (r *rollout) planStores() error {
 	var unasked []string
 	for _, role := range r.Topology.Accounts {
 		a := r.accountFor(role)
-		needed, key := hasStores(r.Req.Policy, role), r.plainKey(a.stored)
+		needed, key := target.HasStores(r.Req.Policy, role), r.plainKey(a.stored)
 		known := slices.ContainsFunc(contract.Sorted(a.held), func(v version) bool { return v.token != "" })
 		switch {
 		case needed && len(r.servers.links) == 0:
@@ -49,7 +38,7 @@ func (r *rollout) planStores() error {
 				return nil
 			}
 			return r.missing
-		case !known || key == "" || !a.stored.Limits.IsJSEnabled() || !needed && !hasStores(r.Old, role):
+		case !known || key == "" || !a.stored.Limits.IsJSEnabled() || !needed && !target.HasStores(r.Old, role):
 			unasked = append(unasked, role)
 		}
 	}
@@ -77,7 +66,7 @@ func (r *rollout) compareStores(unasked []string) error {
 func (r *rollout) skipStores(lacking string) {
 	r.Plan().Warn(apply.Note, apply.KindPolicy, r.state.Policy, "streams and buckets are neither compared nor changed without "+lacking)
 	for _, item := range r.Diff {
-		if item.Kind != apply.KindProfile && item.Kind != apply.KindPolicy {
+		if item.AboutStore() {
 			item.Effect = apply.Note
 			r.Plan().Add(item)
 		}

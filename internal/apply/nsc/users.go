@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -117,10 +118,7 @@ func (r *rollout) pruneRevocations(a *account) {
 }
 
 func (r *rollout) issueUsers() error {
-	if err := r.Mint(r.signer); err != nil {
-		return err
-	}
-	if err := r.writeRecord(); err != nil {
+	if err := target.InTurn(func() error { return r.Mint(r.signer) }, r.writeRecord); err != nil {
 		return err
 	}
 	files := map[string][]byte{}

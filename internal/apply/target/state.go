@@ -3,6 +3,7 @@ package target
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -52,6 +53,15 @@ func (s State) Write(req Request, name string, data []byte) error {
 		return err
 	}
 	return req.Step(filepath.Base(s.Home) + "/" + s.Policy + "/" + name)
+}
+
+// WriteJSON is Write for a value that is stored as indented JSON.
+func (s State) WriteJSON(req Request, name string, v any) error {
+	data, err := json.MarshalIndent(v, "", " ")
+	if err != nil {
+		return err
+	}
+	return s.Write(req, name, append(data, '\n'))
 }
 
 // Applied is the policy as it was last applied, or nil.

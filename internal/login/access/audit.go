@@ -105,7 +105,7 @@ func (a *auditor) resolve(ctx context.Context, h Holder) *Problem {
 		return new(withoutRow(h))
 	}
 	for _, ref := range h.Rows {
-		r := a.standing(ctx, a.rows, h.Rule, ref)
+		r := a.checkRow(ctx, a.rows, h.Rule, ref)
 		switch {
 		case r == nil:
 			continue
@@ -122,8 +122,8 @@ func (a *auditor) resolve(ctx context.Context, h Holder) *Problem {
 	return nil
 }
 
-// standing checks a row against the rule ruleID. If ruleID is "", it uses the first rule that requires the row.
-func (s *Site) standing(ctx context.Context, reader *rows.Reader, ruleID string, ref login.Ref) *identity.Refusal {
+// checkRow checks a row against the rule ruleID. If ruleID is "", it uses the first rule that requires the row.
+func (s *Site) checkRow(ctx context.Context, reader *rows.Reader, ruleID string, ref login.Ref) *identity.Refusal {
 	if rule := s.requiring(ref); ruleID == "" && rule != nil {
 		ruleID = rule.ID
 	}

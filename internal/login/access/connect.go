@@ -72,9 +72,9 @@ func (s *Site) credential(d duty) ([]nats.Option, error) {
 	}
 	creds, err := mint.ReadCreds(text)
 	if err != nil {
-		return []nats.Option{nats.Nkey(key, pair.Sign), nats.CustomInboxPrefix(cmp.Or(s.able(d, key, nil).Inbox, connect.SharedInbox))}, nil
+		return []nats.Option{nats.Nkey(key, pair.Sign), nats.CustomInboxPrefix(cmp.Or(s.findProfile(d, key, nil).Inbox, connect.SharedInbox))}, nil
 	}
-	inbox := cmp.Or(s.able(d, key, creds.Claims).Inbox, connect.Inbox(creds.Claims.Sub, key, connect.SharedInbox))
+	inbox := cmp.Or(s.findProfile(d, key, creds.Claims).Inbox, connect.Inbox(creds.Claims.Sub, key, connect.SharedInbox))
 	return []nats.Option{nats.UserCredentialBytes(text), nats.CustomInboxPrefix(cmp.Or(inbox, connect.SharedInbox))}, nil
 }
 
@@ -94,7 +94,7 @@ func (s *Site) credentialText(d duty) ([]byte, error) {
 			return source.ReadFile(path)
 		}
 	}
-	profile := s.able(d, "", nil).Profile
+	profile := s.findProfile(d, "", nil).Profile
 	if profile == nil {
 		return nil, exit.Failed(fmt.Errorf("no profile of %s may %s", s.Rules.Contract.Name, d.purpose),
 			"copy "+cmp.Or(exampleProfiles[d.flag], "login-admin")+" from cotalctl explain plane/logins and apply it, or give "+d.flag+" FILE")
@@ -102,9 +102,9 @@ func (s *Site) credentialText(d duty) ([]byte, error) {
 	return s.mint(profile.Name, d.account)
 }
 
-// able returns the grant of the first parameterless profile that has the permissions for d, or the zero grant. It tries the reader profile
+// findProfile returns the grant of the first parameterless profile that has the permissions for d, or the zero grant. It tries the reader profile
 // first. If user is not nil, only the profile in the user's tags is considered.
-func (s *Site) able(d duty, userKey string, user *jwt.UserClaims) login.Grant {
+func (s *Site) findProfile(d duty, userKey string, user *jwt.UserClaims) login.Grant {
 	profiles := contract.Sorted(s.Rules.Contract.Profiles)
 	if s.Rules.Reader != nil {
 		profiles = slices.Insert(profiles, 0, s.Rules.Reader.Profile)

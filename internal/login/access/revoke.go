@@ -66,15 +66,15 @@ func (s *Site) Revoke(ctx context.Context, name string, keys []string) (*Revocat
 	}
 	for _, h := range issued {
 		if r.concerns(h) {
-			r.wayBack(h)
+			r.reportOtherAccess(h)
 		}
 	}
 	r.Done = r.ExitCode() == exit.CodeClean
 	return r, nil
 }
 
-// wayBack reports a holder that the revoked rows do not keep out, once for each credential.
-func (r *Revocation) wayBack(h Holder) {
+// reportOtherAccess reports a holder that the revoked rows do not keep out, once for each credential.
+func (r *Revocation) reportOtherAccess(h Holder) {
 	p := withoutRow(h)
 	if h.Kind == kindLogin && len(h.Rows) > 0 {
 		p = Problem{"other_row", "was admitted by the row " + h.Rows[0].String(), "revoke it with --row " + h.Rows[0].Key, &h}
@@ -92,11 +92,11 @@ func (s *Site) revokeByPlane(ctx context.Context, r *Revocation, refs []login.Re
 	r.Name, r.Rows = name, append(r.Rows, revoked...)
 	after := slices.DeleteFunc(s.connections(ctx, &r.Coverage), func(h Holder) bool { return !r.concerns(h) })
 	for _, h := range after {
-		r.wayBack(h)
+		r.reportOtherAccess(h)
 	}
 	for _, h := range before {
 		if r.concerns(h) && !r.denies(h) {
-			r.wayBack(h)
+			r.reportOtherAccess(h)
 		} else if r.denies(h) && !slices.ContainsFunc(after, func(a Holder) bool { return a.ServerID == h.ServerID && a.CID == h.CID }) {
 			r.Dropped++
 		}
@@ -163,7 +163,7 @@ func (s *Site) drop(ctx context.Context, r *Revocation) {
 			return false
 		}
 		if !r.denies(h) {
-			r.wayBack(h)
+			r.reportOtherAccess(h)
 		}
 		return h.Kind == kindLogin
 	})
@@ -174,7 +174,7 @@ func (s *Site) drop(ctx context.Context, r *Revocation) {
 // checkKnown fails for a name or key that matches no row and no connection, so that a typo is not reported as "done".
 func (s *Site) checkKnown(ctx context.Context, reader *rows.Reader, name string, refs []login.Ref, connected []Holder) error {
 	unknown := slices.DeleteFunc(slices.Clone(refs), func(ref login.Ref) bool {
-		refusal := s.standing(ctx, reader, "", ref)
+		refusal := s.checkRow(ctx, reader, "", ref)
 		return refusal == nil || refusal.Reason != rows.Absent ||
 			slices.ContainsFunc(connected, func(h Holder) bool { return h.Name == name || slices.Contains(h.Rows, ref) })
 	})

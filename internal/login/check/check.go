@@ -4,7 +4,6 @@ package check
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sort"
 
@@ -79,11 +78,9 @@ func (c *checker) tryTokens(rule *login.Rule) error {
 func (c *checker) bearers(rule *login.Rule) (tokens []token, static bool) {
 	issuer := c.Issuers[slices.IndexFunc(c.Issuers, func(is identity.Issuer) bool { return is.Name == rule.Issuer })]
 	for _, b := range issuer.Bearers {
-		claims := map[string]any{}
-		maps.Copy(claims, b.Claims)
-		claims["sub"] = b.Name
-		if first, _ := c.Match(&identity.Identity{Issuer: issuer.Name, Claims: claims}); first == rule {
-			tokens = append(tokens, token{name: "bearer " + b.Name, claims: claims})
+		id := b.Identity(issuer.Name)
+		if first, _ := c.Match(&id); first == rule {
+			tokens = append(tokens, token{name: "bearer " + b.Name, claims: id.Claims})
 		}
 	}
 	return tokens, issuer.Kind == identity.Bearers

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -158,3 +159,22 @@ func (g *generator) get(p login.Path) any {
 }
 
 func (g *generator) set(p login.Path, v any) { g.claims = p.Put(g.claims, v) }
+
+// rowClaims gives a value to the claims that only required rows use.
+func (g *generator) rowClaims() {
+	text := "a"
+	if g.size >= largest {
+		text = strings.Repeat("a", g.rule.MaxBytes)
+	}
+	for _, m := range g.rule.Must {
+		paths := slices.Clone(m.Key.Claims)
+		for _, b := range m.Bound {
+			paths = append(paths, b.Value.Claims...)
+		}
+		for _, p := range paths {
+			if g.get(p) == nil {
+				g.set(p, text)
+			}
+		}
+	}
+}

@@ -2,31 +2,11 @@ package check
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/login"
 )
-
-// rowClaims gives a value to the claims that only required rows use.
-func (g *generator) rowClaims() {
-	text := "a"
-	if g.size >= largest {
-		text = strings.Repeat("a", g.rule.MaxBytes)
-	}
-	for _, m := range g.rule.Must {
-		paths := slices.Clone(m.Key.Claims)
-		for _, b := range m.Bound {
-			paths = append(paths, b.Value.Claims...)
-		}
-		for _, p := range paths {
-			if g.get(p) == nil {
-				g.set(p, text)
-			}
-		}
-	}
-}
 
 // rowAccess reports a login that could write its required rows, and so undo a revocation.
 func (c *checker) rowAccess(g login.Grant) {

@@ -44,7 +44,7 @@ func (e *Explanation) Check(ctx context.Context, reader *rows.Reader, now time.T
 	end, err := reader.Check(ctx, e.grant.Needs, now)
 	e.RowsRead = true
 	if refusal, ok := errors.AsType[*identity.Refusal](err); ok {
-		e.Admitted, e.Grant, e.Refusal = false, nil, &Refusal{refusal.Reason, refusal.Detail, refusal.Hint}
+		e.Admitted, e.Grant, e.Refusal = false, nil, (*Refusal)(refusal)
 	} else if e.grant.EndBy(end); e.grant.Expires.Before(e.Grant.Expires) {
 		e.Grant.Expires, e.Grant.LimitedBy = e.grant.Expires.UTC(), "row"
 	}
@@ -98,7 +98,7 @@ func Login(ctx context.Context, rules *login.Rules, p identity.Presented, user s
 		err = e.decide(rules, &id, login.Connection{User: user}, now)
 	}
 	if errors.As(err, &refusal) {
-		e.Refusal, err = &Refusal{refusal.Reason, refusal.Detail, refusal.Hint}, ctx.Err()
+		e.Refusal, err = (*Refusal)(refusal), ctx.Err()
 	}
 	return e, err
 }

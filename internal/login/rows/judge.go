@@ -1,11 +1,11 @@
 package rows
 
 import (
-	"bytes"
 	"encoding/json"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
@@ -20,7 +20,7 @@ const (
 
 // judge checks a row against n and returns its expiry. Refusals never quote the row's values, which may be sensitive.
 func judge(n login.Need, row ledger.Row, now time.Time) (end time.Time, err error) {
-	fields := decode(row.Value)
+	fields := identity.DecodeObject(row.Value)
 	if fields == nil {
 		return end, refuse(Corrupt, n.Ref, "is no JSON object", corruptHint)
 	}
@@ -47,16 +47,6 @@ func judge(n login.Need, row ledger.Row, now time.Time) (end time.Time, err erro
 	default:
 		return end, nil
 	}
-}
-
-// decode returns nil for anything but one JSON object.
-func decode(value []byte) (fields map[string]any) {
-	d := json.NewDecoder(bytes.NewReader(value))
-	d.UseNumber()
-	if d.Decode(&fields) != nil || len(bytes.TrimSpace(value[d.InputOffset():])) > 0 {
-		return nil
-	}
-	return fields
 }
 
 func timeOf(v any) (time.Time, bool) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
@@ -35,7 +36,7 @@ func Revoke(ctx context.Context, reader, writer *nats.Conn, rules *login.Rules, 
 	}
 	// A row that looks revoked is written too: only a write proves that the read was current.
 	_, err = s.Writer(writer).Update(ctx, ref.Key, func(row ledger.Row) ([]byte, error) {
-		fields := decode(row.Value)
+		fields := identity.DecodeObject(row.Value)
 		if fields == nil {
 			fields = map[string]any{}
 		}

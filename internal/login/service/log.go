@@ -5,8 +5,6 @@ import (
 	"errors"
 	"log/slog"
 
-	"github.com/nats-io/jwt/v2"
-
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login/inforce"
@@ -25,9 +23,13 @@ func (s *Service) observe(o callout.Outcome) {
 		if refusal, ok := errors.AsType[*identity.Refusal](o.Refusal); ok {
 			detail, hint = refusal.Detail, refusal.Hint
 		}
-		attrs = append(attrs, slog.String("reason", o.Refusal.Reason), slog.String("detail", redact(detail, o.Request)))
+		var secrets []string
+		if r := o.Request; r != nil {
+			secrets = []string{r.ConnectOptions.Token, r.ConnectOptions.Password}
+		}
+		attrs = append(attrs, slog.String("reason", o.Refusal.Reason), slog.String("detail", inforce.ForLog(detail, secrets...)))
 		if hint != "" {
-			attrs = append(attrs, slog.String("hint", redact(hint, o.Request)))
+			attrs = append(attrs, slog.String("hint", inforce.ForLog(hint, secrets...)))
 		}
 	}
 	attrs = append(attrs, o.Attrs...)
@@ -36,12 +38,4 @@ func (s *Service) observe(o callout.Outcome) {
 			slog.Uint64("cid", r.ClientInformation.ID))
 	}
 	s.log.LogAttrs(context.Background(), level, message, append(attrs, slog.Int64("took_us", o.Took.Microseconds()))...)
-}
-
-// redact removes a client's secrets from a text that may quote what the client sent.
-func redact(text string, request *jwt.AuthorizationRequest) string {
-	if request == nil {
-		return inforce.ForLog(text)
-	}
-	return inforce.ForLog(text, request.ConnectOptions.Token, request.ConnectOptions.Password)
 }

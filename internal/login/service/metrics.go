@@ -1,14 +1,10 @@
 package service
 
 import (
-	"fmt"
-	"net/http"
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promauto"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/internal/identity"
@@ -95,37 +91,6 @@ func (m *metrics) fetched(issuer string, err error) {
 
 // Metrics returns the registry, to which the enclosing process may add its own metrics.
 func (s *Service) Metrics() *prometheus.Registry { return s.metrics.registry }
-
-// Endpoints serves /metrics, /healthz and /readyz.
-func (s *Service) Endpoints() http.Handler {
-	return Probes(WithRuntime(s.metrics.registry), s.healthy, s.Ready)
-}
-
-// WithRuntime adds the metrics of Go and of the process.
-func WithRuntime(metrics prometheus.Gatherer) prometheus.Gatherer {
-	runtime := prometheus.NewRegistry()
-	runtime.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	return prometheus.Gatherers{metrics, runtime}
-}
-
-// Probes serves /metrics, /healthz and /readyz of any process.
-func Probes(metrics prometheus.Gatherer, healthy, ready func() bool) http.Handler {
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
-	mux.Handle("GET /healthz", probe(healthy))
-	mux.Handle("GET /readyz", probe(ready))
-	return mux
-}
-
-func probe(ok func() bool) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) {
-		if !ok() {
-			http.Error(w, "unavailable", http.StatusServiceUnavailable)
-			return
-		}
-		fmt.Fprintln(w, "ok")
-	}
-}
 
 // issuerKeys exports the number of usable keys of each issuer. Missing keys do not affect readiness, because other issuers still work.
 type issuerKeys struct {

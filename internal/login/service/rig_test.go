@@ -68,21 +68,17 @@ type rig struct {
 	kv      nats.KeyValue
 }
 
-func bothModes(t *testing.T, test func(*testing.T, *rig)) {
+func bothModes(t *testing.T, policy, logins string, test func(*testing.T, *rig)) {
 	t.Parallel()
 	for name, operatorMode := range map[string]bool{"operator": true, "configuration": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(t, newRig(t, operatorMode))
+			test(t, newRig(t, operatorMode, policy, logins))
 		})
 	}
 }
 
-func newRig(t *testing.T, operatorMode bool) *rig {
-	return newRigOf(t, operatorMode, policy, logins)
-}
-
-func newRigOf(t *testing.T, operatorMode bool, policy, logins string) *rig {
+func newRig(t *testing.T, operatorMode bool, policy, logins string) *rig {
 	r := &rig{t: t, dir: t.TempDir(), issuer: must(local.Start()), lines: make(chan string, 1<<16)}
 	t.Cleanup(r.issuer.Close)
 	r.save("shop.yaml", policy)

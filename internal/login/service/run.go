@@ -24,7 +24,7 @@ const (
 func (s *Service) Run(ctx context.Context, servers string, options []nats.Option, attrs ...any) error {
 	closed := make(chan struct{})
 	own := []nats.Option{s.config.Keys.Login(), nats.ErrorHandler(s.connectionError)}
-	conn, err := s.dial(ctx, servers, slices.Concat(lasting("cotalctl callout", s.log), own, options))
+	conn, err := s.dial(ctx, servers, slices.Concat(reconnectForever("cotalctl callout", s.log), own, options))
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil
@@ -34,7 +34,7 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 	defer conn.Close()
 	conn.SetClosedHandler(func(*nats.Conn) { close(closed) })
 	stopReader, err := s.startReader(ctx, func(login []nats.Option) (*nats.Conn, error) {
-		all := slices.Concat(lasting("cotalctl callout reader", s.log.With("connection", "reader")), login, options)
+		all := slices.Concat(reconnectForever("cotalctl callout reader", s.log.With("connection", "reader")), login, options)
 		return connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(servers, all...) })
 	})
 	if err != nil {
@@ -106,8 +106,8 @@ func (s *Service) dial(ctx context.Context, servers string, options []nats.Optio
 	}
 }
 
-// lasting returns the options for a connection that reconnects forever.
-func lasting(name string, log *slog.Logger) []nats.Option {
+// reconnectForever returns the options for a connection that reconnects forever.
+func reconnectForever(name string, log *slog.Logger) []nats.Option {
 	return []nats.Option{
 		nats.Name(name), nats.PingInterval(pingInterval), nats.NoCallbacksAfterClientClose(),
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait), nats.ReconnectJitter(retryWait/2, retryWait/2),

@@ -103,9 +103,6 @@ func (s *Service) check(old, next *login.Rules) error {
 
 const keysForRulesHint = "run cotalctl callout provision for these rules, then start the service with its keys"
 
-// Reload reads rules and contract again and logs the result. After an error the old rules stay in force.
-func (s *Service) Reload() error { return s.rules.Reload() }
-
 // Watch reloads at each signal and when the files change, until ctx ends.
 func (s *Service) Watch(ctx context.Context, signals <-chan os.Signal, ticks <-chan time.Time) {
 	s.rules.Watch(ctx, signals, ticks)

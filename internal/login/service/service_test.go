@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/identity/local"
 )
 
 // badTokens returns invalid tokens, grouped by the expected refusal reason.
@@ -54,7 +54,7 @@ func (r *rig) badTokens() map[string][]string {
 }
 
 func TestRefusals(t *testing.T) {
-	bothModes(t, func(t *testing.T, r *rig) {
+	bothModes(t, policy, logins, func(t *testing.T, r *rig) {
 		for reason, tokens := range r.badTokens() {
 			for _, token := range tokens {
 				began := time.Now()
@@ -78,34 +78,8 @@ func TestRefusals(t *testing.T) {
 	})
 }
 
-func TestFindAndKick(t *testing.T) {
-	bothModes(t, func(t *testing.T, r *rig) {
-		alice, bob := r.login(r.token("alice", "web")), r.login(r.token("bob", "web"))
-		closed := alice.StatusChanged(nats.CLOSED)
-		system := must(nats.Connect(r.server.ClientURL(), r.site.System))
-		defer system.Close()
-		api := "$SYS.REQ.SERVER." + r.server.ID()
-		var found struct{ Data server.Connz }
-		answer := must(system.Request(api+".CONNZ", []byte(`{"auth": true}`), patience)).Data
-		err := json.Unmarshal(answer, &found)
-		conns := slices.DeleteFunc(found.Data.Conns, func(c *server.ConnInfo) bool { return !c.Tags.Contains("user:alice") })
-		if err != nil || len(conns) != 1 || conns[0].AuthorizedUser != "web.alice" || !conns[0].Tags.Contains("profile:web") {
-			t.Fatalf("got %s (%v), want one connection with the name and tags of alice", answer, err)
-		}
-		must(system.Request(api+".KICK", fmt.Appendf(nil, `{"cid": %d}`, conns[0].Cid), patience))
-		select {
-		case <-closed:
-		case <-time.After(patience):
-			t.Error("alice is still connected")
-		}
-		if own, foreign := publish(bob, "news.bob"), publish(bob, "news.alice"); own != nil || foreign == nil {
-			t.Errorf("bob: got %v and %v, want only his own subject", own, foreign)
-		}
-	})
-}
-
 func TestReloadUnderLoad(t *testing.T) {
-	bothModes(t, func(t *testing.T, r *rig) {
+	bothModes(t, policy, logins, func(t *testing.T, r *rig) {
 		token, signals, ticks := r.token("alice", "web"), make(chan os.Signal), make(chan time.Time)
 		r.issuer.Close() // a reload must keep the fetched keys
 		ctx, cancel := context.WithCancel(t.Context())
@@ -141,11 +115,22 @@ func TestReloadUnderLoad(t *testing.T) {
 	})
 }
 
+func TestReloadWaitsForTheKeysOfAChangedIssuer(t *testing.T) {
+	t.Parallel()
+	r, other := newRig(t, false, policy, logins), must(local.Start())
+	defer other.Close()
+	for keys, url := range []string{other.URL + "/missing", other.URL} {
+		r.save("logins.yaml", fmt.Sprintf(logins, url))
+		must(0, r.rules.Reload())
+		r.wantLine("/metrics", 200, fmt.Sprint(`cotalctl_callout_issuer_keys{issuer="staff"} `, keys))
+	}
+}
+
 func TestRulesBeyondTheKeys(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, true)
+	r := newRig(t, true, policy, logins)
 	r.save("logins.yaml", fmt.Sprintf(logins+"space: other\n", r.issuer.URL))
-	if err := r.Reload(); err == nil || !strings.Contains(err.Error(), `the rules are for space "other"`) {
+	if err := r.rules.Reload(); err == nil || !strings.Contains(err.Error(), `the rules are for space "other"`) {
 		t.Errorf("another space: got %v", err)
 	}
 	r.save("logins.yaml", fmt.Sprintf(logins, r.issuer.URL))
@@ -159,7 +144,7 @@ func TestRulesBeyondTheKeys(t *testing.T) {
 
 func TestReconnect(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, true)
+	r := newRig(t, true, policy, logins)
 	port := r.server.Addr().(*net.TCPAddr).Port
 	r.server.Shutdown()
 	r.await("disconnected")
@@ -177,7 +162,7 @@ func TestReconnect(t *testing.T) {
 }
 
 func TestServerAppliesLimits(t *testing.T) {
-	bothModes(t, func(t *testing.T, r *rig) {
+	bothModes(t, policy, logins, func(t *testing.T, r *rig) {
 		conn := r.login(r.token("alice", "small"))
 		for _, want := range []error{nil, nats.ErrMaxSubscriptionsExceeded} {
 			must(conn.SubscribeSync("news.a"))

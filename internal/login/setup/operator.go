@@ -49,12 +49,12 @@ func ForOperator(req Request, plan *Plan, had Stored) (*Operator, error) {
 		plan.Note("logins through the callout end, and new ones fail until callout serve runs with the new keys")
 	}
 	withdrawn := had.withdrawn(s.Issuer(), had.Callout)
-	s.reach(had.Names, func(name string) keys.Signer {
+	s.updateSigners(had.Names, func(name string) keys.Signer {
 		old, account := s.keys.Accounts[name], had.Accounts[name]
 		if old.Account != account.Subject {
-			return keys.Signer{Account: account.Subject, Seed: s.draw(nkeys.PrefixByteAccount)}
+			return keys.Signer{Account: account.Subject, Seed: s.newSeed(nkeys.PrefixByteAccount)}
 		}
-		withdrawn = withdrawn || had.withdrawn(public(old.Seed), account)
+		withdrawn = withdrawn || had.withdrawn(keys.Public(old.Seed), account)
 		return old
 	})
 	if withdrawn {
@@ -76,7 +76,7 @@ func (had Stored) withdrawn(key string, account *jwt.AccountClaims) bool {
 func (o *Operator) planRecord(old trust.Callout) {
 	o.Record = trust.Callout{Schema: trust.CalloutSchema, Answer: o.Issuer(), Signers: map[string]string{}}
 	for name, signer := range o.keys.Accounts {
-		o.Record.Signers[name] = public(signer.Seed)
+		o.Record.Signers[name] = keys.Public(signer.Seed)
 	}
 	current := o.Record.Keys()
 	o.Record.Retired = slices.DeleteFunc(old.Keys(), func(key string) bool { return key == "" || slices.Contains(current, key) })
@@ -175,12 +175,12 @@ func (o *Operator) signService() error {
 }
 
 func (o *Operator) signSentinels(key nkeys.KeyPair) (err error) {
-	seed, bearer := o.draw(nkeys.PrefixByteUser), o.draw(nkeys.PrefixByteUser)
+	seed, bearer := o.newSeed(nkeys.PrefixByteUser), o.newSeed(nkeys.PrefixByteUser)
 	if o.err != nil {
 		return o.err
 	}
 	if o.newSentinel {
-		token, err := trust.SignUser(o.sentinel(public(seed), false), key, o.req.Now())
+		token, err := trust.SignUser(o.sentinel(keys.Public(seed), false), key, o.req.Now())
 		if err != nil {
 			return err
 		}
@@ -190,7 +190,7 @@ func (o *Operator) signSentinels(key nkeys.KeyPair) (err error) {
 	}
 	if o.req.MQTT {
 		if o.Record.Sentinel == "" {
-			o.Record.Sentinel, err = trust.SignUser(o.sentinel(public(bearer), true), key, o.req.Now())
+			o.Record.Sentinel, err = trust.SignUser(o.sentinel(keys.Public(bearer), true), key, o.req.Now())
 		}
 		o.files[SentinelConfig] = []byte(o.sentinelSetting())
 	}

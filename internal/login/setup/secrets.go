@@ -66,8 +66,8 @@ func open(req Request, plan *Plan, account string, trusted bool) (*Secrets, erro
 		plan.Change("~ %s: all keys are replaced", path)
 		s.replaced = true
 	}
-	s.keys = keys.Keys{Schema: keys.Schema, Space: req.Space, UserSeed: s.draw(nkeys.PrefixByteUser), Curve: s.draw(nkeys.PrefixByteCurve),
-		Callout: keys.Signer{Account: account, Seed: s.draw(nkeys.PrefixByteAccount)}}
+	s.keys = keys.Keys{Schema: keys.Schema, Space: req.Space, UserSeed: s.newSeed(nkeys.PrefixByteUser), Curve: s.newSeed(nkeys.PrefixByteCurve),
+		Callout: keys.Signer{Account: account, Seed: s.newSeed(nkeys.PrefixByteAccount)}}
 	return s, s.err
 }
 
@@ -100,12 +100,12 @@ func ForConfig(req Request, plan *Plan, account string, trusted bool, accounts m
 	if s.replaced {
 		plan.Note("the old keys and their logins work until the server is restarted with the edits; then restart callout serve")
 	}
-	s.reach(accounts, func(name string) keys.Signer { return keys.Signer{Account: accounts[name], Seed: s.keys.Callout.Seed} })
+	s.updateSigners(accounts, func(name string) keys.Signer { return keys.Signer{Account: accounts[name], Seed: s.keys.Callout.Seed} })
 	return s, nil
 }
 
-// reach gives the keys a signer for each account that the rules use, and removes all others.
-func (s *Secrets) reach(labels map[string]string, signer func(name string) keys.Signer) {
+// updateSigners gives the keys a signer for each account that the rules use, and removes all others.
+func (s *Secrets) updateSigners(labels map[string]string, signer func(name string) keys.Signer) {
 	next := map[string]keys.Signer{}
 	for _, name := range s.req.Accounts {
 		if next[name] = signer(name); next[name] != s.keys.Accounts[name] {
@@ -123,7 +123,7 @@ func (s *Secrets) reach(labels map[string]string, signer func(name string) keys.
 	s.keys.Accounts, s.keys.Topology = next, s.req.Topology.Name
 }
 
-func (s *Secrets) draw(kind nkeys.PrefixByte) string {
+func (s *Secrets) newSeed(kind nkeys.PrefixByte) string {
 	var seed []byte
 	key, err := nkeys.CreatePairWithRand(kind, s.req.Rand)
 	if err == nil {
@@ -133,24 +133,14 @@ func (s *Secrets) draw(kind nkeys.PrefixByte) string {
 	return string(seed)
 }
 
-// public returns the public key of a seed, or "" if the seed is invalid.
-func public(seed string) string {
-	key, err := nkeys.FromSeed([]byte(seed))
-	if err != nil {
-		return ""
-	}
-	name, _ := key.PublicKey() // fails only for an invalid seed
-	return name
-}
-
 // User is the public key of the service's login.
-func (s *Secrets) User() string { return public(s.keys.UserSeed) }
+func (s *Secrets) User() string { return keys.Public(s.keys.UserSeed) }
 
 // Curve is the public key that requests are encrypted to.
-func (s *Secrets) Curve() string { return public(s.keys.Curve) }
+func (s *Secrets) Curve() string { return keys.Public(s.keys.Curve) }
 
 // Issuer is the public key that signs answers.
-func (s *Secrets) Issuer() string { return public(s.keys.Callout.Seed) }
+func (s *Secrets) Issuer() string { return keys.Public(s.keys.Callout.Seed) }
 
 // Login returns the option that connects as the service's user.
 func (s *Secrets) Login() nats.Option { return s.keys.Login() }

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
@@ -69,7 +70,7 @@ func namesOf(c provision.Connection) []string {
 func (s *site) exemptUsers(r *Result, set settings) {
 	const hint = "remove the setting, or accept the user with --allow NAME"
 	for _, user := range set.AuthUsers {
-		if user != public(s.Keys.UserSeed) && !s.allowed(user) && !s.unrelated(set, user) {
+		if user != keys.Public(s.Keys.UserSeed) && !s.allowed(user) && !s.unrelated(set, user) {
 			r.fail("accept the user with --allow NAME, or give its client a token and then remove the user",
 				"%s: auth_users exempts %s, which is not the service", set.where, user)
 		}

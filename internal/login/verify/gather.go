@@ -9,12 +9,12 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
@@ -65,7 +65,7 @@ func gather(ctx context.Context, nc *nats.Conn, req Request) (*site, error) {
 	s := &site{Request: req, accounts: map[string]seen[*jwt.AccountClaims]{}, connections: map[string]seen[provision.Connection]{}}
 	s.url, s.issuers = connect.Redacted(nc.ConnectedUrl()), map[string]bool{}
 	for _, signer := range s.Keys.Accounts {
-		s.issuers[public(signer.Seed)] = true
+		s.issuers[keys.Public(signer.Seed)] = true
 	}
 	if err := s.findServers(ctx, nc); err != nil {
 		return nil, exit.Failed(fmt.Errorf("ask the servers: %w", err), hintSystem)
@@ -193,14 +193,4 @@ func (s *site) label(account string) string {
 		return account + " (the system account)"
 	}
 	return account
-}
-
-// public returns the public key of a seed. keys.Read has checked the seeds; a bad one gives a text that equals no key.
-func public(seed string) string {
-	if pair, err := nkeys.FromSeed([]byte(seed)); err == nil {
-		if key, err := pair.PublicKey(); err == nil {
-			return key
-		}
-	}
-	return "(invalid seed)"
 }

@@ -60,7 +60,7 @@ func (s *site) checkKeys(_ context.Context, r *Result) string {
 		}
 	}
 	for _, set := range s.settings(r) {
-		if user := public(s.Keys.UserSeed); !set.AuthUsers.Contains(user) {
+		if user := keys.Public(s.Keys.UserSeed); !set.AuthUsers.Contains(user) {
 			r.fail(hintSetup, "%s: auth_users lacks the service's user %s", set.where, user)
 		}
 		if set.config != nil {
@@ -83,7 +83,7 @@ func (s *site) checkKeys(_ context.Context, r *Result) string {
 }
 
 func (s *site) configuredKeys(r *Result, set settings) {
-	if got, want := set.block.Get("issuer").Text(), public(s.Keys.Callout.Seed); got != want {
+	if got, want := set.block.Get("issuer").Text(), keys.Public(s.Keys.Callout.Seed); got != want {
 		r.fail(hintSetup, "%s: issuer is %s, but the service signs with %s", set.where, got, want)
 	}
 	if got := cmp.Or(set.block.Get("account").Text(), natsconf.GlobalAccount); got != s.Keys.Callout.Account {
@@ -98,7 +98,7 @@ func (s *site) configuredKeys(r *Result, set settings) {
 }
 
 func (s *site) signingKey(r *Result, signer keys.Signer) {
-	key := public(signer.Seed)
+	key := keys.Public(signer.Seed)
 	for _, a := range s.accounts[signer.Account].read(r) {
 		if scope, listed := a.SigningKeys.GetScope(key); key != a.Subject && (!listed || scope != nil) {
 			r.fail(hintSetup, "account %s does not list %s as a signing key without a scope", a.Name, key)
@@ -107,7 +107,7 @@ func (s *site) signingKey(r *Result, signer keys.Signer) {
 }
 
 func (s *site) checkXKey(_ context.Context, r *Result) string {
-	want := public(s.Keys.Curve)
+	want := keys.Public(s.Keys.Curve)
 	for _, set := range s.settings(r) {
 		if set.XKey == "" {
 			r.fail(hintSetup, "%s: there is no xkey, so requests carry tokens unencrypted and the service refuses them", set.where)

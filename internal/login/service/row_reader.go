@@ -63,13 +63,13 @@ func (s *Service) startReader(ctx context.Context, dial func([]nats.Option) (*na
 		r.dial = nil
 		r.conn.Close()
 	}
-	if err := s.tendReader(ctx); err != nil && ctx.Err() == nil && (errors.Is(err, ledger.ErrShape) || r.rows.Load() == nil) {
+	if err := s.refreshReader(ctx); err != nil && ctx.Err() == nil && (errors.Is(err, ledger.ErrShape) || r.rows.Load() == nil) {
 		stop()
 		return nil, err
 	}
 	group.Go(func() {
 		for s.pauseReader(ctx) {
-			_ = s.tendReader(ctx) // the error is logged
+			_ = s.refreshReader(ctx) // the error is logged
 		}
 	})
 	return stop, nil
@@ -98,8 +98,8 @@ func (s *Service) pauseReader(ctx context.Context) bool {
 	}
 }
 
-// tendReader reconnects if the credential has changed, checks the buckets again, and logs when the result changes.
-func (s *Service) tendReader(ctx context.Context) (err error) {
+// refreshReader reconnects if the credential has changed, checks the buckets again, and logs when the result changes.
+func (s *Service) refreshReader(ctx context.Context) (err error) {
 	r := &s.reader
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -153,6 +153,8 @@ func (f *fixture) try(policy string, options ...option) (plan *apply.Plan, err e
 	return plan, r.Conclude()
 }
 
+func (f *fixture) plan(policy string) *apply.Plan { return natstest.Must(f.try(policy, planOnly))(f) }
+
 // apply applies a policy, and checks that a second run has nothing to do.
 func (f *fixture) apply(policy string, options ...option) *apply.Plan {
 	f.Helper()

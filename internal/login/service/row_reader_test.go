@@ -36,23 +36,12 @@ rules:
   - {resource: logins, key: shop, where: {open: true}}
 `
 
-func withRows(t *testing.T, test func(*testing.T, *rig)) {
-	t.Parallel()
-	for name, operatorMode := range map[string]bool{"operator": true, "configuration": false} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r := newRigOf(t, operatorMode, rowsPolicy, rowsLogins)
-			must(r.kv.PutString("shop", `{"open":true}`))
-			r.enrol("Alice", "Alice", time.Minute)
-			test(t, r)
-		})
-	}
-}
-
 func (r *rig) makeBucket(admin nats.Option) {
 	r.save("reader", string(r.readers[0]))
 	r.admin = must(nats.Connect(r.server.ClientURL(), admin, nats.NoReconnect()))
 	r.kv = must(must(r.admin.JetStream()).CreateKeyValue(&nats.KeyValueConfig{Bucket: "logins"}))
+	must(r.kv.PutString("shop", `{"open":true}`))
+	r.enrol("Alice", "Alice", time.Minute)
 }
 
 func (r *rig) enrol(user, name string, lasts time.Duration) {
@@ -71,7 +60,7 @@ func (r *rig) wantDenied(user, reason string) {
 }
 
 func TestRevocationDeniesTheNextLogin(t *testing.T) {
-	withRows(t, func(t *testing.T, r *rig) {
+	bothModes(t, rowsPolicy, rowsLogins, func(t *testing.T, r *rig) {
 		ctx, rules := t.Context(), r.Service.rules.Current()
 		cid := must(r.login(r.token("Alice")).GetClientID())
 		if left := time.Until(r.await("admitted").Expires); left <= 0 || left > time.Minute {
@@ -101,7 +90,7 @@ func TestRevocationDeniesTheNextLogin(t *testing.T) {
 }
 
 func TestRowsThatDeny(t *testing.T) {
-	withRows(t, func(t *testing.T, r *rig) {
+	bothModes(t, rowsPolicy, rowsLogins, func(t *testing.T, r *rig) {
 		r.wantDenied("bob", rows.Absent)
 		r.enrol("bob", "Alice", time.Hour)
 		r.wantDenied("bob", rows.Mismatch)
@@ -118,13 +107,13 @@ func TestRowsThatDeny(t *testing.T) {
 }
 
 func TestStoreThatDenies(t *testing.T) {
-	withRows(t, func(t *testing.T, r *rig) {
+	bothModes(t, rowsPolicy, rowsLogins, func(t *testing.T, r *rig) {
 		js := must(r.admin.JetStream())
 		age := func(d time.Duration) {
 			config := must(js.StreamInfo("KV_logins")).Config
 			config.MaxAge = d
 			must(js.UpdateStream(&config))
-			_ = r.tendReader(t.Context())
+			_ = r.refreshReader(t.Context())
 		}
 		age(time.Hour)
 		r.await("reader failed")
@@ -133,7 +122,7 @@ func TestStoreThatDenies(t *testing.T) {
 		if err := must(New(r.config)).Run(t.Context(), r.server.ClientURL(), nil); !strings.Contains(fmt.Sprint(err), "max_age") {
 			t.Errorf("a new instance: got %v, want the shape refused", err)
 		}
-		must(0, r.Reload())
+		must(0, r.rules.Reload())
 		age(0)
 		r.await("reader recovered")
 		r.login(r.token("Alice"))
@@ -143,20 +132,20 @@ func TestStoreThatDenies(t *testing.T) {
 }
 
 func TestReaderIsRenewedAndReloaded(t *testing.T) {
-	withRows(t, func(t *testing.T, r *rig) {
+	bothModes(t, rowsPolicy, rowsLogins, func(t *testing.T, r *rig) {
 		for _, step := range [][2]string{{"junk", "reader failed"}, {string(r.readers[1]), "reader renewed"}} {
 			r.save("reader", step[0])
-			_ = r.tendReader(t.Context())
+			_ = r.refreshReader(t.Context())
 			r.await(step[1])
 			r.login(r.token("Alice"))
 		}
 		r.save("logins.yaml", fmt.Sprintf(rowsLogins, r.issuer.URL)+"  - {resource: later, key: k, where: {state: active}}\n")
-		if r.Reload() == nil {
+		if r.rules.Reload() == nil {
 			t.Error("rules that need a missing bucket were loaded")
 		}
 		r.login(r.token("Alice"))
 		must(must(r.admin.JetStream()).CreateKeyValue(&nats.KeyValueConfig{Bucket: "later"}))
-		must(0, r.Reload())
+		must(0, r.rules.Reload())
 		r.wantDenied("Alice", rows.Absent)
 	})
 }

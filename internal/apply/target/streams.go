@@ -273,3 +273,14 @@ func leftAlone(item apply.Item, store *provision.Store) apply.Item {
 	}
 	return item
 }
+
+// HasStores reports whether a policy, which may be nil, declares a stream or bucket in an account of these servers.
+func HasStores(c *contract.Contract, account string) bool {
+	if c == nil {
+		return false
+	}
+	topology, _ := c.Topology("")
+	return slices.ContainsFunc(contract.Sorted(c.Resources), func(res *contract.Resource) bool {
+		return res.Domain == "" && topology.Account(res.ID, res.Home) == account
+	})
+}

@@ -24,22 +24,23 @@ type cacheKey struct {
 	values string
 }
 
-func (c *cache) get(rule *Rule, in compile.Input, tags []string, build func(*Rule, compile.Input, []string) (Grant, error)) (Grant, error) {
+// cachedGrant is [Rules.grant] with a cache.
+func (r *Rules) cachedGrant(rule *Rule, in compile.Input, tags []string) (Grant, error) {
 	if slices.ContainsFunc(rule.Profile.Params, perConnection) {
-		return build(rule, in, tags)
+		return r.grant(rule, in, tags)
 	}
 	values, err := json.Marshal([]any{in.Values, tags})
 	if err != nil {
 		return Grant{}, rule.refuse(BadClaim, err)
 	}
-	key := cacheKey{rule, string(values)}
+	c, key := &r.cache, cacheKey{rule, string(values)}
 	c.mu.Lock()
 	g, ok := c.grants[key]
 	c.mu.Unlock()
 	if ok {
 		return g, nil
 	}
-	if g, err = build(rule, in, tags); err != nil {
+	if g, err = r.grant(rule, in, tags); err != nil {
 		return g, err
 	}
 	c.mu.Lock()

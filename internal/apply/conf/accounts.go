@@ -7,64 +7,11 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
-	"github.com/cotalctl/cotalctl/internal/source"
 )
-
-const expiresKey = "expires"
-
-// limits are the profile settings that a configuration without JWTs cannot enforce for one user.
-var limits = map[string]func(*contract.Profile) bool{
-	"max_payload":       func(p *contract.Profile) bool { return p.MaxPayload > 0 },
-	"max_subscriptions": func(p *contract.Profile) bool { return p.Subs > 0 },
-	"source_networks":   func(p *contract.Profile) bool { return len(p.SourceNetworks) > 0 },
-}
-
-// position returns the position of a key path in the policy file, or of its nearest existing parent.
-func (r *rollout) position(keys ...string) contract.Pos {
-	file := r.Policy.Name
-	if profiles := apply.Profiles(r.Policy); len(profiles) > 0 {
-		file = profiles[0].Pos.File
-	}
-	n := source.Parse(&source.Report{}, file, r.Text)
-	for _, key := range keys {
-		for _, f := range n.Entries() {
-			if f.Name == key {
-				n = f.Value
-			}
-		}
-	}
-	return n.Pos()
-}
-
-// checkLimits refuses each unenforceable limit that is not named in --without.
-func (r *rollout) checkLimits() error {
-	known := append(contract.SortedKeys(limits), expiresKey)
-	for _, key := range r.Without {
-		if !slices.Contains(known, key) {
-			return exit.Usage(fmt.Errorf("--without, got %q, want one of %s", key, strings.Join(known, ", ")), source.Suggest(key, known))
-		}
-	}
-	var probs contract.Problems
-	for _, p := range apply.Profiles(r.Policy) {
-		for _, key := range contract.SortedKeys(limits) {
-			switch {
-			case !limits[key](p):
-			case slices.Contains(r.Without, key):
-				r.plan.Warn(apply.Note, apply.KindProfile, p.Name, key+" is not enforced (--without)")
-			default:
-				probs = append(probs, &contract.Problem{Pos: r.position("profiles", p.Name, key),
-					What: p.Name + ": " + key + ": a plain configuration has no limits for one user", Hint: "--without " + key + " gives it up here"})
-			}
-		}
-	}
-	if len(probs) > 0 {
-		return exit.Refused(probs.Err(), "")
-	}
-	return nil
-}
 
 // candidates are the accounts of the site that can take users of a policy.
 func (s *site) candidates() (names []string) {
@@ -136,8 +83,7 @@ func (r *rollout) noAccount(name string) error {
 
 // checkAccounts refuses accounts in which the policy would not be in force, and a change that locks out anonymous clients.
 func (r *rollout) checkAccounts() error {
-	root := r.site.Root
-	callout := root.Get("authorization", "auth_callout")
+	callout := r.site.callout()
 	delegated := callout.Get("allowed_accounts").Items()
 	for _, name := range r.topology.Accounts {
 		account := r.accounts[name]
@@ -147,7 +93,7 @@ func (r *rollout) checkAccounts() error {
 			return refusal(callout.At, "the callout service decides on the logins of account "+account+", whatever its list says",
 				"use an account that allowed_accounts of the callout leaves out")
 		}
-		if js := r.site.block(account).Get("jetstream"); !global && hasStores(r.Policy, name) && !js.Enabled() && !js.Unknown() {
+		if js := r.site.block(account).Get("jetstream"); !global && target.HasStores(r.Policy, name) && !js.Enabled() && !js.Unknown() {
 			return refusal(r.site.block(account).At, "account "+account+" has no JetStream for the policy's streams and buckets",
 				"add jetstream: enabled to it")
 		}
@@ -158,36 +104,12 @@ func (r *rollout) checkAccounts() error {
 	if r.site.open() {
 		const what = "clients connect without a login now, and the first user locks them out"
 		if !r.Force {
-			return refusal(root.At, what, "add --force if that is meant; to keep them, list {user: anonymous} and set no_auth_user: anonymous")
+			return refusal(r.site.Root.At, what, "add --force if that is meant; to keep them, list {user: anonymous} and set no_auth_user: anonymous")
 		}
 		r.warn(apply.Change, what)
 	}
 	for _, n := range r.site.anonymous() {
 		r.warn(apply.Note, fmt.Sprintf("%s: clients without a login act as %s, which the policy does not limit", n.At.File, n.Text()))
-	}
-	return nil
-}
-
-// anonymous returns the no_auth_user settings.
-func (s *site) anonymous() []*natsconf.Node {
-	const key = "no_auth_user"
-	return slices.Concat(s.Root.Get(key).Items(), s.Root.Get("websocket", key).Items(), s.Root.Get("mqtt", key).Items())
-}
-
-// checkListeners refuses a login that its listener would not look up in the list.
-func (s *site) checkListeners(l *login, p *contract.Profile) error {
-	own := s.Root.Get("leafnodes", "authorization")
-	if n := cmp.Or(own.Get("user"), own.Get("nkey"), own.Get(usersKey)); n != nil && p.Leaf() {
-		return refusal(n.At, "leaf nodes have logins of their own here, so "+l.User+" could not connect",
-			"move them to the users of their accounts")
-	}
-	for _, via := range [][2]string{{contract.ViaMQTT, "mqtt"}, {contract.ViaMQTTWS, "mqtt"}, {contract.ViaWebSocket, "websocket"},
-		{contract.ViaStandard, ""}} {
-		n := s.Root.Get(strings.Fields(via[1] + " tls verify_and_map")...)
-		if l.Kind == madePassword && p.ConnectsVia(via[0]) && (n.True() || n.Unknown()) {
-			return refusal(n.At, "this listener takes user names from certificates, so the password of "+l.User+" would not work",
-				"list the certificate's name as a user, and take it over with --adopt-login NAME="+l.User)
-		}
 	}
 	return nil
 }

@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/go-jose/go-jose/v4"
 )
@@ -20,23 +19,7 @@ const hintJWT = `send the signed JWT as the issuer gave it, without "Bearer "; o
 type token struct {
 	text      string
 	algorithm string
-	header    map[string]any
 	claims    map[string]any
-}
-
-func (v *Verifier) verifyToken(ctx context.Context, text string, now time.Time) (Identity, error) {
-	t, err := decodeToken(text)
-	if err != nil {
-		return Identity{}, err
-	}
-	issuer, err := v.issuerOf(t.claims)
-	if err != nil {
-		return Identity{}, err
-	}
-	if err := issuer.verifySignature(ctx, t); err != nil {
-		return Identity{}, err
-	}
-	return issuer.identify(t, now)
 }
 
 func decodeToken(text string) (token, error) {
@@ -44,12 +27,12 @@ func decodeToken(text string) (token, error) {
 	if len(parts) != 3 {
 		return token{}, refuse(MalformedToken, hintJWT, "the token is not a JWT of three parts")
 	}
-	t := token{text: text, header: decodeObject(parts[0]), claims: decodeObject(parts[1])}
-	t.algorithm, _ = t.header["alg"].(string)
+	header, t := decodePart(parts[0]), token{text: text, claims: decodePart(parts[1])}
+	t.algorithm, _ = header["alg"].(string)
 	switch {
 	case t.algorithm == "" || t.claims == nil:
 		return token{}, refuse(MalformedToken, hintJWT, "the header or the claims of the token cannot be decoded")
-	case t.header["crit"] != nil || t.header["b64"] != nil:
+	case header["crit"] != nil || header["b64"] != nil:
 		return token{}, refuse(MalformedToken, hintJWT, "the header of the token asks for an extension")
 	case strings.EqualFold(t.algorithm, "none"):
 		return token{}, refuse(AlgNone, "have the issuer sign its tokens", "the token has the algorithm none")
@@ -59,12 +42,17 @@ func decodeToken(text string) (token, error) {
 	return t, nil
 }
 
-// decodeObject returns nil unless part is exactly one JSON object in base64url.
-func decodeObject(part string) map[string]any {
+// decodePart returns nil unless part is exactly one JSON object in base64url.
+func decodePart(part string) map[string]any {
 	data, err := base64.RawURLEncoding.DecodeString(part)
 	if err != nil {
 		return nil
 	}
+	return DecodeObject(data)
+}
+
+// DecodeObject decodes JSON as claims are decoded, with json.Number. It returns nil unless data is exactly one object.
+func DecodeObject(data []byte) map[string]any {
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 	var object map[string]any
@@ -72,27 +60,6 @@ func decodeObject(part string) map[string]any {
 		return nil
 	}
 	return object
-}
-
-// issuerOf returns the first issuer that has the token's URL and one of its audiences.
-func (v *Verifier) issuerOf(claims map[string]any) (*tokenIssuer, error) {
-	iss, _ := claims["iss"].(string)
-	audiences := texts(claims["aud"])
-	var wanted []string
-	for n := range v.tokens {
-		if issuer := &v.tokens[n]; issuer.URL == iss {
-			if slices.Contains(audiences, issuer.Audience) {
-				return issuer, nil
-			}
-			wanted = append(wanted, quote(issuer.Audience))
-		}
-	}
-	if wanted == nil {
-		return nil, refuse(UnknownIssuer, "the URL of an issuer must equal the token's iss exactly, including a final slash",
-			"no issuer has the URL %s", quote(iss))
-	}
-	return nil, refuse(WrongAudience, "ask the issuer for a token with the audience "+strings.Join(wanted, " or "),
-		"the token has the audience %s", quote(strings.Join(audiences, ", ")))
 }
 
 // texts returns the strings of a claim that is a string or a list.
@@ -170,4 +137,15 @@ func fits(key jose.JSONWebKey, algorithm string) bool {
 		return algorithm == map[int]string{256: "ES256", 384: "ES384", 521: "ES512"}[public.Params().BitSize]
 	}
 	return algorithm == string(jose.EdDSA)
+}
+
+// member returns a member of a JSON object, or nil.
+func member(value any, name string) any {
+	object, _ := value.(map[string]any)
+	return object[name]
+}
+
+// Algorithms lists the signature algorithms that an issuer may use. An issuer that names none accepts them all.
+func Algorithms() []string {
+	return []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
 }

@@ -13,21 +13,9 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
-
-// hasStores reports whether a policy, which may be nil, declares a stream or bucket in an account of these servers.
-func hasStores(c *contract.Contract, account string) bool {
-	if c == nil {
-		return false
-	}
-	topology, _ := c.Topology("")
-	return slices.ContainsFunc(contract.Sorted(c.Resources), func(res *contract.Resource) bool {
-		return res.Domain == "" && topology.Account(res.ID, res.Home) == account
-	})
-}
 
 // compareStores adds to a plan how the server at a URL differs. Accounts without stores are not asked: they may lack JetStream.
 func (r *rollout) compareStores(plan *apply.Plan, url string) (*target.Stores, error) {
@@ -37,7 +25,7 @@ func (r *rollout) compareStores(plan *apply.Plan, url string) (*target.Stores, e
 			return r.dial(url, r.accounts[account])
 		}}}
 	unasked := slices.DeleteFunc(slices.Clone(r.topology.Accounts), func(name string) bool {
-		return r.rec.Accounts[name] == r.accounts[name] && (hasStores(r.Policy, name) || hasStores(r.old, name))
+		return r.rec.Accounts[name] == r.accounts[name] && (target.HasStores(r.Policy, name) || target.HasStores(r.old, name))
 	})
 	err := stores.Compare(r.Context, unasked)
 	if errors.Is(err, nats.ErrNoResponders) {
@@ -67,7 +55,7 @@ func (r *rollout) planStores() error {
 		r.warn(apply.Note, "streams and buckets cannot be compared now: "+err.Error())
 	}
 	for _, item := range apply.Diff(r.old, r.Policy) {
-		if item.Kind == apply.KindPolicy || item.Kind == apply.KindProfile {
+		if !item.AboutStore() {
 			continue
 		}
 		if item.Mark == apply.Remove && item.Text == "" {
@@ -84,14 +72,14 @@ func (r *rollout) planStores() error {
 // storesFailed wraps a stream or bucket error with the names of the servers on which the logins are already in force.
 func (r *rollout) storesFailed(err error) error {
 	if unmet := r.checkServers(); unmet != nil {
-		r.tell("! streams and buckets: " + err.Error())
+		r.printLine("! streams and buckets: " + err.Error())
 		return unmet
 	}
 	return fmt.Errorf("the logins are applied, on %s, but not all streams and buckets: %w", apply.Names(r.plan.Servers), err)
 }
 
-// tell prints a line after the plan. It escapes control characters, because the line may contain names that a server sent.
-func (r *rollout) tell(line string) {
+// printLine prints a line after the plan. It escapes control characters, because the line may contain names that a server sent.
+func (r *rollout) printLine(line string) {
 	line = strconv.QuoteToGraphic(line)
 	fmt.Fprintln(r.Notes, strings.NewReplacer(`\"`, `"`, `\\`, `\`).Replace(line[1:len(line)-1]))
 }
@@ -119,7 +107,7 @@ func (r *rollout) applyShownStores(url string) error {
 		shown := slices.ContainsFunc(r.plan.Items, func(i apply.Item) bool { return i.Name == item.Name && i.Text == item.Text })
 		if !shown && item.Text != "" {
 			news.Add(item)
-			r.tell(item.Mark + " " + item.Name + "  " + item.Text)
+			r.printLine(item.Mark + " " + item.Name + "  " + item.Text)
 		}
 	}
 	r.plan.Items = slices.DeleteFunc(r.plan.Items, func(i apply.Item) bool {
@@ -133,7 +121,7 @@ func (r *rollout) applyShownStores(url string) error {
 	if err = stores.Apply(r.Context); len(postponed) == 0 {
 		return err
 	} else if err != nil { // a new stream may need subjects that a postponed change frees
-		r.tell("! " + err.Error())
+		r.printLine("! " + err.Error())
 	}
 	return exit.Refused(fmt.Errorf("the plan did not show the changes of %s", apply.Names(postponed)),
 		"read them above, then run it again to apply them")

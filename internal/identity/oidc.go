@@ -1,7 +1,11 @@
 package identity
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -14,6 +18,75 @@ const (
 	// logoutEvent marks the tokens of OpenID back-channel logout, which have the issuer, audience and subject of an ID token.
 	logoutEvent = "http://schemas.openid.net/event/backchannel-logout"
 )
+
+type tokenIssuer struct {
+	Issuer
+	cache *keyCache
+}
+
+func (i Issuer) checkTokens(earlier []Issuer) error {
+	if i.URL == "" || i.Audience == "" {
+		return errors.New("an issuer of tokens needs a URL and an audience")
+	}
+	for _, other := range earlier {
+		if other.URL == i.URL && other.Audience == i.Audience {
+			return fmt.Errorf("issuer %s has the same URL and audience", other.Name)
+		}
+	}
+	for _, name := range i.Algorithms {
+		if !slices.Contains(Algorithms(), name) {
+			return fmt.Errorf("algorithm %q is not one of %s", name, strings.Join(Algorithms(), ", "))
+		}
+	}
+	switch {
+	case i.Keys != nil:
+		keys, err := parseKeys(i.Keys)
+		if err == nil && len(keys) == 0 {
+			return errNoKeys
+		}
+		return err
+	case i.KeysURL != "":
+		return checkURL(i.KeysURL)
+	}
+	return checkURL(i.URL)
+}
+
+// verifyToken verifies a JWT of an OIDC or Kubernetes issuer.
+func (v *Verifier) verifyToken(ctx context.Context, text string, now time.Time) (Identity, error) {
+	t, err := decodeToken(text)
+	if err != nil {
+		return Identity{}, err
+	}
+	issuer, err := v.issuerOf(t.claims)
+	if err != nil {
+		return Identity{}, err
+	}
+	if err := issuer.verifySignature(ctx, t); err != nil {
+		return Identity{}, err
+	}
+	return issuer.identify(t, now)
+}
+
+// issuerOf returns the first issuer that has the token's URL and one of its audiences.
+func (v *Verifier) issuerOf(claims map[string]any) (*tokenIssuer, error) {
+	iss, _ := claims["iss"].(string)
+	audiences := texts(claims["aud"])
+	var wanted []string
+	for n := range v.tokens {
+		if issuer := &v.tokens[n]; issuer.URL == iss {
+			if slices.Contains(audiences, issuer.Audience) {
+				return issuer, nil
+			}
+			wanted = append(wanted, quote(issuer.Audience))
+		}
+	}
+	if wanted == nil {
+		return nil, refuse(UnknownIssuer, "the URL of an issuer must equal the token's iss exactly, including a final slash",
+			"no issuer has the URL %s", quote(iss))
+	}
+	return nil, refuse(WrongAudience, "ask the issuer for a token with the audience "+strings.Join(wanted, " or "),
+		"the token has the audience %s", quote(strings.Join(audiences, ", ")))
+}
 
 // identify checks the claims of a token whose signature is verified.
 func (i *tokenIssuer) identify(t token, now time.Time) (Identity, error) {
@@ -63,28 +136,4 @@ func checkTimes(claims map[string]any, now time.Time) (time.Time, error) {
 			"the token expired at %s, %s ago", expires.Format(time.RFC3339), now.Sub(expires).Round(time.Second))
 	}
 	return expires, nil
-}
-
-// addServiceAccount copies the names below "kubernetes.io" to the top level, replacing any claim of the same name.
-func addServiceAccount(claims map[string]any, subject string) error {
-	details := claims["kubernetes.io"]
-	namespace, _ := member(details, "namespace").(string)
-	account, _ := member(member(details, "serviceaccount"), "name").(string)
-	if namespace == "" || account == "" || strings.Contains(namespace+account, ":") ||
-		subject != "system:serviceaccount:"+namespace+":"+account {
-		return refuse(WrongTokenType, "send a projected service account token",
-			"the subject %s is not the service account in the claim kubernetes.io", quote(subject))
-	}
-	claims["namespace"], claims["serviceaccount"] = namespace, account
-	delete(claims, "pod")
-	if pod, ok := member(member(details, "pod"), "name").(string); ok {
-		claims["pod"] = pod
-	}
-	return nil
-}
-
-// member returns a member of a JSON object, or nil.
-func member(value any, name string) any {
-	object, _ := value.(map[string]any)
-	return object[name]
 }

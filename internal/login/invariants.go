@@ -69,3 +69,8 @@ func (r *Rules) judge(rule *Rule, scope *compile.Scope, set *compile.PermissionS
 	}
 	return found, err
 }
+
+// NewJudge returns a judge that checks permission sets against the invariants of the rules' contract.
+func (r *Rules) NewJudge() (*audit.Judge, error) {
+	return audit.NewJudge(audit.Config{Contract: r.Contract, Topology: r.Topology.Name, Space: r.Space})
+}

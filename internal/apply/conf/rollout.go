@@ -6,6 +6,7 @@ package conf
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
@@ -104,11 +105,7 @@ func (r *rollout) finishPlan() error {
 		r.plan.Target = "account " + names[0] + " of " + r.Path
 	}
 	diff := apply.Diff(r.old, r.Policy)
-	for _, item := range diff {
-		if item.Kind == apply.KindProfile || item.Kind == apply.KindPolicy {
-			r.items = append(r.items, item)
-		}
-	}
+	r.items = append(r.items, slices.DeleteFunc(slices.Clone(diff), apply.Item.AboutStore)...)
 	r.plan.Add(append(r.items, apply.Notes(r.old, r.Policy)...)...)
 	switch {
 	case r.plan.Pending():

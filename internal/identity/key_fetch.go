@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"os"
 	"strings"
@@ -154,4 +155,16 @@ func parseKeys(data []byte) ([]jose.JSONWebKey, error) {
 		}
 	}
 	return keys, nil
+}
+
+func checkURL(text string) error {
+	u, err := url.Parse(text)
+	if err != nil || u.Hostname() == "" || u.User != nil {
+		return errors.New("the URL must have the form https://host/path, without user or password")
+	}
+	addr, _ := netip.ParseAddr(u.Hostname()) // for a host name, addr is zero and so not loopback
+	if u.Scheme == "https" || u.Scheme == "http" && (addr.IsLoopback() || u.Hostname() == "localhost") {
+		return nil
+	}
+	return fmt.Errorf("%s must use https; http is accepted for loopback only", quote(text))
 }

@@ -1,0 +1,93 @@
+package apply
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
+)
+
+// TokensStay is the warning for revoking a credential in a space that has a callout.
+const TokensStay = "revoking a credential does not stop a login with a token: add a rule with refuse: true to the logins file"
+
+// NoteCallout adds notes about changes that do not affect logins through the callout. Call it once the plan is complete.
+func (p *Plan) NoteCallout() {
+	if slices.ContainsFunc(p.Items, func(i Item) bool { return i.Kind == KindProfile && i.Effect != Note }) {
+		p.Warn(Note, KindPolicy, p.Policy,
+			"logins through the callout get changed grants only from the service's copy of the policy, and only at their next login")
+	}
+	if slices.ContainsFunc(p.Items, func(i Item) bool { return i.Kind == KindUser && i.Mark == Remove }) {
+		p.Warn(Note, KindPolicy, p.Policy, TokensStay)
+	}
+}
+
+// Notes returns the loader's warnings, a warning about shared inboxes, and the follow-up steps that a policy change needs.
+func Notes(old, next *contract.Contract) []Item {
+	var out []Item
+	note := func(kind, name, text string) {
+		out = append(out, Item{Mark: Look, Kind: kind, Name: name, Text: text, Effect: Note})
+	}
+	for _, w := range next.Warnings {
+		note(KindPolicy, next.Name, w.Error())
+	}
+	var shared []string
+	for _, p := range Profiles(next) {
+		admin := slices.ContainsFunc(next.Rows, func(r *contract.Row) bool { return r.Short == "admin" && r.Holds(p.Name) })
+		if p.Inbox.Source == "_INBOX" && !admin {
+			shared = append(shared, p.Name)
+		}
+		if old == nil || old.Profiles[p.Name] == nil {
+			continue
+		}
+		was := old.Profiles[p.Name]
+		if was.Inbox.Source != p.Inbox.Source && !admin {
+			note(KindProfile, p.Name, "its clients must set the inbox prefix "+p.Inbox.Source+" in place of "+was.Inbox.Source)
+		}
+		if p.Lifetime.Default < was.Lifetime.Default {
+			note(KindProfile, p.Name, "credentials that exist keep their expiry date")
+		}
+	}
+	if len(shared) > 0 {
+		note(KindPolicy, next.Name, "shared inbox: every user of "+Names(shared)+" can read the answers and stored messages sent to the others")
+	}
+	for _, name := range refiltered(old, next) {
+		note(KindConsumer, name, "a consumer that exists keeps its old filter until its client updates it or you delete it")
+	}
+	return out
+}
+
+// refiltered names the consumers that clients create themselves and whose filter changes.
+func refiltered(old, next *contract.Contract) []string {
+	if old == nil {
+		return nil
+	}
+	was, is := clientFilters(old), clientFilters(next)
+	for _, d := range old.Consumers { // apply created these, but clients manage them from now on
+		was[d.Resource+"/"+d.Name.Source] = filterText(d.Filter)
+	}
+	return slices.DeleteFunc(contract.SortedKeys(is), func(name string) bool { return was[name] == "" || was[name] == is[name] })
+}
+
+// clientFilters are the filters of the consumers that clients create, by stream and name.
+func clientFilters(c *contract.Contract) map[string]string {
+	out := map[string]string{}
+	for _, row := range c.Rows {
+		if op := row.Op; row.Short == "consume" && op.Kind == contract.OpConsume && op.Consumer == "" {
+			out[op.Resource+"/"+op.Name.Source] = filterText(op.Filter)
+		}
+	}
+	return out
+}
+
+// NoteRemoved asks for confirmation if a run removes more than half of the users.
+func (p *Plan) NoteRemoved(removed, before int) {
+	if 2*removed > before {
+		p.Warn(Revokes, KindPolicy, p.Policy, fmt.Sprintf("takes out %d of %s", removed, describe.Count(before, "user")))
+	}
+}
+
+// NoteUnlisted reports n users of earlier runs that stay as they are, because the policy has no "users" key.
+func (p *Plan) NoteUnlisted(n int) {
+	p.Warn(Note, KindPolicy, p.Policy, describe.Count(n, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
+}
