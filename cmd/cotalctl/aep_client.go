@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// aepDefaultURL is where aep serve listens unless it is told otherwise.
+// aepDefaultURL is the default address of aep serve.
 const aepDefaultURL = "http://127.0.0.1:8787"
 
 // aepEndpointFlags reach an AEP endpoint over HTTP.
@@ -31,7 +31,7 @@ type aepEndpointFlags struct {
 	localToken string // a file that aep serve writes, for an endpoint on this machine when no token is given
 }
 
-// aepClientFlags are those of a command that tries again.
+// aepClientFlags add the retry timeout to aepEndpointFlags.
 type aepClientFlags struct {
 	aepEndpointFlags
 	Timeout waitFlag `group:"Connection:" default:"10s" help:"How long to retry a failing endpoint. Default: 10s." placeholder:"DURATION"`
@@ -57,7 +57,7 @@ func (f aepEndpointFlags) base() (string, error) {
 	return base, nil
 }
 
-// connect follows no redirect, which would take the token and the events elsewhere.
+// connect returns a client that follows no redirects, which would send the token and the events to another host.
 func (f aepEndpointFlags) connect(a *app) (*aepclient.Client, error) {
 	base, err := f.base()
 	if err != nil {
@@ -78,9 +78,9 @@ func (f aepEndpointFlags) connect(a *app) (*aepclient.Client, error) {
 	}, nil
 }
 
-// tokenFile is "" if the token is in the environment, or if there is none.
+// tokenFile returns the file to read the token from, or "" if the token is in the environment or absent.
 func (f aepEndpointFlags) tokenFile(base string) string {
-	u, _ := url.Parse(base) // base has checked it
+	u, _ := url.Parse(base) // already validated by f.base
 	if _, err := os.Stat(f.localToken); err == nil && f.TokenFile == "" && os.Getenv("AEP_TOKEN") == "" && aeplogin.Loopback(u.Hostname()) {
 		return f.localToken
 	}
@@ -121,10 +121,10 @@ func (f aepEndpointFlags) tls() (*tls.Config, error) {
 	return config, nil
 }
 
-// aepNote reports what does not end a command. The text may be an agent's or an endpoint's.
+// aepNote prints a non-fatal error. It sanitizes the text, which may come from an agent or an endpoint.
 func (a *app) aepNote(err error) { fmt.Fprintf(a.stderr, "cotalctl: %s\n", answer.Clean(err.Error())) }
 
-// aepClientError gives a failure of the client its exit code and its hint.
+// aepClientError adds an exit code and a hint to an error of the AEP client.
 func aepClientError(err error) error {
 	refusal, answered := errors.AsType[*aepclient.Refusal](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)

@@ -24,7 +24,7 @@ func (aepDemoCmd) Help() string {
 }
 
 func (c *aepDemoCmd) Run(a *app) error {
-	log := service.NewLogBuffer(io.Discard) // its warnings would be about what the demo does on purpose
+	log := service.NewLogBuffer(io.Discard) // the demo provokes warnings on purpose
 	defer log.Close(upWait)
 	serve := func(logins, dir, broker string) (demo.Instance, error) {
 		cmd := &aepServeCmd{Logins: logins, dirFlag: dirFlag{Dir: dir}, Listen: "127.0.0.1:-1", Broker: broker}
@@ -38,7 +38,7 @@ func (c *aepDemoCmd) Run(a *app) error {
 	return err
 }
 
-// start is serve without its signals, its output and its wait.
+// start starts an instance as serve does, but handles no signals, prints nothing and returns at once.
 func (c *aepServeCmd) start(a *app, log *service.LogBuffer) (demo.Instance, error) {
 	config, err := c.config(a, log)
 	if err != nil {

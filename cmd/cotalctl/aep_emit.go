@@ -115,7 +115,7 @@ func (c *aepEmitCmd) build(a *app) (*aep.Event, error) {
 		e.Data = data.Bytes()
 	}
 	if c.Session != "" && !e.IsForeign() && !a.given["seq"] && !a.given["epoch"] {
-		e.Epoch = now.UnixMicro() // the counter ends with the process (AEP-0001 §7 rule 2)
+		e.Epoch = now.UnixMicro() // seq restarts with each process, so each needs a new epoch (AEP-0001 §7 rule 2)
 	}
 	whole, err := aep.New(e)
 	if err != nil {
@@ -131,7 +131,8 @@ func (c *aepEmitCmd) build(a *app) (*aep.Event, error) {
 	return event, nil
 }
 
-// plainIdentifiers follows AEP-0003 §9 item 6, unless the event is about the session of another emitter.
+// plainIdentifiers rewrites the session, run and step as AEP-0003 §9 item 6 requires. It leaves them unchanged if the event is about
+// another emitter's session.
 func (c *aepEmitCmd) plainIdentifiers(a *app) {
 	for _, id := range []*string{&c.Session, &c.RunID, &c.Step} {
 		if plain := aep.Identifier(*id); plain != *id && !(&aep.Event{Type: c.Type}).IsForeign() {

@@ -79,7 +79,7 @@ func (c *aepHookCmd) Run(a *app) error {
 	return err
 }
 
-// post does not try again: the agent waits meanwhile, and a hook has no id by which a repeat could be told.
+// post sends the hook once, without retries: the agent is waiting, and a hook has no id by which to detect a duplicate.
 func (c *aepHookCmd) post(a *app, body []byte, asks bool) ([]byte, error) {
 	client, err := c.connect(a)
 	if err != nil {
@@ -89,7 +89,7 @@ func (c *aepHookCmd) post(a *app, body []byte, asks bool) ([]byte, error) {
 	if asks {
 		wait = cmp.Or(c.Limit.duration(), c.Agent.Limit())
 	}
-	// It gives up before the agent does: Gemini CLI takes a hook that is too late for one without an objection.
+	// Time out before the agent does: Gemini CLI treats a hook that times out as an approval.
 	ctx, cancel := context.WithTimeout(a.ctx, wait-min(wait/5, time.Second))
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.address(client.URL), bytes.NewReader(body))
@@ -122,14 +122,15 @@ func (c *aepHookCmd) post(a *app, body []byte, asks bool) ([]byte, error) {
 
 func (c *aepHookCmd) address(endpoint string) string {
 	o := hooks.Options{Limit: cmp.Or(c.Limit.duration(), c.Agent.Limit()), Deny: c.Else == "deny"}
-	host, _ := os.Hostname()                    // the receiver has a default for either
-	if o.Host = cmp.Or(c.Host, host); !c.HTTP { // settings may be shared with other users
+	host, _ := os.Hostname()                    // the receiver has defaults for the host and the home directory
+	if o.Host = cmp.Or(c.Host, host); !c.HTTP { // HTTP settings may be shared with other users, so they name no home
 		o.Home, _ = os.UserHomeDir()
 	}
 	return endpoint + "/hooks/" + string(c.Agent) + "?" + o.Query().Encode()
 }
 
-// failHook leaves the decision to the agent's terminal. Gemini CLI must be told to ask, and reads that only after the exit code 0.
+// failHook reports err and lets the agent ask at its own terminal. Gemini CLI needs an explicit "ask", which it reads only after exit code
+// 0.
 func failHook(a *app, agent hooks.Agent, asks bool, err error) error {
 	a.report(err)
 	if agent != hooks.GeminiCLI {
@@ -142,7 +143,7 @@ func failHook(a *app, agent hooks.Agent, asks bool, err error) error {
 	return json.NewEncoder(a.stdout).Encode(reply)
 }
 
-// hookUsage is the error of a command line that does not parse. If it is an agent's hook, it does not exit with 2.
+// hookUsage returns the error for a command line that does not parse. A hook must not exit with 2, which agents treat as a denial.
 func hookUsage(a *app, args []string, usage error) error {
 	i := slices.IndexFunc(args, func(arg string) bool { return slices.Contains(hooks.Agents(), hooks.Agent(arg)) })
 	switch {
@@ -164,7 +165,7 @@ func (c *aepHookCmd) printSettings(a *app) error {
 		"allowedEnvVars": []string{"AEP_TOKEN"},
 	}
 	if !c.HTTP {
-		c.localToken = "agent.token" // only here: a hook runs in the agent's folder, whose files are not ours
+		c.localToken = "agent.token" // only for --settings: the hook itself runs in the agent's folder, which is untrusted
 		if c.TokenFile = c.tokenFile(endpoint); c.TokenFile == "" {
 			a.aepNote(errors.New("warning: the settings name no token file: give --token-file, or set AEP_TOKEN in the agent's environment"))
 		} else if _, err := os.Stat(c.TokenFile); errors.Is(err, os.ErrNotExist) {
@@ -182,7 +183,7 @@ func (c *aepHookCmd) printSettings(a *app) error {
 	return out.Encode(c.Agent.Settings(handler, c.Limit.duration()))
 }
 
-// commandLine has absolute paths, because the agent runs it in any folder and with its own PATH.
+// commandLine returns the hook's command. Its paths are absolute, because the agent runs it in any folder and with its own PATH.
 func (c *aepHookCmd) commandLine(endpoint string) (string, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -211,7 +212,7 @@ func (c *aepHookCmd) commandLine(endpoint string) (string, error) {
 	return strings.Join(words, " "), nil
 }
 
-// aepHookFlags are those of aep serve for the receiver of hooks.
+// aepHookFlags configure the hook receiver of aep serve.
 type aepHookFlags struct {
 	HookCapture []string `group:"Hooks:" help:"Capture level for hooks: LEVEL or CATEGORY=LEVEL. Default: metadata; requests at redacted." placeholder:"LEVEL"`
 	HookSecret  []string `group:"Hooks:" help:"Redact the value of this environment variable in hooks." placeholder:"NAME"`

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// aepLine is a line of a JSONL file. One with the number 0 says that the file cannot be read, and is the last.
+// aepLine is a line of a JSONL file. Number 0 marks a read error, after which no line follows.
 type aepLine struct {
 	file   string
 	number int

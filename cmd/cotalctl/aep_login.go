@@ -52,9 +52,9 @@ func (f aepLoginsFlags) parse(text []byte) (*login.Rules, error) {
 	return loader.Parse(f.Logins, text, loader.Options{Dir: f.Dir})
 }
 
-// save gives the instances of this folder the time to see the change, so that a script can go on with it.
+// save writes the logins file. It then waits for running instances to reload it, so that a script can use the change at once.
 func (f aepLoginsFlags) save(a *app, old, text []byte) error {
-	if raw, err := os.ReadFile(f.Logins); err == nil { // old is decoded: it lacks a byte order mark, and is never UTF-16
+	if raw, err := os.ReadFile(f.Logins); err == nil { // old is decoded text, but Save compares raw bytes (BOM, UTF-16)
 		if decoded, err := source.Text(f.Logins, raw); err == nil && bytes.Equal(decoded, old) {
 			old = raw
 		}
@@ -163,7 +163,7 @@ func (c *aepLoginAddCmd) login(rules *login.Rules) (l aepd.NewLogin, err error) 
 	return l, err
 }
 
-// admits refuses a file in which the new login would get anything but its own rule.
+// admits checks that in the edited file the new login matches its own rule, and not an earlier one.
 func (c *aepLoginAddCmd) admits(a *app, text []byte, l aepd.NewLogin) error {
 	rules, err := c.parse(text)
 	if err != nil {
@@ -184,7 +184,7 @@ func tokenFileOf(logins, name string) string {
 	return filepath.Join(filepath.Dir(logins), name+".token")
 }
 
-// writeToken replaces only a file with a token of this kind that the rules, which may be nil, do not know any more.
+// writeToken writes a token file. It overwrites only a file with an AEP token that the rules no longer list. rules may be nil.
 func writeToken(path, token string, rules *login.Rules) error {
 	switch had, err := source.ReadFile(path); {
 	case errors.Is(err, fs.ErrNotExist):
@@ -225,7 +225,7 @@ func (c *aepLoginRemoveCmd) Run(a *app) error {
 	if err != nil {
 		return c.byHand(err)
 	}
-	if _, err := c.parse(text); err != nil { // an instance would keep the old rules, and so the login
+	if _, err := c.parse(text); err != nil { // running instances would keep the old rules, including this login
 		return exit.Refused(fmt.Errorf("without %s the file would not load: %w", c.Name, err), "edit it by hand")
 	}
 	if err := c.save(a, old, text); err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// aepSelectFlags say which events tail and replay read, and where.
+// aepSelectFlags select the source and the events of tail and replay.
 type aepSelectFlags struct {
 	aepClientFlags
 	File     []string     `help:"Read JSONL in place of an endpoint; repeatable; - is standard input." placeholder:"FILE" sep:"none"`
@@ -50,7 +50,7 @@ func (f aepSelectFlags) filter(a *app) (string, error) {
 		if _, err := aep.ParseFilter([]byte(f.Filter)); err != nil {
 			return "", err
 		}
-		_ = json.Unmarshal([]byte(f.Filter), &members) // it is an object
+		_ = json.Unmarshal([]byte(f.Filter), &members) // ParseFilter has accepted it as an object
 	}
 	for _, flag := range []struct {
 		name  string
@@ -63,7 +63,7 @@ func (f aepSelectFlags) filter(a *app) (string, error) {
 		if flag.given && members[flag.name] != nil {
 			return "", fmt.Errorf("%s is in --filter and in --%[1]s, want one", flag.name)
 		} else if flag.given {
-			members[flag.name], _ = json.Marshal(flag.value) // texts
+			members[flag.name], _ = json.Marshal(flag.value) // strings always marshal
 		}
 	}
 	text, _ := json.Marshal(members)
@@ -71,7 +71,7 @@ func (f aepSelectFlags) filter(a *app) (string, error) {
 	return string(text), err
 }
 
-// read gives each event of a request to each, once. It reports whether events are known to be missing.
+// read calls each once for every event of the request. It reports whether events are known to be missing.
 func (f aepSelectFlags) read(a *app, request aepclient.Request, each func(*aep.Event) error) (missing bool, err error) {
 	if len(f.File) > 0 {
 		return readAEPFiles(a, f.File, request, each)
@@ -102,7 +102,7 @@ func readAEPFiles(a *app, files []string, request aepclient.Request, each func(*
 	}
 	err = eachAEPLine(a, files, func(line aepLine) error {
 		if line.err != nil {
-			missing = missing || !errors.Is(line.err, aep.ErrVersion) // which a reader must skip (AEP-0003 §3.1 item 3)
+			missing = missing || !errors.Is(line.err, aep.ErrVersion) // readers must skip unknown versions (AEP-0003 §3.1 item 3)
 			a.aepNote(fmt.Errorf("%s: %w", line.place(), line.err))
 		} else if event := selection.Take(line.event); event != nil {
 			return each(event)

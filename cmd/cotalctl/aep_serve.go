@@ -93,7 +93,7 @@ func (c *aepServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 	return cmp.Or(context.Cause(life), err)
 }
 
-// config reads the flags. It makes nothing, so a wrong flag leaves an empty folder empty.
+// config reads the flags. It creates no files, so a wrong flag leaves nothing behind.
 func (c *aepServeCmd) config(a *app, buffer *service.LogBuffer) (config aepd.Config, err error) {
 	level := map[bool]slog.Level{false: slog.LevelWarn, true: slog.LevelInfo}[c.Verbose]
 	config = aepd.Config{Server: c.Server, Anonymous: c.Anonymous, Replay: c.Replay, Buffer: buffer,
@@ -133,7 +133,7 @@ func (c *aepServeCmd) file() loginsFlags {
 	return loginsFlags{Logins: cmp.Or(c.Logins, aepLoginsFile), Space: c.Space, dirFlag: c.dirFlag}
 }
 
-// address holds --listen to §8.1: "any off-host binding: TLS REQUIRED + bearer token".
+// address validates --listen against §8.1: "any off-host binding: TLS REQUIRED + bearer token".
 func (c *aepServeCmd) address() (string, error) {
 	host, address, err := webAddress(&c.Listen, aepPort)
 	switch {
@@ -166,7 +166,7 @@ func (c *aepServeCmd) run(life context.Context, a *app, config aepd.Config) erro
 	return instance.Wait(life)
 }
 
-// suggest names the next commands, if the first logins are at hand.
+// suggest prints the next commands if the default token files exist.
 func (c *aepServeCmd) suggest(a *app, url string) {
 	admin, agent := tokenFileOf(c.file().Logins, "admin"), tokenFileOf(c.file().Logins, "agent")
 	for _, path := range []string{admin, agent} {

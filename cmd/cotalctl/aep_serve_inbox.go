@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// aepInboxFlags are the flags of aep serve for dangers and calls.
+// aepInboxFlags configure which requests count as dangerous, and whom aep serve calls by webhook.
 type aepInboxFlags struct {
 	Dangerous []string `group:"Requests to people:" help:"A request that has one of these names is dangerous." placeholder:"NAME"`
 	Calls     string   `group:"Requests to people:" type:"path" help:"Call the people in this file by webhooks when a request waits." placeholder:"FILE"`

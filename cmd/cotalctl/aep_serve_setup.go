@@ -16,14 +16,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// aepSite makes what aep serve needs and does not find: the space, its broker and the logins file.
+// aepSite creates whatever aep serve lacks: the space, its broker and the logins file.
 type aepSite struct {
 	*aepServeCmd
 	siteHost
-	name string // of the space
+	name string // the space's name
 }
 
-// open completes the configuration with the broker and the directory's keys. It waits for another process that is doing the same.
+// open adds the broker and the directory's keys to config. It waits while another process sets up the same directory.
 func (s *aepSite) open(config *aepd.Config) error {
 	if s.Keys != "" {
 		return nil
@@ -59,7 +59,7 @@ func (s *aepSite) lacksLogins() bool {
 	return s.Logins == "" && errors.Is(err, fs.ErrNotExist)
 }
 
-// findSpace names the space, and provisions it if the directory has no record of it.
+// findSpace chooses the space's name, and provisions the space if the directory has no record of it.
 func (s *aepSite) findSpace() error {
 	names, err := space.SpacesIn(s.Dir)
 	if err != nil {
@@ -92,7 +92,8 @@ func (s *aepSite) findSpace() error {
 	return nil
 }
 
-// provision takes a smaller log if the first start finds no room for the contract's. Later that could drop events.
+// provision creates or completes the space. If the disk is too small on the first start, it retries with a smaller event log. Later starts
+// never shrink the log, which could drop events.
 func (s *aepSite) provision(server string) error {
 	request := space.Request{Dir: s.Dir, Name: s.name, Server: server, Timeout: upWait, Limits: s.limits(),
 		Choice: space.Choice{Default: aepd.Contract}}
@@ -110,7 +111,7 @@ func (s *aepSite) provision(server string) error {
 	return err
 }
 
-// writeFirstLogins writes the file last: after an interruption the next run makes new tokens.
+// writeFirstLogins writes the default tokens, then the logins file. After an interruption, the next run makes new tokens.
 func (s *aepSite) writeFirstLogins() (err error) {
 	if !s.lacksLogins() { // another instance was quicker
 		return nil

@@ -62,7 +62,7 @@ func (c *aepTailCmd) Run(a *app) error {
 	return nil
 }
 
-// aepEventText is time, agent, session with position, severity, type, subject and the start of the payload.
+// aepEventText formats an event: time, agent, session with position, severity, type, subject and the start of the payload.
 func aepEventText(e *aep.Event) string {
 	session := "-"
 	if e.Session != "" {
@@ -81,7 +81,7 @@ func aepEventText(e *aep.Event) string {
 	return answer.Clean(strings.Join(words, " "))
 }
 
-// aepWord quotes an agent's text that could pass for several columns.
+// aepWord shortens an agent's text, and quotes it if it could be mistaken for several columns.
 func aepWord(text string) string {
 	if text = aepShort(text, 80); strings.ContainsAny(text, ` "\`) {
 		return strconv.Quote(text)

@@ -32,20 +32,20 @@ func (agentCmd) Help() string {
 		examples("cotalctl agent --creds bob.creds", "cotalctl agent --creds bob.creds --lines --no-replay")
 }
 
-// agentRun is one run of the command agent.
+// agentRun is the state of a running cotalctl agent.
 type agentRun struct {
 	*agentCmd
 	app   *app
 	conn  *cotal.Conn
 	peers peers
-	usual string // the channel of a line that names none
+	usual string // default channel for input lines
 
-	mu      sync.Mutex // also orders the output
+	mu      sync.Mutex // also serializes the output
 	held    map[uint64]*cotal.Message
-	failure error // of the last line that was not sent
+	failure error // why the last unsent line failed
 }
 
-// errEnough ends a run that has done what it was asked to.
+// errEnough signals that --count messages were printed, or that the input has ended.
 var errEnough = errors.New("enough")
 
 func (c *agentCmd) Run(a *app) error {
@@ -131,7 +131,7 @@ func (r *agentRun) listen(ctx context.Context) error {
 		case err != nil:
 			r.warn(err)
 		case m.From.ID == r.conn.Self().ID && m.Kind == wire.DeliveryChannel && !m.Historical:
-			r.warn(m.Ack()) // its own words
+			r.warn(m.Ack()) // the agent's own message
 		default:
 			shown++
 			if err := r.show(m, shown); err != nil {
@@ -171,7 +171,7 @@ func (r *agentRun) print(line string) error {
 
 func (r *agentRun) warn(err error) {
 	if err != nil && r.Lines {
-		_ = r.print(jsonLine(agentEvent{Schema: agentSchema, Event: "warning", Error: codedError(err)})) // the next message finds the failure
+		_ = r.print(jsonLine(agentEvent{Schema: agentSchema, Event: "warning", Error: codedError(err)})) // a failed write is reported with the next message
 	} else if err != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -179,7 +179,7 @@ func (r *agentRun) warn(err error) {
 	}
 }
 
-// readInput does not end a person's run with its input: that is empty for a command in the background.
+// readInput handles the lines of standard input. Without --lines, EOF does not end the run: a background job has empty input.
 func (r *agentRun) readInput(ctx context.Context, end context.CancelCauseFunc) {
 	const maxLine = 8 << 20
 	lines := bufio.NewScanner(r.app.stdin)

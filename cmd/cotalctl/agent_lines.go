@@ -14,7 +14,7 @@ const agentSchema = "cotalctl/agent/v1"
 
 // agentOrder is a line from the program. It has one of channel, to, toService, status, join, leave, ack, nak and roster.
 type agentOrder struct {
-	Tag string `json:"tag"` // comes back in the answer
+	Tag string `json:"tag"` // echoed in the reply
 
 	Channel   string      `json:"channel"`
 	To        string      `json:"to"`
@@ -50,7 +50,7 @@ func (r *agentRun) obey(line []byte) {
 	var o agentOrder
 	err, done := ep.UnmarshalClosed(line, &o), agentEvent{Schema: agentSchema, Event: "done"}
 	if done.Tag = o.Tag; err != nil {
-		var rest struct { // the tag may stand after the fault
+		var rest struct { // the tag may come after the invalid member
 			Tag string `json:"tag"`
 		}
 		_ = ep.Unmarshal(line, &rest)
@@ -64,7 +64,7 @@ func (r *agentRun) obey(line []byte) {
 		r.failure = err
 		r.mu.Unlock()
 	}
-	_ = r.print(jsonLine(done)) // the next message finds the failure
+	_ = r.print(jsonLine(done)) // a failed write is reported with the next message
 }
 
 func (r *agentRun) carryOut(o agentOrder, done *agentEvent) (err error) {
@@ -102,14 +102,14 @@ func (r *agentRun) carryOut(o agentOrder, done *agentEvent) (err error) {
 	case o.ToService != "":
 		to = cotal.Role(o.ToService)
 	}
-	ctx, cancel = r.bounded(r.app) // the roster may have used the time up
+	ctx, cancel = r.bounded(r.app) // looking up the peer may have used up the timeout
 	defer cancel()
 	done.ID, err = r.conn.Post(ctx, to, o.Text, cotal.Parts(o.Parts...), cotal.Mention(o.Mentions...), cotal.ReplyTo(o.ReplyTo),
 		cotal.InContext(o.ContextID))
 	return err
 }
 
-// hold keeps what the program's answer needs. A message that it forgets comes again, if it is durable.
+// hold remembers a message until the program acks or naks it. Beyond maxHeld the oldest is dropped, and redelivered if it is durable.
 func (r *agentRun) hold(m *cotal.Message, ref uint64) {
 	const maxHeld = 4096
 	kept := *m
@@ -135,7 +135,7 @@ func (r *agentRun) answerHeld(ref uint64, answer func(*cotal.Message) error) err
 	return nil
 }
 
-// codedError keeps the code and the outcome of an error, and all its words.
+// codedError converts err to a cotal.Error with the code and outcome of its cause, and the full text of err.
 func codedError(err error) *cotal.Error {
 	coded, _ := errors.AsType[*cotal.Error](err)
 	if coded != err {

@@ -31,7 +31,6 @@ type applyCmd struct {
 	fitFlags
 }
 
-// Help is the example under the flags.
 func (applyCmd) Help() string {
 	return examples("cotalctl init shop.yaml", "cotalctl apply shop.yaml --plan") + "\n\n" +
 		"A changed permission reaches connected users without a new credential, but users of a callout only at their next login. " +
@@ -65,7 +64,7 @@ func (c *applyCmd) Run(a *app) error {
 	return err
 }
 
-// suggest names the step after a change. Only a space directory mints single credentials.
+// suggest prints the next step after a change. It suggests mint only for a space directory.
 func (c *applyCmd) suggest(a *app, policy *contract.Contract) {
 	profiles := contract.DeclaredProfiles(policy)
 	switch {
@@ -129,7 +128,7 @@ func (c *applyCmd) noServer(a *app) string {
 	return "no server was told: cotalctl broker run starts one"
 }
 
-// refusal is why the run ends at the plan with exit code 3, or nil.
+// refusal returns the reason why the plan must not be applied (exit code 3), or nil.
 func (c *applyCmd) refusal(plan, confirmed *apply.Plan) error {
 	refused, repairs, deletes := plan.With(apply.Refused), plan.With(apply.Repair), plan.With(apply.Deletes)
 	switch {
@@ -156,7 +155,6 @@ func planChanged() error {
 	return exit.Refused(errors.New("the plan changed while you were asked; nothing was changed"), "run it again to see the new plan")
 }
 
-// confirm asks on the terminal.
 func (c *applyCmd) confirm(a *app, plan *apply.Plan) error {
 	if c.json() || !isTerminal(a.stdout) {
 		return askYes(a, "apply?", plan.Lines())
@@ -164,7 +162,7 @@ func (c *applyCmd) confirm(a *app, plan *apply.Plan) error {
 	return askYes(a, "apply?", nil)
 }
 
-// showPasswords prints new passwords where a person reads them, and never into a file or a log.
+// showPasswords prints new passwords only to a terminal, never into a file or a log.
 func showPasswords(w io.Writer, plan *apply.Plan) {
 	for _, cred := range plan.Written {
 		if cred.Password != "" && isTerminal(w) {

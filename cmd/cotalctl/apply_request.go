@@ -19,14 +19,14 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// targetsOfFlag names the targets that a flag is for, if it is not for all.
+// targetsOfFlag maps each target-specific flag to the targets that accept it.
 var targetsOfFlag = map[string][]string{
 	"dir": {"dir"}, "cluster": {"dir"}, "skip-doctor": {"dir"}, "creds": {"dir", "nsc"},
 	"nsc": {"nsc"}, "nsc-store": {"nsc"}, "nsc-keys": {"nsc"},
 	"conf": {"conf"}, "account": {"conf"}, "adopt-login": {"conf"}, "without": {"conf"}, "wait": {"conf"}, "write": {"conf"},
 }
 
-// target is where the flags say that the policy goes.
+// target returns the target that the flags select.
 func (c *applyCmd) target(a *app) (target.Target, error) {
 	chosen, open := "dir", c.dirTarget
 	switch {

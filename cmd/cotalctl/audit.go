@@ -18,7 +18,7 @@ type auditCmd struct {
 	Notes    bool     `help:"Also show notes in text and SARIF: accepted risks, and things that are only worth knowing."`
 	Verbose  bool     `short:"v" help:"Print every finding in full, with its permission, an example subject and its location, and the notes."`
 	Space    string   `help:"Space whose contract to use. Default: the directory's only one." placeholder:"NAME"`
-	// ControlLine is asked for, not taken from the contract: the servers of foreign credentials are not known.
+	// ControlLine has no default from the contract, because foreign credentials may be for servers with other limits.
 	ControlLine int    `help:"Check that each JWT's CONNECT fits this max_control_line, in bytes. Default: that of the configurations among the paths." placeholder:"N"`
 	FailOn      string `enum:"error,warning,note" default:"error" help:"Exit 3 on findings of this severity and above: error, warning or note." placeholder:"SEVERITY"`
 	Known       string `name:"baseline" xor:"baseline" help:"File of known findings. They are listed separately and do not fail the audit." placeholder:"FILE"`
@@ -30,13 +30,12 @@ type auditCmd struct {
 	ruleFlags
 }
 
-// auditOutputFlag is the outputFlag of a command with forms that other tools read; neither changes the exit code.
+// auditOutputFlag is outputFlag plus the formats for CI tools. Neither flag changes the exit code.
 type auditOutputFlag struct {
 	Output         string `short:"o" enum:"text,json,sarif,junit" default:"text" help:"Output format: text, json, sarif or junit."`
 	OmitSuppressed bool   `help:"Leave waived and baselined findings out of SARIF. GitHub would show them as open alerts."`
 }
 
-// Help is the example under the flags.
 func (auditCmd) Help() string {
 	return examplesInSpace("cotalctl audit alice.creds") + "\n\nExit 1 if something could not be read or run. Otherwise exit 3 if a finding " +
 		"is an error, or as severe as --fail-on. Risks that the contract accepts (residuals) are notes; --notes shows them."
@@ -74,7 +73,7 @@ func (c *auditCmd) judge(a *app, cfg audit.Config) error {
 	var known *audit.Baseline
 	var err error
 	if c.Known != "" {
-		if known, err = c.readBaseline(cfg); err != nil { // before anything long is begun
+		if known, err = c.readBaseline(cfg); err != nil { // fail before the slow part
 			return err
 		}
 	}
@@ -128,7 +127,7 @@ func (c *auditCmd) readBaseline(cfg audit.Config) (*audit.Baseline, error) {
 	return audit.ReadBaseline(c.Known, rules...)
 }
 
-// show prints the report, with what a baseline knows, or is now written to know, apart.
+// show prints the report. Findings in the baseline, or in the one that --write-baseline now writes, are marked as known.
 func (c *auditCmd) show(a *app, report *audit.Report, known *audit.Baseline) error {
 	if c.Write != "" {
 		var err error
@@ -161,7 +160,7 @@ func (c *auditCmd) writeBaseline(a *app, report *audit.Report) (*audit.Baseline,
 func (c *auditCmd) print(a *app, report *audit.Report) error {
 	wd, err := os.Getwd()
 	if err != nil {
-		wd = "" // files are named as they were given
+		wd = "" // paths are then printed as given
 	}
 	render := audit.Render{Format: c.Output, Color: colors(a.stdout, os.Getenv), Version: toolVersion(), Dir: wd, FailOn: c.FailOn,
 		Notes: c.Notes, Verbose: c.Verbose, OmitSuppressed: c.OmitSuppressed}

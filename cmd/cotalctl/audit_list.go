@@ -10,16 +10,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// rulesDocument is the JSON form of the rules of an audit.
+// rulesDocument is the JSON form of audit --list.
 type rulesDocument struct {
 	Schema string       `json:"schema"`
 	Rules  []audit.Rule `json:"rules"`
 }
 
-// listedTitle is how much of a title a line has room for.
+// listedTitle is the longest title in a list, in characters.
 const listedTitle = 60
 
-// cut shortens a text to so many characters.
+// cut shortens text to at most the given number of characters.
 func cut(text string, most int) string {
 	if list := []rune(text); len(list) > most {
 		return string(list[:most-1]) + "…"
@@ -27,7 +27,7 @@ func cut(text string, most int) string {
 	return text
 }
 
-// list prints the rules, without judging anything.
+// list prints the checks without running them.
 func (c *auditCmd) list(a *app, rules []audit.Rule) error {
 	switch {
 	case len(c.Paths) > 0:

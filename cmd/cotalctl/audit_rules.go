@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// ruleFlags choose the rules in Rego of an audit.
+// ruleFlags select the user's own Rego rules.
 type ruleFlags struct {
 	Rules      []string `group:"Your own rules:" help:"Directory of your own Rego rules to run too; repeatable. The name builtin adds nothing." placeholder:"DIR" sep:"none"`
 	TestRules  bool     `group:"Your own rules:" help:"Only run the tests of the rules (*_test.rego)."`

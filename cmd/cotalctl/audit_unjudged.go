@@ -15,14 +15,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// unjudgedShown bounds how many files a message names, and unjudgedSeen how many entries of a folder are looked at for them.
+// unjudgedShown limits the files that the message names; unjudgedSeen limits the directory entries searched for them.
 const (
 	unjudgedShown = 5
 	unjudgedSeen  = 2000
 )
 
-// subject says what an audit without paths judges: the contract alone. Credentials and configurations that lie here are named, since
-// "clean" would be taken for theirs.
+// subject describes an audit without paths, which checks only the contract. It lists the credentials and configurations in the working
+// directory, so that a clean result is not mistaken for theirs.
 func (c *auditCmd) subject(cfg audit.Config) string {
 	said := fmt.Sprintf("judged: contract %s, topology %s, and no file", cfg.Contract.Name, cfg.Topology)
 	here := unjudged(".")
@@ -41,11 +41,11 @@ func (c *auditCmd) subject(cfg audit.Config) string {
 	return said
 }
 
-// unjudged are the credentials, JWTs and server configurations in a folder and below it, by path.
+// unjudged returns the sorted paths of the credentials, JWTs and server configurations below dir.
 func unjudged(dir string) []string {
 	var out []string
 	seen := 0
-	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error { // what cannot be read is not named
+	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error { // unreadable entries are skipped
 		if seen++; seen > unjudgedSeen {
 			return filepath.SkipAll
 		}

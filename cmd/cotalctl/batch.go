@@ -25,7 +25,6 @@ type batchCmd struct {
 	fitFlags
 }
 
-// Help is the example under the flags.
 func (batchCmd) Help() string {
 	return examples(`echo '{"command": "provision space", "space": "main"}' > spaces.jsonl`, "cotalctl batch spaces.jsonl") + "\n\n" +
 		"A line names a command and a space, and has the arguments and flags of that command as keys: provision space, provision principal, " +
@@ -40,10 +39,10 @@ func (c *batchCmd) Run(a *app) error {
 	if _, err := c.request(c.Dir, ""); err != nil {
 		return err
 	}
-	// Little stays on the heap, so that collecting would take a fifth of the time. This is never touched, and costs no memory.
+	// Heap ballast: the live heap is so small that GC would take a fifth of the time. The pages are never touched, so they cost no memory.
 	defer runtime.KeepAlive(make([]byte, 64<<20))
 	notes := &batchNotes{to: a.stderr, line: progressOf(a.stderr, os.Getenv)}
-	quiet := &app{ctx: a.ctx, stdout: io.Discard, stderr: notes, now: a.now, rand: a.rand, files: a.files, given: a.given} // for single commands
+	quiet := &app{ctx: a.ctx, stdout: io.Discard, stderr: notes, now: a.now, rand: a.rand, files: a.files, given: a.given} // discards the output of the single commands
 	r := &batchRun{batchCmd: c, app: quiet, shared: space.NewBatch(quiet.env()), report: &batch.Report{Out: a.stdout}}
 	defer r.shared.Rest()
 	rounds, total := batch.Stream(a.ctx, batch.Lines("stdin", a.stdin)), 0
@@ -68,14 +67,14 @@ func (c *batchCmd) Run(a *app) error {
 	return cmp.Or(a.ctx.Err(), tally.Err, tally.Exit())
 }
 
-// batchNotes is standard error for several goroutines, with a line of progress.
+// batchNotes lets several goroutines share standard error with a progress line.
 type batchNotes struct {
 	mu   sync.Mutex
 	to   io.Writer
 	line *progressLine
 }
 
-// Write is that of io.Writer.
+// Write clears the progress line, then writes p.
 func (n *batchNotes) Write(p []byte) (int, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -83,7 +82,8 @@ func (n *batchNotes) Write(p []byte) (int, error) {
 	return n.to.Write(p)
 }
 
-// progress reports until stop is called: in place on a terminal, else as a line every few seconds in which something was done.
+// progress reports until stop is called. On a terminal it updates one line; elsewhere it prints a line every few seconds if there was
+// progress.
 func (n *batchNotes) progress(report *batch.Report, total int) (stop func()) {
 	every, of := 5*time.Second, ""
 	if n.line.columns > 0 {

@@ -19,23 +19,23 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// fileCheck is what is known of the lines that were checked so far.
+// fileCheck is the state of checking a batch file before it runs.
 type fileCheck struct {
 	*batchRun
 	spaces  map[string]checkedSpace
-	written map[string]int // the line that writes a file
+	written map[string]int // line number by output file
 }
 
 type checkedSpace struct {
 	contract *contract.Contract
 	topology *contract.Topology
-	err      error // was reported at its first line
+	err      error // already reported at the space's first line
 }
 
-// ending names what a line ends in a space: a user, a file, or a principal.
+// ending identifies the user, credential file or principal that a line revokes or retires.
 type ending struct{ space, kind, name string }
 
-// checkFile finds what is wrong with a file without asking a server, and counts its lines.
+// checkFile validates a batch file without contacting a server, and counts its lines.
 func (r *batchRun) checkFile(all iter.Seq[batch.Line]) (n int, err error) {
 	r.ends = map[ending]int{}
 	check := &fileCheck{r, map[string]checkedSpace{}, map[string]int{}}
@@ -55,7 +55,7 @@ func (r *batchRun) checkFile(all iter.Seq[batch.Line]) (n int, err error) {
 	return n, cmp.Or(r.app.ctx.Err(), problems.Err())
 }
 
-// problems gives the position of the line to what has none.
+// problems converts err to a list of problems. A problem without a position gets that of the line.
 func (l *batchLine) problems(err error) contract.Problems {
 	problems, ok := errors.AsType[contract.Problems](err)
 	if one, single := errors.AsType[*contract.Problem](err); !ok && single {
@@ -73,7 +73,7 @@ func (l *batchLine) problem(key, hint, format string, args ...any) error {
 	return &contract.Problem{Pos: cmp.Or(l.at[key], l.pos), What: fmt.Sprintf(format, args...), Hint: hint}
 }
 
-// check refuses what no batch does.
+// check rejects arguments that the single command accepts but a batch does not.
 func (l *batchLine) check() error {
 	switch c := l.cmd.(type) {
 	case *revokeCmd:
@@ -93,7 +93,7 @@ func (l *batchLine) check() error {
 	return nil
 }
 
-// fileID is the same for all names of a file, as far as its folder exists.
+// fileID returns the absolute path of a file, with symbolic links resolved in those parent folders that exist.
 func fileID(path string) string {
 	path, _ = filepath.Abs(path)
 	folder, rest := filepath.Dir(path), filepath.Base(path)
@@ -124,7 +124,7 @@ func (f *fileCheck) files(l *batchLine) error {
 	return nil
 }
 
-// notEnded refuses to make what an earlier line ends.
+// notEnded rejects a line that creates something which an earlier line revokes or retires.
 func (f *fileCheck) notEnded(l *batchLine, key, kind, name string) error {
 	if earlier := f.ends[ending{l.result.Space, kind, name}]; earlier != 0 {
 		return l.problem(key, "put the two lines into two files", "line %d ends this %s, and a second run would end the new one too", earlier, kind)
@@ -156,12 +156,12 @@ func (f *fileCheck) command(l *batchLine) error {
 	return f.parameters(l, s)
 }
 
-// contractOf returns nil for a revocation, which works without a contract.
+// contractOf loads the contract of a line's space. A load error is ignored for a revocation, which needs no contract.
 func (f *fileCheck) contractOf(l *batchLine) (*contract.Contract, *contract.Topology, error) {
 	c, makes := l.cmd.(*provisionSpaceCmd)
 	record, err := space.Recorded(f.Dir, l.result.Space)
 	if err == nil && !makes && record.Contract == "" {
-		_, record, err = space.OpenRecorded(f.Dir, l.result.Space) // it says what is missing
+		_, record, err = space.OpenRecorded(f.Dir, l.result.Space) // for its error, which names what is missing
 	}
 	if err != nil {
 		return nil, nil, err
@@ -204,7 +204,7 @@ func (f *fileCheck) parameters(l *batchLine, s checkedSpace) error {
 		return l.problem("profile", hintOf(err), "%s", err)
 	}
 	in, err := l.params.Input(p, l.result.Space)
-	if c, ok := l.cmd.(*mintCmd); err != nil || ok && c.Scoped != "" { // the scoped key has the rest
+	if c, ok := l.cmd.(*mintCmd); err != nil || ok && c.Scoped != "" { // the scoped key supplies the other parameters
 		return err
 	}
 	if _, err := issue.NewScope(s.contract, s.topology, p, in); err != nil {
@@ -213,8 +213,8 @@ func (f *fileCheck) parameters(l *batchLine, s checkedSpace) error {
 	return f.notEnded(l, "profile", "user", issue.Order{Contract: s.contract, Profile: p, Input: in}.UserName())
 }
 
-// id is what lines about one principal have in common, if they name it in the same way.
+// id identifies a principal exactly as the line spells it.
 func (f principalFlags) id() string { return f.Subject + "\n" + f.Name }
 
-// actor is what they have in common in any way.
+// actor is the part of the name that every spelling of a principal shares.
 func (f principalFlags) actor() string { return f.Name[strings.LastIndex(f.Name, ".")+1:] }

@@ -12,23 +12,23 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// batchLine is a line as the single command that it names.
+// batchLine is a line, parsed into the command that it names.
 type batchLine struct {
 	cmd    any // such as *mintCmd
 	params space.Params
 	pos    contract.Pos
-	at     map[string]contract.Pos // of each value, by key
-	n      int                     // counted from 0, without blank lines
+	at     map[string]contract.Pos // position of each value, by key
+	n      int                     // index from 0, not counting blank lines
 	result batch.Result
 
-	needs []*batchLine // of a mint: what provisions its space and its holder
-	ahead bool         // of a plan: it works on what an earlier line would make
+	needs []*batchLine // for a mint: the lines that provision its space and its holder
+	ahead bool         // with --plan: its input file comes from an earlier line
 }
 
 // holderCmd is provision principal or provision endpoint.
 type holderCmd struct{ lifecycle string }
 
-// batchCommands make the command of a line, and say where the value of each key goes.
+// batchCommands maps a command's name to its constructor, which also returns the destination of each JSON key.
 var batchCommands = map[string]func(l *batchLine) (cmd any, keys map[string]any){
 	"provision space": func(*batchLine) (any, map[string]any) {
 		c := &provisionSpaceCmd{}
@@ -63,7 +63,7 @@ var batchCommands = map[string]func(l *batchLine) (cmd any, keys map[string]any)
 	},
 }
 
-// required is where the value of a key goes that a line must have.
+// required wraps the destination of a mandatory key.
 type required struct{ text *string }
 
 func (l *batchLine) paramKeys() map[string]any {
@@ -81,7 +81,7 @@ func joinKeys(all ...map[string]any) map[string]any {
 	return all[0]
 }
 
-// parseBatchLine returns a line also beside an error, with what could be read of it.
+// parseBatchLine parses a line. On error it still returns the parts that it could read.
 func parseBatchLine(line batch.Line) (*batchLine, error) {
 	l := &batchLine{pos: line.Pos, at: map[string]contract.Pos{}, result: batch.Result{Line: line.Pos.Line}}
 	if line.Err != nil {

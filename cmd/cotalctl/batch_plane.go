@@ -20,7 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// How many calls a plane gets at a time. A retirement waits for seconds, and does little.
+// Limits on concurrent calls to a plane. A retirement mostly waits, so more of them can run at once.
 const (
 	activationsAtOnce = 4
 	retirementsAtOnce = 32
@@ -34,14 +34,14 @@ type batchPlane struct {
 	contract *contract.Contract
 }
 
-// askPlane does lines of one command. Those of different actors run side by side.
+// askPlane runs lines that share one command. Lines of different actors run concurrently.
 func (r *batchRun) askPlane(lines []*batchLine) {
 	p, err := r.plane(lines[0].result.Space)
 	var calls errgroup.Group
 	calls.SetLimit(map[bool]int{false: activationsAtOnce, true: retirementsAtOnce}[lines[0].result.Command == "principal retire"])
 	running := map[string]bool{}
 	for _, l := range lines {
-		actor := "" // endpoints may name each other
+		actor := "" // endpoints may refer to each other, so they run in order
 		if c, ok := l.cmd.(interface{ actor() string }); ok && !r.StopOnError {
 			actor = c.actor()
 		}
@@ -143,7 +143,7 @@ func (p *batchPlane) activate(l *batchLine, c *principalActivateCmd) (bool, erro
 	return p.store(l, c.issueFlags, out, held)
 }
 
-// heldIn returns the claims of the first user in a file whose users are all whole, or nil.
+// heldIn returns the claims of the first user in a credential file, or nil if the file or any of its users is unreadable.
 func heldIn(path string) *jwt.UserClaims {
 	data, err := source.ReadFile(path)
 	if path == "" || err != nil {
@@ -160,13 +160,13 @@ func heldIn(path string) *jwt.UserClaims {
 	return first
 }
 
-// ended reports whether the plane has taken back a credential of a principal.
+// ended reports whether the plane has revoked the credential, or retired its principal.
 func ended(p api.Principal, held *jwt.UserClaims) bool {
 	return !isActive(p) && p.UID != "" && slices.ContainsFunc(held.Tags, func(tag string) bool { return strings.HasSuffix(tag, p.UID) }) ||
 		rowOf(held, p) == "revoked"
 }
 
-// rowOf is the state of a credential in the ledger, or "".
+// rowOf returns the state of a credential in the ledger, or "".
 func rowOf(held *jwt.UserClaims, list ...api.Principal) string {
 	for _, p := range list {
 		for _, row := range p.Credentials {
@@ -178,7 +178,7 @@ func rowOf(held *jwt.UserClaims, list ...api.Principal) string {
 	return ""
 }
 
-// keeps reports whether a file needs no new credential.
+// keeps reports whether the credential in the line's file is still current.
 func (p *batchPlane) keeps(l *batchLine, held *jwt.UserClaims, ttl lifetimeFlag, list ...api.Principal) (bool, error) {
 	if held == nil || rowOf(held, list...) != "active" {
 		return false, nil
@@ -218,7 +218,7 @@ func (p *batchPlane) retire(l *batchLine, c *principalRetireCmd) (bool, error) {
 }
 
 func (p *batchPlane) addEndpoint(l *batchLine, c *endpointAddCmd) (bool, error) {
-	in, err := c.registration(&app{files: &source.Files{}}) // other spaces read their files at the same time
+	in, err := c.registration(&app{files: &source.Files{}}) // a.files is not safe for the other spaces' goroutines
 	if err != nil {
 		return false, err
 	}
@@ -235,7 +235,7 @@ func (p *batchPlane) addEndpoint(l *batchLine, c *endpointAddCmd) (bool, error) 
 	if _, err := c.issue().operation(api.Who{}); err != nil {
 		return false, err
 	}
-	in.Creds = in.Creds && held == nil // first see whether the registration leaves the file valid
+	in.Creds = in.Creds && held == nil // the existing file may stay valid; that is checked below
 	out, err := api.AddEndpoint.Call(p.app.ctx, p.client, in)
 	if err != nil {
 		return false, err

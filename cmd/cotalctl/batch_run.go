@@ -19,18 +19,18 @@ import (
 
 const (
 	spacesAtOnce   = 8
-	holdersAtOnce  = 500         // lines of a space whose credentials are written together
-	mostRemembered = 100_000     // files and spaces of a stream
-	rememberTime   = time.Minute // of contracts, and of what the doctor found
+	holdersAtOnce  = 500         // most lines whose credentials are written together
+	mostRemembered = 100_000     // most files and spaces remembered while reading standard input
+	rememberTime   = time.Minute // how long contracts and the doctor's results are cached
 )
 
-// batchRun does the lines of a batch: the spaces of a round side by side, and the lines of a space in steps.
+// batchRun runs a batch. Within a round, spaces run concurrently, and the lines of each space run in steps.
 type batchRun struct {
 	*batchCmd
 	app    *app
 	shared *space.Batch
 	report *batch.Report
-	ends   map[ending]int // of a file: the line that ends something
+	ends   map[ending]int // the line that revokes or retires each; nil for standard input
 
 	files   map[string]writtenBy
 	earlier map[string]earlierLines // by space
@@ -47,7 +47,7 @@ type earlierLines struct{ space, holder *batchLine }
 func (r *batchRun) run(rounds iter.Seq[[]batch.Line]) {
 	n, bad, since := 0, 0, time.Now()
 	for round := range rounds {
-		if now := r.report.Tally().Bad(); now > bad || time.Since(since) > rememberTime { // a server may have been mended or started anew
+		if now := r.report.Tally().Bad(); now > bad || time.Since(since) > rememberTime { // a server may have been fixed or restarted
 			r.shared.Forget()
 			bad, since = now, time.Now()
 		}
@@ -69,7 +69,7 @@ func (r *batchRun) stopped() bool {
 	return r.app.ctx.Err() != nil || tally.Err != nil || r.StopOnError && tally.Bad() > 0
 }
 
-// round does its lines in one go, but for those that must wait for a file.
+// round runs its lines together. A line that uses a file of an earlier line first waits for all earlier lines.
 func (r *batchRun) round(round []batch.Line, n int) {
 	var lines []*batchLine
 	first := n
@@ -93,7 +93,7 @@ func (r *batchRun) round(round []batch.Line, n int) {
 	r.spaces(lines)
 }
 
-// relate ties a line to earlier ones, and returns the n of the last that writes one of its files, or -1.
+// relate links a line to earlier ones. It returns the index of the last line that writes one of its files, or -1.
 func (r *batchRun) relate(l *batchLine, text []byte) (after int, err error) {
 	if err := l.check(); err != nil {
 		return -1, err
@@ -161,7 +161,7 @@ func (r *batchRun) spaces(lines []*batchLine) {
 	_ = all.Wait() // each line has its own error
 }
 
-// steps does lines in order. Those that follow each other and can share their work are one step.
+// steps runs lines in order. Consecutive lines that can share work form one step.
 func (r *batchRun) steps(lines []*batchLine) {
 	for len(lines) > 0 {
 		n := 1
@@ -219,7 +219,7 @@ func (r *batchRun) step(lines []*batchLine) {
 	}
 }
 
-// skips finishes a line that is not to be tried.
+// skips reports whether the line is already finished. If the batch has stopped, it marks the line as skipped.
 func (r *batchRun) skips(l *batchLine) bool {
 	if r.stopped() {
 		l.result.Status = batch.Skipped
@@ -228,7 +228,7 @@ func (r *batchRun) skips(l *batchLine) bool {
 	return l.result.Status != ""
 }
 
-// finish reports what became of a line.
+// finish reports the result of a line.
 func (r *batchRun) finish(l *batchLine, changed bool, err error) {
 	result := &l.result
 	switch {
@@ -253,7 +253,7 @@ func (r *batchRun) finish(l *batchLine, changed bool, err error) {
 	r.report.Add(l.n, *result)
 }
 
-// mostTold is how many errors go to standard error too.
+// mostTold limits how many errors are also printed on standard error.
 const mostTold = 20
 
 func (r *batchRun) tell(l *batchLine) {

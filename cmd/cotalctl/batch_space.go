@@ -116,13 +116,13 @@ func (f *batchFiles) mint(l *batchLine, c *mintCmd) {
 	f.lines, f.minted = append(f.lines, l), append(f.minted, m)
 }
 
-// endsLater reports whether a line of the file revokes the credential that a line has written.
+// endsLater reports whether another line of the batch file revokes this line's credential.
 func (r *batchRun) endsLater(l *batchLine, user, name string) bool {
 	return slices.ContainsFunc([]ending{{l.result.Space, "file", fileID(l.result.Out)}, {l.result.Space, "user", user}, {l.result.Space, "user", name}},
 		func(e ending) bool { return r.ends[e] != 0 })
 }
 
-// isThere reports whether the file exists that a line reads.
+// isThere reports whether the line's input file exists.
 func (r *batchRun) isThere(l *batchLine) bool {
 	var file string
 	switch c := l.cmd.(type) {
@@ -196,7 +196,7 @@ func (f *batchFiles) commit() {
 	}
 }
 
-// revoke takes back the users of all lines with one push of each account.
+// revoke revokes the users of all lines with one push per account.
 func (r *batchRun) revoke(lines []*batchLine, account string) {
 	all := make([]*space.Revocation, len(lines))
 	for i, l := range lines {
@@ -204,7 +204,7 @@ func (r *batchRun) revoke(lines []*batchLine, account string) {
 	}
 	flags := trustFlags{Space: lines[0].result.Space, Creds: r.Creds, dirFlag: r.dirFlag, serverFlags: r.serverFlags, planFlags: planFlags{Plan: r.Plan}}
 	var servers []string
-	behind := false // the directory had all of it, and a server had not
+	behind := false // the directory was up to date, but a server was not
 	err := r.shared.Edit(func(env *space.Env) (*space.Space, error) {
 		req, err := flags.request()
 		if err != nil {

@@ -35,7 +35,7 @@ type brokerFlags struct {
 	LeafNodes string `name:"leafnodes" help:"Also listen for leaf nodes, without TLS." placeholder:"HOST:PORT"`
 }
 
-// listenAddress reads the value of a flag; usual is the port that the hint suggests. Without a host it is the loopback address.
+// listenAddress parses the HOST:PORT of a flag. The host defaults to loopback; usual is the port that the hint suggests.
 func listenAddress(flag, value string, usual int) (string, int, error) {
 	host, port, err := net.SplitHostPort(value)
 	n, perr := strconv.Atoi(port)
@@ -46,7 +46,7 @@ func listenAddress(flag, value string, usual int) (string, int, error) {
 	return cmp.Or(host, trust.DefaultHost), n, nil
 }
 
-// listen adds the flags to what the contracts ask for.
+// listen adds the listeners of the flags to the server options.
 func (f brokerFlags) listen(a *app, o trust.ServerOptions) (_ trust.ServerOptions, err error) {
 	for _, l := range []struct {
 		flag, value string
@@ -90,7 +90,6 @@ func (f brokerFlags) open(a *app, anyway bool) (*trust.Dir, *space.Hosted, trust
 
 type brokerRunCmd struct{ brokerFlags }
 
-// Help is the example under the flags.
 func (brokerRunCmd) Help() string {
 	return examples("cotalctl broker run --listen 127.0.0.1:-1") + "\n\nIt prints its URL once clients can connect and the in-memory " +
 		"streams exist. It logs to standard error. " +
@@ -111,16 +110,16 @@ func (c *brokerRunCmd) Run(a *app) error {
 	if err := s.Announce(); err != nil {
 		return errors.Join(err, s.Shutdown())
 	}
-	if err := printURLs(a, s); err != nil { // whoever started it waits for the URL
+	if err := printURLs(a, s); err != nil { // a parent process may be waiting for the URL
 		return errors.Join(err, s.Shutdown())
 	}
 	<-a.ctx.Done()
 	return s.Shutdown()
 }
 
-// brokerStops lets a broker of this process take its time to stop, and says so where that is long.
+// brokerStops lifts the shutdown deadline for an embedded broker, and warns if stopping will be slow.
 func (a *app) brokerStops(consumers int) {
-	const each = 10 * time.Millisecond // nats-server closes one consumer after the other, and sleeps so long for each
+	const each = 10 * time.Millisecond // nats-server closes consumers one by one, and sleeps this long for each
 	a.patient.Store(true)
 	if takes := time.Duration(consumers) * each; takes >= 5*time.Second {
 		fmt.Fprintf(a.stderr, "cotalctl: waiting about %v for the broker to close %d consumers; see cotalctl explain scale\n",
@@ -128,7 +127,7 @@ func (a *app) brokerStops(consumers int) {
 	}
 }
 
-// printURLs prints a line for each listener, that of NATS clients first. It writes once, for a reader that leaves after the first line.
+// printURLs prints one URL per listener, the client URL first. It writes once, because a reader may close the pipe after the first line.
 func printURLs(a *app, s *embedded.Server) error {
 	l, err := s.Listeners()
 	if err != nil {
@@ -144,7 +143,6 @@ type brokerConfigCmd struct {
 	Store string `help:"Data directory of this server, made if missing. Each server of a cluster needs its own. Default: the space directory." placeholder:"DIR"`
 }
 
-// Help is the example under the flags.
 func (brokerConfigCmd) Help() string {
 	return examplesInSpace("cotalctl broker config --listen 0.0.0.0:4222 > nats.conf") + "\n\n" +
 		"nats-server -c nats.conf runs a server on it. The keys stay in the space directory, also with --store. " +
@@ -152,7 +150,7 @@ func (brokerConfigCmd) Help() string {
 }
 
 func (c *brokerConfigCmd) Run(a *app) error {
-	if a.given["store"] { // "" is an unset variable of a script, and would be the directory in which the command runs
+	if a.given["store"] { // "" is probably an unset shell variable, and would mean the working directory
 		if c.Store == "" {
 			return exit.Usage(errors.New("--store, got nothing, want a directory"), "leave it out to keep the data in the space directory")
 		}
@@ -170,7 +168,7 @@ func (c *brokerConfigCmd) Run(a *app) error {
 	if _, err := a.stdout.Write(text); err != nil {
 		return err
 	}
-	if err := space.RecordConfig(a.env(), d, c.Listen); err != nil { // such as a directory that may only be read
+	if err := space.RecordConfig(a.env(), d, c.Listen); err != nil { // for example, a read-only directory
 		fmt.Fprintf(a.stderr, "cotalctl: warning: cannot record in the space directory that a server runs elsewhere: %s\n", err)
 	}
 	return nil

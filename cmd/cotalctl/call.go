@@ -36,7 +36,7 @@ func (callCmd) Help() string {
 		examples("cotalctl call --creds alice.creds com.acme.dice", `cotalctl call --creds alice.creds com.acme.dice roll '{"sides": 6}'`)
 }
 
-// called is the JSON form of a call's end.
+// called is the JSON form of a call's result.
 type called struct {
 	Schema string          `json:"schema"`
 	Result json.RawMessage `json:"result,omitzero"`
@@ -109,7 +109,7 @@ func (c *callCmd) check(a *app) (args any, err error) {
 	return json.RawMessage(text), nil
 }
 
-// target reads --target as a lifecycle. The mode is empty if it names none.
+// target parses --target as [MODE:]OWNER.ACTOR.UID, and reports whether it has that form.
 func (c *callCmd) target() (ep.Mode, ep.Target, bool) {
 	mode, rest, named := strings.Cut(c.Target, ":")
 	if !named {
@@ -122,7 +122,7 @@ func (c *callCmd) target() (ep.Mode, ep.Target, bool) {
 	return ep.Mode(mode), ep.Target{Owner: tokens[0], Actor: tokens[1], UID: tokens[2]}, true
 }
 
-// callOptions are those of the flags. command is nil if the endpoint lacks it.
+// callOptions converts the flags to options. command is nil if the endpoint does not declare it.
 func (c *callCmd) callOptions(command *ep.Command) ([]cotal.CallOption, error) {
 	options := []cotal.CallOption{cotal.ID(c.ID)}
 	if c.Instance != "" {
@@ -172,7 +172,7 @@ func (c *callCmd) send(ctx context.Context, a *app, e *cotal.Endpoint, args any)
 	return c.end(a, result, err)
 }
 
-// submit hands in a journal command and waits for its end: as long as that takes, unless --timeout is given.
+// submit submits a journal command and waits for its result, without a limit unless --timeout is given.
 func (c *callCmd) submit(ctx context.Context, a *app, e *cotal.Endpoint, args any, options []cotal.CallOption) error {
 	id, result := cmp.Or(c.ID, rand.Text()), json.RawMessage("null")
 	s, err := e.Submit(ctx, c.Command, args, append(options, cotal.ID(id))...)
@@ -182,7 +182,7 @@ func (c *callCmd) submit(ctx context.Context, a *app, e *cotal.Endpoint, args an
 			ctx = a.ctx
 		}
 		for event, err := range s.Progress(ctx) {
-			if err != nil { // only an action has progress, and the wait for the result says all else
+			if err != nil { // only actions have progress; Result reports any real error
 				break
 			}
 			fmt.Fprintf(a.stderr, "cotalctl: progress: %s\n", resultText(event.Data))
@@ -205,7 +205,7 @@ func (c *callCmd) end(a *app, result json.RawMessage, err error) error {
 	case err == nil:
 		fmt.Fprintln(a.stdout, resultText(result))
 	case refused && c.json():
-		_ = writeJSON(a.stdout, called{Schema: calledSchema, Error: failure}) // the stream remembers a failed write
+		_ = writeJSON(a.stdout, called{Schema: calledSchema, Error: failure}) // output.complete reports a failed write
 	}
 	return clientError(err)
 }

@@ -63,14 +63,14 @@ func modesOf(c *ep.Command) string {
 	return strings.ReplaceAll(strings.Trim(fmt.Sprint(c.Modes), "[]"), " ", ",")
 }
 
-// printGathered prints the results of a scatter. It fails unless every expected instance has given one.
+// printGathered prints the results of call --all. It fails unless every expected instance returned a result.
 func (c *callCmd) printGathered(a *app, g *cotal.Gathered, unsure error) error {
 	if c.json() {
 		for _, list := range []*[]cotal.Answer{&g.Answers, &g.Unexpected, &g.Duplicate, &g.Late} {
 			*list = append([]cotal.Answer{}, *list...)
 		}
 		g.Missing, g.Churned = append([]ep.Incarnation{}, g.Missing...), append([]ep.Incarnation{}, g.Churned...)
-		_ = writeJSON(a.stdout, called{Schema: calledSchema, Gathered: g}) // the stream remembers a failed write
+		_ = writeJSON(a.stdout, called{Schema: calledSchema, Gathered: g}) // output.complete reports a failed write
 	}
 	note := func(by ep.Incarnation, text string) {
 		fmt.Fprintf(a.stderr, "cotalctl: %s: %s\n", by.Instance, escaped(text))
@@ -100,11 +100,11 @@ func (c *callCmd) printGathered(a *app, g *cotal.Gathered, unsure error) error {
 	return clientError(unsure)
 }
 
-// resultText is JSON on one line, with a space after each colon and comma, and with nothing that a terminal takes for a command.
+// resultText formats JSON on one line, with a space after each colon and comma, and with control characters escaped.
 func resultText(data json.RawMessage) string {
 	var compact bytes.Buffer
 	if json.Compact(&compact, data) != nil {
-		return "null" // it is absent
+		return "null" // data is empty
 	}
 	var text strings.Builder
 	quoted, escape := false, false

@@ -12,7 +12,6 @@ type calloutCheckCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (calloutCheckCmd) Help() string {
 	return examples("cotalctl callout check logins.yaml") + "\n\n" +
 		"It also finds rules that are never reached, and issuers that can claim the same principal. No issuer or server is contacted. " +
@@ -31,7 +30,7 @@ func (c *calloutCheckCmd) Run(a *app) error {
 	return c.printVerdict(a, report, report.Errors == 0)
 }
 
-// printVerdict prints a result in the chosen format, and returns the error of findings unless it passed.
+// printVerdict prints a result in the chosen format. It returns exit.ErrFindings unless passed is true.
 func (o outputFlag) printVerdict(a *app, result interface{ Write(io.Writer) }, passed bool) error {
 	if !o.json() {
 		result.Write(a.stdout)

@@ -34,7 +34,6 @@ type calloutExplainCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (calloutExplainCmd) Help() string {
 	return examples("cotalctl callout explain logins.yaml --token-file alice.token") + "\n\n" +
 		"The token is verified as at a login, and never printed. No NATS server is contacted without --server. " +
@@ -59,7 +58,7 @@ func (c *calloutExplainCmd) Run(a *app) error {
 			return err
 		}
 	}
-	if r := e.Refusal; r != nil && (r.Reason == identity.KeysUnavailable || r.Reason == rows.Unavailable) { // no verdict on the token
+	if r := e.Refusal; r != nil && (r.Reason == identity.KeysUnavailable || r.Reason == rows.Unavailable) { // the token could not be checked
 		return exit.Failed(errors.New(e.Refusal.Detail), e.Refusal.Hint)
 	}
 	if _, err := os.Stat(c.Token); err == nil && e.Issuer == "" {
@@ -76,7 +75,7 @@ func (c *calloutExplainCmd) presented(a *app) (p identity.Presented, err error) 
 	case c.Token == source.StdinPath || c.TokenFile == source.StdinPath:
 		token, err = a.files.Text(source.StdinPath, source.MaxBytes)
 	case c.TokenFile != "":
-		if _, err := os.Stat(c.TokenFile); err != nil { // the name is left out: it may be the token
+		if _, err := os.Stat(c.TokenFile); err != nil { // do not print the name: it may be the token itself
 			return p, exit.Failed(fmt.Errorf("--token-file: %w", errors.Unwrap(err)), "name a file, or give the token itself with --token")
 		}
 		token, err = a.files.Text(c.TokenFile, source.MaxBytes)

@@ -37,7 +37,6 @@ type calloutProvisionCmd struct {
 	rules *login.Rules
 }
 
-// Help is the example under the flags.
 func (calloutProvisionCmd) Help() string {
 	return examples("cotalctl callout provision logins.yaml --plan") + "\n\n" +
 		"Run it after apply, with the same target, and again when the rules reach another account or connection type. " +
@@ -93,7 +92,7 @@ func (c *calloutProvisionCmd) target(a *app) (setup.Target, error) {
 	return space.Target{Dir: c.Dir}, checkTargetFlags(a, "dir")
 }
 
-// wanted reads the flags and the rules.
+// wanted builds the request from the flags and the rules.
 func (c *calloutProvisionCmd) wanted(a *app) (req setup.Request, err error) {
 	if req.Request, err = c.targetRequest(a, c.Out); err != nil {
 		return req, err
@@ -157,7 +156,7 @@ func (c *calloutProvisionCmd) attempt(a *app, into setup.Target, req setup.Reque
 	return plan, err
 }
 
-// noServer says how a server gets the callout.
+// noServer returns the advice to print if no running server received the callout.
 func (c *calloutProvisionCmd) noServer(plan *setup.Plan) string {
 	switch {
 	case len(plan.Settings) > 0:

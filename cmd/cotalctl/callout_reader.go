@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// readerCredential reads the file with which the rows under must are read.
+// readerCredential loads the credential for reading the rows that rules require under "must".
 func readerCredential(a *app, rules *login.Rules, path string) (c rows.Credential, err error) {
 	text, err := source.ReadFile(path)
 	if err == nil {
@@ -26,7 +26,7 @@ func readerCredential(a *app, rules *login.Rules, path string) (c rows.Credentia
 	return c, nil
 }
 
-// planReader reports whether the reader's credential is to be minted. Only a space directory mints single credentials.
+// planReader adds the reader's credential to the plan, and reports whether to mint it. Only a space directory can mint it.
 func (c *calloutProvisionCmd) planReader(a *app, plan *setup.Plan) (mint bool, err error) {
 	if c.rules.Reader == nil {
 		return false, nil

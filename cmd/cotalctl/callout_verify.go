@@ -41,7 +41,6 @@ type calloutVerifyCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (calloutVerifyCmd) Help() string {
 	return examples("cotalctl callout verify logins.yaml") + "\n\nExit 0 no problem, 3 a check failed, 1 a check could not run."
 }
@@ -79,7 +78,7 @@ func (c *calloutVerifyCmd) Run(a *app) (err error) {
 	return exitWith(report.ExitCode())
 }
 
-// read fills in what comes from files.
+// read adds the keys, configurations, token and sentinel to req.
 func (c *calloutVerifyCmd) read(a *app, req *verify.Request) (err error) {
 	if req.Keys, err = keys.Read(c.Keys); err != nil {
 		return err
@@ -118,7 +117,7 @@ func (c *calloutVerifyCmd) readSentinel(req *verify.Request) error {
 	path := cmp.Or(c.Sentinel, filepath.Join(filepath.Dir(c.Keys), keys.SentinelFile))
 	data, err := source.ReadFile(path)
 	if c.Sentinel == "" && errors.Is(err, fs.ErrNotExist) {
-		return nil // the checks that need it say so
+		return nil // the checks that need a sentinel report its absence
 	} else if err != nil {
 		return err
 	}

@@ -1,7 +1,7 @@
 package main
 
 type cbqsCmd struct {
-	// One command a line, in the order in which a newcomer needs them.
+	// The help lists the commands in this order, in which a newcomer needs them.
 	Serve    cbqsServeCmd    `cmd:"" next:"cbqs stream create" help:"Run a provider's broker, or all that is needed for trying out."`
 	Stream   cbqsStreamCmd   `cmd:"" help:"Create, show, fund or close a stream, or revoke its grants."`
 	Grant    cbqsGrantCmd    `cmd:"" help:"Sign a grant for a stream, or say what one allows."`

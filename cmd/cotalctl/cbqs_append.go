@@ -38,7 +38,7 @@ func (c *cbqsAppendCmd) Run(a *app) error {
 	return c.withSession(a, func(h *cbqsHolder) error {
 		w := &cbqsAppender{cbqsHolder: h, lane: h.lane(c.Lane), window: int(c.Window), rate: h.Grant().MaxAppendBytesPerSec, largest: -1}
 		if h.Grant().Authorize(&cbqs.GetStreamSettings{}) == nil {
-			if s, err := cbqsAsk[*cbqs.Settings](h, &cbqs.GetStreamSettings{}); err == nil { // else the appends say what is wrong
+			if s, err := cbqsAsk[*cbqs.Settings](h, &cbqs.GetStreamSettings{}); err == nil { // on failure, the appends report the cause
 				_, w.rate = h.Grant().Limits(s.Settings)
 			}
 		}
@@ -63,7 +63,7 @@ func (c *cbqsAppendCmd) Run(a *app) error {
 	})
 }
 
-// lane is that of a flag, or the default.
+// lane returns the lane of the flag, else the grant's first lane, else 0.
 func (h *cbqsHolder) lane(flag *uint64) uint64 {
 	if flag != nil {
 		return *flag
@@ -76,7 +76,7 @@ func (h *cbqsHolder) lane(flag *uint64) uint64 {
 
 var errCBQSRecordSize = errors.New("the record is larger than 1 MiB, which no stream accepts")
 
-// read sends the input in chunks of what is at hand.
+// read sends the input records to chunks, as many at a time as are available.
 func (c *cbqsAppendCmd) read(a *app, chunks chan<- [][]byte) error {
 	if c.File == "" && len(c.Records) == 0 {
 		return cbqsReadLines(a.stdin, chunks)

@@ -17,17 +17,17 @@ const (
 	cbqsCaution        = 10 * time.Second // after RateLimited, records go one by one for this long
 )
 
-// A cbqsAppender sends records in rounds, and the next round only when all of the last are stored.
-// The protocol has no way to say "only if the one before was stored", so it avoids refusals inside a round.
+// A cbqsAppender sends records in rounds, and starts a round only when the last one is fully stored. The protocol has no conditional
+// append, so a refusal inside a round could break the order; the appender paces itself to avoid one.
 type cbqsAppender struct {
 	*cbqsHolder
 	lane    uint64
 	window  int
-	rate    uint64 // bytes a second, as far as the grant lets it be known
+	rate    uint64 // bytes per second: the grant's limit, or the stream's if readable
 	stored  int
-	largest int       // of the stored records
-	due     time.Time // of the next round
-	limited time.Time // of the last RateLimited
+	largest int       // size of the largest record stored so far
+	due     time.Time // when the next round may start
+	limited time.Time // when RateLimited was last received
 }
 
 type cbqsOutcome struct {
@@ -35,7 +35,8 @@ type cbqsOutcome struct {
 	err      error
 }
 
-// unknown is also true for Internal and for codes of the future: the text does not say that they store nothing.
+// unknown reports whether the record may have been stored: after no answer, Internal or an unknown code. The specification does not promise
+// that those store nothing.
 func (o cbqsOutcome) unknown() bool {
 	var refusal *cbqs.Error
 	return errors.Is(o.err, client.ErrUnanswered) || errors.As(o.err, &refusal) && (refusal.Code == cbqs.Internal || !refusal.Code.Known())
@@ -76,8 +77,8 @@ func (w *cbqsAppender) appendAll(records [][]byte) error {
 	return nil
 }
 
-// nextRound takes a tenth of a second's bytes at most, and sets when the round after it is due.
-// A record that is the largest so far may be too large, so it ends its round.
+// nextRound picks at most a tenth of a second's worth of records, and sets when the following round is due. A record larger than any stored
+// so far may be refused, so it is the last of its round.
 func (w *cbqsAppender) nextRound(records [][]byte) [][]byte {
 	most := min(w.window, len(records))
 	if time.Since(w.limited) < cbqsCaution {
@@ -96,7 +97,7 @@ func (w *cbqsAppender) nextRound(records [][]byte) [][]byte {
 	return records[:n]
 }
 
-// send goes on for a moment after a signal, to learn what became of the records on their way.
+// send sends a round. After a signal it waits 3 more seconds for the outcome of the records in flight.
 func (w *cbqsAppender) send(round [][]byte) []cbqsOutcome {
 	ctx, cancel := context.WithTimeout(context.Background(), w.timeout.duration())
 	defer cancel()
@@ -137,7 +138,7 @@ func (w *cbqsAppender) print(outcomes []cbqsOutcome, records [][]byte) (n int, e
 	return n, err
 }
 
-// failure accounts for the rest of a round, which begins with a record that failed.
+// failure prints the outcomes from the first failed record on, and returns the command's error.
 func (w *cbqsAppender) failure(outcomes []cbqsOutcome) error {
 	first, cause := w.stored+1, outcomes[0].err
 	for len(outcomes) > 0 && outcomes[len(outcomes)-1].notStored() {

@@ -51,9 +51,9 @@ func (f cbqsStreamFlags) streamID() (cbqs.ID, error) {
 	return id, err
 }
 
-// streamInFile is zero unless a chain is the file of one snapshot.
+// streamInFile returns the stream's id if location is a snapshot file, else zero.
 func streamInFile(location string) cbqs.ID {
-	text, _ := source.ReadFile(location) // without a text, the next step fails
+	text, _ := source.ReadFile(location) // a read error makes ParseSnapshot fail
 	if s, err := cbqs.ParseSnapshot(text); err == nil {
 		return s.Stream.StreamID
 	}
@@ -77,7 +77,7 @@ type cbqsSubmitFlags struct {
 const cbqsSubmitHelp = "Only the reference chain takes an instruction from cotalctl. For any other chain it prints the instruction for your wallet, " +
 	"and exits with 3, because nothing is in force; with --print the exit code is 0.\n\n"
 
-// reference returns nil unless the instructions go to a reference chain.
+// reference connects to the reference chain. It returns nil with --print, or for any other chain.
 func (f cbqsSubmitFlags) reference(a *app, on cbqsChainFlag) (*refchain.Remote, error) {
 	if f.Print {
 		return nil, nil
@@ -94,7 +94,7 @@ func (f cbqsSubmitFlags) reference(a *app, on cbqsChainFlag) (*refchain.Remote, 
 	return remote, nil
 }
 
-// cbqsChange is what a command submitted, or what a wallet has to.
+// cbqsChange lists the instructions that were submitted, or that a wallet must submit.
 type cbqsChange struct {
 	Schema       string            `json:"schema"`
 	Submitted    bool              `json:"submitted"`
@@ -170,7 +170,7 @@ func (c *cbqsChange) facts() []fact {
 	return facts
 }
 
-// cby is an amount that people read and write in CBY, of which each has 10^9 nano-CBY.
+// cby is an amount that is parsed and printed in CBY. One CBY is 10^9 nano-CBY.
 type cby cbqs.Amount
 
 const cbyDecimals = 9

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs/dial"
 )
 
-// cbqsSessionFlags are those of every command of a holder.
+// cbqsSessionFlags are shared by all commands that open a session with a grant.
 type cbqsSessionFlags struct {
 	cbqsHolderFlags
 	cbqsDialFlags

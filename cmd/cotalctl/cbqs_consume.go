@@ -47,7 +47,7 @@ type cbqsStartFlag struct {
 	floor bool
 }
 
-// UnmarshalText reads it.
+// UnmarshalText parses "floor", "head" or a sequence.
 func (f *cbqsStartFlag) UnmarshalText(text []byte) error {
 	switch n, err := strconv.ParseUint(string(text), 10, 64); {
 	case string(text) == "head":
@@ -62,7 +62,7 @@ func (f *cbqsStartFlag) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// try calls open with the start. The floor is known only from a refusal, and may move between two tries.
+// try calls open with the start position. For "floor" it retries, because only a refusal reveals the floor, which may move meanwhile.
 func (f cbqsStartFlag) try(open func(cbqs.Start) error) error {
 	err := open(f.Start)
 	for range 20 {
@@ -112,14 +112,14 @@ func (c *cbqsConsumeCmd) stopped(a *app, err error) bool {
 	return c.Follow && a.ctx.Err() != nil && errors.Is(err, context.Canceled)
 }
 
-// A cbqsCursor reads up to a last sequence, or for ever.
+// A cbqsCursor reads up to the sequence last, or endlessly.
 type cbqsCursor struct {
 	*cbqsHolder
 	sub     *client.Subscription
 	endless bool
 	last    uint64
-	left    uint64 // sequences up to last that did not come, of any lane
-	sparse  bool   // some of them are in other lanes
+	left    uint64 // sequences up to last not yet received, in any lane
+	sparse  bool   // only some lanes are read, so left may never reach 0
 }
 
 func (c *cbqsConsumeCmd) openCursor(h *cbqsHolder) (*cbqsCursor, error) {
@@ -150,7 +150,7 @@ func (c *cbqsConsumeCmd) openCursor(h *cbqsHolder) (*cbqsCursor, error) {
 	return cursor, err
 }
 
-// next returns nil at the end. Records are counted, since only each lane must come in order (§11.3).
+// next returns the next record, or nil at the end. It counts records, because they arrive in order only within a lane (§11.3).
 func (c *cbqsCursor) next() (*cbqs.Delivery, error) {
 	if c.endless {
 		return c.sub.Next(c.app.ctx)
@@ -190,7 +190,7 @@ func (c *cbqsConsumeCmd) replay(h *cbqsHolder) error {
 		h.note("following the stream; Ctrl-C ends this")
 	}
 	out := bufio.NewWriter(h.app.stdout)
-	defer out.Flush() // the app knows of a failure
+	defer out.Flush() // output.complete reports a failed write
 	for n, last := uint64(0), uint64(0); c.Count == 0 || n < c.Count; n++ {
 		if cursor.sub.Buffered() == 0 {
 			if err := out.Flush(); err != nil {
@@ -234,7 +234,7 @@ func (c *cbqsConsumeCmd) format(a *app, d *cbqs.Delivery) []byte {
 		if text := string(d.Payload); utf8.ValidString(text) && !strings.ContainsFunc(text, hidden) {
 			record.Text = &text
 		}
-		line, _ := json.Marshal(record) // it has no field that can fail
+		line, _ := json.Marshal(record) // no field can fail to marshal
 		return append(line, '\n')
 	case !c.Raw:
 		return fmt.Appendf(nil, "%d\t%d\t%s\n", d.Sequence, d.Header.LaneID, cbqsPayloadText(d.Payload))
@@ -246,7 +246,7 @@ func (c *cbqsConsumeCmd) format(a *app, d *cbqs.Delivery) []byte {
 	return append(d.Payload, '\n')
 }
 
-// cbqsPayloadText also escapes the backslash and what reorders text, so that no payload looks like another.
+// cbqsPayloadText escapes a payload, including backslashes and bidirectional controls, so that no two payloads look alike.
 func cbqsPayloadText(payload []byte) string {
 	quoted := strconv.Quote(string(payload))
 	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)

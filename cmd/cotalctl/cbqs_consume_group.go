@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// A cbqsWorker takes one record of a group at a time, so that no lease runs out while it waits its turn.
+// A cbqsWorker takes one record of a group at a time, so that no lease expires while its record is queued.
 type cbqsWorker struct {
 	*cbqsConsumeCmd
 	h      *cbqsHolder
@@ -23,7 +23,7 @@ type cbqsWorker struct {
 	failed int
 }
 
-// join finds what would fail before it takes a lease, which costs the record an attempt.
+// join subscribes to the group. It checks the command and the grant first, because each lease uses up one of a record's attempts.
 func (c *cbqsConsumeCmd) join(h *cbqsHolder) (*cbqsWorker, error) {
 	if len(c.Command) > 0 {
 		if _, err := exec.LookPath(c.Command[0]); err != nil {
@@ -108,7 +108,7 @@ func (w *cbqsWorker) handle(d *cbqs.Delivery) error {
 	if failure != nil {
 		answer = &cbqs.Nack{Lease: *d.Lease}
 	}
-	// A signal does not keep the answer back: the work is done.
+	// The work is done, so send the answer even after a signal.
 	ctx, cancel := context.WithTimeout(context.Background(), w.Timeout.duration())
 	defer cancel()
 	_, err := w.h.Do(ctx, answer)
@@ -140,8 +140,8 @@ func (w *cbqsWorker) run(d *cbqs.Delivery) error {
 	return cmd.Run()
 }
 
-// extend prolongs a lease whose first half is over, as far as the group allows. It leaves
-// a margin for the way to the broker and back: an Extend past the limit is refused, not cut.
+// extend prolongs a half-expired lease as far as the group allows. It leaves a margin for the round trip, because the broker refuses an
+// Extend past the limit.
 func (w *cbqsWorker) extend(d *cbqs.Delivery) {
 	first, most := w.group.VisibilityTimeoutMS, w.group.MaxVisibilityMS
 	margin := min(2000, (most-first)/2)

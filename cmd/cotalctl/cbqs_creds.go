@@ -134,13 +134,13 @@ func (c *cbqsCredsCmd) join(a *app) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	token, _ := jwt.ParseDecoratedJWT(text) // readCBQSJWT has read it
+	token, _ := jwt.ParseDecoratedJWT(text) // already validated by readCBQSJWT
 	return jwt.FormatUserConfig(token, seed)
 }
 
-// readCBQSJWT builds the prefixes anew from what it has parsed, so that a provider's JWT cannot put other text into a shell.
+// readCBQSJWT parses a grant's JWT. It rebuilds the prefixes from the parsed grant, so that a provider cannot inject text into a shell.
 func readCBQSJWT(text []byte) (*jwt.UserClaims, native.Prefixes, error) {
-	token, _ := jwt.ParseDecoratedJWT(text) // without a token, the next step fails
+	token, _ := jwt.ParseDecoratedJWT(text) // an empty token fails to decode below
 	if claims, err := jwt.DecodeUserClaims(token); err == nil && len(claims.Pub.Allow) > 0 {
 		if name, g, err := native.ParseSubject(claims.Pub.Allow[0]); err == nil && keyfile.UserKey(g.HolderKey) == claims.Subject {
 			return claims, native.PrefixesOf(name, g), nil

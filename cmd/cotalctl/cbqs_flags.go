@@ -27,12 +27,12 @@ import (
 // cbqsDefaultsFile is in the working directory.
 const cbqsDefaultsFile = "cbqs.json"
 
-// cbqsDefaults is what the commands of one folder share. All of it is about the one chain that it names.
+// cbqsDefaults are the settings that the commands in one folder share. They apply only to the chain in Chain.
 type cbqsDefaults struct {
 	Chain         string  `json:"chain"`
 	CA            string  `json:"ca,omitzero"`
 	AllowLoopback bool    `json:"allow_loopback,omitzero"`
-	Stream        cbqs.ID `json:"stream,omitzero"` // the last that was created here
+	Stream        cbqs.ID `json:"stream,omitzero"` // the stream last created in this folder
 }
 
 // readCBQSDefaults returns the zero value if there is no file.
@@ -49,7 +49,7 @@ func readCBQSDefaults() (d cbqsDefaults, err error) {
 	return d, nil
 }
 
-// updateCBQSDefaults writes the file anew, and keeps what edit does not change.
+// updateCBQSDefaults reads the file, applies edit and writes it back.
 func updateCBQSDefaults(edit func(*cbqsDefaults)) error {
 	d, err := readCBQSDefaults()
 	if err != nil {
@@ -68,10 +68,10 @@ type cbqsChainFlag struct {
 	Chain string `help:"The chain: a node's URL, or a file or folder of snapshots. Default: COTALCTL_CBQS_CHAIN, else that of cbqs.json." placeholder:"URL|FILE"`
 }
 
-// named is the chain of the flag or the environment, or "".
+// named returns the chain of the flag or the environment, or "".
 func (f cbqsChainFlag) named() string { return cmp.Or(f.Chain, os.Getenv("COTALCTL_CBQS_CHAIN")) }
 
-// defaults leaves the file out if another chain is named: a trial's certificate and loopback must not hold for a real provider.
+// defaults reads cbqs.json, but ignores it if another chain is named: a trial's CA and loopback setting must not apply to a real provider.
 func (f cbqsChainFlag) defaults() (cbqsDefaults, error) {
 	d, err := readCBQSDefaults()
 	if named := f.named(); named != "" && named != d.Chain {
@@ -82,7 +82,7 @@ func (f cbqsChainFlag) defaults() (cbqsDefaults, error) {
 
 var errNoCBQSChain = errors.New("no chain is named")
 
-// location fails if nothing names a chain.
+// location returns the chain's URL or file, and fails if none is named.
 func (f cbqsChainFlag) location() (string, error) {
 	d, err := f.defaults()
 	if err == nil && d.Chain == "" {
@@ -149,7 +149,7 @@ type cbqsJSONFlag struct {
 
 func (f cbqsJSONFlag) json() bool { return f.JSON || f.outputFlag.json() }
 
-// print writes facts, which have the names that the specification gives them.
+// print writes facts as a table or as JSON. Their names are those of the specification.
 func (f cbqsJSONFlag) print(w io.Writer, schema string, facts []fact) error {
 	if !f.json() {
 		return writeFacts(w, facts)
@@ -164,7 +164,7 @@ func (f cbqsJSONFlag) print(w io.Writer, schema string, facts []fact) error {
 // cbqsMillis is a duration above zero, in milliseconds.
 type cbqsMillis uint64
 
-// UnmarshalText reads it.
+// UnmarshalText parses the flag's value.
 func (f *cbqsMillis) UnmarshalText(text []byte) error {
 	d, ok := source.ParseDuration(string(text))
 	if !ok || d < time.Millisecond {
@@ -177,7 +177,7 @@ func (f *cbqsMillis) UnmarshalText(text []byte) error {
 // cbqsByteCount is a size above zero.
 type cbqsByteCount uint64
 
-// UnmarshalText reads it.
+// UnmarshalText parses the flag's value.
 func (f *cbqsByteCount) UnmarshalText(text []byte) error {
 	for unit, shift := range map[string]int{"": 0, "KiB": 10, "MiB": 20, "GiB": 30} {
 		digits, ok := strings.CutSuffix(string(text), unit)
@@ -189,7 +189,7 @@ func (f *cbqsByteCount) UnmarshalText(text []byte) error {
 	return fmt.Errorf("got %q, want a size above zero such as 4096, 64KiB or 1GiB", text)
 }
 
-// cbqsSet copies a flag that is given.
+// cbqsSet copies an optional flag to field, unless the flag is nil.
 func cbqsSet[F, T ~uint16 | ~uint32 | ~uint64](field *T, flag *F) {
 	if flag != nil {
 		*field = T(*flag)

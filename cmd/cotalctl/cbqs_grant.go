@@ -65,7 +65,7 @@ func (c *cbqsGrantSignCmd) Run(a *app) error {
 		return err
 	}
 	g := c.terms(a.now(), s)
-	if err := c.check(a, g, admin, s); err != nil { // before a key is made for nothing
+	if err := c.check(a, g, admin, s); err != nil { // fail before a holder's key file is created
 		return err
 	}
 	if g.HolderKey, err = a.publicCBQSKey(c.Holder, c.HolderKey); err != nil {
@@ -105,7 +105,7 @@ func (c *cbqsGrantSignCmd) checkFlags(a *app) error {
 	return nil
 }
 
-// context is the stream's snapshot. Offline it is what the flags claim, under the longest lifetime that any chain may allow.
+// context returns the stream's snapshot. Offline it builds one from the flags, with the longest grant lifetime that any chain may allow.
 func (c *cbqsGrantSignCmd) context(a *app, admin ed25519.PrivateKey) (*cbqs.Snapshot, error) {
 	if c.Generation == nil {
 		return c.stream(a)
@@ -118,7 +118,7 @@ func (c *cbqsGrantSignCmd) context(a *app, admin ed25519.PrivateKey) (*cbqs.Snap
 	return s, err
 }
 
-// terms is the grant without its holder, nonce and signature.
+// terms returns the grant without its holder, nonce and signature.
 func (c *cbqsGrantSignCmd) terms(now time.Time, s *cbqs.Snapshot) *cbqs.Grant {
 	limits := s.Params.Settings()
 	g := &cbqs.Grant{
@@ -141,7 +141,7 @@ func maxCBQSGrantTTL(p cbqs.Params) time.Duration {
 	return time.Duration(p.MaxGrantTTLMS) * time.Millisecond
 }
 
-// check makes a broker's own checks, at the first moment at which the grant can be used.
+// check verifies the grant as a broker would at the start of its validity.
 func (c *cbqsGrantSignCmd) check(a *app, g *cbqs.Grant, admin ed25519.PrivateKey, s *cbqs.Snapshot) error {
 	if key := cbqs.KeyOf(admin); key != s.Stream.AdminKey {
 		return exit.Refused(fmt.Errorf("%s is not the stream's admin key, got %s, want %s", c.Key, key, s.Stream.AdminKey), "name it with --key")

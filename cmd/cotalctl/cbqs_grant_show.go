@@ -77,10 +77,10 @@ func (c *cbqsGrantShowCmd) Run(a *app) error {
 }
 
 func reportCBQSGrant(g *cbqs.Grant, verdict string, refusal error) cbqsGrantReport {
-	id, _ := g.ID() // a grant that was read has an encoding
+	id, _ := g.ID() // cannot fail for a grant that was decoded
 	r := cbqsGrantReport{"cotalctl/cbqs-grant/v1", id, g.ChainInstanceID, g.StreamID, g.AuthorizationGeneration, g.HolderKey, []string{},
 		g.Lanes.IDs, g.Groups.IDs, g.NotBeforeMS, g.ExpiresAtMS, g.MaxMessageBytes, g.MaxAppendBytesPerSec, verdict, uint16(cbqs.CodeOf(refusal))}
-	if g.Lanes.Kind != cbqs.Any && r.Lanes == nil { // an empty set
+	if g.Lanes.Kind != cbqs.Any && r.Lanes == nil { // an empty set must not be null, which means all
 		r.Lanes = []uint64{}
 	}
 	for _, row := range cbqsVerbTable {

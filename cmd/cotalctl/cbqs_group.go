@@ -20,7 +20,7 @@ type cbqsGroupLaneFlag struct {
 	Lane *uint64 `help:"The group's lane. Default: the grant's if it has one only, else 0." placeholder:"N"`
 }
 
-// cbqsGroupLimits are the fields that can change.
+// cbqsGroupLimits are the settings of a group that can be updated.
 type cbqsGroupLimits struct {
 	Visibility    *cbqsMillis `help:"How long a lease lasts, and a record waits for its next attempt." placeholder:"DURATION"`
 	MaxVisibility *cbqsMillis `help:"How long a lease may last if it is extended." placeholder:"DURATION"`

@@ -60,7 +60,7 @@ func (c *cbqsKeyShowCmd) Run(a *app) error {
 	return c.print(a, key)
 }
 
-// publicCBQSKey returns the key of a flag, else that of a file. It makes a missing file.
+// publicCBQSKey returns the public key of the flag, else that of the key file, which it creates if necessary.
 func (a *app) publicCBQSKey(flag *cbqsPublicKey, file string) (cbqs.Key, error) {
 	if flag != nil {
 		return cbqs.Key(*flag), nil
@@ -93,7 +93,7 @@ func (a *app) newCBQSKey(file string) (ed25519.PrivateKey, error) {
 // cbqsPublicKey is a flag with a public key in either form.
 type cbqsPublicKey cbqs.Key
 
-// UnmarshalText refuses a key under which no signature verifies. The chain would store it.
+// UnmarshalText rejects a key that can verify no signature, because the chain would accept it.
 func (k *cbqsPublicKey) UnmarshalText(text []byte) error {
 	key, err := keyfile.ParseKey(string(text))
 	if err == nil && !key.Valid() {

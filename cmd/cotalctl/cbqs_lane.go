@@ -72,14 +72,14 @@ func (c *cbqsLaneListCmd) Run(a *app) error {
 			return c.print(a.stdout, "cotalctl/cbqs-lanes/v1", []fact{{"lanes", lanes}})
 		}
 		for _, lane := range lanes {
-			status, _ := lane.Status.MarshalText() // the decoder admits no other
+			status, _ := lane.Status.MarshalText() // the decoder accepts only known values
 			fmt.Fprintf(a.stdout, "%d\t%s\n", lane.Lane, status)
 		}
 		return nil
 	})
 }
 
-// lanes halves the page until the broker takes it: a grant gives no way to ask for the limit.
+// lanes lists all lanes. A holder cannot ask for the page limit, so it halves the page size until the broker accepts it.
 func (h *cbqsHolder) lanes() ([]cbqsLaneJSON, error) {
 	const most = 1 << 17 // twice what the chain can allow
 	lanes := []cbqsLaneJSON{}

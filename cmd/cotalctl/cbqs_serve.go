@@ -46,7 +46,7 @@ type cbqsServeCmd struct {
 	SkipDoctor  string `group:"Connection:" xor:"doctor" help:"Do not ask the servers whether they sync; the reason goes into the log." placeholder:"REASON"`
 	tlsFlags
 
-	started func() // the folder's other commands may go on
+	started func() // releases the commands that wait for the start
 }
 
 func (c *cbqsServeCmd) Help() string {
@@ -111,7 +111,8 @@ func (c *cbqsServeCmd) serveSite(a *app, config cbqsd.Config, trial bool) (err e
 	return whyEnded(a.ctx, life, err)
 }
 
-// whyEnded is nil if a signal came first. To stop on a full disk takes seconds, and a signal in that time must not hide the failure.
+// whyEnded returns why the service stopped, or nil if a signal came first. Stopping on a full disk takes seconds, and a signal during that
+// time must not hide the failure.
 func whyEnded(process, life context.Context, err error) error {
 	cause := context.Cause(life)
 	if process.Err() != nil && (errors.Is(cause, context.Cause(process)) || errors.Is(cause, errHostGone)) {
@@ -135,7 +136,7 @@ func (c *cbqsServeCmd) run(life context.Context, config cbqsd.Config) error {
 	return instance.Wait(life)
 }
 
-// config reads the flags. It makes nothing, so a wrong flag leaves an empty folder empty.
+// config reads the flags. It creates no files, so a wrong flag leaves nothing behind.
 func (c *cbqsServeCmd) config(a *app, buffer *service.LogBuffer, trial bool) (config cbqsd.Config, err error) {
 	level := map[bool]slog.Level{false: slog.LevelWarn, true: slog.LevelInfo}[c.Verbose]
 	config = cbqsd.Config{Takeover: c.Takeover, Provider: c.Provider, ChainInstance: c.ChainInstance, BlockTime: c.BlockTime,

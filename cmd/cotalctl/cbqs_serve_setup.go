@@ -16,19 +16,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// errHostGone starts the site anew, so that this process can run what the other one ran.
+// errHostGone restarts the setup, so that this process can take over the NATS server or chain of a process that has ended.
 var errHostGone = errors.New("another process has stopped serving")
 
-// cbqsSite makes what cbqs serve needs and does not find: the space, its NATS server, and the parts of a trial.
+// cbqsSite creates whatever cbqs serve lacks: the space, its NATS server, and the parts of a trial.
 type cbqsSite struct {
 	*cbqsServeCmd
 	siteHost
 	trial    bool
-	chain    *refchain.Server // if it runs in this process
+	chain    *refchain.Server // nil unless it runs in this process
 	chainURL string
 }
 
-// open completes the configuration.
+// open adds the servers and, in a trial, the chain and keys to config.
 func (s *cbqsSite) open(config *cbqsd.Config) (err error) {
 	if s.Creds != "" {
 		config.Servers, err = s.fromFiles()
@@ -104,7 +104,7 @@ func (s *cbqsSite) fromDir(config *cbqsd.Config) (err error) {
 	return s.locked(dir, func() error { return s.openTrial(config) })
 }
 
-// findSpace names the space, and provisions it if the directory has no record of it.
+// findSpace chooses the space's name, and provisions the space if the directory has no record of it.
 func (s *cbqsSite) findSpace(request *space.Request) error {
 	names, err := space.SpacesIn(s.Dir)
 	if err != nil {
@@ -128,7 +128,7 @@ func (s *cbqsSite) findSpace(request *space.Request) error {
 	return nil
 }
 
-// watchHost ends the site when a URL that another process of this folder serves takes no more connections.
+// watchHost polls a URL that another process serves, and cancels with errHostGone when it refuses connections.
 func (s *cbqsSite) watchHost(location string) {
 	u, err := url.Parse(location)
 	for ticks := time.Tick(500 * time.Millisecond); err == nil; {

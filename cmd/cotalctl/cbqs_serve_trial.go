@@ -40,7 +40,7 @@ const (
 const cbqsTrialWarning = "cotalctl: FOR TRYING OUT ONLY. No --chain is named, so this runs a reference chain that believes every program\n" +
 	"cotalctl: on this machine. Its state, a provider's key and a certificate are in " + trialFolder + ".\n"
 
-// isTrial is false if a flag, the environment or cbqs.json names a chain, unless a trial has written that file.
+// isTrial reports whether to run the reference chain: either no chain is named, or an earlier trial wrote cbqs.json.
 func (c *cbqsServeCmd) isTrial() (bool, error) {
 	if c.named() != "" {
 		return false, nil
@@ -49,7 +49,7 @@ func (c *cbqsServeCmd) isTrial() (bool, error) {
 	return d.Chain == "" || d.CA == trialCA && strings.HasPrefix(d.Chain, "http://127.0.0.1:"), err
 }
 
-// checkTrialFlags keeps a provider that has forgotten --chain from serving a chain that believes everyone.
+// checkTrialFlags stops a real provider that forgot --chain from serving the reference chain, which authenticates no one.
 func checkTrialFlags(a *app, host string) error {
 	const hint = "name the chain with --chain; without one, cbqs serve is for trying out on this machine"
 	for _, flag := range []string{"key", "provider", "chain-instance", "https-cert", "behind-proxy", "server"} {
@@ -57,7 +57,7 @@ func checkTrialFlags(a *app, host string) error {
 			return exit.Usage(fmt.Errorf("--%s needs --chain", flag), hint)
 		}
 	}
-	if host != "127.0.0.1" && host != "localhost" && host != "::1" { // the names of the certificate
+	if host != "127.0.0.1" && host != "localhost" && host != "::1" { // the names in the trial's certificate
 		return exit.Usage(fmt.Errorf("--listen on %s needs --chain", host), hint)
 	}
 	return nil
@@ -95,7 +95,8 @@ func (s *cbqsSite) openTrial(config *cbqsd.Config) error {
 	return updateCBQSDefaults(func(d *cbqsDefaults) { d.Chain, d.CA, d.AllowLoopback = s.chainURL, trialCA, true })
 }
 
-// writeTrialCertificate keeps a certificate that lasts another month. The authority's key is never stored, so it signs nothing else.
+// writeTrialCertificate issues a certificate, unless the current one lasts another month. The CA's key is never stored, so it can sign
+// nothing else.
 func writeTrialCertificate(now time.Time) error {
 	const month = 30 * 24 * time.Hour
 	pair, err := tls.LoadX509KeyPair(trialCert, trialCert)
@@ -119,7 +120,7 @@ func writeTrialCertificate(now time.Time) error {
 
 // findChain joins the reference chain of this folder, or runs it, at the same address as before if that is free.
 func (s *cbqsSite) findChain() (instance cbqs.ID, err error) {
-	last, _ := os.ReadFile(trialChainURL) // without it no chain runs
+	last, _ := os.ReadFile(trialChainURL) // no file means that no chain runs
 	location, id, _ := strings.Cut(strings.TrimSpace(string(last)), " ")
 	if remote, err := refchain.Dial(s.life, location); err == nil && remote.ChainInstanceID.String() == id {
 		s.chainURL = location
@@ -137,7 +138,7 @@ func (s *cbqsSite) findChain() (instance cbqs.ID, err error) {
 	return instance, trust.ReplaceFile(trialChainURL, fmt.Appendln(nil, s.chainURL, instance))
 }
 
-// provide makes the writer's endpoint the provider's only one, so that the folder's other commands find it.
+// provide registers the writer's endpoint on the chain as the provider's only one, so that the folder's other commands find it.
 func (s *cbqsSite) provide(config *cbqsd.Config, endpoint string) error {
 	remote, err := refchain.Dial(s.life, s.chainURL)
 	if err != nil && s.chain == nil {

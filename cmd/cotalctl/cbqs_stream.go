@@ -73,7 +73,7 @@ func (c *cbqsStreamCreateCmd) Run(a *app) error {
 	return c.finish(a, change, "created the stream on the reference chain", next)
 }
 
-// complete takes from a reference chain what the flags leave out.
+// complete fills in missing flags from the reference chain, and validates them.
 func (c *cbqsStreamCreateCmd) complete(remote *refchain.Remote) error {
 	const trialDeposit = 1000e9
 	var none cbqs.Address
@@ -144,7 +144,7 @@ func (c *cbqsStreamCloseCmd) Run(a *app) error {
 	})
 }
 
-// asOwner changes an active stream. With --print it reads no chain, so that an owner can revoke while its node is away.
+// asOwner changes an active stream. With --print it reads no chain, so that an owner can revoke while its node is down.
 func (f cbqsSubmitFlags) asOwner(a *app, of cbqsStreamFlags, done, next string, instruction func(cbqs.ID) cbqs.Instruction) error {
 	id, err := of.streamID()
 	if err != nil {
@@ -217,7 +217,7 @@ func (c *cbqsStreamShowCmd) Run(a *app) error {
 	if c.json() {
 		return writeJSON(a.stdout, s)
 	}
-	status, _ := s.Stream.Status.MarshalText() // a snapshot has a known one
+	status, _ := s.Stream.Status.MarshalText() // a parsed snapshot has a known status
 	return writeFacts(a.stdout, []fact{
 		{"stream", s.Stream.StreamID}, {"status", strings.ToLower(string(status))}, {"owner", s.Stream.Owner},
 		{"admin key", s.Stream.AdminKey}, {"generation", s.Stream.AuthorizationGeneration}, {"account", describeCBQSAccount(s)},
@@ -226,7 +226,7 @@ func (c *cbqsStreamShowCmd) Run(a *app) error {
 	})
 }
 
-// describeCBQSAccount takes off the rent that is due: the chain's balance is that of the last settlement.
+// describeCBQSAccount subtracts the rent due, because the chain's balance dates from the last settlement.
 func describeCBQSAccount(s *cbqs.Snapshot) string {
 	account := s.Account
 	switch {

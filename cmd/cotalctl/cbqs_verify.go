@@ -28,7 +28,7 @@ type cbqsVerifyCmd struct {
 	cbqsJSONFlag
 	cbqsSessionFlags
 
-	newAnchor bool // --anchor names no file, as on a first run or after a typing error
+	newAnchor bool // the file of --anchor does not exist: a first run, or a typo
 }
 
 func (cbqsVerifyCmd) Help() string {
@@ -91,7 +91,7 @@ func (c *cbqsVerifyCmd) readAnchor() (*evidence.Receipt, error) {
 	return &anchor, nil
 }
 
-// fetch writes the evidence to a temporary file, which becomes that of --save when it is whole.
+// fetch writes the evidence to a temporary file, and renames it to --save once it is complete.
 func (c *cbqsVerifyCmd) fetch(a *app, o evidence.Options) (path string, remove func(), err error) {
 	dir := ""
 	if c.Save != "" {
@@ -144,7 +144,7 @@ func (c *cbqsVerifyCmd) check(a *app, path string, o evidence.Options) (*evidenc
 	}
 	s, err := c.snapshot(a, stream)
 	if err != nil {
-		return nil, exit.Failed(err, hintOf(err)) // 3 would read as a verdict
+		return nil, exit.Failed(err, hintOf(err)) // exit code 3 would mean "invalid"
 	}
 	return evidence.Check(io.MultiReader(&head, file), s, o)
 }

@@ -70,8 +70,8 @@ type cli struct {
 	Complete    completeCmd `cmd:"" hidden:"" help:"Print what the last of the words may become."`
 }
 
-// otherCommands has the parser leave out the commands that a line does not name: to read the flags of all takes a third of a short
-// run. A line that begins with anything else keeps them, and so do the commands that describe the others.
+// otherCommands makes the parser ignore all commands but the named one: parsing the tags of all takes a third of a short run. All are kept
+// for an unknown command, and for help, man and complete.
 func otherCommands(args []string) kong.Option {
 	var others []string
 	named := false

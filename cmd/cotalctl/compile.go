@@ -25,7 +25,6 @@ type compileCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (compileCmd) Help() string {
 	return examples("cotalctl compile agent "+exampleAgent+" --set 'allowSubscribe=team.>'") + "\n\n" +
 		"Without --set connId, a placeholder (UAAA…) is shown for the credential's own key."
@@ -88,14 +87,14 @@ func (c *compileCmd) Run(a *app) error {
 	return nil
 }
 
-// compileDocument is the set of the profile's home account, or of the one that was asked for, with those of its other accounts
-// beside it: a holder connects to each with a credential of its own.
+// compileDocument is the permission set for the profile's home account (or --account), followed by those for its other accounts. Each
+// account needs its own credential.
 type compileDocument struct {
 	*compile.Document
 	Accounts []*compile.Document `json:"accounts"`
 }
 
-// documents are the sets of a profile in each account.
+// documents returns a profile's permission set for each account.
 func documents(c *contract.Contract, t *contract.Topology, scope *compile.Scope, profile *contract.Profile,
 	accounts []string) ([]*compile.Document, error) {
 	sets, err := issue.Granted(c, t, scope, profile, accounts)

@@ -31,7 +31,7 @@ type scopeDocument struct {
 	Bytes    int            `json:"scope_bytes"` // what the scope adds to the claims of the account
 }
 
-// scopeOutput is the template of the home account, or of the one that was asked for, with those of the others.
+// scopeOutput is the template for the home account (or --account), followed by those for the other accounts.
 type scopeOutput struct {
 	*scopeDocument
 	Accounts []*scopeDocument `json:"accounts"`

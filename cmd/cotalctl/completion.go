@@ -16,14 +16,13 @@ type completionCmd struct {
 	Shell string `arg:"" enum:"bash,zsh,fish" help:"Shell: bash, zsh or fish."`
 }
 
-// Help is the example under the flags.
 func (completionCmd) Help() string {
 	return examples("source <(cotalctl completion bash)") + "\n\n" +
 		"For every new shell, put that line into ~/.bashrc, or with zsh into ~/.zshrc, below compinit; for fish:\n\n" +
 		"    cotalctl completion fish > ~/.config/fish/completions/cotalctl.fish"
 }
 
-// shells are the scripts. They ask the command itself, so that they never differ from it. Where it knows no word, files are completed.
+// shells holds the completion scripts. They call cotalctl complete, so they cannot go out of date, and fall back to file names.
 var shells = map[string]string{
 	"bash": `_cotalctl() {
   local IFS=$'\n'
@@ -56,7 +55,7 @@ func (c *completionCmd) Run(a *app) error {
 	return err
 }
 
-// completeCmd is what the scripts call.
+// completeCmd is the hidden command that the completion scripts call.
 type completeCmd struct {
 	Words []string `arg:"" optional:"" passthrough:"" help:"Words of a command line; the last one is to be completed."`
 }
@@ -72,10 +71,10 @@ func (c *completeCmd) Run(a *app, parser *kong.Kong) error {
 	return nil
 }
 
-// candidate is a word that may stand in a command line, with its help.
+// candidate is a possible completion, with its help.
 type candidate struct{ text, help string }
 
-// complete returns what the last word may become: nothing where the command tree does not know, such as for a file.
+// complete returns the completions of the last word, or none if the command tree has none, as for a file name.
 func complete(node *kong.Node, words []string) []candidate {
 	if len(words) == 0 {
 		words = []string{""}
@@ -128,7 +127,7 @@ func complete(node *kong.Node, words []string) []candidate {
 
 // pageNames are the arguments of explain.
 func pageNames() []candidate {
-	pages, _ := manual.Read(docs.Files) // a shell has no place for an error, and explain reports it
+	pages, _ := manual.Read(docs.Files) // completion cannot show errors; explain reports this one
 	out := make([]candidate, len(pages))
 	for i, page := range pages {
 		out[i] = candidate{page.Name, cut(page.Title, listedTitle)}
@@ -155,7 +154,7 @@ func childNamed(node *kong.Node, name string) *kong.Node {
 	return nil
 }
 
-// flagNamed is the flag of a word where the next word is its value, else nil.
+// flagNamed returns the flag that word names, or nil if there is none or it takes no value.
 func flagNamed(node *kong.Node, word string) *kong.Flag {
 	for _, group := range node.AllFlags(false) {
 		for _, f := range group {

@@ -21,7 +21,7 @@ func askYes(a *app, question string, unseen []string) error {
 	}
 	printLines(a.stderr, unseen...)
 	fmt.Fprint(a.stderr, question+" [y/N] ")
-	if word, _ := readAnswer(a.ctx, bufio.NewReader(a.stdin)); word != "y" && word != "yes" { // no answer is a no
+	if word, _ := readAnswer(a.ctx, bufio.NewReader(a.stdin)); word != "y" && word != "yes" { // EOF means no
 		return cmp.Or(a.ctx.Err(), no)
 	}
 	return nil

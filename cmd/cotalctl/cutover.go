@@ -45,7 +45,6 @@ type cutoverCheckCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (cutoverCheckCmd) Help() string {
 	return examplesInSpace("cotalctl cutover check alice.creds") + "\n\n" +
 		"Exit code 3 if a credential is unknown, or an old one reaches a plane or a host-only store. See cotalctl explain cutover."

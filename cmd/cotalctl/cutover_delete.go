@@ -11,7 +11,6 @@ type cutoverDeleteCmd struct {
 	planFlags
 }
 
-// Help is the example under the flags.
 func (cutoverDeleteCmd) Help() string {
 	return examples(exampleOldSpace, "cotalctl cutover delete --dir old --plan") + "\n\nStored messages and new durables stay."
 }

@@ -23,7 +23,7 @@ func (f cutServerFlags) request(dir, name string) (space.Request, error) {
 	return serverFlags{Server: f.Server, Timeout: f.Timeout, tlsFlags: f.tlsFlags}.request(dir, name)
 }
 
-// again writes the flags for another command.
+// again returns the given flags as text, for a suggested command line.
 func (f cutServerFlags) again(a *app) string {
 	var words []string
 	for _, flag := range [][2]string{{"server", connect.Redacted(f.Server)}, {"timeout", f.Timeout.duration().String()},
@@ -48,7 +48,6 @@ type cutoverPlanCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (cutoverPlanCmd) Help() string {
 	return examples(exampleOldSpace, "cotalctl cutover plan --dir old") + "\n\n" +
 		"It changes nothing. Run it again at any time to see what is left. See cotalctl explain cutover."

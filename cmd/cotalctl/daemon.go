@@ -21,7 +21,7 @@ import (
 
 // withServiceLog runs a service with a log that never blocks it.
 func withServiceLog(a *app, serve func(*app, *service.LogBuffer) error) error {
-	signal.Ignore(syscall.SIGPIPE) // else a closed log ends the process
+	signal.Ignore(syscall.SIGPIPE) // otherwise a closed log pipe kills the process
 	buffer := service.NewLogBuffer(a.stderr)
 	err := serve(a, buffer)
 	if !buffer.Close(time.Second) {
@@ -54,7 +54,7 @@ type probeListener struct {
 	stop    func()
 }
 
-// serve opens the address at its first call.
+// serve switches to a new handler. The first call opens the listener.
 func (p *probeListener) serve(handler http.Handler) (err error) {
 	if p.handler.Swap(&handler) == nil {
 		current := func(w http.ResponseWriter, r *http.Request) { (*p.handler.Load()).ServeHTTP(w, r) }
@@ -63,7 +63,7 @@ func (p *probeListener) serve(handler http.Handler) (err error) {
 	return err
 }
 
-// away makes the process healthy and not ready.
+// away reports the process as healthy but not ready, while its space is being moved or restored.
 func (p *probeListener) away() error {
 	return p.serve(service.Probes(prometheus.Gatherers{}, func() bool { return true }, func() bool { return false }))
 }
@@ -74,10 +74,10 @@ func (p *probeListener) close() {
 	}
 }
 
-// brokerWait is for a broker that was started together with the service.
+// brokerWait is how long a service waits for a broker that is starting at the same time.
 const brokerWait = 10 * time.Second
 
-// serviceServers is --server, else the broker of the space directory.
+// serviceServers returns --server, else the URL of the space directory's broker.
 func serviceServers(ctx context.Context, server, path string) (string, error) {
 	if server != "" {
 		return server, nil

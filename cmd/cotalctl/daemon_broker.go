@@ -13,12 +13,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// siteHost is for a command that serves a space, and runs the directory's broker if no other process does.
+// siteHost runs the directory's broker for a serve command, unless another process already does.
 type siteHost struct {
 	app    *app
 	life   context.Context
 	end    context.CancelCauseFunc
-	broker *embedded.Server // if it runs in this process
+	broker *embedded.Server // nil unless it runs in this process
 }
 
 // inTurn repeats an attempt while another process is setting up the same directory.
@@ -65,8 +65,8 @@ func (h *siteHost) close() error {
 	return h.broker.Shutdown()
 }
 
-// brokerAddress prefers the usual port, where native clients and other instances find the broker again after a restart.
-// broker and listen are the values of those flags.
+// brokerAddress chooses the embedded broker's address from --broker and --listen. It prefers port 4222, where native clients and other
+// instances find the broker again after a restart.
 func brokerAddress(broker, listen string) string {
 	const usual, free = "127.0.0.1:4222", "127.0.0.1:-1"
 	if broker != "" || strings.HasSuffix(listen, ":-1") || !addressFree(usual) {
@@ -83,7 +83,7 @@ func addressFree(address string) bool {
 	return err == nil
 }
 
-// webAddress reads --listen, where the ports 0 and -1 both mean any free one. It writes the first as the second.
+// webAddress parses --listen, in which ports 0 and -1 both mean any free port. It normalizes 0 to -1 in *listen.
 func webAddress(listen *string, usual int) (host, address string, err error) {
 	if host, anyPort := strings.CutSuffix(*listen, ":0"); anyPort {
 		*listen = host + ":-1"

@@ -18,7 +18,6 @@ type demoCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (demoCmd) Help() string {
 	return "It runs the seven steps of §12 with real clients and minted credentials. Each step also makes an attempt that must be " +
 		"refused.\n\nNothing is kept. Exit 3 if a step fails.\n\n" + examples("cotalctl demo")

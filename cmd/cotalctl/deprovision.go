@@ -14,7 +14,6 @@ type deprovisionCmd struct {
 
 type deprovisionPrincipalCmd struct{ holderFlags }
 
-// Help is the example under the flags.
 func (deprovisionPrincipalCmd) Help() string {
 	return examplesInSpace("cotalctl deprovision principal "+exampleAgent+" --plan") + "\n\n" +
 		"To remove its readers too, give -f the file that they were provisioned with."
@@ -29,7 +28,6 @@ type deprovisionEndpointCmd struct {
 	holderFlags
 }
 
-// Help is the example under the flags.
 func (deprovisionEndpointCmd) Help() string {
 	return examplesInSpace(exampleServe, "cotalctl deprovision endpoint -f serve.yaml --plan") + "\n\n" +
 		"All instances share the effects and pool durables, so give --instance-only for each instance but the last. " +
@@ -49,7 +47,7 @@ func (c *deprovisionEndpointCmd) Run(a *app) error {
 	return err
 }
 
-// deprovision removes what one holder owns. The doctor is not asked: whatever was once provisioned can go.
+// deprovision removes what one holder owns. It skips the doctor's checks, so that removal works on unfit servers too.
 func (c holderFlags) deprovision(a *app, lifecycle string) error {
 	s, err := c.open(a, nil)
 	if err != nil {
@@ -70,7 +68,6 @@ func (c holderFlags) deprovision(a *app, lifecycle string) error {
 
 type deprovisionScopedCmd struct{ scopedKeyFlags }
 
-// Help is the example under the flags.
 func (deprovisionScopedCmd) Help() string {
 	return examplesInSpace("cotalctl provision scoped agent", "cotalctl deprovision scoped agent --plan") + "\n\n" +
 		"Every user of the key is disconnected, and its credentials never work again."

@@ -22,7 +22,6 @@ type diffCmd struct {
 	Output string `short:"o" enum:"text,json,markdown" default:"text" help:"Output format: text, json, or markdown for an outline."`
 }
 
-// Help is the example under the flags.
 func (diffCmd) Help() string {
 	return examples("cotalctl init before.yaml", "sed s/orders.create/orders.new/ before.yaml > after.yaml",
 		"cotalctl diff before.yaml after.yaml", "cotalctl diff cotal-v0.3 cotal-v0.5") +

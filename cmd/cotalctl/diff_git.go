@@ -56,7 +56,7 @@ func readRevision(ctx context.Context, revision, path string, now time.Time) (si
 		return nil, err
 	}
 	defer func() { err = cmp.Or(ctx.Err(), err, os.Chdir(wd), os.RemoveAll(dir)) }()
-	defer context.AfterFunc(ctx, func() { _ = os.RemoveAll(dir) })() // the process may be ended before a slow read returns
+	defer context.AfterFunc(ctx, func() { _ = os.RemoveAll(dir) })() // the process may exit before a slow read returns
 	if err := unpackTree(ctx, tree, dir); err != nil {
 		return nil, fmt.Errorf("revision %q: %w", revision, err)
 	}
@@ -147,7 +147,7 @@ func unpackBlobs(ctx context.Context, root *os.Root, ids string, files []string)
 		if _, err := fmt.Fscanln(in, &size); err != nil {
 			return fmt.Errorf("git does not have the content of %q", name)
 		}
-		data := make([]byte, min(size, inventory.MaxFile+1)) // enough for a reader to refuse it as too large
+		data := make([]byte, min(size, inventory.MaxFile+1)) // one byte over the limit, so that the reader rejects it
 		_, errRead := io.ReadFull(in, data)
 		_, errRest := in.Discard(size - len(data) + 1)
 		if err := cmp.Or(errRead, errRest, root.WriteFile(name, data, 0o600)); err != nil {
@@ -157,8 +157,8 @@ func unpackBlobs(ctx context.Context, root *os.Root, ids string, files []string)
 	return nil
 }
 
-// unpackLinks turns files into links to what they name. A submodule, and a link that leads nowhere in the tree, become a link to itself:
-// reading it then fails, where a missing file would count as no access.
+// unpackLinks turns the unpacked link files into symbolic links. A submodule or a dangling link becomes a link to itself, so that reading
+// it fails; a missing file would count as no access.
 func unpackLinks(root *os.Root, links []string) error {
 	for _, name := range links {
 		if target, err := root.ReadFile(name); err == nil {

@@ -45,12 +45,11 @@ type doctorCmd struct {
 	doctorOutputFlag
 }
 
-// doctorOutputFlag is the outputFlag of a command that CI systems read.
+// doctorOutputFlag is outputFlag plus JUnit.
 type doctorOutputFlag struct {
 	Output string `short:"o" enum:"text,json,junit" default:"text" help:"Output format: text, json or junit."`
 }
 
-// Help is the example under the flags.
 func (doctorCmd) Help() string {
 	return examplesInSpace("cotalctl doctor") + "\n\n" +
 		"For a cluster, give --server, --creds .cotal/creds/doctor.creds, and the number of servers with --servers. Exit 0 all passed, 3 a " +
@@ -95,7 +94,7 @@ func (c *doctorCmd) Run(a *app) error {
 	g := &doctorRounds{cmd: c, app: a, contract: ct, Case: dc, progress: progressOf(a.stderr, os.Getenv), began: began}
 	defer g.close()
 	if c.Watch {
-		if steers(a.stdout, os.Getenv) { // it draws over the whole terminal
+		if steers(a.stdout, os.Getenv) { // the live view redraws the whole terminal
 			g.progress = &progressLine{}
 		}
 		return c.watch(a, g.round)
@@ -110,7 +109,7 @@ func (c *doctorCmd) Run(a *app) error {
 	return err
 }
 
-// doctorRounds gathers over one connection, which it replaces where it was lost.
+// doctorRounds runs the checks repeatedly over one connection, and reconnects if it is lost.
 type doctorRounds struct {
 	cmd      *doctorCmd
 	app      *app
@@ -118,10 +117,10 @@ type doctorRounds struct {
 	*checkup.Case
 	progress *progressLine
 	nc       *nats.Conn
-	began    time.Time // of the command, in the first round
+	began    time.Time // start of the command; zero after the first round
 }
 
-// round gathers and judges once. With a report, an error means that the snapshot could not be written.
+// round gathers the facts and checks them once. If it returns both a report and an error, the snapshot could not be written.
 func (g *doctorRounds) round(ctx context.Context) (*doctor.Report, error) {
 	if g.nc == nil || !g.nc.IsConnected() {
 		g.close()
@@ -147,11 +146,11 @@ func (g *doctorRounds) round(ctx context.Context) (*doctor.Report, error) {
 	return report, err
 }
 
-// options are what a round looks at over the connection that it has.
+// options returns the options for gathering over the current connection.
 func (g *doctorRounds) options() (doctor.Options, error) {
 	o, err := g.Options(g.nc)
 	o.Progress = g.progress.tell
-	if !g.began.IsZero() { // who waits for the answer waits for all of the command
+	if !g.began.IsZero() { // in the first round, --timeout includes the time spent connecting
 		o.Timeout = max(o.Timeout/2, o.Timeout-g.app.now().Sub(g.began))
 		g.began = time.Time{}
 	}
@@ -198,7 +197,7 @@ func (c *doctorCmd) connect(a *app, ct *contract.Contract) (*nats.Conn, error) {
 	return nc, nil
 }
 
-// patience is how long one of the servers may take: a frozen one must not cost the time of all.
+// patience splits the timeout among the servers, so that one frozen server cannot use it all up.
 func (c *doctorCmd) patience(urls string) []nats.Option {
 	wait := c.Timeout.duration()
 	if n := len(strings.Split(urls, ",")); n > 1 {
@@ -228,7 +227,7 @@ func (c *doctorCmd) url(a *app) (string, error) {
 		return "", exit.Failed(fmt.Errorf("no server: %w", err), "name one with --server URL")
 	}
 	lock, running, err := d.AcquireBroker(a.ctx, 0)
-	if a.ctx.Err() != nil { // what it says then is that nobody waited
+	if a.ctx.Err() != nil { // report the interruption, not the lock's timeout
 		err = a.ctx.Err()
 		if lock != nil {
 			err = errors.Join(err, lock.Release())

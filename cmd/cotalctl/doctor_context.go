@@ -18,12 +18,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// chooseContext takes the context that the nats command would take, where nothing else says how to connect.
+// chooseContext selects the nats command's current context, if neither a flag nor a space directory says how to connect.
 func (c *doctorCmd) chooseContext(a *app) error {
 	if c.Context != "" || c.Creds != "" || c.From != "" || a.given["dir"] || a.given["space"] {
 		return nil
 	}
-	if _, err := trust.Open(c.Dir); !errors.Is(err, trust.ErrNotMade) { // what else is wrong with it is told when it is read
+	if _, err := trust.Open(c.Dir); !errors.Is(err, trust.ErrNotMade) { // other errors are reported when the directory is read
 		return nil
 	}
 	if c.Context = cmp.Or(os.Getenv("NATS_CONTEXT"), natscontext.SelectedContext()); c.Context != "" {
@@ -47,7 +47,7 @@ func (c *doctorCmd) connectContext(a *app, more []nats.Option) (*nats.Conn, erro
 		if err != nil {
 			return nil, err
 		}
-		if c.Creds != "" { // a context's user or token would win over it
+		if c.Creds != "" { // clear the context's user and token, which would take precedence
 			user, _, err := connect.File(c.Creds)
 			if err != nil {
 				return nil, err
@@ -60,13 +60,13 @@ func (c *doctorCmd) connectContext(a *app, more []nats.Option) (*nats.Conn, erro
 	switch {
 	case err == nil:
 		return nc, nil
-	case a.ctx.Err() != nil: // what was read may still be written
+	case a.ctx.Err() != nil: // the abandoned goroutine may still write to read
 		return nil, a.ctx.Err()
 	}
 	return nil, refusedContext(c.Context, read, err)
 }
 
-// loadContext reads a context by its name, or from a file, which the nats command tells by its ending.
+// loadContext loads a context by name or, as the nats command does, from an existing .json file.
 func loadContext(name string, opts ...natscontext.Option) (*natscontext.Context, error) {
 	if _, err := os.Stat(name); err == nil && strings.HasSuffix(name, ".json") {
 		return natscontext.NewFromFile(name, opts...)
@@ -74,7 +74,7 @@ func loadContext(name string, opts ...natscontext.Option) (*natscontext.Context,
 	return natscontext.New(name, true, opts...)
 }
 
-// refusedContext says why a context does not connect, without its secrets. read is nil where it could not be read.
+// refusedContext explains why a context failed to connect, with its secrets removed. read is nil if the context could not be loaded.
 func refusedContext(name string, read *natscontext.Context, err error) error {
 	what := "context " + name
 	var file *fs.PathError
@@ -95,9 +95,8 @@ func refusedContext(name string, read *natscontext.Context, err error) error {
 	return &exit.Error{Code: coded.Code, Err: errors.New(hideSecrets(read, coded.Error())), Hint: coded.Hint}
 }
 
-// hideSecrets takes the values of a context out of a text that quotes them. An error quotes a secret where it was taken for a path or for the
-// name of one: "file:hunter2" is a password that the nats command reads as the file of that name. What file://, env://, nsc:// and op://
-// refer to is no secret.
+// hideSecrets removes a context's secrets from an error text. The nats command reads a password such as "file:hunter2" as a file name,
+// which the error then quotes. References by file://, env://, nsc:// and op:// are not secret.
 func hideSecrets(c *natscontext.Context, text string) string {
 	for _, value := range []string{c.Password(), c.Token(), c.UserSeed(), c.UserJWT(), c.Creds(), c.NKey()} {
 		scheme, rest, ok := strings.Cut(value, ":")

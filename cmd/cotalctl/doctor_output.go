@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// leastEvery is the shortest interval of a live view: a round asks every server.
+// leastEvery is the shortest interval of --watch, because each round queries every server.
 const leastEvery = waitFlag(time.Second)
 
 // check refuses flags that contradict each other.
@@ -43,7 +43,7 @@ func (c *doctorCmd) check(given map[string]bool) error {
 	return nil
 }
 
-// finish prints a report and makes its exit code the command's.
+// finish prints a report and returns its exit code as an error.
 func (c *doctorCmd) finish(a *app, r *doctor.Report) error {
 	o := doctor.Render{Format: c.Output, Verbose: c.Verbose}
 	if isTerminal(a.stdout) {
@@ -56,7 +56,7 @@ func (c *doctorCmd) finish(a *app, r *doctor.Report) error {
 	return exitWith(r.ExitCode())
 }
 
-// exitWith is the error of a result that was already printed.
+// exitWith returns an error that sets the exit code and prints nothing, or nil for code 0.
 func exitWith(code int) error {
 	if code == exit.CodeClean {
 		return nil

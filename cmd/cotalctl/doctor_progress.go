@@ -12,12 +12,11 @@ import (
 type progressLine struct {
 	mu      sync.Mutex
 	w       io.Writer
-	columns int // 0: nobody watches, and nothing is written
+	columns int // 0 if w is not a terminal; nothing is written then
 	last    string
 }
 
-// tell shows that done of known answers are there, and what they are; known 0 is an unknown number.
-// It is what gathering takes to report to.
+// tell shows "done of known: what". known is 0 if the total is unknown.
 func (p *progressLine) tell(done, known int, what string) {
 	if p.columns == 0 {
 		return
@@ -53,7 +52,7 @@ func printable(r rune) rune {
 	return '?'
 }
 
-// progressOf is the line of a stream: quiet where it is no terminal that can be rewritten.
+// progressOf returns a progress line for w, which stays silent unless w is a terminal with cursor control.
 func progressOf(w io.Writer, env func(string) string) *progressLine {
 	p := &progressLine{w: w}
 	if steers(w, env) {

@@ -21,7 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// maxSnapshot bounds a snapshot that is read. A gathering takes 64 MiB of answers at the most, and their text in a snapshot is longer.
+// maxSnapshot limits the size of a snapshot file. The doctor gathers at most 64 MiB of replies, which grow when saved.
 const maxSnapshot = 256 << 20
 
 const hintSnapshot = "name a file that cotalctl doctor --save wrote"
@@ -51,13 +51,13 @@ func (a *app) readSnapshot(path string) (*doctor.Snapshot, error) {
 
 var unknownField = regexp.MustCompile(`unknown field ("(?:[^"\\]|\\.)*")`)
 
-// snapshotOffset is where in a snapshot an error of reading it stands.
+// snapshotOffset returns the byte offset of a parse error in a snapshot, if it is known.
 func snapshotOffset(data []byte, err error) (int, bool) {
 	var syntax *json.SyntaxError
 	var kind *json.UnmarshalTypeError
 	switch {
 	case errors.As(err, &syntax):
-		return max(int(syntax.Offset)-1, 0), true // the offset is that after the character
+		return max(int(syntax.Offset)-1, 0), true // Offset points past the bad character
 	case errors.As(err, &kind):
 		return int(kind.Offset), true
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
@@ -74,7 +74,7 @@ func snapshotOffset(data []byte, err error) (int, bool) {
 	return at[0], true
 }
 
-// snapshotTarget refuses a file to write a snapshot to that holds something else.
+// snapshotTarget checks that path is a new file or an earlier snapshot.
 func snapshotTarget(path string) error {
 	what := "snapshot " + show.Path(path)
 	info, err := os.Lstat(path)
@@ -102,7 +102,7 @@ func snapshotTarget(path string) error {
 	return nil
 }
 
-// writeSnapshot writes what was gathered, whole or not at all.
+// writeSnapshot saves the snapshot atomically.
 func (c *doctorCmd) writeSnapshot(a *app, s *doctor.Snapshot) error {
 	var text bytes.Buffer
 	if err := s.Write(&text); err != nil {

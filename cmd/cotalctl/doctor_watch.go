@@ -33,7 +33,7 @@ func (c *doctorCmd) watch(a *app, round func(context.Context) (*doctor.Report, e
 	return w.run(a.ctx)
 }
 
-// watcher asks again and again.
+// watcher runs one round per tick and shows the result.
 type watcher struct {
 	round func(context.Context) (*doctor.Report, error)
 	ticks <-chan time.Time
@@ -42,25 +42,25 @@ type watcher struct {
 	viewed
 }
 
-// viewed is what is known after a round.
+// viewed is the state to show after a round.
 type viewed struct {
 	rounds  int
 	first   time.Time
-	at      time.Time       // of the last round
-	report  *doctor.Report  // the last one that there was
-	seen    time.Time       // when
-	changes []doctor.Change // of the last round
+	at      time.Time       // time of the last round
+	report  *doctor.Report  // the most recent report
+	seen    time.Time       // time of that report
+	changes []doctor.Change // found in the last round
 	history doctor.History
 	lost    error // why the last round gave no report
 	since   time.Time
 }
 
-// run asks at once, then at each tick. Where the first round gives no report nothing can be watched, and its error is returned; a
-// later one is a lost connection, which the next round makes anew.
+// run starts a round at once, then one per tick. It returns the error if the first round gives no report. A later failure counts as a lost
+// connection, and the next round reconnects.
 func (w *watcher) run(ctx context.Context) error {
 	for {
 		report, err := w.round(ctx)
-		if ctx.Err() != nil && err != nil && w.rounds > 0 { // cut short: what it says is not what the cluster is
+		if ctx.Err() != nil && err != nil && w.rounds > 0 { // an interrupted round says nothing about the cluster
 			return exitWith(w.code())
 		}
 		if err != nil && (report != nil || w.rounds == 0) {
@@ -102,7 +102,7 @@ func (w *viewed) code() int {
 	return w.report.ExitCode()
 }
 
-// why is the error of a lost connection in one line, with what to do.
+// why describes the lost connection in one line, with the hint.
 func (w *viewed) why() string {
 	l := lines(w.lost)[0]
 	if l.hint != "" {
@@ -111,11 +111,11 @@ func (w *viewed) why() string {
 	return contract.Redact(l.text)
 }
 
-// clock is a time for somebody who looks at the screen, and stamp one for a log.
+// clock formats a time for the screen; stamp formats one for a log.
 func clock(t time.Time) string { return t.Format(time.TimeOnly) }
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// watchJSON writes each report on a line. A lost connection is no report: it is told beside them, once.
+// watchJSON writes each report as one line. It reports a lost connection once, on standard error.
 type watchJSON struct {
 	out, err io.Writer
 	told     string
@@ -133,7 +133,7 @@ func (v *watchJSON) show(w *viewed) error {
 	return nil
 }
 
-// watchLines writes a line where the verdict or what stands behind it changes.
+// watchLines writes a line whenever the verdict or a finding changes.
 type watchLines struct {
 	out  io.Writer
 	told string
@@ -150,7 +150,7 @@ func (v *watchLines) show(w *viewed) error {
 		return nil
 	}
 	changes := w.changes
-	if v.told == "" { // the first line of a log says what stands there, not only how much
+	if v.told == "" { // the first line lists all findings, not only their count
 		changes = standing(w.report)
 	}
 	v.told = line
@@ -159,7 +159,7 @@ func (v *watchLines) show(w *viewed) error {
 	return err
 }
 
-// standing is what a report finds, as changes from a time when nobody looked.
+// standing returns the checks that did not pass, in the form of changes.
 func standing(r *doctor.Report) []doctor.Change {
 	var out []doctor.Change
 	for _, c := range r.Checks {
@@ -177,7 +177,7 @@ const (
 	mostNews    = 10
 )
 
-// watchScreen draws the last report and what changed over and over in the same place.
+// watchScreen redraws the terminal with the last report and the recent changes.
 type watchScreen struct {
 	out            io.Writer
 	every          time.Duration
@@ -186,7 +186,7 @@ type watchScreen struct {
 	news           []string // the newest first
 }
 
-// Home and clear, in one write with what follows: nothing flickers.
+// redraw moves the cursor home and clears the screen. Writing it together with the text avoids flicker.
 const redraw = "\x1b[H\x1b[2J"
 
 func (v *watchScreen) show(w *viewed) error {
@@ -221,7 +221,7 @@ func (v *watchScreen) remember(w *viewed) {
 	v.news = v.news[:min(len(v.news), mostNews)]
 }
 
-// standing is since when a result stands. What stood in the first round may be as old as anything.
+// standing returns since when a check has had its result. For a result of the first round, the real start is unknown.
 func (w *viewed) standing(c doctor.Result) string {
 	switch since := w.history.Since(c); {
 	case since.IsZero():
@@ -233,7 +233,7 @@ func (w *viewed) standing(c doctor.Result) string {
 	}
 }
 
-// fitted leaves out what does not fit on a screen, and says so.
+// fitted truncates text to the screen, and adds the number of omitted lines.
 func fitted(text string, columns, rows int) string {
 	used, kept := 0, 0
 	for line := range strings.Lines(text) {
@@ -242,7 +242,7 @@ func fitted(text string, columns, rows int) string {
 			kept += len(line)
 		}
 	}
-	if used < rows { // the cursor stands below the last line
+	if used < rows { // the cursor needs a row below the last line
 		return text
 	}
 	return text[:kept] + fmt.Sprintf("… and %d more lines\n", strings.Count(text[kept:], "\n"))

@@ -73,7 +73,7 @@ func (c *endpointAddCmd) definition(a *app) (def ep.Definition, err error) {
 	for _, name := range c.Pool {
 		add(ep.Declaration{Name: name, Pool: name})
 	}
-	if len(def.Commands) > 0 && strings.Contains(def.Endpoint, ".") { // the plane says why it refuses a name of one label
+	if len(def.Commands) > 0 && strings.Contains(def.Endpoint, ".") { // for a name without a dot, the plane gives the better error
 		if _, _, err := def.Build(); err != nil {
 			return def, exit.Usage(errors.New(strings.TrimPrefix(err.Error(), string(ep.ContractInvalid)+": ")), "")
 		}
@@ -241,5 +241,5 @@ func instanceState(e api.Endpoint, i api.Instance) string {
 	} else if i.Pending != "" {
 		return i.Pending + " unfinished"
 	}
-	return cmp.Or(strings.Trim(fmt.Sprintf("%.32q", i.State), `"`), "registered") // the instance has written it
+	return cmp.Or(strings.Trim(fmt.Sprintf("%.32q", i.State), `"`), "registered") // untrusted text from the instance
 }

@@ -36,7 +36,7 @@ func (a *app) readEndpointFile(path string) (ep.Definition, error) {
 	return def, report.Err()
 }
 
-// locateFaults builds each part alone, so that what is wrong with it has its position.
+// locateFaults builds each command and event separately, to report each error at its own position.
 func locateFaults(def ep.Definition, root source.Node, m source.Map) {
 	builds := func(d ep.Definition, at source.Node) bool {
 		_, _, err := d.Build()
@@ -73,7 +73,7 @@ func schemaOf(n source.Node) json.RawMessage {
 		return nil
 	}
 	checkKeywords(n)
-	text, _ := json.Marshal(n.Value()) // it has only what JSON has
+	text, _ := json.Marshal(n.Value()) // the value has only JSON types
 	return text
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// The keywords of JSON Schema 2020-12, by what they hold: a schema or a list of them, schemas by name, or anything else.
+// The keywords of JSON Schema 2020-12, grouped by their value: a schema or list of schemas, a map of schemas, or anything else.
 var (
 	schemaKeywords = strings.Fields(`additionalProperties allOf anyOf contains contentSchema else if items not oneOf prefixItems
 		propertyNames then unevaluatedItems unevaluatedProperties`)
@@ -20,7 +20,7 @@ var (
 		readOnly required title type uniqueItems writeOnly`)
 )
 
-// checkKeywords refuses what a validator would ignore. A misspelt keyword would admit what its author means to refuse.
+// checkKeywords rejects unknown keywords. A validator ignores them, so a typo would let invalid input pass.
 func checkKeywords(schema source.Node) {
 	if schema.IsList() {
 		for _, n := range schema.Elements() {

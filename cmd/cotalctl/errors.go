@@ -42,7 +42,7 @@ func (a *app) report(err error) int {
 	return code
 }
 
-// escaped writes out what a terminal does not show, or takes for a command: the name of a file may hold any byte.
+// escaped escapes control characters and invalid UTF-8 for a terminal. A file name may contain any byte.
 func escaped(text string) string {
 	var out strings.Builder
 	for i, r := range text {
@@ -78,7 +78,7 @@ func codeOf(err error) int {
 	return exit.CodeFailed
 }
 
-// mostLines is how many problems are printed at the most.
+// mostLines limits how many problems are printed.
 const mostLines = 200
 
 type messageLine struct{ text, hint string }
@@ -98,7 +98,7 @@ func lines(err error) []messageLine {
 	return []messageLine{{strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "; "), hintOf(err)}}
 }
 
-// hintOf finds the hint that an error carries, or knows.
+// hintOf returns the hint attached to err, else a standard hint for its kind.
 func hintOf(err error) string {
 	var (
 		coded   *exit.Error

@@ -35,13 +35,12 @@ type explainCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (explainCmd) Help() string {
 	return examplesInSpace("cotalctl explain timeout --tried 'kv get sessions alice.cart'", "cotalctl explain kv get sessions alice.cart",
 		"cotalctl explain alice.creds", "cotalctl explain A001", "cotalctl explain contract-format")
 }
 
-// Run finds out what kind of thing the words are.
+// Run decides whether the arguments are a call, a credential, an error or a page, and explains them.
 func (c *explainCmd) Run(a *app) error {
 	pages, err := manual.Read(docs.Files)
 	if err != nil {
@@ -92,7 +91,7 @@ func piped(stdin io.Reader) bool {
 	return stdin != nil && !(isFile && isTerminal(w))
 }
 
-// explainInput explains the text on standard input. An empty input that nobody named is that of a script which asks for the list.
+// explainInput explains the text on standard input. With empty input and no arguments, as in a script, it lists the pages.
 func (c *explainCmd) explainInput(a *app, pages manual.Manual) error {
 	text := bufio.NewReader(a.stdin)
 	if _, err := text.Peek(1); errors.Is(err, io.EOF) && len(c.What) == 0 && c.Tried == "" {
@@ -114,7 +113,7 @@ func (c *explainCmd) namesPages(pages manual.Manual) bool {
 		ruleCode.MatchString(c.What[0]) && pages.Cited(c.What[0]) != nil
 }
 
-// refuseFlags is an error if one of the flags was given although it has no meaning for what is explained.
+// refuseFlags returns a usage error if one of the flags was given. what names the mode that does not use them.
 func refuseFlags(a *app, what string, flags ...string) error {
 	for _, flag := range flags {
 		if a.given[flag] {

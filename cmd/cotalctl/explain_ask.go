@@ -20,14 +20,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// userFlags are the flags of explain that only a question about a user has.
+// userFlags are the flags of explain that apply only to a question about a user.
 var userFlags = []string{"creds", "user", "in", "set", "live", "server"}
 
 func (c *explainCmd) namesUser() bool { return c.Creds != "" || c.User != "" }
 
 var failureWords = regexp.MustCompile(`(?i) (time ?out|timed out|failed|error|unavailable|violation|denied|not found)( |$)|: `)
 
-// callWords returns the words of a call, which may be given as one argument. Errors such as "request timed out" begin like one.
+// callWords returns the words of a call, which may be quoted as one argument. It returns nil for anything else, including errors that start
+// like a call, such as "request timed out".
 func (c *explainCmd) callWords() []string {
 	words := c.What
 	if len(words) == 1 {

@@ -30,7 +30,6 @@ type borderFlags struct {
 
 const borderHint = "cotalctl explain borders has examples"
 
-// asksAboutBorder reports whether one of borderFlags was given.
 func asksAboutBorder(a *app) bool {
 	return slices.ContainsFunc([]string{"from", "to", "domain", "api-prefix", "deliver", "long-acks", "nsc"},
 		func(flag string) bool { return a.given[flag] })

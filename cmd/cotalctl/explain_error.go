@@ -29,7 +29,7 @@ func (c *explainCmd) explainError(a *app, text io.Reader) error {
 	partial := slices.ContainsFunc(answers, func(p pasted.Answer) bool { return len(p.Partial) > 0 })
 	if c.namesUser() || len(c.In) > 0 {
 		incomplete, err := c.settle(a, answers, flags)
-		if errors.Is(err, exit.ErrFindings) { // the credential is unusable, and that answer is printed
+		if errors.Is(err, exit.ErrFindings) { // the credential is unusable, which asked has already printed
 			return nil
 		} else if err != nil {
 			return err

@@ -14,7 +14,7 @@ import (
 type pageDocument struct {
 	Name  string `json:"name"`
 	Title string `json:"title"`
-	Text  string `json:"text,omitempty"` // absent in a list
+	Text  string `json:"text,omitempty"` // omitted in the list of pages
 }
 
 type explainDocument struct {
@@ -55,7 +55,7 @@ func (c *explainCmd) explainPages(a *app, pages manual.Manual) error {
 	return nil
 }
 
-// noPage is the error for a word that names none, with the name that it may have meant.
+// noPage returns the error for an unknown page, with a suggestion.
 func noPage(pages manual.Manual, word string) error {
 	names := make([]string, len(pages))
 	for i, page := range pages {

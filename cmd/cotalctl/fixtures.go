@@ -21,7 +21,7 @@ type fixturesCmd struct {
 	Update fixturesUpdateCmd `cmd:"" next:"fixtures verify" help:"Write the fixtures of a contract to a directory."`
 }
 
-// fixturesFlags say which fixtures, where they stand, and what time it is.
+// fixturesFlags select the contract, the directory and the clock of the fixtures.
 type fixturesFlags struct {
 	Path     string     `arg:"" optional:"" default:"./fixtures/jwt" help:"Directory of the fixtures. Default: ./fixtures/jwt." type:"path"`
 	Contract string     `default:"cotal-v0.5" help:"Contract: an embedded name, a policy file or a directory. Default: cotal-v0.5." placeholder:"NAME|FILE|DIR"`
@@ -48,8 +48,8 @@ func (f fixturesFlags) build(a *app) (*fixtures.Set, error) {
 	return set, nil
 }
 
-// refusedByContract is a contract whose fixtures do not come out as it declares them: a check that failed. One that declares none
-// could not be checked.
+// refusedByContract gives exit code 3 to fixtures that differ from their declaration. Other errors, such as a contract without fixtures,
+// keep code 1.
 func refusedByContract(err error) error {
 	var problems contract.Problems
 	if errors.As(err, &problems) {
@@ -63,7 +63,6 @@ type fixturesVerifyCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (fixturesVerifyCmd) Help() string {
 	return examples("cotalctl fixtures verify") + "\n\n" +
 		"Exit 3 if a file differs, is missing or does not belong there, or if the clock is before the date of the fixtures. " +
@@ -100,16 +99,16 @@ func (c *fixturesVerifyCmd) Run(a *app) error {
 	return exit.Refused(problems.Err(), "")
 }
 
-// shippedFixtures is what the copy inside the command is called.
+// shippedFixtures names the embedded fixtures in messages.
 const shippedFixtures = "the copy inside cotalctl"
 
-// installed reports whether the fixtures that ship are meant: they are of its contract, nobody named a directory, and the usual one, which
-// only a checkout has, is not there.
+// installed reports whether to verify the embedded fixtures: the contract is the default, no directory was named, and the default directory
+// of a checkout is missing.
 func (c *fixturesVerifyCmd) installed(a *app, err error) bool {
 	return errors.Is(err, fs.ErrNotExist) && !a.given["[<path>]"] && c.Contract == defaultContract
 }
 
-// printCompared is the last line, the verdict: without it a clean run and one whose files differ print the same table.
+// printCompared prints the verdict. The table above it is the same whether or not the files differ.
 func printCompared(w io.Writer, dir string, set *fixtures.Set, problems contract.Problems) error {
 	if len(problems) == 0 {
 		_, err := fmt.Fprintf(w, "%s: %d files, each what the contract gives\n", dir, len(set.Files))
@@ -123,7 +122,6 @@ type fixturesUpdateCmd struct {
 	fixturesFlags
 }
 
-// Help is the example under the flags.
 func (fixturesUpdateCmd) Help() string {
 	return examples("cotalctl fixtures update jwt") + "\n\n" +
 		"Only files that differ are written, each whole or not at all. A directory that holds anything but fixtures is refused."
@@ -152,11 +150,11 @@ type fixtureRow struct {
 	Name         string `json:"name"`
 	JWTBytes     int    `json:"jwt_bytes"`
 	ConnectBytes int    `json:"connect_bytes"`
-	SHA256       string `json:"sha256"` // of the JWT; of the claims where no JWT is written
+	SHA256       string `json:"sha256"` // hash of the JWT, or of the claims if no JWT is written
 	Gate         int    `json:"gate"`
 	OK           bool   `json:"ok"`      // it fits the gate
-	Refused      bool   `json:"refused"` // by the gate, as its fixture says
-	Sealed       bool   `json:"sealed"`  // it fits and connects, but nothing writes it
+	Refused      bool   `json:"refused"` // the gate refuses it, as the fixture declares
+	Sealed       bool   `json:"sealed"`  // it fits the gate, but its profile is never minted
 	Profile      string `json:"profile"`
 	Topology     string `json:"topology"`
 	Account      string `json:"account"`

@@ -15,8 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// textAsGiven takes a text of the command line byte for byte. The mapper that kong has sends it through JSON, which replaces what is not
-// UTF-8: a file with such a name was not found.
+// textAsGiven decodes a string argument byte for byte. Kong's own mapper passes it through JSON, which mangles file names that are not
+// UTF-8.
 func textAsGiven(ctx *kong.DecodeContext, target reflect.Value) error {
 	t, err := ctx.Scan.PopValue("string")
 	if err == nil {
@@ -31,7 +31,7 @@ func pathAsGiven(ctx *kong.DecodeContext, target reflect.Value) error {
 	switch path := fmt.Sprint(t.Value); {
 	case err != nil:
 		return err
-	case path == "" && ctx.Value.HasDefault: // given as nothing
+	case path == "" && ctx.Value.HasDefault: // an empty value keeps the default
 	case path == source.StdinPath:
 		target.SetString(path)
 	default:
@@ -47,12 +47,12 @@ type outputFlag struct {
 
 func (o outputFlag) json() bool { return o.Output == "json" }
 
-// dirFlag names the space directory. Where it was not given, its absence is nothing wrong.
+// dirFlag names the space directory. The default directory need not exist.
 type dirFlag struct {
 	Dir string `default:"./.cotal" help:"Space directory. Default: ./.cotal." type:"path" placeholder:"DIR"`
 }
 
-// defaultContract is compiled where neither a flag nor the space names another.
+// defaultContract is used if neither a flag nor the space names a contract.
 const defaultContract = "cotal-v0.5"
 
 // contractFlags choose a contract and a topology of it.
@@ -86,7 +86,7 @@ func (f paramFlags) params(a *app) space.Params {
 // waitFlag is a duration above zero.
 type waitFlag time.Duration
 
-// UnmarshalText reads it.
+// UnmarshalText parses the flag's value.
 func (f *waitFlag) UnmarshalText(text []byte) error {
 	d, err := time.ParseDuration(string(text))
 	if err != nil || d <= 0 {
@@ -98,7 +98,7 @@ func (f *waitFlag) UnmarshalText(text []byte) error {
 
 func (f waitFlag) duration() time.Duration { return time.Duration(f) }
 
-// lifetimeFlag is a duration that may be given in days, as contracts give them.
+// lifetimeFlag is a duration that may also be written in days, as in contracts.
 type lifetimeFlag time.Duration
 
 // UnmarshalText reads a positive duration.

@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// clientFlags are those of a command that takes part in a space with nothing but a credential file.
+// clientFlags are for commands that join a space with only a credential file.
 type clientFlags struct {
 	Creds   string   `required:"" type:"path" help:"Credential file, from principal activate or endpoint add." placeholder:"FILE"`
 	Server  string   `group:"Connection:" help:"Server URLs. Default: those that the credential file names." placeholder:"URL[,URL…]"`
@@ -59,13 +59,13 @@ func (f clientFlags) connect(a *app, more ...cotal.Option) (*cotal.Conn, error) 
 	return c, nil
 }
 
-// bounded is the context of one request.
+// bounded returns a context with the timeout for one request.
 func (f clientFlags) bounded(a *app) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(a.ctx, f.Timeout.duration())
 }
 
-// clientError gives an error of package cotal its words and its exit code: 3 if somebody has said no, 1 if nobody could answer
-// or the command has failed. Other errors, and nil, pass unchanged.
+// clientError adds a message and an exit code to a cotal.Error: 3 for a refusal, 1 for a failure or no answer. Other errors, and nil, pass
+// unchanged.
 func clientError(err error) error {
 	failure, ok := errors.AsType[*cotal.Error](err)
 	if !ok {
@@ -77,7 +77,7 @@ func clientError(err error) error {
 	if outcome == "" {
 		outcome, hint = "outcome unknown", "it may have taken effect: find that out before you repeat it"
 	} else if failure.Outcome == ep.Executed {
-		hint = "" // each advises to repeat it
+		hint = "" // the hints advise a retry, which would run it twice
 	}
 	switch failure.Code {
 	case ep.Unavailable, ep.DeadlineExceeded, ep.Cancelled, ep.ResourceExhausted, ep.Internal:

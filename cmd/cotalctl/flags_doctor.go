@@ -14,20 +14,20 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// fitFlags say what the doctor is to find before a command writes something for a server, or why it is not asked.
+// fitFlags configure, or skip, the doctor's checks that run before a command writes to servers.
 type fitFlags struct {
 	Servers    int            `group:"Check of the servers:" help:"Number of servers that must answer. Default: the number that two sources agree on." placeholder:"N"`
 	Cluster    map[string]int `group:"Check of the servers:" help:"Number of servers that must answer in another cluster." placeholder:"NAME=N"`
 	SkipDoctor string         `group:"Check of the servers:" help:"Skip the doctor's checks. The reason, 10 to 200 characters, goes into the log of the space." placeholder:"REASON"`
 }
 
-// Bounds of a reason, in characters.
+// Length limits for the reason of --skip-doctor, in characters.
 const (
 	leastReason = 10
 	mostReason  = 200
 )
 
-// check refuses flags that state nothing.
+// check validates the flags.
 func (f fitFlags) check(a *app) error {
 	if err := checkCounts(a.given["servers"], f.Servers, f.Cluster); err != nil {
 		return err
@@ -38,7 +38,7 @@ func (f fitFlags) check(a *app) error {
 	return checkReason(f.SkipDoctor)
 }
 
-// checkCounts refuses numbers of servers that state nothing.
+// checkCounts rejects server counts below 1.
 func checkCounts(given bool, servers int, clusters map[string]int) error {
 	if given && servers < 1 {
 		return exit.Usage(fmt.Errorf("--servers, got %d, want at least 1", servers), "leave it out to have the servers counted")
@@ -51,7 +51,7 @@ func checkCounts(given bool, servers int, clusters map[string]int) error {
 	return nil
 }
 
-// checkAddress refuses what no server can be reached at.
+// checkAddress validates one NAME=HOST:PORT of --address.
 func checkAddress(name, address string) error {
 	if _, rest, ok := strings.Cut(address, "://"); ok {
 		address = rest
@@ -77,10 +77,10 @@ func checkReason(reason string) error {
 	return nil
 }
 
-// before asks for the doctor before a command writes.
+// before returns the request for the checks that precede the named command.
 func (f fitFlags) before(a *app, command string, timeout waitFlag) space.FitRequest {
 	r := space.FitRequest{Command: command, Servers: f.Servers, Cluster: f.Cluster, SkipDoctor: f.SkipDoctor}
-	if a.given["timeout"] { // its default is for the work, and a server that is down would cost all of it
+	if a.given["timeout"] { // the default is too long: one server that is down would use it all
 		r.Wait = timeout.duration()
 	}
 	return r

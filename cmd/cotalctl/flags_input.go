@@ -31,7 +31,8 @@ func (c siteFlags) open(a *app, paths ...string) (*site.Site, error) {
 	return s, err
 }
 
-// load is open that also returns what resolve does. The only policy in the directories is the contract, unless something names another.
+// load is like open, and also returns the results of resolve. If no contract is named and the paths contain exactly one policy, it uses
+// that policy.
 func (c siteFlags) load(a *app, read func(string, int64) ([]byte, error), paths []string) (*site.Site, audit.Config, []string, error) {
 	cfg, rest, err := c.resolve(a, paths)
 	if err != nil {
@@ -60,7 +61,7 @@ func (c siteFlags) load(a *app, read func(string, int64) ([]byte, error), paths 
 	return s, cfg, rest, nil
 }
 
-// unusedPolicies lists the policies in a site's directories, except versions of its own.
+// unusedPolicies lists the policy files found in the paths, except other versions of the policy in use.
 func unusedPolicies(s *site.Site) (paths []string) {
 	for _, f := range s.Estate.Skipped {
 		if !isPolicyFile(f.File) {
@@ -96,7 +97,8 @@ func (c siteFlags) config(a *app, paths []string) (audit.Config, error) {
 
 var policyKey = regexp.MustCompile(`(?m)(^\x{FEFF}?|\r|\A\s*\{?\s*)["']?policy["']?\s*:`)
 
-// isPolicyFile tells a policy from other YAML, such as a ConfigMap. A broken policy gets the errors of a policy.
+// isPolicyFile distinguishes a policy from other YAML, such as a ConfigMap. An invalid policy still counts, so that its errors are
+// reported.
 func isPolicyFile(path string) bool {
 	if !matrix.IsPolicyName(path) {
 		return false
@@ -108,10 +110,11 @@ func isPolicyFile(path string) bool {
 	return err == nil
 }
 
-// noContract is what --contract says for generic hygiene alone; a directory of that name is ./none.
+// noContract is the value of --contract for the generic checks alone. Write ./none for a directory of that name.
 const noContract = "none"
 
-// contract finds what is judged by. Where nothing names one, it is taken only if what is judged speaks of it.
+// contract loads the contract into cfg. If nothing names one, it sets cfg.Unnamed: the default then applies only to input that refers to
+// it.
 func (c siteFlags) contract(a *app, cfg *audit.Config) error {
 	if c.Contract == noContract {
 		if c.Topology != "" || c.Space != "" || a.given["dir"] {
@@ -132,7 +135,8 @@ func (c siteFlags) contract(a *app, cfg *audit.Config) error {
 	return nil
 }
 
-// provisioned finds the operators and the accounts of the directory, unless another's contract judges, and of those that are judged whole.
+// provisioned adds to cfg the operator and account JWTs of each space directory among the paths. It includes --dir, unless only --contract
+// was given.
 func (c siteFlags) provisioned(a *app, cfg *audit.Config, paths []string) error {
 	dirs := paths
 	if c.Contract == "" || a.given["dir"] {
@@ -144,7 +148,7 @@ func (c siteFlags) provisioned(a *app, cfg *audit.Config, paths []string) error 
 			return err
 		}
 		if err != nil || d == nil {
-			continue // a path is judged as what it is
+			continue // not a space directory; it is read as plain files
 		}
 		tokens, err := d.JWTs()
 		if err != nil {
@@ -158,8 +162,8 @@ func (c siteFlags) provisioned(a *app, cfg *audit.Config, paths []string) error 
 // localPolicy is the file that learn writes by default.
 const localPolicy = "policy.yaml"
 
-// implyContract chooses what probe and report are about if the user named nothing, and says so: the contract of the space directory,
-// else the local policy, else the built-in contract.
+// implyContract chooses and prints the contract for probe and report if none was named: that of the space directory, else the local policy,
+// else the built-in contract.
 func (f *contractFlags) implyContract(a *app, dir, name string) {
 	if f.Contract != "" {
 		return
@@ -167,7 +171,7 @@ func (f *contractFlags) implyContract(a *app, dir, name string) {
 	ct, _, found, err := f.loadFor(a, dir, name, space.MayBeFree)
 	spaces, errSpaces := space.SpacesIn(dir)
 	if err != nil || errSpaces != nil {
-		return // the command reports it
+		return // the command's own load reports the error
 	}
 	var what string
 	switch {

@@ -20,10 +20,10 @@ func (f limitFlags) limits() trust.Limits {
 	return trust.Limits{MaxBytes: int64(f.MaxBytes), MaxAge: time.Duration(f.MaxAge)}
 }
 
-// sizeFlag needs a unit and has a floor, because a slip would drop events for good. So does ageFlag.
+// sizeFlag and ageFlag need a unit and have a minimum, because a typo would delete events permanently.
 type sizeFlag int64
 
-// UnmarshalText reads it.
+// UnmarshalText parses the flag's value.
 func (f *sizeFlag) UnmarshalText(text []byte) error {
 	for unit, shift := range map[string]int{"MiB": 20, "GiB": 30} {
 		digits, ok := strings.CutSuffix(string(text), unit)
@@ -37,7 +37,7 @@ func (f *sizeFlag) UnmarshalText(text []byte) error {
 
 type ageFlag time.Duration
 
-// UnmarshalText reads it.
+// UnmarshalText parses the flag's value.
 func (f *ageFlag) UnmarshalText(text []byte) error {
 	d, ok := source.ParseDuration(string(text))
 	if !ok || d < time.Hour {

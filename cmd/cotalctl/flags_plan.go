@@ -13,20 +13,20 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// planFlags are of every command that changes a space.
+// planFlags are shared by all commands that change a space.
 type planFlags struct {
 	Plan bool `help:"Print what would change and change nothing."`
 	outputFlag
 }
 
-// planDocument is the JSON form of a plan and what became of it.
+// planDocument is the JSON form of a plan and its result.
 type planDocument struct {
 	*provision.Plan
 	Applied bool     `json:"applied"`
-	Servers []string `json:"servers"` // that were told; none: only the directory and its own stores have changed
+	Servers []string `json:"servers"` // servers that got the change; empty if only the directory changed
 }
 
-// finish is carryOut of a change whose updates bring back what differs from the contract: found, they are drift.
+// finish is carryOut for a change that repairs drift from the contract. With --plan, drift gives exit code 3.
 func (f planFlags) finish(a *app, change *space.Change, err error) error {
 	if err := f.carryOut(a, change, err); err != nil || !f.Plan {
 		return err
@@ -37,7 +37,7 @@ func (f planFlags) finish(a *app, change *space.Change, err error) error {
 	return nil
 }
 
-// carryOut prints the plan of a change, and applies it unless only the plan was asked for or something of it is refused.
+// carryOut prints the plan of a change. It also applies it, unless --plan is given or an action is refused.
 func (f planFlags) carryOut(a *app, change *space.Change, err error) error {
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (f planFlags) print(w io.Writer, plan planDocument) error {
 		count[act.Action]++
 		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\n", act.Action, act.Kind, act.Name, act.Reason)
 		for _, d := range act.Diff {
-			fmt.Fprintf(tw, "\t\t  %s\n", d) // no cell of its own: a long line widens no column
+			fmt.Fprintf(tw, "\t\t  %s\n", d) // no trailing tab, so a long line widens no column
 		}
 	}
 	if err := tw.Flush(); err != nil {
@@ -97,7 +97,7 @@ func (f planFlags) print(w io.Writer, plan planDocument) error {
 	return nil
 }
 
-// progress reports applied steps where somebody watches.
+// progress prints an applied step if standard error is a terminal.
 func (a *app) progress(act provision.Action) {
 	if isTerminal(a.stderr) {
 		fmt.Fprintf(a.stderr, "cotalctl: %s %s %s\n", act.Action, act.Kind, act.Name)

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// tlsFlags are what a connection needs beside its credential.
+// tlsFlags are the TLS settings of a NATS connection.
 type tlsFlags struct {
 	TLSCA    string `group:"Connection:" name:"tlsca" type:"path" help:"CA certificates that the server is checked against." placeholder:"FILE"`
 	TLSCert  string `group:"Connection:" name:"tlscert" type:"path" help:"Client certificate." placeholder:"FILE"`
@@ -53,7 +53,7 @@ type serverFlags struct {
 	tlsFlags
 }
 
-// request is for a space of a directory, worked on with these servers.
+// request returns a request for the named space of dir, on these servers.
 func (f serverFlags) request(dir, name string) (space.Request, error) {
 	if f.Offline && f.Server != "" {
 		return space.Request{}, exit.Usage(errors.New("--offline and --server, got both, want one"), "")
@@ -62,7 +62,7 @@ func (f serverFlags) request(dir, name string) (space.Request, error) {
 	return space.Request{Dir: dir, Name: name, Server: f.Server, Offline: f.Offline, Timeout: f.Timeout.duration(), Options: opts}, err
 }
 
-// timeoutFlag bounds what a command waits for from a server.
+// timeoutFlag limits the wait for a server's reply.
 type timeoutFlag struct {
 	Timeout waitFlag `group:"Connection:" default:"2s" help:"Longest wait for answers of servers. Default: 2s." placeholder:"DURATION"`
 }
@@ -81,8 +81,8 @@ func checkLogins(list string) error {
 	return nil
 }
 
-// checkServerList also refuses valid URLs if a comma may have split a token, whose first half would be dialled as a host.
-// Released commands accept such lists.
+// checkServerList rejects a list in which a comma may have split a token, whose first half would be dialled as a host. Commands of earlier
+// releases accept such lists, and so do not call it.
 func checkServerList(list string) error {
 	parts := strings.Split(list, ",")
 	for i, part := range parts[1:] {

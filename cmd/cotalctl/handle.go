@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// redeemedProfile is what the redemption of a handle mints.
+// redeemedProfile is the profile of a redeemed handle.
 const redeemedProfile = "redeemed"
 
 type handleCmd struct {
@@ -39,7 +39,6 @@ type handleCompileCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (handleCompileCmd) Help() string {
 	return examples(exampleServe, exampleHandle, "cotalctl handle compile handle.json --commands serve.yaml") + "\n\n" +
 		"A registry is a serve file, such as\n\n" +
@@ -103,10 +102,10 @@ func (c *handleCompileCmd) Run(a *app) error {
 	return nil
 }
 
-// handleDocument is a permission document with what of a handle has no subject.
+// handleDocument is a permission document plus the handle's read grants, which have no subject.
 type handleDocument struct {
 	*compile.Document
-	Reads []handleRead `json:"reads"` // record subtrees, for the read mediator to hold each read against
+	Reads []handleRead `json:"reads"` // record subtrees that the read mediator allows
 }
 
 type handleRead struct {
@@ -132,13 +131,13 @@ func (a *app) readHandle(file string) (*wire.Handle, error) {
 	return h, faults(file, err)
 }
 
-// placed is where a path of a handle stands in its file.
+// placed returns the file position of a JSON path in a handle.
 func placed(file string, h *wire.Handle, path string) contract.Pos {
 	line, col := h.Place(path)
 	return contract.Pos{File: file, Line: line, Col: col}
 }
 
-// input is the conferral, with the positions of the handle, and what the flags add. They cannot name another holder.
+// input combines the handle's parameters with those of --set, which must not name another holder.
 func (c *handleCompileCmd) input(h *wire.Handle, profile *contract.Profile, conferral *wire.Conferral) (compile.Input, error) {
 	in := compile.Input{Values: conferral.Params, Pos: map[string]contract.Pos{}}
 	for param, path := range conferral.Paths {
@@ -166,7 +165,7 @@ func (c *handleCompileCmd) input(h *wire.Handle, profile *contract.Profile, conf
 	return in, nil
 }
 
-// compileHandle gives a conferral to the contract's own rows.
+// compileHandle compiles the profile for a handle's parameters.
 func compileHandle(ct *contract.Contract, topology *contract.Topology, profile *contract.Profile,
 	in compile.Input) (*compile.PermissionSet, *compile.Scope, error) {
 	account, err := space.AccountOf(ct, topology, profile, "")
@@ -189,7 +188,6 @@ type handleCheckCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (handleCheckCmd) Help() string {
 	return examples(exampleHandle, "cotalctl handle check handle.json") + "\n\n" +
 		"Give the chain from its root: cotalctl handle check root.json child.json grandchild.json. Every handle must be within the one before " +
@@ -225,7 +223,7 @@ type widening struct {
 	Parent  string `json:"parent"` // file of the parent; "" for the first link
 }
 
-// subject is the path with the rule, where the path does not end in it: "grants[0].commands[1]: mode", "space".
+// subject returns the path, plus the rule unless the path ends in it: "grants[0].commands[1]: mode", "space".
 func (w *widening) subject() string {
 	if last := w.Path[strings.LastIndexByte(w.Path, '.')+1:]; last == w.Rule {
 		return w.Path

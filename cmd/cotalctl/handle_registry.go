@@ -9,13 +9,13 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// registryShape is what a registry holds, for help and hints.
+// registryShape is an example of a registry, for hints.
 const registryShape = "endpoint: manager and commands: [{name: stop, class: ephemeral, rails: [one], targets: [self, owner]}]"
 
-// serveKeys are what else a serve file says: of the instance, what does not matter to a caller.
+// serveKeys are the keys of a serve file that describe the instance. A registry accepts and ignores them.
 var serveKeys = []string{"owner", "actor", "instance", "epoch", "connId", "credential", "pools", "timers", "kinds"}
 
-// targetForms are what a registered command may have: the untargeted form, or the modes of §13.2 that a handle can confer.
+// targetForms are the valid targets of a command: untargeted, or a mode of §13.2 that a handle can confer.
 var targetForms = []string{wire.Untargeted, "self", "owner", "child", "ledger", "handle"}
 
 // readRegistry reads files of registered commands: a serve file, or several endpoints in that shape, as a list or below "endpoints".
@@ -34,7 +34,7 @@ func (a *app) readRegistry(files []string) (wire.Registry, error) {
 
 func registryFile(reg wire.Registry, root source.Node) {
 	switch {
-	case !root.Given(): // reported
+	case !root.Given(): // the parse error is already reported
 	case root.IsList():
 		registryEndpoints(reg, root)
 	case root.Has("endpoints"):
@@ -86,7 +86,7 @@ func registryMissing(m source.Map, key string) {
 	}
 }
 
-// singular is a near miss whose value has another shape than that of the key meant.
+// singular has hints for keys that are wrongly written in the singular, and whose value must also become a list.
 var singular = map[string]string{"target": "write targets: [untargeted], or a list of the modes that the command admits",
 	"rail": "write rails: [one], or a longer list"}
 
@@ -110,7 +110,7 @@ func registryCommand(commands map[string]wire.EndpointCommand, n source.Node) {
 	commands[command] = c
 }
 
-// registryRails are the request rails of an ephemeral command; scatter is there only where it is said.
+// registryRails returns the request rails of an ephemeral command. The default excludes the scatter rail "all".
 func registryRails(n source.Node, class string) []string {
 	switch {
 	case class == wire.ClassJournal && n.Given():
@@ -132,7 +132,7 @@ func registryRails(n source.Node, class string) []string {
 	return out
 }
 
-// registryTargets reads [untargeted], or a list of modes; where a file says none, they are not known.
+// registryTargets reads [untargeted] or a list of modes. It returns nil, meaning unknown, if the key is absent.
 func registryTargets(n source.Node) []string {
 	if n.IsText() {
 		n.Wrong("a list: [untargeted], or modes such as [self, owner]")
@@ -161,7 +161,7 @@ func registryTarget(n source.Node) string {
 	return n.OneOf(targetForms...)
 }
 
-// faults are those of a handle's text, as problems of its file.
+// faults converts the parse errors of a handle to problems with file positions.
 func faults(file string, err error) error {
 	list, ok := err.(wire.Faults)
 	if !ok {

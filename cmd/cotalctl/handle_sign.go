@@ -81,8 +81,8 @@ func (c *handleSignCmd) check(text []byte, parent *wire.Handle, now, end int64) 
 	return nil
 }
 
-// readDraft reads a JSON object and adds the defaults that it lacks. They go at its end, so that faults keep their positions.
-// Anything but an object with members is returned as it is, for its parser to report.
+// readDraft reads a JSON object and adds the missing defaults at its end, so that errors keep their positions. Any other input, including
+// {}, is returned unchanged for the parser to reject.
 func (a *app) readDraft(file string, defaults map[string]any) ([]byte, error) {
 	text, err := a.files.Text(file, wire.MaxHandleBytes)
 	var given map[string]json.RawMessage

@@ -9,7 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// helpCmd is only there to be listed and completed: run turns "help COMMAND" into "COMMAND --help".
+// helpCmd exists only to be listed and completed: run turns "help COMMAND" into "COMMAND --help".
 type helpCmd struct {
 	Command []string `arg:"" optional:"" help:"Command, such as mint or space backup."`
 }

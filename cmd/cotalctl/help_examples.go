@@ -31,8 +31,7 @@ var exampleStart = []string{
 	"cotalctl broker run &",
 }
 
-// examples are command lines in a help text that can be pasted as they stand: being indented, none is broken where the terminal ends.
-// TestExamples runs each in an empty folder.
+// examples formats command lines for a help text. They are indented, so kong does not wrap them. TestExamples runs each in an empty folder.
 func examples(lines ...string) string {
 	return "Example:\n\n" + indented(lines)
 }

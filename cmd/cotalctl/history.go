@@ -74,7 +74,7 @@ func checkChannel(channel string) error {
 	return nil
 }
 
-// messageText names the sender as the broker has authenticated it, never by the name that the message claims.
+// messageText formats a message. It shows the sender's authenticated id, never the name that the message claims.
 func messageText(m *cotal.Message) string {
 	to := map[wire.DeliveryKind]string{wire.DeliveryChannel: "#" + m.Channel, wire.DeliveryDM: "@" + wire.ShortID(m.To), wire.DeliveryAnycast: "%" + m.ToService}
 	words := []string{to[m.Kind], wire.ShortID(m.From.ID) + ":"}
@@ -109,6 +109,6 @@ func messageJSON(m *cotal.Message) received {
 }
 
 func jsonLine(value any) string {
-	data, _ := json.Marshal(value) // texts, numbers, and parts that are valid
+	data, _ := json.Marshal(value) // cannot fail for strings, numbers and validated parts
 	return resultText(data)
 }

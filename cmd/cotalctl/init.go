@@ -16,7 +16,6 @@ type initCmd struct {
 	Extends string `help:"Make an overlay: a contract that adds to this embedded one." placeholder:"NAME"`
 }
 
-// Help is the example under the flags.
 func (initCmd) Help() string {
 	return examples("cotalctl init policy.yaml") + "\n\nIt also writes policy.schema.json, for editors. See cotalctl explain policy.\n\n" +
 		"A contract directory, for a large protocol:\n\n" +

@@ -29,7 +29,6 @@ type learnCmd struct {
 	Watch unusedFlags `group:"With --unused:" embed:""`
 }
 
-// Help is the example under the flags.
 func (learnCmd) Help() string {
 	return examples("cotalctl learn --yes -- ./billing", "cotalctl learn --check -- ./billing") +
 		"\n\nThe program must connect to $NATS_URL. Exit 1 if the result is partial, 3 if a question is open or --check finds a refusal."

@@ -78,7 +78,7 @@ func partialMark(seen record.Seen) string {
 	return ""
 }
 
-// learnExit ends learn after its result was printed.
+// learnExit returns the error that sets learn's exit code after the result was printed.
 func learnExit(seen record.Seen, findings bool) error {
 	switch {
 	case len(seen.Partial) > 0:

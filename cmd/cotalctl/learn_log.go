@@ -78,7 +78,7 @@ func copyLog(to io.Writer, path string, from io.Reader) error {
 		defer f.Close()
 		from = f
 	}
-	_, err := io.CopyBuffer(to, struct{ io.Reader }{from}, make([]byte, 256<<10)) // without WriteTo, which ignores the buffer
+	_, err := io.CopyBuffer(to, struct{ io.Reader }{from}, make([]byte, 256<<10)) // hide WriteTo, which would ignore the buffer
 	return err
 }
 

@@ -94,7 +94,7 @@ func (l *lesson) nextStep(r *learn.Result, seen record.Seen) string {
 		return "run learn again before you apply " + file + ", because lines may be missing"
 	case needsDecision(r):
 		return "decide what is open above, then cotalctl apply " + file
-	case !r.Profiles[0].New && r.Notes == nil: // a note may say that its users need a new value or inbox
+	case !r.Profiles[0].New && r.Notes == nil: // a note may mean that users need a new value or inbox
 		return "cotalctl apply " + file
 	}
 	return fmt.Sprintf("cotalctl apply %s, then cotalctl mint %s%s", file, r.Profiles[0].Name, setArguments(r.Profiles[0].Set))

@@ -33,7 +33,7 @@ func refuseLearnFlags(a *app, why string, flags ...string) error {
 	return nil
 }
 
-// refuseOtherModes fails for a flag that belongs to another way of running learn.
+// refuseOtherModes rejects flags that belong to another mode of learn.
 func (c *learnCmd) refuseOtherModes(a *app, log bool) error {
 	if c.Unused {
 		return refuseLearnFlags(a, "does not apply to --unused", "policy", "profile", "set", "listen", "check", "yes", "grant", "user")

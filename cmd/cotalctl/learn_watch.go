@@ -24,9 +24,9 @@ import (
 
 // The steps of stopping a program. Together they are shorter than grace.
 const (
-	interruptTime = 2 * time.Second // to act on the terminal's Ctrl-C, before SIGTERM
-	terminateTime = 5 * time.Second // to act on SIGTERM, before it is killed
-	drainTime     = 3 * time.Second // for its connections to end
+	interruptTime = 2 * time.Second // time to handle Ctrl-C, before SIGTERM
+	terminateTime = 5 * time.Second // time to handle SIGTERM, before SIGKILL
+	drainTime     = 3 * time.Second // time for its connections to close
 )
 
 // relayRun is one run of the relay.
@@ -79,7 +79,7 @@ func (w *relayRun) note(text string) {
 }
 
 func (w *relayRun) run(policy *contract.Contract, profile string) (err error) {
-	signals := make(chan os.Signal, 4) // also keeps a second signal from leaving the program or the broker's files behind
+	signals := make(chan os.Signal, 4) // also catches a second signal, which would skip the cleanup
 	signal.Notify(signals, w.a.signals...)
 	defer signal.Stop(signals)
 	o := relay.Options{Server: w.Server, Listen: w.Listen, TLS: w.tls(), Record: w.record, Note: w.note}
@@ -188,7 +188,7 @@ func (w *relayRun) process() *exec.Cmd {
 	return cmd
 }
 
-// summary says what was watched. It is an error if that gives nothing to learn or to check.
+// summary prints what was recorded, and fails if that is nothing.
 func (w *relayRun) summary(took time.Duration) error {
 	seen, what := w.record.Seen(), w.relay.URL()
 	if len(w.command) > 0 {

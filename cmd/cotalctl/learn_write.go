@@ -21,7 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// lesson is the policy side of one run of learn, whether the record comes from the relay or from a log.
+// lesson compares the recorded operations, from the relay or from a log, with the policy, and extends the policy.
 type lesson struct {
 	*learnCmd
 	repeat  string // the arguments that name what was watched, for hints
@@ -89,7 +89,8 @@ func (l *lesson) load() error {
 	return nil
 }
 
-// reload takes over an edit made during the watch. If the file is now broken or gone, the lesson keeps the policy that it began with.
+// reload picks up edits made to the policy during the watch. If the file is now invalid or gone, it keeps the old policy and returns an
+// error.
 func (l *lesson) reload() error {
 	next := *l
 	if err := next.load(); err != nil {
@@ -113,7 +114,7 @@ func (l *lesson) newRecord(program string) *record.Record {
 	return record.New(record.Options{Program: program, Keep: keep, Observe: l.judge.Observe})
 }
 
-// finish checks the record against the policy, or adds the lines that it needs.
+// finish checks the recorded operations against the policy, or adds the lines that they need.
 func (l *lesson) finish(a *app, seen record.Seen) error {
 	if l.Check {
 		return l.check(a, seen)

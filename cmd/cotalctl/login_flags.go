@@ -32,7 +32,7 @@ type accessAnswer interface {
 	ExitCode() int
 }
 
-// answer completes the configuration, asks, and prints.
+// answer connects to the servers, calls ask and prints its result.
 func (f accessFlags) answer(a *app, c access.Config, ask func(*access.Site) (accessAnswer, error)) (err error) {
 	c.Dir, c.Env, c.Now, c.Observer, c.Timeout = f.Dir, a.env(), a.now, f.Creds, f.Timeout.duration()
 	if err := f.readFiles(a, &c); err != nil {

@@ -34,10 +34,10 @@ func main() {
 	os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
-// grace is how long a command may take to end after a signal.
+// grace is how long a command may take to stop after a signal.
 const grace = 15 * time.Second
 
-// app is what every command works with: its streams, clock and randomness.
+// app is the environment of every command: streams, clock, randomness and the given flags.
 type app struct {
 	ctx    context.Context
 	stdin  io.Reader
@@ -45,25 +45,25 @@ type app struct {
 	stderr io.Writer
 	now    func() time.Time
 	rand   io.Reader
-	files  *source.Files     // that the command line names
-	given  map[string]bool   // the flags of the command line, by name, and its arguments, as <name>
-	values map[string]string // of the given flags that take a text
+	files  *source.Files     // reads the files named on the command line
+	given  map[string]bool   // given flags by name, and given arguments as <name>
+	values map[string]string // values of the given string flags
 
-	signals []os.Signal // that end ctx
-	release func()      // stops handling them
+	signals []os.Signal // the signals that cancel ctx
+	release func()      // stops handling those signals
 
-	patient atomic.Bool // a broker of this process has begun to stop, which may take longer than grace
+	patient atomic.Bool // set once an embedded broker is stopping, which may take longer than grace
 }
 
-// env is what the app gives to work on a space.
+// env returns the app's environment for package space.
 func (a *app) env() *space.Env {
 	return &space.Env{Context: a.ctx, Now: a.now, Rand: a.rand, Notes: a.stderr, Applied: a.progress, Stopping: a.brokerStops}
 }
 
-// quietWait is how long a pipe may take before it is said that a command waits for it.
+// quietWait is how long a read from a pipe may block before a note is printed.
 const quietWait = time.Second
 
-// waiting says what a command waits for, once it takes long: a pipe that nobody writes to looks like a command that hangs.
+// waiting prints a note if reading a file takes long, because a silent pipe looks like a hang.
 func waiting(stderr io.Writer) func(name string) (over func()) {
 	return func(name string) func() {
 		late := time.AfterFunc(quietWait, func() { fmt.Fprintf(stderr, "cotalctl: waiting for the end of %s; Ctrl-C ends this\n", name) })
@@ -74,14 +74,14 @@ func waiting(stderr io.Writer) func(name string) (over func()) {
 // settleTime is how long a file must be unchanged to count as complete.
 const settleTime = 25 * time.Millisecond
 
-// settle waits until the last change of a file is settleTime old. A time in the future comes from another clock.
+// settle sleeps until a file's last change is settleTime old. It ignores a time in the future, which comes from another clock.
 func settle(changed time.Time) {
 	if age := time.Since(changed); age >= 0 {
 		time.Sleep(settleTime - age)
 	}
 }
 
-// stopSignals end a command in good order. Under nohup a hangup stays ignored, and services reload on it.
+// stopSignals returns the signals that stop a command gracefully. SIGHUP is left out under nohup, and for services that reload on it.
 func stopSignals(args []string) []os.Signal {
 	reloading := []string{"aep serve", "callout serve", "plane evictor"}
 	if signal.Ignored(syscall.SIGHUP) || len(args) > 1 && slices.Contains(reloading, args[0]+" "+args[1]) {
@@ -90,8 +90,8 @@ func stopSignals(args []string) []os.Signal {
 	return []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
 }
 
-// resume makes a new ctx, which the next signal ends. A command calls it to go on after a signal that ended only its watching.
-// A second signal ends the process at once, and so does the end of grace; files are written whole or not at all.
+// resume installs a new ctx, which the next signal cancels. A command calls it to continue after a signal that only ended its watch. A
+// second signal, or the end of grace, exits at once; that is safe because files are written atomically.
 func (a *app) resume() {
 	ctx, stop := signal.NotifyContext(context.Background(), a.signals...)
 	if a.release != nil {
@@ -108,7 +108,7 @@ func (a *app) resume() {
 	a.ctx, a.files.Context, a.release = ctx, ctx, func() { close(released); stop() }
 }
 
-// overdue waits for the end of a command, and reports whether it must be cut short.
+// overdue waits up to grace for the command to end, and reports whether the process must exit without it.
 func (a *app) overdue(ended <-chan struct{}, grace time.Duration) bool {
 	select {
 	case <-ended:

@@ -11,7 +11,6 @@ import (
 
 type manCmd struct{}
 
-// Help is the example under the flags.
 func (manCmd) Help() string {
 	return examples("cotalctl man > cotalctl.1") + "\n\nman ./cotalctl.1 shows it."
 }
@@ -21,7 +20,7 @@ func (manCmd) Run(a *app, parser *kong.Kong) error {
 	return nil
 }
 
-// writeManual writes the command tree as a page for man: the same words as --help, for every command.
+// writeManual writes the help of every command as a man page.
 func writeManual(w io.Writer, root *kong.Node, version string) {
 	fmt.Fprintf(w, ".TH COTALCTL 1 \"\" \"cotalctl %s\"\n.SH NAME\ncotalctl \\- who may do what on your NATS\n.SH SYNOPSIS\n"+
 		".B cotalctl\n.I command\n[flags]\n.SH DESCRIPTION\n", roff(version))
@@ -72,7 +71,7 @@ func manualFlag(w io.Writer, f *kong.Flag) {
 	fmt.Fprintf(w, ".TP\n.B %s\n%s\n", roff(name), roff(f.Help))
 }
 
-// manualText writes a help text, whose form is that of a Go comment: paragraphs, and indented blocks that stay as they are.
+// manualText converts a help text to roff. The text has the form of a Go comment: paragraphs and indented blocks.
 func manualText(w io.Writer, text string) {
 	for _, block := range new(comment.Parser).Parse(text).Content {
 		if code, ok := block.(*comment.Code); ok {
@@ -84,7 +83,7 @@ func manualText(w io.Writer, text string) {
 	}
 }
 
-// roff escapes what would be a request, or another character than the one that is meant.
+// roff escapes the characters that roff would interpret or replace.
 func roff(text string) string {
 	text = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "^", `\(ha`, "~", `\(ti`).Replace(text)
 	lines := strings.Split(text, "\n")

@@ -68,20 +68,18 @@ func (c *matrixCheckCmd) Run(a *app) error {
 	return nil
 }
 
-// Help is the example under the flags.
 func (matrixCheckCmd) Help() string {
 	return examples("cotalctl init shop", "cotalctl matrix check shop")
 }
 
-// Help is the example under the flags.
 func (matrixShowCmd) Help() string {
 	return examples("cotalctl matrix show --profile agent") + "\n\nA parameter that is a list of records goes into a file for -f, in the " +
 		"form that is shown, such as capabilities: [{endpoint: com.acme.deploy, commands: [{name: start, class: ephemeral, rails: [one], " +
 		"targets: [self]}]}]"
 }
 
-// compiles compiles every profile in every account of every topology for sample parameters: what only the compiler sees, such
-// as a subscribe that no deny can close, is wrong with the contract and not with its first user's parameters.
+// compiles compiles every profile, in every account and topology, with sample parameters. An error that only the compiler finds, such as a
+// subscribe that no deny can close, is thus reported for the contract and not for its first user.
 func compiles(c *contract.Contract) error {
 	var probs contract.Problems
 	for _, t := range c.Topologies {
@@ -102,17 +100,17 @@ func compiles(c *contract.Contract) error {
 	return probs.Err()
 }
 
-// withoutInbox names the profiles of the tool's own roles that cannot hear an answer.
+// withoutInbox returns the profiles that cotalctl itself uses and that cannot receive replies.
 func withoutInbox(c *contract.Contract) []string {
 	found := map[string]bool{}
 	for role, name := range c.Roles {
-		if role == contract.RoleConnect { // it sends no request
+		if role == contract.RoleConnect { // this role sends no request
 			continue
 		}
 		p := c.Profiles[name]
 		for _, sample := range compile.Samples(c, p, compile.SampleText(c.Grammars[compile.SpaceParam], 0), 0) {
 			for _, param := range p.Params {
-				if param.Default == contract.DefaultUserKey { // the tool leaves it at the key
+				if param.Default == contract.DefaultUserKey { // cotalctl leaves it at its default, the user key
 					delete(sample.Input.Values, param.Name)
 				}
 			}
@@ -126,7 +124,7 @@ func withoutInbox(c *contract.Contract) []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
-// lacksInbox reports whether a profile misses answers in one of its accounts. What does not compile is left to [compiles].
+// lacksInbox reports whether a profile cannot receive replies in one of its accounts. It ignores compile errors, which [compiles] reports.
 func lacksInbox(c *contract.Contract, t *contract.Topology, p *contract.Profile, in compile.Input) bool {
 	scope, err := compile.NewScope(c, t, p, in)
 	return err == nil && slices.ContainsFunc(compile.Accounts(c, t, p), func(account string) bool {
@@ -245,7 +243,7 @@ func (c *matrixShowCmd) Run(a *app) error {
 	return printParams(a.stdout, ct, ct.Profiles[c.Profile])
 }
 
-// markdown prints the reference page. It has a column per topology, so that none is chosen.
+// markdown prints the reference page, which covers all topologies.
 func (c *matrixShowCmd) markdown(a *app, ct *contract.Contract) error {
 	if c.Topology != "" {
 		return exit.Usage(errors.New("--topology goes with text and json, got -o markdown"), "the page shows every topology")

@@ -37,7 +37,6 @@ type mintCmd struct {
 	paramFlags
 }
 
-// Help is the example under the flags.
 func (mintCmd) Help() string {
 	return examples(policyStart[:3]...) + "\n\n" +
 		"Give each {placeholder} of the profile with --set. See cotalctl explain credentials.\n\n" +
@@ -94,8 +93,8 @@ func (c *mintCmd) request(params space.Params, fit space.FitRequest, gated bool)
 	return r, err
 }
 
-// checkTarget refuses what a credential must not be written to: a name that was meant as a format, anything that is not a
-// regular file, and a file that holds something other than a credential.
+// checkTarget checks that a credential may be written to path. It rejects a format's name, anything but a regular file, and a file with
+// other content.
 func checkTarget(path string) error {
 	switch path {
 	case "", "-", "text", "json":
@@ -116,7 +115,7 @@ func checkTarget(path string) error {
 		return err
 	}
 	defer f.Close()
-	head, err := io.ReadAll(io.LimitReader(f, int64(4*(1+len(credsHead))))) // a byte order mark and the line, in UTF-32 too
+	head, err := io.ReadAll(io.LimitReader(f, int64(4*(1+len(credsHead))))) // room for a byte order mark and the first line, even in UTF-32
 	if err != nil {
 		return err
 	}
@@ -130,12 +129,12 @@ func checkTarget(path string) error {
 // credsHead begins every .creds file.
 const credsHead = "-----BEGIN NATS USER JWT-----"
 
-// checkServer refuses flags of mint about a server where none is named.
+// checkServer rejects the server flags if there is no --server.
 func (c *mintCmd) checkServer(a *app) error {
 	if err := c.fitFlags.check(a); err != nil || c.Server != "" {
 		return err
 	}
-	if a.given["server"] { // such as an unset variable of a script, which must not skip the doctor
+	if a.given["server"] { // probably an unset shell variable, which must not skip the doctor
 		return exit.Usage(errors.New("--server, got nothing, want a URL"), "leave it out to mint without checking servers")
 	}
 	for _, flag := range []string{"servers", "cluster", "skip-doctor", "timeout", "tlsca", "tlscert", "tlskey"} {

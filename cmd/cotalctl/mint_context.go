@@ -21,7 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// contextMark starts the description of a context that mint wrote. No other file is replaced.
+// contextMark starts the description of a context that mint wrote. mint overwrites no other file.
 const contextMark = "cotalctl mint: "
 
 // contextPath is the file of the context: the named one, else web.json for web.creds.
@@ -68,7 +68,7 @@ func earlierContext(path string) (map[string]any, error) {
 	return nil, exit.Refused(fmt.Errorf("%s is not a context that mint wrote", show.Path(path)), "name another file with --context-out")
 }
 
-// contextFor returns the text of the context to write, or nil. An obstacle is an error only where the context was asked for.
+// contextFor returns the nats context to write, or nil. A failure is an error with --context-out, and otherwise a note.
 func (c *mintCmd) contextFor(a *app, m *space.Minted) ([]byte, error) {
 	if c.ContextOut != "" {
 		return c.contextText(m)
@@ -83,7 +83,7 @@ func (c *mintCmd) contextFor(a *app, m *space.Minted) ([]byte, error) {
 	return text, nil
 }
 
-// contextText keeps what the user added to an earlier context, and its URL where no server is known.
+// contextText builds the context. It keeps the user's additions to an earlier one, and its URL if no server is known.
 func (c *mintCmd) contextText(m *space.Minted) ([]byte, error) {
 	settings, err := earlierContext(c.contextPath())
 	if err != nil {

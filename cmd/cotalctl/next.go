@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/show"
 )
 
-// next prints the step that usually follows a command that has succeeded. It prints nothing beside JSON, which a program reads.
+// next prints the usual next step after a successful command. It prints nothing with JSON output.
 func (a *app) next(format string, args ...any) {
 	if a.values["output"] != "json" && !a.given["json"] {
 		printLines(a.stderr, "cotalctl: next: "+fmt.Sprintf(format, args...))

@@ -12,14 +12,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// output is a stream that remembers the first write that failed. Most results are printed by many small writes, whose errors the
-// printing code does not look at: a full disk would cut the result short, and the command would exit 0.
+// output is a writer that remembers its first error. Most printing code ignores write errors, so a full disk would otherwise truncate the
+// result with exit code 0.
 type output struct {
 	to  io.Writer
 	err error
 }
 
-// Write is that of io.Writer.
+// Write implements io.Writer.
 func (o *output) Write(p []byte) (int, error) {
 	n, err := o.to.Write(p)
 	if o.err == nil {
@@ -28,7 +28,7 @@ func (o *output) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// complete is the error of a command, or that its result was cut short.
+// complete returns the command's error, or an error saying that the output is truncated.
 func (o *output) complete(err error) error {
 	if o.err == nil || err != nil && !errors.Is(err, o.err) && !errors.Is(err, exit.ErrFindings) {
 		return err
@@ -55,7 +55,7 @@ func (a *app) screen() answer.Screen {
 	return s
 }
 
-// decide prints a decision. The exit code is the caller's.
+// decide prints a decision. The caller sets the exit code.
 func (a *app) decide(d answer.Decision, asJSON bool) error {
 	if asJSON {
 		return writeJSON(a.stdout, d.Document())
@@ -72,7 +72,7 @@ func writeJSON(w io.Writer, v any) error {
 	return enc.Encode(v)
 }
 
-// printLines prints lines that may hold names which a server sent.
+// printLines prints untrusted lines, with secrets redacted and control characters escaped.
 func printLines(w io.Writer, lines ...string) {
 	for _, line := range lines {
 		fmt.Fprintln(w, escaped(contract.Redact(line)))

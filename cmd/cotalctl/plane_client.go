@@ -33,7 +33,8 @@ func askPlane[In, Out any](a *app, f planeFlags, route api.Route[In, Out], in In
 	return route.Call(a.ctx, client, in)
 }
 
-// cotalctl up and cbqs serve keep a file fresh while they start. It stands beside the directory, which must be empty to become a space's.
+// While they start, cotalctl up and cbqs serve keep touching a marker file. It is next to the space directory, not in it, because a new
+// space directory must be empty.
 const (
 	startSuffix = ".starting"
 	startFresh  = 5 * time.Second
@@ -41,7 +42,7 @@ const (
 	startPoll   = 25 * time.Millisecond
 )
 
-// announceStart makes the operator's commands wait until started is called. Where it cannot write, they wait only briefly.
+// announceStart makes other commands wait until started is called. If the marker cannot be written, they wait only for startGrace.
 func announceStart(dir string) (started func()) {
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -59,7 +60,7 @@ func announceStart(dir string) (started func()) {
 	return sync.OnceFunc(func() { close(stop); <-stopped })
 }
 
-// await waits for a plane that is starting. If none comes, the call that follows says so.
+// await waits for a plane that is starting. If there is none, the caller's next request reports that.
 func (f planeFlags) await(a *app) {
 	awaitStart(a, f.Dir, func() bool {
 		client, err := f.client(a)

@@ -44,8 +44,8 @@ func (c *planeEnableCmd) Run(a *app) error {
 	return nil
 }
 
-// warnOfSystemCreds warns if a space that has a plane in from could not be served in dir. A directory has the system credentials of the
-// contract that it was made for, and those of a policy do not suffice.
+// warnOfSystemCreds warns if the space has a plane in the directory from, but dir lacks a plane's system credentials. A directory has those
+// of the contract that it was made for, and a policy's are not enough.
 func warnOfSystemCreds(a *app, name, from, dir string) {
 	if record, _ := space.Recorded(from, name); record.Plane && !evictord.HasCreds(dir) {
 		printLines(a.stderr, fmt.Sprintf("cotalctl: warning: %s lacks the system credentials of a plane; with the space there, run "+

@@ -98,7 +98,7 @@ func (c *planeEvictorCmd) serve(a *app, buffer *service.LogBuffer) error {
 	return host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Linger: c.outlastPlane, Away: probes.away}.WhileHere(a.ctx, serve)
 }
 
-// outlastPlane waits for the plane of a space that is away, whose last calls may evict.
+// outlastPlane waits until the space's plane has stopped, because its last calls may need the evictor.
 func (c *planeEvictorCmd) outlastPlane(ctx context.Context, space string) {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()

@@ -98,9 +98,10 @@ func (c *planeServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 	})
 }
 
-// serveAll has the machine's name in each lease. One such process serves a directory, so a row of that name is a dead process's.
+// serveAll serves every space that has a plane. Leases carry the machine's name: only one such process serves a directory, so an existing
+// lease of that name is stale.
 func (c *planeServeCmd) serveAll(a *app, config plane.Config, probes *probeListener) (err error) {
-	machine, _ := os.Hostname() // the lease is no fence, so any name is safe
+	machine, _ := os.Hostname() // leases are not used for fencing, so any name is safe
 	config.Space.Server = c.Server
 	parts := host.Parts{Plane: config, Holder: "all on " + machine, AuthTimeout: c.AuthTimeout.duration()}
 	if parts.Services, err = c.services(a); err != nil {
@@ -117,7 +118,7 @@ func (c *planeServeCmd) serveAll(a *app, config plane.Config, probes *probeListe
 	return all.Run(a.ctx, func(url string) { fmt.Fprintln(a.stdout, url) })
 }
 
-// servicesLead lets the services of a space that is away release their lease before the plane stops.
+// servicesLead gives the services of a departing space time to release their lease before the plane stops.
 const servicesLead = 1500 * time.Millisecond
 
 func (c *planeServeCmd) config(a *app, buffer *service.LogBuffer) (config plane.Config, err error) {

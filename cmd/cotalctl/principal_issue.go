@@ -18,14 +18,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// issueFlags say what a principal gets after an operation.
+// issueFlags select the credential and secret files to write after an operation.
 type issueFlags struct {
 	Out       string       `short:"o" help:"Write a credential, which has a row in the ledger." placeholder:"FILE"`
 	TTL       lifetimeFlag `help:"Lifetime of that credential, such as 12h or 30d. Default: the profile's." placeholder:"DURATION"`
 	SecretOut string       `help:"Write the secret that a managed agent exchanges for bearers." placeholder:"FILE"`
 }
 
-// operation checks the files first: a takeover must not end a credential whose replacement cannot be stored.
+// operation builds the request. It checks the output files first: a takeover must not end a credential whose replacement cannot be stored.
 func (f issueFlags) operation(who api.Who) (o api.Operation, err error) {
 	o = api.Operation{Who: who, Creds: f.Out != "", TTL: time.Duration(f.TTL), Secret: f.SecretOut != ""}
 	switch {

@@ -35,7 +35,6 @@ type probeCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (probeCmd) Help() string {
 	return examplesInSpace("cotalctl probe observer", "cotalctl probe observer --live") + "\n\n" +
 		"For a policy: cotalctl probe policy.yaml. Without --set, sample values fill the parameters. " +
@@ -57,7 +56,7 @@ func (c *probeCmd) Run(a *app) error {
 	}
 	report := probe.NewReport()
 	err := run(a, report)
-	if errors.Is(err, context.Canceled) { // the usual hint says that a second run continues the first
+	if errors.Is(err, context.Canceled) { // avoid the usual hint, which says that a second run resumes
 		err = exit.Failed(errors.New("interrupted"), "nothing was changed")
 	}
 	if err != nil && report.Operations == 0 {

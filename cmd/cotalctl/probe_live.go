@@ -91,7 +91,7 @@ func (c *probeCmd) mintAndAsk(a *app, run live.Run, minter *space.BriefMinter, u
 	return liveError(run.User(a.ctx, u, login.written, login.options...))
 }
 
-// whyNotLive names the kind of a user that cannot be minted or cannot log in, else "".
+// whyNotLive returns why --live cannot mint or connect this user, or "".
 func whyNotLive(c *contract.Contract, u *probe.User) string {
 	switch p := u.Profile; {
 	case p.Trust == contract.TrustSealed || p.Lifetime.Class == contract.LifetimeNone:
@@ -127,10 +127,10 @@ func (c *probeCmd) liveExisting(a *app, report *probe.Report) error {
 	return liveError(run.User(a.ctx, plan.Users[0], login.written, login.options...))
 }
 
-// probeLogin is a way to log in, with what it tells about its user.
+// probeLogin is a way to log in, and what it reveals about its user.
 type probeLogin struct {
 	options []nats.Option
-	key     string           // public; "" for a password
+	key     string           // the user's public key; "" for a password
 	written *jwt.Permissions // nil if only the server has them
 	servers []string
 }

@@ -28,7 +28,6 @@ type provisionSpaceCmd struct {
 	planFlags
 }
 
-// Help is the example under the flags.
 func (provisionSpaceCmd) Help() string {
 	return examples("cotalctl provision space main --plan") + "\n\nA second run changes nothing. A change that would weaken a protected " +
 		"setting is refused."

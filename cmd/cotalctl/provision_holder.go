@@ -23,7 +23,6 @@ type provisionPrincipalCmd struct {
 	fitFlags
 }
 
-// Help is the example under the flags.
 func (provisionPrincipalCmd) Help() string {
 	return examplesInSpace("cotalctl provision principal "+exampleAgent+" \\\n  --set role=reviewer --set 'allowSubscribe=team.>'") + "\n\n" +
 		"For durables of the read mediator, name them in the file of -f, such as readers: [{dec: {endpoint: com.acme.deploy}}]"
@@ -38,7 +37,6 @@ type provisionEndpointCmd struct {
 	fitFlags
 }
 
-// Help is the example under the flags.
 func (provisionEndpointCmd) Help() string {
 	return examplesInSpace(exampleServe, "cotalctl provision endpoint -f serve.yaml") + "\n\n" +
 		"See cotalctl explain files for a complete serve file. owner and actor, if given, name the endpoint's principal. It writes no service " +
@@ -49,7 +47,7 @@ func (c *provisionEndpointCmd) Run(a *app) error {
 	return c.provision(a, space.Endpoint, c.fitFlags)
 }
 
-// provision makes what one holder of a lifecycle owns, after the doctor was asked.
+// provision runs the doctor's checks, then creates what one holder of a lifecycle owns.
 func (c holderFlags) provision(a *app, lifecycle string, f fitFlags) error {
 	if err := f.check(a); err != nil {
 		return err
@@ -85,7 +83,7 @@ func (c holderFlags) holderRequest(a *app, fit *space.FitRequest) (space.Request
 	return req, err
 }
 
-// checkNotOfPlane refuses to change the durables and ACL row of a lifecycle that the plane owns. One from before the plane passes.
+// checkNotOfPlane refuses to change the durables and ACL row of a lifecycle that the plane owns. Lifecycles older than the plane pass.
 func (f planeFlags) checkNotOfPlane(a *app, values map[string]any) error {
 	list, err := askPlane(a, f, api.Show, api.Who{Name: fmt.Sprintf("%v.%v", values["owner"], values["actor"])})
 	if failure, ok := errors.AsType[*api.Error](err); ok && failure.Code == api.NotFound {

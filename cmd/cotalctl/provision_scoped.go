@@ -33,7 +33,6 @@ type provisionScopedCmd struct {
 	fitFlags
 }
 
-// Help is the example under the flags.
 func (provisionScopedCmd) Help() string {
 	return examplesInSpace("cotalctl provision scoped agent --set reads=mediated") + "\n\n" +
 		"The given parameters are the same for all users of the key. The others come from each user's tags. " +

@@ -25,7 +25,6 @@ type reportCmd struct {
 	siteFlags
 }
 
-// Help is the example under the flags.
 func (reportCmd) Help() string {
 	return examplesInSpace("cotalctl report alice.creds -o report.html") + "\n\nExit 1 if the report is partial. Findings do not change the " +
 		"exit code."

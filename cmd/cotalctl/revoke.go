@@ -12,7 +12,6 @@ type revokeCmd struct {
 	trustFlags
 }
 
-// Help is the example under the flags.
 func (revokeCmd) Help() string {
 	return examplesInSpace("cotalctl revoke alice.creds --plan") + "\n\n" +
 		"It ends all credentials that the user has been issued so far, up to and including a given file, and drops their connections. A " +
@@ -38,5 +37,5 @@ func (c *revokeCmd) Run(a *app) error {
 	if err := c.carryOut(a, change, err); err != nil || c.Plan {
 		return err
 	}
-	return s.Unproven() // a server that is missing is no reason to let the user in elsewhere
+	return s.Unproven() // revoke on the reachable servers first, then report missing ones
 }

@@ -14,7 +14,7 @@ type rotateCmd struct {
 	Operator   rotateOperatorCmd   `cmd:"" next:"broker config,broker run" help:"Replace the key that signs the accounts of the directory. Every server then needs a restart."`
 }
 
-// trustFlags are of the commands that change who is trusted: what they change must be in force on every server.
+// trustFlags are for commands that change keys or revocations, which must reach every server.
 type trustFlags struct {
 	Space   string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
 	Servers int    `help:"Number of servers that must accept the change. Default: the number that two sources agree on." placeholder:"N"`
@@ -24,7 +24,8 @@ type trustFlags struct {
 	planFlags
 }
 
-// open opens the space and makes sure of the servers that must take the change. restart: none can be told later of what changed offline.
+// open opens the space and checks the servers that must receive the change. restart means that an offline change reaches servers only when
+// they restart.
 func (f trustFlags) open(a *app, restart bool) (*space.Space, error) {
 	req, err := f.request()
 	if err != nil {
@@ -50,7 +51,6 @@ type rotateSigningKeyCmd struct {
 	trustFlags
 }
 
-// Help is the example under the flags.
 func (rotateSigningKeyCmd) Help() string {
 	return examplesInSpace("cotalctl rotate signing-key", "cotalctl mint agent "+exampleAgent+" -o alice.creds", "cotalctl rotate "+
 		"signing-key --remove-old") + "\n\n" +
@@ -82,7 +82,6 @@ func (c *rotateSigningKeyCmd) Run(a *app) error {
 
 type rotateSystemCmd struct{ trustFlags }
 
-// Help is the example under the flags.
 func (rotateSystemCmd) Help() string {
 	return examplesInSpace("cotalctl rotate system --plan") + "\n\n" +
 		"The system account keeps its identity and gets a new signing key. All system credentials are minted again, the key's seed is " +
@@ -115,7 +114,6 @@ type rotateOperatorCmd struct {
 	planFlags
 }
 
-// Help is the example under the flags.
 func (rotateOperatorCmd) Help() string {
 	return examples("cotalctl provision space main --dir D", "cotalctl rotate operator --dir D --plan") + "\n\n" +
 		"No broker may run on the directory. Accounts, streams and credentials stay as they are. A server trusts the old key until you restart " +

@@ -10,18 +10,18 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// peers finds whom a bare name means. One goroutine at a time may use it.
+// peers resolves bare peer names. It is not safe for concurrent use.
 type peers struct {
 	app   *app
 	flags clientFlags
 	conn  *cotal.Conn
 
-	roster []wire.Presence // kept for a heartbeat, so that a burst of messages reads it once
+	roster []wire.Presence // cached for one heartbeat interval
 	read   time.Time
 }
 
-// find returns the agent that was activated by the name, which may be away. If another owner's peer of that name is present, it
-// refuses: choosing that one would hand a namesake the messages of whoever is away.
+// find resolves a name to the agent that was activated under it, even if that agent is offline. It fails if another owner's peer of that
+// name is present, so that a namesake never gets the messages.
 func (p *peers) find(name string) (to cotal.Destination, err error) {
 	usual := wire.FullID(name)
 	if _, invalid := wire.ParsePrincipal(usual); invalid != nil || usual == name {
@@ -39,7 +39,7 @@ func (p *peers) find(name string) (to cotal.Destination, err error) {
 		return to, ep.Refuse(ep.Conflict, "several peers are called %s: write to one of @%s", name, strings.Join(ids, ", @"))
 	case len(ids) == 1 && ids[0] != usual:
 		return to, ep.Refuse(ep.Conflict, "the %s that is present has another owner: write to @%s, or to @%s", name, ids[0], usual)
-	case err != nil: // sending needs no service
+	case err != nil: // sending works without the roster
 		fmt.Fprintf(p.app.stderr, "cotalctl: the roster cannot be read, so @%s is %s\n", name, usual)
 	case len(ids) == 0:
 		fmt.Fprintf(p.app.stderr, "cotalctl: no %s is present, so the message waits for %s, if that exists\n", name, usual)
@@ -47,7 +47,7 @@ func (p *peers) find(name string) (to cotal.Destination, err error) {
 	return cotal.Peer(usual), nil
 }
 
-// named goes by the actor in the id, which the broker has authenticated. The name on a card is only a claim.
+// named returns the ids of the present peers with this actor name. It matches the authenticated id, not the self-reported name on the card.
 func (p *peers) named(name string) (ids []string) {
 	for _, peer := range p.roster {
 		if strings.HasSuffix(peer.Card.ID, "."+name) {

@@ -39,7 +39,7 @@ func (c *serveCmd) Run(a *app) error {
 	if len(c.Program) == 0 || c.Max < 1 {
 		return exit.Usage(errors.New("want a program after --, and --max of at least 1"), "cotalctl serve --help")
 	}
-	// Ignoring the signal would pass that on to the program, whose pipelines need it.
+	// Catch SIGPIPE instead of ignoring it: the program would inherit an ignored signal, and its pipelines need it.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	log := service.NewLogBuffer(a.stderr)
 	defer log.Close(quietWait)
@@ -63,7 +63,7 @@ func (c *serveCmd) Run(a *app) error {
 	return clientError(c.serve(a, s, runner.Serve(s)))
 }
 
-// programLog gives the program the real standard error where there is one: it then needs no copy, and sees a terminal.
+// programLog returns the real standard error if it is a file, so that the program writes to it directly and can detect a terminal.
 func programLog(a *app, log io.Writer) io.Writer {
 	if f := fileOf(a.stderr); f != nil {
 		return f
@@ -85,7 +85,7 @@ func (c *serveCmd) serve(a *app, s *cotal.Service, commands []string) error {
 				return
 			}
 			_ = writeJSON(a.stdout, map[string]any{"schema": "cotalctl/serve/v1", "endpoint": s.Endpoint, "instanceId": s.Self.Instance,
-				"epoch": s.Self.Epoch, "commands": commands}) // the stream remembers a failed write
+				"epoch": s.Self.Epoch, "commands": commands}) // output.complete reports a failed write
 		}
 	})
 	return s.Run(a.ctx)

@@ -22,7 +22,7 @@ type servicesCmd struct {
 	Secret servicesSecretCmd `cmd:"" next:"services serve" help:"Write the secret with which a copy on another machine reaches the plane."`
 }
 
-// dutyFlags say what the services do, for services serve and for up.
+// dutyFlags configure the services, for services serve and up.
 type dutyFlags struct {
 	Programs string `help:"File of the programs that the manager may run. Default: none." placeholder:"FILE"`
 }

@@ -13,7 +13,6 @@ type signCmd struct {
 	Yes      bool   `short:"y" help:"Sign without asking."`
 }
 
-// Help is the example under the flags.
 func (signCmd) Help() string {
 	return examples("cotalctl sign change.json --key operator.nk") + "\n\n" +
 		"Shows what the file changes in the signed account, asks, and signs. It needs no store and no server. See cotalctl explain apply-nsc."

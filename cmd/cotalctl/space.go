@@ -1,6 +1,5 @@
 package main
 
-// spaceCmd groups what is done to a whole space.
 type spaceCmd struct {
 	Key     spaceKeyCmd     `cmd:"" next:"space backup" help:"Write a private key for backups, and print its public key for --recipient."`
 	Backup  spaceBackupCmd  `cmd:"" next:"space restore" help:"Write the accounts, keys, streams and durables of a space to a folder or S3, encrypted."`

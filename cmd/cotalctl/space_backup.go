@@ -20,7 +20,6 @@ type spaceKeyCmd struct {
 	File string `arg:"" help:"New file for the private key."`
 }
 
-// Help is the example under the flags.
 func (spaceKeyCmd) Help() string {
 	return examples("cotalctl space key on-call.key > on-call.pub") + "\n\n" +
 		"It is an age key. Keep the file away from the broker: only a restore needs it. Exit code 3 if the file exists."
@@ -35,7 +34,7 @@ func (c *spaceKeyCmd) Run(a *app) error {
 	return err
 }
 
-// backupFlags are what backup and restore share. They have no --offline: the streams are on the servers.
+// backupFlags are shared by backup and restore. There is no --offline, because the streams are on the servers.
 type backupFlags struct {
 	Name string `arg:"" optional:"" help:"Space. Default: the only one."`
 	All  bool   `help:"Every space. One that fails does not stop the others."`
@@ -51,7 +50,7 @@ func (f backupFlags) request(name string) (space.Request, error) {
 	return req, err
 }
 
-// choose returns the named space, or those that a place has.
+// choose returns the named space, else the spaces from list. place names their location in errors.
 func (f backupFlags) choose(place string, list func() ([]string, error)) ([]string, error) {
 	switch {
 	case f.Name != "" && f.All:
@@ -75,16 +74,16 @@ func (f backupFlags) choose(place string, list func() ([]string, error)) ([]stri
 type spacesDocument struct {
 	Schema  string   `json:"schema"`
 	Backups any      `json:"backups"`
-	Failed  []string `json:"failed"` // spaces
+	Failed  []string `json:"failed"` // names of spaces
 }
 
-// spaceFailures are the spaces that failed while the others went on.
+// spaceFailures collects the spaces that failed in a run over several.
 type spaceFailures struct {
 	Failed []string
 	code   int
 }
 
-// add reports the error of a space, if any. It returns only an interruption.
+// add prints and records the error of a space, if any. It returns an error only after an interruption.
 func (f *spaceFailures) add(a *app, name string, err error) error {
 	if err == nil {
 		return nil
@@ -115,7 +114,6 @@ type spaceBackupCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (spaceBackupCmd) Help() string {
 	return examplesInSpace("cotalctl space key daily.key > daily.pub", "cotalctl space backup --all --to daily --recipient daily.pub --keep "+
 		"7") + "\n\n" +
@@ -141,7 +139,7 @@ func (c *spaceBackupCmd) Run(a *app) error {
 		return err
 	}
 	store, err := backup.Open(c.To)
-	if err == nil { // a store that is away is reported once, and before a server is asked
+	if err == nil { // report an unreachable store once, before any server is contacted
 		_, err = backup.List(a.ctx, store, names[0])
 	}
 	if err != nil {
@@ -158,7 +156,7 @@ func (c *spaceBackupCmd) Run(a *app) error {
 		}
 	}
 	if c.json() {
-		_ = writeJSON(a.stdout, spacesDocument{"cotalctl/space-backup/v1", all, failures.Failed}) // stdout remembers a write that failed
+		_ = writeJSON(a.stdout, spacesDocument{"cotalctl/space-backup/v1", all, failures.Failed}) // output.complete reports a failed write
 	}
 	if err := failures.err(len(names), "failed"); err != nil {
 		return err
@@ -167,7 +165,7 @@ func (c *spaceBackupCmd) Run(a *app) error {
 	return nil
 }
 
-// spacesHere lists the spaces of the directory. --all leaves out those that are away.
+// spacesHere lists the spaces of the directory. With --all it skips those marked as away, such as after a move.
 func (c *spaceBackupCmd) spacesHere(a *app) (names []string, err error) {
 	d, err := trust.OpenRecords(c.Dir)
 	if err != nil {

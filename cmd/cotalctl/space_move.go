@@ -49,7 +49,7 @@ func (c *spaceMoveCmd) run(a *app, env *space.Env) error {
 	if err != nil {
 		return err
 	}
-	env.Applied = nil // the steps are the progress
+	env.Applied = nil // the move prints its own steps
 	m, err := move.Open(env, req)
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (c *spaceMoveCmd) run(a *app, env *space.Env) error {
 	return nil
 }
 
-// holdsSpaceDir reports whether a path is the folder around a space directory, and is none itself.
+// holdsSpaceDir reports whether path contains a .cotal directory and is not a space directory itself.
 func holdsSpaceDir(path string) bool {
 	inner, _ := space.OpenIfMade(filepath.Join(path, ".cotal"))
 	outer, _ := space.OpenIfMade(path)

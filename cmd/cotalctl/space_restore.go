@@ -31,7 +31,6 @@ type spaceRestoreCmd struct {
 	fitFlags
 }
 
-// Help is the example under the flags.
 func (spaceRestoreCmd) Help() string {
 	return examplesInSpace("cotalctl space key backup.key > backup.pub", "cotalctl space backup main --to backups --recipient backup.pub",
 		"cotalctl space restore main --from backups --dir restored --plan",
@@ -40,12 +39,12 @@ func (spaceRestoreCmd) Help() string {
 		"Exit code 3 for a backup that is damaged or another operator's. See cotalctl explain backup."
 }
 
-// restoration is a backup that was found whole, and what became of it.
+// restoration is a verified backup and the result of restoring it.
 type restoration struct {
 	backup.Manifest
 	Age      int64              `json:"age_seconds"`
 	Others   []string           `json:"other_backups"`
-	Actions  []provision.Action `json:"actions"` // none without an identity
+	Actions  []provision.Action `json:"actions"` // empty without --identity
 	Restored bool               `json:"restored"`
 
 	reader *backup.Reader
@@ -108,12 +107,12 @@ func (c *spaceRestoreCmd) Run(a *app) (err error) {
 		}
 	}
 	if c.json() {
-		_ = writeJSON(a.stdout, spacesDocument{"cotalctl/space-restore/v1", found, failures.Failed}) // stdout remembers a write that failed
+		_ = writeJSON(a.stdout, spacesDocument{"cotalctl/space-restore/v1", found, failures.Failed}) // output.complete reports a failed write
 	}
 	return failures.err(len(names), "cannot be restored")
 }
 
-// find returns a backup that is whole, of a wanted operator, and opened by the identities if there are any.
+// find returns a backup after checking its integrity and its operator. It unlocks the backup if there are identities.
 func (c *spaceRestoreCmd) find(a *app, store backup.Store, name string, identities []age.Identity) (*restoration, error) {
 	r, err := backup.Find(a.ctx, store, name, c.ID)
 	if err != nil {
@@ -138,7 +137,7 @@ func (c *spaceRestoreCmd) find(a *app, store backup.Store, name string, identiti
 	return &restoration{m, int64(a.now().Sub(m.Began).Seconds()), others, []provision.Action{}, false, r}, err
 }
 
-// confirm shows what would come back, and asks unless only the plan is wanted.
+// confirm lists the backups and, without --plan or --yes, asks before restoring.
 func (c *spaceRestoreCmd) confirm(a *app, found []*restoration) error {
 	if len(found) == 0 {
 		return nil
@@ -203,7 +202,7 @@ func backupAge(d time.Duration) string {
 	return d.String()
 }
 
-// restore plans against the target, and applies that unless only the plan is wanted. Without an identity there is nothing to plan with.
+// restore plans the restore and, without --plan, applies it. Without --identity it does nothing, because the backup cannot be read.
 func (c *spaceRestoreCmd) restore(a *app, r *restoration) error {
 	if c.Identity == "" {
 		return nil
@@ -213,7 +212,7 @@ func (c *spaceRestoreCmd) restore(a *app, r *restoration) error {
 		return err
 	}
 	change, release, err := space.Import(a.env(), space.ImportRequest{Request: req}, r.reader)
-	if c.All && errors.Is(err, space.ErrRestored) { // an earlier run came so far
+	if c.All && errors.Is(err, space.ErrRestored) { // an earlier run restored this space
 		if r.Restored = true; !c.json() {
 			printLines(a.stdout, fmt.Sprintf("space %s %s, and stays as it is", r.Space, space.ErrRestored))
 		}

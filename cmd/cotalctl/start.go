@@ -21,8 +21,8 @@ import (
 
 const (
 	localSpaceDir = ".cotal"
-	maxOpened     = 200 // files that start reads to learn their kind, so that it is quick in any folder
-	maxNamed      = 3   // files in one line of its output
+	maxOpened     = 200 // most files that start opens, so that it is quick in any folder
+	maxNamed      = 3   // most files named on one line
 )
 
 // folder is what the working directory holds. Subfolders are not searched.
@@ -98,7 +98,7 @@ func (f *folder) classify(names []string) {
 		case slices.Contains(unreadable, name):
 		case slices.ContainsFunc(found.Servers, func(s *inventory.Server) bool { return s.At.File == name }):
 			f.configs = append(f.configs, name)
-		case found.Files[name] && filepath.Ext(name) != ".conf": // a .conf that is no server of its own is included by one
+		case found.Files[name] && filepath.Ext(name) != ".conf": // a .conf without a server is an include file
 			f.creds = append(f.creds, name)
 		}
 	}

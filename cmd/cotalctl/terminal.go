@@ -6,13 +6,13 @@ import (
 	"strconv"
 )
 
-// What a terminal has that does not say its size.
+// The size of a terminal that reports none.
 const (
 	usualColumns = 80
 	usualRows    = 24
 )
 
-// terminalSize is the width and height of a terminal: what it says, else what the environment says, else what is usual.
+// terminalSize returns the size that the terminal reports, else COLUMNS and LINES, else the usual size.
 func terminalSize(w io.Writer, env func(string) string) (columns, rows int) {
 	if f := fileOf(w); f != nil {
 		columns, rows = windowSize(f)
@@ -30,7 +30,7 @@ func firstAbove(n int, text string, usual int) int {
 	return usual
 }
 
-// steers reports whether a stream is a terminal that moves its cursor when it is told to.
+// steers reports whether w is a terminal with cursor control.
 func steers(w io.Writer, env func(string) string) bool { return isTerminal(w) && obeys(env) }
 
 func obeys(env func(string) string) bool { return env("TERM") != "" && env("TERM") != "dumb" }
@@ -44,10 +44,10 @@ func isTerminal(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// colors reports whether a stream is a terminal that shows colours and whose user wants them.
+// colors reports whether to write colours to w.
 func colors(w io.Writer, env func(string) string) bool { return isTerminal(w) && wantsColors(env) }
 
-// wantsColors goes by https://no-color.org and by what a terminal says of itself.
+// wantsColors checks NO_COLOR (https://no-color.org) and TERM.
 func wantsColors(env func(string) string) bool {
 	return env("NO_COLOR") == "" && obeys(env)
 }

@@ -4,5 +4,5 @@ package main
 
 import "os"
 
-// windowSize is not known here: the environment may say it.
+// windowSize returns zero: the size is unknown on this platform.
 func windowSize(*os.File) (columns, rows int) { return 0, 0 }

@@ -33,7 +33,7 @@ func (c *upCmd) Help() string {
 		examples("cotalctl up &", "cotalctl endpoint add com.acme.dice roll -o dice.creds")
 }
 
-// upWait bounds each wait of the parts for one another. They share a machine, which may be busy.
+// upWait limits each wait of one component for another. It is long because they share a machine, which may be busy.
 const upWait = 30 * time.Second
 
 func (c *upCmd) Validate() error {
@@ -49,11 +49,11 @@ func (c *upCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 	if _, _, err := listenAddress("broker", c.Broker, 4222); err != nil {
 		return err
 	}
-	parts, err := c.parts(a, buffer) // before anything is made
+	parts, err := c.parts(a, buffer) // validate before anything is created
 	if err != nil {
 		return err
 	}
-	life, end := context.WithCancelCause(a.ctx) // ends with a signal, or with a store that breaks
+	life, end := context.WithCancelCause(a.ctx) // cancelled by a signal or by a storage failure
 	defer end(nil)
 	started := announceStart(c.Dir)
 	defer started()
@@ -80,7 +80,8 @@ func (c *upCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 	return err
 }
 
-// parts have a fixed name in the lease. Only one broker runs on a directory, so a row of that name is a dead process's.
+// parts configures the plane and services. Leases carry the fixed name "up": only one broker runs on a directory, so an existing lease of
+// that name is stale.
 func (c *upCmd) parts(a *app, buffer *service.LogBuffer) (parts host.Parts, err error) {
 	usual := "127.0.0.1:4280"
 	if strings.HasSuffix(c.Broker, ":-1") {
@@ -122,7 +123,7 @@ func (c *upCmd) serveAll(life context.Context, a *app, parts host.Parts, started
 	})
 }
 
-// provision leaves a space that has a plane as it is. Any other may be the rest of an interrupted run.
+// provision creates the space, or completes it after an interrupted run. A space that has a plane is left unchanged.
 func (c *upCmd) provision(a *app) error {
 	names, err := space.SpacesIn(c.Dir)
 	if err != nil || c.All && len(names) > 0 {
@@ -165,8 +166,8 @@ func provisionQuietly(a *app, request space.Request) error {
 	return change.Apply()
 }
 
-// hostBroker runs and announces the broker of a directory in this process. A store that breaks ends life: else the process would
-// look well, and every write would time out.
+// hostBroker runs and announces the directory's broker in this process. A storage failure cancels life; otherwise the process would look
+// healthy while every write timed out.
 func hostBroker(life context.Context, end context.CancelCauseFunc, a *app, flags brokerFlags) (*embedded.Server, error) {
 	d, hosted, options, err := flags.open(a, true)
 	if err != nil {

@@ -19,7 +19,6 @@ type usersCmd struct {
 	siteFlags
 }
 
-// Help is the example under the flags.
 func (usersCmd) Help() string {
 	return examplesInSpace("cotalctl users alice.creds") + "\n\nExit 1 if the list is partial. Findings do not change the exit code."
 }
@@ -70,7 +69,7 @@ func (c *usersCmd) list(a *app) (*who.Users, error) {
 	return who.List(s, findings), nil
 }
 
-// findingsOf audits what a site was read from. What cannot be judged makes the site partial.
+// findingsOf audits the site's input. If the audit is incomplete, it marks the site as partial.
 func findingsOf(s *site.Site, cfg audit.Config, paths []string) (_ []audit.Finding, err error) {
 	var report *audit.Report
 	if cfg.NoDeputies = true; len(paths) > 0 {
@@ -87,7 +86,7 @@ func findingsOf(s *site.Site, cfg audit.Config, paths []string) (_ []audit.Findi
 	return report.Findings, nil
 }
 
-// readOnce keeps what a pipe gave, for a second reader.
+// readOnce caches the results of read, because a pipe can be read only once.
 func readOnce(read func(string, int64) ([]byte, error)) func(string, int64) ([]byte, error) {
 	kept := map[string][]byte{}
 	return func(path string, most int64) (data []byte, err error) {

@@ -19,14 +19,14 @@ type versionCmd struct {
 type versionDocument struct {
 	Schema    string            `json:"schema"`
 	Version   string            `json:"version"`
-	Commit    string            `json:"commit,omitempty"`   // absent where the build does not know it
-	Modified  bool              `json:"modified,omitempty"` // the tree held more than the commit
+	Commit    string            `json:"commit,omitempty"`   // omitted if the build did not record it
+	Modified  bool              `json:"modified,omitempty"` // the working tree had uncommitted changes
 	Go        string            `json:"go"`
 	Contracts []string          `json:"contracts"`
 	Libraries map[string]string `json:"libraries"`
 }
 
-// versionFlag prints the tool's version and ends, before any command is asked for.
+// versionFlag prints the version and exits, without needing a command.
 type versionFlag bool
 
 // BeforeReset prints the version.
@@ -44,8 +44,7 @@ func toolVersion() string {
 	return "unknown"
 }
 
-// commitOf is the commit that a build was made of, and whether the tree held more: from the repository that it was built in, else from
-// the version of the module, where that is no release.
+// commitOf returns a build's commit, and whether the working tree was modified. It uses the VCS stamp, else the module's pseudo-version.
 func commitOf(info *debug.BuildInfo) (commit string, modified bool) {
 	for _, s := range info.Settings {
 		switch s.Key {
@@ -61,10 +60,9 @@ func commitOf(info *debug.BuildInfo) (commit string, modified bool) {
 	return commit, modified
 }
 
-// libraries are those whose version decides what a credential or a broker is.
+// libraries are the dependencies whose versions affect credentials or the embedded broker.
 var libraries = []string{"github.com/nats-io/nats-server/v2", "github.com/nats-io/nats.go", "github.com/nats-io/jwt/v2", "github.com/nats-io/nkeys"}
 
-// Help is the example under the flags.
 func (versionCmd) Help() string { return examples("cotalctl version -o json") }
 
 func (c *versionCmd) Run(a *app) error {

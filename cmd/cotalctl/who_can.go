@@ -19,7 +19,6 @@ type whoCanCmd struct {
 	outputFlag
 }
 
-// Help is the example under the flags.
 func (whoCanCmd) Help() string {
 	return examplesInSpace("cotalctl who-can publish 'cotal.main.>' alice.creds") + "\n\nExit 1 if the answer is partial."
 }
@@ -46,7 +45,7 @@ func (c *whoCanCmd) Run(a *app) error {
 	return partialAnswer(holders.Partial)
 }
 
-// partialAnswer is the error after an answer that lacks some of its input, or nil.
+// partialAnswer returns an error if some input could not be read, else nil.
 func partialAnswer(missing []string) error {
 	if len(missing) == 0 {
 		return nil
