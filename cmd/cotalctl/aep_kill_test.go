@@ -29,7 +29,7 @@ func TestLongAEPKilled(t *testing.T) {
 	}
 }
 
-// TestLongAEPFrozen stops the server for less and for more time than it takes a client to give it up.
+// TestLongAEPFrozen freezes the server for periods shorter and longer than a client's ping timeout.
 func TestLongAEPFrozen(t *testing.T) {
 	underAEPLoad(t, 1, func(k *aepKills) {
 		for _, seconds := range []time.Duration{3, 8, 14, 25} {
@@ -59,7 +59,7 @@ func killAEP(t *testing.T, servers, rounds int) {
 	})
 }
 
-// underAEPLoad runs harm while emitters repeat each batch until it gets a 202, and one subscriber resumes by positions.
+// underAEPLoad runs harm under load: emitters retry each batch until it gets a 202, and one subscriber resumes from its last positions.
 func underAEPLoad(t *testing.T, servers int, harm func(*aepKills)) {
 	if testing.Short() {
 		t.Skip("kills processes")
@@ -127,7 +127,7 @@ func (k *aepKills) await(what string, done func(s *killedSession, session int) b
 	}
 }
 
-// awaitProgress also waits for both instances, which must come back by themselves.
+// awaitProgress waits until both instances are ready again and every session has new deliveries.
 func (k *aepKills) awaitProgress() {
 	for i := range k.ports {
 		k.await(fmt.Sprint("instance ", i), func(*killedSession, int) bool { return k.call(k.t.Context(), i, "/readyz", nil, nil) == http.StatusOK })
@@ -139,7 +139,7 @@ func (k *aepKills) awaitProgress() {
 	k.await("new deliveries", func(s *killedSession, session int) bool { return s.delivered.Load() > before[session]+100 })
 }
 
-// call returns the status, or 0 if the connection failed. It gives each event of a stream to take.
+// call sends a request and returns the status, or 0 if the connection failed. It passes each streamed event to take.
 func (k *aepKills) call(ctx context.Context, instance int, path string, body []byte, take func(session int, seq int64)) int {
 	method := map[bool]string{true: "GET", false: "POST"}[body == nil]
 	request, _ := http.NewRequestWithContext(ctx, method, fmt.Sprint("http://127.0.0.1:", k.ports[instance], path), bytes.NewReader(body))

@@ -23,7 +23,7 @@ func TestNscRestoredBackup(t *testing.T) {
 	for _, folder := range []string{"cotalctl", "."} {
 		s, backup := newNscSite(t), t.TempDir()
 		s.apply(0, nscWithoutBob, "--yes")
-		own, c := s.User(t, jwt.Permissions{}), s.user("web.alice") // as nsc add user -K makes it
+		own, c := s.User(t, jwt.Permissions{}), s.user("web.alice") // edited below to look like a user from nsc add user -K
 		other, err := jwt.DecodeUserClaims(own.JWT)
 		s.check(err)
 		c.Subject = other.Subject

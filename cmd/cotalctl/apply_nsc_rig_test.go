@@ -36,7 +36,7 @@ func newNscSite(t *testing.T) nscSite {
 func nscSiteOf(t *testing.T, server *natstest.Server) nscSite {
 	p := newPolicyDir(t)
 	s := nscSite{p, server, server.WriteNscStore(t, p.dir)}
-	s.push(s.read(s.file("APP.jwt"))) // a server takes seconds to give up on an account that it does not know
+	s.push(s.read(s.file("APP.jwt"))) // a server takes seconds to reject an unknown account
 	return s
 }
 
@@ -64,7 +64,7 @@ func (s nscSite) save(name, text string) string {
 	return path
 }
 
-// handedOut is a copy of a user's present credential.
+// handedOut returns a copy of a user's current credential file.
 func (s nscSite) handedOut(user string) string { return s.save(user+".creds", s.read(s.credsOf(user))) }
 
 func (s nscSite) args(policy, flags string) []string {
@@ -72,7 +72,7 @@ func (s nscSite) args(policy, flags string) []string {
 		"--nsc-keys", s.target().Keys, "--out", s.out(), "--timeout", patience.String()}, strings.Fields(flags)...)
 }
 
-// apply compares the exit code, and both outputs with regular expressions.
+// apply applies a policy, checks the exit code, and matches both outputs against the regular expressions.
 func (s nscSite) apply(code int, policy, flags string, want ...string) {
 	s.Helper()
 	out, errs := command(s.T, code, s.args(policy, flags)...)
@@ -99,7 +99,7 @@ func (s nscSite) seedFile(public string) string {
 	return filepath.Join(s.target().Keys, "keys", public[:1], public[1:3], public+".nk")
 }
 
-// edited is the stored account after somebody else's edit.
+// edited returns the stored account's JWT, changed by edit and signed by the operator.
 func (s nscSite) edited(edit func(*jwt.AccountClaims)) string {
 	c := s.claims()
 	edit(c)

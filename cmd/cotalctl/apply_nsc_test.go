@@ -123,7 +123,7 @@ func TestNscEditedUser(t *testing.T) {
 	s.publishes(s.login("web.bob"), "a.bob", "a.alice")
 }
 
-// applyAt applies a policy to the store alone, with a shifted clock. What lies in the past is then pushed.
+// applyAt applies a policy offline with a shifted clock. For a shift into the past it also pushes the account.
 func (s nscSite) applyAt(shift time.Duration, policy string) {
 	req := s.request(policy)
 	req.Offline, req.Now = true, func() time.Time { return time.Now().Add(shift) }
@@ -186,7 +186,7 @@ func TestNscReadsAgainBeforeWriting(t *testing.T) {
 	}
 }
 
-// wantCounts checks that nothing is there twice, and nothing is left over.
+// wantCounts checks the numbers of signing keys, users, credential files and seeds.
 func (s nscSite) wantCounts(keys, users int) {
 	s.Helper()
 	count := func(pattern string) int {
@@ -252,7 +252,7 @@ func TestNscNamesTheServerThatLacksIt(t *testing.T) {
 	s.apply(3, nscWeb, "--yes --timeout 2s", "not in force on "+last.Name()+":", "resolver: MEMORY")
 	s.publishes(s.login("web.bob"), "a.bob", "a.alice")
 	bob := natstest.Creds{JWT: s.read(s.file("users/web.bob.jwt")), Seed: s.read(s.seedFile(s.user("web.bob").Subject))}
-	refusal := func() string { return strings.Join(last.Login(t, bob), "") } // a client library would move on to another server
+	refusal := func() string { return strings.Join(last.Login(t, bob), "") } // a raw login: a client library would fail over to another server
 	if got := refusal(); !strings.Contains(got, "Authorization Violation") {
 		t.Errorf("login at %s: got %q, want a refusal", last.Name(), got)
 	}

@@ -38,7 +38,7 @@ func (p policyDir) check(err error) {
 	}
 }
 
-// apply applies a policy, and compares the exit code and the output with regular expressions.
+// apply applies a policy, checks the exit code, and matches the output against the regular expressions.
 func (p policyDir) apply(code int, policy, flags string, want ...string) {
 	p.Helper()
 	file := p.dir + ".yaml"
@@ -102,7 +102,7 @@ func TestApplyReachesConnectedUsers(t *testing.T) {
 	})
 }
 
-// fullProfile cannot be a template, because it has a queue entry beside a placeholder.
+// fullProfile returns a profile that cannot be a scoped key's template, because it has both a queue entry and a placeholder.
 func fullProfile(publish string) string {
 	return `full: {publish: ` + publish + `, subscribe: "in.{user}", rows: [{serve: {subject: jobs, queue: q}}]}`
 }
@@ -189,7 +189,7 @@ func TestApplySetsBackWhatOthersChanged(t *testing.T) {
 	})
 }
 
-// request is for the policy shop, as the command would make it.
+// request builds the request for the policy shop, as apply does.
 func (p policyDir) request(policy string) target.Request {
 	text := []byte("policy: shop\n" + policy)
 	c, err := matrix.ParsePolicy("policy.yaml", text)
@@ -202,7 +202,7 @@ func (p policyDir) stopAt(steps int, policy string) bool {
 	return p.stopIn(space.Target{Dir: p.dir}, p.request(policy), steps)
 }
 
-// stopIn applies a policy and stops after so many writes, as a kill would. It reports whether there were that many.
+// stopIn applies a policy but aborts after the given number of writes, as a kill would. It reports whether it aborted.
 func (p policyDir) stopIn(into target.Target, req target.Request, steps int) bool {
 	stop := errors.New("stopped")
 	req.Wrote = func(string) error {

@@ -47,7 +47,7 @@ func TestApplyKeepsListedUsers(t *testing.T) {
 		p.publishes(connectWith(t, url, p.handOut("web.alice.creds")), "chat.a.alice", "chat.b.alice")
 		p.publishes(untouched, "chat.b.Carol", "chat.b.carol")
 
-		// A renewed credential and the one before it both work, and end together.
+		// The old and the renewed credential both work, and --renew revokes both.
 		p.check(os.RemoveAll(p.out()))
 		p.apply(0, next, "--yes", `^\+ web.Carol, web.alice +renewed`)
 		renewed := p.handOut("web.Carol.creds")
@@ -100,7 +100,7 @@ func TestApplyRenewsInTheLastThird(t *testing.T) {
 		day, revocations int
 		renewed          []string
 	}{{19, 1, nil}, {21, 1, []string{"web.alice"}}, {22, 1, nil}, {60, 0, []string{"web.alice"}}, {90, 0, []string{"web.alice"}}} {
-		req := p.request(fmt.Sprintf(policy, tt.day)) // a revocation leaves only with another change of the account
+		req := p.request(fmt.Sprintf(policy, tt.day)) // vary the policy: expired revocations are pruned only when the account changes
 		req.Now = func() time.Time { return time.Now().AddDate(0, 0, tt.day) }
 		r, err := space.Target{Dir: p.dir}.Plan(req)
 		p.check(err)

@@ -22,7 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// fleet is a batch of so many spaces with so many agents each, in a folder.
+// fleet is a batch that creates spaces with agents in a folder.
 type fleet struct {
 	folder         string
 	spaces, agents int
@@ -55,7 +55,7 @@ func writeLines(t *testing.T, text string) string {
 	return file
 }
 
-// run does the batch in a process, which it kills after so many results unless that is 0.
+// run runs the batch as a process and counts the results by status. If killAfter > 0, it kills the process after that many.
 func (f fleet) run(t *testing.T, file string, killAfter int) (counts map[string]int) {
 	cmd := exec.CommandContext(t.Context(), "cotalctl", "batch", file, "--dir", f.dir(), "--timeout", "1m")
 	var errs strings.Builder
@@ -86,7 +86,7 @@ func cpuOf(cmd *exec.Cmd) float64 {
 	return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
 }
 
-// wantEachOnce asks the server, the directory and the folders, and connects as one agent of each space.
+// wantEachOnce checks that each agent exists exactly once on the server, in the records and as a file. It connects as one agent per space.
 func (f fleet) wantEachOnce(t *testing.T, d *trust.Dir, url string) {
 	for s := range f.spaces {
 		name := fmt.Sprint("s", s)
@@ -122,7 +122,7 @@ func (f fleet) wantEachOnce(t *testing.T, d *trust.Dir, url string) {
 	}
 }
 
-// fill runs the batch on a broker that has one space without agents, after a run that is killed unless killAfter is 0.
+// fill runs the batch on a broker with one empty space. If killAfter > 0, a killed run comes first.
 func (f fleet) fill(t *testing.T, killAfter int, then func(file string, d *trust.Dir, url string)) {
 	file := f.write(t)
 	command(t, 0, "provision", "space", "s0", "--dir", f.dir())
@@ -169,7 +169,7 @@ func TestBatchKilled(t *testing.T) {
 	}
 	f := fleet{t.TempDir(), 2, 12}
 	f.fill(t, 2, func(file string, d *trust.Dir, url string) {
-		// A kill after the record leaves the key in the temporary file, alone or with its credential.
+		// Simulate a kill after the credential was recorded: the temporary file has the key, with or without the JWT.
 		for agent, keep := range []func(string) string{
 			func(text string) string { return text },
 			func(text string) string { return text[strings.Index(text, "*****"):] },
@@ -188,7 +188,7 @@ func TestBatchKilled(t *testing.T) {
 	})
 }
 
-// A stream is answered while it is open, and leaves the directory and its stores to others while it waits.
+// A batch on standard input answers each line at once, and releases the directory and its stores while it waits.
 func TestBatchStreamIdles(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts a broker")
@@ -244,7 +244,7 @@ func TestBatchRevokesWithOnePush(t *testing.T) {
 	file := revocations(200)
 	command(t, 0, "batch", file, "--dir", dir)
 	first := held()
-	if late := first.Claims.IssuedAt - time.Now().Unix(); len(first.Claims.Revocations) != 200 || late > 5 { // each push is a second newer
+	if late := first.Claims.IssuedAt - time.Now().Unix(); len(first.Claims.Revocations) != 200 || late > 5 { // each push advances iat by a second
 		t.Errorf("got %d revocations in a JWT %ds ahead, want 200 in one push", len(first.Claims.Revocations), late)
 	}
 	command(t, 0, "batch", file, "--dir", dir)

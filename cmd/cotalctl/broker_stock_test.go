@@ -28,7 +28,7 @@ func connectWith(t testing.TB, url, file string) *nats.Conn {
 	return nc
 }
 
-// subscribe returns once the broker has judged the subscription.
+// subscribe subscribes and waits until the broker has processed it.
 func subscribe(t testing.TB, nc *nats.Conn, subject string) *nats.Subscription {
 	t.Helper()
 	sub, err := nc.SubscribeSync(subject)
@@ -41,7 +41,7 @@ func subscribe(t testing.TB, nc *nats.Conn, subject string) *nats.Subscription {
 	return sub
 }
 
-// refusedBy reports whether the broker has refused an operation on the subject since the connection was opened.
+// refusedBy reports whether the connection's last error is a refusal of the subject.
 func refusedBy(t testing.TB, nc *nats.Conn, subject string) bool {
 	t.Helper()
 	if err := nc.FlushTimeout(patience); err != nil {
@@ -51,7 +51,7 @@ func refusedBy(t testing.TB, nc *nats.Conn, subject string) bool {
 	return err != nil && strings.Contains(err.Error(), `"`+subject+`"`)
 }
 
-// TestStockServer: a stock nats-server runs the printed configuration, and a space that it does not know is provisioned on it.
+// TestStockServer runs a stock nats-server on the printed configuration, and provisions a new space on it.
 func TestStockServer(t *testing.T) {
 	t.Parallel()
 	tmp := t.TempDir()

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestBrokerStopIsAwaited: the end of grace cuts a command short, but not once its broker closes the stores.
+// TestBrokerStopIsAwaited checks that the shutdown deadline no longer applies once the embedded broker is stopping.
 func TestBrokerStopIsAwaited(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts a broker")

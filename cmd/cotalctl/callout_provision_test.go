@@ -35,7 +35,7 @@ const (
 type provisionSite struct {
 	policyDir
 	work  string
-	flags []string // that name the target
+	flags []string // the flags that select the target
 }
 
 func newProvisionSite(p policyDir, flags ...string) provisionSite {
@@ -141,7 +141,7 @@ func TestCalloutProvisionRotates(t *testing.T) {
 	})
 }
 
-// stopAfter provisions and stops after so many writes, as a kill would. It reports whether there were that many.
+// stopAfter provisions but aborts after the given number of writes, as a kill would. It reports whether it aborted.
 func (s provisionSite) stopAfter(steps int, into setup.Target, rotate bool) bool {
 	req := setup.Request{Request: s.request(provisionPolicy), Space: "shop", Accounts: []string{"main"}, Rotate: rotate}
 	req.Topology, _ = req.Policy.Topology("")

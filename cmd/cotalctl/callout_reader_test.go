@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// It runs the example of the page, with a static bearer in place of the issuer.
+// TestCalloutServeWithRows runs the example of docs/callout/must.md, with a static bearer in place of the OIDC issuer.
 func TestCalloutServeWithRows(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for the service to take up a file")

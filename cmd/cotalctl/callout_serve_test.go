@@ -51,7 +51,7 @@ func startServed(t *testing.T, dir, watch string) *servedProcess {
 	go func() {
 		for lines := bufio.NewScanner(log); lines.Scan(); {
 			line := servedLine{Msg: lines.Text()}
-			_ = json.Unmarshal(lines.Bytes(), &line) // await shows other text
+			_ = json.Unmarshal(lines.Bytes(), &line) // a line that is not JSON stays in Msg
 			p.lines <- line
 		}
 	}()
@@ -100,7 +100,7 @@ func servedLoad(t *testing.T, dir, url string, clients int) (stop func() int) {
 	return func() int { cancel(); group.Wait(); return int(refused.Load()) }
 }
 
-// servedSpace provisions a callout whose contract is that of the space, and starts its broker.
+// servedSpace applies a policy, provisions its callout and starts the broker.
 func servedSpace(t *testing.T) (dir, url string) {
 	dir = t.TempDir()
 	paste(t, dir, fmt.Sprintf(`echo '{policy: shop, profiles: {web: {publish: news, subscribe: news}}}' > shop.yaml

@@ -24,7 +24,8 @@ func TestLongCBQSKilled(t *testing.T) {
 	}
 }
 
-// killCBQS kills, in turn, the writer, a server, and both, at random moments under load. Then it holds the log to what clients were told.
+// killCBQS kills, in turn, the writer, a server, and both, at random moments under load. Then it compares the log with what clients
+// received.
 func killCBQS(t *testing.T, servers, rounds int) {
 	p := newCBQSProvider(t, servers)
 	load := &cbqsLoad{cbqsProvider: p, group: p.createGroup(2000)}
@@ -61,7 +62,7 @@ func killCBQS(t *testing.T, servers, rounds int) {
 	load.check()
 }
 
-// cbqsLoad remembers what clients were told. Producers never repeat a payload, so the provider alone can double one.
+// cbqsLoad records what clients received. Producers never repeat a payload, so any duplicate is the provider's.
 type cbqsLoad struct {
 	*cbqsProvider
 	group                    uint64
@@ -153,7 +154,7 @@ func (l *cbqsLoad) awaitProgress() {
 	l.await("the group", func() bool { return l.finished.Load() > finished })
 }
 
-// check reads all from a new writer, which has nothing in memory, and gives it to the verifier.
+// check restarts the writer, so that nothing is cached, then reads and verifies all records and receipts.
 func (l *cbqsLoad) check() {
 	t, writer := l.t, l.writer()
 	writer.kill()

@@ -118,7 +118,7 @@ func (p *cbqsProvider) session(i *cbqsProcess) *client.Session {
 	return s
 }
 
-// inSessions runs f in a new session at whichever instance serves, each time that it fails.
+// inSessions runs f until ctx ends, in a new session with the current writer each time that f returns.
 func (p *cbqsProvider) inSessions(ctx context.Context, f func(context.Context, *client.Session) error) {
 	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 		if s, err := p.open(ctx, p.instances[0].endpoint(), p.instances[1].endpoint()); err == nil {

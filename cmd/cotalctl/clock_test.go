@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// TestClockThatIsOff: by a clock that is days off the servers', a rotation left the new keys behind and a revocation took back too
-// little. Nothing is written, and the clock is named.
+// TestClockThatIsOff checks that commands write nothing, and blame the clock, if it is days off the servers'. Such a clock would make
+// rotations and revocations incomplete.
 func TestClockThatIsOff(t *testing.T) {
 	t.Parallel()
 	dir, _ := provisioned(t, "main")
@@ -43,12 +43,11 @@ func TestClockThatIsOff(t *testing.T) {
 				}
 			}
 		}
-		command(t, 0, "rotate", "signing-key", "--dir", dir) // the control: a clock that is right
+		command(t, 0, "rotate", "signing-key", "--dir", dir) // control: with a correct clock it works
 	})
 }
 
-// TestClockThatRunsBackwards: each look at the clock gives an earlier second than the one before, as when it is set during a command.
-// What is signed is newer all the same than what it replaces, and the space works afterwards.
+// TestClockThatRunsBackwards sets the clock back at every read. Each new JWT must still be newer than the one it replaces.
 func TestClockThatRunsBackwards(t *testing.T) {
 	t.Parallel()
 	dir, _ := provisioned(t, "main")

@@ -9,10 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// grant is one line of a credential as the specification's text has it, derived by hand from its tables and never from what the
-// tool prints. P is the space's prefix, E and I the endpoint and instance as tokens, T the caller's triple.
+// grant is one permission as the specification states it, derived from its tables and never from cotalctl's output. P is the space's
+// prefix, E and I the endpoint and instance as tokens, T the caller's triple.
 type grant struct {
-	account string // where it stands in the topology split: "space", "authority", or "both"
+	account string // in the topology split: "space", "authority" or "both"
 	list    string // "pub.allow", "sub.allow", "sub.deny"
 	subject string
 	queue   string
@@ -20,7 +20,7 @@ type grant struct {
 }
 
 const (
-	placeholderKey = "UAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA" // where none is minted
+	placeholderKey = "UAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA" // compile shows it for the user's key
 	testInstance   = "a1a1a1a1a1a1a1a1a1a1a1a1a1"
 )
 
@@ -70,7 +70,8 @@ var servedGrants = []grant{
 	{"authority", "pub.allow", "$JS.API.CONSUMER.INFO.EPW_main.pool_E_builds", "", "§13.9 Work-pool consume, bind only"},
 	{"authority", "pub.allow", "$JS.API.CONSUMER.MSG.NEXT.EPW_main.pool_E_builds", "", "§13.9 Work-pool consume, bind only"},
 	{"authority", "pub.allow", "$JS.ACK.EPW_main.pool_E_builds.>", "", "§13.9 Work-pool consume, bind only"},
-	// The text's timer subscription hears nothing, as the broker's scheduler delivers to no subscriber (ADR 18): the durable is ours.
+	// The specification's timer subscription would receive nothing, because the server's scheduler delivers to no subscriber. A durable
+	// replaces it (ADR 18).
 	{"authority", "pub.allow", "$JS.API.CONSUMER.INFO.EPT_main.fire_I-E", "", "§13.12 (fixed here)"},
 	{"authority", "pub.allow", "$JS.API.CONSUMER.MSG.NEXT.EPT_main.fire_I-E", "", "§13.12 (fixed here)"},
 	{"authority", "pub.allow", "$JS.ACK.EPT_main.fire_I-E.>", "", "§13.12 (fixed here)"},
@@ -130,12 +131,12 @@ var callerGrants = []grant{
 	// No line for pools and reads: a worker holds no grant on a pool (§13.5), and reads come through the mediator (§13.9).
 }
 
-// goldenWords are the tokens that stand for others in the tables.
+// goldenWords expands the abbreviations in the tables.
 var goldenWords = map[string]string{"P": "cotal.main", "E": "com_acme_deploy", "S": "com_acme_store", "I": testInstance,
 	"OWN": "u_aaaaaaaaaaaaaaaaaaaaaaaaaa", "T": "u_aaaaaaaaaaaaaaaaaaaaaaaaaa.alice.b2b2b2b2b2b2b2b2b2b2b2b2b2",
 	"eff_E": "eff_com_acme_deploy", "pool_E_builds": "pool_com_acme_deploy_builds", "fire_I-E": "fire_" + testInstance + "-com_acme_deploy"}
 
-// spell writes out a line.
+// spell returns the grant as a line, with its abbreviations expanded.
 func (g grant) spell() string {
 	tokens := strings.Split(g.subject, ".")
 	for i, t := range tokens {
@@ -195,7 +196,7 @@ func compiled(t *testing.T, args ...string) []string {
 	return out
 }
 
-// TestServeGolden: what an endpoint's serve file compiles to is the list that the text gives, in either topology.
+// TestServeGolden checks that a serve file compiles to the specification's permissions, in both topologies.
 func TestServeGolden(t *testing.T) {
 	t.Parallel()
 	all := func(string) bool { return true }
@@ -221,7 +222,7 @@ func TestServeGolden(t *testing.T) {
 	}
 }
 
-// TestCallerGolden: a capabilities file adds to an agent's baseline exactly the subjects that the text gives.
+// TestCallerGolden checks that a capabilities file adds exactly the specification's subjects to an agent.
 func TestCallerGolden(t *testing.T) {
 	t.Parallel()
 	for _, topology := range []string{"single", "split"} {

@@ -35,7 +35,7 @@ func hold(t testing.TB, url, creds, connID string) *holder {
 	return h
 }
 
-// may publishes and wants the stream's acknowledgement.
+// may publishes and expects the stream's acknowledgement.
 func (h *holder) may(subject, data string) {
 	h.t.Helper()
 	if _, err := h.js.Publish(subject, []byte(data)); err != nil {
@@ -59,8 +59,8 @@ func (h *holder) mayNot(subject string) {
 	}
 }
 
-// TestThirdPartyRecordWriter: with minted credentials, an instance appends a third party's record to its ingress, the kind's writer
-// consumes it under its own durable and writes the row, and neither reaches another kind, whose own writer does.
+// TestThirdPartyRecordWriter checks a record kind from an overlay. An instance appends a record to its ingress, and the kind's writer
+// consumes it and writes the row. Neither can reach another kind.
 func TestThirdPartyRecordWriter(t *testing.T) {
 	t.Parallel()
 	const (
@@ -128,7 +128,7 @@ func TestThirdPartyRecordWriter(t *testing.T) {
 	}
 }
 
-// consumeOne makes the durable of a record writer, as the contract has it, and takes one message from it.
+// consumeOne creates a record writer's durable and returns the subject of its first message.
 func consumeOne(h *holder, kind string) string {
 	h.t.Helper()
 	durable, filter := "recw_main-"+kind, "cotal.main.epr.*.*.*."+kind+".>"

@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// TestTinyContract: a contract with nothing of this protocol, two accounts and two topologies is provisioned, minted from and
-// audited by the same code; across its accounts the share row carries what it names and nothing else.
+// TestTinyContract provisions, mints and audits a contract unrelated to Cotal, in two topologies. Only the subjects of its share row cross
+// between the accounts.
 func TestTinyContract(t *testing.T) {
 	t.Parallel()
 	tiny := filepath.Join("..", "..", "testdata", "tiny")
@@ -48,7 +48,7 @@ func TestTinyContract(t *testing.T) {
 	}
 }
 
-// inventoryOf fails where an account of the space holds nothing.
+// inventoryOf fails if an account of the space is empty.
 func inventoryOf(t *testing.T, d *trust.Dir, url, account string) {
 	t.Helper()
 	if got := holdings(t, admin(t, d, url, "main", account)); len(got) == 0 {
@@ -56,7 +56,7 @@ func inventoryOf(t *testing.T, d *trust.Dir, url, account string) {
 	}
 }
 
-// crossing publishes as the writer and listens beside it and across the account boundary.
+// crossing checks what the writer can publish, and that it arrives in both accounts.
 func crossing(t *testing.T, url, writer, reader, archivist string) {
 	t.Helper()
 	w, r, a := connectWith(t, url, writer), connectWith(t, url, reader), connectWith(t, url, archivist)

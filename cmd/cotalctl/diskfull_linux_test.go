@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// smallDisk mounts a file system of so many KiB; it skips where this process may not.
+// smallDisk mounts a tmpfs of the given size, or skips the test if that is not permitted.
 func smallDisk(t *testing.T, kib int) (path string) {
 	t.Helper()
 	path = t.TempDir()
@@ -29,7 +29,7 @@ func smallDisk(t *testing.T, kib int) (path string) {
 	return path
 }
 
-// oneLine fails unless a refusal is one error and one hint on stderr, and nothing on stdout.
+// oneLine checks that stderr has one error and one hint, and that stdout is empty.
 func oneLine(t *testing.T, stdout, stderr string) {
 	t.Helper()
 	lines := strings.Split(strings.TrimSpace(stderr), "\n")
@@ -38,8 +38,8 @@ func oneLine(t *testing.T, stdout, stderr string) {
 	}
 }
 
-// TestFullDisk: the disk is full after more and more of a space was written: by this tool, and by the broker. What is there is
-// whole, and with space the next run finishes.
+// TestFullDisk provisions on ever larger disks, so that first cotalctl and then the broker runs out of space. No partial file remains, and
+// a run with enough space finishes.
 func TestFullDisk(t *testing.T) {
 	byTool, byBroker := 0, 0
 	for kib := 24; kib <= 168; kib += 48 {
@@ -69,7 +69,7 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// TestFullDiskCredential: a credential that does not fit is not there, and an older one stays.
+// TestFullDiskCredential checks that mint leaves no file behind on a full disk.
 func TestFullDiskCredential(t *testing.T) {
 	space := filepath.Join(t.TempDir(), "D")
 	command(t, 0, "provision", "space", "main", "--dir", space)
@@ -104,7 +104,8 @@ func TestFullDiskCredential(t *testing.T) {
 	mint(0) // control
 }
 
-// TestFullDiskEndsUp: the broker would answer no write ever again, and say nothing. What it has confirmed is there after a new start.
+// TestFullDiskEndsUp checks that up exits on a full disk, where its broker would silently drop every write. Acknowledged messages survive
+// the restart.
 func TestFullDiskEndsUp(t *testing.T) {
 	s := newPlaneShell(t)
 	disk := smallDisk(t, 16<<10)

@@ -78,7 +78,7 @@ func serveShown(t *testing.T, dir, line string) (ready string, stop func()) {
 	return strings.TrimSpace(ready), stop
 }
 
-// runAtEndpoint returns the output of a line. It approves what curl asks.
+// runAtEndpoint runs a command line and returns its output. For curl, it approves the request that curl waits on.
 func runAtEndpoint(t *testing.T, dir, url, line string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -97,7 +97,7 @@ func runAtEndpoint(t *testing.T, dir, url, line string) string {
 	return out.String()
 }
 
-// approveAsAdmin makes the calls of the page.
+// approveAsAdmin approves the first pending request with the same HTTP calls as the inbox page.
 func approveAsAdmin(t *testing.T, dir, url string) {
 	t.Helper()
 	token, err := os.ReadFile(filepath.Join(dir, "admin.token"))
@@ -125,7 +125,7 @@ func approveAsAdmin(t *testing.T, dir, url string) {
 	call("POST", "requests/"+request.Key+"/answer", fmt.Sprintf(`{"id":"first-tap","option":"allow","seen":%q}`, request.Seen), &inbox.Sent{})
 }
 
-// TestAEPPagesAreComplete: the entry page links to every page, and serve.md names every flag of aep serve.
+// TestAEPPagesAreComplete checks that aep.md links to every page, and that serve.md names every flag of aep serve.
 func TestAEPPagesAreComplete(t *testing.T) {
 	entry, err := docs.Files.ReadFile("aep.md")
 	readmeOK(t, err)

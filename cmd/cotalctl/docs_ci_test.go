@@ -63,8 +63,7 @@ func hookArgs(t *testing.T, block string) map[string][]string {
 
 var fenced = regexp.MustCompile("(?ms)^```(yaml|sh)\n(.*?)^```$")
 
-// TestCIPage runs every command of docs/ci.md, those of its workflows and hooks included, on a new contract and sets of it. The baseline
-// is written first, as its section says.
+// TestCIPage runs every command of docs/ci.md, including those in workflows and hooks, on a new contract. It writes the baseline first.
 func TestCIPage(t *testing.T) {
 	page, err := os.ReadFile("../../docs/ci.md")
 	if err != nil {
@@ -118,8 +117,8 @@ func TestCIPage(t *testing.T) {
 	}
 }
 
-// TestHookPatterns: the hooks catch the files that they are about, and the seeds of every sort of nkey, which they do not print, and no
-// other key.
+// TestHookPatterns checks which files the pre-commit hooks match. The seed hook must find every kind of nkey seed, print none, and ignore
+// public keys.
 func TestHookPatterns(t *testing.T) {
 	t.Parallel()
 	data, err := os.ReadFile("../../.pre-commit-hooks.yaml")
@@ -202,7 +201,7 @@ func TestHookPatterns(t *testing.T) {
 	}
 }
 
-// hookLines are the command lines of the hooks, with the arguments that the page gives them; every hook must be shown there.
+// hookLines returns the hooks' command lines with the arguments from the page, which must show every hook.
 func hookLines(t *testing.T, data []byte, args map[string][]string) []string {
 	t.Helper()
 	var hooks []struct {
@@ -228,7 +227,7 @@ func hookLines(t *testing.T, data []byte, args map[string][]string) []string {
 	return out
 }
 
-// ciCommand runs one command that ends in 0, and holds what it writes into a file to the form that was asked for.
+// ciCommand runs a command that must succeed. If its output is redirected, it must have the format of the file's extension.
 func ciCommand(t *testing.T, words []string) {
 	t.Helper()
 	file := ""

@@ -14,8 +14,8 @@ import (
 // emergencySection is a heading of docs/emergency.md with the commands below it.
 var emergencySection = regexp.MustCompile("(?ms)^## ([^\n]+)\n(?:[^#]*?)^```sh\n(.*?)^```")
 
-// TestEmergencyPage runs the commands of each section as they stand there, on a space whose broker runs or not as the page says, and
-// makes sure that what was stolen is of no use and that the rest works.
+// TestEmergencyPage runs the commands of each section of docs/emergency.md, with or without a running broker. Afterwards the stolen
+// credential must fail and the current one must work.
 func TestEmergencyPage(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/emergency.md")
@@ -34,8 +34,8 @@ func TestEmergencyPage(t *testing.T) {
 	for _, tt := range []struct {
 		section string
 		running bool
-		lost    bool // the directory is there as a backup only
-		stolen  bool // alice's credential is of no use afterwards
+		lost    bool // only a backup of the directory exists
+		stolen  bool // alice's old credential must be refused afterwards
 	}{
 		{"A credential was stolen", true, false, true},
 		{"A signing key was stolen", true, false, true},

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// TestFileLimits: docs/files.md has the limits of the code. Those of the audit are compared beside them.
+// TestFileLimits checks that docs/files.md states the limits of the code. The audit's limits have their own test.
 func TestFileLimits(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/files.md")

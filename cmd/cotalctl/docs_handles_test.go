@@ -21,8 +21,8 @@ var (
 	pageExit    = regexp.MustCompile(` +# exit ([0-9])$`)
 )
 
-// TestHandlesPage: what docs/handles.md shows is what the tool does. Its files are written as they stand there, its commands are run
-// beside them, and each target shape of its table is compiled.
+// TestHandlesPage writes the files of docs/handles.md, runs its commands and compares their output. It also compiles each target shape of
+// its table.
 func TestHandlesPage(t *testing.T) {
 	data, err := os.ReadFile("../../docs/handles.md")
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// doctorsUser is a credential that a doctor needs, as a file.
+// doctorsUser returns a credential file with the permissions that the doctor needs.
 func doctorsUser(t *testing.T, s *natstest.Server, edit ...func(*jwt.UserClaims)) string {
 	t.Helper()
 	var p jwt.Permissions
@@ -29,7 +29,7 @@ func doctorsUser(t *testing.T, s *natstest.Server, edit ...func(*jwt.UserClaims)
 	return s.System.User(t, p, append([]func(*jwt.UserClaims){minted}, edit...)...).File(t)
 }
 
-// TestDoctorBadInput: what is wrong with the input is named, in time, and nothing is called fit. The control has nothing wrong.
+// TestDoctorBadInput checks that a bad credential or server fails quickly, with a message that names the cause.
 func TestDoctorBadInput(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
@@ -71,7 +71,7 @@ func TestDoctorBadInput(t *testing.T) {
 	}
 }
 
-// severed relays connections to a server, each until the client asks the first question.
+// severed returns the URL of a proxy that closes each connection at the client's first system request.
 func severed(t *testing.T, s *natstest.Server) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// TestDoctorRepliesThatNeverEnd: a process that is flooded ends in time, with little memory.
+// TestDoctorRepliesThatNeverEnd floods the doctor with replies. It must end in time and use little memory.
 func TestDoctorRepliesThatNeverEnd(t *testing.T) {
 	t.Parallel()
 	exe, err := exec.LookPath("cotalctl")
@@ -29,7 +29,7 @@ func TestDoctorRepliesThatNeverEnd(t *testing.T) {
 		start := time.Now()
 		args = append([]string{"doctor", "--contract", "cotal-v0.5", "--server", s.URL(), "--creds", creds, "--timeout", "2s"}, args...)
 		cmd := exec.Command(exe, args...)
-		cmd.Env = append(os.Environ(), "GOGC=") // "make test" sets it, users do not: their memory is measured
+		cmd.Env = append(os.Environ(), "GOGC=") // measure with the default GOGC, not that of "make test"
 		out, err := cmd.CombinedOutput()
 		var exit *exec.ExitError
 		if err != nil && !errors.As(err, &exit) || cmd.ProcessState.ExitCode() != code {
@@ -59,7 +59,7 @@ func TestDoctorRepliesThatNeverEnd(t *testing.T) {
 		if err := flood.Flush(); err != nil {
 			t.Fatal(err)
 		}
-		// One server would be a complete set before the flood begins; with two awaited only a bound can end it.
+		// Wait for two servers: with one, the doctor would finish before the flood. Now only its limits can end the wait.
 		used, took, out := peak(1, "--servers", "2")
 		close(stop)
 		<-ended

@@ -12,7 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// TestFloorsOfEveryAccount: a holder in two accounts connects with two credentials, and the larger may be the other account's.
+// TestFloorsOfEveryAccount checks that the required max_control_line covers a profile's credentials in all accounts, not only in its home
+// account.
 func TestFloorsOfEveryAccount(t *testing.T) {
 	t.Parallel()
 	c, err := matrix.Embedded("cotal-v0.5")
@@ -28,8 +29,8 @@ func TestFloorsOfEveryAccount(t *testing.T) {
 	if err != nil || setErr != nil || floors.ControlLine != set.RequiredControlLine() || floors.ControlLine <= contract.DefaultMargin {
 		t.Fatalf("floor of the contract, got %d, %v, %v, want what its fixtures ask for", floors.ControlLine, err, setErr)
 	}
-	c.Fixtures = nil               // of a contract without fixtures: samples
-	const profile = "timer-writer" // its durable stands in the other account
+	c.Fixtures = nil               // without fixtures, the floor comes from sample parameters
+	const profile = "timer-writer" // its durable is in the other account
 	maps.DeleteFunc(c.Profiles, func(name string, _ *contract.Profile) bool { return name != profile })
 	home := 0
 	err = compile.EachSample(c, split, func(p *contract.Profile, scope *compile.Scope, err error) error {

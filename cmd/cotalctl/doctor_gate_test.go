@@ -21,7 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// listing is every file of a space directory but for locks and for what a server that was started tells late.
+// listing returns the name, size and time of every file in a space directory, except locks and the server's ports file.
 func listing(t *testing.T, dir string) string {
 	t.Helper()
 	var out strings.Builder
@@ -54,7 +54,8 @@ func spaceLog(t *testing.T, d *trust.Dir, space string) (entries []trust.LogEntr
 	return entries
 }
 
-// TestGateOfCluster: with one server of three down, or one of three too small, nothing is provisioned or minted; the right one is named.
+// TestGateOfCluster checks that nothing is provisioned or minted if one of three servers is down or has too low a limit, and that the error
+// names that server.
 func TestGateOfCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a cluster takes its time")
@@ -84,7 +85,7 @@ func TestGateOfCluster(t *testing.T) {
 			t.Errorf("the directory was written to:\n%s\n%s", before, after)
 		}
 	}
-	command(t, 0, mint...) // the control
+	command(t, 0, mint...) // control: the healthy cluster passes
 	if log := spaceLog(t, d, "first"); len(log) != 1 || log[0].Servers != 3 || log[0].Event != trust.LogDoctorPassed {
 		t.Errorf("log, got %+v, want three servers that passed", log)
 	}
@@ -114,7 +115,7 @@ func TestGateOfCluster(t *testing.T) {
 	}
 }
 
-// nodeReload is the configuration that a node runs with, to be changed.
+// nodeReload returns a copy of a server's options, to edit for a reload.
 func nodeReload(t *testing.T, s *server.Server) *server.Options {
 	t.Helper()
 	opts, ok := nodeOpts.Load(s)
@@ -124,7 +125,7 @@ func nodeReload(t *testing.T, s *server.Server) *server.Options {
 	return opts.(*server.Options).Clone()
 }
 
-// TestGateExpired: an expired doctor's credential is named with its time, before any server is asked.
+// TestGateExpired checks that an expired doctor credential is reported, with its expiry, before any server is contacted.
 func TestGateExpired(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "D")
@@ -138,7 +139,7 @@ func TestGateExpired(t *testing.T) {
 	if _, _, err = trust.Ensure(a.ctx, dir, trust.Options{Now: past, Rand: a.rand, MintSystem: a.env().MintSystem(ct, topology, "main")}); err != nil {
 		t.Fatal(err)
 	}
-	command(t, 0, "provision", "space", "main", "--dir", dir) // the broker in this process asks for no system credential
+	command(t, 0, "provision", "space", "main", "--dir", dir) // the embedded broker needs no system credential
 	before := listing(t, dir)
 	mint := []string{"mint", "probe", "--dir", dir, "--server", "nats://127.0.0.1:1", "-o", filepath.Join(dir, "x.creds")}
 	_, stderr := command(t, 1, mint...)
@@ -153,10 +154,10 @@ func TestGateExpired(t *testing.T) {
 	if after := listing(t, dir); after != before {
 		t.Errorf("the directory was written to:\n%s\n%s", before, after)
 	}
-	command(t, 0, append(mint, "--skip-doctor", "it is rotated tomorrow")...) // nobody is connected to
+	command(t, 0, append(mint, "--skip-doctor", "it is rotated tomorrow")...) // connects to no server
 }
 
-// TestGateTakes: a credential that is larger than every fixture is held against the servers that answered, before it is written.
+// TestGateTakes checks that mint compares an unusually large credential with the servers' max_control_line before writing it.
 func TestGateTakes(t *testing.T) {
 	t.Parallel()
 	dir, d := provisioned(t, "main")
@@ -200,8 +201,7 @@ func TestDoctorPageShowsALog(t *testing.T) {
 	}
 }
 
-// TestGateOfSeveralURLs: of two URLs that lead to two deployments, whichever the doctor reached says nothing of the other one. A server that it
-// did not look at, such as one that was started in between, is written to by no command.
+// TestGateOfSeveralURLs gives two URLs of unrelated servers. The doctor reaches only one, so the command must refuse and write nothing.
 func TestGateOfSeveralURLs(t *testing.T) {
 	t.Parallel()
 	dir, d := provisioned(t, "main")
@@ -223,10 +223,10 @@ func TestGateOfSeveralURLs(t *testing.T) {
 	if after := listing(t, dir); after != before {
 		t.Errorf("the directory was written to: %s", cmp.Diff(before, after))
 	}
-	command(t, 0, append(mint, fit.ClientURL())...) // the control
+	command(t, 0, append(mint, fit.ClientURL())...) // control: the fit server alone passes
 }
 
-// TestDoctorFlagsThatStateNothing: a number or an address that asks for nothing is no way to pass, such as that of an unset variable.
+// TestDoctorFlagsThatStateNothing checks that empty or zero counts and addresses, as from an unset shell variable, are usage errors.
 func TestDoctorFlagsThatStateNothing(t *testing.T) {
 	t.Parallel()
 	for _, flag := range []string{"--servers=0", "--servers=-5", "--cluster=west=0", "--cluster=west=-1", "--cluster==1", "--address==", "--address=n1=",
@@ -244,7 +244,7 @@ func TestDoctorFlagsThatStateNothing(t *testing.T) {
 	}
 }
 
-// TestFirstLineThatNeverEnds: what listens there is not read for as long as the command waits.
+// TestFirstLineThatNeverEnds checks that the doctor stops reading from a peer whose INFO line is endless.
 func TestFirstLineThatNeverEnds(t *testing.T) {
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

@@ -17,14 +17,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// TestDoctorWatch: a live view outlives its server, tells what another one at the same address lacks, and ends with the exit code of
-// what it saw last.
+// TestDoctorWatch replaces the server under a running --watch. The watch reports the new server's failure, and exits with the code of its
+// last round.
 func TestDoctorWatch(t *testing.T) {
 	t.Parallel()
 	dir, d := provisioned(t, "main")
 	opts := nodeOptions(t, d, "n1", freeRoutes(t, 1)[0])
 	opts.Cluster = server.ClusterOpts{}
-	opts.StoreDir = filepath.Join(dir, "jetstream") // where the space is
+	opts.StoreDir = filepath.Join(dir, "jetstream") // the store that has the space
 	small := opts.Clone()
 	s := startNode(t, opts)
 	url := s.ClientURL()
@@ -60,7 +60,7 @@ func TestDoctorWatch(t *testing.T) {
 		<-ended
 		t.Fatalf("no line with %q: %s", parts, errs.String())
 	}
-	time.AfterFunc(patience, cancel) // a line that does not come ends the test
+	time.AfterFunc(patience, cancel) // ends the test if an awaited line never comes
 	await("Z FIT: ", " passed on 1 server")
 	s.Shutdown()
 	s.WaitForShutdown()

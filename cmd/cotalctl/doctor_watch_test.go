@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// watchRound is what one round of a test gives: a status of D004 on n1, or of another check, or an error.
+// watchRound is the result of one round: an error, or the status on n1 of the check id (default D004).
 type watchRound struct {
 	status doctor.Status
 	err    error
@@ -31,7 +31,7 @@ func answerReport(a watchRound) *doctor.Report {
 		Checks: []doctor.Result{{ID: cmp.Or(a.id, "D004"), Title: "max_control_line", Status: a.status, Server: &server, Got: "g", Want: "w"}}}
 }
 
-// watchAll runs a watcher over answers, an interval of 5 s apart on a clock of its own, and ends it in the round after them.
+// watchAll runs a watcher with one answer per round, 5 s apart on synctest's clock, and cancels the round after the last.
 func watchAll(t *testing.T, answers []watchRound, show func(*viewed) error) error {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -44,7 +44,7 @@ func watchAll(t *testing.T, answers []watchRound, show func(*viewed) error) erro
 			t.Errorf("round %d after %v", n, d)
 		}
 		if n == len(answers) {
-			cancel() // as a signal within a round
+			cancel() // like a signal during a round
 			return nil, ctx.Err()
 		}
 		a := answers[n]
@@ -163,7 +163,7 @@ func TestWatchScreen(t *testing.T) {
 	})
 }
 
-// TestWatchScreenFits: a frame never scrolls, whatever stands in it.
+// TestWatchScreenFits checks that no frame makes the terminal scroll.
 func TestWatchScreenFits(t *testing.T) {
 	t.Parallel()
 	var text strings.Builder
@@ -177,7 +177,7 @@ func TestWatchScreenFits(t *testing.T) {
 		last          string
 	}{
 		{text.String(), 80, 40, 30, "line 29\n"},
-		{text.String(), 80, 31, 30, "line 29\n"}, // and the cursor in the last one
+		{text.String(), 80, 31, 30, "line 29\n"}, // the last row is the cursor's
 		{text.String(), 80, 30, 29, "… and 2 more lines\n"},
 		{text.String(), 80, 10, 9, "… and 22 more lines\n"},
 		{text.String(), 4, 10, 5, "… and 26 more lines\n"}, // each line takes two rows

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// redeem mints the credential that a redemption would, with the account's key: for minutes, and never for longer than an hour.
+// redeem mints the credential of a redeemed handle with the account's key. It also checks that more than an hour is refused.
 func redeem(t testing.TB, ct *contract.Contract, account *natstest.Account, in compile.Input) natstest.Creds {
 	t.Helper()
 	issuer, err := issue.IssuerFrom(account.Key, account.PublicKey())
@@ -48,7 +48,7 @@ func redeem(t testing.TB, ct *contract.Contract, account *natstest.Account, in c
 	return natstest.Creds{JWT: cred.JWT, Seed: string(seed)}
 }
 
-// TestHandleLive holds redeemed credentials against the broker: what the handle names passes, the neighbour is refused.
+// TestHandleLive tries a redeemed credential on a broker: the handle's subjects pass, and similar ones are refused.
 func TestHandleLive(t *testing.T) {
 	t.Parallel()
 	ct := defaultContractOf(t)

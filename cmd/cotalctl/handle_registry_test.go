@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// TestRegistryReadsServeFiles: whatever key a serve file may have, the registry takes it, and of a command the same forms. The
-// oracle is the contract's profile, of which an overlay gives kinds.
+// TestRegistryReadsServeFiles checks that the registry accepts every key of a serve file, as the contract's profile endpoint-serve defines
+// them.
 func TestRegistryReadsServeFiles(t *testing.T) {
 	t.Parallel()
 	ct, err := matrix.Embedded(defaultContract)
@@ -46,7 +46,7 @@ func TestRegistryReadsServeFiles(t *testing.T) {
 	if diff := cmp.Diff(keys, known); diff != "" {
 		t.Errorf("keys of a serve file (-contract +registry):\n%s", diff)
 	}
-	text, err := json.Marshal(file) // which is YAML
+	text, err := json.Marshal(file) // JSON is also YAML
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func TestRegistryReadsServeFiles(t *testing.T) {
 	}
 }
 
-// TestRegistryForms: a command of a serve file has the rails and targets that the registry reads, and no others.
+// TestRegistryForms checks that the registry accepts the same rails and targets as the contract's serve command.
 func TestRegistryForms(t *testing.T) {
 	t.Parallel()
 	ct, err := matrix.Embedded(defaultContract)

@@ -44,7 +44,7 @@ func handleText(grants string) string {
 		"grants": [` + grants + `], "iat": 1790000000000, "exp": 1790000600000, "sturdy": true, "sig": "AA"}`
 }
 
-// compileGrants compiles a handle of these grant entries as the command does.
+// compileGrants compiles a handle with the given grants, as handle compile does.
 func compileGrants(t testing.TB, ct *contract.Contract, grants string) *compile.PermissionSet {
 	t.Helper()
 	topology, _ := ct.Topology("")
@@ -55,7 +55,7 @@ func compileGrants(t testing.TB, ct *contract.Contract, grants string) *compile.
 	return set
 }
 
-// handleInput are the parameters that a handle of these grant entries confers.
+// handleInput returns the parameters that a handle with the given grants confers.
 func handleInput(t testing.TB, ct *contract.Contract, grants string) compile.Input {
 	t.Helper()
 	h, err := wire.ParseHandle([]byte(handleText(grants)))
@@ -96,8 +96,8 @@ func defaultContractOf(t testing.TB) *contract.Contract {
 	return ct
 }
 
-// handleGoldens: by hand from the request subjects of §13.2 and the compile targets of §13.6. The equal capability, where a standing
-// mint has one, is what an agent is given for the same authority.
+// handleGoldens are derived from the request subjects of §13.2 and the compile targets of §13.6. agent is the capability that gives an
+// agent the same authority, if there is one.
 var handleGoldens = []struct {
 	name, grant string
 	pub         []string
@@ -139,7 +139,7 @@ func ephemeral(name string, target any, rails ...any) map[string]any {
 	return map[string]any{"endpoint": "manager", "commands": []any{map[string]any{"name": name, "class": "ephemeral", "rails": rails, "targets": []any{target}}}}
 }
 
-// TestHandleGoldens: each legal shape compiles to exactly its subjects, the rail of its replies and its own inbox.
+// TestHandleGoldens checks that each legal shape compiles to exactly its subjects, plus its reply rail and its inbox.
 func TestHandleGoldens(t *testing.T) {
 	t.Parallel()
 	ct := defaultContractOf(t)
@@ -174,7 +174,7 @@ func TestHandleGoldens(t *testing.T) {
 	}
 }
 
-// minted are the publish patterns that a capability adds to an agent.
+// minted returns the publish patterns that a capability adds to an agent.
 func minted(ct *contract.Contract, capability map[string]any) ([]string, error) {
 	var sets [2][]string
 	for i, capabilities := range [][]any{{}, {capability}} {
@@ -193,7 +193,7 @@ func minted(ct *contract.Contract, capability map[string]any) ([]string, error) 
 	return slices.DeleteFunc(sets[1], func(p string) bool { return slices.Contains(sets[0], p) }), nil
 }
 
-// TestHandleWhole: a redeemed credential has no whole endpoint and no any, whoever writes the parameters.
+// TestHandleWhole checks that the profile redeemed never grants a whole endpoint or the mode any, whatever its parameters.
 func TestHandleWhole(t *testing.T) {
 	t.Parallel()
 	ct := defaultContractOf(t)
@@ -213,7 +213,7 @@ func TestHandleWhole(t *testing.T) {
 	}
 }
 
-// TestHandleTooLarge: a file beyond any handle is refused before it is read as one, by both bounds.
+// TestHandleTooLarge checks both size limits: that of a handle and that of any input file.
 func TestHandleTooLarge(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "large.json")

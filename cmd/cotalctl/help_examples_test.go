@@ -13,7 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// exampleCommands returns the indented command lines of a help text; a block of a file's content is none.
+// exampleCommands returns the indented blocks of a help text that contain commands.
 func exampleCommands(detail string) []string {
 	var out []string
 	for _, block := range new(comment.Parser).Parse(detail).Content {
@@ -36,7 +36,7 @@ func TestExamples(t *testing.T) {
 	}
 	dir := t.TempDir()
 	paste(t, dir, strings.TrimSuffix(strings.Join(exampleStart, "\n"), "cotalctl broker run &"))
-	runBroker(t, dir, "cotalctl broker run --listen 127.0.0.1:-1") // the usual port may be another test's
+	runBroker(t, dir, "cotalctl broker run --listen 127.0.0.1:-1") // the default port may be in use
 	for _, leaf := range parser.Model.Leaves(true) {
 		lines := exampleCommands(leaf.Detail)
 		own := "cotalctl " + strings.TrimSpace(strings.TrimPrefix(leaf.FullPath(), "cotalctl"))
@@ -47,11 +47,11 @@ func TestExamples(t *testing.T) {
 		switch own {
 		case "cotalctl callout serve", "cotalctl plane evictor": // they do not end; their own tests run them
 		case "cotalctl plane serve", "cotalctl principal activate", "cotalctl principal takeover", "cotalctl principal retire",
-			"cotalctl principal show", "cotalctl principal token": // a plane ends mint agent; TestLongPlanePage runs them
+			"cotalctl principal show", "cotalctl principal token": // with a plane, mint agent is refused; TestLongPlanePage runs them
 		case "cotalctl serve", "cotalctl call": // they need the services; testdata/script/call.txtar runs them
-		case "cotalctl agent", "cotalctl say", "cotalctl history": // as well; testdata/script/chat.txtar runs them
+		case "cotalctl agent", "cotalctl say", "cotalctl history": // they need the services; testdata/script/chat.txtar runs them
 		case "cotalctl up", "cotalctl services serve", "cotalctl services secret", "cotalctl endpoint add", "cotalctl endpoint show",
-			"cotalctl endpoint takeover", "cotalctl endpoint remove", "cotalctl endpoint transfer": // registration.txtar and up_test.go run them
+			"cotalctl endpoint takeover", "cotalctl endpoint remove", "cotalctl endpoint transfer": // registration.txtar and services_test.go run them
 		case "cotalctl aep emit", "cotalctl aep tail", "cotalctl aep replay": // they need an endpoint; aep_terminal.txtar runs them
 		case "cotalctl aep serve", "cotalctl aep login add", "cotalctl aep login remove", "cotalctl aep login list": // aep_serve.txtar runs them
 		case "cotalctl cbqs append", "cotalctl cbqs consume", "cotalctl cbqs verify", "cotalctl cbqs lane create", "cotalctl cbqs lane close",
@@ -89,11 +89,11 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// paste runs lines as they stand, and fails where one of them does.
+// paste runs lines in bash, and fails if one of them fails.
 func paste(t *testing.T, dir, lines string) {
 	t.Helper()
 	if strings.Contains(lines, "~/") {
-		return // it writes into the home of whoever follows it
+		return // it would write into the real home directory
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -107,7 +107,7 @@ func paste(t *testing.T, dir, lines string) {
 	}
 }
 
-// runBroker runs a command line until the test ends, and returns once it says where clients connect.
+// runBroker runs a broker's command line until the test ends, and returns its client URL.
 func runBroker(t *testing.T, dir, line string) string {
 	t.Helper()
 	cmd := exec.Command("bash", "-c", "exec "+line)

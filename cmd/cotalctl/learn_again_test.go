@@ -102,7 +102,7 @@ func anyIDs(operation string) string {
 	return strings.Join(tokens, `\.`)
 }
 
-// profileLines splits a learned file into what precedes its profile, and one "key: value" for each line of the profile.
+// profileLines splits a learned policy into the text before its profile, and one "key: value" per line of the profile.
 func profileLines(text string) (head string, lines []string) {
 	head, profile, _ := strings.Cut(text, "  app:\n")
 	var key string
@@ -176,7 +176,7 @@ func (p learnedProgram) firstRefusal(t *testing.T) string {
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "NATS_URL="+s.URL()), s, s
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	err := cmd.Run()
-	s.Shutdown() // the server tells the client before it logs
+	s.Shutdown() // wait for the log: the server tells the client first
 	if ctx.Err() != nil {
 		return context.Cause(ctx).Error()
 	}
@@ -200,7 +200,8 @@ func (violations) Noticef(string, ...any) {}
 func (violations) Debugf(string, ...any)  {}
 func (violations) Tracef(string, ...any)  {}
 
-// sampleSite is a server with all that the programs use. It takes a program's output, and sends a request when that says "ready".
+// sampleSite is a server with the streams and buckets that the programs use. It collects a program's output, and sends a request when that
+// prints "ready".
 type sampleSite struct {
 	*natstest.Server
 	nc     *nats.Conn
@@ -224,7 +225,7 @@ func newSampleSite(t *testing.T) *sampleSite {
 
 func (s *sampleSite) Write(text []byte) (int, error) {
 	if bytes.Contains(text, []byte("ready\n")) {
-		_ = s.nc.PublishRequest("stock.count", nats.NewInbox(), nil) // without it the program fails
+		_ = s.nc.PublishRequest("stock.count", nats.NewInbox(), nil) // if this fails, so does the program
 	}
 	return s.output.Write(text)
 }

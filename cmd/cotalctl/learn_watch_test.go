@@ -80,7 +80,7 @@ func TestLearnDoc(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "text"), []byte(billing), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	paste(t, dir, "install text billing") // written here, a parallel fork could hold it open
+	paste(t, dir, "install text billing") // a file that this process wrote may be held open by a parallel fork (ETXTBSY)
 	steps := regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`].*\n)*)").FindAllStringSubmatch(string(page), -1)
 	if len(steps) < 2 {
 		t.Fatalf("found %d commands", len(steps))

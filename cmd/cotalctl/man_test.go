@@ -9,7 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// TestManPage: the page has every command and flag, and groff, where it is there, finds nothing wrong with it.
+// TestManPage checks that the page has every command and flag, and that groff, if installed, has no warnings.
 func TestManPage(t *testing.T) {
 	t.Parallel()
 	parser, err := kong.New(&cli{}, kong.Name("cotalctl"))

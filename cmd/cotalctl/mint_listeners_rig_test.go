@@ -137,7 +137,7 @@ func (s *loginSite) exchange(conn net.Conn, kind byte, n int, parts ...[]byte) b
 	return answer[n-1]
 }
 
-// mqtt logs in as mint says, with line 2 of the credential as the password. It returns nil for a refusal.
+// mqtt logs in with line 2 of the credential as the password, as mint advises. It returns nil if refused.
 func (s *loginSite) mqtt(profile string) net.Conn {
 	s.Helper()
 	text, err := os.ReadFile(s.creds(profile))
@@ -154,7 +154,7 @@ func (s *loginSite) mqtt(profile string) net.Conn {
 	return conn
 }
 
-// leafLog hears whether a leaf node was let in: the hub then sends it subscriptions.
+// leafLog is a server logger that detects whether the hub admitted a leaf node: the hub then sends it subscriptions.
 type leafLog struct{ admitted chan bool }
 
 func (leafLog) Noticef(string, ...any)           {}
@@ -172,7 +172,7 @@ func (l leafLog) Tracef(format string, v ...any) {
 	}
 }
 
-// leaf has a server connect as a leaf node. One that is admitted stays until the test ends.
+// leaf connects a new server as a leaf node, and reports whether it was admitted. It runs until the test ends.
 func (s *loginSite) leaf(profile string) bool {
 	s.Helper()
 	hub, err := url.Parse(s.urls["nats-leaf"])

@@ -151,7 +151,8 @@ profiles:
   owner: {admin: true}
 `
 
-// TestDoctorAcceptsWorkingClients also has an upper-case value inside a consumer name reach the server as a tag.
+// TestDoctorAcceptsWorkingClients checks that the doctor accepts the consumers that the policy allows, and reports others. The user Alice
+// tests upper case in a tag.
 func TestDoctorAcceptsWorkingClients(t *testing.T) {
 	t.Parallel()
 	s, ctx := newLoginSite(t), bounded(t)

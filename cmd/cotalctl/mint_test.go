@@ -16,8 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// TestMintEveryProfile mints every profile of the contract in every account where it has rows, in every topology, and logs in with
-// each credential. Sealed profiles are refused, and those of the system account, which were minted with the directory.
+// TestMintEveryProfile mints every profile in each of its accounts and topologies, and logs in with each credential. Sealed profiles and
+// those of the system account must be refused.
 func TestMintEveryProfile(t *testing.T) {
 	t.Parallel()
 	c, err := matrix.Embedded("cotal-v0.5")
@@ -72,7 +72,7 @@ func TestMintEveryProfile(t *testing.T) {
 	}
 }
 
-// paramsFile writes a sample of a profile's parameters: the full one, or where that holds parts that grant nothing the minimal.
+// paramsFile writes a profile's full sample parameters, or the minimal ones if the full sample has unused parts.
 func paramsFile(t *testing.T, dir string, c *contract.Contract, top *contract.Topology, p *contract.Profile) string {
 	t.Helper()
 	samples := compile.Samples(c, p, "main", 0)

@@ -130,7 +130,7 @@ func (s *planeShell) checkSharedExchange() {
 		_, byBearer := api.OpenSession.Call(s.Context(), cotaltest.Must(api.Holder(s.exchange+path, s.read("bob.token"), nil))(s.T), []byte("{}"))
 		byProof := exchange.Client{URL: s.exchange + path}.Call(s.Context(), exchange.Prover{User: user, Now: time.Now},
 			string(api.OpenSession), api.Done{}, nil)
-		for _, err := range []error{byBearer, byProof} { // the empty grant is refused after the holder is known
+		for _, err := range []error{byBearer, byProof} { // authentication comes before the empty grant is refused
 			if text := fmt.Sprint(err); strings.Contains(text, api.Unauthenticated) != refused || strings.Contains(text, api.Unavailable) {
 				s.Errorf("at %q: got %v, want the holder refused: %t", path, err, refused)
 			}
@@ -138,7 +138,7 @@ func (s *planeShell) checkSharedExchange() {
 	}
 }
 
-// TestHostServicesOutlastAShutAccount shuts a space as a move does, and undoes that.
+// TestHostServicesOutlastAShutAccount shuts a space as a move does, and reopens it. Each service must become ready again.
 func TestHostServicesOutlastAShutAccount(t *testing.T) {
 	const folder = ".cotal/spaces/main/plane/"
 	for name, line := range map[string]string{"aep": "aep serve --listen 127.0.0.1:0", "cbqs": "cbqs serve --listen 127.0.0.1:0",

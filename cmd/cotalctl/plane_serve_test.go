@@ -171,7 +171,7 @@ func TestLongPlaneKilled(t *testing.T) {
 	}
 	for _, c := range []struct{ name, operation, end string }{{"ann", "takeover --op move", `active +\w+ +2`}, {"ben", "retire", "retired"}} {
 		byFile, byLogin, line := s.online(c.name+".creds"), s.online(c.name+".token"), "cotalctl principal "+c.operation+" "+c.name
-		s.ok(evictor.Process.Signal(syscall.SIGSTOP)) // holds the operation open
+		s.ok(evictor.Process.Signal(syscall.SIGSTOP)) // keeps the operation unfinished
 		asked := s.start(line)
 		s.await("unfinished", show)
 		s.ok(plane.Process.Kill())
@@ -187,7 +187,7 @@ func TestLongPlaneKilled(t *testing.T) {
 	}
 	s.ok(plane.Process.Signal(syscall.SIGTERM))
 	s.ends(plane, 0, "")
-	s.ok(evictor.Process.Kill()) // a released claim needs none
+	s.ok(evictor.Process.Kill()) // after a clean stop, the next plane needs no evictor
 	plane = s.service(same)
 	s.ok(broker.Process.Kill())
 	s.ends(plane, 1, "cotalctl: error:")

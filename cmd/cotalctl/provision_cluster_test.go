@@ -16,8 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// cluster runs three servers on the trust of one directory, each on stores of its own, and returns them and their client URLs once
-// JetStream has a leader and three peers.
+// cluster runs three servers that trust one directory, each with its own stores. It returns them and their client URLs once JetStream has a
+// leader and three peers.
 func cluster(t *testing.T, d *trust.Dir) ([]*server.Server, string) {
 	t.Helper()
 	const n = 3
@@ -58,7 +58,7 @@ func startNode(t *testing.T, opts *server.Options) *server.Server {
 	return s
 }
 
-// nodeOptions is the configuration of the directory with stores of its own and a cluster port.
+// nodeOptions returns the directory's server configuration, with separate stores and a cluster port.
 func nodeOptions(t *testing.T, d *trust.Dir, name string, route *url.URL) *server.Options {
 	t.Helper()
 	text, err := d.ServerConfig(trust.ServerOptions{Port: -1, ServerName: name})
@@ -83,7 +83,7 @@ func nodeOptions(t *testing.T, d *trust.Dir, name string, route *url.URL) *serve
 	return opts
 }
 
-// freeRoutes are addresses whose ports were free a moment ago: a JetStream cluster needs its routes before it starts.
+// freeRoutes returns n addresses on free ports. A JetStream cluster needs its routes before it starts.
 func freeRoutes(t *testing.T, n int) []*url.URL {
 	t.Helper()
 	routes := make([]*url.URL, n)
@@ -98,7 +98,7 @@ func freeRoutes(t *testing.T, n int) []*url.URL {
 	return routes
 }
 
-// TestCluster: with --replicas 3 every stream and bucket is replicated, and stays as it was made.
+// TestCluster checks that --replicas 3 replicates every stream and consumer, and that later runs change nothing.
 func TestCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a cluster with fourteen raft groups of three takes its time")
@@ -111,7 +111,7 @@ func TestCluster(t *testing.T) {
 	readPlan(t, out)
 	out, _ = command(t, 0, append(space, "--replicas", "3")...)
 	wantOnlyNone(t, out)
-	out, _ = command(t, 0, space...) // the number is the space's
+	out, _ = command(t, 0, space...) // the space remembers its replicas
 	wantOnlyNone(t, out)
 	on := []string{"--server", urls, "--timeout", patience.String(), "-o", "json"}
 	out, _ = command(t, 0, principalArgs("provision", dir, on...)...)
@@ -120,7 +120,7 @@ func TestCluster(t *testing.T) {
 	wantOnlyNone(t, out)
 
 	streams, consumers := 0, 0
-	for _, account := range []string{"", "authority"} { // of the default topology
+	for _, account := range []string{"", "authority"} { // the accounts of the default topology
 		js := admin(t, d, urls, "main", account)
 		for s := range js.StreamsInfo() {
 			streams++

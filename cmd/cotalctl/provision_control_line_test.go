@@ -9,8 +9,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// TestControlLineIsNamed: a server of a small max_control_line refuses the credentials of provisioning. The doctor says so first; where
-// it was skipped, the message says how large the line is and what the server must take, and with that bound it takes them.
+// TestControlLineIsNamed provisions on a server whose max_control_line is too small. The doctor reports that; with --skip-doctor, the error
+// names a limit that works.
 func TestControlLineIsNamed(t *testing.T) {
 	t.Parallel()
 	dir, d := provisioned(t, "main")

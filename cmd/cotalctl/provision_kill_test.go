@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// killPoints are the events at which to kill: all of them, or under -short the first, the last and every eighth.
+// killPoints returns the events after which to kill: all, or with -short the first, the last and every eighth.
 func killPoints(t *testing.T, events []string) []int {
 	t.Helper()
 	var out []int
@@ -66,8 +66,7 @@ func TestKilledSpaceConverges(t *testing.T) {
 	}
 }
 
-// TestKilledBesideRunningBroker: the broker of the directory outlives the killed run, and knows as much of the new space as the
-// run had told it.
+// TestKilledBesideRunningBroker kills provisioning while the directory's broker keeps running. The next run must finish the space.
 func TestKilledBesideRunningBroker(t *testing.T) {
 	t.Parallel()
 	base := filepath.Join(t.TempDir(), "D")
@@ -99,7 +98,7 @@ func TestKilledBesideRunningBroker(t *testing.T) {
 	}
 }
 
-// TestKilledScopedConverges: a killed run, of either direction, is finished by the next one; no seed is left that nothing refers to.
+// TestKilledScopedConverges kills provision scoped and deprovision scoped. The next run must finish, and leave no unused seed.
 func TestKilledScopedConverges(t *testing.T) {
 	t.Parallel()
 	base := filepath.Join(t.TempDir(), "D")
@@ -117,7 +116,7 @@ func TestKilledScopedConverges(t *testing.T) {
 			copyTree(t, tt.from, reference)
 			events := child(t, tt.op, reference, 0)
 			want := scopedState(t, reference)
-			if len(events) <= tt.files { // opened, the record, the account's JWT, and on the way in the seed
+			if len(events) <= tt.files { // "planned", the record, the account's JWT and, for provision, the seed
 				t.Fatalf("got events %v, want more than %d", events, tt.files)
 			}
 			for at, event := range events {
@@ -145,8 +144,7 @@ func scopedArgs(verb, dir string) []string {
 	return args
 }
 
-// scopedState asserts that a further run of the space plans nothing, and returns its keys: how many seeds there are, and which entries
-// of a scope.
+// scopedState asserts that another run plans nothing. It returns the numbers of seeds and signing keys, and each scope's publish list.
 func scopedState(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	out := spaceState(t, dir)
@@ -179,7 +177,7 @@ func scopedState(t *testing.T, dir string) map[string]string {
 	return out
 }
 
-// spaceState asserts that a further run plans nothing, and returns all that the space consists of.
+// spaceState asserts that another run plans nothing, and returns the space's contents.
 func spaceState(t *testing.T, dir string) (out map[string]string) {
 	t.Helper()
 	visit(t, dir, func(d *trust.Dir, url string) { out = spaceStateAt(t, d, url) })
@@ -195,11 +193,11 @@ func spaceStateAt(t *testing.T, d *trust.Dir, url string) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out["seeds"] = strconv.Itoa(len(names)) // nothing refers to one that a killed run left behind
+	out["seeds"] = strconv.Itoa(len(names)) // detects a seed that a killed run left behind
 	return out
 }
 
-// filled is a space with three direct messages, from which every kill starts.
+// filled returns the directory of a space with three direct messages.
 func filled(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "D")
@@ -239,7 +237,7 @@ func TestKilledPrincipalConverges(t *testing.T) {
 			child(t, "principal", dir, at+1)
 			if at == 0 { // nothing was recorded yet: the next run activates
 				command(t, 0, principalArgs("provision", dir)...)
-			} else { // what arrives between the kill and the next run is within the lifecycle
+			} else { // messages sent between the kill and the next run belong to the lifecycle
 				send(t, dir, 2)
 				command(t, 0, principalArgs("provision", dir)...)
 			}
@@ -275,7 +273,7 @@ func TestKilledDeprovisionConverges(t *testing.T) {
 	}
 }
 
-// TestKilledEndpointConverges: a killed run, of either direction, is finished by the next one.
+// TestKilledEndpointConverges kills provision endpoint and deprovision endpoint. The next run must finish.
 func TestKilledEndpointConverges(t *testing.T) {
 	t.Parallel()
 	base := filepath.Join(t.TempDir(), "D")
@@ -325,7 +323,7 @@ func endpointArgs(verb, dir string, more ...string) []string {
 	return append([]string{verb, "endpoint", "--dir", dir, "--space", "main", "-f", serveFile}, more...)
 }
 
-// endpointState asserts that a further run does nothing, and returns all that the space consists of.
+// endpointState asserts that another run plans nothing, and returns the space's contents.
 func endpointState(t *testing.T, dir, verb string) (out map[string]string) {
 	t.Helper()
 	visit(t, dir, func(d *trust.Dir, url string) {
@@ -336,8 +334,8 @@ func endpointState(t *testing.T, dir, verb string) (out map[string]string) {
 	return out
 }
 
-// principalState asserts that a further run does nothing and that the durable begins right after the recorded frontier, and
-// returns all that the space consists of. frontier 0: there must be neither.
+// principalState asserts that another run plans nothing, and returns the space's contents. The durable must start right after the recorded
+// frontier; for frontier 0, neither may exist.
 func principalState(t *testing.T, dir, verb string, frontier uint64) map[string]string {
 	t.Helper()
 	var out map[string]string

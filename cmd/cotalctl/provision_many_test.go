@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// TestAgentOverThousand: nats-server 2.15 stops at 1,000 consumers of a stream where the account names no number, so that a space
-// refused its 1,001st agent.
+// TestAgentOverThousand provisions a 1,001st agent. nats-server 2.15 allows only 1,000 consumers per stream unless the account sets a
+// limit.
 func TestAgentOverThousand(t *testing.T) {
 	t.Parallel()
 	dir, _ := provisioned(t, "main")

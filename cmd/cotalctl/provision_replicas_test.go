@@ -7,9 +7,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// TestClusterReplicas: a space that was made with one replica gets three in place, everything in it at once but an agent's own
-// durables; each is current when the command ends, and going back is refused.
-// The quick form, on two stores, is TestReplicas of internal/provision.
+// TestClusterReplicas raises a space from one replica to three. Everything but an agent's own durables must be current when the command
+// ends, and lowering is refused. TestReplicas in internal/provision is the quick version.
 func TestClusterReplicas(t *testing.T) {
 	if testing.Short() {
 		t.Skip("23 streams of three replicas take their time")
@@ -30,7 +29,7 @@ func TestClusterReplicas(t *testing.T) {
 		}
 	}
 	streams, consumers := 0, 0
-	for _, account := range []string{"", "authority"} { // of the default topology
+	for _, account := range []string{"", "authority"} { // the accounts of the default topology
 		js := admin(t, d, urls, "main", account)
 		for s := range js.StreamsInfo() {
 			streams++
@@ -48,7 +47,7 @@ func TestClusterReplicas(t *testing.T) {
 	if streams != 23 || consumers != 5 || grown != streams { // fanout and reader, dm_, dlv_, svc_
 		t.Errorf("got %d streams, %d of them grown, and %d consumers, want 23, all grown, and 5", streams, grown, consumers)
 	}
-	out, _ = command(t, 0, space...) // the number is the space's
+	out, _ = command(t, 0, space...) // the space remembers its replicas
 	wantOnlyNone(t, out)
 	out, _ = command(t, 0, principalArgs("provision", dir, on[2:]...)...)
 	wantOnlyNone(t, out)

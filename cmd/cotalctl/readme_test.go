@@ -21,7 +21,7 @@ const readmeConf = `authorization { users: [
   {user: orders, password: "$2a$11$x", permissions: {publish: "orders.>", subscribe: "_INBOX_orders.>"}}
 ] }`
 
-// TestReadme runs the README's policy and commands as they stand, in an empty folder, and then three clients.
+// TestReadme runs the README's policy and commands unchanged in an empty folder, and then three clients.
 func TestReadme(t *testing.T) {
 	page, err := readPage("README.md")
 	readmeOK(t, err)
@@ -101,7 +101,7 @@ func shopWorks(t *testing.T, web, orders, billing jetstream.JetStream) {
 	}
 }
 
-// shopRefuses checks that a client may publish none of these subjects, and do none of what the policy gives to nobody.
+// shopRefuses checks that a client cannot publish these subjects, nor use any that the policy grants to no profile.
 func shopRefuses(t *testing.T, client jetstream.JetStream, subjects ...string) {
 	t.Helper()
 	nc := client.Conn()

@@ -11,10 +11,10 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// needs begins the lines about what a command asks for. Later releases may ask for less, and of the other lines they have all.
+// needs starts the lines that list what a command requires. A later release may drop such lines, but must keep all others.
 const needs = "needs "
 
-// TestReleasedCommands: what a released version parses still parses, means the same, and needs nothing more.
+// TestReleasedCommands checks that every command line of a released version still parses, with the same defaults and no new required flags.
 func TestReleasedCommands(t *testing.T) {
 	parser, err := kong.New(&cli{}, kong.Name("cotalctl"))
 	if err != nil {
@@ -38,7 +38,7 @@ func TestReleasedCommands(t *testing.T) {
 	}
 }
 
-// compareCommands returns what scripts of a release did not have to reckon with.
+// compareCommands returns the changes that would break a release's scripts.
 func compareCommands(released []string, now map[string]bool) []string {
 	var out []string
 	then := map[string]bool{}
@@ -57,7 +57,7 @@ func compareCommands(released []string, now map[string]bool) []string {
 	return out
 }
 
-// commandLines adds a line for each thing that a script can say to a command, and to those below it.
+// commandLines adds a line for each argument, flag and constraint of a command and its subcommands.
 func commandLines(n *kong.Node, lines map[string]bool) {
 	command := n.FullPath()
 	lines[command] = true
@@ -105,7 +105,7 @@ func flagLines(name string, f *kong.Flag, lines map[string]bool) {
 	}
 }
 
-// repeated says how several values are given.
+// repeated describes how a flag or argument takes several values.
 func repeated(v *kong.Value) string {
 	switch {
 	case !v.IsCumulative():
@@ -116,7 +116,6 @@ func repeated(v *kong.Value) string {
 	return fmt.Sprintf(", repeatable or separated by %c", v.Tag.Sep)
 }
 
-// TestCompareCommands shows that the comparison finds what breaks a script, and nothing else.
 func TestCompareCommands(t *testing.T) {
 	released := []string{"mint", "mint: --out=VALUE", "mint: --space=VALUE", "needs mint: --out"}
 	now := map[string]bool{"mint": true, "mint: --out=VALUE": true, "mint: --new=VALUE": true, "needs mint: --new": true,

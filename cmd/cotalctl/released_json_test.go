@@ -15,8 +15,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// holds GOT WANT: the JSON of GOT has all that WANT has. It may have more keys, and more elements between those of an array. A text of
-// WANT that begins with ~ is an expression for the JSON of the value.
+// holds GOT WANT: the JSON in GOT contains that in WANT. GOT may have more keys and array elements. A string in WANT that starts with ~ is
+// a regular expression for the value's JSON.
 func holds(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: holds GOT WANT")
@@ -33,7 +33,7 @@ func readJSON(ts *testscript.TestScript, file string) (v any) {
 	return v
 }
 
-// lacking returns what want has and got has not, each with its path.
+// lacking returns the parts of want that are missing from got, with their paths.
 func lacking(path string, got, want any) []string {
 	switch want := want.(type) {
 	case map[string]any:
@@ -84,7 +84,7 @@ func jsonText(v any) string {
 	return strings.TrimSpace(b.String())
 }
 
-// fields FILE NAME: the JSON of FILE has every field that the released version printed there, each of its type.
+// fields FILE NAME: the JSON in FILE has every field that the release printed, with the same type.
 func fields(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: fields FILE NAME")
@@ -100,7 +100,7 @@ func fields(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// fieldLines adds "path type" of every value; the elements of an array are one path. null says nothing of a type.
+// fieldLines adds "path type" for every value except null. All elements of an array share one path.
 func fieldLines(path string, v any, lines map[string]bool) {
 	switch v := v.(type) {
 	case map[string]any:
@@ -118,7 +118,6 @@ func fieldLines(path string, v any, lines map[string]bool) {
 	}
 }
 
-// TestLacking shows what the comparison lets pass, and what it finds.
 func TestLacking(t *testing.T) {
 	const got = `{"a": 1, "new": 2, "list": [{"k": "x"}, {"k": "new"}, {"k": "y", "n": 7}]}`
 	for want, faults := range map[string][]string{

@@ -22,11 +22,11 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// recordLists adds what a new release needs; a list that is there is never changed.
+// recordLists makes the tests write the missing lists of a new release. Existing lists never change.
 var recordLists = flag.Bool("record", false, "write the lists of commands and JSON fields that a release of testdata/released lacks")
 
-// TestReleased runs what users wrote against released versions, on what they stored with these. docs/compatibility.md says how a
-// script is proven with the command of its release, which COTALCTL_DIR names.
+// TestReleased runs the scripts of each release on the files that it stored. With COTALCTL_DIR they run on that release's own binary; see
+// docs/compatibility.md.
 func TestReleased(t *testing.T) {
 	t.Parallel()
 	releases, err := filepath.Glob("../../testdata/released/*/script")
@@ -89,8 +89,8 @@ func unpack(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// plans FILE none|accounts: the plan in FILE changes nothing that the released version made, or nothing but the settings of accounts,
-// which a later version may bring up to date once. Kinds of things that the released version did not know are left out.
+// plans FILE none|accounts: the plan in FILE changes nothing that the release made or, with "accounts", only updates accounts. Kinds that
+// the release did not know are ignored.
 func plans(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 || args[1] != "none" && args[1] != "accounts" {
 		ts.Fatalf("usage: plans FILE none|accounts")
@@ -114,7 +114,7 @@ func plans(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// messages URL CREDS STREAM N: the stream holds N messages, by the word of its broker to the holder of a credential.
+// messages URL CREDS STREAM N: the broker reports N messages in the stream.
 func messages(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 4 {
 		ts.Fatalf("usage: messages URL CREDS STREAM N")
@@ -137,7 +137,7 @@ func messages(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// recorded is the lines of a list that a release has. A new release's is written from what there is now, where that is asked for.
+// recorded returns the lines of a release's list. With -record it first writes a missing list from now.
 func recorded(file string, now map[string]bool) ([]string, error) {
 	text, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) && *recordLists {

@@ -15,8 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// TestRevokeElsewhere: on a cluster that another program started, a revocation that no server hears of is refused; with the servers
-// named the user is gone from each, and what others put into the account is still there.
+// TestRevokeElsewhere revokes on an external cluster. Without --server that is refused. With it, every server drops the user, and another
+// program's edits to the account survive.
 func TestRevokeElsewhere(t *testing.T) {
 	t.Parallel()
 	dir, d := provisioned(t, "main")
@@ -36,7 +36,7 @@ func TestRevokeElsewhere(t *testing.T) {
 	if out != "" || !strings.Contains(stderr, "these would not be told: 127.0.0.1:") {
 		t.Errorf("without a server: got %s%s, want the servers named", out, stderr)
 	}
-	connectWith(t, urls, alice).Close() // the control: it is still let in
+	connectWith(t, urls, alice).Close() // control: alice can still connect
 
 	out, _ = command(t, 0, append([]string{"revoke", alice}, on...)...)
 	if !strings.HasSuffix(out, "\nin force on n1, n2, n3\n") {
@@ -73,7 +73,7 @@ func TestRevokeElsewhere(t *testing.T) {
 	}
 }
 
-// foreignParts are what another holder of the operator's key keeps in an account.
+// foreignParts are the account settings that another program with the operator's key has made.
 type foreignParts struct {
 	Mapping jwt.Mapping
 	Signer  string
@@ -90,7 +90,7 @@ func partsOf(c *jwt.AccountClaims, signer string) foreignParts {
 	return out
 }
 
-// putForeign has another program edit the space's account on the servers.
+// putForeign edits the space's account on the servers, as another program would.
 func putForeign(t *testing.T, d *trust.Dir, urls string) foreignParts {
 	t.Helper()
 	held := heldAccount(t, d, urls)
@@ -133,7 +133,7 @@ func putForeign(t *testing.T, d *trust.Dir, urls string) foreignParts {
 	return partsOf(held, signer)
 }
 
-// heldAccount is the space's account as every server holds it.
+// heldAccount returns the space's account from the servers, which must all agree.
 func heldAccount(t *testing.T, d *trust.Dir, urls string) *jwt.AccountClaims {
 	t.Helper()
 	a, err := d.Account("main", "")

@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// killAt makes the test binary a run of provisioning that kills itself after so many events; 0 is never.
+// killAt is the variable that makes the test binary run one operation and kill itself after that many events; 0 means never.
 const killAt = "COTALCTL_TEST_KILL_AT"
 
 // killer counts the events of a run: every file written in the directory, every action applied at the broker.
@@ -31,7 +31,7 @@ type killer struct {
 func (k *killer) event(name string) {
 	if k.events = append(k.events, name); len(k.events) == k.at {
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
-		select {} // the signal does not come back
+		select {} // wait for SIGKILL
 	}
 }
 
@@ -42,7 +42,7 @@ func (k *killer) wrote(rel string) error {
 
 func (k *killer) applied(a provision.Action) { k.event(a.Action + " " + a.Kind + " " + a.Name) }
 
-// killable is main of the re-executed test binary: an operation that run knows, and the directory.
+// killable is main for the re-executed test binary. Its arguments are an operation of killer.run and the directory.
 func killable() (code int, ok bool) {
 	at, ok := os.LookupEnv(killAt)
 	if !ok {
@@ -101,7 +101,7 @@ func (k *killer) run(a *app, op, dir string) error {
 	return k.carryOut(change(s))
 }
 
-// space is "provision space main": also what makes the directory is observed.
+// space runs "provision space main", including the creation of the directory.
 func (k *killer) space(env *space.Env, req space.Request) error {
 	s, err := space.Prepare(env, req)
 	if err != nil {

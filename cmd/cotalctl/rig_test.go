@@ -33,7 +33,7 @@ func bounded(t testing.TB) context.Context {
 	return ctx
 }
 
-// command runs the tool inside the test and returns what it printed; another exit code than want fails.
+// command runs cotalctl in this process, checks the exit code, and returns the output.
 func command(t testing.TB, want int, args ...string) (stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
@@ -64,7 +64,7 @@ func readPlan(t testing.TB, text string) planned {
 	return p
 }
 
-// wholeInventory is what stands in all accounts of the space "main" together.
+// wholeInventory returns the holdings of all accounts of the space "main".
 func wholeInventory(t testing.TB, d *trust.Dir, url string) map[string]string {
 	t.Helper()
 	c, err := matrix.Embedded(defaultContract)
@@ -92,7 +92,7 @@ func wantOnlyNone(t testing.TB, text string) {
 	}
 }
 
-// admin connects an allow-all user of one of a space's accounts, which no profile of the contract is.
+// admin connects to one of a space's accounts as a user with all permissions, which no profile has.
 func admin(t testing.TB, d *trust.Dir, url, space, account string) nats.JetStreamContext {
 	t.Helper()
 	key, a, err := d.SigningKey(space, account)
@@ -131,7 +131,7 @@ func admin(t testing.TB, d *trust.Dir, url, space, account string) nats.JetStrea
 	return js
 }
 
-// visit runs the broker of a directory for the length of fn, which gets a URL that other commands find too.
+// visit runs the directory's broker during fn. The broker is announced, so commands find it too.
 func visit(t testing.TB, dir string, fn func(d *trust.Dir, url string)) {
 	t.Helper()
 	d, err := trust.Open(dir)
@@ -150,7 +150,7 @@ func visit(t testing.TB, dir string, fn func(d *trust.Dir, url string)) {
 	fn(d, s.ClientURL())
 }
 
-// holdings is every stream, consumer and KV row of an account.
+// holdings returns every stream, consumer and KV row of an account.
 func holdings(t testing.TB, js nats.JetStreamContext) map[string]string {
 	t.Helper()
 	out := map[string]string{}
@@ -191,7 +191,7 @@ func asJSON(t testing.TB, v any) string {
 	return string(data)
 }
 
-// copyTree copies a space directory with its modes, as if it had been made where the copy is.
+// copyTree copies a space directory with its modes, and adjusts the paths in it.
 func copyTree(t testing.TB, from, to string) {
 	t.Helper()
 	err := filepath.WalkDir(from, func(path string, e fs.DirEntry, err error) error {
@@ -213,7 +213,7 @@ func copyTree(t testing.TB, from, to string) {
 		if err != nil {
 			return err
 		}
-		if e.Name() == "server.conf" { // the one file that names its own place
+		if e.Name() == "server.conf" { // the only file with absolute paths
 			data = bytes.ReplaceAll(data, []byte(from), []byte(to))
 		}
 		return os.WriteFile(filepath.Join(to, rel), data, info.Mode().Perm())
@@ -223,7 +223,7 @@ func copyTree(t testing.TB, from, to string) {
 	}
 }
 
-// testApp is what a command works with, silent.
+// testApp returns an app with empty input and buffered output.
 func testApp(ctx context.Context) *app {
 	return &app{ctx: ctx, stdin: strings.NewReader(""), stdout: &bytes.Buffer{}, stderr: &bytes.Buffer{}, now: time.Now, rand: rand.Reader}
 }
@@ -234,7 +234,7 @@ var principalSet = []string{"owner=local", "actor=alice", "uid=" + strings.Repea
 // serveFile is the serve file of the endpoint that tests provision.
 const serveFile = "testdata/serve.yaml"
 
-// principalArgs is the command line of the same principal.
+// principalArgs returns the command line that provisions or deprovisions the principal of principalSet.
 func principalArgs(verb, dir string, more ...string) []string {
 	args := []string{verb, "principal", "--dir", dir, "--space", "main"}
 	for _, s := range principalSet {
@@ -243,7 +243,7 @@ func principalArgs(verb, dir string, more ...string) []string {
 	return append(args, more...)
 }
 
-// provisioned is a directory with one space, made on the embedded broker, which does not run any more.
+// provisioned returns a new directory with one space. No broker runs on it.
 func provisioned(t testing.TB, space string) (string, *trust.Dir) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "D")
@@ -255,7 +255,7 @@ func provisioned(t testing.TB, space string) (string, *trust.Dir) {
 	return dir, d
 }
 
-// asDoctor connects with the directory's doctor credential.
+// asDoctor connects with the directory's system credential for a profile.
 func asDoctor(t testing.TB, d *trust.Dir, profile, url string) *nats.Conn {
 	t.Helper()
 	path, err := d.Creds("", profile)

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// copyCreds keeps a system credential as it is now.
+// copyCreds returns a copy of a system credential file.
 func copyCreds(t testing.TB, dir, name string) (file string) {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join(dir, "creds", name+".creds"))
@@ -27,8 +27,8 @@ func copyCreds(t testing.TB, dir, name string) (file string) {
 	return file
 }
 
-// TestRotateSystemLive: the users of the old key are disconnected and stay out, the directory's new credentials are let in, and
-// no restart is needed.
+// TestRotateSystemLive checks that a rotation disconnects and refuses the old key's users, and admits the new credentials without a
+// restart.
 func TestRotateSystemLive(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "D")
@@ -70,7 +70,7 @@ func TestRotateSystemLive(t *testing.T) {
 	}
 }
 
-// TestRotateStock: a stock server that is started again on the configuration of before the rotations does not go back to it.
+// TestRotateStock checks that rotations survive when a stock server restarts on its old configuration.
 func TestRotateStock(t *testing.T) {
 	t.Parallel()
 	tmp := t.TempDir()
@@ -110,7 +110,7 @@ func TestRotateStock(t *testing.T) {
 	})
 }
 
-// TestClusterRotation: what is taken back is taken back on every node, and with a node missing nothing is.
+// TestClusterRotation checks that rotations reach every node. With a node down they are refused, but revocations still apply to the others.
 func TestClusterRotation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a cluster takes its time")
@@ -173,7 +173,7 @@ func TestClusterRotation(t *testing.T) {
 		}
 	}
 	allServed(nextConns)
-	if _, stderr := on(3, "revoke", next); !strings.Contains(stderr, "missing: n3") { // it is done where it can be
+	if _, stderr := on(3, "revoke", next); !strings.Contains(stderr, "missing: n3") { // it still revokes on the other nodes
 		t.Errorf("revoke with a node down: got %s, want it named", stderr)
 	}
 	allClosed(next, nextClosed)

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// trusted is the files of a directory that say who is trusted, keys by how many there are: two runs draw different ones.
+// trusted counts the key, credential and space files of a directory by name. Seeds are counted together, because their names are random.
 func trusted(t testing.TB, dir string) map[string]int {
 	t.Helper()
 	out := map[string]int{}
@@ -46,8 +46,8 @@ func trusted(t testing.TB, dir string) map[string]int {
 	return out
 }
 
-// TestKilledTrustConverges: wherever a change of trust is killed, users who are not its target are let in then, as before and
-// after it, the space can be signed for, and the next run leaves what an uninterrupted one leaves.
+// TestKilledTrustConverges kills each rotation and revocation at every step. Other users must still connect, mint must work, and the next
+// run must reach the uninterrupted result.
 func TestKilledTrustConverges(t *testing.T) {
 	t.Parallel()
 	base := filepath.Join(t.TempDir(), "D")
@@ -56,8 +56,8 @@ func TestKilledTrustConverges(t *testing.T) {
 	for _, tt := range []struct {
 		op     string
 		next   []string
-		before []string // commands
-		fresh  bool     // the target is minted anew before it
+		before []string // a command to run first
+		fresh  bool     // mint alice again after that command
 	}{
 		{op: "add-key", next: []string{"rotate", "signing-key"}},
 		{op: "remove-key", next: remove, before: []string{"rotate", "signing-key"}, fresh: true},
@@ -108,7 +108,7 @@ func TestKilledTrustConverges(t *testing.T) {
 	}
 }
 
-// signable makes sure that a user is let in, that the directory can mint another who is, and that a system credential works.
+// signable checks that an existing user, a newly minted one and a system credential can connect.
 func signable(t *testing.T, dir, file, when string) {
 	t.Helper()
 	visit(t, dir, func(_ *trust.Dir, url string) {
@@ -121,8 +121,7 @@ func signable(t *testing.T, dir, file, when string) {
 	}
 }
 
-// TestKilledTrustBesideBroker: a broker that runs meanwhile knows as much as the killed run had told it, and the next run
-// tells it the rest.
+// TestKilledTrustBesideBroker kills a rotation while the broker runs. The next run must complete it on that broker.
 func TestKilledTrustBesideBroker(t *testing.T) {
 	t.Parallel()
 	base := filepath.Join(t.TempDir(), "D")

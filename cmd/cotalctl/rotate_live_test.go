@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// watched connects with a .creds file and tells when the broker closes the connection.
+// watched connects with a .creds file. The channel is closed when the broker closes the connection.
 func watched(t testing.TB, url, file string) (*nats.Conn, <-chan struct{}) {
 	t.Helper()
 	opts, _, err := connect.File(file)
@@ -36,7 +36,7 @@ func watched(t testing.TB, url, file string) (*nats.Conn, <-chan struct{}) {
 	return nc, closed
 }
 
-// wantClosed waits until the broker has closed a connection, and makes sure that it refuses the credential from now on.
+// wantClosed waits until the broker closes a connection, and checks that it now refuses the credential.
 func wantClosed(t testing.TB, url, file string, closed <-chan struct{}) {
 	t.Helper()
 	select {
@@ -63,7 +63,7 @@ func wantRefused(t testing.TB, url, file string) {
 	}
 }
 
-// wantServed makes sure that a connection is still up: the broker answers on it.
+// wantServed checks that the broker still answers on a connection.
 func wantServed(t testing.TB, nc *nats.Conn) {
 	t.Helper()
 	if err := nc.FlushTimeout(patience); err != nil {
@@ -80,8 +80,8 @@ func mintAgent(t testing.TB, dir, actor string) (file string) {
 	return file
 }
 
-// TestRotateSigningKeyLive: while both keys stand, users of either are served; the removal disconnects those of the old key, keeps
-// them out, and leaves those of the new key connected.
+// TestRotateSigningKeyLive checks that users of both keys work during a rotation, and that --remove-old locks out only those of the old
+// key.
 func TestRotateSigningKeyLive(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "D")
@@ -130,7 +130,7 @@ func TestRotateSigningKeyLive(t *testing.T) {
 	}
 }
 
-// unrecorded connects a user that something else than mint has signed with the space's key.
+// unrecorded connects a user that has the space's signature but was not minted, and so is on no record.
 func unrecorded(t testing.TB, dir, url string) *nats.Conn {
 	t.Helper()
 	d, err := trust.Open(dir)
@@ -150,7 +150,7 @@ func unrecorded(t testing.TB, dir, url string) *nats.Conn {
 	return nc
 }
 
-// removeUnrecorded: who is on no record and is connected with the old key would be left out; revoked, it does not count.
+// removeUnrecorded checks that an unrecorded user connected with the old key blocks --remove-old, and then revokes that user.
 func removeUnrecorded(t testing.TB, dir string, stray *nats.Conn, rotate func(int, ...string) string) {
 	t.Helper()
 	user, _ := parsedCreds(t, filepath.Join(dir, "creds", "doctor.creds"))
@@ -161,8 +161,8 @@ func removeUnrecorded(t testing.TB, dir string, stray *nats.Conn, rotate func(in
 	command(t, 0, "revoke", user.Subject, "--dir", dir, "--timeout", patience.String())
 }
 
-// TestRevokeLive: the user is disconnected and stays out, others are served, and the same user key is let in again with a JWT
-// that was issued in a later second, not in the same one.
+// TestRevokeLive checks that a revoked user is disconnected and refused while others stay. The same key works again only with a JWT issued
+// in a later second.
 func TestRevokeLive(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "D")
@@ -213,8 +213,7 @@ func TestRevokeLive(t *testing.T) {
 	})
 }
 
-// TestRevokeFuture: a JWT that was issued in the future is revoked at its own time, not at that of the revocation, which it
-// would survive.
+// TestRevokeFuture checks that a JWT issued in the future is revoked as of its issue time. It would survive a revocation as of now.
 func TestRevokeFuture(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "D")
@@ -274,7 +273,7 @@ func revokedAt(t testing.TB, d *trust.Dir, file string) int64 {
 	return a.Claims.Revocations[claims.Subject]
 }
 
-// again is a credential of the same user with another issue time.
+// again returns a credential for the same user with another issue time.
 func again(t testing.TB, d *trust.Dir, file string, iat int64) *mint.Credential {
 	t.Helper()
 	_, seed := parsedCreds(t, file)

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// secrets are the shapes that no output may hold: a seed, or a whole JWT.
+// secrets matches what no output may contain: a seed, or a whole JWT.
 var secrets = regexp.MustCompile(`\bS[OAUNCX][A-Z2-7]{56}\b|\beyJ[A-Za-z0-9_-]{20,}\.[A-Za-z0-9_-]+\.[A-Za-z0-9_-]{20,}`)
 
 // lacks secrets [file...]: the last output, and the files, hold no seed and no JWT.
@@ -77,7 +77,7 @@ func onlyNone(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// sameas A B: two files hold the same bytes, and some.
+// sameas A B: the two files are equal and not empty.
 func sameAs(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: sameas A B")
@@ -88,7 +88,7 @@ func sameAs(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// truncate FILE: cut FILE to half its length, as a copy that was interrupted.
+// truncate FILE: cut FILE to half its length, like an interrupted copy.
 func truncate(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: truncate FILE")
@@ -109,7 +109,7 @@ func edit(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(os.WriteFile(ts.MkAbs(args[1]), []byte(strings.ReplaceAll(text, args[2], args[3])), 0o600))
 }
 
-// certificate DIR HOST…: write cert.pem, which is its own authority, and key.pem.
+// certificate DIR HOST…: write a self-signed cert.pem, and key.pem.
 func certificate(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: certificate DIR HOST...")
@@ -117,14 +117,14 @@ func certificate(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(natstest.WriteCertificate(ts.MkAbs(args[0]), args[1:]...))
 }
 
-// encodings are the forms in which programs save a text; an editor that does not know UTF-8 saves Latin-1.
+// encodings are the ways in which Windows programs and old editors save text.
 var encodings = map[string]encoding.Encoding{
 	"bom":    unicode.UTF8BOM,
 	"utf16":  unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), // PowerShell's >
 	"latin1": charmap.ISO8859_1,
 }
 
-// encode FORM FROM TO: write the text FROM to TO as a program saves it that knows FORM.
+// encode FORM FROM TO: copy FROM to TO in the encoding FORM, with CRLF line ends.
 func encode(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 3 || encodings[args[0]] == nil {
 		ts.Fatalf("usage: encode bom|utf16|latin1 FROM TO")

@@ -12,7 +12,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// jobs are the processes of all scripts, by the absolute path of their name. Each is a function that ends it, or only waits.
+// jobs maps the absolute path of each script's job to a function that stops it or waits for it.
 var jobs sync.Map
 
 // job is a command of scripts for a cotalctl that runs in the background:
@@ -55,7 +55,7 @@ func startJob(ts *testscript.TestScript, path string, cmd *exec.Cmd) {
 	ts.Check(cmd.Start())
 	wait := sync.OnceValue(func() string {
 		defer time.AfterFunc(2*patience, func() { _ = cmd.Process.Kill() }).Stop()
-		_ = cmd.Wait() // the state has it
+		_ = cmd.Wait() // ProcessState has the result
 		return cmd.ProcessState.String()
 	})
 	end := func(stop bool) string {

@@ -2,11 +2,11 @@
 
 package main
 
-// limited needs a limit on file sizes that other systems do not have: its scripts are for unix.
+// limited is a stub: its scripts need the file size limit of unix.
 func limited([]string) int { return 125 }
 
-// killable is never: a kill that a process does not see needs unix.
+// killable is a stub: the kill tests need unix.
 func killable() (int, bool) { return 0, false }
 
-// asUser is for systems on which a process can take another user's id.
+// asUser is a stub: its scripts need setuid.
 func asUser([]string) int { return 125 }

@@ -9,8 +9,7 @@ import (
 	"syscall"
 )
 
-// limited BYTES args: cotalctl in a process whose files cannot grow over so many bytes: a write fails in its middle, as on a
-// full disk.
+// limited BYTES args: run cotalctl with a file size limit, so that a write fails halfway, as on a full disk.
 func limited(args []string) int {
 	n, err := strconv.ParseUint(args[0], 10, 64)
 	if err == nil {

@@ -21,8 +21,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// oldserver VERSION VAR LOG: until the script ends, serve enough of the protocol that a client connects to a server which says
-// that it is of this version; put its URL into VAR and write the first word of every line that a client sends to LOG.
+// oldserver VERSION VAR LOG: run a mock server that claims VERSION until the script ends. Put its URL into VAR, and log the first word of
+// each line from a client to LOG.
 func oldServer(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 3 {
 		ts.Fatalf("usage: oldserver VERSION VAR LOG")
@@ -47,7 +47,7 @@ func oldServer(ts *testscript.TestScript, neg bool, args []string) {
 	}()
 }
 
-// greet speaks as a server that lets everybody in and answers nothing but PING.
+// greet acts as a server that admits every client and answers only PING.
 func greet(conn net.Conn, version string, log *os.File) {
 	defer conn.Close()
 	info := `INFO {"server_id":"NOLD","server_name":"old","version":%q,"proto":1,"headers":true,"max_payload":1048576,"nonce":"abcdefghijk"}`
@@ -66,7 +66,7 @@ func greet(conn net.Conn, version string, log *os.File) {
 	}
 }
 
-// holdlock FILE: this process, which is not the tool's, holds the lock file until the script ends.
+// holdlock FILE: hold the lock file from the test process until the script ends.
 func holdLock(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: holdlock FILE")
@@ -80,8 +80,7 @@ func holdLock(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Defer(func() { _ = l.Unlock() })
 }
 
-// stockserver DIR CONFIG VAR: run a separately built nats-server on CONFIG, which is of DIR, until the script ends, and put its
-// URL into VAR once the directory says it.
+// stockserver DIR CONFIG VAR: run a stock nats-server on DIR's configuration CONFIG until the script ends, and put its URL into VAR.
 func stockServerOn(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 3 {
 		ts.Fatalf("usage: stockserver DIR CONFIG VAR")
@@ -115,7 +114,7 @@ func stockServerOn(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Setenv(args[2], running.URL)
 }
 
-// acquire waits until the stores of a directory are free or their broker says where it listens.
+// acquire returns the lock on a directory's stores, or the broker that holds it.
 func acquire(ts *testscript.TestScript, dir string) (*trust.BrokerLock, *trust.Running) {
 	d, err := trust.Open(ts.MkAbs(dir))
 	ts.Check(err)
@@ -124,7 +123,7 @@ func acquire(ts *testscript.TestScript, dir string) (*trust.BrokerLock, *trust.R
 	return held, running
 }
 
-// killstock DIR: end the stock server of DIR as kill -9 does, and see that its stores are free; the ports file stays behind.
+// killstock DIR: kill -9 the stock server of DIR, and check that its stores are free although its ports file remains.
 func killStock(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: killstock DIR")
@@ -141,7 +140,7 @@ func killStock(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(held.Release())
 }
 
-// snapshot DIR OUT: list every file of a space directory with a digest of it, but for locks and the broker's stores.
+// snapshot DIR OUT: list every file of a space directory with its digest, except locks and the broker's stores.
 func snapshot(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: snapshot DIR OUT")

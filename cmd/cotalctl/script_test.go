@@ -25,8 +25,8 @@ func TestMain(m *testing.M) {
 	})
 }
 
-// lean runs the tests themselves without the GOGC of "make test", which is for the commands that they start: the kernel counts the
-// peak of a process as that of its children too, and TestDoctorRepliesThatNeverEnd bounds theirs.
+// lean resets GOGC in the test process. The value from "make test" would raise its peak memory, which the kernel also counts for its
+// children, and TestDoctorRepliesThatNeverEnd limits theirs.
 type lean struct{ *testing.M }
 
 func (m lean) Run() int {
@@ -80,7 +80,7 @@ func scriptParams(t *testing.T, dir string) testscript.Params {
 		Setup: func(env *testscript.Env) error {
 			env.Values["T"] = env.T()
 			env.Setenv("REPO", repo)
-			env.Setenv("GOGC", os.Getenv("GOGC")) // of "make test": a script inherits no environment
+			env.Setenv("GOGC", os.Getenv("GOGC")) // scripts inherit no environment
 			env.Setenv("U", "aaaaaaaaaaaaaaaaaaaaaaaaaa")
 			env.Setenv("OWNER", "u_aaaaaaaaaaaaaaaaaaaaaaaaaa")
 			return nil

@@ -10,7 +10,7 @@ import (
 	"syscall"
 )
 
-// asUser UID args: cotalctl as another user, who may reach the working directory.
+// asuser UID args: run cotalctl as another user.
 func asUser(args []string) int {
 	uid, err := strconv.Atoi(args[0])
 	if err == nil {
@@ -32,7 +32,7 @@ func asUser(args []string) int {
 	return run(args[1:], os.Stdin, os.Stdout, os.Stderr)
 }
 
-// reachable lets everybody pass through the directories of the test, which are private to who runs it.
+// reachable lets other users enter the test's private directories.
 func reachable() error {
 	dir, err := os.Getwd()
 	for ; err == nil && dir != filepath.Clean(os.TempDir()) && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {

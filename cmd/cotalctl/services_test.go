@@ -26,12 +26,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// TestUp starts a command together with up, and comes up again after a clean stop and after a kill.
+// TestUp runs a command while up is starting, and restarts up after a clean stop and after a kill.
 func TestUp(t *testing.T) {
 	s := newPlaneShell(t)
 	for round, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL, syscall.SIGTERM} {
 		up := s.start("cotalctl up --broker 127.0.0.1:-1")
-		cotaltest.Await(t, "up to begin", func() bool { // the grace of a second is too short for a busy machine
+		cotaltest.Await(t, "up to begin", func() bool { // startGrace is too short for a busy machine
 			_, err := os.Stat(filepath.Join(s.work, ".cotal"+startSuffix))
 			return err == nil || strings.Contains(up.output(), "ready")
 		})
@@ -42,7 +42,7 @@ func TestUp(t *testing.T) {
 			s.ends(s.start("cotalctl up --broker 127.0.0.1:-1"), 1, "cotalctl: error")
 		}
 		cotaltest.Must(s.agent("dice.creds").Serve(t.Context(), nil))(t)
-		wide := []byte{0xFF, 0xFE} // as PowerShell copies a file
+		wide := []byte{0xFF, 0xFE} // UTF-16, as PowerShell writes it
 		for _, c := range []byte(s.read("dice.creds")) {
 			wide = append(wide, c, 0)
 		}
@@ -145,7 +145,7 @@ func (s *planeShell) goesOn(l *load) {
 	}
 }
 
-// lastSequences says where the stores stand that only the services write.
+// lastSequences returns the last sequence of each stream that only the services write.
 func (s *planeShell) lastSequences(inspector *nats.Conn) (all []uint64) {
 	for _, stream := range []string{"EPF_main", "EPW_main", "EPT_main", "KV_cotal_records_main"} {
 		var info nats.StreamInfo

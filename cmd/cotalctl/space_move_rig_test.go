@@ -15,10 +15,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// moveSite is the brokers of two operators, and a name for the space main, which begins in .cotal.
+// moveSite has two brokers of different operators, and a proxy that acts as the DNS name of the space main. The space starts in .cotal.
 type moveSite struct {
 	*planeShell
-	url     string            // the name
+	url     string            // the proxy's URL
 	brokers map[string]string // URLs by directory
 	jobs    map[string]shellJob
 }
@@ -47,7 +47,7 @@ func (s *moveSite) startBroker(dir string) {
 	s.put(dir+".name", s.broker)
 }
 
-// forward stands for a name: it leads each new connection to the URL that a file has then.
+// forward acts as a DNS name: it relays each new connection to the URL that the file then contains.
 func (s *moveSite) forward(file string) (address string) {
 	l := cotaltest.Must(net.Listen("tcp", "127.0.0.1:0"))(s.T)
 	s.Cleanup(func() { l.Close() })
@@ -68,7 +68,7 @@ func (s *moveSite) forward(file string) (address string) {
 	return l.Addr().String()
 }
 
-// switchTo is the shell command that leads the names of broker and plane to a directory's.
+// switchTo returns the shell command that points the proxies for broker and plane to a directory's.
 func switchTo(work, dir string) string {
 	return "cd " + work + " && cp " + dir + ".name n && mv n name && { ! cp " + dir + ".plane n 2>/dev/null || mv n plane; }"
 }
@@ -77,7 +77,7 @@ func (s *moveSite) moveLine(from, to string) string {
 	return "cotalctl space move main --timeout 30s --wait 1m --dir " + from + " --to " + to + " --url " + s.url + " --switch '" + switchTo(s.work, to) + "'"
 }
 
-// move is the command in a folder of a moveSite. Its events are the end of a step, and the record of the next.
+// move runs space move in the folder of a moveSite. Its events are the writes to the move's record.
 func (k *killer) move(a *app, work string) error {
 	url, err := os.ReadFile(filepath.Join(work, "url"))
 	if err != nil {
@@ -108,7 +108,7 @@ func (s *moveSite) trustDir(dir string) *trust.Dir {
 	return cotaltest.Must(trust.Open(filepath.Join(s.work, dir)))(s.T)
 }
 
-// admitting names the directories whose brokers let the holder of a file in.
+// admitting returns the directories whose brokers accept the credential, concatenated.
 func (s *moveSite) admitting(creds string) (dirs string) {
 	for _, dir := range []string{moveFrom, moveTo} {
 		s.broker = s.brokers[dir]

@@ -39,7 +39,7 @@ func moveUnderLoad(t *testing.T, agents, messages int, long bool) {
 	s.put("plane", s.awaitPlane(moveFrom))
 	chat := s.startChat(exchange)
 	var actions *load
-	if long { // one that the move has cut off waits until it is delivered again
+	if long { // an action that the move interrupts waits for its redelivery, which is slow
 		actions = s.startLoad()
 		s.goesOn(actions)
 	}
@@ -126,9 +126,9 @@ func (s *moveSite) waiting(dir string) map[string]uint64 {
 	return got
 }
 
-// serve starts evictor, plane and services. The plane knows broker and exchange by their names, which its files then have.
+// serve starts evictor, plane and services. The plane gets the proxies' URLs, and writes them into the files that it issues.
 func (s *moveSite) serve(dir, exchange string) {
-	free := fmt.Sprint("127.0.0.1:", natstest.FreePorts(s.T, 1)[0]) // the name needs it before the plane listens
+	free := fmt.Sprint("127.0.0.1:", natstest.FreePorts(s.T, 1)[0]) // the proxy needs the address before the plane listens
 	s.put(dir+".plane", "http://"+free)
 	at := " --space main --dir " + dir
 	s.jobs[dir+" evictor"] = s.start("cotalctl plane evictor" + at)
@@ -171,7 +171,7 @@ func (s *moveSite) startChat(exchange string) *moveChat {
 			if err == nil {
 				count, _ := c.carol.LoadOrStore(m.Text(), new(atomic.Int64))
 				count.(*atomic.Int64).Add(1)
-				_ = m.Ack() // what is not acknowledged comes again, and is dropped by its id
+				_ = m.Ack() // an unacknowledged message is redelivered, and dropped as a duplicate
 			}
 		}
 	}()
@@ -203,7 +203,7 @@ func sendUntilStored(ctx context.Context, from *cotal.Conn, to string, n int) bo
 	}
 }
 
-// check wants every acknowledged message once at both receivers.
+// check expects every acknowledged message exactly once at both receivers.
 func (c *moveChat) check(s *moveSite) {
 	c.stop()
 	counts := func() (lost, twice int) {
@@ -271,7 +271,7 @@ func TestLongSpaceMoveBrokersDie(t *testing.T) {
 	}
 }
 
-// TestSpaceMoveWithoutRoom: the refusal comes before anything is marked. Another directory's broker has room.
+// TestSpaceMoveWithoutRoom checks that a target without room is refused before anything changes, so that another target still works.
 func TestSpaceMoveWithoutRoom(t *testing.T) {
 	s := newMoveSite(t)
 	s.fill(1, 100)

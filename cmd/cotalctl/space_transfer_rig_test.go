@@ -79,7 +79,7 @@ func (s transferSite) restore(env *space.Env, r *backup.Reader, replicas int) er
 
 var errTransferKilled = errors.New("killed")
 
-// killedAt ends a run after the nth file that it writes.
+// killedAt returns an environment that aborts a run after its nth file write.
 func (s transferSite) killedAt(n int) *space.Env {
 	env := s.env()
 	env.Wrote = func(string) error {
@@ -105,7 +105,7 @@ func (s transferSite) settled() {
 	}
 }
 
-// user signs one who may do everything in the space's own account.
+// user signs a user with all permissions in the space's own account.
 func (s transferSite) user() (public string, login nats.Option) {
 	key, account, err := cotaltest.Must(trust.Open(s.dir))(s.t).SigningKey(s.name, "")
 	cotaltest.OK(s.t, err)

@@ -216,7 +216,7 @@ func TestSpaceTransferSteps(t *testing.T) {
 		full, _ := newTransferSite(t, "other", 1)
 		_, neighbour := full.user()
 		taker := full.streams(neighbour)
-		for bits := 45; bits >= 19; bits-- { // whatever fits
+		for bits := 45; bits >= 19; bits-- { // use up the server's memory limit
 			_, _ = taker.CreateStream(t.Context(), jetstream.StreamConfig{Name: fmt.Sprint(bits), Storage: jetstream.MemoryStorage, MaxBytes: 1 << bits})
 		}
 		wantTransferRefused(t, full.of(t, "shop").restore(full.env(), source.of(t, "shop").export(), 0), "no room for stream M")
@@ -261,7 +261,7 @@ func TestSpaceTransferContracts(t *testing.T) {
 	}
 }
 
-// A server gives up a restore that takes five seconds for a chunk, which so many durables do.
+// A server aborts a restore if one chunk takes five seconds, which happens with this many durables.
 func TestLongSpaceTransferOfManyDurables(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes a minute")

@@ -5,7 +5,6 @@ import (
 	"testing"
 )
 
-// TestCommitOf: the commit is named for each way to build that knows one.
 func TestCommitOf(t *testing.T) {
 	t.Parallel()
 	const revision = "54df891c1c3f2a9f0c7a5f6a7bb0a7f3c2f4d5e6"
