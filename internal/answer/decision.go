@@ -1,4 +1,5 @@
-// Package answer holds the forms in which explain, who-can, users and diff answer. The packages below it work the answers out.
+// Package answer defines the output of explain, who-can, users and diff: the Decision (decision.go) and terminal text (screen.go). Its
+// subpackages compute the answers.
 package answer
 
 import (
@@ -22,7 +23,7 @@ const (
 	UnreachableReply Verdict = "unreachable reply"
 	LoginRefused     Verdict = "login refused"
 	NotPermissions   Verdict = "not NATS permissions"
-	NotKnown         Verdict = "not known" // no user was named, or no file tells its permissions
+	NotKnown         Verdict = "not known" // no user was named, or no file contains its permissions
 )
 
 // Decision says why a call works or fails, and what to do.
@@ -33,11 +34,11 @@ type Decision struct {
 	Queue     string   `json:"queue"`
 	Verdict   Verdict  `json:"decision"`
 	Cause     string   `json:"cause"`
-	Mend      string   `json:"mend"` // lines that begin with a blank are for pasting, and are never wrapped
-	Also      []Other  `json:"also"` // the likeliest first
+	Mend      string   `json:"mend"` // the fix; lines that begin with a space are for pasting and are never wrapped
+	Also      []Other  `json:"also"` // other possible causes, the likeliest first
 	Because   []Entry  `json:"because"`
 	WouldNeed []Need   `json:"would_need"`
-	Partial   []string `json:"partial"` // what could not be read or was not looked at
+	Partial   []string `json:"partial"` // what could not be read or was not checked
 }
 
 // Other is a further cause of the same symptom.
@@ -50,7 +51,7 @@ type Other struct {
 type Entry struct {
 	Pattern string   `json:"pattern"`
 	List    string   `json:"list"` // "pub.allow", "pub.deny", "sub.allow" or "sub.deny"
-	Rows    []string `json:"rows"` // of the contract, where it is known
+	Rows    []string `json:"rows"` // the contract rows that give it, if known
 }
 
 // Need is a grant of the call that the user lacks, or is not known to have.
@@ -60,7 +61,7 @@ type Need struct {
 	Optional bool   `json:"optional"` // the call works without it
 }
 
-// Document is the decision for JSON: with its schema, every list present, and no secret.
+// Document returns the decision ready for JSON: the schema is set, no list is nil, and secrets are redacted.
 func (d Decision) Document() Decision {
 	hide := contract.Redact
 	return Decision{Schema: DecisionSchema, Op: hide(d.Op), Subject: hide(d.Subject), Queue: hide(d.Queue), Verdict: d.Verdict,
@@ -105,7 +106,6 @@ func (d Decision) Write(s Screen) {
 
 var listWords = map[string]string{"pub.allow": "publish", "pub.deny": "deny publish", "sub.allow": "subscribe", "sub.deny": "deny subscribe"}
 
-// String is the entry in words.
 func (e Entry) String() string {
 	text := cmp.Or(listWords[e.List], e.List) + " " + e.Pattern
 	if len(e.Rows) > 0 {
@@ -114,7 +114,6 @@ func (e Entry) String() string {
 	return text
 }
 
-// String is the grant in words.
 func (n Need) String() string {
 	if n.Optional {
 		return n.Dir + " " + n.Pattern + " (optional)"

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Style is an ANSI attribute. Only those are used that can be read on a light and on a dark background.
+// Style is an ANSI attribute. All styles are readable on both light and dark backgrounds.
 type Style string
 
 // The styles.
@@ -34,7 +34,7 @@ type Screen struct {
 	Color bool
 }
 
-// Paint cleans a text and gives it a style.
+// Paint returns the text after Clean, styled if Color is set.
 func (s Screen) Paint(style Style, text string) string {
 	if text = Clean(text); !s.Color || style == Plain {
 		return text
@@ -49,7 +49,7 @@ func (s Screen) Line(style Style, text string) {
 	}
 }
 
-// Field writes texts below each other, with a label before the first. One that begins with a blank is for pasting, and is not wrapped.
+// Field writes texts one below the other, with a label before the first. A text that begins with a space is for pasting and is not wrapped.
 func (s Screen) Field(label string, texts ...string) {
 	for _, text := range texts {
 		lines := []string{Clean(text)}
@@ -95,7 +95,7 @@ func Columns(text string) (n int) {
 	return n
 }
 
-// Clean removes seeds and JWTs from a text, and spells out what a terminal would hide or obey.
+// Clean removes seeds and JWTs from a text, and escapes non-printable characters.
 func Clean(text string) string {
 	var b strings.Builder
 	for _, r := range contract.Redact(text) {

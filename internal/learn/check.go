@@ -10,11 +10,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// maxJudgeBytes bounds what a judge remembers.
+// maxJudgeBytes limits the memory of a Judge.
 const maxJudgeBytes = 32 << 20
 
-// Judge checks each concrete operation against a policy while it is recorded. The record alone is not enough: it keeps "a.*" for a.1
-// and a.2, of which a policy may admit one.
+// Judge checks each concrete operation against a policy during recording. The record alone is not enough: it folds a.1 and a.2 into "a.*",
+// and a policy may allow only one of them.
 type Judge struct {
 	policy *Policy
 	holder Holder
@@ -37,9 +37,9 @@ func NewJudge(p *Policy, h Holder) (*Judge, error) {
 	return &Judge{policy: p, holder: h, perms: map[record.Client]*subject.Permissions{}, refused: map[operationKey]string{}}, err
 }
 
-// Observe is the function of record.Options.
+// Observe checks one event. Pass it as record.Options.Observe.
 func (j *Judge) Observe(e record.Event) {
-	if e.Subject == e.Folded { // the record keeps it as it is
+	if e.Subject == e.Folded { // not folded, so it can be checked later from the record
 		return
 	}
 	j.mu.Lock()
@@ -61,7 +61,7 @@ func (j *Judge) Observe(e record.Event) {
 	}
 }
 
-// programs pairs each program of a record with its profile. The example of an operation is a refused one, if there was any.
+// programs pairs each recorded program with its profile. If any subject of an operation was refused, that subject becomes its example.
 func (j *Judge) programs(seen record.Seen) (all []*program, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -87,7 +87,7 @@ func (j *Judge) programs(seen record.Seen) (all []*program, err error) {
 // Refusal is an operation that a policy does not admit.
 type Refusal struct {
 	Profile   string
-	Pos       contract.Pos // of the profile; without a line if the policy does not have it
+	Pos       contract.Pos // position of the profile; no line if the policy lacks it
 	Operation string       // such as "publish a.b"
 	Denied    bool         // a deny refuses it, so no added line can admit it
 	Why, Hint string       // why Learn left it out

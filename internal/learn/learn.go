@@ -22,9 +22,9 @@ const (
 
 // Options configure Learn.
 type Options struct {
-	Name string // of a new policy; any text
+	Name string // name for a new policy; any text
 	Ask  func(Question) Answer
-	// AskRefused asks before granting what a server refused. A log has the attempts of every client, wanted or not.
+	// AskRefused asks before granting an operation that a server refused. A log also contains attempts that should stay refused.
 	AskRefused bool
 }
 
@@ -52,7 +52,7 @@ func (j *Judge) Learn(ctx context.Context, seen record.Seen, o Options) (*Result
 	if err := l.addProfiles(); err != nil {
 		return nil, err
 	}
-	// The inbox is looked at twice: serve lines depend on the askers' inboxes, and a new placeholder changes a private one.
+	// addInbox runs twice: serve lines depend on the requesters' inboxes, and a new placeholder changes a private inbox.
 	for _, step := range []func(*program){l.prepare, l.askRefused, l.askGrants, l.askWords, l.compareRuns, l.addCalls, l.addInbox,
 		l.addServices, l.addRest, l.addInbox} {
 		for _, p := range programs {
@@ -88,7 +88,7 @@ func (l *learner) addProfiles() (err error) {
 	return nil
 }
 
-// newPolicy begins a policy below the comments that the file may have.
+// newPolicy returns a new policy that keeps the file's existing comments at the top.
 func (l *learner) newPolicy(comments string) []byte {
 	newline := "\n"
 	if strings.Contains(comments, "\r\n") {
@@ -179,7 +179,7 @@ func (l *learner) declareParams(p *program, line string) (changes []edit.Change)
 	return changes
 }
 
-// propose keeps a line if it admits a need that is still refused.
+// propose adds a line to the policy if it allows an operation that is still refused.
 func (l *learner) propose(p *program, pr proposal) (kept bool) {
 	missing := p.missing(pr.needs)
 	if missing == nil {

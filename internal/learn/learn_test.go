@@ -56,7 +56,7 @@ func (r run) record(t *testing.T) (*Judge, record.Seen) {
 	return j, rec.Seen()
 }
 
-// learn also checks the same steps against the result: exactly what was left out must be refused.
+// learn runs Learn, then checks the same steps against the result. Only the operations reported as left out may be refused.
 func (r run) learn(t *testing.T) *Result {
 	t.Helper()
 	j, seen := r.record(t)

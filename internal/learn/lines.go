@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// proposal is a line that may admit some needs.
+// proposal is a candidate policy line for some needs.
 type proposal struct {
 	key, value, comment string
 	store               store
@@ -19,7 +19,7 @@ type proposal struct {
 	declareOnly         bool // there is no line, only the store
 }
 
-// lineOrder is the order in which lines are tried. A line that grants what a later one would grant makes that one needless.
+// lineOrder is the order in which lines are tried. A later line is skipped if earlier ones already grant its operations.
 var lineOrder = []string{"request", "publish", "subscribe", "consume", "read", "kv", "object", "manage", "inspect"}
 
 // addCalls adds the lines of the calls that do the program's work.
@@ -45,7 +45,7 @@ func (l *learner) addCalls(p *program) {
 	}
 }
 
-// width is greater for a line that covers another one of its kind.
+// width ranks proposals of one kind, so that a line sorts before the lines that it covers.
 func (pr proposal) width() int {
 	data := cmp.Or(pr.call.Key, pr.call.Subject, ">")
 	width := strings.Count(data, "*")
@@ -58,7 +58,7 @@ func (pr proposal) width() int {
 	return width
 }
 
-// mainCall returns the call whose line grants the need. It returns none for what usually comes with another call's line.
+// mainCall returns the call whose line grants the need. It returns a zero Call for a need that another call's line usually grants.
 func (n *need) mainCall(watches []*need) (c calls.Call, comment string) {
 	c = n.call
 	switch creates := n.isAPI("CONSUMER.CREATE"); {
@@ -94,7 +94,7 @@ func (n *need) mainCall(watches []*need) (c calls.Call, comment string) {
 	return c, comment
 }
 
-// line writes the line of a call.
+// line returns the proposal for a call.
 func (p *program) line(n *need, c calls.Call, comment string) proposal {
 	key, value := c.Line(func(name, value string) string {
 		switch name {
@@ -106,7 +106,7 @@ func (p *program) line(n *need, c calls.Call, comment string) proposal {
 		return scalar(value)
 	})
 	if key == "consume" && strings.Count(value, "{") == 1 {
-		value = strings.Replace(value, ", consumer: "+p.Profile+",", ",", 1) // the default
+		value = strings.Replace(value, ", consumer: "+p.Profile+",", ",", 1) // that name is the default
 	}
 	return proposal{key: key, value: value, comment: comment, store: n.store(), needs: []*need{n}, call: c}
 }

@@ -27,13 +27,13 @@ type need struct {
 	dir     subject.Dir
 	exact   bool // the old policy admitted each of its concrete subjects
 	call    calls.Call
-	comment string            // why its line is wider than what was seen
+	comment string            // why its line grants more than was recorded
 	left    *contract.Problem // why it gets no line
 }
 
 func (n *need) leave(why, hint string) { n.left = &contract.Problem{What: why, Hint: hint} }
 
-// admittedBy also requires that a folded token may have any value: a * in a subject matches only a wildcard of a grant.
+// admittedBy reports whether perms allow the operation with any value in each folded token.
 func (n *need) admittedBy(perms *subject.Permissions) bool {
 	return decide(perms, n.dir, n.Example, n.Queue).Allowed &&
 		(n.exact || len(n.Folds) == 0 || n.isAck() || n.isFlow() || decide(perms, n.dir, n.Subject, n.Queue).Allowed)
@@ -45,7 +45,7 @@ func refusedBy(perms *subject.Permissions, needs []*need) []*need {
 
 func (p *program) missing(needs []*need) []*need { return refusedBy(p.perms, needs) }
 
-// open returns the needs that still wait for a line.
+// open returns the needs that are still refused and have not been left out.
 func (p *program) open() []*need {
 	return p.missing(where(p.needs, func(n *need) bool { return n.left == nil }))
 }
@@ -84,7 +84,7 @@ func (n *need) recognise() {
 	}
 }
 
-// screen leaves out an operation whose text would mean something else in a policy.
+// screen leaves out an operation whose subject would have a different meaning in a policy.
 func (n *need) screen() {
 	_, malformed := subject.Parse(n.Subject)
 	literal := n.Example

@@ -1,5 +1,5 @@
-// Package learn turns a record of what programs did into lines of a policy, and tells what a policy would refuse of it.
-// It proposes a line, loads and compiles the file with it, and keeps the line only if it admits an operation that was refused before.
+// Package learn turns recorded operations into policy lines, and reports which operations a policy would refuse. It proposes a line, loads
+// and compiles the file with it, and keeps the line only if it allows an operation that was refused before. Start at Learn in learn.go.
 package learn
 
 import (
@@ -38,7 +38,7 @@ func Open(file string, data []byte) (*Policy, error) {
 	return p, err
 }
 
-// Writable reports why Save would fail.
+// Writable returns an error if Save would fail.
 func (p *Policy) Writable() error { return edit.Writable(p.File, p.Data) }
 
 // Save replaces the file with data, unless it has changed since it was read.
@@ -82,7 +82,7 @@ func (p *Policy) holderOf(c record.Client, given Holder) Holder {
 	return given
 }
 
-// Name makes a valid name of a profile from any text. It is empty if the text has no letter.
+// Name turns any text into a valid profile name. It returns "" if the text has no letter.
 func Name(text string) string {
 	words := strings.FieldsFunc(contract.Redact(text), func(r rune) bool { return !strings.ContainsRune(wordChars, r) })
 	name := strings.TrimLeft(strings.ReplaceAll(strings.Join(words, "-"), "__", "-"), digits+"-_")
@@ -92,7 +92,7 @@ func Name(text string) string {
 	return strings.TrimRight(name[:min(len(name), 64)], "-_")
 }
 
-// permissions compiles a holder. A profile that does not exist may do nothing.
+// permissions compiles the holder's profile. An unknown profile gets no permissions.
 func (p *Policy) permissions(h Holder) (*subject.Permissions, error) {
 	profile := p.profile(h.Profile)
 	if profile == nil {

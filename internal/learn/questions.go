@@ -32,7 +32,7 @@ const (
 	Yes
 )
 
-// fewWords is how many different words in one place are listed without a question.
+// fewWords is how many different values of one token get their own lines before learn asks about a wildcard.
 const fewWords = 8
 
 // ask asks each question once, and reports whether the answer is yes.
@@ -79,7 +79,7 @@ func withStar(subj string, i int) string {
 	return strings.Join(tokens, ".")
 }
 
-// widen makes token i a wildcard. The replies to a subscription follow it.
+// widen makes token i a wildcard. For a subscription, it also updates the replies that refer to it.
 func (p *program) widen(n *need, i int, comment string) {
 	wide := withStar(n.Subject, i)
 	if n.Kind == record.Subscribe {
@@ -91,7 +91,7 @@ func (p *program) widen(n *need, i int, comment string) {
 	n.recognise()
 }
 
-// askWords asks about each place in which the program used many words.
+// askWords asks about each token position at which the program used many different values.
 func (l *learner) askWords(p *program) {
 	open := p.open()
 	for i := 1; i < 2*compile.MaxSubjectTokens; i++ {
@@ -108,7 +108,7 @@ func (l *learner) askWords(p *program) {
 	}
 }
 
-// many reports whether token i stands for words that the record had no room for.
+// many reports whether token i was folded because it had too many values to record.
 func (n *need) many(i int) bool {
 	return slices.Contains(n.Folds, record.Fold{Token: i, Was: record.Many})
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// addRest adds lines for the calls that the lines so far did not bring along. Each step grants some of what the next would.
+// addRest adds lines for the operations that are still refused. The order matters: each step may make later ones unnecessary.
 func (l *learner) addRest(p *program) {
 	for _, step := range []func(*program, *need){l.addBound, l.addInfo, l.addStoreInfo, l.addAccountInfo, l.addRow} {
 		for _, n := range p.open() {
@@ -33,7 +33,7 @@ func (l *learner) addBound(p *program, n *need) {
 	denies := slices.ContainsFunc(l.policy.Contract.Statements, func(s contract.Statement) bool {
 		return s.Name == p.Profile && s.Key == "deny"
 	})
-	// The line fails if another one describes this consumer, or if apply cannot create it. A row can bind to it, but ignores denies.
+	// The line fails if another line describes this consumer, or if apply cannot create it. A row works then, but it ignores denies.
 	if _, err := l.try(p, pr); err != nil && !denies {
 		pr.key, pr.comment = "rows", ""
 		pr.value = fmt.Sprintf("{consume: {stream: %s, name: %s, verbs: [info, next, ack, ack-v2]}}", scalar(n.call.Stream),
@@ -60,7 +60,7 @@ func (l *learner) addAccountInfo(p *program, n *need) {
 	}
 }
 
-// addRow grants a JetStream subject that no operation of a policy stands for.
+// addRow adds a row for a JetStream subject that has no short policy operation.
 func (l *learner) addRow(p *program, n *need) {
 	if !n.isJetStream() || n.dir == subject.Sub && !strings.HasPrefix(n.Subject, "$JS.EVENT.") {
 		if n.Kind == record.Subscribe || n.is("publish") {

@@ -18,7 +18,7 @@ type Result struct {
 	Data      []byte // the whole file
 	Changes   []edit.Change
 	Profiles  []Profile
-	Questions []Question // that got no answer
+	Questions []Question // the unanswered questions
 	Left      []Refusal
 	Findings  []audit.Finding // errors and warnings of the audit that the old policy did not have
 	Notes     []string
@@ -66,7 +66,7 @@ func (l *learner) noteQuestions() error {
 	return err
 }
 
-// conclude judges every operation against the final text.
+// conclude checks every operation against the final policy and fills in the result.
 func (l *learner) conclude() error {
 	if err := l.noteQuestions(); err != nil {
 		return err
@@ -92,7 +92,7 @@ func (l *learner) conclude() error {
 	return l.audit()
 }
 
-// count adds the figures of a profile, for the values of its first program.
+// count adds a profile's grant counts to the result, using the parameter values of its first program.
 func (l *learner) count(first *program) {
 	if slices.ContainsFunc(l.result.Profiles, func(p Profile) bool { return p.Name == first.Profile }) {
 		return
@@ -141,7 +141,7 @@ func (p *program) unused() (grants []subject.Grant) {
 	return grants
 }
 
-// audit finds what the new lines add to the audit's findings. It fails if any profile does not compile.
+// audit adds to the result the findings that the new lines cause. It fails if any profile does not compile.
 func (l *learner) audit() error {
 	known := map[string]bool{}
 	for _, p := range []*Policy{l.old, l.policy} {

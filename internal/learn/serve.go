@@ -22,8 +22,8 @@ func (p *program) services() (names []string) {
 	return names
 }
 
-// served returns the subscriptions that the program answers, each followed by its replies. In a micro service every queue
-// subscription is an endpoint, whether or not it was asked.
+// served maps each subject that the program replies on to its subscription and replies. In a micro service every queue subscription counts,
+// even if it received no request.
 func (p *program) served() map[string][]*need {
 	micro, replies, served := p.services() != nil, map[string][]*need{}, map[string][]*need{}
 	for _, n := range where(p.needs, func(n *need) bool { return n.Kind == record.Reply && n.left == nil }) {
@@ -37,7 +37,7 @@ func (p *program) served() map[string][]*need {
 	return served
 }
 
-// addServices adds the serve lines. It runs after all requests are known, because a profile that requests needs no askers.
+// addServices adds the serve lines. It runs after all request lines are added, because a requesting profile makes askers: unnecessary.
 func (l *learner) addServices(p *program) {
 	served := p.served()
 	subjects := contract.SortedKeys(served)

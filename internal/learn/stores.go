@@ -100,7 +100,7 @@ func settings(st store, body string) (fields []string, ok bool) {
 	return fields, true
 }
 
-// setting writes one value, or returns "" if it does not fit its key.
+// setting formats one stream setting for a policy, or returns "" if the value is invalid for its key.
 func setting(key matrix.ConfigKey, raw json.RawMessage) string {
 	var number int64
 	switch text := strings.Trim(string(raw), `"`); {

@@ -70,7 +70,7 @@ func (v Values) has(token string) bool {
 	return false
 }
 
-// writable reports whether a policy can hold the text as it is. A policy has no escape for braces.
+// writable reports whether the text can be written into a policy unchanged. A policy has no escape for braces.
 func writable(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsAny(text, `{}"', `) && contract.Redact(text) == text &&
 		!strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })

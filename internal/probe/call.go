@@ -15,12 +15,12 @@ const Ack = "ACK"
 
 // Call is a request of the JetStream API with a body that makes it take effect. Each verb uses only the fields that it needs.
 type Call struct {
-	Verb             string // as the API spells it, such as STREAM.PURGE, or Ack
+	Verb             string // an API verb such as STREAM.PURGE, or Ack
 	Stream, Consumer string
-	Filter           string // of a new consumer, or the subject of a direct get
-	Deliver          string // subject of a push consumer or a snapshot
+	Filter           string // filter of a new consumer, or the subject of a direct get
+	Deliver          string // deliver subject of a push consumer or a snapshot
 	Seq              int
-	Config           string // of a stream, as JSON
+	Config           string // stream configuration, as JSON
 }
 
 // OnConsumer reports whether the subject of the verb names a consumer.
@@ -99,7 +99,7 @@ func Targets(may subject.Permissions) (targets []Call) {
 // anyName stands for a stream or consumer that no grant names.
 const anyName = "any"
 
-// verbsOn returns every API verb on a stream and its consumer, or without a stream those on the whole account.
+// verbsOn returns every API request on a stream and its consumer. Without a stream it returns the account-wide requests.
 func verbsOn(target Call) (ops []Op) {
 	for _, verb := range append(contract.APIVerbs(), contract.Verb{API: Ack}) {
 		if target.Verb = verb.API; verb.Account == (target.Stream == "") {

@@ -53,8 +53,8 @@ func Around(may subject.Permissions) []Op {
 	return valid(slices.Concat(Near(may), witnesses(may), verbsOn(Call{})))
 }
 
-// witnesses returns what belongs to a user: one subject of each allow entry in both directions, its subscriptions as written, and every
-// API verb on its streams and consumers.
+// witnesses returns a user's typical operations: one subject of each allow entry in both directions, its subscriptions as written, and
+// every API verb on its streams and consumers.
 func witnesses(may subject.Permissions) (ops []Op) {
 	for g := range may.Allows(subject.Pub, subject.Sub) {
 		ops = append(ops, Pub(g.Pattern.Witness()), Sub(g.Pattern.Witness(), g.Queue))

@@ -19,8 +19,8 @@ import (
 type Op struct {
 	Dir     subject.Dir
 	Subject string
-	Queue   string // of a subscription
-	Reply   string // of a publish
+	Queue   string // only for a subscription
+	Reply   string // only for a publish
 }
 
 // Pub is a publish without a reply subject.
@@ -85,7 +85,7 @@ func VerdictOf(op Op, reply raw.Reply) (Verdict, error) {
 	return NotAsked, fmt.Errorf("%s: the server answered %q", op, reply.Errs[len(reply.Errs)-1])
 }
 
-// Model reads written permissions as a server does.
+// Model interprets JWT permissions as a server does.
 func Model(p jwt.Permissions) subject.Permissions {
 	may, _ := subject.Read(subject.Texts{Allow: p.Pub.Allow, Deny: p.Pub.Deny}, subject.Texts{Allow: p.Sub.Allow, Deny: p.Sub.Deny})
 	if p.Resp != nil && len(p.Pub.Allow) == 0 {
@@ -97,7 +97,8 @@ func Model(p jwt.Permissions) subject.Permissions {
 // UserInfo is the request that a server answers with the permissions of the asking user.
 const UserInfo = "$SYS.REQ.USER.INFO"
 
-// PermissionsOf asks the server for its view of the connection, which must subscribe to inbox. It is nil if the user may not ask.
+// PermissionsOf requests the connection's permissions from the server. c must be subscribed to inbox. It returns nil if the request is
+// refused.
 func PermissionsOf(c *raw.Conn, inbox string) (*jwt.Permissions, error) {
 	reply, err := c.One(raw.Pub(UserInfo, inbox, ""))
 	if err == nil && len(reply.Errs)+len(reply.Msgs) == 0 {

@@ -20,9 +20,9 @@ type User struct {
 	Profile  *contract.Profile
 	Account  string
 	Input    compile.Input          // with the user's public key
-	Seed     []byte                 // of that key; nil for an existing credential
-	Set      *compile.PermissionSet // what is minted
-	Expected subject.Permissions    // what is predicted
+	Seed     []byte                 // the seed of that key; nil for an existing credential
+	Set      *compile.PermissionSet // the permissions that are minted
+	Expected subject.Permissions    // the permissions that predict the verdicts
 }
 
 // Plan holds the users to probe, and the subjects of the whole contract that each of them is tried against.
@@ -30,13 +30,13 @@ type Plan struct {
 	Contract *contract.Contract
 	Topology *contract.Topology
 	Space    string
-	Scope    *compile.Scope // of the space
+	Scope    *compile.Scope // the scope of the space
 	Stores   []*deputy.Store
-	Users    []*User // those with one name follow each other
+	Users    []*User // users with the same name are adjacent
 
 	rand    io.Reader
-	foreign []Op            // of all profiles and streams
-	twins   map[string][]Op // by profile: of another holder, and of the same one in another space
+	foreign []Op            // operations on the subjects of all profiles and streams
+	twins   map[string][]Op // by profile: operations of another user, and of the same user in another space
 }
 
 // NewPlan returns a plan without users. rand is for their keys.
@@ -125,8 +125,8 @@ func (p *Plan) Add(profile *contract.Profile, inputs ...compile.Input) error {
 	return nil
 }
 
-// Operations returns what to try with a user, each once: all around its own entries and around those of the other sets, and the
-// subjects of other users and streams, unless the report has these from another sample of the profile.
+// Operations returns the distinct operations to try with a user: those near its own entries and the entries of others, and the subjects of
+// other users and streams. It skips the latter if the report already has them from another sample of the profile.
 func (p *Plan) Operations(u *User, r *Report, others ...subject.Permissions) []Op {
 	ops := Around(u.Expected)
 	for _, may := range others {

@@ -22,7 +22,7 @@ type Report struct {
 	NotTried      []Omission     `json:"not_tried"`
 	Complete      bool           `json:"complete"` // the run reached its end
 
-	user     string // whose operations counted holds
+	user     string // the user that counted belongs to
 	counted  map[question]bool
 	reported map[[4]string]bool
 }
@@ -41,16 +41,16 @@ type Disagreement struct {
 	Expected  string   `json:"expected"`
 	Got       string   `json:"got"`
 	Server    string   `json:"server,omitempty"`
-	Rows      []string `json:"rows,omitempty"` // whose entries match the subject
+	Rows      []string `json:"rows,omitempty"` // the rows whose entries match the subject
 }
 
-// Residual says whether a declared residual was seen to happen. Possible is false for one that was not tried.
+// Residual reports whether the probe reproduced a declared residual risk. Possible is false if it was not tried.
 type Residual struct {
 	ID       string            `json:"id"`
 	Possible bool              `json:"possible"`
 	Tried    bool              `json:"tried"`
 	Shown    map[string]string `json:"shown,omitempty"`     // by action: the user and subject that did it
-	NotShown []string          `json:"not_shown,omitempty"` // its other actions
+	NotShown []string          `json:"not_shown,omitempty"` // the actions that were not reproduced
 }
 
 // Omission is something that was left out, with the users or grants concerned.
@@ -59,7 +59,7 @@ type Omission struct {
 	Of   []string `json:"of,omitempty"`
 }
 
-// question is what counts as one operation of a profile in an account, however many samples and servers it is tried with.
+// question is the key by which operations are counted: once per profile and account, whatever the number of samples and servers.
 type question struct {
 	Op
 	allowed bool

@@ -74,7 +74,7 @@ func (t text) disagreements(all []Disagreement) {
 	}
 }
 
-// residuals returns the number of those that were shown.
+// residuals prints the residuals and returns how many were reproduced.
 func (t text) residuals(all []Residual) int {
 	var shown, failed, untried []string
 	for _, r := range all {

@@ -16,7 +16,7 @@ buckets: {k: {}}
 profiles: {idle: {subscribe: idle}}
 `
 
-// randomUsers writes users of a configuration. NAME in an entry is the user's own.
+// randomUsers returns random user entries for a server configuration. NAME in a subject becomes the user's name.
 func randomUsers(r *rand.Rand, prefix string, n int) string {
 	plain := strings.Fields(`> * *.x a.> a.* a.x a.NAME.> b.x b.> b.y.z c.d c.NAME old.x new.* far.> get.* $KV.> $KV.k.NAME.> $KV.NAME.>
 		_INBOX.>`)

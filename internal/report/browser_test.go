@@ -55,7 +55,7 @@ func TestBrowser(t *testing.T) {
 	}
 }
 
-// size is a page that is measured, with the first cells of its row.
+// size is a benchmark page, with the first cells of its result row.
 type size struct{ name, cells string }
 
 func writeSizes(t *testing.T, dir string) (sizes []size) {

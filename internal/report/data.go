@@ -15,17 +15,17 @@ import (
 // Schema names the form of the data in a page.
 const Schema = schemaPrefix + "v1"
 
-// What a page is recognized by, in every version.
+// Markers that identify a report page, in every version.
 const (
 	schemaPrefix = "cotalctl/report/"
 	pageMark     = `<meta name="generator" content="cotalctl report">`
 	dataStart    = `<script type="application/json" id="data">`
 )
 
-// MaxBytes bounds a page that is read.
+// MaxBytes is the size limit for reading a page.
 const MaxBytes = 1 << 30
 
-// Data is what a page carries for its script and for the next report. page/data.js has the same types.
+// Data is embedded in a page, for its script and for comparison by the next report. page/data.js has the same types.
 type Data struct {
 	Schema   string    `json:"schema"`
 	Title    string    `json:"title"`
@@ -40,25 +40,25 @@ type Data struct {
 // Thing is a stream, bucket, object store or subject. One without a name stands for a whole account.
 type Thing struct {
 	Account   int      `json:"account"`
-	Kind      string   `json:"kind"` // as in package who
+	Kind      string   `json:"kind"` // one of the kinds of who.Thing
 	Name      string   `json:"name"`
 	Subjects  []string `json:"subjects,omitempty"`
-	WriteNote string   `json:"writeNote,omitempty"` // stands after the writers
+	WriteNote string   `json:"writeNote,omitempty"` // shown after the writers
 	ReadNote  string   `json:"readNote,omitempty"`
 }
 
-// Group is the users of an account that have the same rights. In its subjects, {x} is what each member has in Own.
+// Group is the users of an account that have the same rights. {x} in its subjects stands for each member's Own["x"].
 type Group struct {
 	Account    int       `json:"account"`
 	Name       string    `json:"name"`
-	Count      int       `json:"count,omitempty"` // of members, unless Name lists them
+	Count      int       `json:"count,omitempty"` // number of members; 0 if Name lists them
 	Profile    bool      `json:"profile,omitempty"`
 	Everything bool      `json:"everything,omitempty"`
-	Unknown    bool      `json:"unknown,omitempty"` // no file tells its rights
+	Unknown    bool      `json:"unknown,omitempty"` // its rights are in no file
 	Refused    bool      `json:"refused,omitempty"` // it cannot log in
 	Members    []*Member `json:"members"`
-	Rights     []Rights  `json:"rights,omitempty"` // of each different credential of a member
-	Writes     []*Line   `json:"writes,omitempty"` // by thing
+	Rights     []Rights  `json:"rights,omitempty"` // one set for each different credential of a member
+	Writes     []*Line   `json:"writes,omitempty"` // sorted by thing
 	Reads      []*Line   `json:"reads,omitempty"`
 }
 
@@ -66,8 +66,8 @@ type Group struct {
 type Member struct {
 	Name string            `json:"name"`           // unique in its account
 	Key  string            `json:"key,omitempty"`  // the end of its public key
-	Ends int64             `json:"ends,omitempty"` // Unix time, never or notIssued
-	Why  string            `json:"why,omitempty"`  // it cannot log in
+	Ends int64             `json:"ends,omitempty"` // expiry as Unix time, or the constant never or notIssued
+	Why  string            `json:"why,omitempty"`  // why it cannot log in
 	Own  map[string]string `json:"own,omitempty"`
 
 	group *Group
@@ -85,13 +85,13 @@ type Rights struct {
 	Responses bool     `json:"responses,omitempty"`
 }
 
-// Line is a [who.Access] with what the page says about it.
+// Line is a [who.Access] with its label on the page.
 type Line struct {
 	Thing  int        `json:"thing"`
 	Means  who.Means  `json:"means"`
 	Parts  []who.Part `json:"parts,omitempty"`
 	Label  string     `json:"label,omitempty"`
-	Hidden bool       `json:"hidden,omitempty"` // a row about the whole account says it
+	Hidden bool       `json:"hidden,omitempty"` // a row about the whole account already shows it
 	New    bool       `json:"new,omitempty"`
 }
 
@@ -105,11 +105,11 @@ const (
 
 func (g *Group) lines() [2][]*Line { return [2][]*Line{writing: g.Writes, reading: g.Reads} }
 
-// encode returns JSON that cannot end the script element in which it stands.
+// encode returns JSON that is safe inside a script element.
 func (d *Data) encode() (string, error) {
 	var b strings.Builder
 	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false) // it would make six bytes of every ">"
+	enc.SetEscapeHTML(false) // escaping would turn every ">" into six bytes
 	err := enc.Encode(d)
 	return strings.ReplaceAll(b.String(), "<", `\u003c`), err
 }
@@ -117,7 +117,7 @@ func (d *Data) encode() (string, error) {
 // IsPage reports whether a file begins as a report does.
 func IsPage(file []byte) bool { return bytes.Contains(file[:min(len(file), 512)], []byte(pageMark)) }
 
-// ErrNewer is in the error for a page whose data has a later version.
+// ErrNewer is wrapped in the error for a page with a newer schema version.
 var ErrNewer = errors.New("a newer cotalctl wrote this report")
 
 var errDamaged = errors.New("the data in this report is damaged")
@@ -148,7 +148,7 @@ func Read(page []byte) (*Data, error) {
 	return d, nil
 }
 
-// valid reports whether every reference leads somewhere.
+// valid reports whether required fields are set and every index is in range.
 func (d *Data) valid() bool {
 	outside := func(i, n int) bool { return i < 0 || i >= n }
 	badLine := func(l *Line) bool {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// decision is one cause with everybody who has it.
+// decision is one item of the page's to-do list: a cause, the users that it affects, and the fix.
 type decision struct {
 	Danger   bool
 	Who      names
@@ -19,10 +19,10 @@ type decision struct {
 	Do, Code string
 }
 
-// cause is what findings are folded by.
+// cause is the key by which findings are grouped.
 type cause struct {
 	code, severity string
-	variant        string // of the words
+	variant        string // selects the wording in plainWords
 	users          bool   // it is about users, not about servers or accounts
 }
 
@@ -36,7 +36,7 @@ type concern struct {
 // byRisk orders the causes of one severity. "" stands for all others.
 var byRisk = []string{"door", "A001 all", "A001", "A004", "A021", "A011", "A002", "A017", "A014", "", "A016", "A003", "A018"}
 
-// decisions folds the errors and warnings by cause, the gravest first.
+// decisions groups the errors and warnings by cause, the most severe first.
 func (r *Report) decisions() []decision {
 	sets := collect(r.concerns(), concern.cause)
 	slices.SortStableFunc(sets, func(a, b []concern) int { return a[0].cause().rank() - b[0].cause().rank() })
@@ -56,7 +56,7 @@ func (k cause) rank() int {
 	return rank
 }
 
-// concerns leaves out notes, consequences, and the findings about users who cannot log in any more.
+// concerns returns the findings to show. It omits notes, consequences of other findings, and findings about users who can no longer log in.
 func (r *Report) concerns() (list []concern) {
 	usersOf, roots := r.finder(), map[[2]string]bool{}
 	counts := func(f *audit.Finding) bool { return f.Counts() && f.Severity != audit.Note }
@@ -71,7 +71,7 @@ func (r *Report) concerns() (list []concern) {
 			continue
 		}
 		users, ofUser := usersOf(f)
-		if f.Entry != "" || plainWords[f.Code].says != "" { // the others may tell why a login is refused
+		if f.Entry != "" || plainWords[f.Code].says != "" { // other findings may explain the refused login, so they keep their users
 			if users = those(users, func(u *user) bool { return !u.group.Refused }); ofUser && len(users) == 0 {
 				continue
 			}
@@ -85,7 +85,7 @@ func (r *Report) concerns() (list []concern) {
 	return list
 }
 
-// finder returns a search for the users of a finding. A credential that was replaced by a working one belongs to no user.
+// finder returns a function that looks up the users of a finding. A credential that was replaced by a working one belongs to no user.
 func (r *Report) finder() func(*audit.Finding) (users []*user, ofUser bool) {
 	s, index := r.cfg.Site, map[[2]string][]*user{}
 	for _, login := range s.Users {
@@ -100,7 +100,7 @@ func (r *Report) finder() func(*audit.Finding) (users []*user, ofUser bool) {
 			}
 			name := r.clean(s.Contract.NameOf(login.User))
 			if keys[[2]string{name, login.At.File}] = true; login.JWT == nil {
-				keys[[2]string{name, ""}] = true // its entries may stand in an included file
+				keys[[2]string{name, ""}] = true // its entries may be in an included file
 			}
 		}
 		for key := range keys {
@@ -195,7 +195,7 @@ func (d *Data) aboutEverything(members []*Member) wording {
 	return w
 }
 
-// wording says what follows from a cause and what to do. % stands for the stores; see also inflect.
+// wording is the text for a cause and its fix. % stands for the stores; see also inflect.
 type wording struct{ says, do string }
 
 // plainWords has the common causes for readers who do not know NATS, by code and variant. Others keep the words of the audit.

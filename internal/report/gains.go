@@ -14,7 +14,7 @@ type version struct {
 	*Member
 }
 
-// gains says what b can do and a cannot. What no row of the page shows is said in the words of NATS.
+// gains lists what b can do and a cannot. If no row of the page shows a gain, it is described by its NATS subjects.
 func (c *comparison) gains(a, b version, m *Member, prefix string) (list []change) {
 	for dir := range b.group.lines() {
 		found := c.gainedLines(a, b, direction(dir))
@@ -86,7 +86,7 @@ func (c *comparison) gainedMeans(a, b version, had, has reach, id thingID) who.M
 	t := b.Things[c.things[b.Data][id]]
 	was, is := had.to(id, t), has.to(id, t)
 	gained := is.Means &^ was.Means &^ who.Direct
-	if id.name != "" { // what holds for the whole account is said there
+	if id.name != "" { // a gain for the whole account is reported in that row
 		gained &^= has.of(id.every()).Means &^ had.of(id.every()).Means
 	}
 	if was.Means&who.Direct != 0 && was.Parts == nil || id.kind == who.Subject || id.kind == who.EverySubject {
@@ -96,11 +96,11 @@ func (c *comparison) gainedMeans(a, b version, had, has reach, id thingID) who.M
 	if is.Means&who.Direct == 0 || was.Means&who.Direct != 0 && was.Parts == nil {
 		return gained
 	}
-	if existed && (a.Things[at].Subjects == nil) != (t.Subjects == nil) { // only one report knows what it keeps
+	if existed && (a.Things[at].Subjects == nil) != (t.Subjects == nil) { // only one report knows the stream's subjects
 		return gained
 	}
 	before, after := a.sets(was, t), b.sets(is, t)
-	if !existed && t.Subjects != nil { // the same subjects may have stood in other rows
+	if !existed && t.Subjects != nil { // the old report may have had the same subjects in other rows
 		for other, l := range had {
 			if row := a.Things[l.Thing]; other.account == id.account && row.Subjects != nil && (id.kind == who.Subject || row.Kind == who.Subject) {
 				before = append(before, a.sets(l, row)...)
@@ -128,7 +128,7 @@ func (v version) sets(l *Line, t *Thing) []Rights {
 	return []Rights{{Pub: t.Subjects}}
 }
 
-// verbsOf names means. partly says that the other report has some access too.
+// verbsOf returns the verbs that describe means. partly is true if the other report has some access too.
 func verbsOf(means who.Means, dir direction, partly, gain bool) (verbs []string) {
 	verb := []string{"write", "read"}[dir]
 	switch {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// user is a member with what it was made from.
+// user is a Member with the survey data that it was built from.
 type user struct {
 	*Member
 	person        *who.Person
@@ -22,11 +22,11 @@ type user struct {
 
 // keyOf returns a text that is equal for equal values.
 func keyOf(values ...any) string {
-	text, _ := json.Marshal(values) // strings, numbers and lists of them
+	text, _ := json.Marshal(values) // cannot fail for strings, numbers and lists
 	return string(text)
 }
 
-// findUsers names the users and decides which of their names make their own part.
+// findUsers fills r.users, and decides which of each user's names become placeholders in its subjects.
 func (r *Report) findUsers() {
 	for _, p := range r.survey.People {
 		u := &user{Member: &Member{Name: cmp.Or(r.clean(p.Name), "unnamed"), Ends: endOf(p), Why: r.clean(p.Refused)}, person: p}
@@ -53,7 +53,8 @@ func (r *Report) findUsers() {
 	}
 }
 
-// keepOwn keeps either the own names that all these users share, or the others. A profile keeps its parameters.
+// keepOwn filters the users' own names. If shared is true it keeps the names that all have in common, otherwise the rest. A profile keeps
+// all its parameters.
 func keepOwn(users []*user, shared bool) {
 	count := map[ownName]int{}
 	for _, u := range users {
@@ -66,9 +67,9 @@ func keepOwn(users []*user, shared bool) {
 	}
 }
 
-// endOf is when the last credential of a person ends.
+// endOf returns when a person's last credential expires.
 func endOf(p *who.Person) (ends int64) {
-	const lastSecond = 253402300799 // of the year 9999
+	const lastSecond = 253402300799 // end of the year 9999
 	for _, u := range p.Logins {
 		switch {
 		case u.Set != nil:
@@ -81,7 +82,7 @@ func endOf(p *who.Person) (ends int64) {
 	return ends
 }
 
-// tellApart extends the name that several users have by a tag, else by the end of their keys, else by a number.
+// tellApart makes equal user names unique by appending a tag, the end of the key, or else a number.
 func (r *Report) tellApart(users []*user) {
 	if len(users) == 1 {
 		return
@@ -133,7 +134,7 @@ func (r *Report) group() {
 	slices.SortStableFunc(r.Groups, func(a, b *Group) int { return cmp.Or(a.Account-b.Account, byName(a.Name, b.Name)) })
 }
 
-// groupOf returns a user's group without members. Users who cannot log in, or whose rights are not known, are not known to be alike.
+// groupOf returns a user's group, without members. A user who cannot log in, or whose rights are unknown, gets a group of its own.
 func (r *Report) groupOf(u *user) *Group {
 	p := u.person
 	g := &Group{Account: r.accounts[p.Account], Profile: p.Samples != nil, Everything: p.Everything(), Refused: p.Refused != "",
@@ -162,7 +163,7 @@ func editParts(parts []who.Part, edit func(string) string) []who.Part {
 
 const andOthers = " and others"
 
-// nameOf names some users by what their names begin with, else lists them. The count is 0 if it lists them all.
+// nameOf names a group by the common prefix of its members' names, or else lists them. count is 0 if it lists them all.
 func nameOf(members []*Member) (name string, count int) {
 	first := members[0].Name
 	for n := len(first); n > 0 && len(members) > 1; n-- {
@@ -178,7 +179,8 @@ func nameOf(members []*Member) (name string, count int) {
 	return strings.Join(each(members, func(m *Member) string { return m.Name }), ", "), 0
 }
 
-// hasStem holds for "web" in web.alice, web7 and web-7. In web-admin it holds only among many names, since a few are better listed.
+// hasStem reports whether name begins with stem, as web.alice, web7 and web-7 do with "web". web-admin counts only if many is true, because
+// a few such names are clearer as a list.
 func hasStem(name, stem string, many bool) bool {
 	rest, ok := strings.CutPrefix(name, stem)
 	switch {
@@ -190,7 +192,7 @@ func hasStem(name, stem string, many bool) bool {
 	return isDigit(rest[0]) && !isDigit(stem[len(stem)-1])
 }
 
-// shorten makes "web" of the stem "web.u" of web.u1 and web.u2.
+// shorten drops the last part of a stem that is followed by a number: "web.u" becomes "web" for web.u1 and web.u2.
 func shorten(stem string, members []*Member) string {
 	rest := strings.TrimPrefix(members[0].Name, stem)
 	if at := strings.LastIndexAny(stem, ". "); at > 0 && rest != "" && isDigit(rest[0]) {

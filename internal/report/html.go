@@ -14,7 +14,6 @@ import (
 //go:embed page
 var pageFiles embed.FS
 
-// view is what the template gets.
 type view struct {
 	Title, Time, Totals, Headline, Source string
 	Legend                                string
@@ -58,7 +57,7 @@ func (r *Report) view() view {
 		Ends: r.ends(), Legend: r.legend(), Things: l.tables(l.thingTable), Groups: l.tables(l.groupTable)}
 }
 
-// join returns files of the page as one text, with the line ends that a browser hashes.
+// join concatenates files of the page. It converts CRLF to LF, as a browser does before it checks the hash.
 func join(names ...string) (string, error) {
 	var b strings.Builder
 	for _, name := range names {

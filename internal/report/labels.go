@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer/who"
 )
 
-// itself are the means by which a user gets or sends messages without help.
+// itself is the set of means by which a user sends or receives messages directly.
 const itself = who.Direct | who.Selected
 
 // thingID identifies a thing, also in another report.
@@ -18,7 +18,7 @@ func (d *Data) idOf(thing int) thingID {
 	return thingID{d.Accounts[t.Account], t.Kind, t.Name}
 }
 
-// every is the row about the whole account that includes the thing.
+// every returns the id of the account-wide row that includes the thing.
 func (id thingID) every() thingID {
 	switch {
 	case id.name == "":
@@ -40,7 +40,7 @@ func (d *Data) reachOf(lines []*Line) reach {
 	return r
 }
 
-// of returns the line to a thing, which may be that to its whole account.
+// of returns the line for a thing, falling back to the line for its whole account.
 func (r reach) of(id thingID) *Line {
 	if l := r[id]; l != nil {
 		return l
@@ -51,7 +51,7 @@ func (r reach) of(id thingID) *Line {
 	return &Line{}
 }
 
-// to is like of. If no file says what a stream keeps, the denies of the account's line may apply to it.
+// to is like of, but a stream with unknown subjects also gets the Parts of the account-wide line, whose denies may apply to it.
 func (r reach) to(id thingID, t *Thing) *Line {
 	l := r.of(id)
 	if r[id] == nil && t.Subjects == nil {
@@ -129,7 +129,7 @@ func labelOf(means who.Means, parts []who.Part, wide, excepted bool) string {
 	return strings.Join(words, " · ")
 }
 
-// note is what a cell says after its names, or in their place.
+// note returns the text that a cell shows after its names, or instead of them.
 func (d *Data) note(t *Thing, dir direction, shown, reached bool) string {
 	system := func(prefix string) bool { return t.Kind == who.Subject && strings.HasPrefix(t.Name, prefix) }
 	switch {
@@ -143,7 +143,7 @@ func (d *Data) note(t *Thing, dir direction, shown, reached bool) string {
 		return "the server"
 	case shown:
 		return ""
-	case d.Unsure || t.Subjects == nil: // a subscriber may see what goes into it
+	case d.Unsure || t.Subjects == nil: // a subscriber may see the messages that the stream stores
 		return "not known"
 	case reached:
 		return "only users in the first rows"

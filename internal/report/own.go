@@ -13,7 +13,7 @@ import (
 // ownName is a text in a user's subjects that may be different for each member of a group: its name, its key or a tag.
 type ownName struct{ slot, value string }
 
-// ownNames has the longest value first.
+// ownNames is sorted by the length of value, longest first.
 type ownNames []ownName
 
 // separators end a name inside a subject or a longer name.
@@ -50,7 +50,8 @@ func (own ownNames) mask(text string) string {
 	return own.replace(text, func(o ownName) string { return "{" + o.slot + "}" })
 }
 
-// replace leaves the first token alone: billing with billing.> and orders with orders.> do not have the same rights.
+// replace substitutes the own names in a subject. It skips the first token: user billing with billing.> and user orders with orders.> do
+// not have the same rights.
 func (own ownNames) replace(text string, with func(ownName) string) string {
 	border := func(i int) bool { return i == len(text) || strings.IndexByte(separators, text[i]) >= 0 }
 	for i := strings.IndexByte(text, '.') + 1; i > 0 && i < len(text); i++ {
@@ -68,7 +69,7 @@ func (own ownNames) replace(text string, with func(ownName) string) string {
 	return text
 }
 
-// generalizer returns a function that widens a user's subject to those of all users who are like it.
+// generalizer returns a function that replaces each token containing one of the user's own names with "*".
 func generalizer(users []*user) func(*who.Person, subject.Pattern) subject.Pattern {
 	own := map[*who.Person]ownNames{}
 	for _, u := range users {

@@ -1,7 +1,8 @@
-// Package report writes one self-contained HTML page that shows who may do what.
+// Package report writes one self-contained HTML page that shows who may do what. Start at New in report.go; page/ has the template and
+// scripts.
 //
-// It decides nothing about permissions: package who finds the access, the audit the causes, and package diff what was gained. This
-// package groups users, chooses the words, and carries the [Data] from one report to the next.
+// It decides nothing about permissions: package who finds the access, the audit the causes, and package diff what was gained. This package
+// groups users, chooses the words, and carries the [Data] from one report to the next.
 package report
 
 import (
@@ -17,12 +18,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Config is what a report is made of.
+// Config is the input of a report.
 type Config struct {
 	Site     *site.Site
-	Findings []audit.Finding // of an audit of the same input
+	Findings []audit.Finding // from an audit of the same input
 	Title    string          // "" takes the name of the policy or operator
-	Since    *Data           // of an earlier report, or nil
+	Since    *Data           // the data of an earlier report, or nil
 }
 
 // Report is a page that is ready to be written.
@@ -34,8 +35,8 @@ type Report struct {
 	cfg      Config
 	survey   *who.Survey
 	users    []*user
-	accounts map[string]int // by the survey's name
-	position []int          // in Things, of each thing of the survey
+	accounts map[string]int // index in Accounts, by the survey's account name
+	position []int          // index in Things, by the survey's index
 	changes  *changes
 }
 
@@ -67,7 +68,7 @@ func titleOf(s *site.Site) string {
 	return "NATS"
 }
 
-// clean removes secrets and spells out invisible characters. Every text from the input passes through it.
+// clean removes secrets and escapes invisible characters. Every text from the input passes through it.
 func (r *Report) clean(text string) string {
 	if e := r.cfg.Site.Estate; e != nil {
 		for _, server := range e.Servers {
@@ -79,7 +80,6 @@ func (r *Report) clean(text string) string {
 
 var kindOrder = []string{who.CopyTarget, who.EveryStream, who.EverySubject, who.Stream, who.Bucket, who.ObjectStore, who.Subject}
 
-// findThings fills Accounts and Things.
 func (r *Report) findThings() {
 	r.survey.FindThings(generalizer(r.users))
 	found := r.survey.Things
@@ -133,7 +133,7 @@ func each[A, B any](list []A, f func(A) B) (out []B) {
 	return out
 }
 
-// collect returns the items that have the same key together, in the order of their first ones.
+// collect groups items by key. The groups are in order of first appearance.
 func collect[T any, K comparable](list []T, key func(T) K) (sets [][]T) {
 	at := map[K]int{}
 	for _, item := range list {

@@ -131,7 +131,7 @@ func TestReadRefuses(t *testing.T) {
 	}
 }
 
-// Allocations stand for the work, since they do not depend on the speed of the machine.
+// The test counts allocations instead of time, since they do not depend on the speed of the machine.
 func TestWorkGrowsLinearly(t *testing.T) {
 	work := func(users int) float64 {
 		e := different(t, users)

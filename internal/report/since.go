@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// changes is the part "Since the report of".
+// changes is the page's section "Since the report of DATE".
 type changes struct {
 	Date, Note string
 	Partial    bool // one of the reports lacks rights or files
@@ -16,18 +16,17 @@ type changes struct {
 // change is one thing that a user gained or lost.
 type change struct {
 	member *Member
-	says   string // see inflect
+	says   string // a text for inflect
 	things []name
 }
 
-// What is said first, and what is said last.
+// Texts of the changes that are sorted first and last.
 const (
 	nowEverything = "may now do everything"
 	newEverything = "[is|are] new, and may do everything"
 	isNew         = "[is|are] new"
 )
 
-// comparison is two reports.
 type comparison struct {
 	old, now   *Data
 	things     map[*Data]map[thingID]int
@@ -131,7 +130,7 @@ func (c *comparison) gone(members []*Member) [][]phrase {
 		list, says := c.old.who(set), " [is|are] gone"
 		unlink := func(n name) name { n.Href = ""; return n }
 		list.First, list.Rest = each(list.First, unlink), each(list.Rest, unlink)
-		// Deleting the file of a JWT does not end it.
+		// Deleting a JWT's file does not revoke it.
 		valid := slices.ContainsFunc(set, func(m *Member) bool { return m.Key != "" && (m.Ends == never || m.Ends > c.now.Time.Unix()) })
 		if c.now.Partial {
 			says = " [is|are] not in what could be read"

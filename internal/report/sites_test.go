@@ -57,7 +57,7 @@ func (e *estate) inAccount(name string) *estate {
 	return e.write(name+".account.jwt", must(c.Encode(must(nkeys.CreateOperator()))))
 }
 
-// user adds or replaces a user. The lists are separated by spaces, and 0 days is no end.
+// user adds or replaces a user. pub and sub are separated by spaces; 0 days means no expiry.
 func (e *estate) user(name string, days int, pub, sub string, edit ...func(*jwt.UserClaims)) {
 	c := jwt.NewUserClaims(must(mint.UserPublic(mint.FixtureSeed(name))))
 	c.Name, c.Pub.Allow, c.Sub.Allow, c.AllowedConnectionTypes = name, strings.Fields(pub), strings.Fields(sub), []string{"STANDARD"}
@@ -86,7 +86,7 @@ func (e *estate) customer(name string, days int) {
 	e.user("web."+name, days, "orders.create "+keys+" $JS.API.DIRECT.GET.KV_sessions."+keys, "_INBOX_web."+name+".> billing.events."+name+".>")
 }
 
-// shop has 5 users, and a report of the week before.
+// shop returns the files of 5 users, and a report from the week before.
 func shop(t *testing.T) (*estate, *Report) {
 	e := newEstate(t, string(must(os.ReadFile("../../examples/shop.yaml")))).inAccount("SHOP")
 	e.user("admin", 0, "", "")
@@ -154,7 +154,7 @@ func different(t *testing.T, users int) *estate {
 	return e
 }
 
-// configured is a configuration of testdata.
+// configured returns input with a server configuration from testdata.
 func configured(t *testing.T, name, policy string) *estate {
 	return newEstate(t, policy).write("server.conf", string(must(os.ReadFile(filepath.Join("testdata", name)))))
 }

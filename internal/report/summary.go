@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/checks"
 )
 
-// headline is the sentence that says how bad it is.
+// headline returns the sentence at the top of the page, which states the worst result.
 func (r *Report) headline() string {
 	says := cmp.Or(r.openDoor(), r.everything())
 	if e := r.cfg.Site.Estate; e != nil && len(e.Unread) > 0 {
@@ -28,7 +28,7 @@ func (r *Report) headline() string {
 	return says
 }
 
-// openDoor says how somebody gets in without a secret, or returns "".
+// openDoor describes how a client can connect without a secret, or returns "".
 func (r *Report) openDoor() (says string) {
 	const anybody = "Anybody who reaches the server may do everything."
 	s := r.cfg.Site
@@ -103,7 +103,7 @@ func inDays(n int) string {
 	return choose(n, "tomorrow", "in "+count(n, "day"))
 }
 
-// ends says when credentials end: the next ones by name, the rest as a number, then the users without an end.
+// ends describes when credentials expire: the next ones by name, the rest as a count, then the users who never expire.
 func (d *Data) ends() (says []phrase) {
 	all := membersOf(d.Groups)
 	ending := those(all, func(m *Member) bool { return m.Ends > 0 && !m.group.Refused })
@@ -132,7 +132,6 @@ func (d *Data) ends() (says []phrase) {
 	return says
 }
 
-// source says what was read.
 func (r *Report) source() string {
 	s := r.cfg.Site
 	var read []string

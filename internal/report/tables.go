@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer/who"
 )
 
-// table is the things or the users of one account. page/tables.js draws the rows that are left out in the same way.
+// table lists the things or the users of one account. page/tables.js draws the omitted rows on demand, in the same way.
 type table struct {
 	Of               string // "things" or "groups"
 	Account          int
@@ -15,8 +15,8 @@ type table struct {
 	Open             bool
 	Left, Mid, Right string
 	Rows             []row
-	Drawn            int    // rows, without those about the whole account
-	More             string // rows that are left out
+	Drawn            int    // number of rows, not counting the account-wide ones
+	More             string // the count of omitted rows, as text
 }
 
 type row struct {
@@ -149,7 +149,7 @@ func (l *layout) groupRow(g *Group) row {
 	return row{ID: n.Href[1:], Name: n, Left: side(g.Reads), Right: side(g.Writes)}
 }
 
-// cell lists the far ends of some edges. end returns the name and the account of one.
+// cell lists the other ends of the edges. end returns the name and account of an edge's other end.
 func (l *layout) cell(edges []edge, href, note string, end func(edge) (name, int)) cell {
 	slices.SortStableFunc(edges, func(a, b edge) int { return a.rank() - b.rank() })
 	c := cell{Note: note, Names: listOf(edges, href, func(e edge) name {
@@ -170,7 +170,7 @@ func (l *layout) cell(edges []edge, href, note string, end func(edge) (name, int
 	return c
 }
 
-// rank puts first what must not disappear behind "and 2 more".
+// rank sorts important lines first, so that they are not hidden behind "and 2 more".
 func (l *Line) rank() int {
 	direct := l.Means&itself != 0
 	return slices.Index([]bool{l.Means&(who.Deletes|who.Changes) != 0, l.New, direct && l.Parts == nil, direct, true}, true)

@@ -12,26 +12,26 @@ import (
 
 // How much the page shows at once. page/draw.js has the same numbers.
 const (
-	namesInCell  = 3  // or one more, if that is all
-	namesInPrint = 30 // also without scripts
+	namesInCell  = 3  // one more is shown if that completes the list
+	namesInPrint = 30 // also the limit when scripts are off
 	rowsInTable  = 60
-	rowsInPart   = 600 // of all accounts together
+	rowsInPart   = 600 // for all accounts together
 	itemsInList  = 6
-	itemsInPage  = 500 // of one list
+	itemsInPage  = 500 // for one list
 )
 
 // name is a user, group or thing as the page shows it.
 type name struct {
 	Text, Count, Label string
-	Href               string // "" for what no longer exists
+	Href               string // "" if it no longer exists
 	New                bool
 }
 
-// names is a list of which the first are shown at once.
+// names is a list of names. First is always visible, and Rest is shown on demand.
 type names struct {
 	First, Rest  []name
-	More, Beyond string // how many are not among First; how many are not among Rest either
-	Href         string // where all are listed, if anywhere
+	More, Beyond string // the count after First, and the count after Rest
+	Href         string // link to the full list, or ""
 }
 
 func listOf[T any](items []T, href string, show func(T) name) names {
@@ -52,7 +52,7 @@ type phrase struct {
 	Names names
 }
 
-// folded is a list with the items that are shown on demand.
+// folded is a list whose First items are visible and whose Rest is shown on demand.
 type folded[T any] struct {
 	First, Rest  []T
 	More, Beyond string
@@ -67,7 +67,7 @@ func fold[T any](items []T) folded[T] {
 	return f
 }
 
-// href is the address of a choice. It is made of names, so it also works in the next report.
+// href returns the link to a user or thing. It uses names instead of indexes, so it also works in the next report.
 func (d *Data) href(kind, name string, account int) string {
 	href := "#" + url.QueryEscape(kind) + "=" + url.QueryEscape(name)
 	if len(d.Accounts) > 1 {
@@ -145,7 +145,7 @@ func inflect(n int, text string) string {
 	return before + choose(n, one, many) + inflect(n, rest)
 }
 
-// sentence gives a message of the command line a capital and a full stop.
+// sentence capitalizes a command-line message and adds a full stop.
 func sentence(text string) string {
 	if text == "" {
 		return ""

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Needs says what a call needs, whoever makes it.
+// Needs lists the grants that a call requires when no user is named.
 func Needs(call calls.Call) answer.Decision {
 	needs := call.Needs()
 	return about(call, answer.Decision{Verdict: answer.NotKnown, WouldNeed: needs, Mend: call.Mend(needs),
@@ -24,7 +24,7 @@ func about(call calls.Call, d answer.Decision) answer.Decision {
 	return d
 }
 
-// Decide says whether the user may make a call. A call without an inbox prefix gets the one that the user hears.
+// Decide reports whether the user may make a call. If the call has no inbox prefix, it uses a prefix that the user may subscribe to.
 func (u *User) Decide(call calls.Call) answer.Decision {
 	d, stated := about(call, u.login()), call.Inbox != ""
 	if d.Verdict == answer.NotKnown {
@@ -63,7 +63,7 @@ func (u *User) lacksJetStream(found []finding) bool {
 		slices.ContainsFunc(found, func(f finding) bool { return strings.HasPrefix(f.Pattern, subject.API) })
 }
 
-// report lists in d what the user has and lacks, and returns the remarks.
+// report adds the user's matching permissions and the missing grants to d, and returns the remarks of the findings.
 func (u *User) report(d *answer.Decision, found []finding) string {
 	var has []subject.Grant
 	var remarks []string

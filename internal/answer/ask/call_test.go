@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// mended applies the change that the answer suggests.
+// withFix returns p with the permission change that the answer suggests.
 func mended(p jwt.Permissions, u *User, call calls.Call) jwt.Permissions {
 	call.Inbox = subject.Inbox
 	c, lists := changeFor(u.May, u.judge(call)), map[string]*jwt.Permission{"publish": &p.Pub, "subscribe": &p.Sub}

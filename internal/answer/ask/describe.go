@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Description is the decision about a login, with who the user is.
+// Description is a login decision together with the user's identity.
 type Description struct {
 	answer.Decision
 	User Identity `json:"user"`
@@ -25,7 +25,7 @@ type Identity struct {
 	May     []string `json:"may"`
 }
 
-// Describe says who the user is, what it may do and whether a server takes it now.
+// Describe returns the user's identity, its permissions, and whether a server would accept its login now.
 func (u *User) Describe() Description {
 	d, inbox := u.login(), u.inbox()
 	d.Op, d.Subject = "connect", u.Called
@@ -55,7 +55,6 @@ func (u *User) Describe() Description {
 	return Description{d.Document(), id}
 }
 
-// Write prints the description.
 func (d Description) Write(s answer.Screen) {
 	style := answer.Bad
 	if d.Verdict == answer.Allow {

@@ -22,17 +22,18 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// view is what a server said about a user.
+// serverView is what a running server reported about a user.
 type view struct {
-	refusal string            // of the login
-	silence string            // why it did not tell the permissions
-	may     *inventory.Powers // nil if it did not tell
-	remark  string            // how they compare with the files
+	refusal string            // the server's error if it refused the login
+	silence string            // why the server did not report the permissions
+	may     *inventory.Powers // nil if the server did not report them
+	remark  string            // how the server's permissions differ from those in the files
 }
 
 var loginError = regexp.MustCompile(`(?i)authorization violation|authentication (expired|revoked)|maximum [a-z ]+ exceeded`)
 
-// Consult logs in and asks the server for the user's permissions, which then decide in place of the files. It publishes nothing else.
+// Consult logs in and asks the server for the user's permissions. Later decisions use those instead of the files. It publishes only that
+// request.
 func (u *User) Consult(ctx context.Context, dial func() (*nats.Conn, error), inbox string, wait time.Duration) error {
 	nc, err := connect.Interruptible(ctx, dial)
 	if err != nil && loginError.MatchString(err.Error()) {
@@ -59,7 +60,7 @@ func (u *User) Consult(ctx context.Context, dial func() (*nats.Conn, error), inb
 	return nil
 }
 
-// listen subscribes below the first of the prefixes that the server admits.
+// listen subscribes to an inbox below the first prefix that the server allows.
 func listen(ctx context.Context, nc *nats.Conn, prefixes []string) (*nats.Subscription, error) {
 	for _, prefix := range slices.DeleteFunc(prefixes, func(p string) bool { return p == "" }) {
 		inbox := prefix + strings.TrimPrefix(nats.NewInbox(), subject.Inbox) + ".info"
@@ -135,7 +136,7 @@ func compare(files, server *inventory.Powers) string {
 	return lines("the server has other permissions than the files, and this answer follows the server", differences)
 }
 
-// correct puts what the server did with the login above what the files predict.
+// correct overrides the login refusals predicted from the files with the server's actual result.
 func (v *view) correct(refusals []answer.Other, remarks string) ([]answer.Other, string) {
 	said := "the server refused the login: " + v.refusal
 	switch {

@@ -14,12 +14,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/mint"
 )
 
-// defaultConnectLine is the longest CONNECT that a server takes unless it is configured otherwise.
+// defaultConnectLine is the server's default limit for a CONNECT line, in bytes.
 const defaultConnectLine = 4096
 
 const issueAgain = "Issue the credential again."
 
-// loginMends replaces the advice of the checks, which is for an auditor, by advice for somebody who wants to log in.
+// loginMends replaces the checks' advice, which is written for auditors, with advice for a user who wants to log in.
 var loginMends = map[string]string{
 	"A031": "Issue the credential again with a later expiry.",
 	"A035": "Wait until it is valid, or change that limit and sign the user or account again.",
@@ -74,7 +74,7 @@ func (u *User) obstacles() (refusals []answer.Other, limits []string) {
 	return refusals, limits
 }
 
-// login decides whether a server takes the user now. The cause of an Allow holds only remarks.
+// login decides whether a server would accept the user now. For Allow, Cause contains only remarks.
 func (u *User) login() answer.Decision {
 	refusals, limits := u.obstacles()
 	d := answer.Decision{Verdict: answer.Allow, Cause: lines(limits...), Partial: slices.Concat(u.Site.Partial, u.notLookedAt())}
@@ -128,7 +128,7 @@ func (u *User) needsProxy() bool {
 		u.Server != nil && u.Server.Conf.Root.Get("authorization", "proxy_required").True()
 }
 
-// closedAccount is the refusal for a user of a configuration whose account takes no clients.
+// closedAccount returns a refusal if the user's account in a server configuration has max_connections: 0.
 func (u *User) closedAccount() []answer.Other {
 	for n := u.Login.ID; n != nil; n = n.Parent {
 		if limit := n.Get("limits", "max_connections"); limit != nil && limit.Value == int64(0) {
@@ -138,7 +138,7 @@ func (u *User) closedAccount() []answer.Other {
 	return nil
 }
 
-// nothingToMend is the advice for an Allow. It says "Nothing." only if the answer has no reservation.
+// nothingToMend returns the advice for an allowed call. That is "Nothing." only if no condition or doubt remains.
 func (u *User) nothingToMend(d answer.Decision) string {
 	switch {
 	case u.needsProxy():

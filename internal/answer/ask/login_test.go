@@ -27,7 +27,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// read reads a credential together with account JWTs.
+// read loads the user of a credential, together with the given account JWTs.
 func read(t *testing.T, c natstest.Creds, accounts ...string) *User {
 	t.Helper()
 	paths := []string{c.File(t)}

@@ -12,14 +12,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// change is what makes a call work.
+// change lists the grants to add and the denies to remove so that a call works.
 type change struct {
 	add    []answer.Need
 	remove []subject.Grant
 }
 
-// changeFor adds nothing to a direction without an allow list, because the first entry would refuse everything else.
-// The exception is a direction that only "deny >" closes: without that deny it would admit everything.
+// changeFor returns the change that satisfies the findings. It adds nothing to a direction without an allow list, because a first entry
+// would refuse everything else. The exception is a direction closed only by "deny >": removing that deny alone would allow everything.
 func changeFor(may *inventory.Powers, found []finding) (c change) {
 	for _, f := range found {
 		if !f.Optional {
@@ -32,7 +32,7 @@ func changeFor(may *inventory.Powers, found []finding) (c change) {
 	return c
 }
 
-// mend says what to change, in the terms of the place that the user's permissions come from.
+// mend returns advice for the place where the user's permissions are defined: a policy, nsc or a server configuration.
 func (u *User) mend(call calls.Call, found []finding) (text string) {
 	if slices.ContainsFunc(found, func(f finding) bool { return f.never != "" }) {
 		return "Use another subject or queue: no permission admits this one."
@@ -118,7 +118,8 @@ func (u *User) nscMend(c change) string {
 	return pasteable(head, append(commands, last))
 }
 
-// nscFlags returns the flags of two commands. --rm takes a subject out of all four lists, so the second puts back what is to stay.
+// nscFlags returns the flags of two nsc commands. --rm removes a subject from all four lists, so the second command restores the entries
+// that must stay.
 func nscFlags(may *inventory.Powers, c change) (flags [2]string) {
 	removed := texts(c.remove)
 	for _, text := range appendNew(nil, removed...) {
@@ -139,7 +140,7 @@ func nscFlags(may *inventory.Powers, c change) (flags [2]string) {
 	return flags
 }
 
-// nscFlag writes a flag whose value nsc reads as a line of CSV.
+// nscFlag formats a flag and its value, quoted for both nsc's CSV parser and the shell.
 func nscFlag(name, value string) string {
 	return " --" + name + " " + quote(calls.NscValue(value))
 }

@@ -11,13 +11,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// finding is what the user's permissions say about one grant of a call.
+// finding is the result of checking one required grant against the user's permissions.
 type finding struct {
 	answer.Need
-	inbox    bool            // the grant is for hearing answers
+	inbox    bool            // the grant is for receiving replies
 	unlisted bool            // no allow entry admits it
-	allows   []subject.Grant // that admit it
-	denies   []subject.Grant // that refuse it
+	allows   []subject.Grant // the allow entries that match
+	denies   []subject.Grant // the deny entries that refuse it
 	withheld []subject.Grant // denies that filter an accepted subscription
 	never    string          // why no permission can admit it
 	remark   string
@@ -25,7 +25,7 @@ type finding struct {
 
 func (f finding) met() bool { return !f.unlisted && f.denies == nil && f.never == "" }
 
-// judge holds each grant of the call against the user's permissions.
+// judge checks each grant that the call needs against the user's permissions.
 func (u *User) judge(call calls.Call) (found []finding) {
 	may, needs := u.powers(), call.Needs()
 	for _, need := range needs {
@@ -58,8 +58,8 @@ func receivesMessages(call calls.Call, needs []answer.Need) bool {
 	})
 }
 
-// try decides one operation. It asks the allow and the deny list apart, because a mend has to satisfy both.
-// A "*" in the text is matched only by wildcards, just like a name that the client makes up.
+// try checks one operation. It checks the allow and deny lists separately, because a fix has to satisfy both. A "*" in text matches only
+// wildcards, just like a name that the client generates.
 func (f *finding) try(may subject.Permissions, dir subject.Dir, text, queue string) {
 	decide := func(l subject.List) subject.Decision {
 		if dir == subject.Pub {
@@ -106,7 +106,8 @@ func (f *finding) trySubscribe(may subject.Permissions, pattern, queue string) {
 	}
 }
 
-// tryPublish follows the server, which maps a subject before it checks it. byClient is false for a subject that the caller wrote.
+// tryPublish checks a publish. Like the server, it applies subject mappings first. byClient is true if the client library generated the
+// subject.
 func (u *User) tryPublish(f *finding, byClient bool) {
 	may := u.powers()
 	if rest, ok := strings.CutPrefix(f.Pattern, "$JS."+may.Domain+".API."); ok {
@@ -148,7 +149,7 @@ func (u *User) mapping(text string) (inventory.Mapping, bool) {
 	return inventory.Mapping{}, false
 }
 
-// tryReply decides whether a service may answer. The reply subject is the asker's choice, so any inbox counts.
+// tryReply checks whether a service may reply. The requester chooses the reply subject, so a grant for any inbox counts.
 func (f *finding) tryReply(may *inventory.Powers) {
 	if may.Responses {
 		f.remark = "allow_responses lets it answer"
@@ -169,7 +170,7 @@ func (f *finding) tryReply(may *inventory.Powers) {
 	}
 }
 
-// tryAskers looks for inboxes with other names: the call's prefix, and those of the users who may send the request.
+// tryAskers checks replies to custom inboxes: the call's prefix, and the prefixes of the users who may send the request.
 func (u *User) tryAskers(f *finding, call calls.Call) {
 	prefixes := []string{call.Inbox}
 	for _, other := range u.Site.Users {

@@ -48,7 +48,7 @@ func (u *User) policyMend(call calls.Call, c change) string {
 
 var lineOfCopy = regexp.MustCompile(` \(line \d+\)`)
 
-// policyWith returns the policy with more lines in the user's profile, or nil if it cannot be read.
+// policyWith returns the policy text with lines added to the user's profile, or nil if the file cannot be read.
 func (u *User) policyWith(added []string) []byte {
 	if u.Site.Contract == nil || u.Site.Contract.Profiles[u.Profile] == nil {
 		return nil
@@ -91,7 +91,7 @@ func items(n yaml.Node) []*yaml.Node {
 	return []*yaml.Node{&n}
 }
 
-// surplus names what the amended policy gives the user beyond its present grants and those of the call.
+// surplus describes what the amended policy grants beyond the user's current permissions and the call's needs.
 func (u *User) surplus(amended *contract.Contract, call calls.Call) string {
 	s, err := site.Open(audit.Config{Contract: amended, Now: u.Site.Now})
 	if err != nil || !u.Known() {

@@ -1,4 +1,5 @@
-// Package ask answers questions about one user: whether a server takes its login, what it may do, and whether a call works.
+// Package ask answers questions about one user: whether a server accepts its login, what it may do, and whether a call works. Start in
+// call.go.
 package ask
 
 import (
@@ -91,7 +92,7 @@ func candidates(s *site.Site, name string, values map[string]string) ([]*site.Us
 	return s.Users, nil
 }
 
-// powers returns the server's view if there is one, else that of the files, or nil if neither tells.
+// powers returns the permissions that the server reported, else those in the files, else nil.
 func (u *User) powers() *inventory.Powers {
 	switch {
 	case u.live != nil && u.live.may != nil:
@@ -113,7 +114,7 @@ func (u *User) entry(g subject.Grant) answer.Entry {
 	return e
 }
 
-// inbox returns a prefix below which the user hears answers, or "".
+// inbox returns an inbox prefix that the user may subscribe to, or "".
 func (u *User) inbox() string {
 	may := u.powers()
 	if may == nil || may.Sub.AllowNone {
@@ -164,7 +165,7 @@ func (u *User) LoggedAs(logged string) bool {
 
 var loggedName = regexp.MustCompile(`^(?:(.*?)/)?(?:user|nkey|jwt):(.*)`)
 
-// Logged returns the user that a name in a server's log means, or nil unless there is exactly one.
+// Logged returns the user that a name in a server's log refers to. It returns nil unless exactly one user matches.
 func Logged(s *site.Site, logged string) (found *User) {
 	for _, of := range s.Users {
 		if u := (&User{User: of, Site: s}); logged != "" && u.LoggedAs(logged) {

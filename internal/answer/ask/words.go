@@ -10,14 +10,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Verbs that are left out for a store of which more is said, because clients need their subjects for other calls.
+// Minor verbs. They are omitted for a store that also has another verb, because clients need these subjects as part of other calls.
 const (
 	looksAt = "looks at"
 	paces   = "answers flow control of"
 	answers = "acknowledges messages of"
 )
 
-// deeds maps the subjects that go on with the name of a store to what they do with it.
+// storeActions maps each subject prefix that is followed by a store's name to a verb.
 var deeds = []struct {
 	prefix, kind, verb string
 	filter             int // position of the filter after the store's name, or 0
@@ -47,7 +47,7 @@ var deeds = []struct {
 	{"$JS.FC.", "", paces, 0},
 }
 
-// wholeDeeds are the subjects that name no store.
+// globalActions describes the subjects that name no store.
 var wholeDeeds = map[subject.Pattern]deed{
 	">":                          {verb: "publishes to", object: "every subject, the JetStream API included"},
 	"$JS.>":                      {verb: "reads, changes and deletes", object: "any stream or bucket"},
@@ -58,7 +58,7 @@ var wholeDeeds = map[subject.Pattern]deed{
 	doctor.SubjectUserInfo:       {verb: "asks for", object: "its own permissions"},
 }
 
-// deed is an entry in words: "reads", "bucket sessions", " (keys alice.>)".
+// action is a permission in words: "reads", "bucket sessions", " (keys alice.>)".
 type deed struct{ verb, object, part string }
 
 func wild(token string) bool { return token == "*" || token == ">" }
@@ -131,7 +131,7 @@ func allDeeds(may *inventory.Powers, inbox string) (all []deed) {
 	return all
 }
 
-// inWords says what the permissions admit, one line for each verb.
+// inWords describes the permissions, one line for each verb.
 func inWords(may *inventory.Powers, inbox string) (out []string) {
 	all, objects := allDeeds(may, inbox), map[string][]string{}
 	verbs := []string{"publishes to", "subscribes to", "reads", "writes"}

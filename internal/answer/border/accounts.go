@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// sharing plans the exports and imports between two accounts. Either both were read, or both are nil.
+// sharing plans the exports and imports between two accounts. from and to are either both set or both nil.
 type sharing struct {
 	*planner
 	from, to *inventory.Account
@@ -83,7 +83,7 @@ func (p *planner) account(name string) *inventory.Account {
 	return found[0]
 }
 
-// id is what an import calls the account.
+// id returns the name by which an import refers to the account.
 func id(a *inventory.Account) string {
 	if a.JWT != nil {
 		return a.JWT.Subject
@@ -98,7 +98,7 @@ func (s sharing) jetStream(a *inventory.Account, needed bool) {
 	}
 }
 
-// choosePrefixes keeps the API prefix of an existing import, and makes up the prefixes that are left.
+// choosePrefixes reuses the API prefix of an existing import, and generates any prefix that is still unset.
 func (s sharing) choosePrefixes() {
 	for _, in := range s.imports(jwt.Service) {
 		rest, isAPI := strings.CutPrefix(string(in.Subject), api+".")

@@ -13,15 +13,15 @@ const api = "$JS.API"
 
 // flow is a subject on which messages of a call cross the border.
 type flow struct {
-	dir       subject.Dir     // as the caller sees it
-	near, far subject.Pattern // its name on each side
+	dir       subject.Dir     // from the caller's point of view
+	near, far subject.Pattern // the subject on the caller's side and on the other side
 	queue     string
 	replies   bool   // it carries only replies, which a service import returns by itself
 	many      bool   // one request has several replies
-	only      string // what it is for, if the call works without it
+	only      string // the purpose of an optional flow; "" if the call requires it
 }
 
-// needs returns what the call sends and receives where there is no border.
+// needs returns the subjects that the call publishes and subscribes to within one account.
 func (q *Question) needs() []answer.Need {
 	c := q.Call
 	c.API = ""

@@ -34,7 +34,7 @@ func (p *planner) leafNodes() {
 	p.Nsc = p.Nsc || ends[Hub] != nil && ends[Hub].OperatorMode
 	flows := p.flows(far != nil && far.LongAcks)
 	for _, f := range flows {
-		// The login publishes what goes up to the hub and subscribes to what comes down, whoever makes the call.
+		// Whichever side calls, the leaf's login publishes what goes up to the hub and subscribes to what comes down.
 		up, key := (f.dir == subject.Pub) == (p.From == Leaf), "deny_imports"
 		if f.dir, f.queue = subject.Sub, ""; up {
 			f.dir, key = subject.Pub, "deny_exports"
@@ -54,7 +54,7 @@ func (p *planner) leafNodes() {
 	p.note("The connection must join the caller's account with the account that is called. A changed login counts once the leaf reconnects.")
 }
 
-// announces reports whether the leaf tells the hub that it listens on a part of its API. The server overlooks entries with an inner "*".
+// announces reports whether the leaf sends the hub its interest in a family of API subjects. The server ignores entries with an inner "*".
 func announces(login *inventory.User, family subject.Pattern) bool {
 	return login != nil && login.May != nil && (login.May.Sub.Open() || slices.ContainsFunc(login.May.Sub.Allow, func(e subject.Entry) bool {
 		return subject.Covers(e.Pattern, family) || subject.Covers(family, e.Pattern) && !strings.Contains(string(e.Pattern), ".*.")
@@ -132,7 +132,7 @@ func (p *planner) remote(leaf *inventory.Server) *natsconf.Node {
 	return nil
 }
 
-// login returns the user as whom a remote logs in at the hub, or nil. It does not compare passwords.
+// login returns the hub user that a remote logs in as, or nil. It does not compare passwords.
 func (p *planner) login(hub *inventory.Server, remote *natsconf.Node) *inventory.User {
 	if hub == nil || remote == nil {
 		return nil
@@ -143,7 +143,7 @@ func (p *planner) login(hub *inventory.Server, remote *natsconf.Node) *inventory
 			name = cmp.Or(name, u.User.Username())
 		}
 	}
-	own := hub.Listener("leafnodes").Logins // these have no permissions
+	own := hub.Listener("leafnodes").Logins // these logins have no permissions
 	if slices.ContainsFunc(own, func(l inventory.Login) bool { return l.ID.Text() == name }) ||
 		len(own)+len(hub.Users) == 0 && !hub.OperatorMode && !hub.Listener("leafnodes").Unknown {
 		return &inventory.User{May: inventory.NewPowers(jwt.Permissions{})}

@@ -28,11 +28,11 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// TestPrintedLinesOnServers pastes the printed lines into configurations. The call must work, and must fail without any one required
-// line. The comparison with those configurations must say the same as the servers.
+// TestPrintedLinesOnServers pastes the printed lines into server configurations. The call must work, and must fail if any required line is
+// removed. Explain, run on those configurations, must agree with the servers.
 func TestPrintedLinesOnServers(t *testing.T) {
 	var runs errgroup.Group
-	runs.SetLimit(12) // most of them only wait
+	runs.SetLimit(12) // most runs only wait
 	for _, sides := range [][2]string{{"WEB", "SHOP"}, {"leaf", "hub"}, {"hub", "leaf"}} {
 		for _, sc := range scenes {
 			q := border.Question{Call: must(border.ParseCall(strings.Fields(sc.words))), From: sides[0], To: sides[1], Deliver: sc.deliver}
@@ -61,7 +61,7 @@ func TestPrintedLinesOnServers(t *testing.T) {
 			}
 		}
 	}
-	_ = runs.Wait() // they report through t
+	_ = runs.Wait() // the runs report failures through t
 }
 
 // required returns the printed lines without those that only clean up.
@@ -88,7 +88,7 @@ func try(t *testing.T, q border.Question, sc scene, printed string, works bool) 
 	if (err == nil) != works {
 		t.Fatalf("the call ended with %v, want it to work: %v\n%s", err, works, printed)
 	}
-	q.LongAcks = false // the files say it
+	q.LongAcks = false // Explain must read this from the files
 	q.Estate = must(inventory.Read(inventory.Options{}, must(filepath.Glob(filepath.Join(dir, "*.conf")))...))
 	for _, u := range q.Estate.Users {
 		if u.Label == "caller" && q.OnCallingSide(u) {
@@ -107,15 +107,15 @@ func try(t *testing.T, q border.Question, sc scene, printed string, works bool) 
 	}
 }
 
-// find returns the first group of an expression in the printed text, or "".
+// find returns the first submatch of expr in the printed text, or "".
 func find(printed, expr string) string {
 	return append(regexp.MustCompile(expr).FindStringSubmatch(printed), "", "")[1]
 }
 
-// start runs the servers with the printed blocks in their places. The error is that of a configuration that does not load.
+// start pastes the printed blocks into configurations and runs the servers. It returns an error if a configuration does not load.
 func start(t *testing.T, dir string, q border.Question, printed string) (near, far *server.Server, err error) {
 	block := func(where string) string { return find(printed, `For `+where+`(?:,.*)?:(\n(?:  .*\n)*)`) }
-	user := func(name, where string) string { // with allow lists that hold only "ready" and what was printed
+	user := func(name, where string) string { // the allow lists contain only "ready" and the printed entries
 		list := func(verb string) string {
 			return verb + ": [ready\n" + find(block(where), `(?s)`+verb+`: \[\n(.*?)\]`) + "]\n"
 		}

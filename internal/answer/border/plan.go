@@ -15,7 +15,7 @@ import (
 // Schema names the JSON form of a Plan.
 const Schema = "cotalctl/border/v1"
 
-// State says whether the files have a part.
+// State says whether a part is already in the files.
 type State string
 
 // The states.
@@ -31,10 +31,10 @@ type Part struct {
 	Where   string   `json:"where"` // such as "account SHOP"
 	Subject string   `json:"subject"`
 	State   State    `json:"state"`
-	Only    string   `json:"only"`   // what it is for, if the call works without it
+	Only    string   `json:"only"`   // the purpose of an optional part; "" if the call requires it
 	Config  string   `json:"config"` // an entry of the list that Kind names, or a setting
-	Nsc     []string `json:"nsc"`    // in place of Config
-	Change  string   `json:"change"` // what to do with an entry that is in the way
+	Nsc     []string `json:"nsc"`    // commands to run instead of pasting Config
+	Change  string   `json:"change"` // how to change an existing entry that blocks the call
 }
 
 // Plan is the answer to a Question.
@@ -48,7 +48,7 @@ type Plan struct {
 
 	APIPrefix   string   `json:"api_prefix"`
 	InboxPrefix string   `json:"inbox_prefix"`
-	Client      []string `json:"client"` // options of clients, or the setting of a stream that copies
+	Client      []string `json:"client"` // client options, or the stream setting of a mirror or source
 	Notes       []string `json:"notes"`
 	Partial     []string `json:"partial"`
 	Live        *Live    `json:"live"`
@@ -63,13 +63,13 @@ type Live struct {
 	Text string `json:"text"`
 }
 
-// planner holds the question while its defaults are filled in.
+// planner builds a Plan, and fills in the question's defaults on the way.
 type planner struct {
 	Question
 	plan *Plan
 }
 
-// Explain answers a question. An error is one of usage.
+// Explain returns the plan for a question. Any error is a usage error.
 func Explain(q Question) (*Plan, error) {
 	if err := q.validate(); err != nil {
 		return nil, err
@@ -141,7 +141,6 @@ func (p *planner) grantCaller(flows []flow) {
 	}
 }
 
-// grant adds one permission of a user, who may be nil.
 func (p *planner) grant(where string, u *inventory.User, f flow) {
 	entry := strings.TrimSpace(string(f.near) + " " + f.queue)
 	part := Part{Kind: f.dir.Verb(), Where: where, Subject: entry, Only: f.only, Config: quote(entry)}
@@ -179,13 +178,12 @@ func judgeGrant(part *Part, may *inventory.Powers, f flow) {
 	for _, deny := range may.Denied(need) {
 		part.State = Missing
 		part.Change = strings.TrimSpace(fmt.Sprintf("%s Narrow the %s deny %s: it withholds %s.", part.Change, part.Kind, deny, f.near))
-		if allowed { // a first entry in an allow list would take everything else away
+		if allowed { // a first entry in an allow list would refuse everything else
 			part.Config, part.Nsc = "", nil
 		}
 	}
 }
 
-// client adds what the caller itself must set.
 func (p *planner) client() {
 	c, plan := p.Call, p.plan
 	plan.InboxPrefix = c.Inbox

@@ -1,5 +1,5 @@
-// Package border works out what must be exported, imported, granted or set so that a call reaches another account, or the other end of
-// a leaf node connection. The subjects of a call come from package calls, and what is there already comes from the inventory.
+// Package border works out what must be exported, imported, granted or set so that a call reaches another account, or the other end of a
+// leaf node connection. Package calls provides the subjects, and the inventory the existing configuration. Start at Explain in plan.go.
 package border
 
 import (
@@ -27,15 +27,15 @@ var Ops = []string{"publish", "subscribe", "request", "js publish", "stream info
 
 // Question is a call and the border that it must cross.
 type Question struct {
-	Call     calls.Call // an empty API or Inbox is taken from the files, or made up
+	Call     calls.Call // an empty API or Inbox is taken from the files, or generated
 	From, To string     // Leaf and Hub, or two accounts; "account:" before a name is dropped
-	Domain   string     // of the JetStream at the other end of a leaf node connection
+	Domain   string     // JetStream domain at the other end of a leaf node connection
 	Deliver  string     // deliver subject of a push consumer, or delivery prefix of a mirror or source
 	LongAcks bool       // assume js_ack_fc_v2 even if no configuration says so
 	Nsc      bool       // write nsc commands even if no account JWT was read
 
-	Estate *inventory.Estate // nil compares with nothing
-	User   *inventory.User   // who makes the call, if known
+	Estate *inventory.Estate // the existing configuration; nil skips the comparison
+	User   *inventory.User   // the calling user, or nil
 	Now    time.Time
 }
 
@@ -59,7 +59,7 @@ func (q *Question) overLeaf() bool {
 	return q.From == Leaf && q.To == Hub || q.From == Hub && q.To == Leaf
 }
 
-// copies reports whether a server makes the call, and no client.
+// copies reports whether the call is a mirror or source, which a server makes instead of a client.
 func (q *Question) copies() bool { return q.Call.Op == "mirror" || q.Call.Op == "source" }
 
 func (q *Question) usesAPI() bool { return q.Call.Stream != "" || q.Call.Bucket != "" }
@@ -102,7 +102,7 @@ func (q *Question) validate() error {
 
 var notPlain = regexp.MustCompile(`[^\w-]+`)
 
-// token makes a name fit into a subject or a file name.
+// token replaces the characters that are unsafe in a subject token or a file name.
 func token(name string) string { return notPlain.ReplaceAllString(name, "_") }
 
 // quote writes a string of a server configuration.
@@ -118,7 +118,7 @@ func shell[S ~string](s S) string {
 	return "'" + strings.ReplaceAll(string(s), "'", `'\''`) + "'"
 }
 
-// OnCallingSide is false for a user whom the files place elsewhere than in From.
+// OnCallingSide reports whether the user may belong to the From side. It is false only if the files show otherwise.
 func (q *Question) OnCallingSide(u *inventory.User) bool {
 	if q.overLeaf() {
 		return u.Server == nil || q.From == Hub && u.Server.Listener("leafnodes") != nil || q.From == Leaf && len(remotes(u.Server)) > 0

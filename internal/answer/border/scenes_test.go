@@ -11,12 +11,12 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// chunks messages of chunk are more than a server sends without an answer to flow control.
+// chunks is a number of messages large enough to make the server wait for a flow control reply.
 const chunks = 24
 
 var chunk = make([]byte, 128<<10)
 
-// scene is a call of nats.go, and what it needs on the other side.
+// scene is a nats.go call, with the setup that it needs on the other side.
 type scene struct {
 	words, deliver string
 	prepare        func(*stage)
@@ -67,7 +67,7 @@ var scenes = []scene{
 
 func errOf[T any](_ T, err error) error { return err }
 
-// with goes on with a value unless there was an error.
+// with returns a function that passes v to the next step, or returns err if that is not nil.
 func with[T any](v T, err error) func(func(T) error) error {
 	return func(next func(T) error) error {
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// imports returns what the calling account imports from the other.
+// imports returns the calling account's imports of one kind from the target account.
 func (s sharing) imports(kind jwt.ExportType) []inventory.Import {
 	if s.from == nil {
 		return nil
@@ -88,7 +88,7 @@ func (s sharing) authorized(in inventory.Import) bool {
 		(act.Expires == 0 || act.Expires > s.Now.Unix())
 }
 
-// localName returns what the importer calls a subject that the import covers.
+// localName returns the importer's name for a subject that the import covers.
 func localName(in inventory.Import, far subject.Pattern) subject.Pattern {
 	var values []string
 	tokens, local := far.Tokens(), in.Local.Tokens()

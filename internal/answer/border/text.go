@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer"
 )
 
-// Write prints the plan: the answer, what is there, and then what to do.
+// Write prints the verdict, the parts that exist, and then what to add.
 func (p *Plan) Write(s answer.Screen) {
 	style, verdict := p.verdict()
 	s.Line(style, fmt.Sprintf("%s from %s to %s: %s", p.Call, p.From, p.To, verdict))
@@ -61,7 +61,7 @@ func (p *Plan) verdict() (answer.Style, string) {
 	return answer.Good, "every part is in the files"
 }
 
-// writePlace prints the open parts of one account, server or user.
+// writePlace prints the missing and unchecked parts of one account, server or user.
 func (p *Plan) writePlace(s answer.Screen, parts []Part) {
 	first := parts[0]
 	title := "For " + first.Where

@@ -1,4 +1,5 @@
-// Package calls knows which grants a client's call needs, and which lines of a policy or a server configuration give them.
+// Package calls knows which grants a client's call needs, and which lines of a policy or a server configuration give them. forms.go lists
+// the calls; client-calls.yaml has their measured subjects.
 package calls
 
 import (
@@ -11,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Call is what a client does. A name that the call needs and that is empty appears in its grants as <stream>, <bucket> and so on.
+// Call is one client operation. A required name that is empty appears in the grants as <stream>, <bucket> and so on.
 type Call struct {
 	Op               string // such as "publish" or "kv get"
 	Subject, Queue   string // Subject is also the filter of a consumer
@@ -76,7 +77,7 @@ func Split(words []string) (op string, args []string) {
 	return "", nil
 }
 
-// New returns the call of an operation. It does not check the arguments, and ignores those that are too many.
+// New returns a call with the given operation. It does not validate the arguments, and ignores extra ones.
 func New(op string, args ...string) Call {
 	c := Call{Op: op}
 	if all := formsOf(op); all != nil {
@@ -117,7 +118,7 @@ func (c Call) form() (f form) {
 	return f
 }
 
-// Set sets an argument by the name that it has in Usage.
+// Set sets an argument by its name in the forms table, such as BUCKET.
 func (c *Call) Set(name, value string) { *c.field(name) = value }
 
 func (c *Call) field(name string) *string {
@@ -136,5 +137,4 @@ func (c Call) Args() string {
 	return strings.Join(args, " ")
 }
 
-// String returns the call in words.
 func (c Call) String() string { return strings.TrimSpace(c.Op + " " + c.Args()) }

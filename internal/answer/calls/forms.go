@@ -1,10 +1,10 @@
 package calls
 
-// form is a call in words.
+// form is one way to write a call, such as "kv get BUCKET KEY".
 type form struct {
 	op, args string
-	measured string // its names in client-calls.yaml, separated by "|"; after "+" comes a call that follows it
-	policy   string // the line of a profile that grants it; a line break separates two
+	measured string // call names in client-calls.yaml; "|" separates alternatives, "+" adds a following call
+	policy   string // the profile lines that grant it, separated by "\n"
 }
 
 const (
@@ -89,7 +89,7 @@ var forms = []form{
 	{"object rm", "BUCKET", "object delete store", "manage: {object: BUCKET, do: delete}"},
 }
 
-// synonyms are other words for a word or an operation, mostly those of the nats command.
+// synonyms maps alternative words, mostly from the nats command, to the words in forms.
 var synonyms = map[string]string{
 	"pub": "publish", "sub": "subscribe", "req": "request", "reply": "serve", "micro": "service", "obj": "object",
 	"str": "stream", "s": "stream", "con": "consumer", "c": "consumer",

@@ -13,13 +13,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Reply is the pattern of a need that stands for the reply subject of a request that the client received.
+// Reply is a placeholder pattern for the reply subject of a request that the client received.
 const Reply = "<reply>"
 
 const defaultAPI = "$JS.API"
 
-// Needs returns all grants of the call, including those for opening its stream or bucket.
-// The pattern of a queue subscription is "SUBJECT QUEUE". A "*" that the caller did not give is a name that the client makes up.
+// Needs returns all grants of the call, including those for opening its stream or bucket. The pattern of a queue subscription is "SUBJECT
+// QUEUE". A "*" that the caller did not write stands for a name that the client generates.
 func (c Call) Needs() (needs []answer.Need) {
 	for step := range strings.SplitSeq(c.form().measured, "+") {
 		for _, n := range c.needsOf(measurement(cmp.Or(c.Client, Go), strings.Split(step, "|"))) {
@@ -70,7 +70,7 @@ func (c Call) Differences() (lines []string) {
 func (c Call) Policy() []string {
 	text := c.form().policy
 	anyName := c.Service == "*" || c.Consumer == "*" && strings.Contains(text, "CONSUMER")
-	unnamed := c.Op == "consumer add" && c.Consumer == "" && (c.Client == GoLegacy || c.Client == JS) // on a subject that no line grants
+	unnamed := c.Op == "consumer add" && c.Consumer == "" && (c.Client == GoLegacy || c.Client == JS) // these clients use a subject that no policy line grants
 	if text == "" || anyName || unnamed || cmp.Or(c.API, defaultAPI) != defaultAPI {
 		return nil
 	}
@@ -108,7 +108,7 @@ func (c Call) Line(write func(name, value string) string) (key, value string) {
 	return key, strings.NewReplacer(pairs...).Replace(value)
 }
 
-// Config returns the lines that give the needs in a user's permissions block of a server configuration.
+// Config returns the lines that grant the needs in a user's permissions block of a server configuration.
 func Config(needs []answer.Need) (lines []string) {
 	for _, dir := range subject.Dirs {
 		var list []string

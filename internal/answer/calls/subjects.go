@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// senders gives the usual call behind a published subject. "~" is the API prefix; the first row that matches counts.
-// \x3e is a literal ">", for subjects whose changing tokens are already replaced.
+// senders maps a published subject to the call that usually sends it. The first matching row wins. "~" is the API prefix. \x3e is a literal
+// ">", for subjects whose variable tokens were already replaced.
 var senders = [][2]string{
 	{"~INFO", "account info"},
 	{"~STREAM.LIST", "stream ls"},

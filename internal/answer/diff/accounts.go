@@ -24,7 +24,8 @@ func (s *Side) operator(op *inventory.Operator) {
 	p.setting("the system account", op.JWT.SystemAccount)
 }
 
-// signedAccount adds one JWT of an account. Of JWTs from the same second a server may hold any, so a revocation must be in all of them.
+// signedAccount adds one JWT of an account. If several JWTs were issued in the same second, a server may use any of them, so a revocation
+// counts only if all have it.
 func (s *Side) signedAccount(a, newest *inventory.Account, known map[string]*inventory.Account) {
 	c := a.JWT
 	p := s.party(identity{kind: "account", name: c.Subject}, a.Name)
@@ -57,7 +58,8 @@ func (s *Side) signedAccount(a, newest *inventory.Account, known map[string]*inv
 	}
 }
 
-// template adds what a scoped key gives. An operation such as {{name()}} can become any text, so then every deny counts.
+// template adds the permissions of a scoped signing key. A template function such as {{name()}} can expand to any text, so if one is used,
+// removing any deny counts as a gain.
 func (p *party) template(t *jwt.UserPermissionLimits) {
 	may := inventory.NewPowers(t.Permissions)
 	p.may(may)
@@ -81,7 +83,7 @@ func (p *party) revocations(what string, list jwt.RevocationList) {
 	}
 }
 
-// account adds what accounts of JWTs and of configurations share. known has the signed accounts by key.
+// account adds the facts that JWT accounts and configured accounts have in common. known maps public keys to JWT accounts.
 func (p *party) account(a *inventory.Account, known map[string]*inventory.Account) {
 	if a.System {
 		p.grant("account", "is the system account")

@@ -18,7 +18,7 @@ import (
 // access is one subject that is published, or received in a queue group.
 type access struct{ dir, subject, queue string }
 
-// queues has a name of each class that the random entries tell apart.
+// queues has one queue name for each case that the random entries distinguish.
 var queues = []string{"", "q", "v.any", "rest"}
 
 // words returns all subjects of up to n of the tokens.
@@ -84,8 +84,8 @@ func (c Change) names(text string) bool {
 	return c.Pattern.Matches(text) && !slices.ContainsFunc(c.Except, func(p subject.Pattern) bool { return p.Matches(text) })
 }
 
-// TestSubjectsAgainstBroker compares each of a series of random permission sets with the next. The broker must confirm each witness and
-// each subject of the universe that a change names, and every gain that it shows must be named.
+// TestSubjectsAgainstBroker diffs a series of random permission sets, each with the next. The broker must confirm every reported gain, and
+// every gain seen on the broker must be reported.
 func TestSubjectsAgainstBroker(t *testing.T) {
 	t.Parallel()
 	const pairs = 1000

@@ -17,7 +17,7 @@ import (
 type placed struct {
 	*holder.Contract
 	side *Side
-	file string // with the topology, if there are several
+	file string // followed by "[topology]" unless that is the default
 }
 
 // load adds a policy or contract in each of its topologies.
@@ -102,7 +102,7 @@ func (c placed) listedUsers(of *profile) {
 	}
 }
 
-// storeSwitches are the settings of a stream that give existing permissions more power when they have this value.
+// storeSwitches maps stream settings to the value at which they make existing permissions more powerful.
 var storeSwitches = map[string]bool{"allow_direct": true, "mirror_direct": true, "allow_rollup_hdrs": true, "allow_msg_schedules": true,
 	"allow_msg_ttl": true, "deny_delete": false, "deny_purge": false}
 
@@ -149,7 +149,7 @@ func (c placed) consumer(of *contract.Consumer, store *deputy.Store, space *hold
 	}
 	for _, filter := range filters {
 		text, err := space.Scope.Text(filter)
-		if err != nil { // it names a parameter of the holder
+		if err != nil { // the filter uses a user's parameter
 			text = filter.Source
 		}
 		p.note(fact{kind: "consumer", text: "delivers " + text, extent: inventory.Pattern(text), subjects: true})
@@ -176,7 +176,7 @@ func (c placed) shares() {
 			continue
 		}
 		text, err := scope.Text(row.Op.Subject)
-		if err != nil { // it names what the row iterates
+		if err != nil { // the subject uses a loop variable of the row
 			text = row.Op.Subject.Source
 		}
 		for _, to := range row.Op.To {

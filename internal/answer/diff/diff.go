@@ -1,5 +1,5 @@
 // Package diff compares two versions of credentials, configurations, policies or contracts, and lists the access that was gained and lost.
-// Subjects are compared exactly. A change of anything else counts as a gain unless it is known to narrow.
+// Subjects are compared exactly. Any other change counts as a gain unless it is known to narrow access. Start at Compare in diff.go.
 package diff
 
 import (
@@ -38,7 +38,7 @@ type Report struct {
 	Unknown []string `json:"unknown"`
 }
 
-// identity is what makes a party the same in both versions.
+// identity is the key that matches a party across the two versions.
 type identity struct{ file, kind, name, account string }
 
 // party is a user, or an account, server or store.
@@ -59,7 +59,7 @@ func Compare(old, next *Side) *Report {
 		}
 	}
 	switch a, b := old.onlyUser(), next.onlyUser(); {
-	case old.unreadable() || next.unreadable(): // all of the other version would look new, or gone
+	case old.unreadable() || next.unreadable(): // comparing would report the whole other version as added or removed
 	case a != nil && b != nil:
 		r.parties(a, b)
 	default:
@@ -87,7 +87,7 @@ func (r *Report) match(old, next *Side) {
 	}
 }
 
-// parties compares two versions of a party. The zero party is one that does not exist.
+// parties compares two versions of a party. A zero party means that it does not exist in that version.
 func (r *Report) parties(a, b *party) {
 	label := cmp.Or(b.label, a.label)
 	gained, lost := compareFacts(a.facts, b.facts)

@@ -21,17 +21,17 @@ const (
 	decides               // any change may be a gain
 )
 
-// fact is something other than a permission that bears on access. It is unchanged if facts of the other version with the same kind and
-// key, and at least its level, cover its extent.
+// fact is anything other than a permission that affects access. A fact is unchanged if its extent is covered by facts of the other version
+// that have the same kind and key, and at least the same level.
 type fact struct {
 	kind, text string
 	effect     effect
 	key        string          // never printed
 	extent     subject.Pattern // "" is everything
 	level      int64
-	span       int64 // of an expiry: seconds since the JWT was issued
+	span       int64 // for an expiry: seconds from issue to expiry
 	subjects   bool  // the extent is made of real subjects, so it has a witness
-	usual      bool  // not worth a line when the whole party is new or gone
+	usual      bool  // not reported when the whole party is added or removed
 }
 
 // renews reports whether f is an expiry with about the lifetime of o. The margin allows for months of different lengths.
@@ -42,7 +42,7 @@ func (p *party) note(f fact) { p.facts = append(p.facts, f) }
 // grant notes a fact that opens access and is identified by its text.
 func (p *party) grant(kind, text string) { p.note(fact{kind: kind, text: text, key: text}) }
 
-// setting notes a value whose changes cannot be ordered. The value is never printed.
+// setting adds a fact for a value whose changes cannot be ranked as wider or narrower. The value is never printed.
 func (p *party) setting(name string, value any) {
 	p.note(fact{kind: "setting", text: name, effect: decides, key: name + fingerprint(value), usual: true})
 }
@@ -55,7 +55,7 @@ func fingerprint(values ...any) string {
 	return string(text)
 }
 
-// compareFacts takes an empty list for a party that does not exist.
+// compareFacts returns the gains and losses from a to b. An empty list means that the party does not exist.
 func compareFacts(a, b []fact) (gained, lost []Change) {
 	for _, f := range uncovered(b, a) {
 		if f.effect != closes {
@@ -114,7 +114,7 @@ func uncovered(these, others []fact) (out []changedFact) {
 // token turns any text into one literal token of an extent.
 func token(text string) subject.Pattern { return subject.Pattern(fmt.Sprintf("x%x", text)) }
 
-// limitedTo notes a list that allows everything when it is empty.
+// limitedTo adds the facts for a restriction list, where an empty list allows everything.
 func (p *party) limitedTo(verb, all string, values []string, extent func(string) subject.Pattern) {
 	if len(values) == 0 {
 		p.note(fact{kind: "connection", text: verb + " " + all, key: verb, usual: true})

@@ -67,7 +67,8 @@ func layoutOf(c *contract.Contract) layout {
 	return l
 }
 
-// fillFrom adds the items that l lacks. Publishers spell out a rail best, so readers and streams describe only rails that have none.
+// fillFrom adds the items of other that l lacks. Publish rows describe a rail most precisely, so subscriptions and streams are used only
+// for rails without one.
 func (l layout) fillFrom(other layout) {
 	for kind, items := range other {
 		for name, forms := range items {
@@ -78,7 +79,7 @@ func (l layout) fillFrom(other layout) {
 	}
 }
 
-// addSubjects files each subject under its rail: the first token after the root. The server's own subjects are on no rail.
+// addSubjects groups subjects by rail, which is the first token after the root. Subjects that begin with "$" are skipped.
 func (l layout) addSubjects(subjects []string) {
 	for _, s := range subjects {
 		root := rootOf(s)
@@ -109,7 +110,7 @@ func stem(name string) string {
 	return name
 }
 
-// bindings are the placeholders whose values the contract itself states.
+// bindings maps placeholders to the values that the contract defines for them.
 type bindings map[string][]contract.Template
 
 // bindingsOf collects the subject prefixes, and the literal loops and derived names of a row. Without a row, all profiles count.

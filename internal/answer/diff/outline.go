@@ -29,7 +29,7 @@ type Outline struct {
 	Items  []Item `json:"items"`
 }
 
-// Item is a rail, store, consumer or profile that differs. Before and After are the forms that only that version has.
+// Item is a rail, store, consumer or profile that differs. Before and After list the templates found only in that version.
 type Item struct {
 	Kind   string   `json:"kind"`
 	Name   string   `json:"name"`

@@ -40,7 +40,7 @@ func (o *Outline) verdict() string {
 	return cmp.Or(strings.Join(counts, ", "), "the same rails") + "."
 }
 
-// commonRoot is the root that the text leaves out. It is "" if the rails have several.
+// commonRoot returns the subject prefix that the text abbreviates as "~", or "" if the rails have different prefixes.
 func (o *Outline) commonRoot() (root string) {
 	for _, item := range o.items(kindRail, "") {
 		own := rootOf(item.Name)

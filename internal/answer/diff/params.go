@@ -104,7 +104,8 @@ func widerGrammar(a, b *contract.Grammar) (example string, wider bool) {
 	return widerExpression(a.Token.String(), b.Token.String())
 }
 
-// widerExpression finds the shortest text that b matches and a does not, by running both automata on all texts. In doubt b is wider.
+// widerExpression finds the shortest text that b matches and a does not, by running both automata in step. If it cannot decide, it reports
+// b as wider.
 func widerExpression(a, b string) (example string, wider bool) {
 	x, y := program(a), program(b)
 	if x == nil || y == nil {
@@ -143,7 +144,7 @@ func program(expression string) *syntax.Prog {
 	return p
 }
 
-// alphabet has a character of each range that the programs tell apart. It leaves out ASCII that no token can hold.
+// alphabet returns one character from each range that the programs distinguish. It omits ASCII characters that no token can contain.
 func alphabet(programs ...*syntax.Prog) []rune {
 	letters := []rune("!+/0:?A[_`a{")
 	for _, p := range programs {
@@ -158,7 +159,7 @@ func alphabet(programs ...*syntax.Prog) []rune {
 	return slices.DeleteFunc(slices.Compact(letters), func(r rune) bool { return r <= ' ' || r == '.' })
 }
 
-// advance returns the instructions that follow when next is read after last. At the end of the text, -1, it returns those that accept.
+// advance returns the instructions reached by reading next after last. If next is -1 (end of text), it returns the accepting ones.
 func advance(p *syntax.Prog, from []uint32, last, next rune) (to []uint32) {
 	seen := map[uint32]bool{}
 	for todo := slices.Clone(from); len(todo) > 0; todo = todo[1:] {

@@ -40,7 +40,7 @@ func (p *profile) compile(values map[string]any) (out compiled, err error) {
 	return out, err
 }
 
-// profiles compares two versions of a profile by compiling both for the same made-up holders.
+// profiles compares two versions of a profile by compiling both with the same sample parameters.
 func (r *Report) profiles(a, b *profile) {
 	label, before, names := cmp.Or(b, a).label, len(r.Gained), newStandIns(a, b)
 	if a != nil && b != nil {
@@ -67,8 +67,8 @@ func (r *Report) profiles(a, b *profile) {
 	}
 }
 
-// unprovenRows lists the allow or deny rows that only p has, and whose effect the made-up holders may not show: those with conditions or
-// loops, and every row if some holder could not be tried.
+// unprovenRows lists the allow or deny rows that only p has and whose effect the samples may miss. These are the rows with conditions or
+// loops, or all rows if a sample could not be compiled.
 func unprovenRows(p, other *profile, deny, allTried bool) (out []Change) {
 	key := func(row *contract.Row) string {
 		return fingerprint(row.Deny, row.Account, row.Each, row.When, row.Op, row.Unbound)
@@ -89,7 +89,7 @@ func (p *profile) rows() []*contract.Row {
 	return slices.DeleteFunc(slices.Clone(p.in.Rows), func(row *contract.Row) bool { return !row.Holds(p.Name) || !row.In(p.in.Placed.Name) })
 }
 
-// liftedDenies finds denies that are gone and that mattered only for some values, such as a.admin beside an allow of a.{user}.
+// liftedDenies finds removed denies that applied only to some parameter values, such as a.admin beside an allow of a.{user}.
 func (n *standIns) liftedDenies(was, is compiled) (out []Change) {
 	for _, deny := range was.grants {
 		if !deny.Deny || slices.ContainsFunc(is.grants, func(g compile.Grant) bool {

@@ -16,12 +16,12 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// Side is one version. The zero value holds nothing.
+// Side is one of the two versions being compared. The zero value is empty.
 type Side struct {
 	Unknown []string // what could not be read or worked out
 	Files   []string // the credentials, configurations and includes that were read
 
-	dir       string // that was read; "" for a file
+	dir       string // the directory that was read; "" for a file
 	now       time.Time
 	parties   []*party
 	byID      map[identity]*party
@@ -49,7 +49,7 @@ func Read(o inventory.Options, path string, now time.Time) *Side {
 		return s
 	}
 	for _, p := range e.Unread {
-		if p.What != "nothing to audit in "+path { // the caller asks Empty
+		if p.What != "nothing to audit in "+path { // the caller detects this case with Empty
 			s.fail(p)
 		}
 	}
@@ -59,8 +59,8 @@ func Read(o inventory.Options, path string, now time.Time) *Side {
 	return s
 }
 
-// readEstate uses the provisioned accounts only for scoped users that come without any account. Otherwise today's JWT of an account would
-// replace the older ones that are to be compared.
+// readEstate reads the inventory. It adds the provisioned accounts only if the input has scoped users and no account. Otherwise an
+// account's current JWT would replace the older ones being compared.
 func readEstate(o inventory.Options, path string) (*inventory.Estate, error) {
 	if stream := o.Stream; stream != nil {
 		once := sync.OnceValues(func() ([]byte, error) { return stream(path, inventory.MaxFile) })
@@ -72,12 +72,12 @@ func readEstate(o inventory.Options, path string) (*inventory.Estate, error) {
 		return e, err
 	}
 	if e, err = inventory.Read(o, path); err == nil {
-		e.AccountByKey, e.OperatorByKey = nil, nil // they belong to neither version
+		e.AccountByKey, e.OperatorByKey = nil, nil // provisioned accounts belong to neither version
 	}
 	return e, err
 }
 
-// otherFiles finds policies and contracts among the files that the inventory passed over.
+// otherFiles loads the policies and contracts among the files that the inventory skipped.
 func (s *Side) otherFiles(skipped []inventory.Skipped) {
 	for _, f := range skipped {
 		switch {
@@ -126,7 +126,6 @@ func (s *Side) relative(file string) string {
 	return filepath.ToSlash(rel)
 }
 
-// party finds or adds a party.
 func (s *Side) party(id identity, label string) *party {
 	if s.byID[id] == nil {
 		p := &party{identity: id, label: strings.TrimPrefix(id.file+": ", ": ") + label}
@@ -136,7 +135,7 @@ func (s *Side) party(id identity, label string) *party {
 	return s.byID[id]
 }
 
-// onlyUser returns the user of a file that holds nothing else. Two such files are compared whatever their users are called.
+// onlyUser returns the user if the input is a file with just one user. Two such files are compared even if the names differ.
 func (s *Side) onlyUser() *party {
 	if s.dir == "" && len(s.parties) == 1 && s.parties[0].kind == "user" {
 		return s.parties[0]

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 )
 
-// serverSettings decide who gets in or where messages go, in ways that are not compared in detail.
+// serverSettings are the keys that affect logins or message routing but are not compared in detail.
 var serverSettings = strings.Fields(`authorization.auth_callout authorization.proxy_required default_sentinel resolver
 	resolver_pinned_accounts proxies leafnodes.remotes leafnodes.authorization cluster.routes cluster.permissions cluster.authorization
 	gateway.gateways gateway.reject_unknown gateway.reject_unknown_cluster websocket.same_origin websocket.allowed_origins jetstream.domain`)
@@ -78,7 +78,7 @@ func (s *Side) serverUnknowns(server *inventory.Server) {
 	}
 }
 
-// doors notes the audit's findings about ways in without credentials: an open server, an open peer port, a user without a password.
+// doors adds the audit's findings about access without credentials: an open server, an open peer port, a user without a password.
 func (p *party) doors(server *inventory.Server) {
 	for _, check := range checks.All {
 		if slices.Contains([]string{"A060", "A064", "A090"}, check.Code) {
@@ -128,7 +128,7 @@ func (p *party) listener(l *inventory.Listener) {
 	}
 }
 
-// plain writes a value without its positions, its order and its passwords.
+// plain formats a configuration value for comparison, ignoring positions, order and passwords.
 func plain(n *natsconf.Node) string {
 	if n == nil {
 		return ""

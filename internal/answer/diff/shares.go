@@ -84,7 +84,7 @@ func (p *party) restriction(x inventory.Export, all []inventory.Export) {
 	}
 }
 
-// imports takes a nil exporter if no JWT gives its name.
+// imports adds the fact for an import. exporter is nil if its JWT was not read.
 func (p *party) imports(in inventory.Import, exporter *inventory.Account) {
 	from, how := in.From, otherSettings(in.Node, in.JWT, "stream service prefix to name subject account type local_subject")
 	if exporter != nil {
@@ -100,7 +100,7 @@ func (p *party) imports(in inventory.Import, exporter *inventory.Account) {
 		key: fingerprint(in.Kind.String(), in.From, how), extent: in.Subject, subjects: true})
 }
 
-// mappings count when they are removed too: messages then reach the subscribers of the original subject again.
+// mappings adds the facts for subject mappings. Removing one is also a gain: messages then reach the original subject's subscribers again.
 func (p *party) mappings(a *inventory.Account) {
 	for _, m := range a.Mappings {
 		text := fmt.Sprintf("maps %s to %s%s", m.From, m.To, otherSettings(m.Node, nil, "destination"))

@@ -12,12 +12,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// standIns are made-up values for the parameters of a profile. They differ from each other and from the text of both versions, so that
-// replacing a parameter by another, or by a literal, shows.
+// standIns are sample values for a profile's parameters. They differ from each other and from all text in both versions, so the diff
+// notices when a parameter is replaced by another parameter or a literal.
 type standIns struct {
 	values     map[string]string
 	dotted     map[string]bool
-	incomplete bool // some parameter has none
+	incomplete bool // no value was found for some parameter
 }
 
 func newStandIns(versions ...*profile) *standIns {
@@ -59,7 +59,7 @@ func freshValue(name string, grammars []*contract.Grammar, taken string) string 
 	return ""
 }
 
-// samples are the compiler's samples of a profile, with the given values put in.
+// samples returns the compiler's samples for a profile, with the given values substituted.
 func (p *profile) samples(values map[string]string) []compile.Sample {
 	if p == nil {
 		return nil
@@ -118,7 +118,7 @@ func adapt(values map[string]any, from, to *profile, full map[string]any) map[st
 	return out
 }
 
-// restore writes placeholders for the made-up values, except in witnesses.
+// restore replaces the sample values with their placeholders, except in witnesses.
 func (n *standIns) restore(changes []Change) []Change {
 	var pairs []string
 	for _, name := range contract.SortedKeys(n.values) {

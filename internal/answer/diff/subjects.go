@@ -101,8 +101,8 @@ func reach(p *subject.Permissions, dir subject.Dir, queue string) (allow, deny [
 	return allow, deny
 }
 
-// widestSubscription returns the subscription that receives most among those that an entry admits, if it admits any. The server matches a
-// subscription as text, so a wildcard in it passes wherever a token passes that no list names. The shortest such text is the widest.
+// widestSubscription returns the broadest subscription that an entry allows, if any. The server matches a subscription as literal text, so
+// a wildcard in it is accepted wherever an unlisted token is. The shortest such text is the broadest.
 func widestSubscription(entry subject.Pattern, refused []subject.Pattern) []subject.Pattern {
 	text, ok := subject.WitnessOutside(entry, refused)
 	if !ok {
@@ -140,7 +140,7 @@ func queueClasses(sets []*subject.Permissions) ([]region, error) {
 	return classes, nil
 }
 
-// Subjects lists what some set of next can publish or receive and no set of old can. The changes name no user.
+// Subjects lists the subjects that any set in next can publish or receive and no set in old can. Change.User is left empty.
 func Subjects(old, next []*subject.Permissions) ([]Change, error) {
 	classes, err := queueClasses(slices.Concat(old, next))
 	ways := []Change{{Dir: subject.Pub.String()}, {Dir: subject.Sub.String()}}
@@ -169,7 +169,7 @@ func Subjects(old, next []*subject.Permissions) ([]Change, error) {
 	return widest(out), err
 }
 
-// widest drops the changes that are part of another. Of equal ones the first stays.
+// widest drops each change that another change contains. Among equal changes it keeps the first.
 func widest(changes []Change) (out []Change) {
 	var index subject.Index
 	kept := make([]bool, len(changes))

@@ -38,7 +38,7 @@ func (s *Side) estate(e *inventory.Estate) {
 			s.user(u)
 		}
 	}
-	// An expired credential stands for its user only until it is renewed. Otherwise it would hide a grant that comes back.
+	// Use an expired credential only if its user has no valid one. Otherwise it would hide a grant that was removed and then added again.
 	for _, u := range slices.DeleteFunc(expired, func(u *inventory.User) bool { return s.byID[s.identify(u)] != nil }) {
 		s.user(u)
 	}
@@ -52,7 +52,7 @@ func (s *Side) identify(u *inventory.User) identity {
 		return identity{s.relative(u.Server.At.File), "user", u.Label, u.Login.Account}
 	}
 	name := u.Label
-	if name == u.Tags[holder.ProfileTag] { // all holders of the profile have this name
+	if name == u.Tags[holder.ProfileTag] { // all users of the profile have this name
 		for _, tag := range contract.SortedKeys(u.Tags) {
 			label := tag == contract.Tag && contract.EndsInTag(u.JWT.Tags)
 			if tag != holder.ProfileTag && !label && !strings.EqualFold(u.Tags[tag], u.JWT.Subject) {
@@ -124,7 +124,7 @@ func withoutOwnKey(may inventory.Powers, key string) *inventory.Powers {
 	return &may
 }
 
-// validity notes when a JWT is accepted. An expired one has no such facts, so its renewal is a gain.
+// validity adds the facts for a JWT's validity period. An expired JWT has none, so renewing it is a gain.
 func (p *party) validity(c *jwt.ClaimsData, now time.Time) {
 	start := fact{kind: "lifetime", key: "start", text: "is valid now", usual: true}
 	end := fact{kind: "lifetime", text: "never expires", level: math.MaxInt64, usual: true}

@@ -16,7 +16,7 @@ type recorded struct {
 	ID, Pasted, Tried string
 	Decision          answer.Verdict
 	Also              []string // other causes that gave the same text
-	Terms             []string // a right answer has each outside the repeated question; "a|b" means one of them
+	Terms             []string // must appear in the answer after its first line; "a|b" means either
 }
 
 // body is the text of an answer without its first line, which repeats the question.

@@ -87,7 +87,7 @@ func (r refusal) explainResponse(a *Answer, context string) {
 		Mend: "Add to the user's permissions (in a policy, use serve):\n  allow_responses: true"}
 	second := answer.Other{Cause: "The answer is a second one, or late. By default allow_responses admits one, for two minutes.",
 		Mend: "Raise the number or the time:\n  allow_responses: {max: 10, expires: \"5m\"}"}
-	a.Call, a.refused = calls.Call{}, calls.Call{} // a response is not decided by the lists of subjects
+	a.Call, a.refused = calls.Call{}, calls.Call{} // subject lists do not decide whether a response is allowed
 	if containsAny(context, "twice", "second", " late", "several", "many", " after ", " times", "sleep") {
 		first, second = second, first
 	}
@@ -136,7 +136,7 @@ func (r refusal) transfer() []answer.Need {
 	return nil
 }
 
-// notes adds what the subject alone does not tell the reader.
+// notes returns hints that the refused subject alone does not give.
 func (r refusal) notes(c calls.Call, wasTried bool) (text string) {
 	switch {
 	case strings.HasPrefix(r.pattern, "$JS.ACK."):
@@ -166,7 +166,7 @@ func (r refusal) notes(c calls.Call, wasTried bool) (text string) {
 	return text
 }
 
-// call returns the call that was refused, and whether that is the tried one.
+// call returns the call that was refused, and reports whether it is the call given with --tried.
 func (r refusal) call(tried calls.Call) (calls.Call, bool) {
 	seen := r.usualCall()
 	seen.Client, seen.Inbox = tried.Client, tried.Inbox
@@ -202,7 +202,7 @@ func (r refusal) usualCall() calls.Call {
 	return c
 }
 
-// complete adds the names in the refused subject to the tried call.
+// complete fills in the tried call c with the names found in the refused subject.
 func complete(c, seen calls.Call, cut bool) calls.Call {
 	c.Stream, c.Bucket, c.API = cmp.Or(seen.Stream, c.Stream), cmp.Or(seen.Bucket, c.Bucket), cmp.Or(seen.API, c.API)
 	c.Service = cmp.Or(c.Service, seen.Service)
@@ -232,7 +232,7 @@ func (r refusal) withClient(c calls.Call) calls.Call {
 	return c
 }
 
-// metBy reports whether the grant admits the refused subject or, of a cut one, what is left.
+// metBy reports whether the grant covers the refused subject. A truncated subject only has to be a prefix of the grant.
 func (r refusal) metBy(n answer.Need) bool {
 	pattern, queue, _ := strings.Cut(n.Pattern, " ")
 	if r.cut {
@@ -242,7 +242,7 @@ func (r refusal) metBy(n answer.Need) bool {
 	return err == nil && n.Dir == r.dir && (queue == "" || queue == r.queue) && subject.Covers(subject.Pattern(pattern), p)
 }
 
-// withoutInbox leaves out the inbox. Adding _INBOX.> to a user who has a private one would show that user everybody's answers.
+// withoutInbox removes the inbox grant. Adding _INBOX.> to a user with a private inbox would expose all other users' replies.
 func withoutInbox(needs []answer.Need, c calls.Call) []answer.Need {
 	return slices.DeleteFunc(slices.Clone(needs), func(n answer.Need) bool { return n.Pattern == cmp.Or(c.Inbox, subject.Inbox)+".>" })
 }

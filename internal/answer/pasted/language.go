@@ -6,15 +6,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
 )
 
-// language is a kind of client.
+// language is a client library or the nats command.
 type language struct {
-	signs  []string // in its output or its calls
+	signs  []string // substrings of its output or code that identify it
 	client calls.Client
 	prefix string // how it sets its inbox prefix
 }
 
-// languages is ordered: the first whose sign is found counts. The calls of nats.c, nats.py and nats.java were not measured;
-// their API is closest to the older one of nats.go.
+// languages is searched in order; the first matching sign wins. nats.c, nats.py and nats.java were not measured. Their API is closest to
+// the legacy API of nats.go.
 var languages = []language{
 	{[]string{"NATS CLI", "nats: error:", ">>> Unexpected NATS"}, calls.CLI, "--inbox-prefix PREFIX"},
 	{[]string{"nats.errors", "nats.js.errors", ".py\"", ":python", "key_value(", "pull_subscribe("}, calls.GoLegacy, `inbox_prefix="PREFIX"`},
@@ -26,7 +26,7 @@ var languages = []language{
 	{[]string{"(ctx", "nc.Request(", `:go"`, "on connection [", "context deadline"}, calls.Go, `nats.CustomInboxPrefix("PREFIX")`},
 }
 
-// languageOf returns an index of languages, or its length.
+// languageOf returns the index of the text's language, or len(languages) if none matches.
 func languageOf(text string) int {
 	for i, l := range languages {
 		if containsAny(text, l.signs...) {

@@ -1,4 +1,5 @@
-// Package pasted explains the errors that NATS clients and servers print.
+// Package pasted explains the errors that NATS clients and servers print. Start at Explain in pasted.go. Errors other than permissions
+// violations are described in symptoms/*.yaml.
 package pasted
 
 import (
@@ -31,13 +32,13 @@ var (
 type Answer struct {
 	answer.Decision
 	Call calls.Call // what the client did, as far as it is known
-	User string     // as a server's log names it, or ""
+	User string     // the user as named in a server's log, or ""
 
 	refused calls.Call     // the publish or subscription that the text shows as refused
 	beyond  []answer.Other // the causes that remain if the user has all grants
 }
 
-// log is what is kept of a text.
+// log collects the refusals and symptoms found in the pasted text.
 type log struct {
 	tried, context string
 	call           calls.Call
@@ -170,7 +171,7 @@ func (l *log) answers() []Answer {
 	}
 	answers := l.explainRefusals(lang)
 	for _, f := range l.findings {
-		// A line or two without a program's name are taken as NATS, since the user asks about them here.
+		// Assume that one or two lines are from NATS even if they do not say so: the user pasted them here.
 		if f.Common && !l.ofNATS && l.lines > 2 || f.Rank >= consequence && len(answers) > 0 || slices.ContainsFunc(l.findings, f.yieldsTo) {
 			continue
 		}
@@ -195,7 +196,7 @@ func containsAny(text string, parts ...string) bool {
 	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
 }
 
-// lazy compiles an expression at its first use, so that other commands do not pay for it.
+// lazy compiles a regular expression on first use, to keep startup fast.
 func lazy(expr string) func() *regexp.Regexp {
 	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expr) })
 }

@@ -38,7 +38,7 @@ func TestTried(t *testing.T) {
 
 // These texts are written by hand, unlike those in testdata.
 func TestKinds(t *testing.T) {
-	for verdict, rows := range map[answer.Verdict][][3]string{ // text, tried, a part of the answer
+	for verdict, rows := range map[answer.Verdict][][3]string{ // pasted text, tried call, expected substring
 		answer.Deny: {
 			{`Publish Violation - User "bob", Subject "a.b"`, "", "bob may not publish to a.b"},
 			{`ation - Subject "a.b", Queue: "q", SID 1`, "", `subscribe: ["a.b q"]`},

@@ -28,7 +28,7 @@ var (
 		`(?:(publish|subscription) violation|^\w* ?\w*) (?:on|- (?:.*?, )?subject)) (["']?)([^"'\s]+)(["']?)` +
 		`(?:(?: using queue|, queue:) "?([^"\s]+))?(, sid)?`)
 	loggedUser = lazy(`"([^"]*\b(?:user|nkey|jwt):[^"]+)"|User "([^"]+)"`)
-	// An inbox is a prefix, a random token, and mostly one more.
+	// An inbox is a prefix, a random token, and usually one more token.
 	namedInbox  = lazy(`(?i)^(_R_|_INBOX[^.]*(?:\.[^.]+)*?)\.(?:\w{20,}(?:\..*)?|[*>])$|^(_R_|_INBOX[^.]*)\.`)
 	customInbox = lazy(`^([^$].*?)\.[A-Za-z0-9]{22}(\.(?:\*|\w{8}|\w{22}))?$`)
 )
@@ -105,7 +105,7 @@ var (
 	readable     = lazy(`^(?:[A-Z]?[a-z]{2,}(?:[A-Z][a-z]{2,})*|[A-Z]{1,8})\d*$`)
 )
 
-// generalise replaces the tokens that a client or the server makes up by wildcards.
+// generalise replaces the tokens that a client or the server generates with wildcards.
 func generalise(subj, tried string) string {
 	if !containsAny(subj, "$", ".API.") {
 		return subj
@@ -127,7 +127,7 @@ var (
 	nameToken  = lazy(`[\w=/-]+`)
 )
 
-// restoreCase undoes the lower case of nats.py, for the server's own tokens and for the names in the tried call.
+// restoreCase undoes the lower-casing by nats.py, for the server's own tokens and for the names in the tried call.
 func restoreCase(subj, tried string) string {
 	if strings.HasPrefix(subj, "$") || strings.HasPrefix(subj, "_") {
 		subj = systemPart().ReplaceAllStringFunc(subj, strings.ToUpper)
@@ -140,7 +140,7 @@ func restoreCase(subj, tried string) string {
 	for i, token := range tokens {
 		name := strings.TrimPrefix(strings.TrimPrefix(token, "KV_"), "OBJ_")
 		for _, word := range words {
-			// ORDERS and orders.new may both be there: the stream follows the API's verb.
+			// The call may contain both ORDERS and orders.new. The token after the API verb is the stream.
 			isStream := i > 1 && tokens[0] == "$JS" && tokens[i-1] == strings.ToUpper(tokens[i-1]) && i <= 5
 			if word != name && strings.ToLower(word) == name && (isStream || !slices.Contains(words, name)) {
 				tokens[i] = strings.TrimSuffix(token, name) + word

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Settle chooses between the causes for a known user. login says whether that user can connect, and decide whether it may make a call.
+// Settle narrows down the causes for a known user. login is the decision about its login, and decide checks one of its calls.
 func (a Answer) Settle(login answer.Decision, decide func(calls.Call) answer.Decision) answer.Decision {
 	d := a.Decision
 	switch {

@@ -28,10 +28,10 @@ type symptom struct {
 	Decision    answer.Verdict
 	Cause, Mend string
 	Also        [][2]string // cause and mend, the likeliest first
-	Grants      bool        // list the grants of the call
+	Grants      bool        // the answer lists the grants that the call needs
 }
 
-// consequence is the lowest rank of texts, such as a timeout, that are reported only if nothing of a lower rank was found.
+// consequence is the rank from which a symptom, such as a timeout, is reported only if nothing of a lower rank was found.
 const consequence = 10
 
 //go:embed symptoms/*.yaml
@@ -125,7 +125,7 @@ func named(before, name, after string) string {
 	return before + name + after
 }
 
-// excerpt makes a part of the pasted text fit to quote. Secrets go first: a cut one would not be recognised.
+// excerpt shortens pasted text for quoting. It redacts secrets first, because a truncated secret would not be recognised.
 func excerpt(text string) string {
 	text, _, _ = strings.Cut(text, `\n`)
 	runes := []rune(answer.Clean(text))

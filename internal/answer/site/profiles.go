@@ -27,7 +27,7 @@ func (s *Site) listUsers() error {
 	return nil
 }
 
-// Profiles lists the profiles of a site that is a contract alone, without those that are built into every policy.
+// Profiles lists the contract's profiles, except those built into every policy. It returns nil if files were read.
 func (s *Site) Profiles() []*contract.Profile {
 	if s.Estate != nil {
 		return nil
@@ -35,7 +35,7 @@ func (s *Site) Profiles() []*contract.Profile {
 	return slices.DeleteFunc(contract.Sorted(s.Contract.Profiles), func(p *contract.Profile) bool { return p.Builtin && s.Contract.Policy })
 }
 
-// Bind is Compile for parameters as --set writes them.
+// Bind is like Compile, but takes the parameters as --set strings.
 func (s *Site) Bind(p *contract.Profile, values map[string]string) ([]*User, error) {
 	in, err := apply.Input(s.Contract.Contract, p, values)
 	if err != nil {
@@ -45,7 +45,7 @@ func (s *Site) Bind(p *contract.Profile, values map[string]string) ([]*User, err
 	return s.Compile(p, in)
 }
 
-// Compile returns a holder of a profile, once for each account in which the profile has rows.
+// Compile returns one user of the profile for each account in which the profile has rows.
 func (s *Site) Compile(p *contract.Profile, in compile.Input) (users []*User, err error) {
 	scope, err := compile.NewScope(s.Contract.Contract, s.Contract.Placed, p, in)
 	if err != nil {

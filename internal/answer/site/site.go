@@ -1,5 +1,5 @@
-// Package site is what the answers are about: the users of some files, or the users and profiles of a contract, with their accounts and
-// the streams and buckets that are known. It joins the inventory and the contract and adds no rules of its own.
+// Package site loads the input of a question: the users of some files, or the users and profiles of a contract, with their accounts,
+// streams and buckets. It joins the inventory and the contract and adds no rules of its own. Start at Open in site.go.
 package site
 
 import (
@@ -15,17 +15,17 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// Site is not safe for concurrent use.
+// Site is the users, accounts and stores that a question is about. It is not safe for concurrent use.
 type Site struct {
-	Estate   *inventory.Estate // nil for a contract alone
-	Contract *holder.Contract  // nil where none describes the files
+	Estate   *inventory.Estate // nil if only a contract was given
+	Contract *holder.Contract  // nil if no contract describes the files
 	Now      time.Time
 	// Users has one entry for each different JWT and each user of a configuration. For a contract alone it has the users that a policy
 	// lists; see [Site.Profiles] for the rest.
 	Users   []*User
 	Stores  *deputy.Stores // the streams and buckets of the contract; never nil
 	Partial []string       // what could not be read
-	// AnySpace is set for a contract alone whose space nobody named. Its name is made up until [Site.UseSpace].
+	// AnySpace is set if only a contract was given, without a space name. A sample name is used until [Site.UseSpace].
 	AnySpace bool
 }
 
@@ -94,7 +94,8 @@ func (s *Site) read(cfg audit.Config, paths []string) (err error) {
 	return nil
 }
 
-// chooseContract replaces the default by the embedded contract that the credentials state, or drops it if nothing is of it.
+// chooseContract replaces the default contract with the embedded one that the credentials name. It drops the default if nothing in the
+// files matches it.
 func (s *Site) chooseContract() error {
 	if name := holder.StatedContract(s.Estate); name != s.Contract.Name && slices.Contains(matrix.EmbeddedNames(), name) {
 		c, err := matrix.Embedded(name)
@@ -109,7 +110,7 @@ func (s *Site) chooseContract() error {
 	return nil
 }
 
-// adoptSpace takes the first space that a credential names in place of a made-up one.
+// adoptSpace replaces the sample space name with the first one found in a credential.
 func (s *Site) adoptSpace() {
 	for _, u := range s.Users {
 		if space := u.Space(); u.Profile != "" && s.Contract.IsSpace(space) {

@@ -17,9 +17,9 @@ import (
 type User struct {
 	*inventory.User
 	Called      string // its name without the account; "" for a profile
-	Profile     string // that it states, or ""
+	Profile     string // the profile that the user claims, or ""
 	AccountName string // the account's public key where no file names it
-	AccountID   string // differs for accounts that only share a name
+	AccountID   string // distinguishes accounts with the same name
 
 	site   *Site
 	scope  *compile.Scope
@@ -44,7 +44,7 @@ func (s *Site) newUser(of *inventory.User) *User {
 	return u
 }
 
-// AccountID is the public key of an account JWT, else the name: the servers of a cluster join their accounts by name.
+// AccountID returns an account's public key if it has a JWT, else its name: the servers of a cluster match configured accounts by name.
 func AccountID(a *inventory.Account) string {
 	if a.JWT != nil {
 		return a.JWT.Subject
@@ -55,7 +55,6 @@ func AccountID(a *inventory.Account) string {
 // appliedName finds the user's name in the comment that "apply --conf" writes after an entry.
 var appliedName = regexp.MustCompile(`\},? # (\S+) [a-z-]+(?: until \S+)?\s*$`)
 
-// configured is a user of a configuration.
 func (s *Site) configured(of *inventory.User, lines fileLines) *User {
 	u := s.newUser(of)
 	u.Called = of.Label
@@ -70,7 +69,7 @@ func (s *Site) configured(of *inventory.User, lines fileLines) *User {
 // fileLines holds the lines of the sections that "apply --conf" wrote, by file and line number.
 type fileLines map[string]map[int]string
 
-// applied returns a line if it is in such a section.
+// applied returns the line at a position if "apply --conf" wrote it, else "".
 func (f fileLines) applied(at contract.Pos) string {
 	if f[at.File] == nil {
 		f[at.File] = map[int]string{}
@@ -86,10 +85,10 @@ func (f fileLines) applied(at contract.Pos) string {
 	return f[at.File][at.Line]
 }
 
-// Known reports whether the files tell the user's permissions.
+// Known reports whether the files contain the user's permissions.
 func (u *User) Known() bool { return u.May != nil && !u.May.Unknown }
 
-// Space is the space that the user states, or "".
+// Space returns the space that the user claims, or "".
 func (u *User) Space() string {
 	if u.Set != nil {
 		return u.Set.Space
@@ -97,7 +96,7 @@ func (u *User) Space() string {
 	return u.Tags[compile.SpaceParam]
 }
 
-// Holder sees the user by the contract. The first call for a credential compiles its profile.
+// Holder returns the user as the contract sees it. For a credential, the first call compiles its profile.
 func (u *User) Holder() *holder.Holder {
 	switch c := u.site.Contract; {
 	case u.holder != nil:
@@ -113,16 +112,16 @@ func (u *User) Holder() *holder.Holder {
 // Rows returns the ids of the contract's rows that give an entry, as far as they are known.
 func (u *User) Rows(g subject.Grant) []string { return u.Holder().Rows[g] }
 
-// Refused says why no server takes the user's login now, or returns "".
+// Refused returns why every server would refuse the user's login now, or "".
 func (u *User) Refused() string {
 	if u.JWT == nil {
 		return ""
 	}
-	// The servers are left out: one that refuses a long CONNECT line says nothing about the others.
+	// Skip the per-server checks: one server may refuse a long CONNECT line that the others accept.
 	alone, ctx, why := *u.User, checks.Context{Estate: u.site.Estate, Now: u.site.Now}, ""
 	alone.Servers = nil
 	for _, hit := range ctx.Run(&alone) {
-		// A revocation is checked last, and says the most. A user with login hours keeps its access.
+		// A revocation is checked last and overrides other reasons. A user outside its login hours still has access.
 		if hit.Ended || hit.LocksOut && why == "" && !hit.OffHours {
 			why = strings.TrimPrefix(hit.Says, "cannot log in: ")
 		}

@@ -16,10 +16,10 @@ import (
 type Holders struct {
 	Schema  string    `json:"schema"`
 	Op      string    `json:"op"`
-	Subject string    `json:"subject"` // as it was asked
-	Stream  string    `json:"stream"`  // that it was taken for, or ""
+	Subject string    `json:"subject"` // as written in the question
+	Stream  string    `json:"stream"`  // the stream that Subject was resolved to, or ""
 	Holders []*Holder `json:"holders"` // those with a grant first, then by account and name
-	Refused []*Holder `json:"refused"` // they would be holders, but cannot log in
+	Refused []*Holder `json:"refused"` // users who have the permission but cannot log in
 	Notes   []string  `json:"notes"`
 	Partial []string  `json:"partial"`
 
@@ -34,14 +34,14 @@ type Holder struct {
 	User     string            `json:"user"` // "" for a profile
 	Account  string            `json:"account"`
 	Rows     []string          `json:"rows"`
-	Indirect bool              `json:"indirect"` // it has no grant of its own for this
-	Params   map[string]string `json:"params"`   // that the profile needs for it
+	Indirect bool              `json:"indirect"` // it has access, but no direct grant
+	Params   map[string]string `json:"params"`   // the parameter values that give the profile access
 	Ways     []Way             `json:"ways"`
 	Files    []string          `json:"files"`
 	Refused  string            `json:"refused"`
 }
 
-// Can answers a question. It fails only if the question does not fit the site.
+// Can answers a question. It fails only if the question names a store, subject or account that the site cannot have.
 func Can(s *site.Site, q Question) (*Holders, error) {
 	x, err := newSearch(s, q)
 	if err != nil {
@@ -80,7 +80,8 @@ func before(a, b bool) int {
 	return 1
 }
 
-// addUsers merges the JWTs of one user, since the server takes each of them. It returns the number of users.
+// addUsers adds the users who have access. It merges the JWTs of one user, since the server accepts each. It returns the number of users
+// checked.
 func (a *Holders) addUsers(x *search) int {
 	seen := map[string]*Holder{}
 	for _, u := range x.site.Users {
@@ -114,7 +115,7 @@ func identity(u *site.User) string {
 
 func filesOf(u *site.User) []string { return deputy.Union([]string{u.At.File}, u.Copies...) }
 
-// holder returns nil for a user that has no way.
+// holder returns the ways in which u has access, or nil if there are none.
 func (x *search) holder(u *site.User) *Holder {
 	if !u.Known() {
 		return nil
@@ -136,7 +137,7 @@ func (x *search) holder(u *site.User) *Holder {
 
 func hide(u *site.User, text string) string { return contract.Redact(u.Server.Hide(text)) }
 
-// notes says what the files do not tell about the question.
+// notes returns caveats about what the files do not show.
 func (x *search) notes(a *Holders) (notes []string) {
 	t := x.target
 	if x.site.AnySpace {
@@ -174,7 +175,7 @@ func (x *search) notes(a *Holders) (notes []string) {
 	return notes
 }
 
-// partial lists what could not be read, and the users whose permissions no file tells.
+// partial lists the unreadable files, and the users whose permissions are in no file.
 func partial(s *site.Site) []string {
 	lines := append([]string{}, s.Partial...)
 	for _, u := range s.Users {
@@ -188,7 +189,7 @@ func partial(s *site.Site) []string {
 	return lines
 }
 
-// otherLogins names the ways to log in that are not among the users.
+// otherLogins describes logins that the user list does not show, such as those of an auth callout.
 func otherLogins(s *site.Site) (notes []string) {
 	if s.Estate == nil {
 		return nil
@@ -212,7 +213,7 @@ func otherLogins(s *site.Site) (notes []string) {
 	return notes
 }
 
-// doubles names the users that have different JWTs.
+// duplicateJWTs returns a note for each user that has more than one JWT.
 func doubles(s *site.Site) (notes []string) {
 	first := map[string]*site.User{}
 	for _, u := range s.Users {

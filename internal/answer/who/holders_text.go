@@ -53,7 +53,7 @@ func (a *Holders) Write(s answer.Screen, all bool) {
 // tally counts users and profiles apart.
 type tally struct{ users, profiles int }
 
-// phrase puts a text before each count. A count of 0 is left out, unless both are.
+// phrase formats both counts, each after its prefix. A zero count is omitted, unless both are zero.
 func (t tally) phrase(users, profiles string) string {
 	users, profiles = users+describe.Count(t.users, "user"), profiles+describe.Count(t.profiles, "profile")
 	switch {
@@ -175,7 +175,7 @@ func fold(lines []string, most int) []string {
 	return append(lines[:most:most], fmt.Sprintf("and %d more; -o json has all", len(lines)-most))
 }
 
-// shortKey abbreviates a public key that stands for a name.
+// shortKey abbreviates a name if it is a public key.
 func shortKey(name string) string {
 	if len(name) == 56 && strings.Trim(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == "" {
 		return name[:8] + "…"

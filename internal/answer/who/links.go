@@ -15,11 +15,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// link says that a permission on some subjects acts on other subjects, or in another account: an import or a mapping.
+// link is an import or a mapping. It makes a permission apply to other subjects, or in another account.
 type link struct {
 	kind     string
 	dir      subject.Dir
-	account  string // in which it acts
+	account  string // the account that the link leads to
 	from, to subject.Pattern
 	tokens   [][2]int // positions of a wildcard in from and in to
 }
@@ -80,7 +80,7 @@ func exported(exporter *inventory.Account, in inventory.Import) bool {
 
 var reference = regexp.MustCompile(`^(?:\$|\{\{\s*[wW]ildcard\s*\(\s*)(\d+)[\s)}]*$`)
 
-// references pairs the wildcards of a destination, as it is written, with those of its source.
+// references pairs the wildcard references in a destination, such as $1, with the wildcards of its source.
 func references(written string, source subject.Pattern) (pairs [][2]int) {
 	var stars []int
 	for i, token := range source.Tokens() {
@@ -107,7 +107,7 @@ func references(written string, source subject.Pattern) (pairs [][2]int) {
 	return pairs
 }
 
-// rename returns what the part of p that the link carries is called at the other end. exact is false if that loses a token of p.
+// rename translates the part of p that the link covers to its name at the other end. exact is false if a token of p is lost.
 func (l link) rename(p subject.Pattern) (renamed subject.Pattern, exact bool) {
 	both, ok := subject.Intersect(p, l.from)
 	if !ok {
@@ -125,7 +125,7 @@ func (l link) rename(p subject.Pattern) (renamed subject.Pattern, exact bool) {
 	return subject.Pattern(strings.Join(to, ".")), strings.Join(from, ".") == string(both)
 }
 
-// view is what a user may do in one account: its own, or one that links lead to.
+// view is a user's permissions in one account: its own, or an account reached through links.
 type view struct {
 	account string
 	may     *subject.Permissions
@@ -159,7 +159,7 @@ func (v view) follow(l link) (next view, ok bool) {
 // maxHops bounds a chain of links, so that cycles end.
 const maxHops = 3
 
-// views returns the user's own view first.
+// views returns the user's own view, followed by the views reached through links.
 func views(u *site.User, links map[string][]link) []view {
 	all := []view{{account: u.AccountID, may: &u.May.Permissions}}
 	for hop, start := 0, 0; hop < maxHops; hop++ {

@@ -86,7 +86,7 @@ func (c *company) addUsers(t *testing.T, shop, partner *natstest.Account, signer
 	add(partner, "guest", may("get.ORDERS", "$JS.API.>"))
 }
 
-// fill makes the stream and a consumer. The text of each message is the name of the account.
+// fill creates the stream and a consumer. Each message contains the account's name.
 func (c *company) fill(t *testing.T, a *natstest.Account) {
 	js, err := c.Connect(t, c.users[a.Claims.Name+"/admin"]).JetStream()
 	audittest.Must(t, err)
@@ -101,7 +101,7 @@ func (c *company) fill(t *testing.T, a *natstest.Account) {
 	}
 }
 
-// obtains tries each way of reading, and reports whether one gave the message of BILLING.
+// obtains tries each way of reading, and reports whether any returned a message of BILLING.
 func (c *company) obtains(t *testing.T, user string) bool {
 	refused := make(chan error, 16)
 	nc, err := nats.Connect(c.URL(), c.users[user].Option(),

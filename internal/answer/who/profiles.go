@@ -15,8 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// ofProfile finds parameters with which a profile can do what was asked, in each of its accounts. It compiles samples, reads off the
-// values that would make an entry fit the question, and compiles again with those: only a compiled set is reported.
+// ofProfile finds parameters that give a profile the access asked about, in each of its accounts. It compiles samples, derives the values
+// that would make an entry match the question, and compiles again with those. Only a compiled result is reported.
 func (x *search) ofProfile(p *contract.Profile) ([]*Holder, error) {
 	best := map[string]*Holder{}
 	for _, in := range x.samples(p) {
@@ -38,14 +38,14 @@ func (x *search) ofProfile(p *contract.Profile) ([]*Holder, error) {
 	return contract.Sorted(best), nil
 }
 
-// guess is a sample in which some made-up values are replaced.
+// guess is a sample with some of its values replaced.
 type guess struct {
 	profile *contract.Profile
 	sample  compile.Input
 	values  map[string]string
 }
 
-// try compiles a guess, with the kept parameters unchanged. It returns its holders and the parameters that it changed.
+// try compiles a guess, leaving the kept parameters unchanged. It returns the holders and the parameters that it changed.
 func (x *search) try(g guess, kept map[string]bool) (holders []*Holder, params map[string]string) {
 	params = map[string]string{}
 	changed := rewrite(g.sample.Values, "", func(path, text string) string {
@@ -57,13 +57,13 @@ func (x *search) try(g guess, kept map[string]bool) (holders []*Holder, params m
 			params[name] = value
 			return value
 		}
-		tokens := strings.Split(text, ".") // a subtree may name its holder
+		tokens := strings.Split(text, ".") // a subtree may contain the user's name as a token
 		for i, token := range tokens {
 			tokens[i] = cmp.Or(g.values[token], token)
 		}
 		return strings.Join(tokens, ".")
 	})
-	users, _ := x.site.Compile(g.profile, compile.Input{Values: changed.(map[string]any)}) // a value that does not fit has no holder
+	users, _ := x.site.Compile(g.profile, compile.Input{Values: changed.(map[string]any)}) // an invalid value just gives no users
 	for _, u := range users {
 		if h := x.holder(u); h != nil {
 			holders = append(holders, h)
@@ -92,7 +92,7 @@ func (x *search) needed(g guess, h *Holder, params map[string]string) map[string
 	return left
 }
 
-// findSpace takes the space that the question names in a store's name or a subject prefix, if it names one.
+// findSpace selects the space that the question names in a store's name or a subject prefix, if any.
 func (q Question) findSpace(s *site.Site) {
 	words := strings.FieldsFunc(q.thing, func(r rune) bool { return strings.ContainsRune("./:", r) })
 	for _, rest, ok := strings.Cut(q.name, "_"); ok; _, rest, ok = strings.Cut(rest, "_") {
@@ -123,10 +123,10 @@ func (q Question) inSpace(s *site.Site) bool {
 	return slices.ContainsFunc(s.Stores.All, func(store *deputy.Store) bool { return subject.CoveredBy(q.part, store.Captures) })
 }
 
-// firstMarker is large, so that a made-up value is unlike any word of a contract.
+// firstMarker is large, so that sample values differ from every word in a contract.
 const firstMarker = 777_777
 
-// samples gives each parameter a value that no other one has.
+// samples returns sample inputs in which each parameter has a unique value.
 func (x *search) samples(p *contract.Profile) (inputs []compile.Input) {
 	stated := map[string]string{}
 	for i, param := range p.Params {
@@ -166,14 +166,14 @@ func rewrite(value any, path string, replace func(path, text string) string) any
 	return value
 }
 
-// marker is a made-up value of a sample.
+// marker is a unique sample value that identifies its parameter in compiled subjects.
 type marker struct {
 	name, value string
-	text        string // as it stands in subjects
+	text        string // the value as it appears in subjects
 	grammar     *contract.Grammar
 }
 
-// markers has the longest text first.
+// markers is sorted by the length of text, longest first.
 type markers []marker
 
 var listIndex = regexp.MustCompile(`\.\d+`)
@@ -193,7 +193,7 @@ func markersOf(p *contract.Profile, in compile.Input) (m markers) {
 	return m
 }
 
-// explain writes the made-up values that are left as {name}.
+// explain replaces the remaining sample values in h with {name}.
 func (m markers) explain(h *Holder) *Holder {
 	var pairs []string
 	for _, k := range m {
@@ -206,7 +206,7 @@ func (m markers) explain(h *Holder) *Holder {
 	return h
 }
 
-// guesses returns, for each entry that has the shape of the question, what its made-up values would have to be.
+// guesses returns, for each entry that can match the question, the values that its markers would need.
 func (x *search) guesses(users []*site.User, m markers) (all []map[string]string) {
 	for _, u := range users {
 		for g := range u.May.Allows(subject.Dirs[:]...) {
@@ -237,7 +237,7 @@ func (x *search) shapes(api string) []subject.Pattern {
 	return shapes
 }
 
-// fit matches the text of an entry against a subject, and records what stands in the place of each marker.
+// fit matches an entry against a subject, and stores in values the text that each marker matched.
 func (m markers) fit(entry, asked string, values map[string]string) bool {
 	switch {
 	case entry == "" || asked == "":

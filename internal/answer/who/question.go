@@ -1,4 +1,5 @@
-// Package who answers who can publish, subscribe, read or write something, and lists the users of a site.
+// Package who answers who can publish, subscribe, read or write something (start in question.go and holders.go), and lists the users of a
+// site (users.go). survey.go asks the same about everything at once, for the HTML report.
 package who
 
 import (
@@ -15,10 +16,10 @@ import (
 // Question is a parsed question. Use [Parse].
 type Question struct {
 	Account string // name or public key; "" asks about every account
-	NoRows  bool   // leave out the rows, which the text does not show and which take time
+	NoRows  bool   // skip the contract rows, which are slow to find and not shown in text output
 
 	op, thing  string
-	kind, name string          // of a store; name is "" for a subject, and kind is "" where it was not written
+	kind, name string          // the store; name is "" for a subject, and kind is "" if omitted
 	part       subject.Pattern // the subject, or the keys or subjects of the store
 	subjects   []subject.Pattern
 }
@@ -72,8 +73,8 @@ type target struct {
 	stream   string            // "" for a subject
 	store    *deputy.Store     // nil where no file declares it
 	parts    []subject.Pattern // the subjects that are asked about
-	whole    bool              // all of the store
-	captures bool              // it is known which subjects fill it
+	whole    bool              // the question is about the whole store
+	captures bool              // the store's subjects are known
 	readers  map[string]deputy.Reader
 }
 
@@ -136,7 +137,7 @@ func kindOf(stream string) (kind, name string) {
 	return "stream", stream
 }
 
-// mentioned reports whether a publish grant with this prefix has the token, other than as the name in a bucket's filter.
+// mentioned reports whether any publish grant with this prefix contains the token. The filter of a bucket's consumer does not count.
 func mentioned(s *site.Site, prefix, token string) bool {
 	return slices.ContainsFunc(s.Users, func(u *site.User) bool {
 		return u.Known() && slices.ContainsFunc(u.May.Pub.Allow, func(e subject.Entry) bool {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// search is one question put to one site. Its maps are by account id.
+// search evaluates one question on one site. Its maps are keyed by account id.
 type search struct {
 	Question
 	site   *site.Site
@@ -19,12 +19,12 @@ type search struct {
 	copies []*target
 	links  map[string][]link
 	names  map[string]string
-	roles  map[string]string // the account of the contract's topology that an account is
-	filled map[string]bool   // the values of roles
+	roles  map[string]string // each account's name in the contract's topology
+	filled map[string]bool   // the set of values in roles
 	plain  map[string]bool   // accounts that cannot have streams
 	remote map[string]bool   // see [remoteStreams]
 
-	noDeputies bool // leave out what a user can make the server publish
+	noDeputies bool // ignore messages that a user can make the server publish
 }
 
 func newSearch(s *site.Site, q Question) (*search, error) {
@@ -43,7 +43,7 @@ func newSearch(s *site.Site, q Question) (*search, error) {
 	return x, nil
 }
 
-// searchOf prepares what is the same for every question.
+// searchOf returns a search with the state that all questions share.
 func searchOf(s *site.Site) *search {
 	x := &search{site: s, links: linksOf(s), names: accountNames(s), roles: map[string]string{}, filled: map[string]bool{},
 		plain: map[string]bool{}, remote: remoteStreams(s)}
@@ -109,7 +109,7 @@ func (x *search) asked(id string) bool {
 	return x.Account == "" || x.Account == id || x.Account == x.names[id]
 }
 
-// holds reports whether the target can be in an account, as far as the files tell.
+// holds reports whether the files allow the target to be in the given account.
 func (x *search) holds(t *target, id string) bool {
 	switch {
 	case !x.asked(id):
@@ -153,7 +153,7 @@ func (x *search) waysOf(u *site.User, views []view) (ways []Way) {
 		}
 	}
 	slices.SortStableFunc(ways, compareWays)
-	if len(ways) > 0 && ways[0].Kind == viaGrant { // keep what reaches further than the grants
+	if len(ways) > 0 && ways[0].Kind == viaGrant { // keep only the indirect ways that add to the grants
 		best := ways[0]
 		ways = slices.DeleteFunc(ways, func(w Way) bool { return w.Kind != viaGrant && best.Only == "" && w.Account == best.Account })
 	}

@@ -9,26 +9,26 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Survey asks the questions of [Can] about every stream and subject of a site. An index finds the things that a user's entries
-// name, and only those are asked about. One answer for each account stands for all its other things.
+// Survey asks the questions of [Can] about every stream and subject of a site. For speed, an index finds the things that a user's entries
+// name, and only those are checked. One answer per account covers all other things.
 type Survey struct {
 	People      []*Person
-	Things      []*Thing // after FindThings
+	Things      []*Thing // set by FindThings
 	Partial     []string // as in Holders
 	OtherLogins []string // ways to log in that are not among the people
 
 	search *search
 	areas  map[string]*area // by account id
 	forms  []subject.Pattern
-	verbs  subject.Index // of forms
+	verbs  subject.Index // indexes forms
 }
 
 // Person is a user with all its credentials, or a profile for which no user is listed.
 type Person struct {
 	Name, Account string
-	Logins        []*site.User      // those that a server takes; one that it refuses if there are none
+	Logins        []*site.User      // the valid credentials, or one refused credential if none is valid
 	Refused       string            // why it cannot log in, or ""
-	Samples       map[string]string // of a profile: made-up value → parameter. nil for a user
+	Samples       map[string]string // for a profile: sample value → parameter; nil for a user
 }
 
 // NewSurvey finds the people of a site.
@@ -85,7 +85,7 @@ func (p *Person) InForce() []*site.User {
 	return slices.DeleteFunc(slices.Clone(p.Logins), func(u *site.User) bool { return p.Refused != "" || !u.Known() })
 }
 
-// Everything reports whether the person may publish and subscribe to all that is not denied, as the audit counts it.
+// Everything reports whether the person may publish and subscribe to every subject, apart from denies. The audit uses the same definition.
 func (p *Person) Everything() bool {
 	open := func(may *subject.Permissions, dir subject.Dir) bool {
 		_, some := may.Reaches(subject.Allow(dir, ">"), ">")

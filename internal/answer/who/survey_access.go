@@ -16,7 +16,7 @@ type Means uint8
 // The means.
 const (
 	Direct    Means = 1 << iota // it publishes, subscribes or reads, also through an import or a mapping
-	Selected                    // it pulls from a consumer whose filter no file tells
+	Selected                    // it pulls from a consumer whose filter is in no file
 	Deletes                     // it can remove messages, or the stream
 	Changes                     // it can change the stream's settings
 	Copies                      // the server does it for the user
@@ -27,11 +27,11 @@ const (
 // Part is a pattern, followed by the patterns that are denied in it.
 type Part []string
 
-// Access is how a person reaches one thing. Without means it is an exception from EveryStream or EverySubject.
+// Access is how a person reaches one thing. With zero Means it marks an exception to EveryStream or EverySubject.
 type Access struct {
 	Thing int // its position in Survey.Things
 	Means Means
-	Parts []Part // that Direct reaches; nil for the whole
+	Parts []Part // the subjects that Direct reaches; nil for all
 }
 
 // presence is one login in one account.
@@ -64,7 +64,7 @@ func (v *Survey) AccessOf(p *Person) (writes, reads []Access) {
 	return writes, reads
 }
 
-// accessIn answers for the whole account, and for those of the named things whose answer is another.
+// accessIn returns the access to the whole account, and to each named thing whose access differs from that.
 func (v *Survey) accessIn(a *area, op string, here []presence, named []int) []Access {
 	v.search.op = op
 	streams, subjects := v.ask(a.streams, here), v.ask(a.subjects, here)
@@ -81,7 +81,7 @@ func (v *Survey) accessIn(a *area, op string, here []presence, named []int) []Ac
 	return list
 }
 
-// candidates returns the things for which the permissions may give another answer than for the whole account.
+// candidates returns the things whose access may differ from the access to the whole account.
 func (v *Survey) candidates(a *area, may *subject.Permissions) (found []int) {
 	for g := range may.Written() {
 		p := g.Pattern
@@ -111,7 +111,7 @@ func (v *Survey) candidates(a *area, may *subject.Permissions) (found []int) {
 	return found
 }
 
-// ask sums up the ways of [Can] to one thing.
+// ask summarizes the ways in which the logins reach thing i.
 func (v *Survey) ask(i int, here []presence) Access {
 	x, t, got, whole := v.search, v.Things[i], Access{Thing: i}, false
 	x.target, x.copies = t.target, t.copies
@@ -119,7 +119,7 @@ func (v *Survey) ask(i int, here []presence) Access {
 		ways := x.waysOf(in.user, []view{in.view})
 		for _, w := range ways { // the strongest first
 			parts := partsOf(w.Only)
-			if t.Name == "" && parts != nil && parts[0][0] != ">" { // this does not hold for the whole account
+			if t.Name == "" && parts != nil && parts[0][0] != ">" { // this way covers only part of the account
 				continue
 			}
 			means := meansOf(w, got.Means)
@@ -143,7 +143,7 @@ func meansOf(w Way, soFar Means) Means {
 		return Elsewhere
 	case viaInbox:
 		return Overhears
-	case viaConsumer: // whoever reads also acknowledges
+	case viaConsumer: // every reader also acknowledges, so this adds nothing
 		if soFar&(Direct|Selected) != 0 {
 			return 0
 		}
@@ -185,7 +185,7 @@ func (v *Survey) copiesAnywhere(p presence) bool {
 	return false
 }
 
-// partsOf reads Way.Only. A subject has no spaces, so the text has one meaning.
+// partsOf parses Way.Only. The text is unambiguous because subjects contain no spaces.
 func partsOf(only string) (parts []Part) {
 	if only == "" || only == onlySelected {
 		return nil

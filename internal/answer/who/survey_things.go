@@ -10,11 +10,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// The kinds of things. Each account has one of each of the first three, without a name.
+// The kinds of things. Each account has one unnamed thing of each of the first three kinds.
 const (
 	CopyTarget   = "copies"   // any subject, as the destination of stored messages
 	EveryStream  = "streams"  // each stream, bucket and object store for which a person has no Access of its own
-	EverySubject = "subjects" // likewise
+	EverySubject = "subjects" // each subject for which a person has no Access of its own
 	Stream       = "stream"
 	Bucket       = "bucket"
 	ObjectStore  = "object store"
@@ -24,11 +24,11 @@ const (
 // Thing is something in one account that can be written and read.
 type Thing struct {
 	Account, Kind, Name string
-	Subjects            []subject.Pattern // nil where no file says what a stream keeps
+	Subjects            []subject.Pattern // nil if no file gives the stream's subjects
 
 	target  *target
 	copies  []*target // declared streams that hold some of its messages
-	origins []int     // the things that it is such a copy of
+	origins []int     // the things whose messages this stream copies
 }
 
 // area indexes the things of one account. Numbers are positions in Survey.Things.
@@ -38,14 +38,14 @@ type area struct {
 	byStream                       map[string]int
 	bySubject                      subject.Index
 	withoutSubjects, copied, named []int
-	patterns                       map[string]bool // that grants name
+	patterns                       map[string]bool // the subjects that grants name
 }
 
 // unnamedStream is a name that no entry has, so only wildcards reach it.
 const unnamedStream = "\x00"
 
-// FindThings lists the declared stores, the stores that entries name, and the subjects that no store keeps.
-// general replaces the person's own names in a subject by wildcards.
+// FindThings lists the declared stores, the stores that entries name, and the subjects that no store captures. general must replace the
+// person's own names in a subject with wildcards.
 func (v *Survey) FindThings(general func(*Person, subject.Pattern) subject.Pattern) {
 	declared := v.addDeclared()
 	for _, p := range v.People {
@@ -89,7 +89,7 @@ func (v *Survey) add(a *area, t *Thing) int {
 	return len(v.Things) - 1
 }
 
-// addDeclared puts each store of the contract into the accounts that may have it, and returns their streams.
+// addDeclared adds each store of the contract to the accounts that may have it, and returns the set of stream names.
 func (v *Survey) addDeclared() map[string]bool {
 	x, declared, captures := v.search, map[string]bool{}, map[*contract.Resource][]subject.Pattern{}
 	for _, store := range x.site.Stores.All {
@@ -138,7 +138,7 @@ func (v *Survey) addStream(a *area, stream string, store *deputy.Store, stored [
 	}
 }
 
-// linkMirrors tells each declared stream which others copy it.
+// linkMirrors records for each declared stream which other streams copy it.
 func (v *Survey) linkMirrors(a *area) {
 	byResource := map[*contract.Resource]int{}
 	stores := slices.DeleteFunc(slices.Clone(a.named), func(i int) bool { return v.Things[i].target.store == nil })
@@ -163,7 +163,7 @@ func (v *Survey) linkCopy(a *area, origin int, in *Thing, parts []subject.Patter
 	in.origins = append(in.origins, origin)
 }
 
-// addSubjects adds the subjects that grants name, except those that a store keeps or that are below another one.
+// addSubjects adds the subjects that grants name, except those that a store captures or a wider subject covers.
 func (v *Survey) addSubjects(a *area) {
 	names := contract.SortedKeys(a.patterns)
 	var parents subject.Index
@@ -191,13 +191,13 @@ func (v *Survey) addSubjects(a *area) {
 	}
 }
 
-// isApplication leaves out the subjects that only carry answers and requests to JetStream.
+// isApplication reports whether p is an application subject, as opposed to an inbox or a request to the server.
 func isApplication(p subject.Pattern) bool {
 	first, _, _ := strings.Cut(string(p), ".")
 	return !strings.HasPrefix(first, subject.Inbox) && first != ">" && first != "$JS" && first != "_R_" && p != "$SYS.REQ.USER.INFO"
 }
 
-// indexVerbs lists the API requests that name a stream, without the prefix of the API. The name stands at their ">".
+// indexVerbs indexes the API requests that name a stream, without the API prefix. The final ">" marks the position of the name.
 func (v *Survey) indexVerbs() {
 	for _, verb := range contract.APIVerbs() {
 		if !verb.Account {

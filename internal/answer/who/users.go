@@ -25,7 +25,7 @@ type Users struct {
 	total      int
 }
 
-// Row is one user. One that has different JWTs has a row for each.
+// Row is one user. A user with several JWTs has a row for each.
 type Row struct {
 	User    string     `json:"user"`
 	Account string     `json:"account"`
@@ -33,24 +33,24 @@ type Row struct {
 	Expires *time.Time `json:"expires"` // nil: never, or not issued
 	Refused string     `json:"refused"` // why it cannot log in, or ""
 	Login   string     `json:"login"`
-	Known   bool       `json:"known"`  // the files tell its permissions
+	Known   bool       `json:"known"`  // the files contain its permissions
 	Writes  []string   `json:"writes"` // publish grants, without requests that change no stream
 	Denies  []string   `json:"denies"` // publish denies
-	Reads   []string   `json:"reads"`  // of its own account: STREAM, kv:BUCKET, object:STORE, or "*" for any
+	Reads   []string   `json:"reads"`  // stores in its own account: STREAM, kv:BUCKET, object:STORE, or "*" for any
 	Finding *Finding   `json:"finding"`
 	Files   []string   `json:"files"`
 
 	identity string
 }
 
-// Finding is a user's gravest finding.
+// Finding is a user's most severe finding.
 type Finding struct {
 	Code     string `json:"code"`
 	Severity string `json:"severity"`
 	Title    string `json:"title"`
 }
 
-// List makes the inventory. The findings are those of an audit of the same input.
+// List returns the inventory of users. findings must come from an audit of the same input.
 func List(s *site.Site, findings []audit.Finding) *Users {
 	l := &Users{Schema: "cotalctl/users/v1", Users: []*Row{}, Partial: partial(s), now: s.Now, total: len(s.Users)}
 	l.Notes = append([]string{}, slices.Concat(otherLogins(s), doubles(s))...)
@@ -60,7 +60,7 @@ func List(s *site.Site, findings []audit.Finding) *Users {
 		r := &Row{User: u.Called, Account: names[u.AccountID], Profile: contract.Redact(u.Profile), Refused: u.Refused(), Login: login(u),
 			Known: u.Known(), Writes: []string{}, Denies: []string{}, Reads: []string{}, Files: filesOf(u), identity: identity(u)}
 		if u.JWT != nil && u.JWT.Expires != 0 {
-			const lastSecond = 253402300799 // of the year 9999, the last that JSON can hold
+			const lastSecond = 253402300799 // end of the year 9999, the latest time that JSON can encode
 			r.Expires = new(time.Unix(min(max(u.JWT.Expires, 0), lastSecond), 0).UTC())
 		}
 		if r.Known {
@@ -93,7 +93,7 @@ func byRisk(a, b *Row) int {
 		before(a.Expires == nil, b.Expires == nil), cmp.Compare(a.Account, b.Account), cmp.Compare(a.User, b.User))
 }
 
-// findingIndex has the gravest finding for each subject and file.
+// findingIndex has the most severe finding for each subject and file.
 type findingIndex map[[2]string]*audit.Finding
 
 func gravestFindings(s *site.Site, findings []audit.Finding) findingIndex {
@@ -111,7 +111,8 @@ func gravestFindings(s *site.Site, findings []audit.Finding) findingIndex {
 	return index
 }
 
-// graver prefers the higher severity, then a cause to its consequence, then what a user may do to how it logs in.
+// graver returns the more important finding. It compares severity first, then prefers a cause to its consequence, then a finding about
+// permissions to one about the login.
 func graver(a, b *audit.Finding) *audit.Finding {
 	if a == nil || b == nil {
 		return cmp.Or(a, b)
@@ -129,7 +130,7 @@ func (index findingIndex) of(s *site.Site, u *site.User) *audit.Finding {
 	}
 	name := hide(u, s.Contract.NameOf(u.User))
 	f := cmp.Or(index[[2]string{name, u.At.File}], index[[2]string{s.Contract.NameOf(u.User), u.At.File}])
-	for _, at := range u.Places { // entries may stand in an included file
+	for _, at := range u.Places { // entries may be in an included file
 		f = graver(f, index[[2]string{name, at.File}])
 	}
 	return f
@@ -177,7 +178,7 @@ func (r *Row) readWrites(u *site.User) {
 	}
 }
 
-// readReads reports whether it left out streams that only another server could have.
+// readReads fills r.Reads. It reports whether it omitted streams that only another server could have.
 func (r *Row) readReads(u *site.User, anyStream *target, remote bool) (unsure bool) {
 	if _, hears := u.May.MaySome(subject.Sub, ">"); !hears || u.May.NoJetStream || u.May.System {
 		return false

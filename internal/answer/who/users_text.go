@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/describe"
 )
 
-// cell is a list of texts, of which a narrow column shows the first and counts the rest.
+// cell is a list of texts. A narrow column shows the first few and counts the rest.
 type cell struct {
 	items []string
 	style answer.Style
@@ -48,7 +48,7 @@ func (c cell) fit(width int) string {
 	return string(runes) + "…" + more
 }
 
-// columns has the title of each column and the weight of its claim to space. One of weight 0 is never cut.
+// columns has each column's title and its relative share of the width. A column of weight 0 is never truncated.
 var columns = []struct {
 	title  string
 	weight int
@@ -205,5 +205,5 @@ func (l *Users) WriteCSV(w io.Writer) error {
 	return csv.NewWriter(w).WriteAll(records)
 }
 
-// formula finds what a spreadsheet would evaluate, also one that splits cells at semicolons.
+// formula matches text that a spreadsheet would evaluate, including after a semicolon, where some spreadsheets split cells.
 var formula = regexp.MustCompile(`(^|;)([ "]*[-=+@＝＋－＠])`)

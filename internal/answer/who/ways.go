@@ -32,7 +32,7 @@ const (
 var strongest = []string{viaGrant, viaImport, viaMapping, viaStream, viaSubscription, viaConfig, viaSchedule, viaConsumer, viaResponse,
 	viaDeliver, viaReply, viaInbox, viaServer}
 
-// Texts of a Way that a [Survey] reads back.
+// Values of Way.How and Way.Only that a [Survey] matches on.
 const (
 	howChanges   = "change or delete what is stored"
 	onlySelected = "what the consumer selects"
@@ -45,12 +45,12 @@ type Way struct {
 	How     string `json:"how"`
 	Grant   string `json:"grant"`   // the user's entry; ">" where it has no allow list
 	Only    string `json:"only"`    // the part that it reaches, or "" for all
-	Account string `json:"account"` // in which it acts
+	Account string `json:"account"` // the account in which it takes effect
 
 	grant subject.Grant
 }
 
-// probe collects the ways of one view of a user.
+// wayFinder collects the ways for one view of a user.
 type probe struct {
 	view
 	user *site.User
@@ -87,7 +87,7 @@ func (p *probe) subjects(kind, how string, dir subject.Dir, parts []subject.Patt
 	}
 }
 
-// requests adds the grants that reach one of the families, each of which is enough.
+// requests adds the grants that reach any of the given families of API subjects.
 func (p *probe) requests(kind, how string, families func(api string) []subject.Pattern) {
 	local := families(subject.API)
 	for g := range p.may.Allows(subject.Pub) {
@@ -101,7 +101,7 @@ func (p *probe) requests(kind, how string, families func(api string) []subject.P
 	}
 }
 
-// apiOf is the prefix of the JetStream API that a grant is for: that of the domain that it names, else the local one.
+// apiOf returns the JetStream API prefix of the domain that a grant names, or else the local prefix.
 func apiOf(g subject.Grant) string {
 	rest, ok := strings.CutPrefix(string(g.Pattern), "$JS.")
 	if domain, _, _ := strings.Cut(rest, "."); ok && domain != "API" && subject.OfDomain(g.Pattern) &&
@@ -146,7 +146,7 @@ func (p *probe) reads(kind string, t *target) {
 	}
 }
 
-// pinned reports whether the user's profile creates the consumer itself. The grant for that tells its filter.
+// pinned reports whether the user's profile creates the consumer itself. The create grant then shows the filter.
 func (p *probe) pinned(t *target, g subject.Grant, consumer string) bool {
 	if p.user.Profile == "" || !subject.IsToken(consumer) {
 		return false
@@ -226,7 +226,7 @@ func (p *probe) has(kind string) bool {
 	return slices.ContainsFunc(p.ways, func(w Way) bool { return w.Kind == kind })
 }
 
-// repeats is a quick test for the most common grants: they can only give kinds that were found already.
+// repeats is a fast path for the most common grants. It reports whether g can only add kinds of ways that were already found.
 func (p *probe) repeats(g subject.Grant) bool {
 	return p.has(viaReply) && (strings.HasPrefix(string(g.Pattern), subject.Ack) && !subject.OfDomain(g.Pattern) ||
 		p.has(viaDeliver) && strings.HasPrefix(string(g.Pattern), subject.API+"CONSUMER."))

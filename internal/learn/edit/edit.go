@@ -22,8 +22,8 @@ type Change struct {
 	Path    []string // keys from the top; they must need no quotes
 	Value   string   // YAML in flow style, on one line; if empty, only the comment is put above the key
 	Comment string
-	Before  string // a new top-level key goes before this one, where the layout allows it
-	Replace bool   // the key takes one value, which replaces the old one
+	Before  string // insert a new top-level key before this key, if the layout allows
+	Replace bool   // replace the old value instead of making a list
 }
 
 // Apply returns the file with the change.
@@ -50,7 +50,7 @@ func Apply(data []byte, c Change) ([]byte, error) {
 	return []byte(f.text), nil
 }
 
-// expected makes the change in the decoded document.
+// expected applies the change to the decoded document, for comparison with the edited text.
 func expected(old any, path []string, value any, replace bool) any {
 	if len(path) > 0 {
 		m, ok := old.(map[string]any)

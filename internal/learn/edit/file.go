@@ -7,11 +7,11 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// file is the text of a document. It finds where nodes end, which the parser does not say.
+// file is the text of a YAML document. Its methods find where nodes end, which the parser does not report.
 type file struct {
 	text    string
 	newline string
-	step    int // of indentation
+	step    int // spaces per indentation level
 }
 
 func newFile(text string, root *yaml.Node) *file {
@@ -33,10 +33,10 @@ func (f *file) splice(from, to int, text string) {
 	f.text = f.text[:min(from, len(f.text))] + text + f.text[min(to, len(f.text)):]
 }
 
-// line begins a new line.
+// line returns a line break followed by indentation.
 func (f *file) line(indent int) string { return f.newline + strings.Repeat(" ", indent) }
 
-// below inserts lines after the one in which a node ends.
+// below inserts text after the line in which a node ends.
 func (f *file) below(n *yaml.Node, lines string) {
 	at := f.next(f.end(n), "\r\n")
 	f.splice(at, at, lines)
@@ -50,7 +50,7 @@ func (f *file) above(n *yaml.Node, comment string) {
 	}
 }
 
-// next returns the offset of the next of the characters, or the end of the text.
+// next returns the offset of the next occurrence of any of chars, or the end of the text.
 func (f *file) next(at int, chars string) int {
 	if i := strings.IndexAny(f.text[at:], chars); i >= 0 {
 		return at + i
@@ -83,7 +83,7 @@ func (f *file) beforeBlanks(n *yaml.Node) int {
 	return len(strings.TrimRight(f.text[:f.start(n)], " \t"))
 }
 
-// blankBefore returns the blank that a value needs in the place of the node.
+// blankBefore returns " " if a value that replaces n needs a leading space.
 func (f *file) blankBefore(n *yaml.Node) string {
 	if f.beforeBlanks(n) == f.start(n) {
 		return " "

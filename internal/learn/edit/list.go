@@ -9,7 +9,7 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// Append is [Apply] for an item of a list. A list that is empty or missing gets it on a line of its own.
+// Append is like [Apply] for a list item. If the list is empty or missing, the item gets its own line.
 func Append(data []byte, path []string, item string) ([]byte, error) {
 	var root yaml.Node
 	if err := yaml.Unmarshal(data, &root); err != nil || len(root.Content) == 0 {
@@ -37,7 +37,7 @@ func Append(data []byte, path []string, item string) ([]byte, error) {
 	return f.ifEqual(&root)
 }
 
-// ifEqual returns the text if it is the document of root.
+// ifEqual returns the text if it parses to the same document as root, else ErrLayout.
 func (f *file) ifEqual(root *yaml.Node) ([]byte, error) {
 	var want, got any
 	if root.Decode(&want) != nil || yaml.Unmarshal([]byte(f.text), &got) != nil || !reflect.DeepEqual(got, want) {

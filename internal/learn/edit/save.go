@@ -18,7 +18,8 @@ import (
 // ErrChanged is returned if another program wrote the file after it was read.
 var ErrChanged = errors.New("the file changed after it was read")
 
-// Save replaces the file in one step if it still holds old; nil stands for no file. It keeps mode and owner, and follows a symbolic link.
+// Save replaces the file atomically if it still contains old; nil means that it must not exist. It keeps mode and owner, and follows a
+// symbolic link.
 func Save(path string, old, data []byte) error {
 	return stage(path, data, func(staged, path string) error {
 		defer lock(filepath.Dir(path))()
@@ -33,7 +34,7 @@ func Save(path string, old, data []byte) error {
 	})
 }
 
-// Writable reports why the file, which holds data, could not be extended and saved.
+// Writable returns an error if the file, whose content is data, could not be edited and saved.
 func Writable(path string, data []byte) error {
 	switch {
 	case !utf8.Valid(data):
@@ -46,7 +47,7 @@ func Writable(path string, data []byte) error {
 	return stage(path, data, func(string, string) error { return nil })
 }
 
-// stage writes data beside the file, and calls use with both paths.
+// stage writes data to a temporary file beside path, and calls use with both paths.
 func stage(path string, data []byte, use func(staged, path string) error) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
@@ -70,7 +71,7 @@ func fill(tmp *os.File, path string, data []byte) error {
 			return errors.New("it is not a writable regular file")
 		}
 		err := fileowner.Keep(tmp, info)
-		if _, chown := errors.AsType[*fs.PathError](err); chown { // it would name the temporary file
+		if _, chown := errors.AsType[*fs.PathError](err); chown { // the original error would name the temporary file
 			return errors.New("its owner or group cannot be kept")
 		}
 		if err := cmp.Or(err, tmp.Chmod(info.Mode().Perm())); err != nil {

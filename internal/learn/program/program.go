@@ -21,7 +21,7 @@ type Program struct {
 	allDone chan struct{} // closed when its descendants have ended too
 }
 
-// Start starts cmd. When cmd ends, a terminal on its standard input gets its settings back.
+// Start starts cmd. If its standard input is a terminal, the terminal's settings are restored when cmd ends.
 func Start(cmd *exec.Cmd) (*Program, error) {
 	settings := stty(cmd, "-g")
 	cmd.WaitDelay = time.Second // a child may keep its pipes open
@@ -53,7 +53,7 @@ func Start(cmd *exec.Cmd) (*Program, error) {
 	return &Program{Done: done, cmd: cmd, allDone: allDone}, nil
 }
 
-// LeftChild reports whether a descendant still runs after the time d. It misses one that lacks the pipe of Start.
+// LeftChild reports whether a descendant is still running after d. It cannot see descendants that did not inherit the pipe from Start.
 func (p *Program) LeftChild(d time.Duration) bool {
 	select {
 	case <-p.allDone:
@@ -87,7 +87,7 @@ func (p *Program) Failure() string {
 	return state.String()
 }
 
-// Stop gives the program the time delay to end, then sends SIGTERM to it and its descendants. After grace, or a signal on hurry, it kills
+// Stop waits up to delay for the program to end, then sends SIGTERM to it and its descendants. After grace, or a signal on hurry, it kills
 // them and returns true.
 func (p *Program) Stop(delay, grace time.Duration, hurry <-chan os.Signal) (killed bool) {
 	family := p.family() // before the program ends and its children get another parent
@@ -122,7 +122,7 @@ func (p *Program) wait(d time.Duration, hurry <-chan os.Signal) (ended bool) {
 // family returns the program and, where /proc lists them, its descendants: shells and "go run" do not pass SIGTERM on.
 func (p *Program) family() []*os.Process {
 	family := []*os.Process{p.cmd.Process}
-	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) { // absent, or of another PID namespace
+	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) { // /proc is missing, or belongs to another PID namespace
 		return family
 	}
 	children := map[string][]int{}

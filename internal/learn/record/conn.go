@@ -9,7 +9,7 @@ import (
 // HeadBytes is how much of a delivered payload the record looks at.
 const HeadBytes = 256
 
-// Conn takes the events of one connection. It keeps none of the byte slices that it is given.
+// Conn records the events of one connection. It does not retain the byte slices passed to it.
 type Conn struct {
 	program *program
 	subs    map[string]*open // by subscription id
@@ -74,7 +74,7 @@ func (c *Conn) Sub(subject, queue, sid string) {
 	defer r.mu.Unlock()
 	kept := c.program.add(c.program.subscribe(subject, queue), "")
 	switch {
-	case kept == nil || c.subs[sid] != nil: // the server, too, keeps the first subscription of an id
+	case kept == nil || c.subs[sid] != nil: // like the server, keep the first subscription with an id
 		return
 	case r.subscribed > maxBytes:
 		r.markPartial("too many subscriptions were open at once; replies to the later ones were not recognised")
@@ -126,7 +126,7 @@ func (c *Conn) Msg(m Message) {
 			c.forget(m.SID)
 		}
 	}
-	// The asker chooses the reply subject. One that points at the server's API must not hide the program's own calls.
+	// The requester chooses the reply subject. A reply subject in the server's API must not hide the program's own API calls.
 	if m.Reply != "" && m.Reply[0] != '$' {
 		r.received.put(p, m.Reply, served)
 	}

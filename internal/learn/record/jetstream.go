@@ -53,7 +53,7 @@ func layout(t []string) (consumer, data int) {
 		}
 		return ""
 	}
-	start := 0 // of an ordinary subject inside this one, such as a filter
+	start := 0 // index of an embedded subject, such as a filter
 	switch {
 	case t[0] != "$JS":
 	case at(1) == "ACK" || at(1) == "FC":
@@ -111,7 +111,7 @@ func (p *program) apiAnswer(op *Operation, head []byte) {
 	}
 }
 
-// settings returns what Operation.Body keeps of a request.
+// settings returns the part of a request body that is kept in Operation.Body.
 func (p *program) settings(subject string, body []byte) string {
 	if len(body) == 0 || len(body) > MaxBody || !WantsBody(subject) {
 		return ""

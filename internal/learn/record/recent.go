@@ -2,10 +2,10 @@ package record
 
 import "strings"
 
-// generationBytes is the size at which a recent drops its older half: about 50,000 reply subjects.
+// generationBytes is the size at which a recent map drops its older half: about 50,000 reply subjects.
 const generationBytes = 16 << 20
 
-// recent is a map of bounded size that forgets the entries that were not used for longest.
+// recent is a map of bounded size that evicts the least recently used entries.
 type recent[V any] struct {
 	young, old map[recentKey]V
 	bytes      int

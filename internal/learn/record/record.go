@@ -48,12 +48,12 @@ type program struct {
 	connections int
 	operations  map[key]*Operation
 	order       []*Operation
-	words       map[string]map[string]bool // by the tokens before them
+	words       map[string]map[string]bool // the tokens seen after each prefix
 	inboxes     map[string]bool            // prefixes
 	dropped     bool                       // beyond maxPrograms: observed, but not kept
 }
 
-// key tells operations apart.
+// key identifies an operation, for deduplication.
 type key struct {
 	kind                        Kind
 	subject, queue, inbox, body string
@@ -141,7 +141,7 @@ func (p *program) add(op Operation, reply string) *Operation {
 	kept := op
 	kept.Count = 1
 	for _, s := range []*string{&kept.Subject, &kept.Example, &kept.Queue, &kept.Inbox} {
-		*s = strings.Clone(*s) // it may be part of a long line
+		*s = strings.Clone(*s) // do not retain the long line that s may point into
 	}
 	if kept.Request && kept.Inbox != "" {
 		p.inboxes[kept.Inbox] = true
@@ -155,7 +155,7 @@ func (op *Operation) key() key {
 	return key{op.Kind, op.Subject, op.Queue, op.Inbox, op.Body, op.Served, len(op.Folds), op.Request, op.Refused > 0}
 }
 
-// Seen returns what the record holds now.
+// Seen returns a snapshot of the record.
 func (r *Record) Seen() Seen {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -1,6 +1,6 @@
-// Package record holds what programs were seen to do on NATS. A relay or a log reader feeds it with protocol events. It keeps each
-// operation once, with a count, and replaces inboxes and ids by wildcards while reading, so its size is bounded. It keeps no
-// credential and no message payload.
+// Package record stores the NATS operations of observed programs. A relay or a log reader feeds it protocol events (conn.go). It keeps each
+// operation once, with a count, and replaces inboxes and ids with wildcards (fold.go), so its size is bounded. It keeps no credential and
+// no message payload.
 package record
 
 // Seen is a copy of a record at one moment.
@@ -16,7 +16,7 @@ type Program struct {
 	Operations  []Operation // ordered by kind, then subject
 }
 
-// Client is what a connection says about itself.
+// Client is the identity that a connection reports.
 type Client struct {
 	Name string // the name in CONNECT
 	User string // a user name or public key; never a password, token or JWT
@@ -50,7 +50,7 @@ const (
 // Subscription is a subject with its queue group.
 type Subscription struct{ Subject, Queue string }
 
-// Operation is one thing that a program did, however often.
+// Operation is one distinct action of a program, with its count.
 type Operation struct {
 	Kind Kind
 	// Subject has "*" for each of Folds. An inbox is "PREFIX.>". Acknowledgements and flow control are "$JS.ACK.STREAM.CONSUMER.>"
@@ -92,17 +92,17 @@ const (
 	Date      Class = "a date"
 	Hex       Class = "a hexadecimal id"
 	Ephemeral Class = "the name of an ephemeral consumer"
-	// Many stands for all words after the first 256 in one place. Those first words have operations of their own.
+	// Many replaces every value of a token after the first 256. Those first values have operations of their own.
 	Many Class = "one of many words"
 )
 
 // Event is one concrete operation, as the server judges it.
 type Event struct {
-	Client                Client // as in Program
+	Client                Client // same as Program.Client
 	Kind                  Kind
 	Subject, Queue, Reply string
-	Folded                string // Subject as in Operation; a key for grouping events
-	// Violation marks the server's report of a refusal. The operation had an event before, unless only violations are fed.
+	Folded                string // the folded subject, as in Operation.Subject
+	// Violation marks the server's report of a refusal. The operation itself had an earlier event, unless the source has only violations.
 	Violation bool
 }
 

@@ -24,9 +24,9 @@ type Options struct {
 	Server  string // URLs, separated by commas; each connection goes to the first that answers
 	Record  *record.Record
 	Listen  string        // a loopback HOST:PORT, or :PORT; default: a free port
-	TLS     connect.TLS   // towards the server; any setting makes TLS mandatory
+	TLS     connect.TLS   // for the server side; any setting makes TLS mandatory
 	Timeout time.Duration // for reaching one server; default 10 s
-	Note    func(string)  // is told of each problem once, when it happens; may be nil
+	Note    func(string)  // called once for each problem; may be nil
 }
 
 // Relay is a running relay.
@@ -125,7 +125,7 @@ func (r *Relay) Close() {
 	r.sessions.Wait()
 }
 
-// partial reports a problem that may have hidden operations. What Close itself causes is none.
+// partial reports a problem that may have hidden operations. It ignores problems caused by Close.
 func (r *Relay) partial(reason string) {
 	if r.ctx.Err() == nil {
 		r.options.Record.MarkPartial(reason)

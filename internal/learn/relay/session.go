@@ -58,7 +58,7 @@ func (r *Relay) serve(client net.Conn) {
 // fromClient relays what the client sends, and reports whether it was the NATS protocol.
 func (r *Relay) fromClient(t *tap, s *stream) bool {
 	first, err := s.in.Peek(1)
-	if err != nil { // a health check does the same, so the record stays complete
+	if err != nil { // health checks also connect and hang up, so do not mark the record partial
 		r.note("a client hung up before it logged in. If it insists on TLS, turn that off: the relay speaks TLS to the server for it")
 		return true
 	}

@@ -15,8 +15,8 @@ const (
 
 var errProtocol = errors.New("not the NATS protocol")
 
-// stream is one direction of a connection. It flushes before each read, so it delays nothing, and a slow receiver slows the sender.
-// It ignores write errors: the other direction notices that peer's end, after it has read all that the peer sent.
+// stream is one direction of a connection. It flushes before each read, so it adds no delay, and a slow receiver slows the sender. It
+// ignores write errors: the opposite direction detects the closed peer after reading all that the peer sent.
 type stream struct {
 	in  *bufio.Reader
 	out *bufio.Writer
@@ -64,7 +64,7 @@ func (s *stream) pass(n int) error {
 			return err
 		}
 		s.write(part)
-		_, _ = s.in.Discard(len(part)) // they are buffered
+		_, _ = s.in.Discard(len(part)) // cannot fail: the bytes are buffered
 		n -= len(part)
 	}
 	return nil

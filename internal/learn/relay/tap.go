@@ -18,7 +18,7 @@ import (
 // always recorded before its answer.
 type tap struct {
 	record *record.Record
-	conn   atomic.Pointer[record.Conn] // nil until the client has spoken
+	conn   atomic.Pointer[record.Conn] // nil until the client's first operation
 	fatal  string                      // the server's last line, if that was an error that ends a connection
 }
 
@@ -85,10 +85,10 @@ func (t *tap) fromClient(s *stream) error {
 	}
 }
 
-// identify takes what is not secret from a CONNECT. A user without a password may be a token.
+// identify extracts the non-secret fields of a CONNECT. A user name without a password is skipped, because it may be a token.
 func identify(text []byte) record.Client {
 	var c struct{ Name, Lang, User, Pass, Nkey, JWT string }
-	_ = json.Unmarshal(text, &c) // the server judges it
+	_ = json.Unmarshal(text, &c) // the server rejects invalid JSON itself
 	client := record.Client{Name: c.Name, Lang: c.Lang}
 	if claims, err := jwt.DecodeUserClaims(c.JWT); err == nil {
 		client.User = cmp.Or(claims.Name, claims.Subject)
@@ -100,7 +100,7 @@ func identify(text []byte) record.Client {
 	return client
 }
 
-// frame is the end of a PUB or MSG line.
+// frame holds the last arguments of a PUB or MSG line.
 type frame struct {
 	reply           string
 	header, payload int

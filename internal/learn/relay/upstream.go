@@ -21,7 +21,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/greeting"
 )
 
-// upstream reaches the servers.
 type upstream struct {
 	servers          []*url.URL
 	way              greeting.Way
@@ -38,7 +37,7 @@ func newUpstream(o Options) (*upstream, error) {
 		server, err := url.Parse(text)
 		if err != nil || server.Hostname() == "" || server.Path != "" && server.Path != "/" ||
 			server.Scheme != "nats" && server.Scheme != "tls" {
-			// The text is not repeated: a password cannot be found in a URL that does not parse.
+			// Do not quote the URL: if it does not parse, its password cannot be redacted.
 			return nil, exit.Usage(errors.New("--server: want nats://HOST:PORT or tls://HOST:PORT"),
 				"name the server's client port; "+useLog+" for WebSocket and MQTT")
 		}
@@ -128,7 +127,7 @@ func parseInfo(line []byte) (info serverInfo, err error) {
 
 func (i serverInfo) is(name string) bool { return string(i[name]) == "true" }
 
-// forClient removes what would make a client start TLS, or reconnect past the relay.
+// forClient returns the INFO line without the fields that would make a client start TLS or reconnect around the relay.
 func (i serverInfo) forClient() []byte {
 	maps.DeleteFunc(i, func(name string, _ json.RawMessage) bool {
 		return strings.HasPrefix(name, "tls_") || strings.HasSuffix(name, "connect_urls")

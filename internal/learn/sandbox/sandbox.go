@@ -43,7 +43,7 @@ func Start(ctx context.Context, policy *contract.Contract, profile string) (_ *B
 	}()
 	o := &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoLog: true, NoSigs: true, JetStream: true, StoreDir: b.dir,
 		MaxControlLine: 1 << 20, MaxPayload: 8 << 20,
-		AlwaysEnableNonce: true} // a client with an nkey gives up without one
+		AlwaysEnableNonce: true} // a client with an nkey fails if INFO has no nonce
 	if policy != nil {
 		for _, r := range contract.Sorted(policy.Resources) {
 			o.JetStreamDomain = cmp.Or(o.JetStreamDomain, r.Domain)
@@ -62,7 +62,6 @@ func Start(ctx context.Context, policy *contract.Contract, profile string) (_ *B
 	return b, err
 }
 
-// URL is where the broker listens.
 func (b *Broker) URL() string { return b.server.ClientURL() }
 
 // Close stops the broker and removes its data.

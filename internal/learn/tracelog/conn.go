@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// maxHeld is the longest operation that waits for its payload line.
+// maxPending is the length of the longest operation that is kept until its payload line.
 const maxHeld = 1024
 
 // conn is one client connection of the log.
@@ -23,19 +23,19 @@ type conn struct {
 	id     string
 	place  *list.Element
 
-	client     record.Client // as its CONNECT says
+	client     record.Client // from its CONNECT
 	connected  bool          // its CONNECT was seen
 	percent    bool          // one of its names has a "%"
 	identified bool
 	labels     string
-	to         *record.Conn // nil until it is identified, and if the filter leaves it out
-	will       string       // of an MQTT client
+	to         *record.Conn // nil until identified, or if the filter excludes the connection
+	will       string       // the will topic of an MQTT client
 
 	// The payload follows on a line of its own, or not at all. Lines of the other direction may come between.
 	pub, msg held
 }
 
-// held is a publish or a delivery that waits for its payload. Its subject is empty if there is none.
+// pending is a publish or a delivery that waits for its payload line. An empty subject means none.
 type held struct {
 	subject, sid, reply string
 	header, size        int // size includes the header
@@ -118,7 +118,7 @@ func (c *conn) connect(args []byte) bool {
 
 func short(s string) string { return strings.Clone(s[:min(len(s), maxName)]) }
 
-// keyOf returns the public key in a user's JWT, or "". The server has checked the signature if the client gets any further.
+// keyOf returns the public key in a user's JWT, or "". It does not verify the signature: the server drops a client with a bad one.
 func keyOf(token string) string {
 	_, rest, _ := strings.Cut(token, ".")
 	encoded, _, signed := strings.Cut(rest, ".")
@@ -144,7 +144,7 @@ func fields(args string, into *[6]string) []string {
 	return into[:n]
 }
 
-// parseHeld reads SUBJECT [SID] [REPLY] [HEADER] SIZE. It is told how many fields precede the reply.
+// parsePending parses SUBJECT [SID] [REPLY] [HEADER] SIZE. before is the number of fields that precede the reply.
 func parseHeld(args string, before int, headers bool) (h held, ok bool) {
 	f := fields(args, new([6]string))
 	pop := func() int {
@@ -183,7 +183,7 @@ func (c *conn) publish(l line, args string, headers bool) bool {
 	return ok
 }
 
-// hold keeps a publish, which is part of a text of the given length, until its mapping and payload are known.
+// hold keeps a publish until its mapping and payload are known. length is the size of the log text that h retains.
 func (c *conn) hold(h held, length int) {
 	if c.flushPub(nil); h.subject == c.msg.reply {
 		c.flushMsg(nil)

@@ -30,8 +30,8 @@ type guard struct {
 	scratch []byte
 }
 
-// trusts reports whether a line cannot be the continuation of a payload. Only its message counts towards the payload's length,
-// because a collector may have added the rest.
+// trusts reports whether a line is certainly not the continuation of a payload. Only the message counts towards the payload's length,
+// because a log collector may have added the prefix.
 func (g *guard) trusts(raw, message []byte) bool {
 	if g.raw > 0 {
 		if g.raw -= written(message) + 1; g.raw >= 0 {
@@ -53,7 +53,7 @@ func (g *guard) trusts(raw, message []byte) bool {
 // written is the least number of bytes that the server wrote for b. A collector may have replaced invalid UTF-8.
 func written(b []byte) int { return len(b) - 2*bytes.Count(b, []byte("\ufffd")) }
 
-// inspect looks for the beginning of the three cases in a trace line. A line that is not trusted may still be real, so it can make
+// inspect checks whether a trace line starts one of the three cases listed at guard. An untrusted line may still be real, so it can make
 // the guard stricter.
 func (g *guard) inspect(message []byte, l line, long, trusted bool) {
 	text := l.text

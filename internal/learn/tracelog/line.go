@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	maxPrefix = 512 // before the level: the collector's prefix, the process id and the time
+	maxPrefix = 512 // bytes before the level: the collector's prefix, the process id and the time
 	maxName   = 256
 )
 
@@ -173,10 +173,11 @@ type violation struct {
 	subject, queue, user string
 }
 
-// parseViolation takes only the server's exact words. The reader in answer/pasted guesses at fragments, which must not become grants.
+// parseViolation accepts only the server's exact wording. Unlike answer/pasted it does not guess at fragments, because the result becomes a
+// grant.
 func parseViolation(text string) (v violation, ok bool) {
 	verb, rest, _ := strings.Cut(text, " Violation - ")
-	for _, kind := range []string{"User ", "Nkey ", "JWT User ", "Token "} { // of older servers
+	for _, kind := range []string{"User ", "Nkey ", "JWT User ", "Token "} { // older servers name the user here
 		if user, after, ok := cutQuoted(rest, kind); ok {
 			if rest = strings.TrimPrefix(after, ", "); kind != "Token " && user != "N/A" {
 				v.user = user

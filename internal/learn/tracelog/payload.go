@@ -22,8 +22,8 @@ func (c *conn) payload(in bool, text []byte) {
 	}
 }
 
-// decode returns the header of a message and about limit bytes of its body, as far as the log has them. Three dots at the end are
-// taken for the server's mark: they could not end a JSON body.
+// decode returns the header of a message and about limit bytes of its body, as far as the log has them. Three trailing dots are treated as
+// the server's truncation mark, since JSON cannot end that way.
 func (r *Reader) decode(text []byte, h held, limit int) []byte {
 	if hasSuffix(text, cutMark) {
 		text = text[:len(text)-len(cutMark)]

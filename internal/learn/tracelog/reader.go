@@ -28,7 +28,7 @@ const (
 	maxConns = 50_000
 )
 
-// Summary says what the logs held.
+// Summary counts what was found in the logs.
 type Summary struct {
 	Lines      int
 	Logged     int // lines with a level of nats-server
@@ -110,7 +110,7 @@ func (r *Reader) Read(name string, from io.Reader) error {
 		}
 		in = bufio.NewReaderSize(unzipped, maxLine)
 	}
-	if mark, _ := in.Peek(2); string(mark) == "\xff\xfe" || string(mark) == "\xfe\xff" { // as PowerShell redirects output
+	if mark, _ := in.Peek(2); string(mark) == "\xff\xfe" || string(mark) == "\xfe\xff" { // UTF-16, as written by PowerShell's redirection
 		in = bufio.NewReaderSize(unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Reader(in), maxLine)
 	}
 	if err = r.readLines(in); err != nil && r.number > 0 {
@@ -177,7 +177,7 @@ func (r *Reader) readLine(raw []byte, long bool) {
 	}
 }
 
-// conn finds the connection of a line. After a restart an address and a number may come again: a CONNECT or other labels tell.
+// conn returns the connection of a line. A restarted server may reuse an address and id; a new CONNECT or different labels reveal that.
 func (r *Reader) conn(l line) *conn {
 	c := r.conns[string(l.id)]
 	if c != nil && (hasPrefix(l.text, "<<- [CONNECT ") || c.identified && c.labels != string(shortLabels(l))) {

@@ -46,7 +46,7 @@ func read(logs ...string) record.Seen {
 	return rec.Seen()
 }
 
-// want compares the operations, and looks for a text among the reasons why the record is partial; "" wants none.
+// want checks the recorded operations. One reason for a partial record must contain partial; "" expects a complete record.
 func want(t *testing.T, seen record.Seen, partial string, operations ...string) {
 	t.Helper()
 	var got []string

@@ -23,7 +23,7 @@ import (
 
 const patience = 30 * time.Second
 
-// logging is a real server that writes its log to a file.
+// logServer is a real server that writes its log to a file.
 type logging struct {
 	*server.Server
 	t    *testing.T
@@ -73,7 +73,7 @@ func program(nc *nats.Conn) {
 	refusedTwice(nc)
 }
 
-// Lines are a function of the record, so equal records give equal lines.
+// Policy lines depend only on the record, so the relay and the log must produce the same record.
 func TestSameRecordAsTheRelay(t *testing.T) {
 	t.Parallel()
 	for _, cutAt := range []int{0, 4096} {

@@ -25,7 +25,7 @@ const (
 
 // census polls the servers for the account's connections, and notices a server that comes or goes.
 type census struct {
-	answers  *nats.Subscription // nil if the watcher may not ask
+	answers  *nats.Subscription // nil if the watcher may not request CONNZ
 	servers  map[string]*member // by id, which changes at a restart
 	expected int
 	cluster  string // the first name of a cluster that was seen
@@ -36,10 +36,10 @@ type census struct {
 
 type member struct {
 	name      string
-	since     time.Time // of its first answer, by its own clock
+	since     time.Time // time of its first answer, by its own clock
 	answered  int       // the last request that it answered
 	fromStart bool      // it answered the first request
-	missed    bool      // it is not waited for until it answers again
+	missed    bool      // timed out; do not wait for it until it answers again
 }
 
 type connzAnswer struct {
@@ -56,7 +56,7 @@ type connzAnswer struct {
 	}
 }
 
-// readClusters finds how many servers there are at least, and whether their routes hide subjects.
+// readClusters finds the minimum number of servers, and whether their routes may hide subjects.
 func (w *Watcher) readClusters(s *site.Site) {
 	c := &w.census
 	if c.cluster = w.nc.ConnectedClusterName(); c.cluster != "" {

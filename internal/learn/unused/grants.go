@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// user is a user of the site with what was seen of its grants.
+// user is a user of the site, with the observed use of its grants.
 type user struct {
 	*site.User
 	entries   []*entry
@@ -25,7 +25,7 @@ type entry struct {
 	seen     string // the first subject that used it
 	own      bool   // the server named this user
 	sharedBy int    // how many users may use the subject that was seen
-	blind    string // why silence proves nothing
+	blind    string // why a use could have gone unseen
 }
 
 func (e *entry) admits(subj, queue string) bool {
@@ -154,8 +154,8 @@ func (g *grants) subscribed(login, subj, queue string) {
 	}
 }
 
-// unwatchable says why the watcher does not subscribe to a pattern, or returns "". A subscription that matches the inbox of a client
-// that has gone keeps its pull requests alive, and would be handed its messages.
+// unwatchable returns why the watcher must not subscribe to a pattern, or "". A subscription that matches a disconnected client's inbox
+// keeps its pull requests alive and would receive its messages.
 func unwatchable(p subject.Pattern, ownInbox string) string {
 	first, _, _ := strings.Cut(string(p), ".")
 	switch {

@@ -19,7 +19,7 @@ const (
 	customInbox     = "it may cover an inbox, where watching can lose a message (see --accept-loss)"
 )
 
-// gatewayTime is how long other clusters get to answer. Nothing tells an ordinary user how many there are.
+// gatewayTime is how long to wait for answers from other clusters. An ordinary user cannot find out how many there are.
 const gatewayTime = 2 * time.Second
 
 // findGateways asks all servers for their cluster before any tap starts. A server with a gateway always has a cluster name.

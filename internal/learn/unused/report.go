@@ -29,7 +29,7 @@ type Report struct {
 	Schema   string   `json:"schema"`
 	Account  string   `json:"account"`
 	Seconds  float64  `json:"seconds"`
-	Servers  []string `json:"servers"` // that answered a poll
+	Servers  []string `json:"servers"` // the servers that answered a poll
 	Polls    int      `json:"polls"`
 	Grants   []*Grant `json:"grants"` // the unused ones first
 	Complete bool     `json:"complete"`
@@ -54,11 +54,11 @@ type Entry struct {
 	Use
 }
 
-// Use is what was seen of a grant or an entry.
+// Use is the observed use of a grant or an entry.
 type Use struct {
 	By    UsedBy `json:"used_by"`
 	Why   string `json:"why"`   // for NotKnown
-	Users int    `json:"users"` // for Somebody: how many users of the files may have been the one
+	Users int    `json:"users"` // for Somebody: how many users in the files could have used it
 }
 
 // Count returns how many grants have a result.
@@ -101,7 +101,7 @@ func (w *Watcher) report(watched time.Duration) *Report {
 	return r
 }
 
-// grantsOf joins the entries of a user that have the same words.
+// grantsOf groups a user's entries into grants by their description.
 func (w *Watcher) grantsOf(u *user, words phrasebook) (all []*Grant) {
 	base := Grant{User: answer.Clean(u.Called), Account: u.AccountName, File: show.Path(u.At.File), Entries: []Entry{}}
 	byWords := map[string]*Grant{}

@@ -16,7 +16,7 @@ import (
 
 const (
 	userInfo = "$SYS.REQ.USER.INFO"
-	// maxMessages is how many messages a tap takes if a deny cuts into its grant, so that the first one may not count.
+	// maxMessages is how many messages a tap reads if a deny overlaps its grant, where the first message may not count as a use.
 	maxMessages = 1000
 
 	notAllowed = "the watcher may not subscribe to all of it"
@@ -55,8 +55,8 @@ type tap struct {
 	left int // messages until the server ends it
 }
 
-// subscribe starts the taps. Each is alone in a queue group: it gets a copy of every message, like a plain subscription, but a push
-// consumer does not take it for its client.
+// subscribe starts the taps. Each is alone in a queue group, so it gets a copy of every message, but a push consumer does not mistake it
+// for its client.
 func (w *Watcher) subscribe() error {
 	group := "cotalctl-" + uniqueToken() + "-"
 	for i, p := range w.grants.publish.patterns {
@@ -89,7 +89,7 @@ func (w *Watcher) subscribe() error {
 	return nil
 }
 
-// markFiltered finds the entries of which a deny of the watcher withholds a part. The server does that silently.
+// markFiltered marks the entries that one of the watcher's own denies partly hides. The server filters those messages silently.
 func (w *Watcher) markFiltered() {
 	for _, deny := range w.self.may.Sub.Deny {
 		for _, t := range w.taps {
@@ -106,7 +106,7 @@ func (w *Watcher) markFiltered() {
 	}
 }
 
-// published credits a message, and ends the tap once it has nothing more to show.
+// published records a message as a use, and ends the tap once all its entries were used or its message limit is reached.
 func (w *Watcher) published(t *tap, m *nats.Msg) {
 	if !strings.HasPrefix(m.Reply, subject.Ack) { // else a consumer delivers a message that was published earlier
 		w.grants.credit(&w.grants.publish, m.Subject, "")

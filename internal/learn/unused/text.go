@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// phrasebook caches the words for entries, which many users share.
+// phrasebook caches the descriptions of entries, which many users share.
 type phrasebook map[subject.Grant]string
 
 func (p phrasebook) of(g subject.Grant) string {

@@ -44,10 +44,10 @@ type Watcher struct {
 	census  census
 	partial []string
 
-	inboxes table  // where the files show that clients may receive pulled messages
+	inboxes table  // the inboxes on which clients may receive pulled messages
 	unsafe  string // why no publish is watched
 
-	mu   sync.Mutex // for gaps, which the connection's callbacks add to
+	mu   sync.Mutex // guards gaps, which connection callbacks append to
 	gaps []string   // reasons why any publish may have been missed
 }
 
@@ -99,7 +99,7 @@ func (w *Watcher) start(ctx context.Context, s *site.Site) (err error) {
 	return nil
 }
 
-// inAccount compares by key where the files have one: two accounts may share a name.
+// inAccount reports whether u is in the watched account. It compares keys if the files have them, because two accounts may share a name.
 func (w *Watcher) inAccount(u *site.User) bool {
 	switch {
 	case u.Set == nil:
@@ -140,7 +140,7 @@ func (w *Watcher) Run(ctx context.Context, ticks, end <-chan time.Time) *Report 
 	}
 }
 
-// check makes sure that the watcher still sees what it saw at the start, and polls.
+// check verifies that the watcher still has its connection, account and permissions, and then polls.
 func (w *Watcher) check() {
 	if !w.nc.IsConnected() || w.nc.Stats().Reconnects > 0 {
 		w.gap(connectionLost)
@@ -169,7 +169,7 @@ func (w *Watcher) finish() *Report {
 		w.gap(connectionLost)
 	}
 	w.nc.Close()
-	<-w.closed // the last callback
+	<-w.closed // wait for the last callback
 	w.drain()
 	w.countServers()
 	return w.report(watched)

@@ -25,10 +25,10 @@ const (
 	oldest        = "2.11"
 )
 
-// ErrUnsafe means that the server might carry out what it is only asked about.
+// ErrUnsafe means that the server might execute the probed operations instead of only checking them.
 var ErrUnsafe = errors.New("this server cannot be probed without side effects")
 
-// Conn is a connection that only asks.
+// Conn is a connection that checks permissions without side effects.
 type Conn struct {
 	raw     *raw.Conn
 	stop    func() bool
@@ -37,7 +37,6 @@ type Conn struct {
 	refuses bool     // the server was seen to refuse the reserved reply
 }
 
-// Close hangs up.
 func (c *Conn) Close() {
 	c.stop()
 	c.raw.Close()
@@ -107,7 +106,7 @@ func (c *Conn) send(ops []probe.Op, which []int, verdicts []probe.Verdict) (err 
 func (c *Conn) verdict(op probe.Op, reply raw.Reply) (probe.Verdict, error) {
 	only := func(text string) bool { return len(reply.Errs) == 1 && strings.Contains(reply.Errs[0], text) }
 	switch {
-	case strings.Contains(strings.Join(reply.Errs, ""), `(sid "`+anchorID+`")`): // the id is free now, so a further question would subscribe
+	case strings.Contains(strings.Join(reply.Errs, ""), `(sid "`+anchorID+`")`): // the id is free now, so the next probe would really subscribe
 		c.Close()
 		return probe.NotAsked, errors.New("a reload of the server changed the user's permissions")
 	case op.Dir == subject.Pub && len(reply.Errs) == 0:
@@ -161,8 +160,8 @@ func (c *Conn) subscribe(ops []probe.Op) error {
 	return nil
 }
 
-// Permissions returns the server's view of the user. It is nil if the user may not ask for it, or if ops hold no inbox that it may hear.
-// The answer is a real message, so it is only sent to an inbox: a stream might store any other subject.
+// Permissions returns the user's permissions as the server reports them. It returns nil if the user may not request them, or may subscribe
+// to no inbox in ops. The reply is a real message, so it goes only to an inbox: a stream might store any other subject.
 func (c *Conn) Permissions(ops []probe.Op) (*jwt.Permissions, error) {
 	err := c.subscribe(append([]probe.Op{probe.Sub(subject.Inbox+".*", "")}, ops...))
 	if inbox := c.anchor.Subject; err != nil || !strings.HasPrefix(inbox, subject.Inbox) || !strings.Contains(inbox, c.token) {

@@ -20,10 +20,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/probe/raw"
 )
 
-// Dialer says how to connect. Of the options it uses the login, TLS and a proxy.
+// Dialer opens probe connections. It uses only the login, TLS and proxy settings of Options.
 type Dialer struct {
 	Options []nats.Option
-	Wait    time.Duration // for each answer
+	Wait    time.Duration // timeout for each answer
 	Rand    io.Reader
 }
 

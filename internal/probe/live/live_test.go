@@ -36,13 +36,14 @@ func dial(t *testing.T, s *natstest.Server, may jwt.Permissions) *Conn {
 
 func allow(entries ...string) jwt.Permission { return jwt.Permission{Allow: entries} }
 
-// dangerous are operations that would change the site of TestChangesNothing if they were carried out.
+// dangerous returns operations that would change the streams of TestChangesNothing if the server executed them.
 func dangerous() []probe.Op {
 	return probe.Around(probe.Model(jwt.Permissions{Sub: allow("jobs workers", "push.idle", "push.busy group"),
 		Pub: allow("data.>", "jobs", "$JS.API.CONSUMER.INFO.S.pull", "$JS.API.CONSUMER.INFO.S.idle", "$JS.API.CONSUMER.INFO.S.busy")}))
 }
 
-// TestSameVerdicts compares asking with doing, for users without any grant for the probe.
+// TestSameVerdicts checks that live probing gives the same verdicts as executing the operations. The users have no extra grant for the
+// probe.
 func TestSameVerdicts(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
@@ -83,7 +84,7 @@ func state(js nats.JetStreamContext) []any {
 	return all
 }
 
-// site has a stream with messages, a pull consumer with a pending one, and a push consumer whose client is away.
+// createStreams creates a stream with messages, a pull consumer with a pending message, and a push consumer without a client.
 func site(t *testing.T, js nats.JetStreamContext, replicas int) {
 	must(js.AddStream(&nats.StreamConfig{Name: "S", Subjects: []string{"data.>"}, Replicas: replicas}))
 	for range 3 {

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Run probes the users of a plan on each of some servers.
+// Run probes the users of a plan on each of the given servers.
 type Run struct {
 	Dialer
 	Servers []string
@@ -23,11 +23,12 @@ type Run struct {
 	Report  *probe.Report
 }
 
-// ErrNoPrediction means that neither a profile, nor the credential, nor the server says what a user may do.
+// ErrNoPrediction means that the expected permissions are unknown: there is no profile, and neither the credential nor the server lists
+// them.
 var ErrNoPrediction = errors.New("the credential holds no permissions, and the server does not tell them")
 
-// User probes one user. written are the permissions in its credential, or nil. Operations are also generated from these and from the
-// server's view, so that a grant far from the expected ones is found. For a user without a profile, the first of them is the prediction.
+// User probes one user. written is the permissions in its credential, or nil. Operations are also generated from written and from the
+// permissions that the server reports, to find unexpected grants. For a user without a profile, the first of those two is the prediction.
 func (r Run) User(ctx context.Context, u *probe.User, written *jwt.Permissions, login ...nats.Option) error {
 	r.Options = slices.Concat(r.Options, login)
 	var known []subject.Permissions

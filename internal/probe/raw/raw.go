@@ -52,7 +52,7 @@ var ErrClosed = errors.New("the server closed the connection")
 // Conn is a client connection. Only Close may be called concurrently.
 type Conn struct {
 	Info Info
-	// Keep selects the messages that replies hold; nil keeps all.
+	// Keep selects the messages that are added to a Reply; nil keeps all.
 	Keep func(Msg) bool
 
 	conn net.Conn
@@ -79,10 +79,9 @@ func Open(conn net.Conn, wait time.Duration) (*Conn, error) {
 // Upgrade continues on a connection that wraps the first one, as after a TLS handshake.
 func (c *Conn) Upgrade(conn net.Conn) { c.conn, c.in = conn, bufio.NewReader(conn) }
 
-// Close hangs up.
 func (c *Conn) Close() { _ = c.conn.Close() }
 
-// Login is what a CONNECT says about the user.
+// Login holds the credentials for a CONNECT.
 type Login struct {
 	Name     string                             `json:"name,omitempty"`
 	JWT      string                             `json:"jwt,omitempty"`
@@ -187,7 +186,7 @@ func (c *Conn) send(text string) error {
 	return c.broken(err)
 }
 
-// broken puts an error of the socket into plain words.
+// broken translates a socket error into a readable one.
 func (c *Conn) broken(err error) error {
 	var op *net.OpError
 	switch {

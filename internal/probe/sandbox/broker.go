@@ -1,4 +1,4 @@
-// Package sandbox carries out the operations of a probe on a broker of its own, and checks their effects.
+// Package sandbox executes the operations of a probe on a temporary broker, and checks their effects. Start in run.go.
 package sandbox
 
 import (
@@ -26,10 +26,10 @@ import (
 
 // Options describe a broker.
 type Options struct {
-	Accounts  []string // beside contract.SystemAccount
+	Accounts  []string // in addition to contract.SystemAccount
 	Passages  []jwtplan.Passage
 	JetStream bool
-	Wait      time.Duration // for each answer
+	Wait      time.Duration // timeout for each answer
 	Now       func() time.Time
 	Rand      io.Reader
 }
@@ -91,7 +91,7 @@ func (b *Broker) Close() {
 	_ = os.RemoveAll(b.dir) // a temporary directory without data
 }
 
-// trust makes the operator and the accounts.
+// trust creates the operator and the accounts.
 func (b *Broker) trust(opts *server.Options) error {
 	operator, err := b.newKey(nkeys.PrefixByteOperator)
 	if err != nil {

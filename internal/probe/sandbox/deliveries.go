@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// The server queues a message for its subscribers before it answers the publisher's next PING. So whatever a subscriber has not
-// received after one PING of each will not come, and no check here needs to wait.
+// The server queues a message for its subscribers before it answers the publisher's next PING. So after one PING from the publisher and one
+// from the subscriber, every message has arrived, and no check in this file needs to wait.
 
 // operations tries all operations of a user, and checks that exactly the allowed ones deliver a message.
 func (r *run) operations(u *probe.User) error {
@@ -74,7 +74,7 @@ func (s *session) compare(op probe.Op, what string, got, want bool) {
 	}
 }
 
-// reached lists the accounts in which a publish of the user must arrive: its own, and those behind an export. For "" it lists all.
+// reached lists the accounts in which the user's publish must arrive: its own, and those behind an export. For "" it lists all.
 func (s *session) reached(published string) []string {
 	accounts := []string{s.user.Account}
 	for _, x := range s.core.Passages {
@@ -88,7 +88,7 @@ func (s *session) reached(published string) []string {
 	return accounts
 }
 
-// arrivals returns the accounts in which publishes arrived, by the index that is their payload.
+// arrivals maps the index of each publish, which is also its payload, to the accounts in which it arrived.
 func (s *session) arrivals(ops []probe.Op) (map[int][]string, error) {
 	arrived := map[int][]string{}
 	for _, account := range s.reached("") {

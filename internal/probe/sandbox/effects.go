@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// verbChecks make the user's request on a prepared scene and check its effect, by API verb. The verbs of a cluster have none.
+// verbChecks returns, for each API verb, a function that makes the user's request and checks its effect. Cluster verbs have no check.
 func verbChecks() map[string]func(*scene) {
 	answered := func(s *scene) { s.expect(strings.Contains(s.do().Data, "_response"), "no answer of the API") }
 	delivered := func(s *scene) { s.expect(s.do().Data == original, "no message") }
@@ -124,7 +124,7 @@ func (s *scene) anyConsumer() {
 	verbChecks()[s.call.Verb](s)
 }
 
-// passes sends a plain message. Requests to the server do not count.
+// passes checks that a plain message is delivered between two connections. Subjects that begin with "$" do not count.
 func (s *scene) passes(from, to *raw.Conn) {
 	if s.expect(!strings.HasPrefix(s.subject, "$"), "a subject of the server"); s.err == nil {
 		var got []string

@@ -9,7 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// lands checks that act makes the server write into another stream. The system account has no streams: there a subscriber is the proof.
+// lands checks that act makes the server write into another stream. The system account has no streams, so there it checks with a
+// subscriber.
 func (s *scene) lands(act func(target string)) {
 	victim, target := s.victim()
 	s.served(s.subject)

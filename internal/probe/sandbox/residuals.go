@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// coveredActions show the findings of the audit that a residual may cover.
+// coveredActions maps audit checks to the action that reproduces their finding.
 var coveredActions = map[string]string{
 	"A014": contract.ActionAnyFilter,
 	"A015": contract.ActionAnyFilter,
@@ -22,7 +22,8 @@ var coveredActions = map[string]string{
 	"A021": contract.VerbStreamManage,
 }
 
-// actionsOf returns what shows a residual: the actions that it names, else its deputy classes and the findings that it covers.
+// actionsOf returns the actions that reproduce a residual: its probe list, or else its deputy classes and the actions of the checks that it
+// covers.
 func actionsOf(r *contract.Residual) []string {
 	if len(r.Probe) > 0 {
 		return deputy.Union(nil, r.Probe...)
@@ -36,7 +37,7 @@ func actionsOf(r *contract.Residual) []string {
 	return actions
 }
 
-// listResiduals notes the residuals of all rows that the probed profiles hold, whether or not a sample reaches the row.
+// listResiduals registers the residuals of every row of the probed profiles, even if no sample uses the row.
 func (r *run) listResiduals() {
 	for _, row := range r.plan.Contract.Rows {
 		if row.In(r.plan.Topology.Name) && slices.ContainsFunc(r.plan.Users, func(u *probe.User) bool { return row.Holds(u.Profile.Name) }) {

@@ -12,7 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// run is one probe. It uses two brokers, so that the mass of operations cannot disturb the streams on which effects are checked.
+// run is the state of one probe. It uses two brokers, so that the bulk of operations cannot disturb the streams on which effects are
+// checked.
 type run struct {
 	ctx       context.Context
 	plan      *probe.Plan
@@ -86,7 +87,7 @@ type session struct {
 	stores      []*store
 }
 
-// effects makes each publish grant store a message or have its API requests done.
+// effects checks that each publish grant really stores a message or executes its API requests.
 func (s *session) effects() error {
 	for _, e := range s.user.Set.Pub.Allow {
 		id := [2]string{s.user.Name, e.Pattern}

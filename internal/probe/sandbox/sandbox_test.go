@@ -64,7 +64,7 @@ func probed(t *testing.T, plan *probe.Plan) *probe.Report {
 	return report
 }
 
-// TestPlantedFaults changes what is minted and leaves the prediction alone.
+// TestPlantedFaults changes the minted permissions but not the prediction. The probe must report the difference.
 func TestPlantedFaults(t *testing.T) {
 	t.Parallel()
 	type set = compile.PermissionSet

@@ -18,8 +18,8 @@ import (
 
 const (
 	inboxPrefix = "_PROBE.inbox."
-	payload     = "probe"  // of what the user sends
-	original    = "stored" // of the message that a stream starts with
+	payload     = "probe"  // the body that the user sends
+	original    = "stored" // the body of a stream's first message
 )
 
 // noEffect says why an operation did not have the effect that a trial looks for. It does not end the run.
@@ -33,16 +33,16 @@ type scene struct {
 	trial   trial
 	grant   subject.Grant
 	store   *store // nil if the trial needs none
-	subject string // that the user publishes or subscribes to
+	subject string // the subject that the user publishes or subscribes to
 	call    probe.Call
 	stored  string // a subject of the store that the grant is about
 	landed  string // the stream that a redirected message was stored in
 	created []string
-	unread  []raw.Msg // that the admin received
+	unread  []raw.Msg // messages that the admin received and await has not returned
 	err     error
 }
 
-// play runs the trial. The error is a noEffect, or says why the broker cannot be used any more.
+// play runs the trial. It returns a noEffect if the trial failed; any other error means that the broker is unusable.
 func (s *scene) play() error {
 	if err := s.ctx.Err(); err != nil {
 		return err
@@ -94,7 +94,7 @@ func (s *scene) await(to string) raw.Msg {
 	return raw.Msg{}
 }
 
-// served fails the trial if nothing listens on a subject, so that no answer is waited for in vain.
+// served fails the trial if nothing listens on a subject, to avoid waiting for a timeout.
 func (s *scene) served(to string) {
 	account, err := s.streams.server.LookupAccount(s.streams.accounts[s.user.Account].public)
 	s.expect(err == nil && account.SubscriptionInterest(to), "no responders")
@@ -134,13 +134,12 @@ func (s *scene) ok(a answer) answer {
 	return a
 }
 
-// do makes the user's API request.
 func (s *scene) do() answer { return s.ok(s.request(s.conn, s.subject, s.call.Body())) }
 
-// look makes a request as the admin.
+// asAdmin makes a request on the admin's connection.
 func (s *scene) look(c probe.Call) answer { return s.request(s.admin, c.Subject(), c.Body()) }
 
-// ask is look for another verb on the stream and consumer of the user's request.
+// ask makes an admin request with another verb on the stream and consumer of the user's request.
 func (s *scene) ask(verb string) answer {
 	c := s.call
 	c.Verb = verb

@@ -53,7 +53,7 @@ func storesOf(plan *probe.Plan, u *probe.User) (stores []*store, _ error) {
 	return stores, nil
 }
 
-// configJSON is the stream's configuration with more settings. A stream without subjects of its own captures fallback.
+// configJSON returns the stream's configuration with the extra settings. A stream without subjects captures fallback.
 func (st *store) configJSON(fallback string, more shape.Config) string {
 	config := shape.Config{}
 	maps.Copy(config, st.config)

@@ -12,11 +12,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// trial does something with a grant and checks the result.
+// trial is an experiment that uses a grant and checks the result.
 type trial struct {
 	form    string   // what the grant must reach: an API verb, a system request, or one of the forms below
-	actions []string // what a success shows, of contract.ProbeActions
-	effect  bool     // it is the plain effect of a grant, and is tried for each one
+	actions []string // the contract.ProbeActions that a success demonstrates
+	effect  bool     // the grant's intended effect, which is tried for every grant
 	run     func(*scene)
 }
 
@@ -96,7 +96,7 @@ func (s *session) scenes(g subject.Grant, wanted func(trial) bool) iter.Seq[*sce
 	}
 }
 
-// storeless returns the subjects of a form that names no stream, else "".
+// storeless returns the subject pattern of a form that needs no stream, or "".
 func storeless(form string) subject.Pattern {
 	switch {
 	case form == published, form == subscribed:

@@ -1,4 +1,4 @@
-// The data of the page and questions about it. All files of the script are joined and share one scope.
+// Loads and queries the data of the page. All script files are concatenated and share one scope.
 'use strict';
 
 /**
@@ -42,7 +42,7 @@ function wideEdges(kind, account, dir) {
   return site().edges[site().wide.get(kind + account) ?? -1]?.[dir] ?? [];
 }
 
-/** Everybody who reaches a thing, also by a right to the whole account. @param {number} i @param {Direction} dir @returns {Edge[]} */
+/** All edges to a thing, including account-wide rights. @param {number} i @param {Direction} dir @returns {Edge[]} */
 function edgesTo(i, dir) {
   const thing = site().things[i], own = site().edges[i][dir], listed = new Set(own.map(e => e.group));
   const wide = thing.name ? wideEdges(thing.kind === 'subject' ? 'subjects' : 'streams', thing.account, dir) : [];
@@ -58,7 +58,7 @@ function shownEdges(group, dir) {
   return (group[dir] ?? []).filter(line => !line.hidden).map(line => ({ group, line }));
 }
 
-/** Puts first what must not disappear behind "and 2 more". @param {Edge[]} edges */
+/** Sorts important edges first, so that "and 2 more" does not hide them. @param {Edge[]} edges */
 function ranked(edges) {
   const rank = (/** @type {Line} */ l) => [l.means & MANAGES, l.new, l.means & ITSELF && !l.parts, l.means & ITSELF, 1].findIndex(Boolean);
   return [...edges].sort((a, b) => rank(a.line) - rank(b.line) || b.group.members.length - a.group.members.length);
@@ -85,7 +85,7 @@ function intersect(a, b) {
   return a.length === b.length ? both : null;
 }
 
-/** Whether some subject is in both parts and denied in neither. A name that is not filled in may be any. @param {Part} a @param {Part} b */
+/** Whether some subject is in both parts and denied in neither. A placeholder matches any name. @param {Part} a @param {Part} b */
 function overlap(a, b) {
   const tokens = (/** @type {string} */ pattern) => pattern.split('.').map(token => (token.includes('{') ? '*' : token));
   const both = intersect(tokens(a[0]), tokens(b[0]));
@@ -100,7 +100,7 @@ function overlap(a, b) {
   return true;
 }
 
-/** The members of an edge whose subjects meet those of a line. @param {Line} line @param {Member[]} from @param {Edge} other */
+/** The members of an edge whose subjects overlap those of a line. @param {Line} line @param {Member[]} from @param {Edge} other */
 function meeting(line, from, other) {
   const partsOf = (/** @type {Line} */ l, /** @type {Member=} */ member) =>
     (l.parts && !(l.means & SELECTED) ? l.parts.map(part => part.map(text => expand(text, member))) : [['>']]);

@@ -1,4 +1,4 @@
-// Small parts of the page. Names only ever become text nodes.
+// Builds small DOM elements. Names are only ever inserted as text nodes.
 'use strict';
 
 /** @typedef {Node | string} Piece */
@@ -59,7 +59,7 @@ function groupLink(group, members = group.members) {
   return link(address('group', members[0].name, group.account), group.name, some || (group.count ? all : ''));
 }
 
-/** What stands after the name at one end of an edge. @param {Edge} edge @param {number} account of that end @param {string} [text] */
+/** The label after the name at one end of an edge. @param {Edge} edge @param {number} account of that end @param {string} [text] */
 function edgeLabel({ group, line }, account, text = line.label) {
   const abroad = site().things[line.thing].account !== group.account && `in ${site().accounts[account]}`;
   return [...label([abroad, text].filter(Boolean).join(' · ')), ...(line.new ? [' ', el('span', { class: 'new' }, 'new')] : [])];
@@ -82,7 +82,7 @@ function nameList(items, href, draw) {
   ];
 }
 
-/** Puts the other names in the place of "and 2 more". @param {Element} button */
+/** Replaces "and 2 more" with the remaining names. @param {Element} button */
 function unfold(button) {
   const rest = button.parentElement?.nextElementSibling;
   rest?.classList.remove('rest');

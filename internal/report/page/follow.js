@@ -1,4 +1,4 @@
-// What the page says about a chosen name.
+// The detail view of the selected user or thing.
 'use strict';
 
 /** @param {string} hash @returns {Piece[]} */
@@ -130,7 +130,7 @@ function followUsers(group, members) {
   ];
 }
 
-/** The edges of a followed user, with the exceptions from its rights to a whole account. @param {Group} group @param {Direction} dir */
+/** The edges of the selected user, with the exceptions from its rights to a whole account. @param {Group} group @param {Direction} dir */
 function userEdges(group, dir) {
   const lines = (group[dir] ?? []).filter(line => !(group.everything && site().things[line.thing].kind === 'copies'));
   return ranked(lines.map(line => ({ group, line })));

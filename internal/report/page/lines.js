@@ -1,4 +1,4 @@
-// The picture of a followed name: two lists, and lines between them and the name.
+// The diagram of the selected name: two lists, connected to the name by lines.
 'use strict';
 
 /**

@@ -1,10 +1,10 @@
-// The address, the keys and printing.
+// Navigation by URL fragment, keyboard shortcuts and printing.
 'use strict';
 
-/** Where the reader left the overview. @type {{element: HTMLElement, top: number} | undefined} */
+/** The scroll position to restore in the overview. @type {{element: HTMLElement, top: number} | undefined} */
 let departure;
 
-/** Shows what the address names. */
+/** Shows the view that the URL fragment selects. */
 function route() {
   const overview = byId('overview'), follow = byId('follow'), chosen = location.hash.includes('=');
   overview.hidden = chosen;
