@@ -13,11 +13,12 @@ type Adapter struct {
 	Redactor   Redactor
 }
 
-// Apply returns e at its own level or at the ceiling, whichever is lower, with no more content than that level allows.
-// Give it the content at Full. Digests stay as they are, so compute them before.
+// Apply returns e at its own level or at the ceiling, whichever is lower, with no more content than that level allows. Pass an event at the
+// level Full. Digests are not changed, so compute them first.
 func (a Adapter) Apply(e *Event) *Event { return a.ApplyAnswer(e, Form{}) }
 
-// ApplyAnswer is Apply for the answer to a form. It knows the choices, so those that were taken stay at metadata.
+// ApplyAnswer is Apply for the answer to a form. Because the form's choices are known, the selected ones are kept even at the level
+// metadata.
 func (a Adapter) ApplyAnswer(e *Event, form Form) *Event {
 	ceiling, ok := a.Categories[e.Category()]
 	if !ok {
@@ -31,8 +32,8 @@ func (a Adapter) ApplyAnswer(e *Event, form Form) *Event {
 
 var plainIdentifier = compile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$`)
 
-// Identifier keeps a name that is empty, or that fits the grammar of AEP-0003 §9 item 6 and has at most 128 bytes.
-// Any other could be content, and becomes h- and its hash.
+// Identifier returns name unchanged if it is empty, or fits the grammar of AEP-0003 §9 item 6 and has at most 128 bytes. Any other name
+// could leak content, and is replaced by "h-" and its hash.
 func Identifier(name string) string {
 	if name == "" || plainIdentifier().MatchString(name) {
 		return name

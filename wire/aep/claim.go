@@ -43,12 +43,13 @@ type Claim struct {
 	Gone bool `json:"gone,omitempty"`
 	// Anonymous marks a link that is not authenticated: it is in the roster, and gets no commands.
 	Anonymous bool `json:"anonymous,omitempty"`
-	// Shared marks a link that reads its commands from the log and agrees there on one decision. Such links of one party are one claimant.
+	// Shared marks a link that reads its commands from the log, and coordinates its decisions through the log. A party's shared links count
+	// as one claimant.
 	Shared bool `json:"shared,omitempty"`
 
 	// Group joins the links of one publisher, so that one heartbeat keeps all their claims.
 	Group string `json:"group,omitempty"`
-	// N numbers the messages of a group from 1, so that a loss shows.
+	// N numbers a group's messages from 1, so that receivers can detect a loss.
 	N uint64 `json:"n,omitempty"`
 	// Since marks a heartbeat: every live claim of the group was sent with this number or a later one.
 	Since uint64 `json:"since,omitempty"`

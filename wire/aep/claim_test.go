@@ -12,7 +12,7 @@ var claimTexts = map[string]bool{
 	`{"gone":true}`:                     false,
 	`{"gone":true,"group":"g","n":1}`:   true,
 	`{"group":"g","n":2,"since":1}`:     true,
-	`{"stream":"AEP_main","seq":7}`:     false, // an acknowledgement that was sent to the subject
+	`{"stream":"AEP_main","seq":7}`:     false, // a JetStream acknowledgement that was redirected to the subject
 	``:                                  false,
 	`{"session":7}`:                     false,
 	`{"since":1}`:                       false,

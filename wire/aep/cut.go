@@ -27,8 +27,8 @@ func (e *Event) Cut(ceiling Capture) *Event {
 type gate struct {
 	event    *Event
 	level    Capture
-	redactor Redactor // for the level redacted
-	form     Form     // what the event answers, if that is known
+	redactor Redactor // used at the level redacted
+	form     Form     // the form that the event answers, if known
 }
 
 func (g gate) apply() *Event {
@@ -69,7 +69,7 @@ func (e *Event) with(level Capture, data []byte) *Event {
 	return &changed
 }
 
-// value returns what stays of a value, or nil. The place is its number in an array, from 1.
+// value returns value reduced to the gate's level, or nil to drop it. place is its 1-based index if it is an array element.
 func (g gate) value(field *schemas.Field, value jsontext.Value, place int) []byte {
 	needs, _ := ParseCapture(cmp.Or(field.Capture, "metadata"))
 	switch {
@@ -96,8 +96,8 @@ func (g gate) value(field *schemas.Field, value jsontext.Value, place int) []byt
 	return value
 }
 
-// starred handles the members that are marked metadata and yet have free text above it (AEP-0002 §8, AEP-0006).
-// The member cotalctl, which the hook receiver adds to a payload, is one of them.
+// starred handles the members that are classed as metadata, but contain free text at higher levels (AEP-0002 §8, AEP-0006). This includes
+// the member cotalctl, which the hook receiver adds.
 func (g gate) starred(field *schemas.Field, object jsontext.Value, place int, name string, member jsontext.Value) (kept []byte, ok bool) {
 	known, request := field.Properties[name] != nil, g.event.Type == "attention.requested"
 	switch ok = name == "cotalctl" || known && (name == "values" || request && (name == "prompt" || name == "label")); {

@@ -65,7 +65,7 @@ func TestCut(t *testing.T) {
 	}
 }
 
-// instance draws a value of a schema, read here from its source. Text that needs more than metadata has a secret and its level.
+// instance generates a value for a JSON schema. Strings above the level metadata contain markers, so that the test can detect leaks.
 func instance(t *rapid.T, schema map[string]any, level string) any {
 	if needs, _ := schema["x-aep-capture"].(string); needs == "redacted" || needs == "full" {
 		level = needs

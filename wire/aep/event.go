@@ -25,10 +25,10 @@ type Event struct {
 	ID, Type, Subject, Time, Source, Agent, Session, Run, Step, Cause, Traceparent string
 
 	Seq, Epoch int64
-	Sequenced  bool // it has a seq: all but agent.*, commands and attention.routed
+	Sequenced  bool // has a seq: true except for agent.* events, commands and attention.routed
 	Severity   Severity
 	Capture    Capture
-	Extensions map[string]any // of string, int64 and bool; nil if there is none
+	Extensions map[string]any // values are string, int64 or bool; nil if there are none
 	Data       []byte         // a JSON object, or nil
 
 	line []byte
@@ -84,13 +84,13 @@ func New(e Event) (*Event, error) {
 	return Parse(append(line, '}'))
 }
 
-// Bytes returns the event as one line without its end. The caller must not change it.
+// Bytes returns the event as one line of JSON, without a newline. The caller must not change it.
 func (e *Event) Bytes() []byte { return e.line }
 
-// Position returns where the event stands in its session. It means something only if the event is Sequenced.
+// Position returns the event's position in its session. It is meaningful only if the event is Sequenced.
 func (e *Event) Position() Position { return Position{Session: e.Session, Epoch: e.Epoch, Seq: e.Seq} }
 
-// IsCommand reports whether the event is a command of AEP-0004. The acknowledgement of a command is none.
+// IsCommand reports whether the event is a command of AEP-0004. Acknowledgements are not commands.
 func (e *Event) IsCommand() bool {
 	switch e.Type {
 	case "control.attention.respond", "control.cancel", "control.pause", "control.resume":

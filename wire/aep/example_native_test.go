@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// An emitter hears its commands and stores an event. It has no endpoint between itself and NATS.
+// An emitter receives its commands and stores an event directly on NATS, without an endpoint.
 func Example_native() {
 	const space, party = aep.Space("main"), "coder"
 	nc, err := nats.Connect(nats.DefaultURL, nats.UserCredentials("coder.creds"), nats.CustomInboxPrefix("_INBOX_coder0123456789abcdefg"))

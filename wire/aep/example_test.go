@@ -28,7 +28,7 @@ func ExampleAdapter() {
 	// {"kind":"permission","prompt":"TOKEN=[REDACTED:secret] ~/bin/deploy"}
 }
 
-// A consumer holds each message to its subject, filters it, and cuts it for a reader with a lower ceiling.
+// A consumer validates a message against its subject, filters it, and cuts it for a reader with a lower ceiling.
 func ExampleSpace_Read() {
 	filter, err := aep.ParseFilter([]byte(`{"type": "attention.*"}`))
 	if err != nil {

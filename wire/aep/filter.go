@@ -22,11 +22,11 @@ type predicate struct {
 	name     string
 	text     int // the index of name in textNames, or -1
 	values   map[any]bool
-	prefixes map[string]bool // of type patterns, each with its last dot
-	longest  int             // of the prefixes
+	prefixes map[string]bool // from type patterns, each including its final dot
+	longest  int             // length of the longest prefix
 }
 
-// ParseFilter reads a filter. It refuses whatever the grammar does not have, so that a mistake never widens a subscription.
+// ParseFilter parses a filter. It refuses anything outside the grammar, so that a typo never widens a subscription.
 func ParseFilter(text []byte) (Filter, error) {
 	if len(text) > MaxFilter {
 		return Filter{}, fmt.Errorf("the filter has more than %d bytes", MaxFilter)

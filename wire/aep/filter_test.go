@@ -22,7 +22,7 @@ func TestFilterFixtures(t *testing.T) {
 		t.Fatal("the corpus is incomplete", err)
 	}
 	for _, c := range corpus.Match {
-		var e aep.Event // the corpus has parts of events, which Parse would refuse
+		var e aep.Event // the corpus has partial events, which Parse would refuse
 		if json.Unmarshal(c.Event, &e) != nil || json.Unmarshal(c.Event, &e.Extensions) != nil {
 			t.Fatal(c.Name)
 		}

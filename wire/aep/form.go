@@ -15,7 +15,7 @@ type Form struct {
 type hash = [sha256.Size]byte
 
 type formField struct {
-	text, closed bool // it has the type string; it is a select without other
+	text, closed bool // text: the type is string; closed: a select without "other"
 	choices      map[hash]bool
 }
 
@@ -36,8 +36,8 @@ func (e *Event) Form() Form {
 	return f
 }
 
-// Structural reports whether the answer to a field may stand at metadata: a number, a boolean, or ids of the field's choices.
-// For an unknown field no string is structural, not even in an array: any of them may be what a person typed under "other".
+// Structural reports whether the answer to a field is allowed at the level metadata: a number, a boolean, or ids of the field's choices.
+// For an unknown field no string is structural, even in an array, because a person may have typed it under "other".
 func (f Form) Structural(id string, answer []byte) bool {
 	field, value := f.fields[sha256.Sum256([]byte(id))], jsontext.Value(answer)
 	if kind := value.Kind(); kind == '0' || kind == 't' || kind == 'f' {

@@ -28,7 +28,7 @@ func (a *alphabet) span(text string) int {
 	return len(text)
 }
 
-// spells reports whether text is not empty and has no other bytes.
+// spells reports whether text is non-empty and consists only of the alphabet's bytes.
 func (a *alphabet) spells(text string) bool { return text != "" && a.span(text) == len(text) }
 
 const (
@@ -96,7 +96,7 @@ func isTime(text string) bool {
 	return ok
 }
 
-// Timestamp returns Time as a time.Time, in which a leap second is the second before it. It orders nothing (AEP-0001 §7).
+// Timestamp parses Time. A leap second becomes the preceding second. Do not use timestamps to order events (AEP-0001 §7).
 func (e *Event) Timestamp() time.Time {
 	t, _ := parseTime(e.Time)
 	return t
@@ -119,8 +119,8 @@ func parseTime(text string) (time.Time, bool) {
 	return t, err == nil && (!leap || t.UTC().Hour() == 23 && t.UTC().Minute() == 59)
 }
 
-// isURI checks the scheme, the escapes and the host's brackets and port of RFC 3986.
-// Other letters pass unescaped, spaces too: adapters put the session ids of vendors into a source as they are.
+// isURI checks the scheme, the escapes and the host's brackets and port (RFC 3986). Other characters, even spaces, may be unescaped,
+// because adapters copy vendors' session ids into the source unchanged.
 func isURI(text string) bool {
 	scheme, rest, ok := strings.Cut(text, ":")
 	if !ok || !schemeBytes.spells(scheme) || !letterBytes[scheme[0]] {

@@ -13,10 +13,10 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// MaxInteger is the largest integer of an attribute or a position. Beyond it, JavaScript cannot tell neighbours apart.
+// MaxInteger is the largest integer in an attribute or a position. JavaScript cannot represent larger integers exactly.
 const MaxInteger = 1<<53 - 1
 
-// decoder reads from a bytes.Buffer, which jsontext does without a copy: what it returns is part of the input.
+// decoder reads from a bytes.Buffer, so that jsontext returns slices of the input instead of copies.
 type decoder struct {
 	jsontext.Decoder
 	input bytes.Buffer
@@ -24,8 +24,8 @@ type decoder struct {
 
 var decoders = sync.Pool{New: func() any { return new(decoder) }}
 
-// walk calls visit for each member of the object, or each element of the array, that text must be. Names come unquoted.
-// It refuses doubled names at any depth, invalid UTF-8, and anything after the end.
+// walk calls visit for each member of an object or element of an array, depending on kind. Names are unquoted. It refuses duplicate names
+// at any depth, invalid UTF-8 and trailing data.
 func walk(text []byte, kind jsontext.Kind, visit func(name []byte, value jsontext.Value) bool) error {
 	d := decoders.Get().(*decoder)
 	defer func() {
@@ -74,7 +74,7 @@ func (d *decoder) next(text []byte) (jsontext.Value, error) {
 	return text[end-len(value) : end : end], nil
 }
 
-// syntax words an error of jsontext without its path, which can be as long as the input.
+// syntax rewrites a jsontext error without its JSON path, which can be as long as the input.
 func syntax(err error) error {
 	cause, ok := errors.AsType[*jsontext.SyntacticError](err)
 	switch {
@@ -143,7 +143,7 @@ func rewriteArray(array []byte, rewrite func(place int, value jsontext.Value) []
 
 // appendMember adds a member to an object that is not closed yet.
 func appendMember(object []byte, name string, value []byte) []byte {
-	object, _ = jsontext.AppendQuote(appendComma(object), name) // it fails on invalid UTF-8 alone, which it replaces
+	object, _ = jsontext.AppendQuote(appendComma(object), name) // fails only on invalid UTF-8, which it replaces
 	return append(append(object, ':'), value...)
 }
 
@@ -156,7 +156,7 @@ func appendComma(open []byte) []byte {
 }
 
 func quote(text string) []byte {
-	quoted, _ := jsontext.AppendQuote(nil, text) // as in appendMember
+	quoted, _ := jsontext.AppendQuote(nil, text) // invalid UTF-8 is replaced
 	return quoted
 }
 
@@ -185,7 +185,7 @@ func scalar(value jsontext.Value) (any, bool) {
 	return integer(value)
 }
 
-// integer returns a number that is whole, as JSON Schema has it (1.0 and 1e3 are), and within ±MaxInteger.
+// integer parses a whole number within ±MaxInteger. As in JSON Schema, 1.0 and 1e3 are whole.
 func integer(value jsontext.Value) (int64, bool) {
 	if value.Kind() != '0' {
 		return 0, false

@@ -22,7 +22,7 @@ var (
 	ErrTorn     = errors.New("the input ends inside an event")
 )
 
-// LineError is a line without an event. The Reader can go on after it.
+// LineError reports a line that is not a valid event. The Reader can continue after it.
 type LineError struct {
 	Line int // from 1
 	Err  error
@@ -40,10 +40,10 @@ type Reader struct {
 	Skipped int // counts the lines of other versions
 
 	in       *bufio.Reader
-	pending  []byte // of the current line, unless it is too long
-	length   int    // of the current line so far
-	reported int    // what length was when its end was last missed
-	ended    int    // lines before the current one
+	pending  []byte // bytes of the current line, unless it is too long
+	length   int    // bytes read of the current line
+	reported int    // value of length when this unfinished line was last reported
+	ended    int    // number of complete lines read
 	line     int
 	offset   int64
 }
@@ -54,7 +54,7 @@ func NewReader(in io.Reader) *Reader { return &Reader{in: bufio.NewReaderSize(in
 // Line returns the number of the line that Next returned last, from 1.
 func (r *Reader) Line() int { return r.line }
 
-// Offset returns how many bytes are dealt with. A later Reader resumes there.
+// Offset returns the number of bytes consumed. A later Reader can resume there.
 func (r *Reader) Offset() int64 { return r.offset }
 
 // Next returns the next event, a *LineError, io.EOF, or an error of the input.
@@ -141,7 +141,7 @@ type Writer struct {
 // NewWriter returns a Writer to out. Open a file with O_APPEND if other processes write to it too.
 func NewWriter(out io.Writer) *Writer { return &Writer{out: out} }
 
-// Write writes e and its line's end in one call, so that a reader of the file sees no torn event.
+// Write writes e and its newline in one call, so that a reader of the file never sees a partial event.
 func (w *Writer) Write(e *Event) error {
 	if e.line == nil {
 		return errors.New("the event has no bytes: make it with New or Parse")

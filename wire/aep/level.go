@@ -31,7 +31,7 @@ const (
 	Critical
 )
 
-// scale has the names of ordered levels. The second is the default, and has the value 0.
+// scale lists the names of ordered levels. The second name is the default, and has the value 0.
 type scale []string
 
 var (

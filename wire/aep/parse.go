@@ -26,12 +26,12 @@ func invalid(attribute, why string) error {
 func Parse(line []byte) (*Event, error) {
 	line = bytes.Clone(trimSpace(line))
 	if bytes.IndexByte(line, '\n') >= 0 || bytes.IndexByte(line, '\r') >= 0 {
-		_ = (*jsontext.Value)(&line).Compact() // what it cannot read stays as it is, and is refused below
+		_ = (*jsontext.Value)(&line).Compact() // invalid JSON stays unchanged, and is refused below
 	}
 	p := parser{event: &Event{line: slices.Clip(line)}}
 	var fault error
 	err := walk(line, '{', func(name []byte, value jsontext.Value) bool {
-		// It reads on after a fault: another version may have other attributes, and has to be told from a bad event.
+		// Keep looking for the attribute aep after an error, so that an event of another version yields ErrVersion.
 		if fault == nil || string(name) == "aep" {
 			if why := p.read(name, value); why != "" && fault == nil {
 				fault = invalid(string(name), why)
@@ -65,7 +65,7 @@ type parser struct {
 	texts   [len(textNames)][]byte
 }
 
-// read takes one attribute, or says why not.
+// read parses one attribute. It returns why the attribute is invalid, or "".
 func (p *parser) read(name []byte, value jsontext.Value) (why string) {
 	e := p.event
 	if value.Kind() == 'n' {
@@ -133,7 +133,8 @@ func (e *Event) readExtension(name string, value jsontext.Value) (why string) {
 	return ""
 }
 
-// setTexts gives all strings one allocation. It is not the line's, so that an id in a map does not keep a payload alive.
+// setTexts copies all string attributes into one allocation. It is separate from the line, so that keeping an id does not retain the
+// payload.
 func (p *parser) setTexts() {
 	joined := make([]byte, 0, 512)
 	for _, text := range p.texts {

@@ -148,7 +148,7 @@ func TestNew(t *testing.T) {
 	}
 }
 
-// oracle returns the verdict of the public schema.
+// oracle returns a validator for the official JSON schema.
 func oracle(t testing.TB) func(text []byte) error {
 	compiler := jsonschema.NewCompiler()
 	compiler.AssertFormat()
@@ -185,7 +185,7 @@ var candidates = map[string][]string{
 func TestParseAgreesWithTheSchema(t *testing.T) {
 	verdict, lines, names := oracle(t), golden(t), slices.Sorted(maps.Keys(candidates))
 	values := func(name string) []string {
-		return slices.Concat(candidates[name], []string{"", `""`, `"x"`, "null", "true", "1", "{}", "[]"}) // "" removes it
+		return slices.Concat(candidates[name], []string{"", `""`, `"x"`, "null", "true", "1", "{}", "[]"}) // "" removes the attribute
 	}
 	agree := func(t rapid.TB, base string, edits map[string]string) {
 		var event map[string]json.RawMessage

@@ -7,14 +7,15 @@ import (
 	"sync"
 )
 
-// pattern finds one kind of text to redact. Each has its own expression: an alternation of them would rescan, and not be linear.
+// pattern finds one kind of text to redact. Each has its own expression, because a combined alternation would rescan the text and not run
+// in linear time.
 type pattern struct {
-	clues      []string // in lower case; a text with none of them is not searched, which is far cheaper
+	clues      []string // lower-case substrings; the expression runs only on text that contains one, which is far cheaper
 	expression func() *regexp.Regexp
 	accept     func(before, found, after string) bool // nil accepts all
 }
 
-// compile defers an expression to its first use. Its last group, or else its whole match, is what gets replaced.
+// compile compiles an expression on first use. A pattern replaces its last group, or else its whole match.
 func compile(expression string) func() *regexp.Regexp {
 	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
 }
@@ -46,12 +47,13 @@ var (
 	secretNames = pattern{clues: secretClues, expression: compile(secretName + `$`)}
 
 	secretPatterns = []pattern{
-		// The protocol's floor, beside PEM blocks.
+		// The minimum that the protocol requires, apart from PEM blocks.
 		{[]string{"akia"}, compile(`AKIA[0-9A-Z]{16}`), nil},
 		{[]string{"bearer"}, compile(`(?i:bearer)` + blank + `+` + credential), isBearerToken},
 		{secretClues, compile(secretName + blank + `*[=:]` + blank + `*(\S+)`), nil},
 		{[]string{"eyj"}, compile(`eyJ[\w=-]*\.[\w=-]+\.[\w=-]*`), nil},
-		// Beyond it: a quoted value with blanks, JSON inside a text, headers, passwords of URLs, tokens with a well-known start, and seeds of NATS.
+		// Additional patterns: quoted values with spaces, embedded JSON, headers, passwords in URLs, tokens with a well-known prefix, and
+		// NATS seeds.
 		{secretClues, compile(secretName + `["']?` + blank + `*[=:]` + blank + `*("[^"\n;&|]*"|'[^'\n;&|]*')`), hasBlank},
 		{secretClues, compile(secretName + `\\?["']\s*[=:]\s*\\?["']([^\s"']*[^\s"'\\])`), nil},
 		{[]string{"authorization"}, compile(`(?i:authorization["']?\s*[=:]\s*["']?(?:bearer|basic|token)) +` + credential), nil},
@@ -140,14 +142,14 @@ func findPEM(text string) (spans []span) {
 
 func hasDigit(_, found, _ string) bool { return strings.ContainsAny(found, digits) }
 
-// isBearerToken takes all after "Bearer", but spares plain words after "bearer".
+// isBearerToken accepts any word after "Bearer". After lower-case "bearer", which may be prose, it requires a long word or a digit.
 func isBearerToken(before, found, _ string) bool {
 	return !strings.HasSuffix(strings.TrimRight(before, " "), "bearer") || len(found) >= 20 || hasDigit("", found, "")
 }
 
 var nameBytes = newAlphabet(letters + digits + "_")
 
-// continues reports whether a name or a number goes on in after. A full stop that ends a sentence does not continue it.
+// continues reports whether after extends the preceding name or number. A full stop that ends a sentence does not.
 func continues(after string) bool {
 	return after != "" && (nameBytes[after[0]] || len(after) > 1 && (after[0] == '.' || after[0] == '-') && nameBytes[after[1]])
 }
@@ -157,14 +159,14 @@ func standsAlone(before, _, after string) bool {
 	return !continues(after) && (n == 0 || !continues(before[n-1:]) && (n == 1 || !continues(before[n-1:]+before[n-2:n-1])))
 }
 
-// isHome refuses the middle of another path. A flag as in -I/home/user is none, nor is an escape as in \n/home/user.
+// isHome rejects a match in the middle of another path. A match after a flag (-I/home/user) or a backslash escape is accepted.
 func isHome(before, _, after string) bool {
 	n := len(before)
 	inPath := n > 0 && (nameBytes[before[n-1]] || before[n-1] == '.') && (n == 1 || before[n-2] != '-' && before[n-2] != '\\')
 	return !inPath && !continues(after)
 }
 
-// isEmail refuses what names a host or a file: git@host, ssh://user@host, ssh user@host, user@host:/path, icon@2x.png.
+// isEmail rejects matches that name a host or a file: git@host, ssh://user@host, ssh user@host, user@host:/path, icon@2x.png.
 func isEmail(before, found, after string) bool {
 	path, _, _ := strings.Cut(after[:min(len(after), 64)], " ")
 	return !strings.HasPrefix(found, "git@") && !strings.Contains(found, "@2x.") && !strings.HasSuffix(before, "://") &&

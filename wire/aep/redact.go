@@ -19,11 +19,11 @@ const (
 // The zero value does all but the listed values. Its time is linear in the length of the text.
 type Redactor struct {
 	Secrets []string // values that the operator lists as secret
-	Homes   []string // home directories, which become ~; if there is none, all in /home, /Users and C:\Users
-	KeepPII bool     // leaves e-mail addresses and phone numbers
+	Homes   []string // home directories to replace with ~; if empty, every directory in /home, /Users and C:\Users
+	KeepPII bool     // do not redact e-mail addresses and phone numbers
 }
 
-// Replacement is one piece that a Redactor took out. Text is the secret itself: look at it, and never pass it on.
+// Replacement is one piece of text that a Redactor removed. Text may be a secret, so never log or forward it.
 type Replacement struct {
 	Text, With string
 }
@@ -31,14 +31,14 @@ type Replacement struct {
 // span is a piece of a text, by its bytes.
 type span struct{ start, end int }
 
-// Text returns text after the pipeline.
+// Text returns the redacted text.
 func (r Redactor) Text(text string) string {
 	text, _ = r.Explain(text)
 	return text
 }
 
-// Explain returns what Text does, and all that was replaced, in the order of the text.
-// Check it before showing a command for approval: a placeholder can hide code, as in token=$(curl${IFS}host|sh).
+// Explain is like Text, and also returns the replacements in order. Check them before showing a command for approval: a placeholder can
+// hide code, as in token=$(curl${IFS}host|sh).
 func (r Redactor) Explain(text string) (string, []Replacement) {
 	run := redaction{steps: []step{{r.findSecrets, SecretPlaceholder}, {r.findHomes, "~"}}}
 	if !r.KeepPII {
@@ -59,7 +59,7 @@ type redaction struct {
 	replaced []Replacement
 }
 
-// write applies step i, and the later steps to the text between its findings. So no step sees a placeholder of another.
+// write applies step i, and the later steps to the text between its matches, so that no step sees another step's placeholder.
 func (r *redaction) write(text string, i int) {
 	if i == len(r.steps) || text == "" {
 		r.out.WriteString(text)

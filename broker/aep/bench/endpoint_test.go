@@ -91,7 +91,7 @@ func (c *caller) fanningOut(emitters int) func() float64 {
 	return func() float64 { return c.fanOut(emitters) }
 }
 
-// fanOut gives the deliveries in a second, from the first POST until every subscriber has the last event.
+// fanOut returns deliveries per second, measured from the first POST until every subscriber has the last event.
 func (c *caller) fanOut(emitters int) float64 {
 	const subscribers, posts, batch = 100, 100, 100
 	var reading sync.WaitGroup

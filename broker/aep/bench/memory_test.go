@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// handOver stands where the store would: it checks the logins' permissions, hands events to subscribers, and keeps nothing.
+// handOver replaces the store in the baseline. It checks permissions and passes events to subscribers, but stores nothing.
 type handOver struct {
 	mu   sync.Mutex
 	last *link
@@ -56,7 +56,7 @@ type walker struct {
 	items  []subscription.Item
 }
 
-// Next takes all that has come, up to about as much as a cursor of the log would.
+// Next returns the available events, in batches about as large as those of an eventlog.Cursor.
 func (w *walker) Next(ctx context.Context) ([]subscription.Item, error) {
 	select {
 	case <-w.at.filled:

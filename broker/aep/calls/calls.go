@@ -1,4 +1,5 @@
-// Package calls tells people by a webhook that requests wait. Every instance looks, and the log says which one calls.
+// Package calls notifies people by webhook that permission requests are waiting. Every instance polls the inbox, and the event log elects
+// the instance that sends each notification. Start in calls.go.
 package calls
 
 import (
@@ -19,21 +20,21 @@ import (
 )
 
 const (
-	tries     = 3   // of one call
-	maxCalls  = 32  // under way at once
-	maxRouted = 200 // requests of one party that are looked at
+	tries     = 3   // attempts per call
+	maxCalls  = 32  // concurrent calls
+	maxRouted = 200 // requests of one party that a call can cover
 )
 
-// Request is a request that waits.
+// Request is a request that is waiting for an answer.
 type Request struct {
 	*eventlog.Entry
-	Key       string    // names it in the page's address
-	Expires   time.Time // zero if it has no end
+	Key       string    // identifies the request in the page's URL
+	Expires   time.Time // zero if the request never expires
 	Dangerous func() bool
-	Called    []string // the people of its attention.routed
+	Called    []string // people who were already called, from the attention.routed events
 }
 
-// Inbox knows what waits.
+// Inbox lists the waiting requests.
 type Inbox interface {
 	Waiting() []Request // in stored order
 	CatchUp(context.Context) error
@@ -42,9 +43,9 @@ type Inbox interface {
 // Config says who is called and when. All instances must have the same. A zero time has the default in parentheses.
 type Config struct {
 	People    []Person
-	PublicURL string        // of the page
-	After     time.Duration // that a request which is not dangerous waits for its first call (20s)
-	Every     time.Duration // between two calls to a person about a party (1m); a try may take a twelfth of it
+	PublicURL string        // URL of the approval page
+	After     time.Duration // delay before the first call for a request that is not dangerous (20s)
+	Every     time.Duration // minimum time between two calls to a person about one party (1m); one attempt may take a twelfth of this
 }
 
 // Caller makes the calls of one instance.
@@ -59,16 +60,17 @@ type Caller struct {
 	running sync.WaitGroup
 	mu      sync.Mutex
 	busy    map[line]bool
-	rests   map[line]time.Time // until when
+	rests   map[line]time.Time // earliest time of each line's next call
 }
 
-// line has at most one call in Config.Every. Dangers have lines of their own, so that they do not wait behind an ordinary call.
+// line is the unit of rate limiting: it gets at most one call per Config.Every. Dangerous requests have separate lines, so that they do not
+// wait behind an ordinary call.
 type line struct {
 	person, party string
 	urgent        bool
 }
 
-// Start calls until Close.
+// Start polls the inbox and makes calls until Close.
 func Start(c Config, log *eventlog.Log, inbox Inbox, logger *slog.Logger) *Caller {
 	c.After, c.Every = cmp.Or(c.After, 20*time.Second), cmp.Or(c.Every, time.Minute)
 	ctx, stop := context.WithCancel(context.Background())
@@ -84,7 +86,7 @@ func Start(c Config, log *eventlog.Log, inbox Inbox, logger *slog.Logger) *Calle
 	return caller
 }
 
-// Close ends the calls that are under way.
+// Close cancels the calls in progress.
 func (c *Caller) Close() {
 	c.stop()
 	c.running.Wait()
@@ -109,8 +111,8 @@ func byParty(waiting []Request) map[string][]Request {
 	return of
 }
 
-// due returns the requests that a person must now be told of. The first person is called after Config.After, or at once for a danger;
-// the second when half the time is over, the third when half of the rest is, and so on.
+// due returns the requests about which p must be called now. The first person is called after Config.After, or at once for a dangerous
+// request. The second is called when half of the request's time has passed, the third after half of the rest, and so on.
 func (c *Caller) due(p Person, rank int, waiting []Request) (due []Request, urgent bool) {
 	for _, r := range waiting {
 		early := rank > 0 && (r.Expires.IsZero() || time.Until(r.Expires) > r.Expires.Sub(r.At)>>rank)
@@ -159,7 +161,7 @@ func (c *Caller) release(l line, until time.Time) {
 	c.rests[l] = until
 }
 
-// call makes the call of a line, unless another instance does. It returns when to look at the line again.
+// call makes the line's next call, unless another instance does. It returns when to check the line again.
 func (c *Caller) call(ctx context.Context, l line, p Person, rank int) (time.Time, error) {
 	soon := time.Now().Add(c.Every / 12)
 	if err := c.inbox.CatchUp(ctx); err != nil {
@@ -176,7 +178,7 @@ func (c *Caller) call(ctx context.Context, l line, p Person, rank int) (time.Tim
 	} else if !mine {
 		return until, nil
 	}
-	if l.urgent { // the call for a danger tells of the others too
+	if l.urgent { // an urgent call also covers the ordinary requests
 		_, _, _ = c.claim(ctx, line{l.person, l.party, false})
 	}
 	for try := 1; ; try++ {
@@ -187,15 +189,15 @@ func (c *Caller) call(ctx context.Context, l line, p Person, rank int) (time.Tim
 			return until, err
 		}
 	}
-	if rank == 0 { // the message has counted those that are not yet due
+	if rank == 0 { // the message also counted requests that are not yet due
 		due = slices.DeleteFunc(waiting, func(r Request) bool { return slices.Contains(r.Called, p.Name) })
 	}
 	return until, c.record(ctx, p, due[:min(len(due), maxRouted)])
 }
 
-// claim reports whether this instance makes the line's next call, and until when the line then rests. The clock is cut into slots of
-// Config.Every, and the first instance to put its time into a slot calls. The slot before is read too, or else sealed with 0,
-// so that two calls on both sides of a border keep their distance.
+// claim reports whether this instance makes the line's next call, and returns the earliest time for the call after it. Time is divided into
+// slots of Config.Every, and the first instance to write its time into a slot wins. The previous slot is read too, or sealed with 0, so
+// that calls on both sides of a slot boundary are still Config.Every apart.
 func (c *Caller) claim(ctx context.Context, l line) (mine bool, until time.Time, err error) {
 	now := time.Now()
 	slot, me := now.UnixNano()/int64(c.Every), fmt.Sprint(now.UnixMilli(), " ", rand.Text())
@@ -226,7 +228,7 @@ func (c *Caller) message(l line, waiting []Request) message {
 	return m
 }
 
-// record says in each request's session who was called (AEP-0002 §7 item 3).
+// record stores an attention.routed event in each request's session, naming the person called (AEP-0002 §7 item 3).
 func (c *Caller) record(ctx context.Context, p Person, requests []Request) error {
 	for _, r := range requests {
 		e, err := aep.New(aep.Event{ID: rand.Text(), Type: "attention.routed", Time: time.Now().UTC().Format(time.RFC3339Nano),

@@ -39,7 +39,7 @@ func TestParsePeople(t *testing.T) {
 	}
 }
 
-// call is what the mock of a webhook got.
+// call is a request that the mock webhook received.
 type call struct {
 	at     time.Time
 	header http.Header
@@ -107,7 +107,7 @@ func newRig(t *testing.T) *rig {
 	}
 	r.a = space.Serve()
 	b := space.Serve()
-	// The webhooks that answer get time for it, also on a busy machine. Those that fail are tried quickly.
+	// Working webhooks get a long timeout, for busy machines. Failing webhooks are retried quickly.
 	for _, c := range []calls.Config{
 		{People: people[:2], After: after, Every: time.Hour},
 		{People: people[2:3], After: time.Hour, Every: time.Hour},
@@ -205,7 +205,7 @@ func TestCalls(t *testing.T) {
 			t.Errorf("got %v", c)
 		}
 		r.ask(t, "deployer", "rm word", time.Hour)
-		time.Sleep(600 * time.Millisecond) // both instances look twice
+		time.Sleep(600 * time.Millisecond) // long enough for both instances to poll twice
 		if len(r.got["urgent"]) > 0 {
 			t.Error("a second call")
 		}
@@ -217,7 +217,7 @@ func TestCalls(t *testing.T) {
 		for _, failure := range []string{`"status 307"`, `"status 502"`, `"no answer in time"`} {
 			eventually(t, failure, func() bool { return strings.Contains(r.logged(), failure) })
 		}
-		for range 4 { // three tries, and one of the next call
+		for range 4 { // three attempts of the first call, and one of the next
 			r.next(t, "broken")
 		}
 		if log := r.logged(); strings.Contains(log, "secret") || strings.Contains(log, "127.0.0.1") ||

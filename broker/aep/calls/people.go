@@ -17,11 +17,11 @@ const (
 
 const maxPeople = 100
 
-// Person is somebody to call.
+// Person is the recipient of calls.
 type Person struct {
-	Name    string   // stands in attention.routed and in the log
+	Name    string   // appears in attention.routed and in the log
 	Kind    string   // Slack or Ntfy
-	Parties []string // whose requests; empty for all
+	Parties []string // the parties whose requests go to this person; empty for all
 
 	url *url.URL // a secret
 }

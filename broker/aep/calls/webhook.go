@@ -13,11 +13,11 @@ import (
 	"time"
 )
 
-// message is all that a call says. A lock screen is public, so it has no word of an agent.
+// message is the content of a call. It may appear on a lock screen, so it contains no text from an agent.
 type message struct {
 	party   string
 	count   int
-	expires time.Time // the earliest; zero if none has one
+	expires time.Time // the earliest expiry; zero if no request expires
 	urgent  bool
 	link    string
 }
@@ -45,7 +45,7 @@ func newClient(timeout time.Duration) *http.Client {
 	}
 }
 
-// post calls a webhook once. Its error has no part of the URL. again says whether another try may help.
+// post calls a webhook once. again reports whether a retry may help. The error never contains the secret URL.
 func post(ctx context.Context, client *http.Client, p Person, m message) (again bool, err error) {
 	body, header := m.text(time.Now()), http.Header{"Content-Type": {"text/plain; charset=utf-8"}}
 	if p.Kind == Slack {
@@ -76,7 +76,7 @@ func post(ctx context.Context, client *http.Client, p Person, m message) (again 
 	return false, nil
 }
 
-// withoutURL names the kind of a failure. The errors of net/http quote the URL or its host.
+// withoutURL reduces err to its kind, because the errors of net/http quote the URL or its host.
 func withoutURL(err error) error {
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
 		return errors.New("the host's name is not found")

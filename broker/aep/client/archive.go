@@ -15,18 +15,18 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// Archive adds events to {root}/{agent}/{session}.jsonl (§3.1 item 2), except those that the file has already.
-// Only the owner can read what it creates.
+// Archive appends events to {root}/{agent}/{session}.jsonl (§3.1 item 2), skipping those already in the file. It creates files that only
+// their owner can read.
 type Archive struct {
 	Root string
 
 	files map[string]bool
 	seen  Seen
-	name  string // of the one file that is open
+	name  string // name of the open file
 	file  *os.File
 }
 
-// Add writes an event in one call. Events of no session go to @agent.jsonl.
+// Add appends an event with a single write. Events without a session go to @agent.jsonl.
 func (a *Archive) Add(e *aep.Event) error {
 	name := filepath.Join(fileName(e.Agent), cmp.Or(fileName(e.Session), "@agent")+".jsonl")
 	if name != a.name {
@@ -40,7 +40,7 @@ func (a *Archive) Add(e *aep.Event) error {
 	return aep.NewWriter(whole{a.file}).Write(e)
 }
 
-// whole takes back the part of a line that a full disk has let through.
+// whole is a writer that removes a partly written line, as after a full disk.
 type whole struct{ file *os.File }
 
 func (w whole) Write(line []byte) (int, error) {
@@ -53,7 +53,7 @@ func (w whole) Write(line []byte) (int, error) {
 	return n, err
 }
 
-// Files returns, sorted, the files below Root that have the events.
+// Files returns the sorted names of the files in use, relative to Root.
 func (a *Archive) Files() []string { return slices.Sorted(maps.Keys(a.files)) }
 
 // Close closes the file that is open.
@@ -69,7 +69,7 @@ func (a *Archive) open(name string) error {
 	if err := errors.Join(a.Close(), os.MkdirAll(a.Root, 0o700)); err != nil {
 		return err
 	}
-	root, err := os.OpenRoot(a.Root) // no link leads out of it
+	root, err := os.OpenRoot(a.Root) // prevents symlinks from escaping Root
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (a *Archive) open(name string) error {
 	return a.load()
 }
 
-// load remembers the events of the open file, and ends its last line if that is torn.
+// load marks the events in the open file as seen, and adds a newline if the last line is incomplete.
 func (a *Archive) load() error {
 	for reader := aep.NewReader(a.file); ; {
 		e, err := reader.Next()
@@ -125,7 +125,7 @@ func fileName(text string) string {
 			fmt.Fprintf(&name, "%%%02X", b)
 		}
 	}
-	if text == "" || name.Len() <= longest && filepath.IsLocal(name.String()) { // on Windows, NUL is not
+	if text == "" || name.Len() <= longest && filepath.IsLocal(name.String()) { // IsLocal rejects Windows device names such as NUL
 		return name.String()
 	}
 	hash := sha256.Sum256([]byte(text))

@@ -1,5 +1,5 @@
-// Package client emits and consumes AEP events over HTTP (AEP-0003 §3.2, §3.3), at any endpoint, and reads them from JSONL (§3.1).
-// It tries again where that is safe, and leaves the socket to others.
+// Package client emits and consumes AEP events over HTTP (AEP-0003 §3.2, §3.3) at any endpoint, and retries where that is safe. It also
+// filters and archives JSONL (§3.1), but has no WebSocket client. Start in client.go.
 package client
 
 import (
@@ -26,23 +26,24 @@ type Client struct {
 	URL   string       // without /events
 	Token string       // a bearer, or ""
 	HTTP  *http.Client // nil: http.DefaultClient
-	// Patience is how long an endpoint that fails is tried again. The zero value is 30 s.
+	// Patience is how long to retry a failing endpoint. Zero means 30 s.
 	Patience time.Duration
-	// Note is told of the first failure of a series, and of what is skipped. It may be nil.
+	// Note, if not nil, receives the first error of each series of retries, and a notice for skipped messages.
 	Note func(error)
 }
 
-// Refusal is an answer with another status than 2xx.
+// Refusal is an HTTP response with a status other than 2xx.
 type Refusal struct {
 	Status int    `json:"-"`
 	Code   string `json:"error"`
 	Detail string `json:"detail"`
-	Index  *int   `json:"index"` // of the event in its batch, if the endpoint names one
+	Index  *int   `json:"index"` // index of the refused event in its batch, if the endpoint reports it
 
 	retryAfter time.Duration
 }
 
-// ParseRefusal reads the body of an answer. A proxy answers in its own form, and so does a TLS listener that gets plain HTTP.
+// ParseRefusal parses an error response. The body may not be JSON, if it comes from a proxy or from a TLS listener that received plain
+// HTTP.
 func ParseRefusal(status int, body []byte) *Refusal {
 	r := &Refusal{Status: status}
 	if json.Unmarshal(body, r) != nil && status == http.StatusBadRequest && bytes.Contains(body, []byte("HTTPS")) {
@@ -51,7 +52,7 @@ func ParseRefusal(status int, body []byte) *Refusal {
 	return r
 }
 
-// Error has the status and the endpoint's own words.
+// Error returns the status and the endpoint's message.
 func (r *Refusal) Error() string {
 	text := fmt.Sprintf("the endpoint answers %d %s", r.Status, cmp.Or(r.Code, http.StatusText(r.Status)))
 	if r.Detail != "" {
@@ -60,7 +61,7 @@ func (r *Refusal) Error() string {
 	return text
 }
 
-// Final says that the same request would be refused again.
+// Final reports whether a retry would be refused too.
 func (r *Refusal) Final() bool {
 	return r.Status < 500 && r.Status != http.StatusTooManyRequests && r.Status != http.StatusRequestTimeout
 }
@@ -91,17 +92,17 @@ func (c *Client) post(ctx context.Context, body []byte) error {
 		return err
 	}
 	defer response.Body.Close()
-	_, _ = io.CopyN(io.Discard, response.Body, maxAnswer) // so that the connection is used again
+	_, _ = io.CopyN(io.Discard, response.Body, maxAnswer) // drain the body so that the connection is reused
 	if response.StatusCode != http.StatusAccepted {
 		return &Refusal{Status: response.StatusCode, Detail: "want 202, as an AEP endpoint answers"}
 	}
 	return nil
 }
 
-// maxAnswer is how much of an answer that is no stream is read.
+// maxAnswer limits the bytes read from a response, except for streams.
 const maxAnswer = 4 << 10
 
-// do returns a response with a status of 2xx.
+// do sends a request. It returns a *Refusal for any status other than 2xx.
 func (c *Client) do(ctx context.Context, method, path string, body []byte, header http.Header) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.URL, "/")+path, bytes.NewReader(body))
 	if err != nil {
@@ -114,12 +115,12 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte, heade
 	}
 	response, err := cmp.Or(c.HTTP, http.DefaultClient).Do(request)
 	if failure, ok := errors.AsType[*url.Error](err); ok {
-		return nil, fmt.Errorf("%s: %w", c.URL, failure.Err) // without the long query
+		return nil, fmt.Errorf("%s: %w", c.URL, failure.Err) // url.Error would print the long query
 	} else if response.StatusCode/100 == 2 {
 		return response, nil
 	}
 	defer response.Body.Close()
-	answer, _ := io.ReadAll(io.LimitReader(response.Body, maxAnswer)) // the status says enough
+	answer, _ := io.ReadAll(io.LimitReader(response.Body, maxAnswer)) // after a read error, the status is enough
 	refusal := ParseRefusal(response.StatusCode, answer)
 	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
 	refusal.retryAfter = time.Duration(min(seconds, 60)) * time.Second
@@ -136,14 +137,14 @@ func (c *Client) note(err error) {
 
 const longestPause = 2 * time.Second
 
-// retry spaces the attempts of one series of failures.
+// retry is the backoff state for one series of failures.
 type retry struct {
 	client *Client
-	until  time.Time // zero: for ever
+	until  time.Time // deadline; zero means retry forever
 	pause  time.Duration
 }
 
-// wait returns nil when it is time for the next attempt, or the error to give up with.
+// wait sleeps until the next attempt. It returns an error if the caller should give up.
 func (r *retry) wait(ctx context.Context, failure error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()

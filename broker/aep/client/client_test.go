@@ -39,7 +39,7 @@ func same[T any](t *testing.T, want, got T) {
 	}
 }
 
-// proxy stands before a real endpoint. edit may change a request, or answer it and return true.
+// proxy forwards to a real endpoint. edit may change a request, or answer it and return true.
 func proxy(t *testing.T, target string, edit func(http.ResponseWriter, *http.Request) bool) *httptest.Server {
 	u, _ := url.Parse(target)
 	forward := httputil.NewSingleHostReverseProxy(u)
@@ -182,7 +182,7 @@ func TestStreamGoesOnAfterAnEviction(t *testing.T) {
 	}
 	var calls atomic.Int32
 	front := proxy(t, s.Serve().URL, func(_ http.ResponseWriter, r *http.Request) bool {
-		if calls.Add(1) == 1 { // as a reader that has been away since the first event
+		if calls.Add(1) == 1 { // simulate a reader that has been offline since the first event
 			r.URL.RawQuery = "cursor=1"
 		}
 		return false

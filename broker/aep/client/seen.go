@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// Remembered is how many events a [Seen] knows at the least. It keeps at most twice as many, in about 20 MiB.
+// Remembered is the minimum number of events that a [Seen] remembers. It keeps at most twice as many, in about 20 MiB.
 const Remembered = 200_000
 
 // Seen dedupes on (source, id), as a consumer must (AEP-0001 §7.4). The zero value is ready.
@@ -15,7 +15,7 @@ type Seen struct {
 	recent, older map[[2]uint64]struct{}
 }
 
-// First says whether e is new, and remembers it.
+// First reports whether e is new, and remembers it.
 func (s *Seen) First(e *aep.Event) bool {
 	if s.recent == nil {
 		s.seeds, s.recent = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, map[[2]uint64]struct{}{}

@@ -12,7 +12,7 @@ type Selection struct {
 	filter  aep.Filter
 	seen    Seen
 	from    map[string]aep.Position
-	reached map[string]bool // sessions that have come to their position, so that what has no seq follows it
+	reached map[string]bool // sessions that have reached their From position; only then do events without a seq pass
 }
 
 // Select returns the selection of a request, or the error of its filter.
@@ -30,7 +30,7 @@ func Select(request Request) (*Selection, error) {
 	return s, nil
 }
 
-// Take returns the next event under the request's ceiling, or nil if it is not wanted or has come before.
+// Take returns e, cut to the request's ceiling, or nil if e is filtered out or a duplicate.
 func (s *Selection) Take(e *aep.Event) *aep.Event {
 	if !s.follows(e) || !s.filter.Match(e) || !s.seen.First(e) {
 		return nil

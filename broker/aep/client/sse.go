@@ -15,13 +15,13 @@ import (
 // MaxLine is the size of the longest line of a stream that is read.
 const MaxLine = 16 << 20
 
-// message is the data of a server-sent event, or a comment. The other fields repeat what the event says.
+// message is the data of a server-sent event, or a comment. The SSE fields event and id are ignored, because the data repeats them.
 type message struct {
 	text    []byte
 	comment bool
 }
 
-// messages parses text/event-stream. What lacks its blank line at the end is dropped, as the format demands.
+// messages parses text/event-stream. A last message without its closing blank line is dropped, as the format requires.
 func messages(r io.Reader) iter.Seq2[message, error] {
 	return func(yield func(message, error) bool) {
 		lines := bufio.NewScanner(r)
@@ -54,7 +54,7 @@ func messages(r io.Reader) iter.Seq2[message, error] {
 	}
 }
 
-// wholeLines drops a last line that is cut off: half of a cursor is another cursor.
+// wholeLines drops an incomplete last line, because a truncated cursor would look like a valid one.
 func wholeLines(data []byte, _ bool) (int, []byte, error) { return bufio.ScanLines(data, false) }
 
 // exhausted parses the comment "replay-exhausted {session} {epoch}:{seq}". A session may hold spaces.

@@ -29,7 +29,7 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// FuzzMessages wants a stream that is cut off to give the first messages of the whole one, and no other.
+// FuzzMessages checks that a truncated stream yields a prefix of the whole stream's messages.
 func FuzzMessages(f *testing.F) {
 	f.Add("data: {}\n\n: replay-exhausted s 0:12\n\n", uint(33))
 	f.Fuzz(func(t *testing.T, text string, cut uint) {

@@ -26,11 +26,11 @@ type Request struct {
 	From       []aep.Position
 	All        bool // replay every session
 	ReplayOnly bool
-	// Opened is called each time the endpoint has taken the subscription. It may be nil.
+	// Opened, if not nil, is called each time the endpoint accepts the subscription.
 	Opened func()
 }
 
-// Item is an event, or says that the replay of a session begins later than was asked, at Exhausted.
+// Item is either an event, or a notice that a session's replay starts later than requested, at Exhausted.
 type Item struct {
 	Event     *aep.Event
 	Exhausted *aep.Position
@@ -42,9 +42,9 @@ const (
 	maxPositions = 100              // sessions that are resumed by triples
 )
 
-// Stream yields each event of a subscription once, and ends after a replay or with an error. When the connection is lost it
-// resumes: exactly at an endpoint that tells its cursor, and elsewhere by the positions of the sessions that it saw last.
-// A live stream that was open once is tried again for as long as ctx lasts.
+// Stream yields each event of a subscription once, and ends after a replay or with an error. After a lost connection it resumes from the
+// endpoint's cursor or, if the endpoint sends none, from the last positions of recent sessions. Once a live stream has opened, it
+// reconnects until ctx ends.
 func (c *Client) Stream(ctx context.Context, request Request) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
 		s := &stream{client: c, request: request, yield: yield, positions: map[string]reached{}}
@@ -74,7 +74,7 @@ func (c *Client) Stream(ctx context.Context, request Request) iter.Seq2[Item, er
 	}
 }
 
-// stream is what a subscription keeps between its connections.
+// stream is the state of a subscription that survives reconnects.
 type stream struct {
 	client  *Client
 	request Request
@@ -86,13 +86,13 @@ type stream struct {
 	positions map[string]reached
 }
 
-// reached is the highest position of a session, and the count of events when it came.
+// reached is the highest position of a session, and the value of stream.count when it arrived.
 type reached struct {
 	aep.Position
 	count int
 }
 
-// once reads one connection. Without an error the stream is over.
+// once reads from one connection. A nil error means that the stream is finished.
 func (s *stream) once(ctx context.Context) (opened bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -145,19 +145,19 @@ func (s *stream) query() url.Values {
 		for _, session := range slices.Sorted(maps.Keys(s.positions)) {
 			from = append(from, s.positions[session].Position)
 		}
-		text, _ := json.Marshal(from) // strings and numbers
+		text, _ := json.Marshal(from) // cannot fail
 		query.Set("from", string(text))
 	}
 	return query
 }
 
-// take notes how far the stream has come, and returns what the caller is to see of a message.
+// take records the stream's progress. It returns the item for m, or false if m is not for the caller.
 func (s *stream) take(m message) (Item, bool) {
 	if m.comment {
 		if cursor, ok := strings.CutPrefix(string(m.text), "cursor "); ok && !s.request.ReplayOnly {
 			s.cursor = cursor
 		} else if string(m.text) == "cursor-exhausted" {
-			s.cursor, s.request.All = "", true // all that the log still has is new
+			s.cursor, s.request.All = "", true // every event still in the log is unread
 			s.client.note(errors.New("the log has dropped events that were not read yet; going on with what it has"))
 		}
 		earliest, ok := exhausted(string(m.text))
@@ -178,7 +178,7 @@ func (s *stream) take(m message) (Item, bool) {
 	return Item{Event: e}, true
 }
 
-// reach moves a session's position, and forgets the session that has been quiet longest to make room for it.
+// reach advances a session's position. If the map is full, it evicts the least recently active session.
 func (s *stream) reach(p aep.Position) {
 	known, ok := s.positions[p.Session]
 	if ok && p.Compare(known.Position) < 0 {
@@ -191,13 +191,12 @@ func (s *stream) reach(p aep.Position) {
 	s.positions[p.Session] = reached{p, s.count}
 }
 
-// watched runs a timer while it waits for bytes, and not while the caller is slow.
+// watched runs the timer only during Read, so that a slow caller does not look like a silent endpoint.
 type watched struct {
 	io.Reader
 	timer *time.Timer
 }
 
-// Read is that of io.Reader.
 func (w watched) Read(p []byte) (int, error) {
 	w.timer.Reset(silence)
 	defer w.timer.Stop()

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 )
 
-// deliver follows the log and hands each command to its link, if that is at this instance.
+// deliver passes each command in entries to its link, if the link is on this instance.
 func (r *Router) deliver(cursor *eventlog.Cursor) {
 	defer func() { cursor.Close() }()
 	for {
@@ -27,7 +27,7 @@ func (r *Router) deliver(cursor *eventlog.Cursor) {
 			}
 			if l := r.target(e); l != nil && !l.offer(e) {
 				r.cfg.Logger.Warn("closing a link that does not take its commands", "party", e.Owner)
-				go l.Close() // it publishes, which may block
+				go l.Close() // Close publishes, which may block
 			}
 		}
 	}
@@ -51,7 +51,7 @@ func (r *Router) target(e *eventlog.Entry) *Link {
 	return l
 }
 
-// first settles a command that names no link. Two instances may each know only their own claimant; one of them comes first.
+// first reports whether l wins a command that names no link. Two instances may each see only their own claimant, so the log picks one.
 func (r *Router) first(e *eventlog.Entry, l *Link) bool {
 	ctx, cancel := context.WithTimeout(r.ctx, brokerTimeout)
 	defer cancel()

@@ -11,15 +11,15 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// A group is the links of one login at this instance. They share a broker connection, so their messages keep their order,
-// and one heartbeat serves them all.
+// A group holds the links of one login on this instance. They share a broker connection, so their messages stay in order and one heartbeat
+// covers them all.
 type group struct {
 	router *Router
 	login  *login.Login
 	id     string
 	asked  chan struct{}
 	empty  chan struct{} // closed when the last link has left
-	users  int           // links; guarded by router.mu
+	users  int           // number of links; guarded by router.mu
 
 	mu       sync.Mutex // also guards the claims of the links
 	links    map[*Link]bool
@@ -76,7 +76,7 @@ func (g *group) run() {
 	}
 }
 
-// beat sends the heartbeat, after all claims if repeat is set.
+// beat sends a heartbeat. If repeat is set, it first publishes all claims again.
 func (g *group) beat(repeat bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -94,7 +94,7 @@ func (g *group) beat(repeat bool) {
 	g.publish(g.id, aep.Claim{Since: g.since})
 }
 
-// publish ignores errors: the gap in the numbers makes the other instances ask.
+// publish ignores errors: other instances notice the gap in the message numbers and ask for the claims again.
 func (g *group) publish(link string, m aep.Claim) {
 	g.n++
 	m.Group, m.N = g.id, g.n
@@ -109,7 +109,7 @@ func (g *group) close() {
 	for _, l := range links {
 		l.Close()
 	}
-	if g.login.Context().Err() != nil { // a login that has ended can no longer withdraw
+	if g.login.Context().Err() != nil { // an ended login cannot publish, so the relay withdraws its claims
 		_ = g.router.cfg.Conn.Publish(g.router.cfg.Space.Who(), []byte(endedPrefix+g.login.Party()+" "+g.id))
 	}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// MaxSessions is how many sessions a link claims at once. One more releases the one that was claimed longest ago.
+	// MaxSessions limits the sessions that a link claims at once. A further claim releases the least recently claimed session.
 	MaxSessions = 4096
 	// MaxDeclared is the size limit of a Declared, in bytes. It leaves room for the session in a claim.
 	MaxDeclared = aep.MaxClaim / 2
@@ -26,39 +26,39 @@ const (
 	brokerTimeout = 2 * time.Second
 )
 
-// Declared is what a connection said of itself in hello.
+// Declared is the identity and the capabilities from a connection's hello.
 type Declared struct {
 	Agent, Instance string
 	Control, Emits  json.RawMessage // verbatim; nil if absent
 	// Anonymous keeps the link in the roster, but sends it no commands (AEP-0004 §4 item 1).
 	Anonymous bool
-	// Shared makes the link one claimant with the party's other shared links: see aep.Claim.
+	// Shared makes all shared links of a party count as one claimant. See aep.Claim.
 	Shared bool
 }
 
-// Link is one target: a socket, or a receiver of hooks for one login.
+// Link is one target of commands: a socket, or the hook receiver for one login.
 type Link struct {
 	id       string
 	declared Declared
-	group    *group // nil if the link was born closed
+	group    *group // nil if the router was already closed
 	mayClaim bool
 	born     time.Time
-	after    uint64 // the head of the log at its birth; 0 if it is not known
+	after    uint64 // the log's head when the link was created; 0 if unknown
 
 	// Guarded by group.mu.
 	claims map[string]*list.Element // of *Claim; nil once closed
-	order  list.List                // the last claimed is at the back
+	order  list.List                // most recently claimed last
 
 	commands chan *eventlog.Entry
 	done     chan struct{}
 	closing  sync.Once
 
 	mu      sync.Mutex
-	waiting []*eventlog.Entry // a pump runs while there are any
+	waiting []*eventlog.Entry // pump runs while this is not empty
 	bytes   int
 }
 
-// Link registers a target. It ends with Close, with its login or with the router; the caller keeps the login until then.
+// Link registers a target. The link ends with Close, with its login or with the router. The caller must not release the login before then.
 func (r *Router) Link(l *login.Login, d Declared) *Link {
 	link := &Link{
 		id: rand.Text(), declared: d, born: time.Now(), claims: map[string]*list.Element{},
@@ -67,7 +67,7 @@ func (r *Router) Link(l *login.Login, d Declared) *Link {
 	link.mayClaim = l.MayPublish(r.cfg.Space.Claim(l.Party(), link.id))
 	if link.takesCommands() {
 		ctx, cancel := context.WithTimeout(r.ctx, brokerTimeout)
-		link.after, _ = r.cfg.Log.Head(ctx) // without it the clock decides: see existedBefore
+		link.after, _ = r.cfg.Log.Head(ctx) // after an error, existedBefore compares times instead
 		cancel()
 	}
 	g := r.join(l)
@@ -102,8 +102,8 @@ func (l *Link) message(session string) aep.Claim {
 	return aep.Claim{RosterEntry: entry, Anonymous: d.Anonymous, Shared: d.Shared}
 }
 
-// Claim makes the link a claimant of the session; a repeat costs little. Call it before the session's first event is appended,
-// so that whoever sees the event can command the session. It has no effect beyond the limits, or if the login may not emit.
+// Claim makes the link a claimant of the session. Repeated calls are cheap. Call it before appending the session's first event, so that a
+// client that sees the event can send commands. It does nothing if a limit is exceeded or the login may not emit.
 func (l *Link) Claim(session string) {
 	g := l.group
 	if g == nil || !l.mayClaim || session == "" {
@@ -116,7 +116,7 @@ func (l *Link) Claim(session string) {
 		return
 	}
 	m := l.message(session)
-	const numbering = 128 // what publish adds
+	const numbering = 128 // bytes that group.publish adds
 	if size := len(m.Bytes()); l.claims == nil || size == 0 || size+numbering > aep.MaxClaim {
 		return
 	}
@@ -192,7 +192,7 @@ func (l *Link) closed() bool {
 	}
 }
 
-// offer queues a command without blocking. It reports false if too many wait.
+// offer queues a command without blocking. It returns false if the queue is full.
 func (l *Link) offer(e *eventlog.Entry) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -209,7 +209,7 @@ func (l *Link) offer(e *eventlog.Entry) bool {
 	return true
 }
 
-// pump hands over what waits. If the link closes meanwhile, it closes the channel, because it is the sender.
+// pump sends the queued commands to l.commands. If the link closes meanwhile, pump closes the channel, because it is the sender.
 func (l *Link) pump() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

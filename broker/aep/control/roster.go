@@ -29,7 +29,7 @@ func (r *Router) Roster(reader eventlog.Reader) []Claim {
 	return roster
 }
 
-// Claims reports whether a link that declared this instance claims a party's session. In doubt it says yes.
+// Claims reports whether a link that declared this instance claims a party's session. If it cannot find out, it returns true.
 func (r *Router) Claims(ctx context.Context, owner, session, instance string) bool {
 	if r.Settle(ctx) != nil {
 		return true
@@ -38,7 +38,7 @@ func (r *Router) Claims(ctx context.Context, owner, session, instance string) bo
 	return slices.ContainsFunc(claims, func(c *Claim) bool { return c.Party == owner && c.Instance == instance })
 }
 
-// joinShared keeps one of a party's shared claims on a session, the same at every instance.
+// joinShared reduces a party's shared claims on a session to one. Every instance picks the same claim.
 func joinShared(claims []*Claim) []*Claim {
 	first := map[[2]string]string{}
 	for _, c := range claims {

@@ -20,7 +20,7 @@ import (
 
 const (
 	lapseBeats  = 5        // how many heartbeats may be missed before claims lapse
-	endedPrefix = "ended " // on the subject Who, before a party and a group
+	endedPrefix = "ended " // starts a message on the subject Who; a party and a group follow
 )
 
 // Config is what a Router needs.
@@ -32,19 +32,19 @@ type Config struct {
 
 	// Beat is the time between heartbeats, 1 s by default. All instances need the same.
 	Beat time.Duration
-	// Grace is how long a claim may take from another instance, 250 ms by default.
+	// Grace is how long to wait for a claim from another instance, 250 ms by default.
 	Grace time.Duration
 }
 
-// Router knows the claims of all instances and delivers commands to the links of its own.
+// Router tracks the claims of all instances and delivers commands to this instance's links.
 type Router struct {
 	cfg     Config
-	id      string // begins the name of each own group
+	id      string // prefix of the ids of this router's groups
 	ctx     context.Context
 	stop    context.CancelFunc
 	running sync.WaitGroup
 	claims  *table
-	settled atomic.Pointer[time.Time] // when the answers to the last "who" are in
+	settled atomic.Pointer[time.Time] // when the replies to the last askAll should have arrived
 
 	mu     sync.Mutex
 	groups map[*login.Login]*group
@@ -80,7 +80,7 @@ func (r *Router) Close() {
 	r.running.Wait()
 }
 
-// watch lets claims lapse, and asks for all of them after a reconnect.
+// watch expires old claims, and asks for all claims after a reconnect.
 func (r *Router) watch() {
 	connected := r.cfg.Conn.StatusChanged(nats.CONNECTED)
 	defer r.cfg.Conn.RemoveStatusListener(connected)
@@ -107,7 +107,7 @@ func (r *Router) askAll() {
 	r.ask(aep.AskAll)
 }
 
-// ask needs no retry: the next heartbeat of a group that is not known in full asks again.
+// ask requests a group's claims. It needs no retry: while claims are missing, each heartbeat of the group triggers another ask.
 func (r *Router) ask(group string) { _ = r.cfg.Conn.Publish(r.cfg.Space.Who(), []byte(group)) }
 
 func (r *Router) onClaim(m *nats.Msg) {
@@ -121,8 +121,8 @@ func (r *Router) onClaim(m *nats.Msg) {
 	}
 }
 
-// onWho takes "*", the name of a group, or the end of one. It ignores other bodies, because a client can have the broker's own
-// answers sent to this subject.
+// onWho handles "*", a group's name, or the notice that a group has ended. It ignores other bodies, because a client can direct the
+// broker's own replies to this subject.
 func (r *Router) onWho(m *nats.Msg) {
 	asked := string(m.Data)
 	if ended, ok := strings.CutPrefix(asked, endedPrefix); ok {
@@ -145,5 +145,5 @@ func (r *Router) onWho(m *nats.Msg) {
 	}
 }
 
-// Instance returns a random name that tells this process from the other instances.
+// Instance returns a random name that distinguishes this process from other instances.
 func (r *Router) Instance() string { return r.id }

@@ -65,7 +65,7 @@ func link(t *testing.T, at *aeptest.Instance, login string, sessions ...string) 
 	return l
 }
 
-// router starts a further router beside the instance's own.
+// router starts a second router on an instance.
 func router(t *testing.T, at *aeptest.Instance, c control.Config) *control.Router {
 	c.Space, c.Conn, c.Log = at.Space, cmp.Or(c.Conn, at.Relay), at.Log
 	r, err := control.New(c)
@@ -145,7 +145,7 @@ func (r rig) nativeTarget(t *testing.T) {
 	}
 }
 
-// nativeSender stores commands that name no link. One that must not arrive is followed by one that must.
+// nativeSender stores commands that name no link. To show that a command is not delivered, the test waits for a later one.
 func (r rig) nativeSender(t *testing.T) {
 	store := func(kind, id, session string) {
 		_, err := r.b.Log.Send(t.Context(), r.b.Login("all"), command(t, kind, id, session), eventlog.Target{Owner: "coder"})
@@ -190,7 +190,7 @@ func (r rig) deadInstance(t *testing.T) {
 	dying.Link(login, cancels).Claim("mortal")
 	late := router(t, r.b, control.Config{Beat: beat})
 	r.awaitClaims(t, late, "mortal", 1)
-	relay.Close() // as by a kill: it withdraws nothing
+	relay.Close() // like a kill: no claim is withdrawn
 	login.Conn().Close()
 	r.awaitClaims(t, late, "mortal", 0)
 }
@@ -211,7 +211,7 @@ func (r rig) manySessions(t *testing.T) {
 	r.awaitClaims(t, r.b.Router, "many-", 0)
 }
 
-// heartbeat shows that many links cost one message a beat, on one subject.
+// heartbeat checks that all links of a login share one heartbeat message.
 func (r rig) heartbeat(t *testing.T) {
 	messages := make(chan *nats.Msg, 4096)
 	sub, err := r.b.Relay.ChanSubscribe("aep.main.claim.crowd.*", messages)
@@ -222,7 +222,7 @@ func (r rig) heartbeat(t *testing.T) {
 	for i := range 50 {
 		at.Link(login, control.Declared{}).Claim(fmt.Sprint("crowd-", i))
 	}
-	for beats := 0; beats < 3; { // in a row: the other tests start routers, which ask for all claims
+	for beats := 0; beats < 3; { // wait for three in a row, because parallel tests start routers that ask for all claims
 		select {
 		case m := <-messages:
 			if beats++; !strings.Contains(string(m.Data), `"since"`) {

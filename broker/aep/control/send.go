@@ -21,7 +21,7 @@ const (
 	NoRoute      = "no-route"
 )
 
-// Refusal is the relay's answer in place of a target. Nothing was stored.
+// Refusal is the error for a command that the relay rejects before it reaches a target. Nothing was stored.
 type Refusal struct{ Code, Detail string }
 
 func (r *Refusal) Error() string { return r.Code + ": " + r.Detail }
@@ -35,14 +35,14 @@ var (
 // IsRule reports whether an event adds or removes a rule. Such an event is stored for every receiver to read, and is not routed.
 func IsRule(e *aep.Event) bool { return strings.HasPrefix(e.Type, "x.cotalctl.control.rule.") }
 
-// Send stores a command for the one link that claims its session. owner, if not empty, leaves out the claims of other parties.
-// The error is a *Refusal, or one of eventlog.Log.Send. A retry passes again, so that the target repeats its acknowledgement.
+// Send stores a command for the one link that claims its session. If owner is not empty, only that party's claims count. The error is a
+// *Refusal or comes from eventlog.Log.Send. A retried command is delivered again, so that the target repeats its acknowledgement.
 func (r *Router) Send(ctx context.Context, l *login.Login, command *aep.Event, owner string) error {
 	return r.SendQueued(ctx, l, command, owner, time.Now())
 }
 
-// SendQueued is Send for a command that has waited since it arrived. That time counts as waiting for its claim, so that commands
-// without a route do not hold up those behind them.
+// SendQueued is Send for a command that was queued at arrived. The time in the queue counts towards Config.Grace, so that commands without
+// a route do not delay later ones.
 func (r *Router) SendQueued(ctx context.Context, l *login.Login, command *aep.Event, owner string, arrived time.Time) error {
 	switch {
 	case l.Anonymous:
@@ -79,13 +79,13 @@ func (r *Router) mayCommand(l *login.Login, command *aep.Event, owner string) bo
 	return err == nil && l.MayPublish(subject)
 }
 
-// claimants is table.of for one party, or for all if owner is empty.
+// claimants returns owner's claims on a session, or all parties' claims if owner is empty. The channel closes when any claim is added.
 func (r *Router) claimants(session, owner string) ([]*Claim, <-chan struct{}) {
 	claims, added := r.claims.of(session)
 	return joinShared(slices.DeleteFunc(claims, func(c *Claim) bool { return owner != "" && c.Party != owner })), added
 }
 
-// await returns the claims on a session, and allows for one that is still on its way.
+// await returns the claims on a session. If there are none, it waits up to Config.Grace for one.
 func (r *Router) await(ctx context.Context, session, owner string, since time.Time) ([]*Claim, error) {
 	grace := time.After(r.cfg.Grace - time.Since(since))
 	if err := r.Settle(ctx); err != nil {

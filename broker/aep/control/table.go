@@ -10,11 +10,11 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// The memory that claims may take. A claim beyond it is ignored.
+// Memory limits for claims. Claims beyond them are ignored.
 const (
 	maxPartyBytes = 32 << 20
 	maxBytes      = 256 << 20
-	overhead      = 768 // of a claim or a peer, in the maps
+	overhead      = 768 // estimated map overhead per claim or peer
 )
 
 // Claim is one live pair of a link and a session. As JSON it is the entry of a roster.
@@ -25,8 +25,8 @@ type Claim struct {
 	Anonymous bool   `json:"-"` // the link gets no commands
 
 	shared bool
-	local  *Link  // nil at another instance
-	n      uint64 // of the message that brought it
+	local  *Link  // nil if the link is on another instance
+	n      uint64 // number of the message that announced the claim
 }
 
 type claimant struct{ party, link string }
@@ -37,12 +37,12 @@ func (c *Claim) size() int {
 	return overhead + len(c.Session) + len(c.Agent) + len(c.Instance) + len(c.Control) + len(c.Emits)
 }
 
-// A peer is a set of claims that lapse together: a group at another instance, or one claim of a native program.
+// A peer is a set of claims that expire together: a group on another instance, or one claim of a native NATS client.
 type peer struct {
 	links map[string]map[string]*Claim // by link and session
 	heard time.Time
 
-	first, last uint64 // these messages arrived without a gap
+	first, last uint64 // range of message numbers received without a gap
 	pruned      uint64 // the heartbeat at which stale claims were last dropped
 }
 
@@ -61,7 +61,7 @@ func newTable() *table {
 	return &table{sessions: map[string]map[claimant]*Claim{}, peers: map[peerKey]*peer{}, bytes: quota.New(maxPartyBytes, maxBytes)}
 }
 
-// of returns the claims on a session. If there are none, the channel closes when there may be one.
+// of returns the claims on a session, and a channel that closes when any claim is added.
 func (t *table) of(session string) ([]*Claim, <-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -93,7 +93,8 @@ func (t *table) removeLocal(c *Claim) {
 	t.remove(c)
 }
 
-// hear applies a message. It reports whether messages of the group were lost, so that its claims must be asked for.
+// hear applies a claim message. It returns true if earlier messages of the group were lost; the caller must then ask for the group's
+// claims.
 func (t *table) hear(party, link string, m aep.Claim, now time.Time) (incomplete bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -136,7 +137,7 @@ func (t *table) heartbeat(p *peer, since uint64) (incomplete bool) {
 	if since < p.first {
 		return true
 	}
-	if since > p.pruned { // a repetition has ended
+	if since > p.pruned { // the group has finished publishing its claims again
 		p.pruned = p.last
 		t.dropIf(p, func(c *Claim) bool { return c.n < since })
 	}
@@ -150,7 +151,7 @@ func (t *table) ended(party, group string) {
 	t.forget(peerKey{party: party, group: group})
 }
 
-// lapse forgets the peers that were last heard before the time.
+// lapse removes the peers whose last message is older than before.
 func (t *table) lapse(before time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -19,7 +19,7 @@ func TestTableHears(t *testing.T) {
 	beat := func(n, since int) string { return fmt.Sprintf(`{"group":"g","n":%d,"since":%d}`, n, since) }
 	for name, c := range map[string]struct {
 		messages, want []string
-		asks           bool // after the last message
+		asks           bool // result of hear for the last message
 	}{
 		"complete":             {[]string{claim(1, "a"), claim(2, "b"), beat(3, 1)}, []string{"a", "b"}, false},
 		"late listener":        {[]string{beat(7, 1)}, nil, true},

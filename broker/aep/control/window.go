@@ -25,8 +25,8 @@ func keyOf(command *aep.Event) commandKey {
 	return sha256.Sum256(append(source[:], command.ID...))
 }
 
-// Seen notes a command, and reports whether its (source, id) came before. If so, the target must not execute it,
-// and emits ack again unchanged. ack is nil while the decision is pending: then there is nothing to do.
+// Seen records a command and reports whether its (source, id) is a duplicate. The target must not execute a duplicate, and must emit ack
+// again unchanged. ack is nil while the decision is pending; the target then does nothing.
 func (w *Window) Seen(command *aep.Event) (ack *aep.Event, seen bool) {
 	key := keyOf(command)
 	w.mu.Lock()
@@ -45,7 +45,7 @@ func (w *Window) Seen(command *aep.Event) (ack *aep.Event, seen bool) {
 	return nil, false
 }
 
-// Record keeps the acknowledgement of a command that Seen has noted. The first one stays.
+// Record stores the acknowledgement of a command that was passed to Seen. Only the first call has an effect.
 func (w *Window) Record(command, ack *aep.Event) {
 	key := keyOf(command)
 	w.mu.Lock()

@@ -17,7 +17,7 @@ func program(name string) string {
 	return name
 }
 
-// command judges one simple command. input is what it reads from here-documents.
+// command checks one simple command. input holds its here-documents.
 func (j *judge) command(words, input []word) {
 	t, name := tables(), program(words[0].text)
 	if words[0].expands && words[0].text != "[" && strings.ContainsAny(words[0].text, "*?[") {
@@ -35,13 +35,14 @@ func (j *judge) command(words, input []word) {
 	j.call(words, input)
 	if wraps(words) {
 		j.inner(words[1:], input)
-		if !t.evaluators[name] && !t.wrappers[name] { // as git rebase --exec 'a command'
+		if !t.evaluators[name] && !t.wrappers[name] { // for example git rebase --exec 'a command'
 			j.evaluate(words[1:], nil)
 		}
 	}
 }
 
-// inner judges each word that the tables know as the start of a command. So it need not know the options of each wrapper.
+// inner checks a wrapper's arguments. Every known program name is treated as the start of a command, which avoids parsing each wrapper's
+// options.
 func (j *judge) inner(words, input []word) {
 	for i, w := range words {
 		if name, _, assigns := strings.Cut(w.text, "="); assigns && tables().loaderVariable.MatchString(name) {
@@ -53,7 +54,7 @@ func (j *judge) inner(words, input []word) {
 	}
 }
 
-// call judges a program with its arguments.
+// call checks a program and its arguments.
 func (j *judge) call(words, input []word) {
 	if j.steps += len(words); j.steps > maxSteps {
 		j.add(Unclear, word{})
@@ -96,7 +97,7 @@ func (j *judge) call(words, input []word) {
 	}
 }
 
-// verbs finds a subcommand that deletes, of any program.
+// verbs finds subcommands that delete, such as rm or prune, for any program.
 func (j *judge) verbs(words []word) {
 	rest := operands(words[1:])
 	for _, w := range rest[:min(len(rest), 5)] {
@@ -111,7 +112,7 @@ func (j *judge) shell(words, input []word) {
 	args := words[1:]
 	switch at := slices.IndexFunc(args, flag("-c --command")); {
 	case at >= 0:
-		for _, script := range operands(args[at+1:]) { // more than the first, which may be the value of an option
+		for _, script := range operands(args[at+1:]) { // check all operands: the first may be an option's value
 			j.script(script)
 		}
 	case len(input) > 0:
@@ -121,7 +122,7 @@ func (j *judge) shell(words, input []word) {
 	}
 }
 
-// interpreter finds code in a language that this package cannot read.
+// interpreter flags inline code, such as python -c, which this package cannot parse.
 func (j *judge) interpreter(words []word) {
 	args := words[1:]
 	if len(args) > 0 && args[0].text == "-m" || len(args) == 1 && flag("--version -V -v")(args[0]) {
@@ -139,7 +140,7 @@ func readsInput(args []word) bool {
 	return len(operands(args)) == 0 || slices.ContainsFunc(args, flag("- /dev/std* /dev/fd/* /proc/*"))
 }
 
-// evaluate judges the arguments of a program that hands them to a shell.
+// evaluate checks the arguments of a program that passes them to a shell.
 func (j *judge) evaluate(args, input []word) {
 	for _, w := range args {
 		if strings.ContainsAny(w.text, " \t\n;|&<>$`'\"\\") {
@@ -151,7 +152,7 @@ func (j *judge) evaluate(args, input []word) {
 	}
 }
 
-// pushed names the remote and the branches of git push.
+// pushed records the remote and the branches of a git push.
 func (j *judge) pushed(args []word) {
 	rest := operands(args)
 	if at := slices.IndexFunc(rest, flag("push")); at >= 0 && at+1 < len(rest) {
@@ -184,12 +185,12 @@ func runsAnother(words []word) bool {
 		})
 }
 
-// gitKeepsFlag reports whether the subcommand is one whose -c and -u name no program.
+// gitKeepsFlag reports whether -c and -u are harmless for this git subcommand, that is, do not name a program.
 func gitKeepsFlag(words []word) bool {
 	return flag("add push status switch branch commit stash")(words[1])
 }
 
-// programWords counts the words that name the program and its subcommand; 0 if options stand in between.
+// programWords counts the words that name the program and its subcommand. It returns 0 if an option comes between them.
 func programWords(words []string) int {
 	t, name := tables(), program(words[0])
 	need := 1
@@ -212,13 +213,13 @@ func programWords(words []string) int {
 	return need
 }
 
-// sign is a row of the table of dangers. A command shows it if it has one of the verbs and one of the flags; an empty list always fits.
+// sign is a row of the danger table. A command matches if it has one of the verbs and one of the flags. An empty list always matches.
 type sign struct {
 	kind                   Kind
 	programs, verbs, flags string
 }
 
-// match returns the dangerous words: the flag, else all up to the verb, else the whole command.
+// match returns the span to highlight: the flag, else the words up to the verb, else the whole command.
 func (s sign) match(words []word) (word, bool) {
 	at, rest := words[0].to(words[len(words)-1]), words[1:]
 	if s.verbs != "" {
@@ -238,8 +239,8 @@ func (s sign) match(words []word) (word, bool) {
 	return at, true
 }
 
-// flag returns the test for a word being one of a list. -f is also in -rf; --force is also --forc, --force=x and --force-with-lease;
-// a star at either end stands for any text.
+// flag returns a predicate that matches any word of a space-separated list. -f also matches -rf. --force also matches --forc, --force=x and
+// --force-with-lease. A leading or trailing * matches any text.
 func flag(list string) func(word) bool {
 	return func(w word) bool {
 		name, _, _ := strings.Cut(w.text, "=")

@@ -9,12 +9,12 @@ import (
 
 // Limits of one verdict.
 const (
-	MaxText     = 64 << 10 // bytes that are read and shown
-	maxFindings = 16       // of one kind
-	maxWords    = 100      // of a command that a group or a rule may approve
+	MaxText     = 64 << 10 // bytes that are analysed and shown
+	maxFindings = 16       // per kind
+	maxWords    = 100      // in a command that a group or a rule may approve
 	maxNames    = 20
-	maxDepth    = 8       // of scripts inside commands
-	maxSteps    = 1 << 16 // words that are looked at; a wrapper has its words looked at again
+	maxDepth    = 8       // nesting of scripts inside commands
+	maxSteps    = 1 << 16 // words examined; the arguments of a wrapper count again
 )
 
 // Kind is a kind of danger.
@@ -23,35 +23,35 @@ type Kind string
 // The kinds of danger.
 const (
 	Download   Kind = "download"   // runs code from the network
-	Overwrites Kind = "overwrites" // shared work
+	Overwrites Kind = "overwrites" // overwrites shared work
 	Deletes    Kind = "deletes"
 	Secrets    Kind = "secrets"
-	Rights     Kind = "rights"  // takes more rights, or changes what guards the agent
+	Rights     Kind = "rights"  // gains privileges, or changes the agent's safeguards
 	Listed     Kind = "listed"  // names something on the operator's list
-	Hidden     Kind = "hidden"  // the text hides something or pretends
+	Hidden     Kind = "hidden"  // has invisible or look-alike characters
 	Unclear    Kind = "unclear" // cannot be parsed, is redacted, or is computed at run time
-	Severe     Kind = "severe"  // the agent says so
+	Severe     Kind = "severe"  // the agent marked the request as severe
 )
 
 var gravestFirst = []Kind{Download, Overwrites, Deletes, Secrets, Rights, Listed, Hidden, Unclear, Severe}
 
-// Finding is one danger. Start and End are the bytes of the dangerous words, and equal if no words show it.
+// Finding is one danger. Start and End are the byte offsets of the dangerous words. They are equal if there is nothing to highlight.
 type Finding struct {
 	Kind       Kind
 	Start, End int
 }
 
-// Name is something that a command names.
+// Name is a host, file, branch or remote that appears in a command.
 type Name struct {
-	Kind string `json:"kind"` // host, file, branch, remote
+	Kind string `json:"kind"`
 	Text string `json:"text"`
 }
 
 // Request is what an agent asks for.
 type Request struct {
 	Text   string
-	Shell  bool   // Text is a shell's command; else it is a tool's input as JSON, or prose
-	Tool   string // the tool's name
+	Shell  bool // Text is a shell command; otherwise it is a tool's JSON input, or prose
+	Tool   string
 	Cwd    string
 	Severe bool // the event's severity is above that of an ordinary request
 }
@@ -60,15 +60,15 @@ type Request struct {
 type Verdict struct {
 	Findings []Finding // gravest first
 	Names    []Name
-	Labels   int  // places that hide something or pretend
-	Marks    bool // there are control or direction marks: the request can only be denied
+	Labels   int  // number of invisible or look-alike spans
+	Marks    bool // the text has control or bidi characters, so the request can only be denied
 	TooLong  bool // the text is not shown whole: the request can only be denied
 
-	// Words are those of a lone command whose words are all literal. Program counts the first of them that name the program and
-	// its subcommand; it is 0 if that cannot be told.
+	// Words is set if the request is a single command of literal words. The first Program words name the program and its subcommand.
+	// Program is 0 if that is ambiguous.
 	Words   []string
 	Program int
-	// Alone says why no group and no rule may approve the request. It is empty if they may.
+	// Alone is the reason why the request must be approved individually. It is empty if a group or a rule may approve the request.
 	Alone string
 
 	text string
@@ -77,7 +77,7 @@ type Verdict struct {
 // Dangerous reports whether there is a finding.
 func (v *Verdict) Dangerous() bool { return len(v.Findings) > 0 }
 
-// Alike returns the program and subcommand, which alike commands share, or "" if the command belongs to no group.
+// Alike returns the program and subcommand, by which similar commands are grouped. It returns "" if the command cannot be grouped.
 func (v *Verdict) Alike() string {
 	if v.Dangerous() {
 		return ""
@@ -88,7 +88,7 @@ func (v *Verdict) Alike() string {
 // List has the operator's own dangerous names. The zero List has none.
 type List struct{ names *regexp.Regexp }
 
-// NewList returns the list of these names. A name counts wherever it stands in a command or its folder, in any case.
+// NewList returns a List of names. A name matches anywhere in a command or its working directory, ignoring case.
 func NewList(names []string) List {
 	var quoted []string
 	for _, name := range names {
@@ -102,7 +102,7 @@ func NewList(names []string) List {
 	return List{regexp.MustCompile("(?i)" + strings.Join(quoted, "|"))}
 }
 
-// Judge reads a request, in time that is linear in its length up to MaxText.
+// Judge analyses a request. It reads at most MaxText bytes, in linear time.
 func (l List) Judge(r Request) *Verdict {
 	j := &judge{Verdict: &Verdict{text: head(r.Text, MaxText)}, list: l, cwd: head(r.Cwd, 1024), found: map[Kind]int{}}
 	whole := word{text: j.text, end: len(j.text)}
@@ -127,17 +127,17 @@ func (l List) Judge(r Request) *Verdict {
 	return j.Verdict
 }
 
-// judge is the state of one verdict in the making.
+// judge holds the state while a Verdict is built.
 type judge struct {
 	*Verdict
 	list         List
 	cwd          string
 	found        map[Kind]int
 	depth, steps int
-	guessing     bool   // the text may be no command at all, so it is not unclear if it reads as none
+	guessing     bool   // the text may be prose, so a parse failure is not reported as Unclear
 	fetches      []word // programs that download
 	runs         []word // programs that run code which the command does not show
-	database     bool   // a client of a database is called
+	database     bool   // the command runs a database client
 }
 
 func (j *judge) add(kind Kind, at word) {
@@ -160,13 +160,13 @@ func (j *judge) addMatches(kind Kind, re *regexp.Regexp) {
 	}
 }
 
-// wholeText finds what no single command shows.
+// wholeText finds dangers that span several commands, or are in the raw text.
 func (j *judge) wholeText() {
 	if len(j.fetches) > 0 && len(j.runs) > 0 {
 		j.add(Download, j.fetches[0])
 		j.add(Download, j.runs[0])
 	}
-	if j.database { // the statement may come by an argument, a pipe or a here-document
+	if j.database { // SQL may arrive as an argument, through a pipe or in a here-document
 		j.addMatches(Deletes, tables().sqlDeletes)
 		j.addMatches(Overwrites, tables().sqlOverwrites)
 		j.addMatches(Rights, tables().sqlRights)

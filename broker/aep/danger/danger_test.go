@@ -57,7 +57,7 @@ func render(text danger.Text) string {
 	return b.String()
 }
 
-// commands returns the lines of the table: the kind, and the command with its marks.
+// commands returns the rows of testdata/commands.txt: the expected kind, and the command with «highlights».
 func commands(t testing.TB) (rows [][2]string) {
 	text, err := os.ReadFile("testdata/commands.txt")
 	if err != nil {

@@ -1,3 +1,4 @@
-// Package danger reads what an agent asks to run, and warns. It never says that a command is safe: a script or a test can do anything.
-// It is pure: it runs nothing and looks at no file. Its tables are model-labelled.
+// Package danger analyses the commands that an agent asks to run, and warns about risky ones. It never declares a command safe, because a
+// script or a test can do anything. It runs nothing and opens no file. Start at List.Judge in danger.go. The tables in tables.go are
+// model-labelled.
 package danger

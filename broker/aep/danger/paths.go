@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// argument judges a word as a path. changes is false if the program only reads.
+// argument checks a word as a path. changes is false if the program only reads.
 func (j *judge) argument(w word, changes bool) {
 	if w.computed {
 		j.add(Unclear, w)
 	}
 	if j.list.names != nil && j.found[Listed] == 0 && j.list.names.MatchString(w.text) && !j.list.names.MatchString(j.text[w.start:w.end]) {
-		j.add(Listed, w) // quotes split the name
+		j.add(Listed, w) // the name was split by quotes, so wholeText misses it
 	}
 	if len(w.text) > 4096 || strings.Contains(w.text, "\n") {
 		return
@@ -30,7 +30,7 @@ func (j *judge) argument(w word, changes bool) {
 	}
 }
 
-// written judges the target of a redirect or of a copy.
+// written checks the target of a redirect or of a copy.
 func (j *judge) written(w word) {
 	switch file := j.resolve(w.text); {
 	case tables().disk.MatchString(file):
@@ -46,12 +46,12 @@ func (j *judge) resolve(file string) string {
 		return path.Clean(file)
 	}
 	if dir := strings.ToLower(j.cwd); strings.Contains(dir, "/.") || strings.Contains(file, "..") || strings.HasPrefix(dir+"/", "/etc/") {
-		return path.Join(dir, file) // other folders add nothing that the tables know
+		return path.Join(dir, file) // only in these cases can the directory change what the tables match
 	}
 	return path.Clean(file)
 }
 
-// patternFits reports whether a part of a shell pattern stands for one of the names. As in a shell, a star fits no leading dot.
+// patternFits reports whether a segment of a shell glob matches one of the names. As in a shell, * does not match a leading dot.
 func patternFits(pattern string, names []string) bool {
 	for part := range strings.SplitSeq(pattern, "/") {
 		if part == "" || part[0] == '*' || len(part) > 64 {
@@ -66,7 +66,7 @@ func patternFits(pattern string, names []string) bool {
 	return false
 }
 
-// names notes the host or the file that an argument names.
+// names records the host or file in an argument.
 func (j *judge) names(arg string) {
 	if len(j.Names) >= maxNames || len(arg) > 4096 {
 		return
@@ -78,7 +78,7 @@ func (j *judge) names(arg string) {
 	}
 }
 
-// tool judges the input of a tool that is no shell, or a question in an agent's own words.
+// tool checks a request that is not a shell command: a tool's JSON input, or the agent's prose.
 func (j *judge) tool(name string, whole word) {
 	j.Alone = "No shell command"
 	t := tables()
@@ -98,7 +98,7 @@ func (j *judge) tool(name string, whole word) {
 	j.guessing = false
 }
 
-// member judges a value of a tool's input by its name.
+// member checks one member of a tool's input. Its name decides whether it is read as a command, a path or a URL.
 func (j *judge) member(name string, value any, changes bool) {
 	switch value := value.(type) {
 	case map[string]any:
@@ -135,7 +135,7 @@ func (j *judge) file(name string, changes bool) {
 	}
 }
 
-// patch judges the files of a patch in the form of Codex.
+// patch checks the files named in a Codex patch.
 func (j *judge) patch(text string) {
 	for _, m := range tables().patchFile.FindAllStringSubmatch(text, -1) {
 		j.file(m[2], true)
@@ -145,7 +145,7 @@ func (j *judge) patch(text string) {
 	}
 }
 
-// find returns text as a word, with its place in the request if it stands there unchanged.
+// find returns text as a word, with its offsets if it appears verbatim in the request.
 func (j *judge) find(text string) word {
 	if j.steps += 64; j.steps < maxSteps/2 {
 		if at := strings.Index(j.text, text); at >= 0 {
@@ -155,7 +155,7 @@ func (j *judge) find(text string) word {
 	return word{text: text}
 }
 
-// prose looks for commands in text that no shell would take.
+// prose looks for commands in text that does not parse as a shell script.
 func (j *judge) prose(text word) {
 	defer func(was bool) { j.guessing = was }(j.guessing)
 	j.guessing = true

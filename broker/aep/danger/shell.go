@@ -10,23 +10,23 @@ import (
 // maxBrackets bounds how deep the parser descends.
 const maxBrackets = 2000
 
-// word is a word as the program gets it, and where it stands in the request.
+// word is a shell word after unquoting, with its byte offsets in the request.
 type word struct {
 	text       string
 	start, end int
 	computed   bool // a part of it is known only at run time, and is missing in text
-	expands    bool // it has a pattern, or a substitution whose value is known
+	expands    bool // contains a glob, or a substitution whose value is known
 }
 
-// to returns the place from w to the end of last.
+// to returns the span from w to the end of last.
 func (w word) to(last word) word {
 	return word{start: min(w.start, last.start), end: max(w.end, last.end)}
 }
 
-// source is a script, which may be a word of another.
+// source is a script, possibly nested in a word of another script.
 type source struct {
 	word
-	offset int // of its text in the request; -1 if quoting changed it, so that only the whole word can be marked
+	offset int // offset of the script in the request; -1 if unquoting changed it, so that only the whole word can be highlighted
 }
 
 func (s source) place(n syntax.Node) word {
@@ -37,7 +37,7 @@ func (s source) place(n syntax.Node) word {
 	return word{start: s.offset + from, end: s.offset + to}
 }
 
-// script judges every command of a script, wherever it stands. It returns nil if the script cannot be read.
+// script checks every command in a script, at any depth. It returns nil if the script cannot be parsed.
 func (j *judge) script(w word) *syntax.File {
 	j.steps += len(w.text) / 8
 	if j.depth >= maxDepth || j.steps > maxSteps || strings.Count(w.text, "(")+strings.Count(w.text, "{") > maxBrackets {
@@ -72,7 +72,7 @@ func (j *judge) node(s source, n syntax.Node) {
 	case *syntax.Stmt:
 		j.statement(s, n)
 	case *syntax.Word:
-		if n.Lit() == "" && s.read(n).computed { // braces count in arguments only: a here-document leaves them as they are
+		if n.Lit() == "" && s.read(n).computed { // skip literals: braces expand in arguments, but not in here-documents
 			j.add(Unclear, s.place(n))
 		}
 	case *syntax.ParamExp:
@@ -84,10 +84,10 @@ func (j *judge) node(s source, n syntax.Node) {
 			j.add(Unclear, s.place(n))
 		}
 	case *syntax.DeclClause:
-		if !slices.ContainsFunc(n.Args, func(a *syntax.Assign) bool { return a.Name != nil }) { // it prints all variables
+		if !slices.ContainsFunc(n.Args, func(a *syntax.Assign) bool { return a.Name != nil }) { // without a name, export and declare print all variables
 			j.add(Secrets, s.place(n))
 		}
-	case *syntax.FuncDecl: // it gives a name another meaning
+	case *syntax.FuncDecl: // a function can redefine any command
 		j.add(Unclear, s.place(n))
 	}
 }
@@ -129,13 +129,13 @@ func (s source) words(call *syntax.CallExpr) []word {
 	return words
 }
 
-// read takes the quotes off a word.
+// read unquotes a word.
 func (s source) read(n *syntax.Word) word {
 	if n == nil || len(n.Parts) == 0 {
 		return word{}
 	}
 	w := s.place(n)
-	var text, bare strings.Builder // bare has what stands outside quotes
+	var text, bare strings.Builder // bare collects the unquoted parts
 	var add func(parts []syntax.WordPart, quoted bool)
 	add = func(parts []syntax.WordPart, quoted bool) {
 		for _, part := range parts {
@@ -164,7 +164,7 @@ func (s source) read(n *syntax.Word) word {
 	return w
 }
 
-// known returns the value of the substitutions that agents write all day and that hide nothing.
+// known returns the value of common, harmless substitutions such as $HOME.
 func (s source) known(part syntax.WordPart) (string, bool) {
 	at := source{word: word{text: s.text}}.place(part)
 	switch s.text[at.start:at.end] {
@@ -196,7 +196,7 @@ func unescape(text string, quoted bool) string {
 	return b.String()
 }
 
-// plain sets what groups and rules need to know of the request's own script.
+// plain sets Words, Program and Alone from the request's top-level script.
 func (j *judge) plain(file *syntax.File) {
 	j.Alone = "Not one plain command"
 	if file == nil || len(file.Stmts) != 1 || len(file.Last) > 0 {

@@ -72,13 +72,13 @@ var signs = []sign{
 
 type set = map[string]bool
 
-// table has what is known of programs, paths and words.
+// table classifies programs, paths and words.
 type table struct {
 	signs map[string][]sign
 
 	wrappers, evaluators, runners, shells, interpreters, scripted set
 	fetchers, copiers, readers, databases, subcommands, nested    set
-	known                                                         set // of these, what a wrapper may be given
+	known                                                         set // the programs to look for in a wrapper's arguments
 
 	secretNames, guardNames                                               []string
 	secretPath, publicPath, guardPath, systemPath, disk, host, file       *regexp.Regexp
@@ -106,7 +106,7 @@ func setOf(names string) set {
 func (t *table) programs() {
 	t.wrappers = setOf("sudo doas pkexec chroot nsenter unshare command builtin exec nohup nice ionice time timeout stdbuf setsid " +
 		"taskset chrt xargs busybox toybox strace ltrace caffeinate npx bunx uvx systemd-run fakeroot unbuffer dotenv cross-env")
-	t.evaluators = setOf("eval env ssh su runuser sg watch flock script parallel tmux screen trap at") // they take a command as one word too
+	t.evaluators = setOf("eval env ssh su runuser sg watch flock script parallel tmux screen trap at") // these also accept a command as a single string
 	t.runners = setOf("docker podman docker-compose kubectl uv poetry pipenv conda pdm hatch fd git")
 	t.shells = setOf("sh bash zsh dash ksh ash fish csh tcsh")
 	t.interpreters = setOf("python pypy node nodejs deno perl ruby php lua osascript pwsh powershell rscript")
@@ -132,7 +132,7 @@ func (t *table) programs() {
 	}
 }
 
-// paths match in lower case.
+// paths compiles the patterns for paths, which expect lower-case input.
 func (t *table) paths() {
 	const start, end = `(^|[/=@:<]|^-[a-z])`, `($|/)`
 	t.secretNames = strings.Fields(".ssh .aws .gnupg .kube .env .env.local .netrc .npmrc .pgpass id_rsa id_ed25519 shadow credentials")

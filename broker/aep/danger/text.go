@@ -11,17 +11,17 @@ const (
 	maxLabels = 500
 	gapWidth  = 40 // columns of white space in a row that count as a long gap; code is indented less
 	gapLines  = 5
-	maxStack  = 3 // accents on one letter; more draw over the lines around it
+	maxStack  = 3 // combining marks per letter; more would cover the neighbouring lines
 )
 
-// Text is text of an agent in parts, in stored order.
+// Text is an agent's text, split into parts for display.
 type Text []Part
 
 // Part is a piece of a Text. It has Text or Label, or it is a Cut.
 type Part struct {
 	Text   string `json:"text,omitempty"`
 	Danger bool   `json:"danger,omitzero"` // dangerous words
-	Label  string `json:"label,omitempty"` // stands for what hides or pretends: "412 spaces", "Cyrillic o", "right-to-left mark"
+	Label  string `json:"label,omitempty"` // replaces invisible or look-alike characters: "412 spaces", "Cyrillic o", "right-to-left mark"
 	Cut    bool   `json:"cut,omitzero"`    // text is left out here
 }
 
@@ -32,7 +32,7 @@ func Show(text string, limit int) Text {
 	return v.Text()
 }
 
-// Line returns up to limit bytes of text as one line, with U+FFFD for what cannot be seen.
+// Line returns up to limit bytes of text as one line. Invisible characters become U+FFFD.
 func Line(text string, limit int) string {
 	short := head(text, limit)
 	if len(short) < len(text) {
@@ -52,7 +52,7 @@ func Line(text string, limit int) string {
 // Text returns the whole text.
 func (v *Verdict) Text() Text { return v.parts(func(int) bool { return true }) }
 
-// Short returns about limit bytes of the text: the words of the gravest dangers, and its beginning.
+// Short returns about limit bytes of the text, keeping its beginning and the most dangerous words.
 func (v *Verdict) Short(limit int) Text {
 	if len(v.text) <= limit {
 		return v.Text()
@@ -74,7 +74,7 @@ func (v *Verdict) Short(limit int) Text {
 	return v.parts(func(i int) bool { return keep[i] })
 }
 
-// parts splits the text where danger, a label or what is kept begins or ends.
+// parts splits the text at the boundaries of findings, labels and omitted bytes.
 func (v *Verdict) parts(kept func(int) bool) Text {
 	labels, end := findLabels(v.text)
 	dangerous := make([]bool, len(v.text))
@@ -123,14 +123,14 @@ func head(text string, limit int) string {
 	return text[:limit]
 }
 
-// label stands for the bytes from start to end.
+// label replaces the bytes from start to end in the display.
 type label struct {
 	start, end int
 	text       string
 	mark       bool
 }
 
-// findLabels returns the labels of text up to end, which is its length unless there are more than maxLabels.
+// findLabels returns the labels of text[:end]. end is len(text), unless there are more than maxLabels labels.
 func findLabels(text string) (labels []label, end int) {
 	var before rune
 	for end < len(text) && len(labels) < maxLabels {
@@ -142,7 +142,7 @@ func findLabels(text string) (labels []label, end int) {
 			l.text = gap(text[end : end+size])
 		case isMark(r) || r == utf8.RuneError && size == 1:
 			l.text, l.mark = markName(r), true
-		case r == '\uFE0F' && unicode.IsSymbol(before): // asks for the emoji's coloured form
+		case r == '\uFE0F' && unicode.IsSymbol(before): // harmless: selects an emoji's coloured form
 		case isBlank(r):
 			l.text = fmt.Sprintf("blank %U", r)
 		case unicode.IsMark(r):
@@ -150,7 +150,7 @@ func findLabels(text string) (labels []label, end int) {
 			if n := utf8.RuneCountInString(text[end : end+size]); n > maxStack {
 				l.text = fmt.Sprintf("%d accents", n)
 			}
-		case unicode.IsLetter(r) && !(before == '\\' && r < utf8.RuneSelf): // the n of \n is no letter of the next word
+		case unicode.IsLetter(r) && !(before == '\\' && r < utf8.RuneSelf): // the letter of a backslash escape does not start a word
 			size = run(text[end:], func(r rune) bool { return unicode.IsLetter(r) && !isBlank(r) })
 			labels = append(labels, lookAlikes(text[end:end+size], end)...)
 		}
@@ -165,12 +165,12 @@ func findLabels(text string) (labels []label, end int) {
 	return labels, end
 }
 
-// run returns the length of the beginning of text whose characters are all in a class.
+// run returns the length of the longest prefix of text whose characters all satisfy in.
 func run(text string, in func(rune) bool) int { return len(text) - len(strings.TrimLeftFunc(text, in)) }
 
 func isSpace(r rune) bool { return r == ' ' || r == '\t' || r == '\n' }
 
-// HasMarks reports whether a text has control or direction marks, with which it can look like another.
+// HasMarks reports whether text has control or bidi characters, which can make it look like a different text.
 func HasMarks(text string) bool { return strings.ContainsFunc(text, isMark) }
 
 func isMark(r rune) bool {
@@ -182,7 +182,8 @@ func isBlank(r rune) bool {
 	return r > '~' && (r == '\u2800' || unicode.In(r, unicode.Zs, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point))
 }
 
-// gap returns the label of white space, or "" if it is short. The label says if there is a line break, which starts a new command.
+// gap returns the label for a run of white space, or "" if the run is short. Line breaks are counted separately, because they start a new
+// command.
 func gap(space string) string {
 	lines, tabs := strings.Count(space, "\n"), strings.Count(space, "\t")
 	spaces := len(space) - lines - tabs

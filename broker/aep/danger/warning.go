@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// Warning has the page's words for the gravest danger of a request.
+// Warning holds the page's texts for the most serious danger of a request.
 type Warning struct {
 	Kind     Kind   `json:"kind"`
-	Sign     string `json:"sign"`         // after "Dangerous: ", as "no way back"
-	Question string `json:"question"`     // the heading, as "Overwrite a shared branch?"
-	Tick     string `json:"tick"`         // after "I know: ", as "others may lose work"
-	On       string `json:"on,omitempty"` // the agent's words: they follow Tick and " on ", as "main"
+	Sign     string `json:"sign"`         // follows "Dangerous: ", for example "no way back"
+	Question string `json:"question"`     // the heading, for example "Overwrite a shared branch?"
+	Tick     string `json:"tick"`         // checkbox label after "I know: ", for example "others may lose work"
+	On       string `json:"on,omitempty"` // agent text shown after Tick and " on ", for example "main"
 }
 
 var warnings = map[Kind]Warning{
@@ -26,7 +26,7 @@ var warnings = map[Kind]Warning{
 	Severe:     {Sign: "the agent says so", Question: "Allow what the agent calls risky?", Tick: "the agent itself warns of this"},
 }
 
-// Warning returns the words for the gravest finding, or nil.
+// Warning returns the texts for the most serious finding, or nil if there is none.
 func (v *Verdict) Warning() *Warning {
 	if !v.Dangerous() {
 		return nil
@@ -42,7 +42,7 @@ func (v *Verdict) Warning() *Warning {
 			branches = append(branches, n.Text)
 		}
 	}
-	// With a second danger, a question about the branch alone would tell half of it.
+	// Ask about the branch only if it is the sole danger, so that the question hides nothing.
 	if w.Kind == Overwrites && len(v.Findings) == 1 && branches != nil {
 		w.Question, w.On = "Overwrite a shared branch?", strings.Join(branches, ", ")
 	}
@@ -54,7 +54,7 @@ func (v *Verdict) Warning() *Warning {
 	return &w
 }
 
-// onlyRedacted reports whether all that is unclear is a placeholder.
+// onlyRedacted reports whether every Unclear finding is a redaction placeholder.
 func (v *Verdict) onlyRedacted() bool {
 	placeholders := tables().redacted.FindAllStringIndex(v.text, maxFindings)
 	return !slices.ContainsFunc(v.Findings, func(f Finding) bool {

@@ -9,7 +9,7 @@ func Capabilities(buffer int) map[string]any {
 		"filters":      []string{"attr-match"},
 		"replay":       map[string]any{"buffer": buffer, "all": true},
 		"capture":      []string{"none", "metadata", "redacted", "full"},
-		"control":      map[string]any{"accepts": []string{}}, // it routes commands, and is the target of none
+		"control":      map[string]any{"accepts": []string{}}, // the endpoint routes commands, but executes none
 		"roster":       struct{}{},
 		"experimental": map[string]any{"cotalctl.cursor": struct{}{}},
 	}

@@ -1,3 +1,3 @@
-// Package endpoint serves the HTTP bindings of AEP-0003: POST, server-sent events and the discovery document.
-// Sections are those of that text. It keeps no events of its own, and takes no commands: they need a socket.
+// Package endpoint serves the HTTP bindings of AEP-0003: POST (post.go), server-sent events (stream.go) and the discovery document. Section
+// numbers refer to AEP-0003. The package stores no events itself, and refuses commands, which need a WebSocket.
 package endpoint

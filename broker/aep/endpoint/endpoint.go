@@ -16,12 +16,12 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// Store takes events as an [eventlog.Log] does.
+// Store is the part of [eventlog.Log] that the endpoint writes to.
 type Store interface {
 	Append(ctx context.Context, w eventlog.Writer, events []*aep.Event) error
 }
 
-// Subscription gives events as a [subscription.Subscription] does.
+// Subscription is the part of [subscription.Subscription] that the endpoint reads from.
 type Subscription interface {
 	Next(ctx context.Context) ([]subscription.Item, error)
 	Cursor() (stored uint64, ok bool)
@@ -40,26 +40,26 @@ func SubscribeTo(source subscription.Source) Subscribe {
 
 // Config describes an endpoint.
 type Config struct {
-	Context   context.Context // its end ends every stream
+	Context   context.Context // cancelling it ends every stream
 	Space     aep.Space
 	Logins    *login.Logins
 	Store     Store
 	Subscribe Subscribe
-	Buffer    int // what Subscribe replays of a session; subscription.DefaultBuffer if 0
+	Buffer    int // events replayed per session; 0 means subscription.DefaultBuffer
 	Logger    *slog.Logger
 	Limits
 }
 
-// Limits bound what clients can take. A zero field has the default in parentheses.
+// Limits bound the resources that clients can use. A zero field has the default in parentheses.
 type Limits struct {
 	Body         int           // bytes of one request (8 MiB)
 	Held         int           // bytes of all bodies at once (128 MiB)
-	PartyHeld    int           // the same for one party (32 MiB)
-	Streams      int           // (2048)
-	PartyStreams int           // the same for one party (512)
-	ReadTimeout  time.Duration // for one body (30s)
-	WriteTimeout time.Duration // for which a reader may take nothing (10m)
-	Ping         time.Duration // (15s)
+	PartyHeld    int           // bytes of one party's bodies at once (32 MiB)
+	Streams      int           // open streams (2048)
+	PartyStreams int           // open streams of one party (512)
+	ReadTimeout  time.Duration // for reading one body (30s)
+	WriteTimeout time.Duration // how long a write to a subscriber may block (10m)
+	Ping         time.Duration // interval between pings on a stream (15s)
 }
 
 func (l Limits) withDefaults() Limits {
@@ -84,13 +84,14 @@ func New(c Config) *Endpoint {
 	return &Endpoint{config: c, held: quota.New(c.PartyHeld, c.Held), streams: quota.New(c.PartyStreams, c.Streams)}
 }
 
-// ServeHTTP lets a page of any origin read every answer: a browser adds no token by itself, and without one a foreign page is refused.
+// ServeHTTP routes a request. CORS allows any origin, which is safe because browsers do not add bearer tokens by themselves, and
+// cross-origin requests without a token are refused.
 func (e *Endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Origin") != "" {
 		w.Header().Set("Access-Control-Allow-Origin", "*")
 		w.Header().Set("Access-Control-Expose-Headers", "Retry-After, WWW-Authenticate")
 	}
-	if r.ContentLength != 0 { // also for a refusal, after which net/http reads the body
+	if r.ContentLength != 0 { // set it early, because net/http also reads the body of a refused request
 		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(e.config.ReadTimeout))
 	}
 	methods, known := methodsOf[r.URL.Path]
@@ -117,7 +118,7 @@ func preflight(w http.ResponseWriter, methods string) {
 	h := w.Header()
 	h.Set("Allow", methods)
 	h.Set("Access-Control-Allow-Methods", methods)
-	h.Set("Access-Control-Allow-Headers", "Authorization, AEP-Version, Cache-Control, Content-Type, Last-Event-ID, *") // * leaves out the first
+	h.Set("Access-Control-Allow-Headers", "Authorization, AEP-Version, Cache-Control, Content-Type, Last-Event-ID, *") // * does not cover Authorization
 	h.Set("Access-Control-Allow-Private-Network", "true")
 	h.Set("Access-Control-Max-Age", "7200")
 	w.WriteHeader(http.StatusNoContent)
@@ -128,10 +129,10 @@ type refusal struct {
 	Status int    `json:"-"`
 	Code   string `json:"error"`
 	Detail string `json:"detail"`
-	Index  *int   `json:"index,omitempty"` // of the first line that fails, from 0
+	Index  *int   `json:"index,omitempty"` // zero-based index of the first bad line
 }
 
-// unavailable keeps the cause in the log: it may name servers and streams.
+// unavailable logs cause and returns a generic refusal, because cause may name servers and streams.
 func (e *Endpoint) unavailable(ctx context.Context, cause error) refusal {
 	if ctx.Err() == nil {
 		e.config.Logger.Warn("the event log failed a request", "error", cause)
@@ -147,7 +148,7 @@ func refuse(w http.ResponseWriter, r refusal) {
 }
 
 func answer(w http.ResponseWriter, status int, value any) {
-	body, _ := json.Marshal(value) // texts and numbers
+	body, _ := json.Marshal(value) // cannot fail
 	h := w.Header()
 	h.Set("Content-Type", "application/json")
 	h.Set("Content-Length", strconv.Itoa(len(body)+1))

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 )
 
-// TestEndpoint shares a space between tests that use sessions of their own. One subscriber stays through all their bad input.
+// TestEndpoint runs its subtests in one space, each with its own sessions. One subscriber must stay connected through all their bad input.
 func TestEndpoint(t *testing.T) {
 	t.Parallel()
 	s := aeptest.New(t, aeptest.Options{})

@@ -27,7 +27,7 @@ func fixture(t *testing.T, name string, into any) string {
 	return string(text)
 }
 
-// testGolden stores the two commands as a socket does, after POST has refused them.
+// testGolden posts the golden events. POST refuses the two commands among them, so the test stores those directly.
 func testGolden(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 	s.Add("golden", "controller", "emits: [{capture: full}], views: [{party: golden, capture: full}], commands: [{verbs: [any]}]")
 	p := as(t, s, i, "golden")
@@ -83,7 +83,7 @@ func testAttrMatch(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 			return string(line)
 		}
 		live := p.stream(query("filter", string(c.Filter)))
-		// It comes after the case, and matches every filter that the case does not.
+		// The marker is posted after the case's event, and matches every filter that the event does not.
 		marker := whole("marker", map[string]any{"type": "attention.requested", "session": "s_8f2c", "step": "turn-3", "severity": "error"})
 		line, want := whole("case", c.Event), marker
 		if c.Match {
@@ -100,7 +100,8 @@ func testAttrMatch(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 	}
 }
 
-// testInvalid wants the faults of an envelope refused. Those of a payload or a stream pass: a relay must not need data (AEP-0001 §5).
+// testInvalid checks that invalid envelopes are refused. Invalid payloads and sequences pass, because a relay must not depend on data
+// (AEP-0001 §5).
 func testInvalid(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 	var invalid struct {
 		Cases []struct {

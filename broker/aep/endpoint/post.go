@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	firstRead = 8 << 10  // a body gets more room only when it has filled what it has
-	largeBody = 64 << 10 // and above this it leaves room for small ones
+	firstRead = 8 << 10  // initial buffer for a body; it grows only when full
+	largeBody = 64 << 10 // a larger buffer must leave part of the quota to small bodies
 	maxDrain  = 64 << 20
 )
 
 var errCommand = errors.New("a command needs the WebSocket binding (AEP-0004 §4 item 1)")
 
-// post is §3.2.
+// post serves POST /events (§3.2).
 func (e *Endpoint) post(w http.ResponseWriter, r *http.Request) {
 	if major, _, _ := strings.Cut(r.Header.Get("Aep-Version"), "."); major != "0" {
 		answer(w, http.StatusUpgradeRequired, map[string][]string{"versions": {aep.Version}})
@@ -70,9 +70,9 @@ func isBatch(h http.Header) (bool, *refusal) {
 	return false, &refusal{Status: http.StatusUnsupportedMediaType, Code: "unsupported-media-type", Detail: detail}
 }
 
-// read takes the capacity of what it returns from the quota, also beside a refusal.
+// read reads the body and charges cap(body) to the party's quota. The caller must give that back, also after a refusal.
 func (e *Endpoint) read(r *http.Request, party string) (body []byte, _ *refusal) {
-	most := e.config.Body + 1 // the last byte shows that a body has ended, or is too large
+	most := e.config.Body + 1 // the extra byte distinguishes EOF from a body that is too large
 	if r.ContentLength >= 0 && r.ContentLength < int64(most) {
 		most = int(r.ContentLength) + 1
 	}
@@ -104,7 +104,8 @@ func (e *Endpoint) read(r *http.Request, party string) (body []byte, _ *refusal)
 		Detail: fmt.Sprintf("the body has more than %d bytes", e.config.Body)}
 }
 
-// refuseUnread answers at once and then discards the body. Many clients read only after they have sent, and would see a reset.
+// refuseUnread answers at once and then discards the body. Many clients read only after sending everything, and would otherwise see a
+// connection reset.
 func refuseUnread(w http.ResponseWriter, r *http.Request, refused refusal) {
 	if r.ProtoMajor > 1 {
 		refuse(w, refused)

@@ -48,7 +48,7 @@ func testPostHeaders(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 	}
 }
 
-// unsequenced is an event of a type that another party than the session's owner emits.
+// unsequenced returns an event without a seq, as parties other than the session's owner send it.
 func unsequenced(typ, source, session, subject string) string {
 	return fmt.Sprintf(`{"aep":"0.1","id":"%s-%[3]s","type":%[1]q,"time":"2026-07-03T10:00:00Z","source":"aep://h/%[2]s","agent":"b",`+
 		`"session":%[3]q,"subject":%[4]q}`, typ, source, session, subject)
@@ -92,8 +92,8 @@ func testSizes(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 
 	const header = "Content-Length: 16777216\r\n\r\n"
 	huge := strings.Repeat("\n", 16<<20)
-	wantAnswer(t, responseOn(t, p.raw("POST /events", header)), "413 too-large")      // before any of it is sent
-	wantAnswer(t, responseOn(t, p.raw("POST /events", header+huge)), "413 too-large") // to a client that reads only afterwards
+	wantAnswer(t, responseOn(t, p.raw("POST /events", header)), "413 too-large")      // refused before the body is sent
+	wantAnswer(t, responseOn(t, p.raw("POST /events", header+huge)), "413 too-large") // the client reads only after sending the body
 	chunked := p.raw("POST /events", "Transfer-Encoding: chunked\r\n\r\n1000000\r\n"+huge+"\r\n")
 	wantAnswer(t, responseOn(t, chunked), "413 too-large")
 }
@@ -104,12 +104,12 @@ func testRouted(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 	as(t, s, i, "coder").emit(request)
 	routed := unsequenced("attention.routed", "chat", "routed", "e0")
 	as(t, s, i, "all").emit(routed)
-	as(t, s, i, "deployer").emit(unsequenced("attention.routed", "not-a-router", "routed", "e0")) // stays in a session of its own
+	as(t, s, i, "deployer").emit(unsequenced("attention.routed", "not-a-router", "routed", "e0")) // goes to deployer's own session of that name
 	wantAnswer(t, as(t, s, i, "on-call").post(unsequenced("attention.routed", "on-call", "routed", "e0")), "403 unauthorized at 0")
 	same(t, []string{request, routed}, as(t, s, i, "watcher").replay(after("routed", 0, -1)))
 }
 
-// testNativeForgery publishes on subjects that the broker allows, with bodies that say otherwise.
+// testNativeForgery publishes on permitted subjects, with bodies that contradict the subject.
 func testNativeForgery(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 	all := as(t, s, i, "all")
 	live := all.stream(only("native"))

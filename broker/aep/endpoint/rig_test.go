@@ -33,7 +33,7 @@ func as(t *testing.T, s *aeptest.Space, i *aeptest.Instance, name string) peer {
 	return peer{t, i.URL, s.Token(name)}
 }
 
-// do sends headers that are given as pairs. An empty value removes one.
+// do sends a request. headers alternates names and values; an empty value removes the header.
 func (p peer) do(method, path string, body io.Reader, headers ...string) *http.Response {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), 3*patience)
@@ -68,7 +68,7 @@ func (p peer) emit(events ...string) {
 	wantAnswer(p.t, p.post(strings.Join(events, "\n")), "202")
 }
 
-// answerOf is the status, and of a refusal its code and index.
+// answerOf formats the status, and for a refusal also its code and index.
 func answerOf(r *http.Response) string {
 	defer r.Body.Close()
 	text := fmt.Sprint(r.StatusCode)
@@ -137,7 +137,7 @@ func quoted(text string) string {
 	return string(encoded)
 }
 
-// event is an event of the session's own source. more are further members.
+// event returns a JSON event whose source is derived from the session. more adds members.
 func event(session string, seq int, more ...string) string {
 	return fmt.Sprintf(`{"aep":"0.1","id":"e%d","type":"progress.status","time":"2026-07-03T10:00:00Z","source":"aep://h/%s",`+
 		`"agent":"a","session":%s,"seq":%[1]d%[4]s}`, seq, url.PathEscape(session), quoted(session), strings.Join(append([]string{""}, more...), ","))
@@ -168,7 +168,7 @@ func (p peer) stream(query string, headers ...string) reader {
 	return reader{p.t, r.Body, bufio.NewReader(r.Body)}
 }
 
-// block returns "" at the regular end of the stream.
+// block returns the next block, or "" at a clean end of the stream.
 func (r reader) block() string {
 	r.t.Helper()
 	for text := ""; ; {
@@ -224,7 +224,7 @@ func same[T any](t *testing.T, want, got T) {
 	}
 }
 
-// eventually is for what a server does after a client has gone, of which no client is told.
+// eventually repeats a request until the answer is want. The server frees resources asynchronously after a client disconnects.
 func eventually(t *testing.T, want string, ask func() *http.Response) {
 	t.Helper()
 	for began := time.Now(); ; time.Sleep(5 * time.Millisecond) {

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/subscription"
 )
 
-// lastWrite is how long the writes of a stream that has ended may still take.
+// lastWrite is how long a write may still block after its stream has ended.
 const lastWrite = 200 * time.Millisecond
 
 // buffers are shared, so that a stream that waits for events holds none.
@@ -24,9 +24,9 @@ type sse struct {
 	w       http.ResponseWriter
 	control *http.ResponseController
 	timeout time.Duration
-	close   func() // the response must not be touched after the handler has returned
+	close   func() // stops the goroutines, which must not use the response after the handler returns
 
-	mu sync.Mutex // of writes
+	mu sync.Mutex // serializes writes
 }
 
 func openSSE(ctx context.Context, w http.ResponseWriter, limits Limits) *sse {
@@ -40,7 +40,7 @@ func openSSE(ctx context.Context, w http.ResponseWriter, limits Limits) *sse {
 	running.Go(func() { s.ping(limits.Ping) })
 	running.Go(func() {
 		<-ctx.Done()
-		_ = s.control.SetWriteDeadline(time.Now().Add(lastWrite)) // it ends a write that is blocked
+		_ = s.control.SetWriteDeadline(time.Now().Add(lastWrite)) // interrupts a blocked write
 	})
 	s.close = func() {
 		cancel()
@@ -62,7 +62,7 @@ func (s *sse) ping(every time.Duration) {
 	}
 }
 
-// send writes items, and then last, at once.
+// send writes items, followed by last, in a single write.
 func (s *sse) send(items []subscription.Item, last []byte) error {
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
@@ -78,7 +78,7 @@ func (s *sse) write(text []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_ = s.control.SetWriteDeadline(time.Now().Add(s.timeout))
-	if err := s.ctx.Err(); err != nil { // the line above may have undone the deadline of the end
+	if err := s.ctx.Err(); err != nil { // the line above may have replaced the short deadline set when ctx ended
 		_ = s.control.SetWriteDeadline(time.Now().Add(lastWrite))
 		return err
 	}
@@ -88,7 +88,8 @@ func (s *sse) write(text []byte) error {
 	return s.control.Flush()
 }
 
-// appendItem leaves out an id that no Last-Event-ID header could bring back, and quotes such a session in a comment.
+// appendItem encodes an item for SSE. If the session name has control characters, it omits the id, which Last-Event-ID could not carry, and
+// quotes the name in comments.
 func appendItem(text []byte, item subscription.Item) []byte {
 	if p := item.Exhausted; p != nil {
 		session := p.Session

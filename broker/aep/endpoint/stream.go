@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// stream is §3.3.
+// stream serves GET /stream (§3.3).
 func (e *Endpoint) stream(w http.ResponseWriter, r *http.Request) {
 	l, err := e.config.Logins.Of(r)
 	if err != nil {
@@ -43,7 +43,7 @@ func (e *Endpoint) stream(w http.ResponseWriter, r *http.Request) {
 	defer context.AfterFunc(l.Context(), cancel)()
 	defer context.AfterFunc(e.config.Context, cancel)()
 
-	sub, err := e.config.Subscribe(ctx, l, request) // before the headers: who has them misses no later event
+	sub, err := e.config.Subscribe(ctx, l, request) // subscribe first, so that a client that has the headers misses no later event
 	if errors.Is(err, subscription.ErrLimit) {
 		refuse(w, refusal{Status: http.StatusBadRequest, Code: "limit-exceeded", Detail: err.Error()})
 		return
@@ -53,11 +53,11 @@ func (e *Endpoint) stream(w http.ResponseWriter, r *http.Request) {
 	}
 	defer sub.Close()
 	if err := e.deliver(ctx, w, sub, withCursor); request.ReplayOnly && err != io.EOF {
-		panic(http.ErrAbortHandler) // a regular end would say that the replay is complete
+		panic(http.ErrAbortHandler) // a clean end would tell the client that the replay is complete
 	}
 }
 
-// deliver returns why the stream has ended.
+// deliver writes events until the stream ends, and returns the cause.
 func (e *Endpoint) deliver(ctx context.Context, w http.ResponseWriter, sub Subscription, withCursor bool) (err error) {
 	out := openSSE(ctx, w, e.config.Limits)
 	defer out.close()
@@ -83,7 +83,7 @@ func (e *Endpoint) deliver(ctx context.Context, w http.ResponseWriter, sub Subsc
 	return err
 }
 
-// parseRequest refuses a parameter that it cannot read, because without it the subscription would be wider.
+// parseRequest reads the query. A malformed parameter is an error, because ignoring it would widen the subscription.
 func parseRequest(r *http.Request) (request subscription.Request, withCursor bool, err error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {

@@ -155,7 +155,7 @@ func testRevoked(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 	wantAnswer(t, p.do("GET", "/stream", nil), "401 unauthorized")
 }
 
-// TestSleepers has more bytes than the connections and the log's memory hold, so that writes block and the rest comes from the stream.
+// TestSleepers stores more than the socket buffers and the log's cache hold, so that writes block and slow readers catch up from JetStream.
 func TestSleepers(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -180,7 +180,7 @@ func TestSleepers(t *testing.T) {
 	}
 
 	wantAnswer(t, reader.do("GET", "/stream", nil), "429 limit-exceeded")
-	s.Add("reader", "consumer", "views: [{}]") // other permissions end the login, and with it the blocked write
+	s.Add("reader", "consumer", "views: [{}]") // changed permissions end the login, which interrupts the blocked write
 	eventually(t, "200", func() *http.Response { return reader.do("GET", "/stream", nil) })
 }
 
@@ -192,7 +192,7 @@ func TestLongSleeper(t *testing.T) {
 	sleepThrough(t, s, s.Serve(), 100_000, 1000, padding(200))
 }
 
-// sleepThrough has one subscriber read nothing until another has got every event.
+// sleepThrough checks that a subscriber that reads nothing for a while loses no event and delays no other subscriber.
 func sleepThrough(t *testing.T, s *aeptest.Space, i *aeptest.Instance, count, batch int, more string) {
 	sleeper, awake := as(t, s, i, "viewer").stream(""), as(t, s, i, "all").stream("")
 	for from := 0; from < count; from += batch {

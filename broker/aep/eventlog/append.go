@@ -16,7 +16,8 @@ import (
 // MaxEventBytes is the size of the largest event. With its headers and subject it fits the 1 MiB of a NATS message.
 const MaxEventBytes = 1<<20 - 4<<10
 
-// The events of one round are published without waiting. The server drops what does not fit its queue.
+// Limits of a round: the events that are published before waiting for an acknowledgement. The server drops messages that overflow its
+// queue.
 const (
 	roundEvents = 1024
 	roundBytes  = 1 << 20
@@ -24,17 +25,17 @@ const (
 
 const relayParty = "_relay"
 
-// The causes of a Refusal, beside those of wire/aep.
+// Causes of a Refusal, in addition to the errors of wire/aep.
 var (
 	ErrForbidden     = errors.New("the login may not publish this event")
 	ErrForeignSource = errors.New("the source belongs to another party")
 	ErrTooLarge      = fmt.Errorf("the event has more than %d bytes", MaxEventBytes)
 )
 
-// ErrBehind says that a session's last message is not the one that Target.After names. Nothing was stored.
+// ErrBehind means that the session has a newer message than Target.After. Nothing was stored.
 var ErrBehind = errors.New("the session has a later message")
 
-// Refusal names the first event that cannot be stored. None of the events was.
+// Refusal identifies the first event of a batch that cannot be stored. No event of the batch was stored.
 type Refusal struct {
 	Index int
 	Err   error
@@ -51,7 +52,7 @@ type Writer interface {
 	MayPublish(subject string) bool
 }
 
-// Relay is the instance itself as a writer. It may say attention.routed, at the level metadata.
+// Relay returns the instance's own Writer, which may only publish attention.routed at the level metadata.
 func (l *Log) Relay() Writer { return relay{l} }
 
 type relay struct{ log *Log }
@@ -65,13 +66,13 @@ func (r relay) MayPublish(subject string) bool {
 
 // Target says where a single event goes.
 type Target struct {
-	Owner string  // of the session; "" is the writer
+	Owner string  // the party that owns the session; "" means the writer
 	Link  string  // the one link that gets a command
-	After *uint64 // store the event only if Last of its session is this
+	After *uint64 // store the event only if Log.Last of its session still returns this value
 }
 
-// Append stores events of the writer's own sessions, in order; attention.routed goes to the session of its request if the writer may
-// route that. Without an error all are durable. After an error that is no Refusal, some may be stored.
+// Append stores events in the writer's own sessions, in order. An attention.routed goes to the session of its request instead, if the
+// writer may publish there. On success all events are durable. After an error other than a Refusal, some may be stored.
 func (l *Log) Append(ctx context.Context, w Writer, events []*aep.Event) error {
 	owners, err := l.routedOwners(ctx, w, events)
 	if err != nil {
@@ -117,7 +118,7 @@ func isBehind(err error) bool {
 	return ok && (api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence || api.ErrorCode == whileAnotherIsReplicated)
 }
 
-// prepare binds sources last, so that a batch that the login may not publish takes none.
+// prepare checks events and builds their subjects. It binds sources last, so that a forbidden batch reserves no source.
 func (l *Log) prepare(ctx context.Context, w Writer, events []*aep.Event, owners map[*aep.Event]string) ([]outgoing, error) {
 	all := make([]outgoing, len(events))
 	for i, e := range events {
@@ -148,7 +149,8 @@ func (l *Log) prepare(ctx context.Context, w Writer, events []*aep.Event, owners
 	return all, nil
 }
 
-// publish asks for an acknowledgement of the last event only. The tail, which reads them anyway, proves that the others are stored.
+// publish stores a round and waits for the acknowledgement of the last event only. The other events count as stored once Log.tail has read
+// them back.
 func (l *Log) publish(ctx context.Context, conn *nats.Conn, round []outgoing, header nats.Header) (uint64, error) {
 	l.pending.add(round)
 	defer l.pending.remove(round)

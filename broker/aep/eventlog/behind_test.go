@@ -19,7 +19,7 @@ func TestLongManyCursorsBehindKeepTheConnection(t *testing.T) {
 		_, err := early.Log.Send(patient(t), early.Login("coder"), status(t, "s", seq, strings.Repeat("x", 70_000)), eventlog.Target{})
 		ok(t, err)
 	}
-	late := s.Serve() // has none of them in memory
+	late := s.Serve() // a new instance has no events cached
 	var readers sync.WaitGroup
 	for range 300 {
 		readers.Go(func() {

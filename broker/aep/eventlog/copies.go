@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// copiesAtOnce is how many cut copies wait for their acknowledgement together.
+// copiesAtOnce is how many cut copies are published before waiting for their acknowledgements.
 const copiesAtOnce = 256
 
 // writeCopies stores each event of a level again, cut to metadata, for native consumers with a lower ceiling. All instances share
@@ -16,7 +16,7 @@ const copiesAtOnce = 256
 func (l *Log) writeCopies(level string) {
 	for warned := false; ; {
 		wrote, err := l.copyUntilError(level)
-		if l.Ready() && (wrote || !warned) { // else the tail has said it
+		if l.Ready() && (wrote || !warned) { // if the log is not ready, tail has already logged a warning
 			warned = true
 			l.log.Warn("cannot write cut copies; trying again", "level", level, "error", err)
 		}
@@ -49,7 +49,7 @@ func (l *Log) copyUntilError(level string) (wrote bool, _ error) {
 	}
 }
 
-// copyAll acknowledges the originals once their copies are stored. A crash between the two gives a second copy, which is legal.
+// copyAll acknowledges the originals once their copies are stored. A crash in between causes duplicate copies, which AEP allows.
 func (l *Log) copyAll(batch []message) error {
 	ctx, cancel := context.WithTimeout(l.life, requestWait)
 	defer cancel()

@@ -73,7 +73,7 @@ func (c *Cursor) step(ctx context.Context) ([]*Entry, error) {
 	return nil, c.log.pause(ctx)
 }
 
-// readStream may return events beside an error.
+// readStream reads from JetStream the events that are no longer cached. It may return both events and an error.
 func (c *Cursor) readStream(ctx context.Context, upTo uint64) (batch []*Entry, err error) {
 	select {
 	case c.log.behind <- struct{}{}:

@@ -19,7 +19,7 @@ type Entry struct {
 	*aep.Event
 	Stored uint64    // its sequence in the stream
 	At     time.Time // when it was stored, by the broker's clock
-	Owner  string    // the party that has the session
+	Owner  string    // the party that owns the session
 	By     string    // the party that published it
 	Link   string    // the link that a command was routed to, or ""
 
@@ -27,7 +27,7 @@ type Entry struct {
 	metadata, none   cutOnce
 }
 
-// cutOnce keeps an event at a lower level, which many subscribers may ask for.
+// cutOnce caches an event cut to a lower level, because many subscribers may need it.
 type cutOnce struct {
 	once  sync.Once
 	event *aep.Event
@@ -44,7 +44,7 @@ func (e *Entry) For(r Reader, ceiling aep.Capture) *aep.Event {
 	if e.Capture <= ceiling {
 		return e.Event
 	}
-	cut := &e.metadata // also for a full event under the ceiling redacted: a cut cannot redact
+	cut := &e.metadata // also used for the ceiling redacted, because Cut cannot redact
 	if ceiling == aep.None {
 		cut = &e.none
 	}
@@ -52,7 +52,8 @@ func (e *Entry) For(r Reader, ceiling aep.Capture) *aep.Event {
 	return cut.event
 }
 
-// entry returns nil for a cut copy and for whatever is no event. An error means that the owner of its source could not be read.
+// entry parses and verifies a stored message. It returns nil for cut copies, invalid events and forged sources. An error means that the
+// source's owner could not be looked up.
 func (l *Log) entry(ctx context.Context, m message) (*Entry, error) {
 	address, ok := l.space.Address(m.subject)
 	if !ok || address.Copy() {

@@ -15,16 +15,17 @@ import (
 
 const (
 	knownSources = 100_000
-	knownFor     = time.Hour // the stream forgets too, and a source in use is then bound again
+	knownFor     = time.Hour // cache lifetime; the stream expires bindings too, so an active source must be bound again
 )
 
-// firsts is the stream that says who came first. It stands in an account of its own, where no emitter can have the broker write.
+// firsts is a stream of keys in which the first write wins. It is in a separate account, so that an emitter cannot trick the broker into
+// writing there.
 type firsts struct {
 	conn           *nats.Conn
 	stream, prefix string
 
 	mu      sync.Mutex
-	parties map[[sha256.Size]byte]string // of sources
+	parties map[[sha256.Size]byte]string // cache: the owner of each source
 	since   time.Time
 }
 
@@ -32,7 +33,7 @@ func (f *firsts) get(ctx context.Context, subject string) (message, error) {
 	return getMessage(ctx, f.conn, f.stream, map[string]any{"last_by_subj": subject})
 }
 
-// First records a short value for a key unless the key has one, and returns the value that counts on every instance.
+// First stores a short value under key, unless the key already has one. It returns the stored value, which is the same on every instance.
 func (l *Log) First(ctx context.Context, key, value string) (string, error) {
 	return l.firsts.first(ctx, sha256.Sum256([]byte("key "+key)), value)
 }
@@ -55,10 +56,10 @@ func (f *firsts) first(ctx context.Context, key [sha256.Size]byte, value string)
 	return "", errors.New("stream " + f.stream + " neither takes a value nor has one")
 }
 
-// bind gives a source to the first party that uses it. Consumers drop the second event with a (source, id), so whoever could use
-// another's source could silence it.
+// bind assigns a source to the first party that uses it. Consumers drop duplicates by (source, id), so an attacker who could use another
+// party's source could suppress its events.
 func (f *firsts) bind(ctx context.Context, source, party string) (err error) {
-	if party == relayParty { // it takes no source from anybody, and nobody can take its own
+	if party == relayParty { // the relay is trusted, so its sources are neither bound nor checked
 		return nil
 	}
 	key := sha256.Sum256([]byte("source " + source))

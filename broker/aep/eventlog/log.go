@@ -1,5 +1,7 @@
-// Package eventlog keeps AEP events in a JetStream stream. Every instance of an endpoint follows the same stream, so all see the same
-// events in the same order. A message counts as an event only if its body fits its subject and its source belongs to who published it.
+// Package eventlog keeps AEP events in a JetStream stream. Every instance follows the same stream, so all see the same events in the same
+// order. A message counts as an event only if its body matches its subject and its source belongs to the publishing party.
+//
+// Start in log.go. append.go writes, cursor.go follows, and scan.go queries.
 package eventlog
 
 import (
@@ -18,9 +20,9 @@ import (
 )
 
 const (
-	requestWait = 5 * time.Second // for one answer of the broker
+	requestWait = 5 * time.Second // timeout of one request to the broker
 	retryWait   = 100 * time.Millisecond
-	mostScans   = 16 // that run at once; others wait
+	mostScans   = 16 // concurrent scans; further scans wait
 
 	// mostBehind is how many cursors read the stream at once. Each asks for pullBytes, and a server drops a connection that has 64 MiB pending.
 	mostBehind = 8
@@ -84,7 +86,7 @@ func Open(ctx context.Context, c Config) (*Log, error) {
 	return l, nil
 }
 
-// awaitStreams waits while a cluster elects leaders, but not for a stream that does not exist.
+// awaitStreams waits while a cluster elects leaders. It fails at once if a stream does not exist.
 func (l *Log) awaitStreams(ctx context.Context) (head uint64, err error) {
 	for first := true; ; first = false {
 		if _, err = l.firsts.get(ctx, l.firsts.prefix+"none"); err == nil {
@@ -105,7 +107,7 @@ func (l *Log) Close() {
 	l.running.Wait()
 }
 
-// Context ends with Close, or when the stream was replaced or lost events that it had delivered. Its cause says which.
+// Context is cancelled by Close, or when the stream was replaced or lost delivered events. context.Cause returns the reason.
 func (l *Log) Context() context.Context { return l.life }
 
 // Space is the space of the log.
@@ -114,7 +116,7 @@ func (l *Log) Space() aep.Space { return l.space }
 // Ready reports whether the instance follows the stream.
 func (l *Log) Ready() bool { return l.ready.Load() && l.life.Err() == nil && l.conn.IsConnected() }
 
-// Head returns the stream's last sequence. Whatever any instance has acknowledged, or this one has read, is stored at or before it.
+// Head returns the stream's last sequence. It covers every event that any instance has acknowledged or this instance has read.
 func (l *Log) Head(ctx context.Context) (uint64, error) {
 	info, err := l.info(ctx)
 	if err != nil {
@@ -126,7 +128,8 @@ func (l *Log) Head(ctx context.Context) (uint64, error) {
 // Evicted reports whether, at the last Head, the stream had dropped messages for their age or its size.
 func (l *Log) Evicted() bool { return l.evicted.Load() }
 
-// info waits until the leader has all that this instance has read: the tail may stand on a replica that has stored a message first.
+// info returns the stream's state from the leader. It waits until the leader has every message that this instance has read, because tail
+// may read from a replica that stored a message first.
 func (l *Log) info(ctx context.Context) (*jetstream.StreamInfo, error) {
 	read := l.recent.position()
 	for wait, began := time.Millisecond, time.Now(); ; wait = min(2*wait, retryWait) {

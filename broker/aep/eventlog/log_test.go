@@ -56,7 +56,7 @@ func ids(events []*aep.Event) (all []string) {
 	return all
 }
 
-// readUntil returns the ids that a cursor gives up to one of them.
+// readUntil returns the ids that a cursor yields until it has seen last.
 func readUntil(t *testing.T, c *eventlog.Cursor, last string) (got []string) {
 	t.Helper()
 	for ctx := patient(t); !slices.Contains(got, last); {

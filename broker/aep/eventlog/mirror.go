@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// mirrorRest is how long a mirror lets events gather, so that it does not wake for each of them.
+// mirrorRest is the pause between a mirror's batches, so that it does not wake for every event.
 const mirrorRest = 25 * time.Millisecond
 
-// Mirror keeps state in memory that follows from the events.
+// Mirror maintains in-memory state that is derived from the events.
 type Mirror struct {
 	log   *Log
 	load  func(ctx context.Context, upTo uint64) error
@@ -22,7 +22,7 @@ type Mirror struct {
 
 	mu    sync.Mutex
 	at    uint64
-	moved chan struct{} // closed when at moves
+	moved chan struct{} // closed when the field at advances
 }
 
 // Mirror calls load to build the state from the events up to a sequence, and then apply with all later ones, from one goroutine.

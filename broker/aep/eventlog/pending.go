@@ -14,12 +14,12 @@ type outgoing struct {
 	event              *aep.Event
 	subject, owner, by string
 	hash               uint64
-	followed           bool // by others of its round
+	followed           bool // not the last event of its round
 	arrived            atomic.Bool
 	twin               *outgoing // the next one with this hash
 }
 
-// pending are the events that this instance is publishing, by the hash of their bytes. The tail need not parse them again.
+// pending indexes the events that this instance is publishing by the hash of their bytes, so that tail need not parse them again.
 type pending struct {
 	mu     sync.Mutex
 	byHash map[uint64]*outgoing
@@ -61,7 +61,7 @@ func (p *pending) remove(round []outgoing) {
 	}
 }
 
-// arrived marks every pending event that a message is a copy of, and returns one of them.
+// arrived marks every pending event that equals m as stored, and returns one of them, or nil.
 func (p *pending) arrived(m message) (found *outgoing) {
 	hash := maphash.Bytes(hashSeed, m.body)
 	p.mu.Lock()

@@ -16,10 +16,10 @@ const (
 	pullBytes    = 1<<20 + 64<<10 // more than the largest message
 	pullExpiry   = 5 * time.Second
 	heartbeat    = 500 * time.Millisecond
-	silence      = 4 * heartbeat // after which a consumer counts as lost
+	silence      = 4 * heartbeat // a consumer that sends nothing for this long counts as lost
 )
 
-// message is a stored message. Its subject and sequence are the server's word; a publisher writes the headers.
+// message is a stored message. The server vouches for its subject and sequence, but the publisher controls its headers.
 type message struct {
 	subject string
 	body    []byte
@@ -29,18 +29,18 @@ type message struct {
 	ack     string
 }
 
-// pull reads one consumer, one request at a time. After an error it is closed, and its user makes another.
-// The iterators of nats.go hide a lost message or a lost consumer behind their own retries, and take no bound in both messages and bytes.
+// pull reads one consumer, one request at a time. After an error the caller closes it and opens a new one. The iterators of nats.go are not
+// used: their retries hide lost messages and consumers, and they cannot limit both messages and bytes.
 type pull struct {
 	conn     *nats.Conn
 	consumer string // stream.name
-	own      bool   // nobody else reads it, and it is deleted at the end
+	own      bool   // a private consumer, which close deletes
 	sub      *nats.Subscription
 	inbox    chan *nats.Msg
 	quiet    *time.Timer
 
 	delivered       uint64
-	messages, bytes int // left of the open request
+	messages, bytes int // remaining in the current pull request
 }
 
 // ownPull makes a consumer that starts after a sequence, or at a time if that is not zero.
@@ -51,7 +51,7 @@ func (l *Log) ownPull(ctx context.Context, filter string, after uint64, since ti
 	if !since.IsZero() {
 		config.DeliverPolicy, config.OptStartSeq, config.OptStartTime = jetstream.DeliverByStartTimePolicy, 0, &since
 	}
-	ctx, cancel := context.WithTimeout(ctx, silence) // a cluster may have placed it on a server that is gone
+	ctx, cancel := context.WithTimeout(ctx, silence) // short timeout: a cluster may place the consumer on a dead server
 	defer cancel()
 	if _, err := l.js.CreateConsumer(ctx, l.stream, config); err != nil {
 		return nil, fmt.Errorf("consumer of %s: %w", l.stream, err)
@@ -68,11 +68,11 @@ func (l *Log) pull(name string, own bool) (p *pull, err error) {
 func (p *pull) close() {
 	_ = p.sub.Unsubscribe()
 	if p.own {
-		_ = p.conn.PublishRequest("$JS.API.CONSUMER.DELETE."+p.consumer, p.sub.Subject, nil) // else it ends when it has been idle
+		_ = p.conn.PublishRequest("$JS.API.CONSUMER.DELETE."+p.consumer, p.sub.Subject, nil) // if this fails, InactiveThreshold removes the consumer
 	}
 }
 
-// waiting reports whether something has arrived that next has not returned.
+// waiting reports whether messages are buffered.
 func (p *pull) waiting() bool { return len(p.inbox) > 0 }
 
 // next waits for a stored message. It returns false if a status came instead: a heartbeat, or the end of a pull request.
@@ -127,7 +127,7 @@ func (p *pull) status(h nats.Header) error {
 		}
 	case h.Get("Status") == "408", h.Get("Description") == "Message Size Exceeds MaxBytes":
 		p.messages = 0
-	case h.Get("Description") == "Batch Completed": // of the request before, whose messages were counted
+	case h.Get("Description") == "Batch Completed": // ends the previous request, whose messages were already counted
 	default:
 		return fmt.Errorf("the consumer answers %s %s", h.Get("Status"), h.Get("Description"))
 	}

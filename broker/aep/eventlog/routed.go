@@ -6,10 +6,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// routedOwners finds, for each attention.routed of a batch, the party that has stored the request that it is about. An event is left
-// out, and so stays in the writer's own session, if there is no such request or the writer may not route it.
+// routedOwners maps each attention.routed of a batch to the party that stored the request it refers to. If there is no such request, or the
+// writer may not publish in its session, the event is omitted and so goes to the writer's own session.
 func (l *Log) routedOwners(ctx context.Context, w Writer, events []*aep.Event) (map[*aep.Event]string, error) {
-	var sessions map[string]map[string][]*aep.Event // by the id of the request
+	var sessions map[string]map[string][]*aep.Event // by session, then by request id
 	for _, e := range events {
 		if e.Type != "attention.routed" {
 			continue

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// scanPatience is how long a scan goes on trying while the broker is away.
+// scanPatience is how long a scan retries while the broker is unreachable.
 const scanPatience = 15 * time.Second
 
 // Query selects stored events. An empty field selects all.
@@ -28,9 +28,9 @@ type Query struct {
 	Types   string    // a type, or a NATS pattern such as attention.>
 	Since   time.Time // by the broker's clock
 	After   uint64
-	UpTo    uint64 // the last sequence that counts; 0 is the stream's end when the scan starts
+	UpTo    uint64 // the last sequence to include; 0 means the stream's end when the scan starts
 
-	token string // of the session, in place of its name
+	token string // the session's subject token, as an alternative to Session
 }
 
 func (l *Log) filter(q Query) (string, error) {
@@ -44,7 +44,8 @@ func (l *Log) filter(q Query) (string, error) {
 	return filter, nil
 }
 
-// Scan returns the events of a query in stored order. An error ends it. The loop over it should not wait for a client, nor scan.
+// Scan yields the events of a query in stored order, and stops after an error. Concurrent scans are limited, so the loop body must not
+// block on a client or start another scan.
 func (l *Log) Scan(ctx context.Context, q Query) iter.Seq2[*Entry, error] {
 	return func(yield func(*Entry, error) bool) {
 		filter, err := l.filter(q)
@@ -76,7 +77,8 @@ func (l *Log) Scan(ctx context.Context, q Query) iter.Seq2[*Entry, error] {
 	}
 }
 
-// scanOnce moves q.After along. The leader says where the scan ends, because the consumer may stand on a replica that is behind.
+// scanOnce runs one attempt and advances q.After. It asks the leader for the last sequence, because the consumer may be on a lagging
+// replica.
 func (l *Log) scanOnce(ctx context.Context, filter string, q *Query, yield func(*Entry, error) bool) error {
 	last, err := l.lastOf(ctx, filter)
 	if q.UpTo = min(q.UpTo, cmp.Or(last.stored, q.UpTo)); err != nil || last.stored == 0 || q.After >= q.UpTo || last.at.Before(q.Since) {
@@ -119,7 +121,7 @@ func (e *Entry) SessionQuery() Query {
 	return Query{Owner: strings.Clone(e.Owner), token: strings.Clone(aep.SessionToken(e.Session))}
 }
 
-// Last returns where the last message is stored that the owner published in a session, or its cut copy. It is 0 if there is none.
+// Last returns the sequence of the last message, or cut copy, that owner published in a session. It returns 0 if there is none.
 func (l *Log) Last(ctx context.Context, owner, session string) (uint64, error) {
 	m, err := l.lastOf(ctx, l.ownEvents(owner, session))
 	return m.stored, err
@@ -142,7 +144,8 @@ func (l *Log) lastOf(ctx context.Context, filter string) (message, error) {
 	return getMessage(ctx, l.conn, l.stream, map[string]any{"last_by_subj": filter})
 }
 
-// getMessage asks the leader, and returns the zero message if there is none. nats.go would fail on headers that a publisher has broken.
+// getMessage fetches a message from the leader, and returns the zero message if there is none. It avoids nats.go's GetMsg, which fails on
+// malformed headers.
 func getMessage(ctx context.Context, conn *nats.Conn, stream string, which map[string]any) (message, error) {
 	var answer struct {
 		Error   *jetstream.APIError

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// A skipper reads new events for the cursors of one party that wait in Skip. Waking thousands of goroutines for each event that
-// they do not want would take the processors from everybody else.
+// A skipper tests new events on behalf of one party's cursors that wait in Skip. Waking thousands of goroutines for every unwanted event
+// would starve other work.
 type skipper struct {
 	mu       sync.Mutex
 	position uint64 // no waiting cursor wants an event up to here
@@ -17,11 +17,11 @@ type skipper struct {
 
 type skip struct {
 	wanted func(*Entry) bool
-	woken  chan uint64 // gets the position
+	woken  chan uint64 // receives the position to continue after
 }
 
-// Skip waits until an event is wanted, and moves the cursor past events that are not. It may return earlier, and so is followed by Next.
-// r is the reader, whose party pays for it. wanted runs on another goroutine, and only until Skip returns.
+// Skip waits until wanted accepts an event, and moves the cursor past the rejected ones. It may return early; call Next afterwards. The
+// cursors of r's party share one goroutine, which calls wanted only until Skip returns.
 func (c *Cursor) Skip(ctx context.Context, r Reader, wanted func(*Entry) bool) {
 	if c.behind != nil {
 		return
@@ -55,7 +55,7 @@ func (l *Log) skipperOf(r Reader) *skipper {
 	return s.(*skipper)
 }
 
-// join reports false if the skipper has passed events that the cursor has not read.
+// join adds a waiter. It returns false if the skipper is already ahead of the cursor.
 func (s *skipper) join(l *Log, waiter *skip, after uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,7 +69,8 @@ func (s *skipper) join(l *Log, waiter *skip, after uint64) bool {
 	return after >= s.position
 }
 
-// run ends when no cursor waits. If it cannot read from memory, it wakes all: Next reads from the stream, or has the error.
+// run returns when no cursor waits. If the events are no longer cached, it wakes all cursors, so that Next reads from the stream or reports
+// the error.
 func (s *skipper) run(l *Log, position uint64) {
 	for running := true; running; {
 		err := l.await(context.Background(), position+1)

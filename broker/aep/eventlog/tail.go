@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	recentBytes = 32 << 20 // of the newest events, which cursors read from memory
-	entryBytes  = 600      // what an entry takes beside its text
+	recentBytes = 32 << 20 // size of the cache of newest events
+	entryBytes  = 600      // estimated overhead per entry
 	batchBytes  = 256 << 10
 
-	// mostGathered is how many messages that come together may pass before the cursors wake. Each waking costs every subscriber a write.
+	// mostGathered limits how many messages of a burst are read before the cursors are woken. Each wake-up costs every subscriber a write.
 	mostGathered = 256
 )
 
-// tail reads every new message into recent, and makes its consumer anew after each loss.
+// tail reads every new message into the cache, and recreates its consumer after each failure.
 func (l *Log) tail() {
 	for {
 		err := l.tailOnce()
@@ -33,7 +33,7 @@ func (l *Log) tail() {
 
 func (l *Log) tailOnce() error {
 	info, err := l.info(l.life)
-	if errors.Is(err, errRewound) { // going on would skip the new events that get these sequences
+	if errors.Is(err, errRewound) { // continuing would skip the new events that reuse these sequences
 		l.end(err)
 	}
 	if err != nil {
@@ -67,7 +67,7 @@ func (l *Log) tailOnce() error {
 	}
 }
 
-// take reports whether more messages of the same round are on their way.
+// take adds a message to the cache. It reports whether more messages of the same round will follow.
 func (l *Log) take(m message) (more bool, err error) {
 	if own := l.pending.arrived(m); own != nil {
 		l.recent.add(m.stored, l.newEntry(m, own.event, own.owner, own.by))
@@ -80,13 +80,13 @@ func (l *Log) take(m message) (more bool, err error) {
 	return false, err
 }
 
-// recent holds every event after start, up to end.
+// recent caches every event with a sequence after start, up to end.
 type recent struct {
 	mu         sync.Mutex
 	start, end uint64
 	entries    []*Entry
 	bytes      int
-	grown      chan struct{} // nil while nobody waits
+	grown      chan struct{} // closed by announce; nil while no goroutine waits
 }
 
 func size(e *Entry) int { return entryBytes + len(e.Bytes()) }
@@ -103,7 +103,7 @@ func (r *recent) position() uint64 {
 	return r.end
 }
 
-// add moves the end. e is nil for a message that is no event.
+// add advances end to stored. e is nil if the message is not an event.
 func (r *recent) add(stored uint64, e *Entry) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -118,7 +118,7 @@ func (r *recent) add(stored uint64, e *Entry) {
 	}
 }
 
-// announce wakes whoever waits for the end to move.
+// announce wakes the goroutines that wait in await.
 func (r *recent) announce() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -152,7 +152,8 @@ func (l *Log) await(ctx context.Context, stored uint64) error {
 	}
 }
 
-// after returns the next entries, and says up to where they reach. If memory no longer has them, it returns false and where memory starts.
+// after returns the next batch after stored, and the last sequence that it covers. If those entries are no longer cached, it returns false
+// and the start of the cache.
 func (r *recent) after(stored uint64) (batch []*Entry, upTo uint64, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// realSessions sends what the real programs sent, to both instances in turn. No request gets an answer.
+// realSessions replays hooks recorded from the real agents, alternating between the two instances. No request is answered.
 func realSessions(t *testing.T, r rig) {
 	const (
 		asked     = "tool.requested attention.requested "

@@ -10,7 +10,7 @@ import (
 // Agent is a coding agent whose hooks the receiver reads.
 type Agent string
 
-// The agents, as they stand in the path and in events.
+// The supported agents, as named in the URL path and in events.
 const (
 	ClaudeCode Agent = "claude-code"
 	Codex      Agent = "codex"
@@ -20,7 +20,7 @@ const (
 // Agents lists all agents.
 func Agents() []Agent { return []Agent{ClaudeCode, Codex, GeminiCLI} }
 
-// Limit is how long the agent waits for a hook whose settings name no timeout.
+// Limit returns the agent's default timeout for a hook.
 func (a Agent) Limit() time.Duration {
 	if a == GeminiCLI {
 		return time.Minute
@@ -54,16 +54,16 @@ const (
 // verdict is the answer to a permission request. The zero value leaves the request to the terminal.
 type verdict struct {
 	option string
-	reason string // of a denial, for the model
+	reason string // why the request is denied; the agent passes it to the model
 	stop   bool   // the denial also ends the run
 }
 
 type object = map[string]any
 
-// Ask returns the answer that leaves a permission request to the agent's terminal.
+// Ask returns the response that defers a permission request to the agent's terminal.
 func (a Agent) Ask() []byte { return a.answer(verdict{}) }
 
-// answer returns the body for a verdict. Gemini CLI is told to ask, because without a decision its mode yolo runs the tool.
+// answer encodes a verdict for the agent. Gemini CLI gets an explicit "ask", because in yolo mode it runs the tool if there is no decision.
 func (a Agent) answer(v verdict) []byte {
 	var body object
 	switch {
@@ -87,6 +87,6 @@ func (a Agent) answer(v verdict) []byte {
 		}
 		body = object{"hookSpecificOutput": object{"hookEventName": "PermissionRequest", "decision": decision}}
 	}
-	text, _ := json.Marshal(body) // of strings and booleans
+	text, _ := json.Marshal(body) // cannot fail
 	return append(text, '\n')
 }

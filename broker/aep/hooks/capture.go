@@ -15,8 +15,8 @@ import (
 
 // The limits of content in an event, in bytes.
 const (
-	maxText  = 4 << 10  // of free text; more is cut off
-	maxValue = 64 << 10 // of arguments or a result; a larger one is left out
+	maxText  = 4 << 10  // free text; longer text is truncated
+	maxValue = 64 << 10 // arguments or a result; a larger value is omitted
 	// MaxCommand is the longest command that is shown whole.
 	MaxCommand = 64 << 10
 )
@@ -46,7 +46,8 @@ func ParseCeilings(list []string) (Ceilings, error) {
 	return c, nil
 }
 
-// of never returns full for a request: a reader with the ceiling redacted would get it without its command.
+// of returns the ceiling of a category. For attention and control it is at most redacted: a request stored at full would reach a reader at
+// redacted without its command.
 func (c Ceilings) of(category string) aep.Capture {
 	level, named := c[category]
 	switch {
@@ -67,7 +68,7 @@ type capture struct {
 	redactor aep.Redactor
 }
 
-// text returns "" below redacted. It redacts before it cuts, so that no half of a secret stays.
+// text returns s as the level allows, or "" below redacted. It redacts before truncating, so that no part of a secret survives.
 func (c capture) text(s text) string {
 	switch c.level {
 	case aep.Full:
@@ -120,7 +121,7 @@ func prune(data object) object {
 	return kept
 }
 
-// prompt is the text of a request, or the one that AEP-0003 §9 item 2 makes of its metadata.
+// prompt returns the request's text or, if the level forbids that, the synthetic prompt of AEP-0003 §9 item 2.
 func (c capture) prompt(message text, agent Agent, kind, subject string) string {
 	return cmp.Or(c.text(message), fmt.Sprintf("%s requests %s: %s", agent, kind, subject))
 }

@@ -1,6 +1,7 @@
-// Package hooks receives the hooks of coding agents, and is their adapter (AEP-0003 §9) and their control target (AEP-0004).
+// Package hooks receives the hooks of coding agents, and is their adapter (AEP-0003 §9) and their control target (AEP-0004). Start in
+// serve.go; events.go maps hooks to events.
 //
-// The log is the only state of a session. An instance reads what the session has stored, and appends only if nothing came since,
-// so the hooks of one session may reach any instance. The instance at which a permission request waits is its holder.
-// Any instance can close a request, but only the holder can allow it, and only by an answer that it has stored itself.
+// A session's only state is the log. An instance reads the session and appends only if nothing was added since, so any instance can serve
+// any hook. The instance where a permission request waits is its holder. Any instance can close a request, but only the holder can allow
+// it, by storing the answer itself.
 package hooks

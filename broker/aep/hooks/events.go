@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// record stores the events of a hook, by Annex A of AEP-0002. A permission request follows in an update of its own.
-// The one event that the state cannot tell from a repeat comes last, because update may run this again.
+// record stores the events for a hook (AEP-0002 Annex A). A permission request is stored later, by ask. update may call record again, so
+// the event whose duplicate cannot be detected is emitted last.
 func (w *writer) record(h *hook) {
 	w.startSession(h)
 	w.closeRequests(h)
@@ -52,7 +52,7 @@ func (w *writer) event(eventType, subject string, h *hook) aep.Event {
 	return e
 }
 
-// startSession serves for any first hook: Claude Code sends no SessionStart over HTTP.
+// startSession emits session.started on a session's first hook of any kind, because Claude Code sends no SessionStart over HTTP.
 func (w *writer) startSession(h *hook) {
 	if w.begun {
 		return
@@ -65,7 +65,7 @@ func (w *writer) startSession(h *hook) {
 }
 
 func (w *writer) endSession() {
-	if !w.ended.IsZero() { // Gemini CLI says it twice
+	if !w.ended.IsZero() { // Gemini CLI sends SessionEnd twice
 		return
 	}
 	w.endRun("run.cancelled", "", object{"by": "shutdown"})
@@ -133,7 +133,7 @@ func (w *writer) endTool(h *hook) {
 		} `json:"error"`
 	}
 	if h.agent == GeminiCLI {
-		_ = json.Unmarshal(h.Response, &gemini) // an error of another shape leaves an empty one
+		_ = json.Unmarshal(h.Response, &gemini) // an error of another shape is read as an empty error
 	}
 	eventType, data, c := "tool.failed", toolData(h), w.at("tool.failed")
 	if ms, err := strconv.ParseUint(string(h.Duration), 10, 53); err == nil {
@@ -157,8 +157,8 @@ func (w *writer) endTool(h *hook) {
 	w.emit(e, data)
 }
 
-// closeRequests closes the requests that a hook shows to be over. The hooks of another call or another subagent show nothing:
-// they run beside the request. So does a subagent in the background, beside the main agent's prompts and stops.
+// closeRequests closes the requests that h shows to be finished. Hooks of other tool calls or other subagents run concurrently and close
+// nothing. Likewise, the main agent's prompts and stops do not close a background subagent's requests.
 func (w *writer) closeRequests(h *hook) {
 	moment := h.moment()
 	if moment == "PostToolUse" || moment == "PostToolUseFailure" || moment == "PermissionDenied" || moment == "ElicitationResult" {
@@ -166,7 +166,7 @@ func (w *writer) closeRequests(h *hook) {
 	}
 	turnOver := slices.Contains([]string{"UserPromptSubmit", "Stop", "StopFailure", "Interrupt", "PostToolBatch", "SubagentStop"}, moment)
 	for _, r := range slices.Clone(w.requests) {
-		notified := r.what == "" && moment != "Notification" // a request that only a notification told of
+		notified := r.what == "" && moment != "Notification" // the request is known only from a Notification hook
 		if moment == "SessionEnd" || r.subagent == h.subagent() && (turnOver || notified) {
 			w.dismiss(r, WhyNextEvent, r.id)
 		}
@@ -179,7 +179,7 @@ func (w *writer) closeCall(h *hook) {
 		what, option = h.form(), identifier(h.Action)
 	}
 	switch r := find(w.requests, func(r *request) bool { return sameCall(r.what, r.callID, what, id) }); {
-	case r == nil || h.closedOne || h.agent == GeminiCLI && r.holder != "": // Gemini CLI cannot run a call whose hook waits: this is its twin
+	case r == nil || h.closedOne || h.agent == GeminiCLI && r.holder != "": // Gemini CLI cannot run a call whose hook is waiting, so h belongs to an identical call
 	case h.Event == "PermissionDenied":
 		w.dismiss(r, WhyNextEvent, r.id)
 		h.closedOne = w.err == nil
@@ -190,7 +190,7 @@ func (w *writer) closeCall(h *hook) {
 	}
 }
 
-// notify makes a request of a prompt at the terminal that no open request stands for.
+// notify records a Notification hook. A terminal prompt becomes a request, unless the session already has an open request.
 func (w *writer) notify(h *hook) {
 	subtype := identifier(h.Notification)
 	kind := map[string]string{"permission_prompt": "permission", "elicitation_dialog": "input", "agent_needs_input": "input"}[subtype]
@@ -202,13 +202,13 @@ func (w *writer) notify(h *hook) {
 	w.raise(e, object{"kind": kind, "prompt": w.at(e.Type).prompt(h.Message, h.agent, kind, subtype), "respond_via": []string{"oob"}})
 }
 
-// ask stores a permission request. Without a waiter it is for the terminal alone.
+// ask stores a permission request. If waiter is nil, the request can only be answered at the terminal.
 func (w *writer) ask(h *hook, s shown, waiter *waiter, o Options) {
 	if w.run == nil {
 		w.startRun(h, object{})
 	}
 	e := w.toolEvent("attention.requested", h)
-	// The newest: an earlier call that did the same may have run without a request.
+	// Pick the newest matching call: an earlier identical call may have run without asking.
 	for _, c := range slices.Backward(w.calls) {
 		if c.what == h.call() && !c.asked {
 			e.Cause, e.Extensions[extCallID] = c.event, c.id
@@ -226,7 +226,7 @@ func (w *writer) ask(h *hook, s shown, waiter *waiter, o Options) {
 		e.ID, e.Extensions[extHolder], e.Extensions[ExtElse] = waiter.id, w.id, o.silence()
 		data["options"] = []object{{"id": allow, "label": "Allow"}, {"id": deny, "label": "Deny"}}
 		data["expires_at"], data["respond_via"] = timestamp(waiter.expires), []string{"control"}
-		if h.agent == ClaudeCode && h.subagent() == "" { // the others show their prompt only after the hook
+		if h.agent == ClaudeCode && h.subagent() == "" { // other agents show their terminal prompt only after the hook returns
 			data["respond_via"] = []string{"control", "oob"}
 		}
 		w.waiters[waiter.id] = waiter
@@ -234,7 +234,8 @@ func (w *writer) ask(h *hook, s shown, waiter *waiter, o Options) {
 	w.raise(e, data)
 }
 
-// raise makes room first, so that the state never forgets an open request.
+// raise emits a request. At the limit it first dismisses the oldest terminal-only request, so that the state never drops an open request
+// silently.
 func (w *writer) raise(e aep.Event, data object) {
 	if len(w.requests) == remembered && w.err == nil {
 		oldest := find(w.requests, func(r *request) bool { return r.holder == "" })

@@ -107,7 +107,7 @@ func stop(t *testing.T, r rig) {
 	equal(t, "why", any("receiver-stopped"), s.next("attention.resolved").Extensions["cotalctlwhy"])
 }
 
-// lostHolder stores the request of an instance that claims nothing, as one that was killed leaves it.
+// lostHolder stores a request whose holder has no claim, as if that instance had been killed.
 func lostHolder(t *testing.T, r rig) {
 	if testing.Short() {
 		t.Skip("a claim has 2 s to arrive")

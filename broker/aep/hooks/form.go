@@ -22,13 +22,13 @@ type formSchema struct {
 	Required   []string              `json:"required"`
 }
 
-// form names an elicitation, in its hook and in that of its result.
+// form returns a key that is equal for an Elicitation hook and its ElicitationResult.
 func (h *hook) form() string { return hash(h.subagent(), "Elicitation", string(h.Server)) }
 
 // elicit stores the question of an MCP server. It is answered at the terminal.
 func (w *writer) elicit(h *hook) {
 	var schema formSchema
-	_ = json.Unmarshal(h.Schema, &schema) // without fields it is a plain question
+	_ = json.Unmarshal(h.Schema, &schema) // after an error there are no fields, and the form becomes a plain question
 	e := w.event("attention.requested", cmp.Or(identifier(h.Server), "mcp"), h)
 	e.Extensions[extCall] = h.form()
 	c, kind, data := w.at(e.Type), "input", object{"respond_via": []string{"oob"}}
@@ -63,7 +63,7 @@ func (c capture) fields(schema formSchema) (fields []object) {
 	return fields
 }
 
-// label is a number below redacted (AEP-0002 §5.3).
+// label returns the label, or its number if the level is below redacted (AEP-0002 §5.3).
 func (c capture) label(label text, index int) string {
 	return cmp.Or(clip(c.text(label), maxName), strconv.Itoa(index+1))
 }

@@ -48,11 +48,12 @@ type hook struct {
 	Action       text           `json:"action"`
 
 	agent     Agent
-	closedOne bool   // it has closed the request of its call, and must not close that of a twin when it is recorded again
+	closedOne bool   // the hook has closed its request; if record runs again, it must not close an identical one
 	input     object // Input, if it is an object
 }
 
-// text is a string that only describes. Agents change the types of such members, and another type reads as absent.
+// text is a descriptive string in a hook. Agents change the JSON types of such members between versions, so any other type is treated as
+// absent.
 type text string
 
 func (t *text) UnmarshalJSON(value []byte) error {
@@ -62,10 +63,10 @@ func (t *text) UnmarshalJSON(value []byte) error {
 	return json.Unmarshal(value, (*string)(t), jsontext.AllowInvalidUTF8(true))
 }
 
-// parseHook refuses doubled keys: the agent and the approver might each read another one.
+// parseHook parses a hook's body. It refuses duplicate keys, because the agent and the approver might read different values.
 func parseHook(agent Agent, body []byte) (*hook, error) {
 	h := &hook{agent: agent}
-	// JavaScript cuts the output of a tool between the halves of a surrogate pair.
+	// Allow invalid UTF-8: JavaScript agents truncate tool output in the middle of surrogate pairs.
 	if err := json.Unmarshal(body, h, jsontext.AllowInvalidUTF8(true)); err != nil {
 		return nil, errors.New("the body must be the JSON object of a hook, without doubled keys")
 	}
@@ -75,13 +76,13 @@ func parseHook(agent Agent, body []byte) (*hook, error) {
 	if h.asks() && (h.Tool == "" || len(h.Input) == 0 || h.Input.Kind() == 'n') {
 		return nil, errors.New("the permission request lacks tool_name or tool_input")
 	}
-	_ = json.Unmarshal(h.Input, &h.input, jsontext.AllowInvalidUTF8(true)) // a tool of MCP may take any value
+	_ = json.Unmarshal(h.Input, &h.input, jsontext.AllowInvalidUTF8(true)) // an MCP tool's input need not be an object
 	return h, nil
 }
 
 func (h *hook) asks() bool { return h.agent.Asks(h.Event, h.Tool) }
 
-// moment is the hook's event by the name that Claude Code has for it.
+// moment returns the hook's event name, translated to Claude Code's vocabulary.
 func (h *hook) moment() string {
 	if h.agent != GeminiCLI {
 		return h.Event
@@ -102,10 +103,10 @@ func (h *hook) run() string      { return identifier(cmp.Or(h.Turn, h.PromptID))
 func (h *hook) subagent() string { return identifier(h.Subagent) }
 func (h *hook) tool() string     { return cmp.Or(identifier(h.Tool), "unknown") }
 
-// call names what a tool call does, in each of its hooks alike. A permission request has no id of its call.
+// call returns a hash of the tool call that is equal in all its hooks. It is needed because a permission request carries no call id.
 func (h *hook) call() string {
 	what := digest(h.Input)
-	if command, ok := h.command(); ok { // Codex adds a description to the request alone
+	if command, ok := h.command(); ok { // hash only the command, because Codex adds a description to the request but not to the other hooks
 		what = command
 	}
 	return hash(h.subagent(), h.Tool, what)

@@ -13,12 +13,12 @@ import (
 // MaxLimit is the longest limit that a hook may name.
 const MaxLimit = 24 * time.Hour
 
-// Options are what the body of a hook does not say. They stand in the query of its URL.
+// Options are the settings that a hook passes in its URL's query, because its body lacks them.
 type Options struct {
 	Limit time.Duration // the hook's timeout in the agent's settings; 0 is the agent's default
 	Deny  bool          // a request that expires is denied, and not asked at the terminal
 	Host  string        // the agent's machine; "" is the login's party
-	Home  string        // the home directory there; "" takes it from the paths in the hook
+	Home  string        // the home directory on that machine; if empty, it is guessed from paths in the hook
 }
 
 // Query returns the options as parameters.
@@ -54,12 +54,13 @@ func parseOptions(q url.Values, agent Agent) (Options, error) {
 	return o, nil
 }
 
-// margin is how long before the limit a request expires. The agent's clock starts before ours, and the expiry has to be stored.
+// margin is how long before the hook's timeout a request expires. The agent's timer starts earlier than the receiver's, and storing the
+// expiry takes time.
 func (o Options) margin() time.Duration {
 	return min(max(o.Limit/10, 2*time.Second), 10*time.Second, o.Limit/2)
 }
 
-// silence names what follows if there is no answer.
+// silence returns the outcome of an unanswered request: "deny" or "ask".
 func (o Options) silence() string {
 	if o.Deny {
 		return deny
@@ -67,11 +68,11 @@ func (o Options) silence() string {
 	return "ask"
 }
 
-// homePrefix is a usual home directory, or the one that has the agent's own folder.
+// homePrefix matches a conventional home directory, or the parent of an agent's own directory, such as .claude.
 var homePrefix = lazy(`^(?:(/home/[^/]+|/Users/[^/]+|/root|[A-Za-z]:\\Users\\[^\\]+)(?:[/\\]|$)|` +
 	`(.+?)[/\\]\.(?:claude.projects|codex.sessions|gemini.tmp))`)
 
-// homes returns the one home directory of the agent, if it is known. With two, ~ would stand for either.
+// homes returns the agent's home directory, if known. It returns at most one, because ~ would otherwise be ambiguous.
 func (o Options) homes(paths ...string) []string {
 	if o.Home != "" {
 		return []string{o.Home}

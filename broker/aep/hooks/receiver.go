@@ -20,7 +20,7 @@ import (
 // MaxBody is the size of the largest hook, in bytes.
 const MaxBody = 4 << 20
 
-// storeTimeout bounds the storing of one hook, and so how long a broker that is away holds up an agent.
+// storeTimeout limits the time to store one hook, and so how long a broker outage delays an agent.
 const storeTimeout = 4 * time.Second
 
 // Config is what a Receiver needs.
@@ -30,7 +30,7 @@ type Config struct {
 	Logins  *login.Logins
 	Log     *eventlog.Log
 	Router  *control.Router
-	Rules   *rules.Book  // nil has no rules
+	Rules   *rules.Book  // may be nil
 	Logger  *slog.Logger // nil discards
 	Policy
 }
@@ -39,9 +39,9 @@ type Config struct {
 type Policy struct {
 	Ceilings Ceilings
 	Secrets  []string // values to redact
-	KeepPII  bool     // leaves e-mail addresses and phone numbers
+	KeepPII  bool     // do not redact e-mail addresses and phone numbers
 
-	// MaxWaiting is how many requests wait at this instance, 4096 by default. MaxWaitingEach is that for one party, 256 by default.
+	// MaxWaiting limits the waiting requests on this instance (default 4096), MaxWaitingEach those of one party (default 256).
 	MaxWaiting, MaxWaitingEach int
 	// Linger is how long a session stays claimed after its last request, 1 minute by default.
 	Linger time.Duration
@@ -50,12 +50,12 @@ type Policy struct {
 // Receiver serves POST /hooks/AGENT.
 type Receiver struct {
 	config   Config
-	id       string // names this instance as a holder
+	id       string // identifies this instance in the requests that it holds
 	sessions sessions
 
 	reading, waiting, lingering *quota.Quota
 
-	mu       sync.Mutex // orders the start of a hook and Close
+	mu       sync.Mutex // makes enter and Close mutually exclusive
 	stopping context.Context
 	stop     context.CancelFunc
 	running  sync.WaitGroup

@@ -62,7 +62,7 @@ func fixtures(t *testing.T, r rig) {
 		command := s.respond("db-owner", p, c.answer)
 		s.send(r.b, "db-owner", command)
 		equal(t, c.request, response{200, fixture(t, c.agent+"-answer")}, <-p.done)
-		all := s.events() // all is stored before the agent has its answer
+		all := s.events() // the events are stored before the agent gets its answer
 		answered := all[len(all)-2]
 		equal(t, "answered", []any{p.ID, command.ID, object{"answer": c.answer, "by": "db-owner", "via": "control"}},
 			[]any{answered.Subject, answered.Cause, decode(answered.Data)})
@@ -186,7 +186,7 @@ func atTheTerminal(t *testing.T, r rig) {
 	}
 }
 
-// parallel has requests of one session at both instances, beside hooks that say nothing about them.
+// parallel checks that unrelated hooks do not close a session's requests, which wait at both instances.
 func parallel(t *testing.T, r rig) {
 	s, sub := r.session(t, "claude-code"), object{"agent_id": "helper"}
 	s.tell(r.a, bash("PreToolUse", "make", object{"tool_use_id": "earlier"}))
@@ -260,7 +260,7 @@ func cancelRun(t *testing.T, r rig) {
 	}
 }
 
-// ownLogin has the agent use its token to store an approval of its own request.
+// ownLogin checks that an agent cannot approve its own request by storing an answer with its own token.
 func ownLogin(t *testing.T, r rig) {
 	s := r.session(t, "claude-code")
 	p := s.ask(r.a, bash("PermissionRequest", "make"))
@@ -273,7 +273,7 @@ func ownLogin(t *testing.T, r rig) {
 	equal(t, "answer", terminal, <-p.done)
 }
 
-// TestLongCluster has the instances race on three servers, and fills a party's quota.
+// TestLongCluster runs the racing tests on three servers, and fills a party's quota of waiting requests.
 func TestLongCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts three servers")

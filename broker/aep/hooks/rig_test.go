@@ -104,7 +104,7 @@ func post(ctx context.Context, url, token string, body []byte) response {
 
 // pending is a hook that was posted.
 type pending struct {
-	*eventlog.Entry // its request
+	*eventlog.Entry // the attention.requested that it caused
 	hangUp          func()
 	done            chan response
 }
@@ -151,7 +151,7 @@ func (s *session) next(types ...string) *eventlog.Entry {
 	}
 }
 
-// events returns all that the session has stored, and holds it to the rules of a stream.
+// events returns the session's stored events, after validating them with check.Stream.
 func (s *session) events() (all []*eventlog.Entry) {
 	s.Helper()
 	var stream check.Stream

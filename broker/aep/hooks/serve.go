@@ -23,7 +23,7 @@ const (
 	maxResumes  = 1000
 )
 
-// problem is a failure with its status. No agent takes such an answer for an allow.
+// problem is an error with an HTTP status. No agent treats such a response as an approval.
 type problem struct {
 	status int
 	code   string
@@ -76,7 +76,7 @@ func (r *Receiver) receive(w http.ResponseWriter, req *http.Request, a adapter, 
 	a.host = identifier(cmp.Or(o.Host, a.login.Party()))
 	a.redactor = aep.Redactor{Secrets: r.config.Secrets, KeepPII: r.config.KeepPII, Homes: o.homes(string(h.Transcript), string(h.Cwd))}
 
-	// The hook is stored also if its sender goes away: an agent that exits does not wait for the answer to its last one.
+	// Ignore the request's context: an exiting agent disconnects early, and its last hook must still be stored.
 	ctx, cancel := context.WithTimeout(a.login.Context(), storeTimeout)
 	defer cancel()
 	s, err := a.recordHook(ctx, h)
@@ -110,7 +110,7 @@ func (a adapter) readHook(w http.ResponseWriter, req *http.Request) (h *hook, gi
 	if !ok {
 		return nil, nil, errBusy
 	}
-	// A deadline that stayed would end a waiting request as if the agent had closed it.
+	// The read deadline is cleared afterwards. Otherwise it would end a waiting request as if the agent had disconnected.
 	deadlines := http.NewResponseController(w)
 	_ = deadlines.SetReadDeadline(time.Now().Add(readTimeout))
 	body, err := io.ReadAll(http.MaxBytesReader(w, req.Body, MaxBody))
@@ -178,7 +178,7 @@ func (a adapter) raiseRequest(ctx context.Context, s *session, h *hook, o Option
 			waiter.rule = &rule
 		}
 	}
-	// The event wakes the watcher, which applies the rule.
+	// Storing the request wakes the watcher, which applies the rule.
 	if err := a.update(ctx, s, func(w *writer) { w.ask(h, shown, waiter, o) }); err != nil {
 		done()
 		return nil, nil, err

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/login"
 )
 
-// idleSessions is how many sessions that are not in use stay in memory. Another one is read from the log again.
+// idleSessions is how many unused sessions stay cached. Others are read from the log again.
 const idleSessions = 1024
 
 var errBusy = errors.New("too many hooks or waiting requests at once")
@@ -24,8 +24,8 @@ type session struct {
 	// The lock is a channel, so that a hook can give up on it. It guards what follows.
 	lock chan struct{}
 	state
-	read    uint64             // the state has all entries up to here
-	last    uint64             // the owner's last message, which the next event must follow
+	read    uint64             // the state includes all entries up to this sequence
+	last    uint64             // sequence of the owner's last message, the precondition for the next append
 	waiters map[string]*waiter // by the id of the request
 
 	// Guarded by sessions.mu.
@@ -34,7 +34,7 @@ type session struct {
 	watchers map[*login.Login]*watcher
 }
 
-// sessions are those in use, and the idle ones that were used last.
+// sessions caches the sessions in use, and the most recently used idle ones.
 type sessions struct {
 	mu    sync.Mutex
 	byKey map[sessionKey]*session

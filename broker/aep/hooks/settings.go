@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// Patience is the timeout of a hook that asks nothing.
+// Patience is the timeout for hooks other than permission requests.
 const Patience = 10 * time.Second
 
-// events are the hooks that the receiver reads. Claude Code has no SessionStart over HTTP, and any first hook does as well.
+// events lists the hooks to install for the agent. Claude Code has no SessionStart over HTTP; any first hook starts the session instead.
 func (a Agent) events() []string {
 	turn := []string{"UserPromptSubmit", "PreToolUse", "PermissionRequest", "PostToolUse", "SubagentStart", "SubagentStop", "PostCompact", "Stop"}
 	switch a {
@@ -30,14 +30,14 @@ func (a Agent) Settings(handler map[string]any, limit time.Duration) map[string]
 		switch {
 		case a.Asks(event, ""):
 			timeout = cmp.Or(limit, a.Limit())
-		case event == "SessionEnd" || event == "Interrupt": // the user waits for it, and Codex allows no more
+		case event == "SessionEnd" || event == "Interrupt": // the user waits for these hooks, and Codex allows at most 3 s
 			timeout = 3 * time.Second
 		}
 		if own["timeout"] = int64(timeout / time.Second); a == GeminiCLI {
 			own["timeout"] = timeout.Milliseconds()
 		}
 		group := object{"hooks": []object{own}}
-		if event == "PreCompress" { // with the trigger auto it fires before every call of the model, also if nothing is compressed
+		if event == "PreCompress" { // with the trigger auto, the hook fires before every model call, even if nothing is compressed
 			group["matcher"] = "manual"
 		}
 		all[event] = []object{group}

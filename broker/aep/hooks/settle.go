@@ -16,7 +16,7 @@ const claimDelay = 2 * time.Second
 // rejection is the payload of control.rejected.
 type rejection struct{ reason, detail string }
 
-// settle does what is due in a session: it ends requests, and decides on commands in their stored order.
+// settle brings a session up to date: it closes finished requests, and handles pending commands in stored order.
 func (w *writer) settle() {
 	w.finish()
 	for _, c := range slices.Clone(w.commands) {
@@ -28,7 +28,7 @@ func (w *writer) settle() {
 	maps.DeleteFunc(w.waiters, func(id string, waiter *waiter) bool { return waiter.left() != "" && w.request(id) == nil })
 }
 
-// finish stores the outcomes that are decided, whichever instance began with them.
+// finish stores the closing events of decided requests and cancelled runs, even if another instance made the decision.
 func (w *writer) finish() {
 	for _, r := range slices.Clone(w.requests) {
 		waiter := w.waiters[r.id]
@@ -46,7 +46,7 @@ func (w *writer) finish() {
 		case waiter.rule != nil:
 			w.answer(r, verdict{option: allow}, waiter.rule.By, waiter.rule.ID)
 		case r.accepted != nil:
-			if v, no := waiter.judge(r.accepted); no == nil { // the agent's own login could have stored the acknowledgement
+			if v, no := waiter.judge(r.accepted); no == nil { // validate again, because the agent's own login could have forged the acknowledgement
 				w.answer(r, v, r.accepted.by, r.accepted.id)
 			}
 		}
@@ -57,7 +57,7 @@ func (w *writer) finish() {
 	}
 }
 
-// isLost reports whether the holder of a request that does not wait here is gone.
+// isLost reports whether r's holder is gone. r must have no waiter on this instance.
 func (w *writer) isLost(r *request) bool {
 	switch {
 	case r.holder == "":
@@ -96,7 +96,7 @@ func (w *writer) resolve(r *request) {
 	w.emit(r.event("attention.resolved", cause), object{"resolution": resolution, "latency_ms": since(r.asked)})
 }
 
-// answer stores the verdict of a person or a rule. The waiter takes it once it has seen this very event in the log.
+// answer stores the verdict of a person or a rule. The waiter uses the verdict only after seeing this event in the log.
 func (w *writer) answer(r *request, v verdict, by, cause string) {
 	waiter, e := w.waiters[r.id], r.event("attention.answered", cause)
 	answer := object{"option": v.option, "text": w.at(e.Type).text(text(v.reason))}
@@ -109,7 +109,7 @@ func (w *writer) answer(r *request, v verdict, by, cause string) {
 	w.resolve(r)
 }
 
-// decide acknowledges a command, unless that is for the holder of its request to do.
+// decide accepts or rejects a command, unless it concerns a request that waits on another instance.
 func (w *writer) decide(c *command) {
 	if ack := find(w.acks, func(ack *aep.Event) bool { return ack.Extensions[extCommand] == c.key }); ack != nil {
 		w.send(ack) // AEP-0004 §3: "MUST re-emit the recorded ack Event byte-identically"
@@ -147,7 +147,8 @@ func (w *writer) judgeAnswer(c *command) (no *rejection, mine bool) {
 	return no, true
 }
 
-// judgeCancel accepts while a request of the main agent waits: its answer is the only way to reach the agent.
+// judgeCancel accepts a cancel only while the main agent has a waiting request, because the hook's response is the only way to reach the
+// agent.
 func (w *writer) judgeCancel(c *command) (no *rejection, mine bool) {
 	r := find(w.requests, func(r *request) bool { return r.holder != "" && r.subagent == "" })
 	switch {

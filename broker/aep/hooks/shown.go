@@ -15,7 +15,7 @@ import (
 type shown struct {
 	prompt, cwd, says string
 	shell             bool
-	whole             bool // the prompt lacks nothing that the tool acts on
+	whole             bool // the prompt shows everything that the tool acts on
 	widens            bool // the command asks to leave the agent's sandbox
 }
 
@@ -34,12 +34,12 @@ func (c capture) show(h *hook) shown {
 	default:
 		s.prompt, s.whole = showInput(c.redactor, h.Input)
 	}
-	s.whole = s.whole && len(s.prompt) <= MaxCommand && h.Input.IsValid() // half a surrogate pair is shown as U+FFFD
+	s.whole = s.whole && len(s.prompt) <= MaxCommand && h.Input.IsValid() // invalid UTF-8 would be shown as U+FFFD, so it is not whole
 	s.prompt = clip(s.prompt, MaxCommand)
 	return s
 }
 
-// folder is where the tool runs. The shell of Gemini CLI takes it as an argument.
+// folder returns the tool's working directory. Gemini CLI's shell tool can override it with dir_path.
 func (h *hook) folder() string {
 	dir, _ := h.input["dir_path"].(string)
 	switch _, shell := h.command(); {
@@ -57,12 +57,12 @@ var (
 	// plain is a value that a shell passes on as one word.
 	plain = lazy(`^` + plainValue + `("` + plainValue + `"|'` + plainValue + `')?$`)
 	phone = lazy(`^[0-9+. -]+$`)
-	// asProgram is a placeholder where a program may be named: in a command's first word, or in the word after the name of a secret.
+	// asProgram matches a placeholder that could hide a program name: in a command's first word, or after a secret's name and a space.
 	asProgram = lazy(`(?i)((^|[;&|({\n])\s*\w*([^\s\w=]\S*)?|([=:]|Bearer)\s+)\[REDACTED:`)
 	header    = lazy(`(?i)Authorization: (Bearer |Basic |token )?\[REDACTED:secret\]`)
 )
 
-// showCommand redacts a command. It is not whole if a placeholder may stand for code.
+// showCommand redacts a command. whole is false if a placeholder could hide code.
 func showCommand(r aep.Redactor, command string) (prompt string, whole bool) {
 	prompt, replaced := r.Explain(command)
 	if !slices.ContainsFunc(replaced, isPlaceholder) {
@@ -73,7 +73,8 @@ func showCommand(r aep.Redactor, command string) (prompt string, whole bool) {
 	return prompt, !expands && !slices.ContainsFunc(replaced, hidesCode) && !asProgram().MatchString(header().ReplaceAllString(prompt, ""))
 }
 
-// showInput redacts the input of a tool that is no shell, which may write a script or send a query.
+// showInput redacts the JSON input of a tool other than a shell. whole is false if a placeholder could hide code, such as a script or a
+// query.
 func showInput(r aep.Redactor, input jsontext.Value) (prompt string, whole bool) {
 	input = slices.Clone(input)
 	if input.Format(jsontext.AllowInvalidUTF8(true), jsontext.PreserveRawStrings(false)) != nil {
@@ -97,7 +98,8 @@ func showInput(r aep.Redactor, input jsontext.Value) (prompt string, whole bool)
 	}
 }
 
-// hidesInValue judges one changed value. A value that went because of its member's name went as a whole.
+// hidesInValue reports whether redacting was into is could hide code. A value that was redacted because of its key counts as one
+// replacement.
 func hidesInValue(r aep.Redactor, was, is string) bool {
 	explained, replaced := r.Explain(was)
 	if explained != is {

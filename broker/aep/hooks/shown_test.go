@@ -64,7 +64,7 @@ func TestInputIsShownWhole(t *testing.T) {
 	}
 }
 
-// FuzzHook holds that a command which is whole has all the marks that a shell acts on.
+// FuzzHook checks that a command reported as whole keeps all its shell metacharacters after redaction.
 func FuzzHook(f *testing.F) {
 	f.Add(`{"hook_event_name":"PermissionRequest","session_id":"s","tool_name":"Bash","tool_input":{"command":"token=a; b"}}`)
 	f.Add(`{"hook_event_name":"PermissionRequest","session_id":"é","tool_name":"W","tool_input":[{"secret":"\ud800"}],"cwd":7}`)

@@ -12,12 +12,12 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// The extension attributes. With them any instance knows a session from its events, at any capture level. The inbox reads the exported ones.
+// Extension attributes. They let any instance rebuild a session from its events, at any capture level. The inbox reads the exported ones.
 const (
-	ExtElse     = "cotalctlelse"     // on a request: what follows silence
+	ExtElse     = "cotalctlelse"     // on a request: the outcome if it is not answered
 	extHolder   = "cotalctlholder"   // on a request: the instance at which it waits
 	extCall     = "cotalctlcall"     // on a request and a tool event: hook.call
-	extCallID   = "cotalctlcallid"   // on the same: the agent's id of the call
+	extCallID   = "cotalctlcallid"   // on a request and a tool event: the agent's id of the call
 	extSubagent = "cotalctlsubagent" // on the events of a subagent: its id
 	ExtSeen     = "cotalctlseen"     // on an answer: the digest of the prompt that was shown
 	ExtRule     = "cotalctlrule"     // on attention.answered: the rule
@@ -36,16 +36,16 @@ const (
 )
 
 const (
-	maxCommands = 1024 // that wait for their acknowledgement; the sender of one more has to retry
-	remembered  = 64   // how many requests, calls, acknowledgements and ended runs a state keeps, of each
-	maxName     = 256  // of an id or a source in a state
+	maxCommands = 1024 // unacknowledged commands; further ones are ignored, and their senders must retry
+	remembered  = 64   // limit for each of a state's lists: requests, calls, acknowledgements and ended runs
+	maxName     = 256  // bytes kept of an id or a source
 )
 
-// state is what the log says of a session. Only apply changes it.
+// state is a session as rebuilt from the log. Only apply changes it.
 type state struct {
 	source         string
 	epoch, seq     int64
-	begun          bool // it has an event
+	begun          bool // the session has at least one event
 	started, ended time.Time
 	run            *run
 	endedRuns      []string
@@ -58,7 +58,7 @@ type state struct {
 type run struct {
 	id, event string
 	started   time.Time
-	cancel    *command // accepted
+	cancel    *command // the accepted control.cancel, if any
 }
 
 type call struct {
@@ -69,17 +69,17 @@ type call struct {
 type request struct {
 	id, holder, what, callID, subagent, run string
 	asked, expires                          time.Time
-	accepted                                *command // the answer that counts
+	accepted                                *command // the accepted answer, if any
 	answered                                string   // the id of attention.answered
 	byRule                                  bool
 }
 
 type command struct {
-	key                   string // of its party, source and id
+	key                   string // hash of the party, source and id
 	id, by, kind, run     string
-	request, option, seen string // of an answer
-	scope                 string // of a cancel
-	text                  string // the reason of either
+	request, option, seen string // set for an answer
+	scope                 string // set for a cancel
+	text                  string // the reason for the answer or the cancel
 	stored                uint64
 }
 
@@ -107,7 +107,7 @@ func (s *state) request(id string) *request {
 	return find(s.requests, func(r *request) bool { return r.id == id })
 }
 
-// apply takes in the next entry of the session. It may have seen the entry before.
+// apply updates the state with the session's next entry. It tolerates duplicates.
 func (s *state) apply(e *eventlog.Entry) {
 	switch {
 	case e.IsCommand():
@@ -166,7 +166,8 @@ func (s *state) call(what, id string) *call {
 	return find(s.calls, func(c *call) bool { return sameCall(c.what, c.id, what, id) })
 }
 
-// sameCall prefers ids: two calls at once may do the same, and the user may change a command at the terminal.
+// sameCall compares ids if both are known, and content otherwise. Content is less reliable: concurrent calls may be identical, and the user
+// may edit a command at the terminal.
 func sameCall(what, id, otherWhat, otherID string) bool {
 	if id != "" && otherID != "" {
 		return id == otherID
@@ -198,7 +199,7 @@ func (s *state) applyAttention(e *eventlog.Entry) {
 	}
 }
 
-// acknowledged settles the deliveries of a command that were stored before its acknowledgement.
+// acknowledged applies an acknowledgement, and removes the earlier deliveries of its command from the pending list.
 func (s *state) acknowledged(ack *eventlog.Entry, isNew bool) {
 	key := extension(ack.Event, extCommand)
 	c := find(s.commands, func(c *command) bool { return c.key == key })

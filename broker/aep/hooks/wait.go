@@ -14,24 +14,24 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// waiter is a permission request that waits at this instance. It trusts its own memory of the request, and not the log's:
-// the agent has the login with which the session's events are stored.
+// waiter is a permission request that waits at this instance. It keeps its own copy of the request instead of trusting the log, because the
+// agent holds the token that writes the session's events.
 type waiter struct {
-	id, answerID string // of its attention.requested and attention.answered
+	id, answerID string // event ids of attention.requested and attention.answered
 	seen         string // the digest of its prompt
-	denyOnly     string // why it cannot be allowed
+	denyOnly     string // if not empty, why the request cannot be allowed
 	expires      time.Time
 	rule         *rules.Rule
-	offered      verdict // what answerID stands for; guarded by the session's lock
+	offered      verdict // the verdict stored under answerID; guarded by the session's lock
 
-	verdict atomic.Pointer[verdict] // once it is in the log
-	why     atomic.Pointer[string]  // once the hook waits no longer
-	closed  chan struct{}           // when the request has its terminal event
+	verdict atomic.Pointer[verdict] // set once the answer is in the log
+	why     atomic.Pointer[string]  // why the hook stopped waiting; nil while it waits
+	closed  chan struct{}           // closed by the request's final event
 }
 
 // Seen returns the value of ExtSeen for an answer to a prompt.
 func Seen(prompt string) string {
-	quoted, _ := json.Marshal(prompt) // a string
+	quoted, _ := json.Marshal(prompt) // cannot fail
 	return digest(quoted)
 }
 
@@ -57,7 +57,7 @@ func (w *waiter) left() string {
 
 func (w *waiter) gave(answerID string) bool { return w != nil && w.answerID == answerID }
 
-// learn takes in a stored event about the request, and reports whether it was the last.
+// learn applies a stored event about the request, and reports whether the event closed it.
 func (w *waiter) learn(e *aep.Event) (closed bool) {
 	switch e.Type {
 	case "attention.answered":
@@ -92,7 +92,7 @@ func (a adapter) await(ctx context.Context, s *session, w *waiter, o Options) ve
 	if w.left() != "" {
 		ctx, cancel := context.WithTimeout(a.login.Context(), min(o.margin()/2, storeTimeout))
 		defer cancel()
-		_ = a.update(ctx, s, nil) // the watcher tries again, and so does the session's next hook
+		_ = a.update(ctx, s, nil) // after an error, the watcher or the session's next hook retries
 	}
 	if v := w.verdict.Load(); v != nil {
 		return *v
@@ -103,7 +103,7 @@ func (a adapter) await(ctx context.Context, s *session, w *waiter, o Options) ve
 	return verdict{}
 }
 
-// watcher claims a session for one login and settles it whenever the log has news of it. It outlives the last request by
+// watcher claims a session for one login, and runs update whenever the session has new events. It outlives the last request by
 // Policy.Linger, so that a late answer is rejected and a retry gets its acknowledgement.
 type watcher struct {
 	news    chan struct{}
@@ -162,7 +162,7 @@ func (a adapter) runWatcher(s *session, w *watcher) {
 		select {
 		case <-w.news:
 			due = true
-		case _, open := <-commands: // the log has them too, for every instance that claims the session
+		case _, open := <-commands: // discard the command: update reads it from the log, as every claiming instance does
 			if !open {
 				commands = nil
 			}
@@ -182,7 +182,7 @@ func (a adapter) runWatcher(s *session, w *watcher) {
 	}
 }
 
-// retire removes a watcher that has no request and has lingered, or may not linger.
+// retire removes a watcher without waiting requests, once Policy.Linger has passed or if atOnce is set. It reports whether it did.
 func (a adapter) retire(s *session, w *watcher, atOnce bool) bool {
 	a.sessions.mu.Lock()
 	defer a.sessions.mu.Unlock()
@@ -198,6 +198,6 @@ func (a adapter) declared() control.Declared {
 	if a.agent.canStop() {
 		accepts = append(accepts, "control.cancel")
 	}
-	declaration, _ := json.Marshal(object{"accepts": accepts, "ack_window_ms": 10000}) // of strings and a number
+	declaration, _ := json.Marshal(object{"accepts": accepts, "ack_window_ms": 10000}) // cannot fail
 	return control.Declared{Agent: string(a.agent), Instance: a.id, Control: declaration, Shared: true}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// near is how far behind the log's end a session is read by a cursor, which has the newest entries in memory, and not by a scan.
+// near is the largest backlog, in messages, that catchUp reads from the log's cache. A larger backlog is scanned.
 const near = 1024
 
 // adapter turns the hooks of one login into events.
@@ -34,8 +34,8 @@ type writer struct {
 	err error
 }
 
-// update reads the session to its end, finishes what is due in it, and runs change, which may be nil.
-// If another instance appends meanwhile, it starts again: so change must leave out what the state has already.
+// update catches up with the session, runs settle, and then runs change, which may be nil. If another instance appends meanwhile, update
+// starts again, so change must skip events that the state already has.
 func (a adapter) update(ctx context.Context, s *session, change func(*writer)) error {
 	select {
 	case s.lock <- struct{}{}:
@@ -59,7 +59,7 @@ func (a adapter) update(ctx context.Context, s *session, change func(*writer)) e
 
 func (w *writer) catchUp() error {
 	log := w.config.Log
-	head, err := log.Head(w.ctx) // before Last, so that a session without a last message has none up to the head
+	head, err := log.Head(w.ctx) // read Head before Last, so that last == 0 proves that the session is empty up to head
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (w *writer) catchUp() error {
 		return err
 	}
 	head = max(head, last)
-	if last == 0 { // a new session, or one that the stream has dropped: the head is above any epoch that it had
+	if last == 0 { // a new or expired session; head is larger than any earlier epoch
 		w.state, w.read = state{epoch: int64(head), seq: -1}, head
 	}
 	w.last = last
@@ -109,7 +109,7 @@ func (w *writer) follow(head uint64) error {
 	return nil
 }
 
-// takeIn applies an entry, and tells the hook that waits for it.
+// takeIn applies an entry to the state, and notifies the request's waiter.
 func (s *session) takeIn(e *eventlog.Entry) {
 	s.apply(e)
 	if waiter := s.waiters[e.Subject]; waiter != nil && e.By == e.Owner && e.Category() == "attention" && waiter.learn(e.Event) {
@@ -117,7 +117,7 @@ func (s *session) takeIn(e *eventlog.Entry) {
 	}
 }
 
-// capture returns the highest level that the ceiling and the login allow for a type.
+// capture returns the highest level that the ceiling and the login allow for an event type.
 func (a adapter) capture(session, eventType string) capture {
 	e := aep.Event{Type: eventType, Session: session}
 	for e.Capture = a.config.Ceilings.of(e.Category()); e.Capture > aep.Metadata; e.Capture-- {
@@ -128,7 +128,7 @@ func (a adapter) capture(session, eventType string) capture {
 	return capture{e.Capture, a.redactor}
 }
 
-// at is the capture of a type in this session.
+// at returns the capture for an event type in this session.
 func (w *writer) at(eventType string) capture { return w.capture(w.name, eventType) }
 
 // emit completes an event and appends it. Content in data must come from w.at(e.Type).

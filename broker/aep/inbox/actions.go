@@ -22,8 +22,8 @@ var limits = map[string]string{
 	"shortened": "A command that is not shown whole can only be denied.",
 }
 
-// command returns a command of the login. Its source and id follow from the page's id, so a second sending, at any instance,
-// is the same command (AEP-0004 §2). No other party can guess that source and take it first.
+// command builds a command from the login. Its source and id are derived from tap, the id that the page chose, so a resend at any instance
+// is the same command (AEP-0004 §2). Other parties cannot guess the source and bind it first.
 func (v *view) command(tap string, e aep.Event, data any) (*aep.Event, error) {
 	if !tapID().MatchString(tap) {
 		return nil, &Problem{"invalid", "The id must be 8 to 64 letters, digits, _ or -."}
@@ -34,8 +34,8 @@ func (v *view) command(tap string, e aep.Event, data any) (*aep.Event, error) {
 	return aep.New(e)
 }
 
-// refuse says why the login may not give an answer, or returns nil. Whatever is no denial may let the agent go on, and so needs
-// all that an approval needs.
+// refuse returns why the login may not give this answer, or nil. Any answer other than a denial may let the agent continue, so it gets the
+// same checks as an approval.
 func (v *view) refuse(r *request, a Answer) error {
 	switch limit := v.limit(r); {
 	case limit == "look" || limit == "terminal" || limit != "" && a.Option != deny:
@@ -54,7 +54,7 @@ func (v *view) refuse(r *request, a Answer) error {
 	return nil
 }
 
-// reply returns the command that answers a request, or nil if this very command is in the log and has closed it.
+// reply returns the command that answers a request. It returns nil if the same command has already closed the request.
 func (v *view) reply(r *request, a Answer) (*aep.Event, error) {
 	if err := v.refuse(r, a); err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func (v *view) answer(ctx context.Context, r *request, a Answer) error {
 	return v.send(ctx, command, r.Owner)
 }
 
-// answerGroup sends the answers side by side, so that an agent that is gone delays no other.
+// answerGroup sends the answers concurrently, so that an unreachable agent does not delay the others.
 func (v *view) answerGroup(ctx context.Context, g GroupAnswer) (GroupSent, error) {
 	if len(g.Members) == 0 || len(g.Members) > maxRows || g.Option != allow && g.Option != deny {
 		return GroupSent{}, &Problem{"invalid", "A group's answer is allow or deny, for 1 to 200 requests."}

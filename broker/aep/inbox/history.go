@@ -11,7 +11,7 @@ import (
 
 const (
 	pageRows   = 50
-	maxChoices = 200 // in a filter's list
+	maxChoices = 200 // choices listed per filter
 )
 
 // filter is the query of the history.
@@ -36,7 +36,7 @@ func parseFilter(q url.Values) (filter, error) {
 	return f, nil
 }
 
-// pass searches only in what the login may read: else the count of hits would spell out a hidden command.
+// pass reports whether r matches. It searches only text that the login may read; otherwise hit counts would reveal a hidden command.
 func (f filter) pass(v *view, r *request, o *Outcome) bool {
 	return (f.party == "" || f.party == r.Owner) &&
 		(f.session == "" || f.session == r.about.key) &&

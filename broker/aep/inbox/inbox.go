@@ -37,9 +37,9 @@ type Config struct {
 	Logins   *login.Logins
 	Router   *control.Router
 	Rules    *rules.Book
-	Redactor aep.Redactor // for what people write
+	Redactor aep.Redactor // applied to the text of answers
 	Logger   *slog.Logger
-	Stopping context.Context // its end ends the feeds
+	Stopping context.Context // cancelling it ends the feeds
 }
 
 // Inbox serves /inbox/.
@@ -91,7 +91,7 @@ func (h *Inbox) Waiting() (list []calls.Request) {
 	return list
 }
 
-// CatchUp waits until the inbox has all that any instance has acknowledged.
+// CatchUp waits until the inbox and the rules have every event that any instance has acknowledged.
 func (h *Inbox) CatchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, routeWait)
 	defer cancel()
@@ -190,7 +190,8 @@ func (v *view) lookup(key string) (*request, error) {
 	return nil, errUnknown
 }
 
-// route catches up with the log first, so that no instance shows or acts on what another has already changed.
+// route registers a JSON handler. The handler first catches up with the log, so that it never shows or acts on state that another instance
+// has changed.
 func (h *Inbox) route(pattern string, status int, serve func(call) (any, error)) {
 	h.handle(pattern, func(w http.ResponseWriter, r *http.Request, l *login.Login) error {
 		conn := http.NewResponseController(w)

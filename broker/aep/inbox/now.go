@@ -17,10 +17,10 @@ import (
 
 const (
 	maxRows    = 200
-	leastRows  = 20 // that each party gets, however many another has waiting
+	leastRows  = 20 // rows reserved for each party, however many requests other parties have
 	hasty      = 2 * time.Second
-	feedLook   = 100 * time.Millisecond // how often a feed looks for a change
-	feedSlow   = time.Second            // and how often for what changes with the clock, and for sessions
+	feedLook   = 100 * time.Millisecond // how often a feed polls for changes
+	feedSlow   = time.Second            // how often a feed refreshes sessions and time-dependent fields
 	heartbeat  = 15 * time.Second
 	writeWait  = 10 * time.Second
 	maxFeeds   = 1024
@@ -34,7 +34,7 @@ func (v *view) recent() []*request {
 	})
 }
 
-// waiting returns the requests that wait and have a place in the lists, least time left first, and how many wait in all.
+// waiting returns the waiting requests that fit in the lists, soonest deadline first, and the total number waiting.
 func (v *view) waiting(list []*request) (shown []*request, count int) {
 	list = slices.DeleteFunc(slices.Clone(list), func(r *request) bool { return !r.waits(v.now) })
 	slices.SortStableFunc(list, func(a, b *request) int { return a.deadline().Compare(b.deadline()) })
@@ -55,7 +55,7 @@ func (v *view) groupKey(r *request) string {
 	return digest(r.Owner, r.wants.Host, r.wants.Cwd, r.verdict().Alike())
 }
 
-// alike returns the row of a group whose members have the least time left first.
+// alike returns a group's row. members must be sorted by deadline.
 func alike(key string, members []*request) Alike {
 	sessions := map[string]bool{}
 	for _, r := range members {
@@ -166,7 +166,7 @@ func (h *Inbox) feed(w http.ResponseWriter, r *http.Request, l *login.Login) err
 		began := time.Now()
 		if h.c.Log.Ready() {
 			lost = began
-		} else if began.Sub(lost) > feedSlow { // the page must not take old news for live
+		} else if began.Sub(lost) > feedSlow { // end the feed, so that the page does not show stale data as live
 			return nil
 		}
 		if now, ok := f.next(h, l); ok && ctx.Err() == nil {
@@ -211,6 +211,6 @@ func (f *feeder) next(h *Inbox, l *login.Login) (Now, bool) {
 }
 
 func encode(value any) []byte {
-	text, _ := json.Marshal(value, encoding) // the API's types always encode
+	text, _ := json.Marshal(value, encoding) // cannot fail for the API's types
 	return text
 }

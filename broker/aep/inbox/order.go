@@ -61,14 +61,14 @@ func (v *view) awaitAck(ctx context.Context, command ref, after uint64) Ack {
 					Reason string `json:"reason"`
 					Detail string `json:"detail"`
 				}
-				_ = json.Unmarshal(e.For(v, aep.Full).Data, &data) // with a broken payload it is still a rejection
+				_ = json.Unmarshal(e.For(v, aep.Full).Data, &data) // a malformed payload is still a rejection
 				return Ack{"rejected", knownReason(data.Reason), danger.Line(data.Detail, lineBytes)}
 			}
 		}
 	}
 }
 
-// knownReason keeps an agent's own words out of the reason of a control.rejected.
+// knownReason maps an unknown reason to "refused", so that no agent text gets into the field.
 func knownReason(reason string) string {
 	if slices.Contains([]string{"unsupported", "unauthorized", "busy", "invalid"}, reason) {
 		return reason
@@ -76,7 +76,7 @@ func knownReason(reason string) string {
 	return "refused"
 }
 
-// reaches reports whether an order can get to a session's agent. A hook hears one only in the answer to a request that waits.
+// reaches reports whether an Order can reach a session's agent. An agent that uses hooks is reachable only while one of its requests waits.
 func (v *view) reaches(at ref) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

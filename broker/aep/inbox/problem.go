@@ -34,7 +34,7 @@ func (p *Problem) status() int {
 	return http.StatusForbidden
 }
 
-// problem puts an error into the page's words.
+// problem converts an error to a Problem for the page.
 func (h *Inbox) problem(err error) *Problem {
 	if p, ok := errors.AsType[*Problem](err); ok {
 		return p

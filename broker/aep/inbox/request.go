@@ -24,13 +24,13 @@ const (
 	deny    = "deny"
 
 	day        = 24 * time.Hour
-	lapse      = 2 * time.Second // after its expiry, a request that its agent has not closed counts as expired
+	lapse      = 2 * time.Second // grace period after the expiry; then an unclosed request counts as expired
 	rowBytes   = 160
-	maxNotes   = 96 // of a request, beside those that close it
-	partyNotes = 32 // of these, by one party
+	maxNotes   = 96 // events kept per request, not counting closing events
+	partyNotes = 32 // limit of one party's share of maxNotes
 )
 
-// ask is an attention.requested. It never changes.
+// ask is a parsed attention.requested event. It is immutable.
 type ask struct {
 	*eventlog.Entry
 	data struct {
@@ -47,9 +47,9 @@ type ask struct {
 		} `json:"cotalctl"`
 	}
 	wants    rules.Request
-	readable bool      // the event has its prompt as the agent wrote it
-	expires  time.Time // zero if it names none
-	toolsAt  uint64    // where the session's last tool events before it begin
+	readable bool      // the event has the agent's real prompt, not a synthetic one
+	expires  time.Time // zero if the request has no expiry
+	toolsAt  uint64    // sequence from which to scan for the preceding tool events
 	verdict  func() *danger.Verdict
 	short    func() danger.Text
 	steps    atomic.Pointer[[]step]
@@ -79,7 +79,7 @@ func (a *ask) offers(option string) bool {
 	return slices.ContainsFunc(a.data.Options, func(o Option) bool { return o.ID == option })
 }
 
-// deadline is when the request stops waiting by itself.
+// deadline returns the request's expiry, which defaults to one day.
 func (a *ask) deadline() time.Time {
 	if a.expires.IsZero() {
 		return a.At.Add(day)
@@ -90,7 +90,8 @@ func (a *ask) deadline() time.Time {
 // seen is the digest of the prompt, which an answer carries.
 func (a *ask) seen() string { return hooks.Seen(a.data.Prompt) }
 
-// request is an ask and what followed it. In the state it has its session; a copy has what the session was about.
+// request is an ask with the events that followed it. The original in state has session set; the copies from Inbox.requests have about set
+// instead.
 type request struct {
 	*ask
 	notes   []*note // in stored order; replaced, never changed, so that copies can share them
@@ -118,7 +119,7 @@ func closes(eventType string) bool {
 	return slices.Contains([]string{"attention.answered", "attention.resolved", "attention.timeout", "session.ended"}, eventType)
 }
 
-// add reports whether the event is new, and there is room for it.
+// add attaches an event to the request. It returns false for a duplicate, or if a limit is reached.
 func (r *request) add(e *eventlog.Entry) bool {
 	own := 0
 	for _, n := range r.notes {
@@ -161,15 +162,15 @@ func (r *request) last() *eventlog.Entry {
 	return r.notes[len(r.notes)-1].Entry
 }
 
-// ack returns the agent's control.accepted or control.rejected of an answer, or nil.
+// ack returns the agent's control.accepted or control.rejected for an answer, or nil.
 func (r *request) ack(tap *note) *note {
 	return r.find(func(n *note) bool {
 		return n.Cause == tap.ID && n.Stored > tap.Stored && (n.Type == "control.accepted" || n.Type == "control.rejected")
 	})
 }
 
-// used returns the command that the agent followed, or nil. The agent's own word on who answered counts for nothing: the command
-// must be in the log before the closing, must not have been rejected, and must have chosen what the agent says was chosen.
+// used returns the answer that the agent followed, or nil. The agent's claim about who answered is not trusted. The answer must precede the
+// closing event, must not have been rejected, and must match the option that the agent reports.
 func (r *request) used() *note {
 	end := r.closing()
 	if end == nil || end.data.Via == "oob" || end.Extensions[hooks.ExtRule] != nil ||
@@ -183,7 +184,7 @@ func (r *request) used() *note {
 			chose != applied && end.Type == "attention.answered" && (chose != "" || applied == allow && !r.saysAllow(tap.data.Answer.Text)) {
 			continue
 		}
-		if end.Cause == tap.ID || ack != nil && end.Cause == ack.ID { // AEP-0004 §6: either, by one hop
+		if end.Cause == tap.ID || ack != nil && end.Cause == ack.ID { // the cause may be the answer or its acknowledgement (AEP-0004 §6)
 			return tap
 		}
 		if ack != nil {
@@ -213,8 +214,8 @@ func (r *request) state(now time.Time) State {
 	return Answered
 }
 
-// atTerminal reports whether a closed request was answered in the agent's own window. The hook receiver does not learn that answer
-// if the agent only hangs up or goes on; it then dismisses the request.
+// atTerminal reports whether a closed request was answered at the agent's terminal. If the agent just disconnects or continues, the hook
+// receiver never sees that answer and dismisses the request.
 func (r *request) atTerminal() bool {
 	end := r.closing()
 	why := end.Extensions[hooks.ExtWhy]
@@ -228,7 +229,7 @@ func (r *request) option() string {
 	return cmp.Or(end.data.Answer.Option, cmp.Or(r.used(), end).data.Answer.Option)
 }
 
-// saysAllow reports whether an agent may take a text for the option allow (AEP-0008).
+// saysAllow reports whether an agent may interpret a free-text answer as the option allow (AEP-0008).
 func (a *ask) saysAllow(text string) bool {
 	text = strings.TrimSpace(text)
 	return slices.ContainsFunc(a.data.Options, func(o Option) bool {

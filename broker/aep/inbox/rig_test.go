@@ -208,7 +208,7 @@ func plain(text danger.Text) string {
 	return b.String()
 }
 
-// outcome is a request's state, and through what and by whom it was closed.
+// outcome formats a request's state, Via and By.
 func outcome(r inbox.Row) string {
 	o := cmp.Or(r.Outcome, &inbox.Outcome{})
 	return strings.TrimSpace(string(r.State) + " " + o.Via + " " + o.By)

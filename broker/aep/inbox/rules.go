@@ -56,7 +56,7 @@ func (h *Inbox) about(at ref) about {
 	return about{}
 }
 
-// draft returns the rule that a choice would make from a request. The page never sends a command of its own.
+// draft builds the rule for a choice. The command always comes from the request, never from the page.
 func (v *view) draft(r *request, more bool, scope string, life time.Duration) (rules.Rule, error) {
 	if !v.mayRule(r) {
 		return rules.Rule{}, errNoRule

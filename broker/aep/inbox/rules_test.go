@@ -77,7 +77,7 @@ func ruleOfALeaver(t rig) {
 	stands("a new token", false)
 }
 
-// nativeRules publishes at one instance, and asks the book of the other at once.
+// nativeRules publishes rules at one instance, and checks that they apply at the other immediately.
 func nativeRules(t rig) {
 	onCall, ends := t.as("on-call", t.a), time.Now().Add(time.Hour)
 	add := func(session string, terms object) string {

@@ -16,14 +16,14 @@ import (
 )
 
 const (
-	minutes     = 30 // that the list of sessions looks back
+	minutes     = 30 // how far back the session list reaches
 	silence     = 5 * time.Minute
 	shownOfList = 100
-	lineBytes   = 200  // of an agent's string
-	maxID       = 1024 // bytes of an id that is kept; a session with a longer one is not shown
+	lineBytes   = 200  // limit for a string from an agent
+	maxID       = 1024 // limit for stored ids; a session with a longer id is not shown
 )
 
-// about is what a session is for.
+// about holds a session's key, start time and title.
 type about struct {
 	key     string
 	started time.Time
@@ -31,13 +31,13 @@ type about struct {
 	titleBy mark // the event that gave the title
 }
 
-// mark is enough of an event to tell who may see it.
+// mark holds the fields of an event that decide who may see it.
 type mark struct {
 	typ     string
 	capture aep.Capture
 }
 
-// session holds no event, because an event can have a megabyte.
+// session summarizes a session. It keeps no events, because each can be 1 MiB.
 type session struct {
 	ref
 	about
@@ -45,12 +45,12 @@ type session struct {
 	phase              string // working, idle, paused, ended
 	hook               bool   // its last request came through the hook receiver
 	order              struct{ id, phase string }
-	stored             uint64 // of the last event
+	stored             uint64 // sequence of the last event
 	lastType           string
 	lastAt             time.Time
-	tools              [16]uint64 // where the last tool events are stored, oldest first
+	tools              [16]uint64 // sequences of the latest tool events, oldest first
 	calls              [minutes]struct{ minute, requested, completed int }
-	open               map[*request]bool // what the session's end may close
+	open               map[*request]bool // requests that a session.ended may still close
 }
 
 func digest(parts ...string) string {
@@ -77,7 +77,8 @@ func newSession(e *eventlog.Entry) *session {
 	}
 }
 
-// apply reports whether the session was paused, resumed or ended. At the start, events come by type, and so out of order.
+// apply updates the session, and reports whether it was paused, resumed or ended. Events may be out of order, because load scans them by
+// type.
 func (s *session) apply(e *eventlog.Entry) bool {
 	if e.IsForeign() {
 		if phase := map[string]string{"control.pause": "paused", "control.resume": "working"}[e.Type]; phase != "" && len(e.ID) <= maxID {
@@ -152,7 +153,7 @@ func (s *session) count(e *eventlog.Entry) {
 	}
 }
 
-// sessions returns copies of the sessions that pass.
+// sessions returns copies of the sessions that pass accepts.
 func (h *Inbox) sessions(pass func(*session) bool) (list []session) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()

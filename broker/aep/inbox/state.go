@@ -12,20 +12,21 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 )
 
-// What an instance keeps in memory. Beyond a limit, the party that takes most loses its oldest, so that a flood hurts its sender.
+// Memory limits. When one is exceeded, the largest party loses its oldest entries, so a flood only affects its sender.
 const (
-	maxBytes    = 64 << 20 // of requests and their events
-	entryBytes  = 1 << 10  // what an event takes beside its text
+	maxBytes    = 64 << 20 // for requests and their events
+	entryBytes  = 1 << 10  // estimated overhead per event
 	maxSessions = 10_000
-	lastEvents  = 20_000 // of all types that are read at the start; of older ones, only requests, commands, sessions and runs
+	lastEvents  = 20_000 // events read in full at startup; of older ones, only requests, commands, sessions and runs are read
 )
 
-// ref names a session, or with an id an event in it. The owner is proven, so no party can touch what another has asked.
+// ref identifies a session or, with id, an event in it. owner is authenticated by the broker, so no party can affect another party's
+// requests.
 type ref struct{ owner, session, id string }
 
 func refOf(e *eventlog.Entry, id string) ref { return ref{e.Owner, e.Session, id} }
 
-// state is what follows from the log.
+// state is the inbox's in-memory data, derived from the log.
 type state struct {
 	list     danger.List
 	requests []*request       // in stored order
@@ -39,7 +40,7 @@ func newState(list danger.List) *state {
 	return &state{list: list, asked: map[ref]*request{}, tapped: map[ref]*request{}, sessions: map[ref]*session{}}
 }
 
-// load builds the state anew. Each scan brings what the later ones refer to.
+// load rebuilds the state. The scans are ordered so that each loads the events that later scans refer to.
 func (h *Inbox) load(ctx context.Context, upTo uint64) error {
 	s, split := newState(h.list), upTo-min(upTo, lastEvents)
 	var queries []eventlog.Query
@@ -74,7 +75,7 @@ func (h *Inbox) apply(batch []*eventlog.Entry) {
 	}
 }
 
-// apply reports whether the event changes what the page must show at once.
+// apply updates the state, and reports whether the feeds must be refreshed immediately.
 func (s *state) apply(e *eventlog.Entry) bool {
 	if e.Session == "" || len(e.Session) > maxID {
 		return false
@@ -105,7 +106,7 @@ func (s *state) addRequest(e *eventlog.Entry, session *session) bool {
 	if s.asked[refOf(e, e.ID)] != nil {
 		return false
 	}
-	r := &request{ask: newAsk(e, session.tools[0], s.list), session: session, bytes: 2 * size(e)} // its text is held once more, decoded
+	r := &request{ask: newAsk(e, session.tools[0], s.list), session: session, bytes: 2 * size(e)} // doubled, because a decoded copy is kept too
 	s.requests, s.asked[refOf(e, e.ID)], session.open[r] = append(s.requests, r), r, true
 	session.hook = r.data.Hook != nil
 	s.grow(r.bytes)
@@ -119,7 +120,8 @@ func (s *state) addNote(r *request, e *eventlog.Entry) bool {
 	if e.Type == respond && s.tapped[refOf(e, e.ID)] == nil {
 		s.tapped[refOf(e, e.ID)] = r
 	}
-	// A session's end first dismisses its requests (AEP-0002 §7 item 2), and only the next event shows that this was the reason.
+	// Keep a dismissed request in session.open: an ending session dismisses its requests first (AEP-0002 §7 item 2), and only the following
+	// session.ended shows why.
 	if end := r.closing(); end != nil && (end.data.Resolution != "dismissed" || e.Type == "session.ended") {
 		delete(r.session.open, r)
 	}
@@ -130,7 +132,8 @@ func (s *state) addNote(r *request, e *eventlog.Entry) bool {
 
 func size(e *eventlog.Entry) int { return entryBytes + len(e.Bytes()) }
 
-// grow makes room by dropping a quarter of what the largest party takes: closed requests first, oldest first.
+// grow accounts for more bytes. Above maxBytes it frees a quarter of the largest party's bytes, dropping closed requests first, oldest
+// first.
 func (s *state) grow(bytes int) {
 	if s.bytes += bytes; s.bytes <= maxBytes {
 		return
@@ -159,7 +162,7 @@ func (s *state) grow(bytes int) {
 	}
 }
 
-// addSession makes room by dropping the half of the largest party's sessions that has been silent longest.
+// addSession adds a session. At maxSessions it first drops the less recently active half of the largest party's sessions.
 func (s *state) addSession(e *eventlog.Entry) *session {
 	if len(s.sessions) >= maxSessions {
 		taken := map[string]int{}
@@ -182,7 +185,8 @@ func largest(taken map[string]int) string {
 	return slices.MaxFunc(slices.Sorted(maps.Keys(taken)), func(a, b string) int { return cmp.Compare(taken[a], taken[b]) })
 }
 
-// requests returns copies of the requests that pass, in stored order. Judging them can take time, and so is done outside the lock.
+// requests returns copies of the requests that pass accepts, in stored order. Copies let the caller run the slow danger analysis outside
+// the lock.
 func (h *Inbox) requests(pass func(*request) bool) (list []*request) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()

@@ -18,7 +18,7 @@ import (
 
 const (
 	maxSteps = 5
-	stepWait = time.Second // a request is shown without its steps rather than late
+	stepWait = time.Second // after this timeout, the request is shown without its steps
 )
 
 // step is a tool call, without what it wrote.
@@ -43,11 +43,11 @@ type toolCall struct {
 }
 
 func readCall(e *aep.Event) (c toolCall) {
-	_ = json.Unmarshal(e.Data, &c) // what cannot be read is not shown
+	_ = json.Unmarshal(e.Data, &c) // malformed data is not shown
 	return c
 }
 
-// arg returns the first of these arguments that is a text.
+// arg returns the first of the named arguments that is a non-empty string.
 func (c toolCall) arg(names ...string) string {
 	for _, name := range names {
 		for _, args := range []map[string]any{c.Redacted, c.Args} {
@@ -106,7 +106,7 @@ func (h *Inbox) stepsOf(ctx context.Context, r *request) []step {
 		}
 	}
 	if last := len(steps) - 1; last >= 0 && !steps[last].over && steps[last].tool == r.Subject &&
-		(steps[last].command == "" || steps[last].command == digest(r.data.Prompt)) { // the call that asks
+		(steps[last].command == "" || steps[last].command == digest(r.data.Prompt)) { // drop the tool call that the request itself is about
 		steps = steps[:last]
 	}
 	steps = slices.Clone(steps[max(0, len(steps)-maxSteps):])

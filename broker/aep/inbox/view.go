@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	maxText    = 2000 // bytes of a reason, and of what an agent says
+	maxText    = 2000 // limit in bytes for a reason or an agent's description
 	maxOptions = 32
 )
 
@@ -24,7 +24,7 @@ type view struct {
 	*Inbox
 	login  *login.Login
 	now    time.Time
-	may    map[string]bool // by subject
+	may    map[string]bool // cache of MaySubscribe
 	claims map[ref]control.Claim
 }
 
@@ -32,7 +32,7 @@ func (h *Inbox) view(l *login.Login) *view {
 	return &view{Inbox: h, login: l, now: time.Now(), may: map[string]bool{}}
 }
 
-// MaySubscribe remembers the login's answers, because the events of a session share few subjects.
+// MaySubscribe caches the login's permission checks, because a session's events share a few subjects.
 func (v *view) MaySubscribe(subject string) bool {
 	may, known := v.may[subject]
 	if !known {
@@ -42,11 +42,11 @@ func (v *view) MaySubscribe(subject string) bool {
 	return may
 }
 
-// knows reports whether the login may see an event, if only cut; reads, whether it may see it whole.
+// knows reports whether the login may see an event at any level. reads reports whether it may see the event uncut.
 func (v *view) knows(e *eventlog.Entry) bool { return e.For(v, aep.Full) != nil }
 func (v *view) reads(e *eventlog.Entry) bool { return e.For(v, aep.Full) == e.Event }
 
-// sees is reads for an event of the session's owner that is not kept.
+// sees is like reads, for an owner's event of which only the mark was kept.
 func (v *view) sees(at ref, m mark) bool {
 	subject, err := v.c.Log.Space().Subject(&aep.Event{Type: m.typ, Session: at.session, Capture: m.capture}, at.owner, at.owner)
 	return err == nil && v.MaySubscribe(subject)
@@ -56,13 +56,13 @@ func (v *view) shows(r *request) bool { return r.readable && v.reads(r.Entry) }
 
 func (v *view) dangerous(r *request) bool { return r.severe() || v.shows(r) && r.verdict().Dangerous() }
 
-// maySend reports whether the broker would take this command of the login.
+// maySend reports whether the login may publish a command of this type in the session.
 func (v *view) maySend(at ref, typ string) bool {
 	subject, err := v.c.Log.Space().Subject(&aep.Event{Type: typ, Session: at.session, Capture: aep.Redacted}, at.owner, v.login.Party())
 	return err == nil && !v.login.Anonymous && v.login.MayPublish(subject)
 }
 
-// orders says which commands the login may send that the session's agent takes.
+// orders returns the commands that the login may send and the session's agent accepts.
 func (v *view) orders(at ref) May {
 	if v.claims == nil {
 		v.claims = map[ref]control.Claim{}
@@ -90,7 +90,7 @@ func (v *view) row(r *request) Row {
 	return row
 }
 
-// stateOf tells a login that may not see how a request was closed only that it was.
+// stateOf returns the request's state. A login that may not see the closing event only gets Answered.
 func (v *view) stateOf(r *request) State {
 	if end := r.closing(); end != nil && !v.knows(end.Entry) {
 		return Answered
@@ -189,7 +189,7 @@ func (v *view) request(r *request) Request {
 	return out
 }
 
-// show adds what only a login gets that may read the request.
+// show fills in the fields that require permission to read the request.
 func (out *Request) show(r *request) {
 	verdict := r.verdict()
 	out.Command, out.Seen, out.Shell, out.Cwd = verdict.Text(), r.seen(), r.wants.Shell, danger.Line(r.wants.Cwd, maxText)
@@ -213,7 +213,7 @@ func (v *view) timeline(r *request, row Row) (moments []Moment, mine *Tap) {
 	for _, n := range r.notes {
 		switch {
 		case !v.knows(n.Entry):
-		case n.Type == "attention.routed" && n.By == v.c.Log.Relay().Party(): // other parties could name anybody
+		case n.Type == "attention.routed" && n.By == v.c.Log.Relay().Party(): // trust only the relay: other parties could put any name here
 			moments = append(moments, Moment{At: millis(n.At), What: "called", By: n.data.To})
 		case n.Type == respond:
 			tap := Moment{At: millis(n.At), What: "answer", By: n.By, Option: line(n.data.Answer.Option), Mine: n.By == v.login.Party(), Used: n == used}

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// MayConsume reports whether the login may see any events, beside the commands that it hears as an emitter.
+// MayConsume reports whether the login may see any events other than the commands addressed to it.
 func (l *Login) MayConsume(space aep.Space) bool {
 	return l.may.Sub.Open() || slices.ContainsFunc(l.may.Sub.Allow, func(e subject.Entry) bool {
 		_, events := subject.Intersect(e.Pattern, subject.Pattern(space.Events()))

@@ -33,8 +33,8 @@ func (l *Logins) Of(r *http.Request) (*Login, error) {
 	return l.get(r.Context(), "")
 }
 
-// local reports whether a request comes from this machine, and not from a foreign page in its browser or through a proxy.
-// The Host header shows a foreign name that was made to resolve to this machine.
+// local reports whether a request comes directly from this machine, and not through a proxy or from another site's page. Checking the Host
+// header defeats DNS rebinding.
 func local(r *http.Request) bool {
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil || !peer.Addr().IsLoopback() || r.Header.Get("Forwarded") != "" || r.Header.Get("X-Forwarded-For") != "" {
@@ -54,7 +54,7 @@ func Loopback(host string) bool {
 	return strings.EqualFold(host, "localhost") || err == nil && address.IsLoopback()
 }
 
-// Refuse answers a request whose login failed. The client does not learn why: that is in the log.
+// Refuse answers a request whose login failed. The detailed reason goes only to the log.
 func Refuse(w http.ResponseWriter, err error) {
 	status, code, detail := http.StatusServiceUnavailable, "unavailable", "the login cannot be checked now; try again"
 	switch {

@@ -15,9 +15,10 @@ import (
 const (
 	reconnectWait = 100 * time.Millisecond
 	pingInterval  = 5 * time.Second
-	retryWait     = time.Second // after an admission that could not be decided
+	retryWait     = time.Second // delay before retrying an admission that failed temporarily
 
-	// An older user is not good for a reconnect: a revocation may have found no connection to drop meanwhile.
+	// freshFor is the maximum age of a JWT that is used to reconnect. An older JWT may have been revoked while there was no connection to
+	// drop.
 	freshFor = time.Second
 )
 
@@ -77,7 +78,8 @@ func (l *Login) options(key nkeys.KeyPair) []nats.Option {
 	}
 }
 
-// present gives the connection its JWT. It runs under the connection's lock, so it leaves a new admission to the keeper.
+// present returns the JWT for a connection attempt. It runs under the connection's lock, so it wakes keep to renew a stale JWT instead of
+// doing so itself.
 func (l *Login) present() (string, error) {
 	u := l.user.Load()
 	if l.opened.Load() && !l.own && time.Since(u.minted) > freshFor {
@@ -128,16 +130,16 @@ func (l *Login) keep() {
 	}
 }
 
-// untilRenewal is half of what is left of the connection's user. So a token that ends is asked about until its last moment.
+// untilRenewal returns half of the remaining lifetime of the connection's JWT, so checks get more frequent as the expiry approaches.
 func (l *Login) untilRenewal() time.Duration {
 	return max(time.Until(l.connUser.Load().expires)/2, reconnectWait)
 }
 
-// takeUpUser reconnects if the connection's user is past the middle of its life, and the new one lasts longer.
+// takeUpUser reconnects with the new JWT, if that lasts longer and the current one is past half of its lifetime.
 func (l *Login) takeUpUser() {
 	old, next := l.connUser.Load(), l.user.Load()
 	if next.expires.After(old.expires) && time.Until(old.expires) <= time.Since(old.minted) && l.conn.IsConnected() {
-		_ = l.conn.ForceReconnect() // it fails only if the connection is closed, which wakes the keeper
+		_ = l.conn.ForceReconnect() // fails only if the connection is closed, which wakes keep
 	}
 }
 
@@ -148,7 +150,7 @@ func (l *Login) readmit() error {
 	if err != nil {
 		return err
 	}
-	if !l.own { // the other logins wait for it, so it does not wait for them
+	if !l.own { // the instance's own connections skip the queue, because other logins depend on them
 		done, err := l.logins.turn(ctx)
 		if err != nil {
 			return err
@@ -158,7 +160,7 @@ func (l *Login) readmit() error {
 	return l.endIfRefused(l.sign(ctx, g))
 }
 
-// review applies the rules again, and ends the login if they refuse it or give it anything else.
+// review applies the rules again, and ends the login if they refuse it or change its grant.
 func (l *Login) review(ctx context.Context) (Grant, error) {
 	g, err := l.decide(ctx, l.userKey)
 	was := l.grant

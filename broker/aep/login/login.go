@@ -14,8 +14,8 @@ import (
 
 // Login is an admitted token with its connection. All requests with that token share it.
 type Login struct {
-	Name      string // of the broker's user
-	Anonymous bool   // it has no token, and so must never control
+	Name      string // the NATS user's name
+	Anonymous bool   // has no token, and so must never send commands
 	*Rights
 
 	logins  *Logins
@@ -23,16 +23,16 @@ type Login struct {
 	decide  Decide
 	own     bool
 	userKey string
-	grant   Grant // the first; a login ends when it would get another
+	grant   Grant // the initial grant; the login ends if it would change
 	conn    *nats.Conn
 	life    context.Context
 	end     context.CancelCauseFunc
 
-	wakeup   chan struct{} // has the keeper admit the login again
+	wakeup   chan struct{} // makes keep admit the login again
 	opened   atomic.Bool
 	user     atomic.Pointer[user]
-	connUser atomic.Pointer[user]          // what the connection presented last
-	back     atomic.Pointer[chan struct{}] // closed when the connection is back; nil while it is there
+	connUser atomic.Pointer[user]          // the JWT that the connection last presented
+	back     atomic.Pointer[chan struct{}] // closed on reconnect; nil while connected
 
 	// Guarded by logins.mu.
 	users    int
@@ -42,7 +42,7 @@ type Login struct {
 // Party is the login's name in subjects.
 func (l *Login) Party() string { return l.grant.Party }
 
-// Mark is that of the login's [Grant].
+// Mark returns the Mark of the login's [Grant].
 func (l *Login) Mark() string { return l.grant.Mark }
 
 // Conn is the connection of the login's user. It buffers nothing while the broker is away, and is closed when the login ends.
@@ -51,14 +51,14 @@ func (l *Login) Conn() *nats.Conn { return l.conn }
 // Context ends when the login is revoked, expires or gets other permissions. It survives a restart of the broker.
 func (l *Login) Context() context.Context { return l.life }
 
-// Retain begins another use of a login that is in use.
+// Retain adds a reference to a login that the caller already holds.
 func (l *Login) Retain() {
 	l.logins.mu.Lock()
 	defer l.logins.mu.Unlock()
 	l.users++
 }
 
-// Release ends one use of the login.
+// Release drops one reference to the login.
 func (l *Login) Release() {
 	l.logins.mu.Lock()
 	defer l.logins.mu.Unlock()
@@ -66,7 +66,7 @@ func (l *Login) Release() {
 	l.released = time.Now()
 }
 
-// Rights say what the broker lets a user do.
+// Rights are a user's NATS permissions.
 type Rights struct{ may subject.Permissions }
 
 // RightsOf returns the rights of a user with these permissions.
@@ -81,7 +81,8 @@ func (r *Rights) MayPublish(subject string) bool { return admits(&r.may.Pub, sub
 // MaySubscribe reports whether the broker lets the login subscribe to a subject without wildcards, outside any queue.
 func (r *Rights) MaySubscribe(subject string) bool { return admits(&r.may.Sub, subject, false) }
 
-// admits is the decision of package subject without its reasons, which allocate. A deny with a queue holds for every publish.
+// admits decides like package subject, but builds no explanation and so does not allocate. A deny entry with a queue applies to every
+// publish.
 func admits(list *subject.List, text string, publish bool) bool {
 	return (list.Open() || matches(list.Allow, text, false)) && !matches(list.Deny, text, publish)
 }
@@ -128,10 +129,11 @@ func (l *Login) open(ctx context.Context, logins *Logins) error {
 	return nil
 }
 
-// connectionWait bridges a renewal, or the move to another server of a cluster.
+// connectionWait is how long a request waits for a reconnect, as during a renewal or a move to another server.
 const connectionWait = time.Second
 
-// awaitConnection reports whether the login is connected. One that is not may have been dropped for a revocation.
+// awaitConnection waits briefly, and reports whether the login is connected. A disconnected login is not used, because it may have been
+// revoked.
 func (l *Login) awaitConnection(ctx context.Context) bool {
 	back := l.back.Load()
 	if back == nil {

@@ -23,7 +23,7 @@ var permissions = jwt.Permissions{
 	Sub: jwt.Permission{Allow: []string{"ev.>", "work.* queue", "_INBOX.>"}, Deny: []string{"ev.secret.*", "ev.jobs queue"}},
 }
 
-// site admits every token. decide is called first, and may refuse or wait.
+// site returns Logins that admit every token that decide accepts. decide may also block.
 func site(t *testing.T, limits login.Limits, decide func(ctx context.Context, token string) error) *login.Logins {
 	server := natstest.Start(t)
 	logins := login.New(login.Config{Limits: limits,
@@ -151,7 +151,7 @@ func TestReviewDuringAdmission(t *testing.T) {
 		if changed.Swap(true) {
 			return login.ErrRefused
 		}
-		logins.Review() // the rules change after they have admitted it
+		logins.Review() // simulate a rule change right after the admission
 		return nil
 	})
 	if l, err := logins.Get(t.Context(), "a"); err == nil {

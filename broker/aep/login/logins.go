@@ -1,5 +1,7 @@
-// Package login turns the bearer of a request into a connection to the broker, as the user that the bearer maps to. It keeps one
-// connection for each token, and ends a login when its token no longer holds. Its caller decides who gets what.
+// Package login turns a request's bearer token into a broker connection, as the NATS user that the token maps to. It keeps one connection
+// per token, and closes it when the token is no longer valid. The caller supplies the mapping.
+//
+// Start in logins.go; renew.go keeps a login valid.
 package login
 
 import (
@@ -19,7 +21,7 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// Any other error than these says that a login could not be decided now.
+// These errors are final. Any other error means that the login could not be decided now.
 var (
 	ErrRefused = errors.New("the login is refused")
 	ErrForeign = errors.New("a request without a token must come from this machine")
@@ -28,17 +30,18 @@ var (
 // MaxToken is the size in bytes of the largest token.
 const MaxToken = 16 << 10
 
-// Grant is what a token gets by the rules in force.
+// Grant is the identity and the permissions that the current rules give a token.
 type Grant struct {
-	Name        string // of the broker's user
+	Name        string // the NATS user's name
 	Party       string
 	Permissions jwt.Permissions
 	Inbox       string // the prefix of the connection's replies
-	Mark        string // names the token in the log, if it can be decided again without being presented
+	Mark        string // identifies the token in the event log; set only if its grant can be checked without the token
 
-	// Holds, if it is not nil, is the part of the decision that costs little. With it a refusal waits for no other login's permissions.
+	// Holds, if not nil, is a cheap check that the token is still accepted. Review runs it first, so that a revocation does not wait while
+	// other logins' permissions are computed.
 	Holds func(context.Context) error
-	// Sign checks what only the broker knows, such as required rows, and then mints the user.
+	// Sign runs the checks that need the broker, such as required rows, and then mints the user JWT.
 	Sign func(context.Context) (userJWT string, expires time.Time, err error)
 }
 
@@ -52,25 +55,25 @@ type Config struct {
 	Anonymous Decide // for local requests without a token; nil refuses them
 	Dial      func(context.Context, ...nats.Option) (*nats.Conn, error)
 	Logger    *slog.Logger        // may be nil
-	Count     func(result string) // is told of each admission: "admitted", "refused" or "undecided"
+	Count     func(result string) // called with the result of each admission: "admitted", "refused" or "undecided"
 	Limits
 }
 
 // Limits bound the logins of an instance. A zero field has the default in parentheses.
 type Limits struct {
 	Max        int           // logins at once (4096)
-	Admissions int           // that are decided at once (64)
-	Timeout    time.Duration // of an admission, with the wait for its turn (5s)
-	Linger     time.Duration // that a login is kept after its last Release (1m)
+	Admissions int           // concurrent admissions (64)
+	Timeout    time.Duration // for one admission, including time in the queue (5s)
+	Linger     time.Duration // how long a login is kept after its last Release (1m)
 }
 
-// Logins are the logins of an instance.
+// Logins holds an instance's logins, one per token.
 type Logins struct {
 	config     Config
 	log        *slog.Logger
 	life       context.Context
 	end        context.CancelCauseFunc
-	turns      chan struct{} // bounds the admissions
+	turns      chan struct{} // semaphore for Limits.Admissions
 	admissions singleflight.Group
 	keepers    sync.WaitGroup
 
@@ -123,7 +126,7 @@ func (l *Logins) Get(ctx context.Context, token string) (*Login, error) {
 	return l.get(ctx, token)
 }
 
-// get takes the empty token for the anonymous login.
+// get is Get, except that the empty token selects the anonymous login.
 func (l *Logins) get(ctx context.Context, token string) (*Login, error) {
 	hash := sha256.Sum256([]byte(token))
 	for range 3 { // a login may end between its admission and its use
@@ -181,7 +184,8 @@ func (l *Logins) admit(hash tokenHash, token string) error {
 	return nil
 }
 
-// add makes room if it can. reviews is the count from before the login was decided.
+// add registers a login, evicting idle ones if needed. reviews is l.reviews from before the decision; if it has changed, the login is
+// checked again.
 func (l *Logins) add(login *Login, reviews int) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -231,14 +235,14 @@ func (l *Logins) Review() {
 		}
 	}
 	for _, login := range logins {
-		_, _ = login.review(login.life) // what is undecided is tried again by the keeper
+		_, _ = login.review(login.life) // keep retries after a temporary error
 	}
 	for _, login := range logins {
 		login.wake()
 	}
 }
 
-// Own opens a connection of the instance itself, and renews its user until Close. It outlasts any failure.
+// Own opens a connection for the instance itself, and renews its JWT until Close. Refusals and outages do not end it.
 func (l *Logins) Own(ctx context.Context, decide Decide) (*nats.Conn, error) {
 	login := &Login{decide: decide, own: true, users: 1}
 	if err := login.open(ctx, l); err != nil {

@@ -56,7 +56,7 @@ func TestBrowser(t *testing.T) {
 	first, second := space.Serve(withTitles).URL, space.Serve().URL
 	cmd := exec.CommandContext(t.Context(), *node, "--test-reporter=spec", "page.test.js")
 	cmd.Dir, cmd.Stdout, cmd.Stderr = "testdata/browser", t.Output(), t.Output()
-	// The report's launcher, which these tests share, wants PAGES.
+	// The browser launcher, which is shared with internal/report, requires PAGES.
 	cmd.Env = append(os.Environ(), "FIRST="+first, "SECOND="+second, "RIG="+rig(t, space, first), "SHOTS="+*shots, "ONLY="+*only, "PAGES=.")
 	if err := cmd.Run(); err != nil {
 		t.Fatal(err)

@@ -19,12 +19,12 @@ import (
 //go:embed static
 var files embed.FS
 
-// policy lets the page load its own files and nothing else. Trusted Types make the browser refuse markup from a string;
-// the one policy allowed gives the address of the service worker.
+// policy is the Content-Security-Policy: the page may load only its own files. Trusted Types stop strings from becoming markup. The single
+// Trusted Types policy provides the service worker's URL.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; manifest-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types worker"
 
-// mediaType does not ask package mime, whose answers depend on the machine; a browser refuses a module of another type.
+// mediaType avoids package mime, whose results depend on the machine. Browsers refuse a module with the wrong type.
 func mediaType(name string) string {
 	return map[string]string{
 		".css":         "text/css; charset=utf-8",

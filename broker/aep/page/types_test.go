@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "rewrite testdata/browser/api.d.ts")
 // declarations holds TypeScript interfaces by name.
 type declarations map[string]string
 
-// of names the type of t's JSON, and declares what that needs.
+// of returns the TypeScript type for t's JSON, and declares the interfaces that it needs.
 func (d declarations) of(t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.Pointer:
@@ -49,7 +49,7 @@ func (d declarations) of(t reflect.Type) string {
 	return "number"
 }
 
-// The scripts are checked against the types that the inbox really sends.
+// TestTypesAreCurrent checks that api.d.ts, against which the page's scripts are type-checked, matches the inbox's Go types.
 func TestTypesAreCurrent(t *testing.T) {
 	const path = "testdata/browser/api.d.ts"
 	d := declarations{}

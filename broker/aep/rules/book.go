@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 )
 
-// MaxRules is how many rules a book holds for one party, and MaxParties for how many. Later rules answer nothing.
+// MaxRules limits the rules per party, and MaxParties the parties with rules. Further rules are ignored.
 const (
 	MaxRules   = 256
 	MaxParties = 256
@@ -26,11 +26,11 @@ const matchWait = 2 * time.Second
 type Config struct {
 	Log    *eventlog.Log
 	List   danger.List
-	Maker  func(mark string) Maker // nil for a token that is gone
+	Maker  func(mark string) Maker // returns nil if the token no longer exists
 	Logger *slog.Logger
 }
 
-// Book has the rules of the log. The process opens one, for the hook receiver and the inbox.
+// Book holds the rules found in the log. The hook receiver and the inbox share one Book.
 type Book struct {
 	c      Config
 	mirror *eventlog.Mirror
@@ -39,12 +39,12 @@ type Book struct {
 	rules byOwner
 }
 
-// byOwner has each party's rules by id. Those that have ended stay while there is room: history names their makers.
+// byOwner holds each party's rules by id. Ended rules stay while there is room, so that the history can show who made them.
 type byOwner map[string]map[string]*kept
 
 type kept struct {
 	Rule
-	until time.Time // the end that it was made with; until then, a redelivery must not bring it back
+	until time.Time // the original end; the rule is kept until then, so that a redelivery cannot revive it
 }
 
 // Open reads the rules in the background, and follows the log until Close.
@@ -66,7 +66,7 @@ func (b *Book) Close() { b.mirror.Close() }
 // List is the operator's list of dangerous names.
 func (b *Book) List() danger.List { return b.c.List }
 
-// CatchUp waits until the book has all that any instance has acknowledged.
+// CatchUp waits until the book has every event that any instance has acknowledged.
 func (b *Book) CatchUp(ctx context.Context) error { return b.mirror.CatchUp(ctx) }
 
 // Match returns the oldest rule that approves r. It first catches up with the log; if it cannot, or if b is nil, no rule answers.
@@ -117,7 +117,7 @@ func (b *Book) running(owner string) (list []Rule) {
 	return list
 }
 
-// Get returns a rule, also one that has ended. Its Ends then says when it was taken back or its session ended.
+// Get returns a rule, even if it has ended. Ends is then the time of its removal, or of its session's end.
 func (b *Book) Get(owner, id string) (Rule, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -174,7 +174,7 @@ func (b *Book) apply(rules byOwner, e *eventlog.Entry) {
 	}
 }
 
-// takeBack ends a rule at once, also if the broker's clock is ahead of this one.
+// takeBack ends a rule immediately, even if the broker's clock is ahead of the local one.
 func (r *kept) takeBack(at time.Time) {
 	r.endBy(at)
 	r.endBy(time.Now())

@@ -9,15 +9,15 @@ import (
 // MakerExtension ties a rule to the token that made it. Its value is the token's mark.
 const MakerExtension = "cotalctlmaker"
 
-// Maker is what the logins file in force gives a token.
+// Maker holds the current permissions of the token that made a rule.
 type Maker interface {
 	MayPublish(subject string) bool
 	MaySubscribe(subject string) bool
-	// HasRows reports whether the rows that the login requires hold now. It asks the broker.
+	// HasRows asks the broker whether the login's required rows are still valid.
 	HasRows(context.Context) bool
 }
 
-// maker reports whether a rule's maker could still make it. A rule without a mark stands by itself, and has no Maker.
+// maker reports whether the rule's maker would still be allowed to make it. A rule without a mark is always valid, and has a nil Maker.
 func (b *Book) maker(r Rule) (m Maker, stands bool) {
 	mark, marked := r.Extensions[MakerExtension].(string)
 	if !marked {

@@ -1,5 +1,7 @@
-// Package rules holds the rules by which people approve alike commands for a while. A rule is an event in the log, so the broker
-// proves who made it and all instances share it. Any controller can publish one, so each is checked where it is read.
+// Package rules holds time-limited rules that approve similar commands automatically. A rule is an event in the log, so its author is
+// authenticated and all instances share it. Any controller can publish a rule, so rules are validated when read.
+//
+// rule.go defines and matches a rule; book.go follows the log.
 package rules
 
 import (
@@ -20,7 +22,7 @@ const (
 	Remove = "x.cotalctl.control.rule.remove"
 )
 
-// The scopes of a rule. All lie within one party.
+// The scopes of a rule. No scope reaches beyond one party.
 const (
 	Session = "session" // the session of the rule's event, until it ends
 	Folder  = "folder"
@@ -32,7 +34,7 @@ const MaxLife = 7 * 24 * time.Hour
 
 const (
 	maxEvent = 8 << 10
-	maxSkew  = 5 * time.Minute // between the clocks of the broker and of who makes a rule
+	maxSkew  = 5 * time.Minute // tolerated clock difference between the broker and a rule's maker
 )
 
 // Terms say what a rule approves.
@@ -40,7 +42,7 @@ type Terms struct {
 	Command string    `json:"command"`
 	More    bool      `json:"more,omitzero"` // Command is a program and its subcommand, and any plain words may follow
 	Scope   string    `json:"scope"`
-	Cwd     string    `json:"cwd,omitempty"`  // of the scope Folder
+	Cwd     string    `json:"cwd,omitempty"`  // set for the scope Folder
 	Host    string    `json:"host,omitempty"` // empty for any
 	Ends    time.Time `json:"ends"`
 }
@@ -48,7 +50,7 @@ type Terms struct {
 // Rule approves a command in a scope until it ends.
 type Rule struct {
 	Terms
-	*eventlog.Entry // that made it: its ID is the value of cotalctlrule, By made it, and it answers the requests of Owner
+	*eventlog.Entry // the Add event: ID is the value of cotalctlrule, By made the rule, and Owner is the party whose requests it answers
 
 	words []string
 }
@@ -62,7 +64,7 @@ type Request struct {
 	Shell, Whole   bool   // as in the event; a rule answers only if both are true
 }
 
-// New returns the rule with these terms that an entry makes, or says why there can be none.
+// New validates terms, and returns the rule that entry e creates.
 func New(e *eventlog.Entry, t Terms, list danger.List) (Rule, error) {
 	v := list.Judge(danger.Request{Text: t.Command, Shell: true, Cwd: t.Cwd})
 	switch {
@@ -84,7 +86,7 @@ func New(e *eventlog.Entry, t Terms, list danger.List) (Rule, error) {
 	return r, nil
 }
 
-// read refuses members that it does not know: they might narrow the rule.
+// read parses a rule event. It refuses unknown members, because they might be meant to narrow the rule.
 func read(e *eventlog.Entry, list danger.List) (Rule, error) {
 	var t Terms
 	if len(e.Bytes()) > maxEvent || json.Unmarshal(e.Data, &t, json.RejectUnknownMembers(true)) != nil {

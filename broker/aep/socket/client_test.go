@@ -62,7 +62,7 @@ func open(t *testing.T, at *aeptest.Instance, token, role, capabilities string) 
 	return c
 }
 
-// event is a valid event in an unusual form, so that a change of its bytes shows. more are further members.
+// event returns a valid event with unusual formatting, so that any re-encoding is detected. more adds members.
 func event(session string, seq int, more ...string) string {
 	return fmt.Sprintf(`{"seq": %d, "aep":"0.1","id":"%s-%[1]d","type":"progress.status","time":"2026-07-03T10:15:04.100+02:00",`+
 		`"source":"aep://h/%[2]s","agent":"b\u006ft","session":"%[2]s"%s}`, seq, session, strings.Join(slices.Insert(more, 0, ""), ","))
@@ -89,7 +89,7 @@ func (c *client) read() (string, error) {
 	return string(text), err
 }
 
-// next skips pings without an answer.
+// next returns the next message, ignoring pings.
 func (c *client) next() string {
 	c.t.Helper()
 	for {
@@ -111,7 +111,7 @@ func members(t *testing.T, text string) (m map[string]any) {
 	return m
 }
 
-// want reads a message for each text, which must have the members that the text has.
+// want reads one message per text, and checks that it contains all of that text's JSON members.
 func (c *client) want(texts ...string) {
 	c.t.Helper()
 	for _, text := range texts {
@@ -139,7 +139,7 @@ func (c *client) wantBytes(texts ...string) {
 	}
 }
 
-// sync returns when all that was sent is handled, and fails if anything else comes first.
+// sync sends messages and a ping, and waits for the pong. It fails if another message arrives first.
 func (c *client) sync(messages ...string) {
 	c.t.Helper()
 	c.send(append(messages, `{"type":"ping","t":{"n":1}}`)...)

@@ -25,8 +25,8 @@ const (
 type ending struct {
 	reason string
 	status websocket.StatusCode
-	code   string // of an error frame that comes first, or ""
-	asleep bool   // the client may read on much later
+	code   string // code of an error frame to send first, or ""
+	asleep bool   // the client may be suspended, and read the last frames much later
 }
 
 func (e *ending) Error() string { return e.reason }
@@ -46,25 +46,25 @@ var (
 // conn is one socket. While idle it has a goroutine that reads, one for each subscription, and one if it takes commands.
 type conn struct {
 	config    *Config
-	stop      context.Context // the handler's
+	stop      context.Context // the Handler's context
 	login     *login.Login
 	quota     *quota
 	ws        *websocket.Conn
 	transport *transport.Conn
 
-	ctx      context.Context // ends with an *ending
+	ctx      context.Context // its cause is always an *ending
 	end      context.CancelCauseFunc
-	work     context.Context // of storing what has arrived, which outlasts ctx
+	work     context.Context // outlives ctx, so that received events are still stored
 	stopWork context.CancelFunc
 	timer    *time.Timer
 	greeted  atomic.Bool
 	pinging  atomic.Bool
-	senders  sync.WaitGroup // of events and commands
+	senders  sync.WaitGroup // goroutines that send events and commands
 
 	queue queue
 	// Used by the queue's worker alone.
 	role          string
-	refused       bool          // its first message was no hello
+	refused       bool          // the hello was refused
 	link          *control.Link // nil for a consumer
 	subscriptions map[string]*subscriber
 	handled       string // the id of the last event that was stored or refused
@@ -82,7 +82,7 @@ func newConn(h *Handler, l *login.Login, q *quota, ws *websocket.Conn, t *transp
 	return c
 }
 
-// serve returns when the connection is closed and holds nothing.
+// serve runs the connection until it is closed and its resources are released.
 func (c *conn) serve() {
 	defer c.stopWork()
 	defer context.AfterFunc(c.login.Context(), func() { c.endWithin(revoked, revokedWait) })()
@@ -101,9 +101,9 @@ func (c *conn) serve() {
 	<-finished
 }
 
-// endWithin also shortens the wait of a connection that is ending already. Half of the time is left for the last frames.
+// endWithin ends the connection within wait, even if a slower shutdown has begun. Half of the time is reserved for the last frames.
 func (c *conn) endWithin(why *ending, wait time.Duration) {
-	if c.stop.Err() != nil { // logins end with the instance
+	if c.stop.Err() != nil { // a stopping instance also ends its logins; report the root cause
 		why = stopping
 	}
 	c.end(why)
@@ -111,7 +111,7 @@ func (c *conn) endWithin(why *ending, wait time.Duration) {
 	time.AfterFunc(wait, c.transport.Cut)
 }
 
-// finish handles what has arrived, waits for the senders, and says why the connection ends (§3.5 item 4).
+// finish handles the queued messages, waits for the senders, and tells the client why the connection ends (§3.5 item 4).
 func (c *conn) finish() {
 	why, _ := errors.AsType[*ending](context.Cause(c.ctx))
 	wait := endWait
@@ -129,7 +129,7 @@ func (c *conn) finish() {
 		return
 	}
 	c.sayLast(why)
-	if unanswered := c.ws.Close(why.status, "") != nil; unanswered && why.asleep { // the reason is in the frame before
+	if unanswered := c.ws.Close(why.status, "") != nil; unanswered && why.asleep { // sayLast has already sent the reason
 		c.transport.Linger()
 	}
 }
@@ -148,7 +148,7 @@ func (c *conn) sayLast(why *ending) {
 	c.said = true
 }
 
-// tick is the deadline of hello, and then the check of liveness (§3.5 item 5).
+// tick enforces the hello deadline, and afterwards checks liveness (§3.5 item 5).
 func (c *conn) tick() {
 	if c.ctx.Err() != nil {
 		return
@@ -159,7 +159,7 @@ func (c *conn) tick() {
 		c.end(noHello("no hello has come in time"))
 	case blocked > c.config.Stall:
 		c.end(stalled)
-	case blocked > c.config.Ping/2 || c.queue.full(): // no ping gets out, or no pong in
+	case blocked > c.config.Ping/2 || c.queue.full(): // backpressure blocks the ping or the pong, so do not count this as silence
 		c.transport.Heard.Set()
 	case c.transport.Heard.Age() >= 3*c.config.Ping:
 		c.end(silent)
@@ -177,7 +177,7 @@ func (c *conn) write(frames ...[]byte) {
 	c.writeLocked(frames...)
 }
 
-// writeLocked has no deadline, because a frame that is cut off could not be followed by closing. tick watches it.
+// writeLocked sets no deadline, because the closing frame could not follow a partly written frame. tick detects stalled writes instead.
 func (c *conn) writeLocked(frames ...[]byte) {
 	if c.said {
 		return
@@ -190,10 +190,10 @@ func (c *conn) writeLocked(frames ...[]byte) {
 		}
 		return nil
 	})
-	c.said = err != nil // read fails too, but first takes what the client has sent
+	c.said = err != nil // do not end the connection yet: read fails too, after draining the client's messages
 }
 
-// persist repeats a request while the broker is away.
+// persist retries a request while the broker is unavailable, for up to Limits.Patience.
 func (c *conn) persist(ctx context.Context, request func() error) error {
 	for start := time.Now(); ; {
 		err := request()

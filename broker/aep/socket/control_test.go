@@ -34,7 +34,7 @@ func (r rig) roundTrip(t *testing.T) {
 	sender.awaitClaims("trip", 1)
 	cancel := command("control.cancel", "c-trip", "trip")
 	ack := strings.Replace(event("trip", 1, `"cause":"c-trip"`), "progress.status", "control.accepted", 1)
-	for range 2 { // the retry passes, and so does the repeated acknowledgement
+	for range 2 { // both the retried command and the repeated acknowledgement are delivered
 		sender.send(cancel)
 		target.wantBytes(cancel)
 		target.send(ack)
@@ -83,7 +83,7 @@ func (r rig) twoClaimants(t *testing.T) {
 	second.wantBytes(command("control.cancel", "c-twice", "twice"))
 }
 
-// haste asks before the claims that must count, as a client does whose sockets overtake each other.
+// haste sends commands and a roster request just before the claims that they depend on, as happens when a client's sockets race.
 func (r rig) haste(t *testing.T) {
 	at := r.Serve(func(c *aeptest.Config) { c.SocketLimits.Lag = 1500 * time.Millisecond })
 	first, second := open(t, at, r.Token("coder"), "emitter", cancels), open(t, at, r.Token("coder"), "emitter", cancels)
@@ -91,7 +91,7 @@ func (r rig) haste(t *testing.T) {
 	first.sync(event("hasty", 0))
 	watcher.send(`{"type":"roster","id":"r"}`)
 	sender.send(command("control.cancel", "c-hasty", "hasty"))
-	const lost = 200 // one wait for each would take 50 s
+	const lost = 200 // waiting separately for each command would take 50 s
 	for range lost {
 		sender.send(command("control.cancel", "c-lost", "absent"))
 	}

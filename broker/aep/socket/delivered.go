@@ -11,13 +11,13 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// What a socket remembers for closing.
+// Limits on the positions that a socket remembers for its closing frame.
 const (
 	maxDelivered      = subscription.MaxFrom
-	maxDeliveredBytes = 64 << 10 // of the names of sessions
+	maxDeliveredBytes = 64 << 10 // total length of the session names
 )
 
-// position is the highest that a subscription has been sent of a session.
+// position is the highest position of a session that was sent to a subscription.
 type position struct {
 	Sub raw `json:"sub"`
 	aep.Position
@@ -29,7 +29,7 @@ type positionKey struct {
 	session    string
 }
 
-// delivered keeps the positions of the sessions that had events last.
+// delivered keeps the positions of the most recently active sessions.
 type delivered struct {
 	positions map[positionKey]*position
 	clock     uint64
@@ -61,13 +61,13 @@ func (d *delivered) add(s *subscriber, at aep.Position) *position {
 	if d.positions == nil {
 		d.positions = map[positionKey]*position{}
 	}
-	at.Session = strings.Clone(at.Session) // it shares its memory with the event's other texts
+	at.Session = strings.Clone(at.Session) // copy, to avoid retaining the event's other strings
 	p := &position{Sub: s.id, Position: at}
 	d.positions[positionKey{s, at.Session}], d.bytes = p, d.bytes+len(at.Session)
 	return p
 }
 
-// truncate drops the oldest, and a quarter more so that it runs seldom.
+// truncate drops the oldest positions until a quarter of each limit is free, so that it runs rarely.
 func (d *delivered) truncate() {
 	d.truncated = true
 	byAge := func(a, b positionKey) int { return cmp.Compare(d.positions[a].noted, d.positions[b].noted) }

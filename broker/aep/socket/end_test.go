@@ -95,7 +95,7 @@ func (r rig) liveness(t *testing.T) {
 	silent.wantClose(websocket.StatusPolicyViolation)
 }
 
-// stall has a reader that goes on sending, and so is never silent.
+// stall tests a client that stops reading but keeps sending, so the ping timeout never fires.
 func (r rig) stall(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for timeouts")
@@ -138,5 +138,5 @@ func TestBrokerAway(t *testing.T) {
 	r.StartServer(0)
 	patient.sync()
 	hasty.wantBytes(event("away", 0))
-	hasty.awaitClaims("away", 1) // its first message was lost
+	hasty.awaitClaims("away", 1) // the first claim message was lost during the outage
 }

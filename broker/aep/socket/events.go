@@ -18,7 +18,7 @@ func parseEvent(m message) (*aep.Event, error) {
 	return aep.Parse(m.text)
 }
 
-// store appends the events that can be stored, in order, and answers each of the others.
+// store claims the events' sessions and appends the events in order. Each refused event gets an error frame.
 func (c *conn) store(events []*aep.Event) {
 	for _, e := range events {
 		if c.link != nil && e.Sequenced {
@@ -47,7 +47,8 @@ func (c *conn) route(command *aep.Event, m message) {
 	c.settle(c.persist(c.work, func() error { return c.config.Router.SendQueued(c.work, c.login, command, "", m.arrived) }), command)
 }
 
-// awaitOthers lets a claim come first that another socket sent just before m. Its sender gets no answer that it could wait for.
+// awaitOthers delays m by Limits.Lag, so that a claim sent just before on another socket is handled first. Clients cannot wait for that
+// themselves, because events are not acknowledged.
 func (c *conn) awaitOthers(m message) {
 	select {
 	case <-time.After(c.config.Lag - time.Since(m.arrived)):
@@ -55,14 +56,14 @@ func (c *conn) awaitOthers(m message) {
 	}
 }
 
-// settle answers events with an error frame each, unless they are stored.
+// settle marks events as handled. If err is not nil, it sends an error frame for each.
 func (c *conn) settle(err error, events ...*aep.Event) {
 	c.handled = events[len(events)-1].ID
 	if err == nil {
 		return
 	}
 	code, detail := refusal(err)
-	if code == unavailable { // the client may be gone, and the cause may name servers
+	if code == unavailable { // log the cause, which the frame omits because it may name servers
 		c.config.Logger.Warn("events of a socket were not stored", "party", c.login.Party(), "events", len(events), "error", err)
 	}
 	frames := make([][]byte, len(events))
@@ -86,7 +87,7 @@ func (c *conn) refuseInvalid(m message, kind string, err error) {
 	c.send(frame)
 }
 
-// isUnknownCommand reports whether a type is shaped like a core command, and is none. Its sender waits for a nack.
+// isUnknownCommand reports whether a type looks like a core command, but is not one. Its sender expects a rejection.
 func isUnknownCommand(kind string) bool {
 	e := aep.Event{Type: kind}
 	return strings.HasPrefix(kind, "control.") && !e.IsCommand() && kind != "control.accepted" && kind != "control.rejected"

@@ -32,8 +32,8 @@ type raw = json.RawMessage
 
 type errorFrame struct {
 	Type     string   `json:"type"`
-	ID       raw      `json:"id,omitempty"`    // of a request
-	Cause    string   `json:"cause,omitempty"` // the id of an event
+	ID       raw      `json:"id,omitempty"`    // the id of the refused request
+	Cause    string   `json:"cause,omitempty"` // the id of the refused event
 	Code     string   `json:"code"`
 	Detail   string   `json:"detail"`
 	Versions []string `json:"versions,omitempty"`
@@ -81,20 +81,20 @@ func encode(frame any) []byte {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
-	_ = enc.Encode(frame) // texts, numbers, and JSON that was parsed before
+	_ = enc.Encode(frame) // cannot fail: raw values were validated when parsed
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }
 
-// object has the members of a JSON object. Their names are exact.
+// object holds the members of a JSON object, by case-sensitive name.
 type object map[string]raw
 
-// parseObject refuses doubled names.
+// parseObject parses a JSON object, and refuses duplicate names.
 func parseObject(text []byte) (o object, err error) {
 	err = jsonv2.Unmarshal(text, &o)
 	return o, err
 }
 
-// member returns nil for null.
+// member returns the named member, or nil if it is absent or null.
 func (o object) member(name string) raw {
 	if string(o[name]) == "null" {
 		return nil
@@ -111,7 +111,7 @@ func as[T any](o object, name string) T {
 	return value
 }
 
-// peek returns the first member of a name, also from an object that is broken or cut off after it.
+// peek returns the first member with the given name, even if the JSON after it is malformed or truncated.
 func peek(text []byte, name string) raw {
 	dec := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	if open, err := dec.ReadToken(); err != nil || open.Kind() != '{' {
@@ -130,7 +130,7 @@ func peek(text []byte, name string) raw {
 }
 
 func peekString(text []byte, name string) (s string) {
-	_ = json.Unmarshal(peek(text, name), &s) // anything else is ""
+	_ = json.Unmarshal(peek(text, name), &s) // other JSON types yield ""
 	return s
 }
 
@@ -145,7 +145,7 @@ func requestID(text []byte) raw {
 
 var badID = fmt.Sprintf("id must be a string of at most %d bytes", maxID-2)
 
-// handle stores each run of events as one batch, before the message that follows it.
+// handle processes messages in order. Consecutive events are stored as one batch.
 func (c *conn) handle(messages []message) {
 	var events []*aep.Event
 	for _, m := range messages {
@@ -173,7 +173,7 @@ func (c *conn) handle(messages []message) {
 	}
 }
 
-// frame handles a message that is no valid event, for the reason given.
+// frame handles a message that did not parse as an event. noEvent is the parse error.
 func (c *conn) frame(m message, noEvent error) {
 	switch kind := peekString(m.text, "type"); {
 	case m.text == nil:
@@ -197,7 +197,7 @@ func (c *conn) refuseRequest(id raw, code, detail string) {
 	c.send(errorFrame{Type: "error", ID: id, Code: code, Detail: detail})
 }
 
-// mayWatch refuses a request to subscribe, or for the roster, that the connection may not make (§4.1 item 2).
+// mayWatch reports whether a subscribe or roster request is allowed (§4.1 item 2). If not, it sends the error frame.
 func (c *conn) mayWatch(id raw) bool {
 	switch {
 	case c.role == emitter:

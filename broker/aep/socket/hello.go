@@ -29,7 +29,7 @@ func noHello(reason string) *ending {
 	return &ending{reason: reason, status: websocket.StatusProtocolError, code: helloRequired}
 }
 
-// parseHello is §4. Capabilities are no gate, so it takes them in any shape.
+// parseHello parses a hello frame (§4). Capabilities are only informative, so any shape is accepted.
 func parseHello(text []byte) (greeting, *ending) {
 	o, err := parseObject(text)
 	if err != nil || as[string](o, "type") != "hello" {

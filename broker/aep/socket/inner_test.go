@@ -29,7 +29,7 @@ func TestDeliveredKeepsTheLatestSessions(t *testing.T) {
 	}
 }
 
-// FuzzFrames checks that whatever is echoed of a frame is JSON.
+// FuzzFrames checks that the parts of a client's frame that are echoed always encode as valid JSON.
 func FuzzFrames(f *testing.F) {
 	f.Add([]byte(`{"type":"hello","versions":["0.1"],"role":"both","identity":{"agent":"a"},"capabilities":{"control":{"accepts":[]}}}`))
 	f.Add([]byte(`{"type":"subscribe","id":"s","filter":{"type":"tool.*"},"from":"all","capture":"none","live":0}`))

@@ -21,7 +21,8 @@ import (
 
 const crowd = 10_000
 
-// TestLongManySockets runs the clients in a second process, so that the memory is the instance's and the descriptors suffice.
+// TestLongManySockets runs the clients in a second process, so that only the instance's memory is measured and there are enough file
+// descriptors.
 func TestLongManySockets(t *testing.T) {
 	if testing.Short() {
 		t.Skip("opens 10,000 sockets")

@@ -2,13 +2,13 @@ package socket
 
 import "context"
 
-// How many large messages are held, and how many replays run, at once. Others wait.
+// Limits on buffered large messages and on concurrent replays, in total and per party. Further ones wait.
 const (
 	allLarge, partyLarge     = 128, 16
 	allReplays, partyReplays = 128, 32
 )
 
-// quota is what a party may hold, or all together.
+// quota holds the semaphores of one party, or of the whole instance.
 type quota struct{ sockets, subscriptions, large, replays slots }
 
 func newQuota(sockets, large, replays int) *quota {
@@ -22,7 +22,7 @@ func (q *quota) share(sockets int) *quota {
 	return p
 }
 
-// slots is a semaphore. Each slot that is taken also takes one of a larger semaphore, if there is one.
+// slots is a semaphore. Taking a slot also takes one from the parent semaphore, if there is one.
 type slots struct {
 	taken chan struct{}
 	of    *slots

@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	smallMessage = 16 << 10 // a larger one needs a slot of the quota
-	queueBytes   = 32 << 10 // reading pauses while more than this waits
+	smallMessage = 16 << 10 // a larger message needs a slot of quota.large
+	queueBytes   = 32 << 10 // reading pauses while more than this is queued
 	maxMessage   = eventlog.MaxEventBytes
-	maxDiscarded = 64 << 20 // of a message that is too large; more closes the connection
+	maxDiscarded = 64 << 20 // bytes discarded from an oversized message; beyond this the connection is closed
 )
 
-// message is what a client has sent in one piece.
+// message is one WebSocket message from the client.
 type message struct {
 	text    []byte // cut off if it is too large; nil for a binary frame
-	large   bool   // it holds a slot
+	large   bool   // holds a slot of quota.large
 	arrived time.Time
 }
 
@@ -37,7 +37,7 @@ func (c *conn) read() {
 			return
 		}
 		if kind != websocket.MessageText {
-			c.queue.add(message{}) // rejected in its turn
+			c.queue.add(message{}) // queue it, so that earlier messages are handled before the rejection
 			_, err = io.Copy(io.Discard, r)
 		} else {
 			err = c.readText(r)
@@ -63,7 +63,7 @@ func (c *conn) readText(r io.Reader) (err error) {
 	return err
 }
 
-// readLarge has a deadline, because others may wait for the slot.
+// readLarge reads the rest of a large message. It has a deadline, because other sockets may be waiting for the slot.
 func (c *conn) readLarge(start []byte, r io.Reader) ([]byte, error) {
 	defer time.AfterFunc(3*c.config.Ping, func() { c.end(slowSender) }).Stop()
 	text, err := io.ReadAll(io.LimitReader(io.MultiReader(bytes.NewReader(start), r), maxMessage+1))
@@ -73,7 +73,8 @@ func (c *conn) readLarge(start []byte, r io.Reader) ([]byte, error) {
 	return text, err
 }
 
-// queue hands messages in order to a worker, which runs only while there are any. What arrives meanwhile is the next batch.
+// queue passes messages in order to a worker, which runs only while the queue is not empty. Messages that arrive meanwhile form the next
+// batch.
 type queue struct {
 	handle func([]message)
 
@@ -124,7 +125,7 @@ func (q *queue) full() bool {
 	return q.bytes > queueBytes
 }
 
-// close admits no more, and waits until the rest is handled.
+// close rejects new messages, and waits until the queued ones are handled.
 func (q *queue) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

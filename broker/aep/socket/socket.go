@@ -19,7 +19,7 @@ import (
 
 // Config describes the binding.
 type Config struct {
-	Context context.Context // its end closes every socket
+	Context context.Context // cancelling it closes every socket
 	Logins  *login.Logins
 	Source  subscription.Source
 	Router  *control.Router
@@ -27,16 +27,16 @@ type Config struct {
 	Limits
 }
 
-// Limits bound what clients can take. A zero field has the default in parentheses.
+// Limits bound the resources that clients can use. A zero field has the default in parentheses.
 type Limits struct {
-	Sockets       int           // (16,384)
-	PartySockets  int           // the same for one party (4,096)
-	Subscriptions int           // of one socket (64); a party, and all together, may have twice as many as they may have sockets
-	Hello         time.Duration // until hello must have come (10s)
+	Sockets       int           // open sockets (16,384)
+	PartySockets  int           // open sockets of one party (4,096)
+	Subscriptions int           // per socket (64); the limits per party and in total are twice the socket limits
+	Hello         time.Duration // deadline for the client's hello (10s)
 	Ping          time.Duration // between pings; a client that is silent for three of them is closed (30s)
-	Stall         time.Duration // for which a client may read nothing; closing then waits as long again (5m)
-	Patience      time.Duration // for which a request is tried again while the broker is away (15s)
-	Lag           time.Duration // for which a command or a request for the roster waits for claims of other sockets (20ms)
+	Stall         time.Duration // how long a client may stop reading; closing then waits as long again (5m)
+	Patience      time.Duration // how long to retry while the broker is unavailable (15s)
+	Lag           time.Duration // how long a command or roster request waits for claims from other sockets (20ms)
 }
 
 func (l Limits) withDefaults() Limits {
@@ -56,7 +56,7 @@ type Handler struct {
 
 	mu      sync.Mutex
 	all     *quota
-	parties map[string]*quota // of those that have a socket
+	parties map[string]*quota // only parties with an open socket
 }
 
 // New returns the binding.
@@ -96,7 +96,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		l.Release()
 		h.leave(l.Party(), q)
 	}
-	// Logins.Of has judged the Origin: a browser adds no token by itself, so a foreign page that has one may connect.
+	// Skip the library's Origin check. Logins.Of refuses cross-origin requests without a token, and browsers never add a token by
+	// themselves.
 	upgrade := &transport.Upgrade{ResponseWriter: w}
 	ws, err := websocket.Accept(upgrade, r, &websocket.AcceptOptions{InsecureSkipVerify: true})
 	if err != nil { // Accept has answered

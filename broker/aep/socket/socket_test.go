@@ -161,7 +161,7 @@ func (r rig) multiplexing(t *testing.T) {
 		emitter.send(event(session, 0))
 		c.wantBytes(event(session, 0))
 	}
-	c.subscribe("1", "mux-3", "") // replaces, also at the limit
+	c.subscribe("1", "mux-3", "") // replacing a subscription works even at the limit
 	for seq := range 200 {
 		emitter.send(event("mux-2", seq+1))
 	}
@@ -225,7 +225,7 @@ func (r rig) refusedEvents(t *testing.T) {
 		`{"code":"invalid-event"}`, `{"code":"invalid-event"}`, `{"cause":"typeless","code":"invalid-event"}`,
 		`{"type":"error","cause":"mixed-5","code":"too-large"}`)
 	watcher.wantBytes(event("mixed", 0), event("mixed", 2), padded(6, 500<<10), event("mixed", 7))
-	for seq := range 20 { // more than there are slots
+	for seq := range 20 { // more large messages than a party has slots
 		c.send(padded(8+seq, 20<<10))
 	}
 	c.sync()
@@ -239,11 +239,11 @@ func (r rig) order(t *testing.T) {
 		events = append(events, event("order", seq, fmt.Sprintf(`"subject":"<é%d>"`, seq)))
 	}
 	emitter.send(events...)
-	emitter.ws.Close(websocket.StatusNormalClosure, "") // what has arrived is stored all the same
+	emitter.ws.Close(websocket.StatusNormalClosure, "") // events sent before the close are still stored
 	c.wantBytes(events...)
 }
 
-// sparse has subscriptions that want few of the events, and so wait together.
+// sparse tests subscriptions that match few events, and so wait in Cursor.Skip.
 func (r rig) sparse(t *testing.T) {
 	const sessions, rounds = 10, 20
 	emitter := open(t, r.a, r.Token("coder"), "emitter", "")

@@ -17,7 +17,7 @@ type subscriber struct {
 	done chan struct{}
 }
 
-// parseSubscribe refuses a member that it cannot read, because without it the subscription would be wider.
+// parseSubscribe parses a subscribe frame. A malformed member is an error, because ignoring it would widen the subscription.
 func parseSubscribe(text []byte) (request subscription.Request, err error) {
 	o, err := parseObject(text)
 	if err != nil {
@@ -49,7 +49,7 @@ func parseSubscribe(text []byte) (request subscription.Request, err error) {
 	return request, nil
 }
 
-// subscribe is §6.5. A request with the id of a running subscription replaces it, unless the request is refused.
+// subscribe handles a subscribe frame (§6.5). An accepted request replaces a running subscription with the same id.
 func (c *conn) subscribe(m message) {
 	id := requestID(m.text)
 	if !c.mayWatch(id) {
@@ -92,7 +92,7 @@ func (c *conn) open(id raw, request subscription.Request) (sub *subscription.Sub
 	}
 	for key, s := range c.subscriptions {
 		select {
-		case <-s.done: // it was a replay only
+		case <-s.done: // a replay-only subscription has finished
 			c.stopSubscriber(raw(key))
 		default:
 		}
@@ -107,7 +107,7 @@ func (c *conn) open(id raw, request subscription.Request) (sub *subscription.Sub
 		sub, err = c.config.Source.Open(c.ctx, c.login, request)
 		return err
 	})
-	if err != nil { // the closed set of codes has no better one for a broker that is away
+	if err != nil { // also reports a broker outage as limit-exceeded, because the protocol has no better code
 		c.quota.subscriptions.give()
 		_, limit = refusal(err)
 		return nil, limit
@@ -137,7 +137,7 @@ func (c *conn) stopSubscriber(id raw) {
 	}
 }
 
-// follow sends the replay, which holds a slot because it takes much memory, and then the live events.
+// follow sends the replay, and then the live events. A replay uses much memory, so it needs a slot of quota.replays.
 func (c *conn) follow(ctx context.Context, s *subscriber, sub *subscription.Subscription) error {
 	live := !sub.ReplayOnly
 	if sub.All || len(sub.From) > 0 {

@@ -14,19 +14,19 @@ import (
 // The second delivers those. The few others are then replayed one by one.
 type sweep struct {
 	sessions   map[eventlog.Query]*tally
-	delivering bool   // the second pass
-	after      uint64 // how far the pass has come
+	delivering bool   // true in the second pass
+	after      uint64 // the last sequence that this pass has read
 }
 
 type tally struct {
 	events   int
 	latest   aep.Position
 	commands map[uint64]bool // by a hash of source and id
-	apart    bool            // it needs a replay of its own
+	apart    bool            // the session must be replayed separately
 	queued   bool
 }
 
-// sweepOn reads the next part of the log. Between two parts, others get their turn.
+// sweepOn reads the next chunk of the log. Returning between chunks frees the scan slot for other readers.
 func (s *Subscription) sweepOn(ctx context.Context) error {
 	w, bytes := s.sweep, 0
 	for e, err := range s.log.Scan(ctx, eventlog.Query{After: w.after, UpTo: s.head}) {

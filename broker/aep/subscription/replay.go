@@ -12,26 +12,26 @@ import (
 )
 
 const (
-	keptBytes  = 4 << 20 // of a session's events; the others are read again when it is their turn
+	keptBytes  = 4 << 20 // bytes of a session's events kept in memory; the rest is fetched again for delivery
 	itemsBytes = 256 << 10
 )
 
-// held is an event of a session's buffer, or the notice before them.
+// held is one item of a pending replay: an event, or the replay-exhausted notice.
 type held struct {
-	epoch, seq int64 // of a command: those of the event that it follows
+	epoch, seq int64 // a command has the position of the preceding event
 	stored     uint64
 	id         uint64 // a hash of source and id
 	sequenced  bool
-	starts     bool // it is session.started
+	starts     bool // the event is session.started
 	wanted     bool
-	item       Item // empty if it is not wanted, or was not kept
+	item       Item // empty if the event is filtered out, or exceeded keptBytes
 }
 
 func (h held) position(session string) aep.Position {
 	return aep.Position{Session: session, Epoch: h.epoch, Seq: h.seq}
 }
 
-// buffer is the last events of one owner's session, each once, in the order of (epoch, seq).
+// buffer holds the latest events of one owner's session, without duplicates, in the order of (epoch, seq).
 type buffer struct {
 	session string
 	events  []held
@@ -82,7 +82,7 @@ func (s *Subscription) collect(ctx context.Context, r replay) (all []held, _ err
 	return all, nil
 }
 
-// place returns false for a second delivery.
+// place assigns e its position in the buffer. It returns false for a duplicate.
 func (b *buffer) place(e *eventlog.Entry) (held, bool) {
 	id := idOf(e)
 	if b.ids[id] {
@@ -98,7 +98,7 @@ func (b *buffer) place(e *eventlog.Entry) (held, bool) {
 	return held{epoch: at.Epoch, seq: at.Seq, stored: e.Stored, id: id, sequenced: e.Sequenced, starts: e.Type == "session.started"}, true
 }
 
-// follows reports whether a subscriber at a position lacks an event. It may lack a command that came right after that position.
+// follows reports whether a subscriber that resumes at from needs h. A command right after that position is included.
 func follows(h held, from *aep.Position) bool {
 	if from == nil {
 		return true
@@ -126,14 +126,14 @@ func (b *buffer) trim(n int) (freed int) {
 	return freed
 }
 
-// exhausted returns the earliest held position if events after from are, or may be, gone. Once the stream has evicted anything,
-// a gap before the earliest event cannot be told from a loss, and counts as one.
+// exhausted returns the earliest available position if events after from may have been dropped, and nil otherwise. Once the stream has
+// evicted anything, a gap before the earliest event counts as a loss, because the two look the same.
 func (b *buffer) exhausted(from *aep.Position, evicted bool) *aep.Position {
 	if from == nil || !b.visible {
 		return nil
 	}
 	i := slices.IndexFunc(b.events, func(h held) bool { return h.sequenced })
-	if i < 0 { // commands have pushed every event out, or there never was one
+	if i < 0 { // the buffer holds only commands, or nothing
 		if b.dropped != nil && b.dropped.Compare(*from) > 0 {
 			return &aep.Position{Session: b.session, Epoch: b.dropped.Epoch, Seq: b.dropped.Seq + 1}
 		}
@@ -150,7 +150,7 @@ func (b *buffer) exhausted(from *aep.Position, evicted bool) *aep.Position {
 	return &earliest
 }
 
-// nextHeld moves a batch of the replay to the items.
+// nextHeld moves the next batch of the replay from s.held to s.items.
 func (s *Subscription) nextHeld(ctx context.Context) error {
 	for bytes := 0; len(s.held) > 0 && bytes < itemsBytes; s.held = s.held[1:] {
 		item := s.held[0].item

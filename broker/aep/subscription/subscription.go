@@ -1,4 +1,5 @@
-// Package subscription gives one subscriber its events: what it asked to have replayed, then the live ones. SSE and WebSocket share it.
+// Package subscription delivers events to one subscriber: first the requested replay, then live events. SSE and WebSocket share it. Start
+// in subscription.go.
 package subscription
 
 import (
@@ -17,7 +18,7 @@ const (
 	// MaxFrom is how many resume positions a request may have.
 	MaxFrom = 1000
 
-	fewSessions = 16 // are read one by one rather than in two passes over the log
+	fewSessions = 16 // up to this many sessions are read one by one, without a sweep
 )
 
 // ErrLimit refuses a request with too many resume positions.
@@ -26,7 +27,7 @@ var ErrLimit = fmt.Errorf("from has more than %d positions", MaxFrom)
 // Request is what a subscriber asks for.
 type Request struct {
 	Filter     aep.Filter
-	Ceiling    aep.Capture // aep.Full if it names none
+	Ceiling    aep.Capture // set aep.Full if the subscriber names no ceiling
 	From       []aep.Position
 	All        bool // replay every session
 	ReplayOnly bool
@@ -36,7 +37,7 @@ type Request struct {
 // Item is an event, or the notice that a replay starts later than was asked for.
 type Item struct {
 	Event     *aep.Event
-	Exhausted *aep.Position // the earliest that is held
+	Exhausted *aep.Position // the earliest position still available
 }
 
 // Source opens subscriptions on a log.
@@ -45,7 +46,8 @@ type Source struct {
 	Buffer int // the last events of a session that are replayed; DefaultBuffer if 0
 }
 
-// Subscription is used by one goroutine. It holds little while that goroutine waits for a slow reader, and then reads on from the stream.
+// Subscription is one subscriber's view of the log, for use by one goroutine. It buffers little for a slow reader, and catches up from the
+// stream later.
 type Subscription struct {
 	Request
 	log    *eventlog.Log
@@ -53,9 +55,9 @@ type Subscription struct {
 	reader eventlog.Reader
 	head   uint64 // replay ends here, and the live events begin after it
 
-	sweep   *sweep   // while all sessions are read
-	replays []replay // that have not begun
-	held    []held   // of the replay that has
+	sweep   *sweep   // set during a replay of all sessions
+	replays []replay // sessions still to replay
+	held    []held   // remaining items of the current replay
 	live    *eventlog.Cursor
 	items   []Item
 }
@@ -78,7 +80,7 @@ func (s Source) Open(ctx context.Context, r eventlog.Reader, request Request) (*
 	sub := &Subscription{Request: request, log: s.Log, buffer: cmp.Or(s.Buffer, DefaultBuffer), reader: r, head: head, live: s.Log.Follow(head)}
 	if after := request.After; after != nil && *after <= head {
 		sub.live = s.Log.Follow(*after)
-	} else if after != nil { // of a log that was replaced, so every event is new
+	} else if after != nil { // the cursor is from a log that was replaced, so every event is new
 		sub.live = s.Log.Follow(0)
 	}
 	if head == 0 {
@@ -88,7 +90,7 @@ func (s Source) Open(ctx context.Context, r eventlog.Reader, request Request) (*
 		sub.replays = resumed(request.From)
 		return sub, nil
 	}
-	if named, confined := request.Filter.Sessions(); confined && len(named) <= fewSessions { // the others need not be read
+	if named, confined := request.Filter.Sessions(); confined && len(named) <= fewSessions { // scan only the sessions that the filter names
 		for _, session := range named {
 			sub.replays = append(sub.replays, replay{query: eventlog.Query{Session: session}})
 		}
@@ -98,7 +100,7 @@ func (s Source) Open(ctx context.Context, r eventlog.Reader, request Request) (*
 	return sub, nil
 }
 
-// resumed replays a session that is named twice once, from the earlier position.
+// resumed returns one replay per session. If a session is listed twice, the earlier position wins.
 func resumed(from []aep.Position) (replays []replay) {
 	earliest := map[string]*aep.Position{}
 	for _, p := range from {
@@ -131,13 +133,13 @@ func (s *Subscription) Next(ctx context.Context) (_ []Item, err error) {
 			err = s.nextLive(ctx)
 		}
 	}
-	if len(s.items) > 0 { // an error that lasts comes again
+	if len(s.items) > 0 { // deliver the items first; a persistent error recurs on the next call
 		return s.items, nil
 	}
 	return nil, err
 }
 
-// Cursor is the sequence of the log up to which Next has returned everything. There is none until the replay is over.
+// Cursor returns the log sequence up to which Next has returned everything. ok is false until the replay has finished.
 func (s *Subscription) Cursor() (stored uint64, ok bool) {
 	return s.live.Position(), s.sweep == nil && len(s.replays) == 0 && len(s.held) == 0
 }
@@ -158,7 +160,7 @@ func (s *Subscription) nextLive(ctx context.Context) error {
 	return cmp.Or(err, context.Cause(ctx))
 }
 
-// view returns what the subscriber gets of an entry, or nil. The filter sees what the login may see, before the request's own ceiling.
+// view returns the event as the subscriber gets it, or nil. The filter is applied after the login's ceiling, but before the request's.
 func (s *Subscription) view(e *eventlog.Entry) *aep.Event {
 	event := e.For(s.reader, aep.Full)
 	if event == nil || !s.Filter.Match(event) {

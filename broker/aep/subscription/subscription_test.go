@@ -89,7 +89,7 @@ func TestReplay(t *testing.T) {
 		}
 	})
 	for name, c := range map[string]struct {
-		stored, other string // of coder, and of deployer in a session of the same name
+		stored, other string // events of coder, and of deployer in a session with the same name
 		buffer        int
 		epoch, seq    int64
 		size          int

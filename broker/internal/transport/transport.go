@@ -1,5 +1,5 @@
-// Package transport stands between a server's WebSocket and its connection. It notes when the client last sent and read,
-// joins frames into one write, and closes without a reset.
+// Package transport wraps the connection under a server-side WebSocket. It records when the client last sent and read, batches frames into
+// one write, and closes without a TCP reset.
 package transport
 
 import (
@@ -53,7 +53,7 @@ func (t *Conn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Boundary says that the library has read only whole messages. Only the goroutine that reads may call it.
+// Boundary records that the library has just finished reading a message. Only the reading goroutine may call it.
 func (t *Conn) Boundary() {
 	if t.unread.Buffered() > 0 {
 		t.Receiving.Set()
@@ -79,7 +79,7 @@ func (t timed) Write(p []byte) (int, error) {
 	return t.Conn.Conn.Write(p)
 }
 
-// Join sends what write writes with few system calls. Only one runs at a time.
+// Join buffers the writes that write makes, to save system calls. It must not be called concurrently.
 func (t *Conn) Join(write func() error) error {
 	batch := batches.Get().(*bufio.Writer)
 	batch.Reset(timed{t})
@@ -103,8 +103,8 @@ func (t *Conn) Join(write func() error) error {
 // Close only interrupts the library's reads and writes. Cut closes the connection.
 func (t *Conn) Close() error { return t.SetDeadline(time.Unix(1, 0)) }
 
-// Linger reads until the client has closed, or until Cut. If the client sent to a closed connection, the reset would discard
-// what it has not read yet, and with it the last frame.
+// Linger discards input until the client closes, or until Cut. Closing earlier could cause a TCP reset, which would discard the last frame
+// before the client reads it.
 func (t *Conn) Linger() {
 	if t.SetDeadline(time.Time{}) == nil {
 		_, _ = io.Copy(io.Discard, t.Conn)
@@ -117,13 +117,13 @@ func (t *Conn) Cut() { _ = t.Conn.Close() }
 // Moment is a time on the monotonic clock that goroutines share.
 type Moment struct{ at atomic.Pointer[time.Time] }
 
-// Set makes it now.
+// Set stores the current time.
 func (m *Moment) Set() { m.at.Store(new(time.Now())) }
 
 // Clear forgets the time.
 func (m *Moment) Clear() { m.at.Store(nil) }
 
-// Age is 0 for a cleared moment.
+// Age returns the time since Set, or 0 after Clear.
 func (m *Moment) Age() time.Duration {
 	if at := m.at.Load(); at != nil {
 		return time.Since(*at)

@@ -93,7 +93,7 @@ func (s *Space) running() []*Instance {
 	return slices.Clone(s.instances)
 }
 
-// Config is what the edits of Serve change. Tests outside cmd/cotalctl cannot import its package.
+// Config is an alias for tests outside cmd/cotalctl, which cannot import package aepd.
 type Config = aepd.Config
 
 // Serve starts an instance on a free port. The edits may change its configuration.
@@ -118,7 +118,7 @@ func (s *Space) Serve(edit ...func(*aepd.Config)) *Instance {
 	return i
 }
 
-// Stop ends the instance in good order.
+// Stop shuts the instance down gracefully.
 func (i *Instance) Stop() {
 	i.space.mu.Lock()
 	i.space.instances = slices.DeleteFunc(i.space.instances, func(other *Instance) bool { return other == i })
@@ -136,7 +136,7 @@ func (i *Instance) Login(name string) *aeplogin.Login {
 	return l
 }
 
-// KeepLast has the stream drop all but its last n messages, from now on.
+// KeepLast limits the stream to its last n messages.
 func (s *Space) KeepLast(n int64) {
 	s.t.Helper()
 	js, err := jetstream.New(s.Dial("cotalctl-provisioner", "main", nil))

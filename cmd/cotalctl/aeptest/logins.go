@@ -64,7 +64,7 @@ func (s *Space) Revoke(name string) {
 	s.change(func() { s.remove(name) })
 }
 
-// ForgetToken has the next Add of a name make a new token.
+// ForgetToken makes the next Add of this name create a new token.
 func (s *Space) ForgetToken(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,7 +97,7 @@ func (s *Space) change(edit func()) {
 		fmt.Fprintf(&bearers, "    - {name: %q, sha256: \"%x\"}\n", e.name, sha256.Sum256([]byte(s.tokens[e.name])))
 		party := e.name
 		if strings.Contains(e.more, "must:") {
-			party = "{sub}" // cotalctl login revoke finds the row of a name only if one claim gives both
+			party = "{sub}" // cotalctl login revoke finds the row only if the party and the row's key come from the same claim
 		}
 		fmt.Fprintf(&rules, "- {id: R%d, issuer: site, when: {sub: %q}, profile: %s, params: {party: %q, %s}, %s}\n",
 			n, e.name, e.profile, party, e.params, e.more)

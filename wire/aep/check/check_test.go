@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep/check"
 )
 
-// faults returns, for each event that has one, its number, its rule and its error.
+// faults returns the number, rule and error of each invalid event.
 func faults(events []json.RawMessage) (found []string) {
 	var stream check.Stream
 	for i, text := range events {

@@ -19,16 +19,16 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep/internal/schemas"
 )
 
-// Rule names what an event breaks.
+// Rule identifies a rule that an event can violate.
 type Rule string
 
 // The rules of one event, and then those of a stream.
 const (
 	Schema  Rule = "schema"  // the payload fits the schema of its type
 	Capture Rule = "capture" // the payload has nothing above the declared level
-	Subject Rule = "subject" // what follows a request names it
+	Subject Rule = "subject" // an event about a request has the request's id as its subject
 
-	Identity Rule = "identity" // a (source, id) is one event
+	Identity Rule = "identity" // (source, id) identifies exactly one event
 	Order    Rule = "order"    // the positions of a session rise
 	Terminal Rule = "terminal" // a run and a session end once
 	Pending  Rule = "pending"  // a session ends without an open request
@@ -83,7 +83,7 @@ var compiled = sync.OnceValue(func() map[string]func() *jsonschema.Schema {
 	all := map[string]func() *jsonschema.Schema{}
 	for eventType := range schemas.Payloads() {
 		all[eventType] = sync.OnceValue(func() *jsonschema.Schema {
-			// The schemas are embedded and tested. If one did not load, MustCompile would say so.
+			// The schemas are embedded and tested; MustCompile panics if one failed to load.
 			document, _ := jsonschema.UnmarshalJSON(bytes.NewReader(schemas.Source(eventType)))
 			compiler := jsonschema.NewCompiler()
 			compiler.AssertFormat()
@@ -94,7 +94,7 @@ var compiled = sync.OnceValue(func() map[string]func() *jsonschema.Schema {
 	return all
 })
 
-// describe words the first fault by its place. The library's own words would quote values, and come in no fixed order.
+// describe formats the first schema error by its path. The library's messages would quote values, and come in no fixed order.
 func describe(fault *jsonschema.ValidationError) string {
 	if len(fault.Causes) > 0 {
 		first := describe(fault.Causes[0])

@@ -33,12 +33,12 @@ func keyOf(parts ...string) key {
 	return key(sum[:])
 }
 
-// Add returns the first *Violation that e has by itself or after the events before it, or nil. A second delivery is none.
+// Add checks e by itself and against the earlier events, and returns the first *Violation or nil. An identical redelivery is allowed.
 func (s *Stream) Add(e *aep.Event) error {
 	if s.contents == nil {
 		s.contents, s.sessions, s.happened = map[key]key{}, map[key]*session{}, map[key]bool{}
 	}
-	digest, _ := aep.Digest(e.Bytes()) // an event is JSON
+	digest, _ := aep.Digest(e.Bytes()) // cannot fail: an event is valid JSON
 	id, content := keyOf(e.Source, e.ID), keyOf(digest)
 	if first, seen := s.contents[id]; seen {
 		if first != content {
@@ -118,7 +118,7 @@ func checkValues(e *aep.Event, form aep.Form) error {
 			Values map[string]jsontext.Value `json:"values"`
 		} `json:"answer"`
 	}
-	_ = json.Unmarshal(e.Data, &data) // Payload reports another shape
+	_ = json.Unmarshal(e.Data, &data) // Payload reports malformed data
 	values := data.Answer.Values
 	for _, id := range slices.Sorted(maps.Keys(values)) {
 		switch {

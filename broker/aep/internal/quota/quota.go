@@ -1,4 +1,4 @@
-// Package quota bounds what each party holds of something, and what all hold together.
+// Package quota limits the use of a resource per party and in total.
 package quota
 
 import "sync"
@@ -15,15 +15,15 @@ type Quota struct {
 // New returns a quota with these limits.
 func New(each, all int) *Quota { return &Quota{each: each, all: all, parties: map[string]int{}} }
 
-// Take counts n more for a party, if both limits allow it.
+// Take reserves n for a party, and reports whether both limits allowed it.
 func (q *Quota) Take(party string, n int) bool { return q.take(party, n, q.each, q.all) }
 
-// TakeMuch is Take for a large amount. It leaves a quarter of each limit to small ones.
+// TakeMuch is Take for a large amount. It keeps a quarter of each limit free for small amounts.
 func (q *Quota) TakeMuch(party string, n int) bool {
 	return q.take(party, n, q.each-q.each/4, q.all-q.all/4)
 }
 
-// Hold is Take with a function that gives the amount back, however often it is called.
+// Hold is like Take, and also returns an idempotent function that releases the amount.
 func (q *Quota) Hold(party string, n int) (giveBack func(), ok bool) {
 	if !q.Take(party, n) {
 		return nil, false
@@ -42,7 +42,7 @@ func (q *Quota) take(party string, n, each, all int) bool {
 	return true
 }
 
-// Give returns what a party has taken.
+// Give releases n that the party has taken.
 func (q *Quota) Give(party string, n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package aepd is the process of cotalctl aep serve: it follows a logins file, holds the instance's connections to the broker, and
-// serves the bindings, the bridges and the page on one listener.
+// Package aepd implements cotalctl aep serve. It watches a logins file, holds the connections to the broker, and serves the bindings, the
+// hook receiver and the page on one listener. Start in aepd.go; mount.go has the routes.
 package aepd
 
 import (
@@ -35,7 +35,7 @@ import (
 // Contract is the embedded contract of the spaces that an instance serves.
 const Contract = "aep-0.1"
 
-// WatchInterval is the time between two looks at the logins file. A change is in force after two of them at the latest.
+// WatchInterval is how often the logins file is polled. A change takes effect within two intervals.
 const WatchInterval = 200 * time.Millisecond
 
 // Config describes an instance. A zero field has the default in parentheses.
@@ -43,25 +43,25 @@ type Config struct {
 	Load    func() (*login.Rules, error) // reads the logins file, at the start and at each reload
 	Signers Signers
 	Server  string        // URLs of the broker
-	Options []nats.Option // of every connection, beside its credential
+	Options []nats.Option // added to every broker connection
 
 	Listen      string      // HOST:PORT (127.0.0.1:0)
-	TLS         *tls.Config // of the listener (none)
-	Connections int         // that are open at once; more wait (20,000)
-	Anonymous   string      // the bearer whose login local requests without a token get (none)
-	Replay      int         // positions of a session that are replayed (10,000)
+	TLS         *tls.Config // for the listener (none)
+	Connections int         // open HTTP connections; further clients wait (20,000)
+	Anonymous   string      // name of the bearer to use for local requests without a token (none)
+	Replay      int         // events replayed per session (10,000)
 
 	HTTPLimits   endpoint.Limits
 	SocketLimits socket.Limits
 	Hooks        hooks.Policy
 
 	Dangerous []string     // the operator's own dangerous names (none)
-	Calls     calls.Config // who is called when a request waits (nobody)
+	Calls     calls.Config // webhooks to call when a request waits (none)
 
 	LoginLimits aeplogin.Limits
 
 	Reload <-chan os.Signal // reloads the logins file at once
-	Log    *slog.Logger     // (none)
+	Log    *slog.Logger     // nil discards
 	Buffer *service.LogBuffer
 }
 
@@ -81,13 +81,13 @@ type Instance struct {
 	rows     *rows.Reader
 	makers   makers
 	ledger   *nats.Conn
-	stopping context.Context // ends first at a stop: it tells streams, sockets and waiting hooks
+	stopping context.Context // cancelled first by Stop, to end streams, sockets and waiting hooks
 	stop     context.CancelFunc
 	closers  []func()
 	stopped  sync.Once
 }
 
-// Start serves until Stop. It waits for a broker that is away, for as long as ctx lasts.
+// Start starts an instance, which serves until Stop. If the broker is unreachable, Start retries until ctx ends.
 func Start(ctx context.Context, c Config) (*Instance, error) {
 	c.Listen, c.Connections, c.Replay = cmp.Or(c.Listen, "127.0.0.1:0"), cmp.Or(c.Connections, 20_000), cmp.Or(c.Replay, 10_000)
 	i := &Instance{config: c, log: daemon.Throttled(c.Log)}
@@ -170,10 +170,10 @@ func (i *Instance) dial(ctx context.Context, options ...nats.Option) (*nats.Conn
 	return connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(i.config.Server, options...) })
 }
 
-// onStop has Stop call f, in the reverse order of the calls.
+// onStop registers f to be called by Stop, in reverse order of registration.
 func (i *Instance) onStop(f func()) { i.closers = append(i.closers, f) }
 
-// Stop tells streams, sockets and waiting hooks, lets the other requests finish, and closes everything.
+// Stop ends streams, sockets and waiting hooks, lets other requests finish, and closes everything.
 func (i *Instance) Stop() {
 	i.stopped.Do(func() {
 		i.stop()
@@ -201,7 +201,7 @@ func (i *Instance) Ready() bool {
 	return i.stopping.Err() == nil && i.Log.Ready() && i.ledger.IsConnected()
 }
 
-// healthy is false if only a restart helps. Waiting for a server is healthy.
+// healthy returns false only if the process needs a restart. Waiting for the broker counts as healthy.
 func (i *Instance) healthy() bool {
 	return i.Log.Context().Err() == nil && !i.Relay.IsClosed() && !i.ledger.IsClosed()
 }

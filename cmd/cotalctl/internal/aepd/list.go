@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
-// Listed is a static bearer with what the rules give it, in words.
+// Listed describes a static bearer and its permissions, for cotalctl aep login list.
 type Listed struct {
 	Name     string   `json:"name"`
 	Issuer   string   `json:"issuer"`

@@ -36,7 +36,7 @@ func (i *Instance) openLogins() (err error) {
 	return nil
 }
 
-// check refuses rules that the instance could not follow. It needs no broker, so a revocation in the file never waits for one.
+// check refuses rules that this instance cannot apply. It does not use the broker, so that an outage cannot delay a revocation in the file.
 func (i *Instance) check(old, next *login.Rules) error {
 	if err := CheckContract(next.Contract); err != nil {
 		return err
@@ -61,7 +61,7 @@ func (i *Instance) check(old, next *login.Rules) error {
 	return nil
 }
 
-// CheckContract refuses a contract that is neither [Contract] nor made from it.
+// CheckContract refuses a contract that is neither [Contract] nor derived from it.
 func CheckContract(c *contract.Contract) error {
 	if c.Profiles["relay"] == nil || c.Profiles[readerProfile] == nil || c.Grammars["party"] == nil {
 		return exit.Refused(fmt.Errorf("the logins are for %s, want %s", c.Name, Contract), "name another logins file, or run it in another folder")
@@ -75,7 +75,7 @@ func (i *Instance) reloaded(err error) {
 	}
 }
 
-// connection stands in for a native client, which may choose the id of its inbox: the same file can then serve an auth callout.
+// connection imitates a native client, which may choose its inbox id, so that the same logins file also works for an auth callout.
 func connection(userKey string) login.Connection {
 	return login.Connection{UserKey: userKey, User: strings.ToLower(userKey)}
 }
@@ -130,7 +130,7 @@ func FindBearer(rules *login.Rules, name string) (identity.Identity, bool) {
 	return identity.Identity{}, false
 }
 
-// own decides for a profile of the instance itself.
+// own returns the Decide for one of the instance's own connections.
 func (i *Instance) own(profile, account string) aeplogin.Decide {
 	return func(_ context.Context, userKey string) (aeplogin.Grant, error) {
 		rules := i.rules.Current()
@@ -166,10 +166,10 @@ func (i *Instance) grant(d inforce.Decision) aeplogin.Grant {
 	return aeplogin.Grant{Name: d.Name, Party: party, Permissions: d.Set.JWT(), Inbox: d.Inbox, Sign: sign}
 }
 
-// undecided are the reasons that say nothing about the token.
+// undecided lists the reasons that mean a temporary failure, not a bad token.
 var undecided = []string{identity.KeysUnavailable, rows.Unavailable, rows.Shape}
 
-// classified marks an error that is a refusal as one, and makes it fit for the log.
+// classified wraps a final refusal in aeplogin.ErrRefused, and removes secrets from the text of any refusal.
 func classified(err error, secrets ...string) error {
 	refusal, ok := errors.AsType[*identity.Refusal](err)
 	if !ok {

@@ -43,7 +43,7 @@ func putRow(t *testing.T, s *aeptest.Space, name, state string) {
 	ok(t, err)
 }
 
-// wantPrompt holds a time to the promised second only in a long test: a busy machine cannot keep it.
+// wantPrompt enforces the promised one second only in long tests. Other tests allow 10 s, because the machine may be busy.
 func wantPrompt(t *testing.T, what string, took time.Duration) {
 	t.Helper()
 	t.Logf("%s after %s", what, took.Round(time.Millisecond))
@@ -90,7 +90,7 @@ func testRevocation(t *testing.T, servers int) {
 			ok(t, err)
 			text, err = aepd.RemoveLogin(text, load(t, s), "leaver")
 			ok(t, err)
-			ok(t, trust.ReplaceFile(s.LoginsFile, text)) // the instances find that by themselves
+			ok(t, trust.ReplaceFile(s.LoginsFile, text)) // no Reload: the instances must notice the change by polling
 			return time.Now()
 		})
 	})
@@ -187,7 +187,7 @@ func TestEndOfToken(t *testing.T) {
 		t.Error("it ended before its token")
 	}
 	wantPost(t, i, token, http.StatusUnauthorized)
-	renewed.delivers(t, i, s.Token("brief")) // its first user has expired by now
+	renewed.delivers(t, i, s.Token("brief")) // the login's first JWT has expired by now
 }
 
 func TestRestartOfBrokerRefusesNobody(t *testing.T) {
@@ -217,7 +217,7 @@ func TestRestartOfBrokerRefusesNobody(t *testing.T) {
 	if testing.Short() {
 		return
 	}
-	// A row that changes by hand drops no connection, but counts at the next reconnect.
+	// Editing a row directly drops no connection, but takes effect at the next reconnect.
 	putRow(t, s, "known", "revoked")
 	s.RestartServer(0)
 	open.end(t)

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// TokenPrefix begins each token that is made here, so that people and scanners know a leaked one.
+// TokenPrefix starts every generated token, so that people and secret scanners recognize a leaked one.
 const TokenPrefix = "aep_"
 
 // tokenIssuer is the issuer of the logins that are added here.
@@ -25,12 +25,12 @@ type NewLogin struct {
 	Name    string
 	Profile string // emitter, consumer or controller
 	Capture aep.Capture
-	Parties []string // whom it sees and commands; none is everybody
-	Verbs   []string // of a controller
+	Parties []string // the parties that the login may see and command; empty means all
+	Verbs   []string // the commands that a controller may send
 	Emits   bool     // a controller also emits
 }
 
-// FirstLogins are those of a new logins file.
+// FirstLogins returns the logins that a new logins file starts with.
 func FirstLogins() []NewLogin {
 	return []NewLogin{
 		{Name: "agent", Profile: "emitter", Capture: aep.Redacted},
@@ -69,7 +69,7 @@ func (l NewLogin) AddTo(text []byte) (_ []byte, token string, err error) {
 	return text, token, err
 }
 
-// scalar quotes a name that YAML could read as anything but a text.
+// scalar quotes a name that YAML could read as a number, a boolean or null.
 func scalar(name string) string {
 	if name[0] <= '9' || slices.Contains([]string{"true", "false", "null", "yes", "no", "on", "off", "y", "n"}, name) {
 		return strconv.Quote(name)
@@ -78,7 +78,7 @@ func scalar(name string) string {
 }
 
 func condition(name string) string {
-	if name == "present" || name == "absent" { // alone they are ambiguous
+	if name == "present" || name == "absent" { // these names are also keywords of a condition
 		return "{equals: " + name + "}"
 	}
 	return scalar(name)

@@ -13,13 +13,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
 
-// markOf names a static bearer in the log. Neither the token nor its hash follows from it.
+// markOf derives the id of a static bearer for the event log. It reveals neither the token nor the token's hash.
 func markOf(hash [sha256.Size]byte) string {
 	sum := sha256.Sum256(append([]byte("cotalctl aep mark "), hash[:]...))
 	return hex.EncodeToString(sum[:8])
 }
 
-// makers are the static bearers of one version of the logins file. Each is decided when a rule first names it.
+// makers caches the permissions of the static bearers for one version of the logins file. Each is computed on first use.
 type makers struct {
 	mu     sync.Mutex
 	of     *login.Rules

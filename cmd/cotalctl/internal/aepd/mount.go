@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// parts are what is mounted on the log and the logins.
+// parts are the components that mount starts.
 type parts struct {
 	Router  *control.Router
 	Sockets *socket.Handler

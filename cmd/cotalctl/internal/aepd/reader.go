@@ -16,8 +16,8 @@ const (
 	proofWait     = 5 * time.Second
 )
 
-// openReader connects also if no rule requires a row, because a reload may bring one.
-// It fails for a bucket of the wrong shape, but not for one that is away.
+// openReader opens the connection that reads required rows, even if no rule needs one yet, because a reload may add such a rule. A
+// misconfigured bucket is an error; an unavailable bucket is not.
 func (i *Instance) openReader(ctx context.Context) error {
 	conn, err := i.connect(ctx, readerProfile, "ledger")
 	if err != nil {
@@ -38,7 +38,7 @@ func (i *Instance) proveRows(ctx context.Context) error {
 	return err
 }
 
-// watchRows checks the buckets' shapes again and again: one that has changed refuses logins until it is right.
+// watchRows checks the buckets' configuration periodically. While a bucket is misconfigured, logins that need it are not admitted.
 func (i *Instance) watchRows() {
 	for failed, ticks := false, time.Tick(proofInterval); ; {
 		select {

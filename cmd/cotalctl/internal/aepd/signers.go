@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// Signers returns what signs the users of an account of the rules' space.
+// Signers returns the issuer for the users of an account in the rules' space.
 type Signers func(rules *login.Rules, account string) (*mint.Issuer, error)
 
 // DirSigners reads the keys of a space directory anew for each user, so a rotation needs no restart.

@@ -8,8 +8,8 @@ import (
 
 const linesPerSecond = 5
 
-// Throttled bounds the lines with the same message, since clients can cause most of them. The next one counts those left out.
-// A nil log discards all lines.
+// Throttled limits how often each message is logged, because clients can trigger most messages. The next logged line reports how many were
+// dropped. A nil log discards all lines.
 func Throttled(log *slog.Logger) *slog.Logger {
 	if log == nil {
 		return slog.New(slog.DiscardHandler)

@@ -13,8 +13,8 @@ import (
 // certificateAge is how long a certificate is served before its files are read again.
 const certificateAge = 10 * time.Second
 
-// ServerTLS serves the certificate in a pair of files, and takes up a renewed one without a restart.
-// flags names the two flags in a hint.
+// ServerTLS serves the certificate in a pair of files, and reloads it after a renewal. flags names the command-line flags, for the error's
+// hint.
 func ServerTLS(certFile, keyFile, flags string, log *slog.Logger) (*tls.Config, error) {
 	first, err := tls.LoadX509KeyPair(certFile, keyFile)
 	if err != nil {

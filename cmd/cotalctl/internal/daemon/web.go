@@ -1,4 +1,4 @@
-// Package daemon is what the processes that serve clients over HTTP share: the listener, its certificate, and a log that cannot flood.
+// Package daemon holds the parts that the HTTP-serving processes share: the listener, its certificate, and a rate-limited logger.
 package daemon
 
 import (
@@ -21,9 +21,9 @@ import (
 const (
 	headerBytes = 64 << 10
 	headerWait  = 10 * time.Second
-	bodyWait    = time.Minute // it ends with the body, so it cuts no stream
+	bodyWait    = time.Minute // applies only to the request body, so it does not end streams
 	idleWait    = 2 * time.Minute
-	stopWait    = 2 * time.Second // for the requests that are under way at a stop
+	stopWait    = 2 * time.Second // how long a shutdown waits for running requests
 )
 
 // Web is a listener for HTTP or HTTPS.
@@ -35,7 +35,7 @@ type Web struct {
 	open     atomic.Int64
 }
 
-// Listen takes an address. A nil config means plain HTTP. Past the number of connections, more of them wait.
+// Listen listens on address. A nil config means plain HTTP. Clients beyond the limit of connections wait.
 func Listen(address string, config *tls.Config, connections int) (*Web, error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
@@ -50,7 +50,8 @@ func (w *Web) Close() { w.listener.Close() }
 // Open returns the number of requests under way.
 func (w *Web) Open() int64 { return w.open.Load() }
 
-// urlOf returns a URL that a client can use: [::] is no host, and a certificate holds only for its names.
+// urlOf returns a URL that a client can use. It replaces an unspecified address such as [::], and prefers a name that the certificate
+// covers.
 func urlOf(address string, config *tls.Config) string {
 	host, port, _ := net.SplitHostPort(address)
 	ip := net.ParseIP(host)
@@ -74,7 +75,7 @@ func urlOf(address string, config *tls.Config) string {
 	return "https://" + net.JoinHostPort(host, port)
 }
 
-// Loopback reports whether a host is this machine alone.
+// Loopback reports whether a host, without a port, is localhost or a loopback address.
 func Loopback(host string) bool {
 	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
@@ -114,7 +115,7 @@ func (w *Web) Serve(handler http.Handler, log *slog.Logger) (stop func()) {
 		}
 	}
 	return func() {
-		go web.Shutdown(requests) // alone it would wait for connections that have sent nothing
+		go web.Shutdown(requests) // do not wait for Shutdown, which also waits for connections that have sent nothing
 		await()
 		cancel()
 		await()

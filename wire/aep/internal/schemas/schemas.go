@@ -21,7 +21,7 @@ type Field struct {
 	Items      *Field            `json:"items"`
 }
 
-// Admits reports whether the schema allows this kind of value. It takes any number for an integer.
+// Admits reports whether the schema allows this kind of value. Any number is accepted for an integer.
 func (f *Field) Admits(kind jsontext.Kind) bool {
 	switch f.Type {
 	case nil, "string":
@@ -35,7 +35,7 @@ func (f *Field) Admits(kind jsontext.Kind) bool {
 	case "array":
 		return kind == '['
 	}
-	return kind == '{' || kind == '"' // the one list of types in 0.1
+	return kind == '{' || kind == '"' // ["object", "string"] is the only list of types in AEP 0.1
 }
 
 // Source returns the JSON Schema of a type's payload, or nil if it has none.
