@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -10,25 +9,14 @@ import (
 )
 
 // deliver passes each command in entries to its link, if the link is on this instance.
-func (r *Router) deliver(cursor *eventlog.Cursor) {
-	defer func() { cursor.Close() }()
-	for {
-		entries, err := cursor.Next(r.ctx)
-		if errors.Is(err, eventlog.ErrEvicted) {
-			r.cfg.Logger.Warn("the stream dropped events before their commands were delivered; senders may retry")
-			cursor = r.cfg.Log.FollowNew()
-		} else if err != nil { // the router or the log is closed
-			r.stop()
-			return
+func (r *Router) deliver(entries []*eventlog.Entry) {
+	for _, e := range entries {
+		if !e.IsCommand() || IsRule(e.Event) {
+			continue
 		}
-		for _, e := range entries {
-			if !e.IsCommand() || IsRule(e.Event) {
-				continue
-			}
-			if l := r.target(e); l != nil && !l.offer(e) {
-				r.cfg.Logger.Warn("closing a link that does not take its commands", "party", e.Owner)
-				go l.Close() // Close publishes, which may block
-			}
+		if l := r.target(e); l != nil && !l.offer(e) {
+			r.cfg.Logger.Warn("closing a link that does not take its commands", "party", e.Owner)
+			go l.Close() // Close publishes, which may block
 		}
 	}
 }

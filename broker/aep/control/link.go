@@ -131,15 +131,6 @@ func (l *Link) Claim(session string) {
 	}
 }
 
-// Release withdraws the claim on a session.
-func (l *Link) Release(session string) {
-	if l.group != nil {
-		l.group.mu.Lock()
-		defer l.group.mu.Unlock()
-		l.release(session)
-	}
-}
-
 func (l *Link) release(session string) {
 	if held := l.claims[session]; held != nil {
 		l.group.router.claims.removeLocal(l.order.Remove(held).(*Claim))

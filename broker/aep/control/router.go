@@ -67,7 +67,12 @@ func New(cfg Config) (*Router, error) {
 	}
 	r.askAll()
 	cursor := cfg.Log.FollowNew()
-	r.running.Go(func() { r.deliver(cursor) })
+	r.running.Go(func() {
+		defer r.stop()
+		cursor.Each(r.ctx, r.deliver, func() {
+			cfg.Logger.Warn("the stream dropped events before their commands were delivered; senders may retry")
+		})
+	})
 	r.running.Go(r.watch)
 	return r, nil
 }

@@ -115,7 +115,7 @@ func (r rig) namedOwner(t *testing.T) {
 	}
 	ok(t, send("first", "coder"))
 	wantCommand(t, mine, "first")
-	mine.Release("shared")
+	mine.Close()
 	ok(t, send("second", ""))
 	wantCommand(t, other, "second")
 }

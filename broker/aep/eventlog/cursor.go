@@ -41,6 +41,23 @@ func (c *Cursor) Next(ctx context.Context) (batch []*Entry, err error) {
 	return batch, err
 }
 
+// Each passes every batch to handle until ctx ends or the log closes, and then closes the cursor.
+// If the cursor falls so far behind that events are evicted, Each calls lost and skips to the newest events.
+func (c *Cursor) Each(ctx context.Context, handle func([]*Entry), lost func()) {
+	defer c.Close()
+	for {
+		switch batch, err := c.Next(ctx); {
+		case errors.Is(err, ErrEvicted):
+			lost()
+			c.after = c.log.recent.position()
+		case err != nil:
+			return
+		default:
+			handle(batch)
+		}
+	}
+}
+
 // NextUpTo is like Next, but once the cursor has reached the sequence head it returns no events and does not wait.
 func (c *Cursor) NextUpTo(ctx context.Context, head uint64) (batch []*Entry, err error) {
 	for len(batch) == 0 && err == nil && c.after < head {

@@ -50,10 +50,9 @@ func (m *Mirror) Close() {
 	m.done.Wait()
 }
 
-// CatchUp waits until the state has every event that any instance has acknowledged.
-func (m *Mirror) CatchUp(ctx context.Context) error {
-	head, err := m.log.Head(ctx)
-	for err == nil {
+// CatchUp waits until the state has every event up to head, which the caller takes from Log.Head.
+func (m *Mirror) CatchUp(ctx context.Context, head uint64) error {
+	for {
 		m.mu.Lock()
 		at, moved := m.at, m.moved
 		m.mu.Unlock()
@@ -67,12 +66,11 @@ func (m *Mirror) CatchUp(ctx context.Context) error {
 		select {
 		case <-moved:
 		case <-ctx.Done():
-			err = context.Cause(ctx)
+			return context.Cause(ctx)
 		case <-m.life.Done():
-			err = context.Cause(m.life)
+			return context.Cause(m.life)
 		}
 	}
-	return err
 }
 
 func (m *Mirror) follow() error {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -72,7 +71,7 @@ func New(config Config) *Receiver {
 	}
 	r.stopping, r.stop = context.WithCancel(config.Context)
 	cursor := config.Log.FollowNew()
-	r.running.Go(func() { r.follow(cursor) })
+	r.running.Go(func() { cursor.Each(r.stopping, r.sessions.wake, func() {}) })
 	return r
 }
 
@@ -92,17 +91,4 @@ func (r *Receiver) enter() bool {
 		r.running.Add(1)
 	}
 	return r.stopping.Err() == nil
-}
-
-func (r *Receiver) follow(cursor *eventlog.Cursor) {
-	defer func() { cursor.Close() }()
-	for {
-		entries, err := cursor.Next(r.stopping)
-		if errors.Is(err, eventlog.ErrEvicted) {
-			cursor = r.config.Log.FollowNew()
-		} else if err != nil { // the receiver or the log is closed
-			return
-		}
-		r.sessions.wake(entries)
-	}
 }

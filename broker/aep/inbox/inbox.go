@@ -1,6 +1,7 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -95,10 +96,11 @@ func (h *Inbox) Waiting() (list []calls.Request) {
 func (h *Inbox) CatchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, routeWait)
 	defer cancel()
-	if err := h.mirror.CatchUp(ctx); err != nil {
+	head, err := h.c.Log.Head(ctx)
+	if err != nil {
 		return err
 	}
-	return h.c.Rules.CatchUp(ctx)
+	return cmp.Or(h.mirror.CatchUp(ctx, head), h.c.Rules.CatchUp(ctx, head))
 }
 
 // call is one HTTP request to a route other than the feed.

@@ -160,8 +160,9 @@ func (v *view) store(ctx context.Context, command *aep.Event, owner string) erro
 	if v.login.Anonymous {
 		return errForbidden
 	}
-	if _, err := v.c.Log.Send(ctx, v.login, command, eventlog.Target{Owner: owner}); err != nil {
+	stored, err := v.c.Log.Send(ctx, v.login, command, eventlog.Target{Owner: owner})
+	if err != nil {
 		return err
 	}
-	return v.c.Rules.CatchUp(ctx)
+	return v.c.Rules.CatchUp(ctx, stored)
 }

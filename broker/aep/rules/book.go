@@ -66,8 +66,8 @@ func (b *Book) Close() { b.mirror.Close() }
 // List is the operator's list of dangerous names.
 func (b *Book) List() danger.List { return b.c.List }
 
-// CatchUp waits until the book has every event that any instance has acknowledged.
-func (b *Book) CatchUp(ctx context.Context) error { return b.mirror.CatchUp(ctx) }
+// CatchUp waits until the book has every event up to the sequence head.
+func (b *Book) CatchUp(ctx context.Context, head uint64) error { return b.mirror.CatchUp(ctx, head) }
 
 // Match returns the oldest rule that approves r. It first catches up with the log; if it cannot, or if b is nil, no rule answers.
 func (b *Book) Match(ctx context.Context, r Request) (Rule, bool) {
@@ -77,7 +77,10 @@ func (b *Book) Match(ctx context.Context, r Request) (Rule, bool) {
 	ctx, cancel := context.WithTimeout(ctx, matchWait)
 	defer cancel()
 	v := b.c.List.Judge(danger.Request{Text: r.Command, Shell: r.Shell, Cwd: r.Cwd})
-	if v.Alone != "" || b.CatchUp(ctx) != nil {
+	if v.Alone != "" {
+		return Rule{}, false
+	}
+	if head, err := b.c.Log.Head(ctx); err != nil || b.CatchUp(ctx, head) != nil {
 		return Rule{}, false
 	}
 	for _, rule := range b.running(r.Owner) {

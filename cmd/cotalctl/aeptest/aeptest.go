@@ -25,9 +25,8 @@ const Name aep.Space = "main"
 
 // Options describe a space.
 type Options struct {
-	Servers   int               // 1 if 0; with more, every stream has that many replicas
-	Processes bool              // the servers are stock ones in processes of their own, which a test can kill
-	Settings  map[string]string // choices of the contract, as provision space --set takes them
+	Servers   int  // 1 if 0; with more, every stream has that many replicas
+	Processes bool // the servers are stock ones in processes of their own, which a test can kill
 }
 
 // Space is a provisioned space with a logins file. All of it ends with the test.
@@ -50,18 +49,11 @@ type Instance struct {
 	space *Space
 }
 
-func (s *Space) ok(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
 // New starts the servers of a space, and no instance. Its logins are those that [Space.Token] lists.
 func New(t testing.TB, o Options) *Space {
 	t.Helper()
 	s := &Space{t: t, tokens: map[string]string{}, Space: testspace.New(t,
-		testspace.Options{Name: string(Name), Contract: aepd.Contract, Servers: o.Servers, Processes: o.Processes, Settings: o.Settings})}
+		testspace.Options{Name: string(Name), Contract: aepd.Contract, Servers: o.Servers, Processes: o.Processes})}
 	s.LoginsFile = filepath.Join(filepath.Dir(s.Dir), "logins.yaml")
 	s.addUsual()
 	return s
@@ -109,7 +101,7 @@ func (s *Space) Serve(edit ...func(*aepd.Config)) *Instance {
 	ctx, cancel := context.WithTimeout(s.Context, testspace.Patience)
 	defer cancel()
 	started, err := aepd.Start(ctx, c)
-	s.ok(err)
+	natstest.OK(s.t, err)
 	i := &Instance{started, s}
 	s.t.Cleanup(i.Stop)
 	s.mu.Lock()
@@ -131,7 +123,7 @@ func (i *Instance) Login(name string) *aeplogin.Login {
 	s := i.space
 	s.t.Helper()
 	l, err := i.Logins.Get(s.Context, s.Token(name))
-	s.ok(err)
+	natstest.OK(s.t, err)
 	s.t.Cleanup(l.Release)
 	return l
 }
@@ -140,11 +132,11 @@ func (i *Instance) Login(name string) *aeplogin.Login {
 func (s *Space) KeepLast(n int64) {
 	s.t.Helper()
 	js, err := jetstream.New(s.Dial("cotalctl-provisioner", "main", nil))
-	s.ok(err)
+	natstest.OK(s.t, err)
 	stream, err := js.Stream(s.Context, Name.Stream())
-	s.ok(err)
+	natstest.OK(s.t, err)
 	config := stream.CachedInfo().Config
 	config.MaxMsgs = n
 	_, err = js.UpdateStream(s.Context, config)
-	s.ok(err)
+	natstest.OK(s.t, err)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -104,8 +105,8 @@ func (s *Space) change(edit func()) {
 	}
 	text := fmt.Sprintf("logins: aep-0.1\nspace: %s\nreader: login-reader\nissuers:\n%s  site:\n    bearers:\n%srules:\n%s%s",
 		Name, s.issuers, &bearers, s.rules, &rules)
-	s.ok(trust.ReplaceFile(s.LoginsFile, []byte(text)))
+	natstest.OK(s.t, trust.ReplaceFile(s.LoginsFile, []byte(text)))
 	for _, i := range s.instances {
-		s.ok(i.Reload())
+		natstest.OK(s.t, i.Reload())
 	}
 }

@@ -17,10 +17,13 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/aep/calls"
+	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/endpoint"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
+	"github.com/cotalctl/cotalctl/broker/aep/inbox"
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/connect"
@@ -58,8 +61,6 @@ type Config struct {
 	Dangerous []string     // the operator's own dangerous names (none)
 	Calls     calls.Config // webhooks to call when a request waits (none)
 
-	LoginLimits aeplogin.Limits
-
 	Reload <-chan os.Signal // reloads the logins file at once
 	Log    *slog.Logger     // nil discards
 	Buffer *service.LogBuffer
@@ -72,7 +73,12 @@ type Instance struct {
 	Logins *aeplogin.Logins
 	Log    *eventlog.Log
 	Relay  *nats.Conn // the instance's own connection in the account of the events
-	parts
+
+	// Set by mount.
+	Router  *control.Router
+	Sockets *socket.Handler
+	Book    *rules.Book
+	Inbox   *inbox.Inbox
 
 	config   Config
 	log      *slog.Logger

@@ -26,7 +26,7 @@ func (i *Instance) openLogins() (err error) {
 	}
 	i.onStop(i.rules.Close)
 	i.Space = aep.Space(i.rules.Current().Space)
-	c := aeplogin.Config{Bearer: i.bearer, Dial: i.dial, Logger: i.log, Limits: i.config.LoginLimits,
+	c := aeplogin.Config{Bearer: i.bearer, Dial: i.dial, Logger: i.log,
 		Count: func(result string) { i.metrics.admissions.WithLabelValues(result).Inc() }}
 	if i.config.Anonymous != "" {
 		c.Anonymous = i.anonymous

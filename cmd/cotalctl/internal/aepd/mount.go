@@ -16,14 +16,6 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// parts are the components that mount starts.
-type parts struct {
-	Router  *control.Router
-	Sockets *socket.Handler
-	Book    *rules.Book
-	Inbox   *inbox.Inbox
-}
-
 // mount starts the parts and gives them their paths. i.stopping ends when the instance begins to stop, and
 // i.onStop closes a part after the last request.
 func (i *Instance) mount(mux *http.ServeMux) error {
