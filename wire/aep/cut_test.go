@@ -182,11 +182,3 @@ func TestAdapterKeepsChoicesOfAKnownForm(t *testing.T) {
 		}
 	}
 }
-
-func BenchmarkCut(b *testing.B) {
-	e := parse(b, golden(b)[4])
-	b.ReportAllocs()
-	for b.Loop() {
-		e.Cut(aep.Metadata)
-	}
-}

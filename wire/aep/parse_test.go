@@ -243,14 +243,3 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
-
-func BenchmarkParse(b *testing.B) {
-	text := []byte(golden(b)[3])
-	b.SetBytes(int64(len(text)))
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := aep.Parse(text); err != nil {
-			b.Fatal(err)
-		}
-	}
-}

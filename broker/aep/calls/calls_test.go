@@ -1,7 +1,6 @@
 package calls_test
 
 import (
-	"bytes"
 	"crypto/rand"
 	"fmt"
 	"io"
@@ -10,7 +9,6 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -50,24 +48,10 @@ type call struct {
 type rig struct {
 	a   *aeptest.Instance
 	got map[string]chan call
-
-	mu  sync.Mutex
-	log bytes.Buffer
+	log natstest.Log
 }
 
 const after, every = 300 * time.Millisecond, 1200 * time.Millisecond
-
-func (r *rig) Write(line []byte) (int, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.log.Write(line)
-}
-
-func (r *rig) logged() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.log.String()
-}
 
 func (r *rig) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	name := strings.TrimPrefix(req.URL.Path, "/secret/")
@@ -98,9 +82,7 @@ func newRig(t *testing.T) *rig {
 	mock.Start()
 	t.Cleanup(mock.Close)
 	people, err := calls.ParsePeople("calls", []byte(file))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	space := aeptest.New(t, aeptest.Options{})
 	for _, party := range []string{"moved", "broken", "silent"} {
 		space.Add(party, "emitter", "emits: [{capture: full}]")
@@ -115,7 +97,7 @@ func newRig(t *testing.T) *rig {
 	} {
 		c.PublicURL = "https://agents.example/"
 		for _, i := range []*aeptest.Instance{r.a, b} {
-			t.Cleanup(calls.Start(c, i.Log, i.Inbox, slog.New(slog.NewTextHandler(r, nil))).Close)
+			t.Cleanup(calls.Start(c, i.Log, i.Inbox, slog.New(slog.NewTextHandler(&r.log, nil))).Close)
 		}
 	}
 	return r
@@ -129,9 +111,7 @@ func (r *rig) ask(t *testing.T, party, command string, left time.Duration) (aske
 	if err == nil {
 		err = r.a.Log.Append(t.Context(), r.a.Login(party), []*aep.Event{e})
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return asked
 }
 
@@ -144,27 +124,15 @@ func (r *rig) next(t *testing.T, name string) call {
 		}
 		return c
 	case <-time.After(30 * time.Second):
-		t.Fatalf("%s is not called; log:\n%s", name, r.logged())
+		t.Fatalf("%s is not called; log:\n%s", name, r.log.String())
 		return call{}
 	}
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	natstest.Await(t, func() string {
-		if holds() {
-			return ""
-		}
-		return what
-	})
 }
 
 // routed returns the data of the attention.routed in a party's sessions.
 func (r *rig) routed(t *testing.T, party string) (data string) {
 	for e, err := range r.a.Log.Scan(t.Context(), eventlog.Query{Owner: party, Types: "attention.routed"}) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		data += string(e.Data)
 	}
 	return data
@@ -193,7 +161,8 @@ func TestCalls(t *testing.T) {
 			second.at.Sub(asked) < left/2 {
 			t.Errorf("the second call: %v after %s", second, second.at.Sub(asked))
 		}
-		eventually(t, "both are recorded", func() bool { return r.routed(t, "coder") == `{"to":"first","via":"slack"}{"to":"second","via":"ntfy"}` })
+		aeptest.Eventually(t, "both are recorded",
+			func() bool { return r.routed(t, "coder") == `{"to":"first","via":"slack"}{"to":"second","via":"ntfy"}` })
 		if more := len(r.got["first"]) + len(r.got["second"]); more > 0 {
 			t.Errorf("%d more calls", more)
 		}
@@ -215,12 +184,12 @@ func TestCalls(t *testing.T) {
 			r.ask(t, party, "rm word", time.Hour)
 		}
 		for _, failure := range []string{`"status 307"`, `"status 502"`, `"no answer in time"`} {
-			eventually(t, failure, func() bool { return strings.Contains(r.logged(), failure) })
+			r.log.Await(t, failure)
 		}
 		for range 4 { // three attempts of the first call, and one of the next
 			r.next(t, "broken")
 		}
-		if log := r.logged(); strings.Contains(log, "secret") || strings.Contains(log, "127.0.0.1") ||
+		if log := r.log.String(); strings.Contains(log, "secret") || strings.Contains(log, "127.0.0.1") ||
 			len(r.got["elsewhere"]) > 0 || r.routed(t, "broken") != "" {
 			t.Errorf("followed %d redirects, recorded %q, and logged:\n%s", len(r.got["elsewhere"]), r.routed(t, "broken"), log)
 		}

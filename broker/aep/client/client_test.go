@@ -15,10 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/cotalctl/cotalctl/broker/aep/client"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -26,17 +25,8 @@ func event(t testing.TB, session string, seq int) *aep.Event {
 	t.Helper()
 	e, err := aep.New(aep.Event{ID: fmt.Sprint(session, seq), Type: "progress.status", Time: "2026-07-03T10:00:00Z", Source: "aep://h/a",
 		Agent: "a", Session: session, Seq: int64(seq)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return e
-}
-
-func same[T any](t *testing.T, want, got T) {
-	t.Helper()
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
 }
 
 // proxy forwards to a real endpoint. edit may change a request, or answer it and return true.
@@ -81,9 +71,7 @@ func TestClient(t *testing.T) {
 	direct := &client.Client{URL: i.URL, Token: token}
 	post := func(t *testing.T, events ...*aep.Event) {
 		t.Helper()
-		if err := direct.Post(t.Context(), events); err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, direct.Post(t.Context(), events))
 	}
 
 	t.Run("a batch is sent again unchanged", func(t *testing.T) {
@@ -100,9 +88,9 @@ func TestClient(t *testing.T) {
 			return true
 		})
 		e := event(t, "retry", 0)
-		same(t, nil, (&client.Client{URL: flaky.URL, Token: token}).Post(t.Context(), []*aep.Event{e}))
-		same(t, strings.Repeat(string(e.Bytes())+"\n", 2), <-bodies+<-bodies)
-		same(t, []string{"retry0", "end"}, follow(t, direct, client.Request{All: true, ReplayOnly: true, Filter: `{"session":"retry"}`})(2))
+		aeptest.Same(t, nil, (&client.Client{URL: flaky.URL, Token: token}).Post(t.Context(), []*aep.Event{e}))
+		aeptest.Same(t, strings.Repeat(string(e.Bytes())+"\n", 2), <-bodies+<-bodies)
+		aeptest.Same(t, []string{"retry0", "end"}, follow(t, direct, client.Request{All: true, ReplayOnly: true, Filter: `{"session":"retry"}`})(2))
 	})
 
 	t.Run("a refusal is final, and patience ends", func(t *testing.T) {
@@ -138,36 +126,36 @@ func TestClient(t *testing.T) {
 				return false
 			})
 			take := follow(t, &client.Client{URL: front.URL, Token: token}, client.Request{Opened: func() { post(t, event(t, c.name, 0)) }})
-			same(t, []string{c.name + "0"}, take(1))
+			aeptest.Same(t, []string{c.name + "0"}, take(1))
 			away.Store(true)
 			front.CloseClientConnections()
 			post(t, event(t, c.name, 0), event(t, c.name, 1), event(t, "new-"+c.name, 0), event(t, c.name, 2))
 			away.Store(false)
-			same(t, c.want, take(len(c.want)))
+			aeptest.Same(t, c.want, take(len(c.want)))
 		})
 	}
 
 	t.Run("replay-exhausted", func(t *testing.T) {
 		post(t, event(t, "a b", 0), event(t, "a b", 1), event(t, "a b", 2), event(t, "a b", 3))
 		take := follow(t, direct, client.Request{From: []aep.Position{{Session: "a b", Seq: -1}}, ReplayOnly: true})
-		same(t, []string{"exhausted a b:0:1", "a b1", "a b2", "a b3", "end"}, take(5))
+		aeptest.Same(t, []string{"exhausted a b:0:1", "a b1", "a b2", "a b3", "end"}, take(5))
 	})
 
 	t.Run("a revoked login ends the stream", func(t *testing.T) {
 		take := follow(t, &client.Client{URL: i.URL, Token: s.Token("reader")}, client.Request{Opened: func() { s.Revoke("reader") }})
-		same(t, []string{"the endpoint answers 401 unauthorized: the token is refused", "end"}, take(2))
+		aeptest.Same(t, []string{"the endpoint answers 401 unauthorized: the token is refused", "end"}, take(2))
 	})
 }
 
 func TestSeen(t *testing.T) {
 	var seen client.Seen
 	first := func(source, id string) bool { return seen.First(&aep.Event{Source: source, ID: id}) }
-	same(t, []bool{true, true, true, false}, []bool{first("a", "bc"), first("ab", "c"), first("b", "bc"), first("a", "bc")})
+	aeptest.Same(t, []bool{true, true, true, false}, []bool{first("a", "bc"), first("ab", "c"), first("b", "bc"), first("a", "bc")})
 	for _, forgotten := range []bool{false, true} {
 		for n := range client.Remembered {
 			first(fmt.Sprint(forgotten), fmt.Sprint(n))
 		}
-		same(t, forgotten, first("a", "bc"))
+		aeptest.Same(t, forgotten, first("a", "bc"))
 	}
 }
 
@@ -176,9 +164,9 @@ func TestStreamGoesOnAfterAnEviction(t *testing.T) {
 	s.KeepLast(2)
 	first := s.Serve()
 	emitter := &client.Client{URL: first.URL, Token: s.Token("coder")}
-	same(t, nil, emitter.Post(t.Context(), []*aep.Event{event(t, "a", 0)}))
+	aeptest.Same(t, nil, emitter.Post(t.Context(), []*aep.Event{event(t, "a", 0)}))
 	for seq := range 4 {
-		same(t, nil, emitter.Post(t.Context(), []*aep.Event{event(t, "b", seq)}))
+		aeptest.Same(t, nil, emitter.Post(t.Context(), []*aep.Event{event(t, "b", seq)}))
 	}
 	var calls atomic.Int32
 	front := proxy(t, s.Serve().URL, func(_ http.ResponseWriter, r *http.Request) bool {
@@ -189,6 +177,6 @@ func TestStreamGoesOnAfterAnEviction(t *testing.T) {
 	})
 	var notes []string
 	next := follow(t, &client.Client{URL: front.URL, Token: s.Token("reader"), Note: func(err error) { notes = append(notes, err.Error()) }}, client.Request{})
-	same(t, []string{"b2", "b3"}, next(2))
-	same(t, true, strings.Contains(strings.Join(notes, " "), "has dropped events"))
+	aeptest.Same(t, []string{"b2", "b3"}, next(2))
+	aeptest.Same(t, true, strings.Contains(strings.Join(notes, " "), "has dropped events"))
 }

@@ -42,17 +42,10 @@ func TestRouter(t *testing.T) {
 	}
 }
 
-func ok(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func command(t *testing.T, kind, id, session string) *aep.Event {
 	t.Helper()
 	e, err := aep.New(aep.Event{Type: kind, ID: id, Session: session, Time: "2026-07-03T10:15:04Z", Source: "aep://phone", Agent: "phone"})
-	ok(t, err)
+	natstest.OK(t, err)
 	return e
 }
 
@@ -69,7 +62,7 @@ func link(t *testing.T, at *aeptest.Instance, login string, sessions ...string) 
 func router(t *testing.T, at *aeptest.Instance, c control.Config) *control.Router {
 	c.Space, c.Conn, c.Log = at.Space, cmp.Or(c.Conn, at.Relay), at.Log
 	r, err := control.New(c)
-	ok(t, err)
+	natstest.OK(t, err)
 	t.Cleanup(r.Close)
 	return r
 }
@@ -77,17 +70,14 @@ func router(t *testing.T, at *aeptest.Instance, c control.Config) *control.Route
 func (r rig) awaitClaims(t *testing.T, at *control.Router, prefix string, want int) {
 	t.Helper()
 	viewer := r.a.Login("viewer")
-	natstest.Await(t, func() string {
+	aeptest.Eventually(t, fmt.Sprint(want, " claims on ", prefix), func() bool {
 		got := 0
 		for _, c := range at.Roster(viewer) {
 			if strings.HasPrefix(c.Session, prefix) {
 				got++
 			}
 		}
-		if got == want {
-			return ""
-		}
-		return fmt.Sprintf("%d claims on %s, want %d", got, prefix, want)
+		return got == want
 	})
 }
 
@@ -113,34 +103,34 @@ func (r rig) namedOwner(t *testing.T) {
 			t.Errorf("owner %q: got %v, want %s", owner, refusal, want)
 		}
 	}
-	ok(t, send("first", "coder"))
+	natstest.OK(t, send("first", "coder"))
 	wantCommand(t, mine, "first")
 	mine.Close()
-	ok(t, send("second", ""))
+	natstest.OK(t, send("second", ""))
 	wantCommand(t, other, "second")
 }
 
 func (r rig) claimOnItsWay(t *testing.T) {
 	const grace = time.Second
 	waiting, l := router(t, r.b, control.Config{Grace: grace}), link(t, r.a, "coder")
-	ok(t, waiting.Settle(t.Context()))
+	natstest.OK(t, waiting.Settle(t.Context()))
 	time.AfterFunc(grace/50, func() { l.Claim("travelling") })
-	ok(t, waiting.Send(t.Context(), r.b.Login("all"), command(t, "control.cancel", "c", "travelling"), ""))
+	natstest.OK(t, waiting.Send(t.Context(), r.b.Login("all"), command(t, "control.cancel", "c", "travelling"), ""))
 	wantCommand(t, l, "c")
 }
 
 func (r rig) nativeTarget(t *testing.T) {
 	conn := r.Dial("emitter", "", map[string]any{"party": "native", "emits": []any{map[string]any{}}})
 	commands, err := conn.SubscribeSync("aep.main.ev.meta.native.*.*.control.>")
-	ok(t, err)
+	natstest.OK(t, err)
 	for _, body := range []string{`{"session":"native","control":{"accepts":["control.cancel"]}}`, `{"stream":"x","seq":1}`, ``, `[`} {
-		ok(t, conn.Publish("aep.main.claim.native.main", []byte(body)))
+		natstest.OK(t, conn.Publish("aep.main.claim.native.main", []byte(body)))
 	}
 	r.awaitClaims(t, r.b.Router, "native", 1)
 	cancel := command(t, "control.cancel", "c", "native")
-	ok(t, r.b.Router.Send(t.Context(), r.b.Login("all"), cancel, ""))
+	natstest.OK(t, r.b.Router.Send(t.Context(), r.b.Login("all"), cancel, ""))
 	m, err := commands.NextMsg(patience)
-	if ok(t, err); m.Header.Get("Aep-Link") != "main" || string(m.Data) != string(cancel.Bytes()) {
+	if natstest.OK(t, err); m.Header.Get("Aep-Link") != "main" || string(m.Data) != string(cancel.Bytes()) {
 		t.Errorf("got %v and %s", m.Header, m.Data)
 	}
 }
@@ -149,7 +139,7 @@ func (r rig) nativeTarget(t *testing.T) {
 func (r rig) nativeSender(t *testing.T) {
 	store := func(kind, id, session string) {
 		_, err := r.b.Log.Send(t.Context(), r.b.Login("all"), command(t, kind, id, session), eventlog.Target{Owner: "coder"})
-		ok(t, err)
+		natstest.OK(t, err)
 	}
 	store("control.cancel", "too early", "unnamed")
 	first := link(t, r.a, "coder", "unnamed", "only-first")
@@ -172,11 +162,11 @@ func (r rig) slowLink(t *testing.T) {
 	large := *command(t, "control.cancel", "c", "slow")
 	large.Subject = strings.Repeat("x", 900<<10)
 	e, err := aep.New(large)
-	ok(t, err)
+	natstest.OK(t, err)
 	for range 11 {
-		ok(t, r.a.Router.Send(t.Context(), r.a.Login("all"), e, ""))
+		natstest.OK(t, r.a.Router.Send(t.Context(), r.a.Login("all"), e, ""))
 	}
-	ok(t, r.a.Router.Send(t.Context(), r.a.Login("all"), command(t, "control.cancel", "c", "beside-slow"), ""))
+	natstest.OK(t, r.a.Router.Send(t.Context(), r.a.Login("all"), command(t, "control.cancel", "c", "beside-slow"), ""))
 	wantCommand(t, other, "c")
 	r.awaitClaims(t, r.a.Router, "slow", 0)
 	for range slow.Commands() {
@@ -215,9 +205,9 @@ func (r rig) manySessions(t *testing.T) {
 func (r rig) heartbeat(t *testing.T) {
 	messages := make(chan *nats.Msg, 4096)
 	sub, err := r.b.Relay.ChanSubscribe("aep.main.claim.crowd.*", messages)
-	ok(t, err)
+	natstest.OK(t, err)
 	defer sub.Unsubscribe()
-	ok(t, r.b.Relay.Flush())
+	natstest.OK(t, r.b.Relay.Flush())
 	at, login := router(t, r.a, control.Config{Beat: 20 * time.Millisecond}), r.a.Login("crowd")
 	for i := range 50 {
 		at.Link(login, control.Declared{}).Claim(fmt.Sprint("crowd-", i))

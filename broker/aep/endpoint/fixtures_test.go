@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -21,9 +22,7 @@ func fixture(t *testing.T, name string, into any) string {
 	if err == nil && into != nil {
 		err = json.Unmarshal(text, into)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return string(text)
 }
 
@@ -32,14 +31,12 @@ func testGolden(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 	s.Add("golden", "controller", "emits: [{capture: full}], views: [{party: golden, capture: full}], commands: [{verbs: [any]}]")
 	p := as(t, s, i, "golden")
 	golden := strings.Split(strings.TrimSpace(fixture(t, "golden.jsonl", nil)), "\n")
-	same(t, 64, len(golden))
+	aeptest.Same(t, 64, len(golden))
 	live := p.stream("")
 	var ofSessions []string
 	for _, line := range golden {
 		e, err := aep.Parse([]byte(line))
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		if e.Session != "" {
 			ofSessions = append(ofSessions, line)
 		}
@@ -49,13 +46,11 @@ func testGolden(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 			continue
 		}
 		wantAnswer(t, response, "403 unauthorized")
-		if _, err := i.Log.Send(t.Context(), i.Login("golden"), e, eventlog.Target{}); err != nil {
-			t.Fatal(err)
-		}
+		natstest.Must(i.Log.Send(t.Context(), i.Login("golden"), e, eventlog.Target{}))(t)
 	}
 	live.want(golden...)
-	same(t, golden[:24], p.replay(after("s_8f2c", 0, -1)))
-	same(t, slices.Sorted(slices.Values(ofSessions)), slices.Sorted(slices.Values(p.replay("from=all"))))
+	aeptest.Same(t, golden[:24], p.replay(after("s_8f2c", 0, -1)))
+	aeptest.Same(t, slices.Sorted(slices.Values(ofSessions)), slices.Sorted(slices.Values(p.replay("from=all"))))
 }
 
 func testAttrMatch(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
@@ -68,7 +63,7 @@ func testAttrMatch(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 		}
 	}
 	fixture(t, "attr-match.json", &cases)
-	same(t, []int{14, 10}, []int{len(cases.Match), len(cases.Invalid)})
+	aeptest.Same(t, []int{14, 10}, []int{len(cases.Match), len(cases.Invalid)})
 	p := as(t, s, i, "all")
 	for n, c := range cases.Match {
 		whole := func(id string, attributes ...map[string]any) string {
@@ -96,7 +91,7 @@ func testAttrMatch(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 		live.body.Close()
 	}
 	for _, c := range cases.Invalid {
-		same(t, c.Name+": 400 invalid-filter", c.Name+": "+answerOf(p.do("GET", "/stream?"+query("filter", string(c.Filter)), nil)))
+		aeptest.Same(t, c.Name+": 400 invalid-filter", c.Name+": "+answerOf(p.do("GET", "/stream?"+query("filter", string(c.Filter)), nil)))
 	}
 }
 
@@ -110,7 +105,7 @@ func testInvalid(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 		}
 	}
 	fixture(t, "invalid.json", &invalid)
-	same(t, 35, len(invalid.Cases))
+	aeptest.Same(t, 35, len(invalid.Cases))
 	const ofEnvelopes = 17
 	p := as(t, s, i, "coder")
 	for n, c := range invalid.Cases {
@@ -119,7 +114,7 @@ func testInvalid(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 			want = "400 invalid-event"
 		}
 		if c.Event != nil {
-			same(t, c.Name+": "+want, c.Name+": "+answerOf(p.post(string(c.Event), "Content-Type", "application/json")))
+			aeptest.Same(t, c.Name+": "+want, c.Name+": "+answerOf(p.post(string(c.Event), "Content-Type", "application/json")))
 		}
 	}
 }

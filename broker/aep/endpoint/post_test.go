@@ -30,19 +30,19 @@ func testPostHeaders(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 		{"Content-Type", "", "415 unsupported-media-type"},
 		{"Content-Encoding", "gzip", "415 unsupported-media-type"},
 	} {
-		same(t, c.value+": "+c.want, c.value+": "+answerOf(p.post(event("headers", n)+"\r\n", c.name, c.value)))
+		aeptest.Same(t, c.value+": "+c.want, c.value+": "+answerOf(p.post(event("headers", n)+"\r\n", c.name, c.value)))
 		if c.want == "202" {
 			accepted = append(accepted, event("headers", n))
 		}
 	}
-	same(t, accepted, p.replay(after("headers", 0, -1)))
+	aeptest.Same(t, accepted, p.replay(after("headers", 0, -1)))
 	body, _ := io.ReadAll(p.post("", "AEP-Version", "9.0").Body)
-	same(t, `{"versions":["0.1"]}`+"\n", string(body))
+	aeptest.Same(t, `{"versions":["0.1"]}`+"\n", string(body))
 
 	spaced := strings.Replace(event("spaces", 0, `"data":{"n": 1.0, "t":"\u00e9<"}`), ",", " , ", 1)
 	p.emit(spaced)
 	wantAnswer(t, p.post(strings.ReplaceAll(event("spaces", 1), ",", ",\r\n  "), "Content-Type", "application/json"), "202")
-	same(t, []string{spaced, event("spaces", 1)}, p.replay(after("spaces", 0, -1)))
+	aeptest.Same(t, []string{spaced, event("spaces", 1)}, p.replay(after("spaces", 0, -1)))
 	for _, body := range []string{"", "[" + event("spaces", 2) + "]", event("spaces", 2) + "\n" + event("spaces", 3)} {
 		wantAnswer(t, p.post(body, "Content-Type", "application/json"), "400 invalid-event")
 	}
@@ -71,16 +71,16 @@ func testRefusedBatches(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 		{"too large", event("batch", 1, padding(1<<20)), "413 too-large"},
 	} {
 		body := event("batch", 0) + "\n\n" + c.line + "\n" + event("batch", 2)
-		same(t, c.name+": "+c.want+" at 2", c.name+": "+answerOf(p.post(body)))
+		aeptest.Same(t, c.name+": "+c.want+" at 2", c.name+": "+answerOf(p.post(body)))
 	}
 	wantAnswer(t, as(t, s, i, "viewer").post(event("batch", 0)), "403 unauthorized at 0")
-	same(t, nil, all.replay(after("batch", 0, -1)))
+	aeptest.Same(t, nil, all.replay(after("batch", 0, -1)))
 
 	ack := strings.Replace(event("batch", 1, `"cause":"c1"`), "progress.status", "control.accepted", 1)
 	p.emit(event("batch", 0), "", ack, "")
-	same(t, []string{event("batch", 0), ack}, all.replay(after("batch", 0, -1)))
+	aeptest.Same(t, []string{event("batch", 0), ack}, all.replay(after("batch", 0, -1)))
 	as(t, s, i, "coder").emit(event("victim", 1, `"run":"true"`))
-	same(t, []string{event("victim", 0), event("victim", 1, `"run":"true"`)}, all.replay(after("victim", 0, -1)))
+	aeptest.Same(t, []string{event("victim", 0), event("victim", 1, `"run":"true"`)}, all.replay(after("victim", 0, -1)))
 }
 
 func testSizes(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
@@ -106,30 +106,7 @@ func testRouted(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 	as(t, s, i, "all").emit(routed)
 	as(t, s, i, "deployer").emit(unsequenced("attention.routed", "not-a-router", "routed", "e0")) // goes to deployer's own session of that name
 	wantAnswer(t, as(t, s, i, "on-call").post(unsequenced("attention.routed", "on-call", "routed", "e0")), "403 unauthorized at 0")
-	same(t, []string{request, routed}, as(t, s, i, "watcher").replay(after("routed", 0, -1)))
-}
-
-// testNativeForgery publishes on permitted subjects, with bodies that contradict the subject.
-func testNativeForgery(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
-	all := as(t, s, i, "all")
-	live := all.stream(only("native"))
-	as(t, s, i, "coder").emit(event("native", 0))
-	own := strings.Replace(event("native", 7), "aep://h/", "aep://other/", 1)
-	conn := s.Dial("emitter", "", map[string]any{"party": "intruder", "emits": []any{map[string]any{}}})
-	for _, m := range []struct{ session, body string }{
-		{"elsewhere", own},
-		{"native", strings.Replace(own, `"seq"`, `"capture":"full","seq"`, 1)},
-		{"native", "no event"},
-		{"native", event("native", 1, `"run":"forged"`)},
-		{"native", own},
-	} {
-		if _, err := conn.Request("aep.main.ev.meta.intruder.intruder."+m.session+".progress.status", []byte(m.body), patience); err != nil {
-			t.Fatal(err)
-		}
-	}
-	as(t, s, i, "coder").emit(event("native", 1))
-	live.want(event("native", 0), own, event("native", 1))
-	same(t, append(events("native", 0, 2), own), all.replay(after("native", 0, -1)))
+	aeptest.Same(t, []string{request, routed}, as(t, s, i, "watcher").replay(after("routed", 0, -1)))
 }
 
 func testSlowSenders(t *testing.T, s *aeptest.Space, _ *aeptest.Instance) {

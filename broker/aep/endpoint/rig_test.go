@@ -13,9 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const (
@@ -39,9 +38,7 @@ func (p peer) do(method, path string, body io.Reader, headers ...string) *http.R
 	ctx, cancel := context.WithTimeout(p.t.Context(), 3*patience)
 	p.t.Cleanup(cancel)
 	request, err := http.NewRequestWithContext(ctx, method, p.url+path, body)
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	natstest.OK(p.t, err)
 	if p.token != "" {
 		request.Header.Set("Authorization", "Bearer "+p.token)
 	}
@@ -51,9 +48,7 @@ func (p peer) do(method, path string, body io.Reader, headers ...string) *http.R
 		}
 	}
 	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	natstest.OK(p.t, err)
 	p.t.Cleanup(func() { response.Body.Close() })
 	return response
 }
@@ -96,24 +91,18 @@ func wantAnswer(t *testing.T, r *http.Response, want string) {
 func (p peer) raw(line string, rest string) net.Conn {
 	p.t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(p.url, "http://"))
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	natstest.OK(p.t, err)
 	p.t.Cleanup(func() { conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(patience))
 	const head = "%s HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer %s\r\nAEP-Version: 0.1\r\nContent-Type: " + ndjson + "\r\n%s"
-	if _, err := fmt.Fprintf(conn, head, line, p.token, rest); err != nil {
-		p.t.Fatal(err)
-	}
+	natstest.Must(fmt.Fprintf(conn, head, line, p.token, rest))(p.t)
 	return conn
 }
 
 func responseOn(t *testing.T, conn net.Conn) *http.Response {
 	t.Helper()
 	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return response
 }
 
@@ -217,21 +206,8 @@ func (p peer) replay(query string, headers ...string) (all []string) {
 	return all
 }
 
-func same[T any](t *testing.T, want, got T) {
-	t.Helper()
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
-}
-
 // eventually repeats a request until the answer is want. The server frees resources asynchronously after a client disconnects.
 func eventually(t *testing.T, want string, ask func() *http.Response) {
 	t.Helper()
-	for began := time.Now(); ; time.Sleep(5 * time.Millisecond) {
-		if got := answerOf(ask()); got == want {
-			return
-		} else if time.Since(began) > patience {
-			t.Fatalf("got %s, want %s", got, want)
-		}
-	}
+	aeptest.Eventually(t, "the answer "+want, func() bool { return answerOf(ask()) == want })
 }

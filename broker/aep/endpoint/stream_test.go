@@ -31,7 +31,7 @@ func testMessages(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 		if block == ": ping" {
 			block = live.block()
 		}
-		same(t, c.fields+"\ndata: "+c.line, block)
+		aeptest.Same(t, c.fields+"\ndata: "+c.line, block)
 	}
 }
 
@@ -44,7 +44,7 @@ func testRefusedStreams(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 		"filter=", "filter=%7B", "filter=%zz", "filter={};a", "filter={}&filter={}", query("filter", `{"agent":"a","agent":"b"}`),
 		"capture=most", "from=", "from=7", "from=[7]", query("from", `[{"session":"s"}]`), "live=perhaps", "cursor=-1", "cursor=1&from=all",
 	} {
-		same(t, bad+": 400 invalid-filter", bad+": "+answerOf(p.do("GET", "/stream?"+bad, nil)))
+		aeptest.Same(t, bad+": 400 invalid-filter", bad+": "+answerOf(p.do("GET", "/stream?"+bad, nil)))
 	}
 	wantAnswer(t, p.do("GET", "/stream", nil, "Last-Event-ID", "7"), "400 invalid-filter")
 	wantAnswer(t, p.do("GET", "/stream?"+positions(1001), nil), "400 limit-exceeded")
@@ -57,14 +57,14 @@ func testResume(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 	const session = "re:su me"
 	next := event(session, 3, `"epoch":1`)
 	p.emit(event(session, 0), event(session, 9), next, event(session, 5), event(session, 9), event("other", 0), event("other", 1))
-	same(t, []string{event(session, 9), next}, p.replay("", "Last-Event-ID", session+":0:5"))
-	same(t, nil, p.replay("", "Last-Event-ID", session+":1:3"))
-	same(t, events("other", 1, 2), p.replay(after("other", 0, 0), "Last-Event-ID", session+":0:0"))
+	aeptest.Same(t, []string{event(session, 9), next}, p.replay("", "Last-Event-ID", session+":0:5"))
+	aeptest.Same(t, nil, p.replay("", "Last-Event-ID", session+":1:3"))
+	aeptest.Same(t, events("other", 1, 2), p.replay(after("other", 0, 0), "Last-Event-ID", session+":0:0"))
 	both := query("from", `[{"session":"re:su me","epoch":0,"seq":9},{"session":"other","epoch":0,"seq":0}]`)
 	live := p.stream(both)
 	p.emit(event("other", 1), event("other", 2)) // a redelivery passes live (§5)
 	live.want(next, event("other", 1), event("other", 1), event("other", 2))
-	same(t, nil, p.replay("from=all&"+query("filter", `{"agent":"never"}`)))
+	aeptest.Same(t, nil, p.replay("from=all&"+query("filter", `{"agent":"never"}`)))
 }
 
 func testCursor(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
@@ -106,7 +106,7 @@ func testCeilings(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 		{"reader", "capture=full", []string{cut[0], at(1, "redacted", text)}},
 		{"viewer", "", cut},
 	} {
-		same(t, c.want, as(t, s, i, c.login).replay(after("ceilings", 0, -1)+"&"+c.query))
+		aeptest.Same(t, c.want, as(t, s, i, c.login).replay(after("ceilings", 0, -1)+"&"+c.query))
 	}
 }
 
@@ -118,12 +118,12 @@ func testEviction(t *testing.T, s *aeptest.Space, _ *aeptest.Instance) {
 	p.emit(events("evict", 0, 20)...)
 	held := events("evict", 15, 20)
 	exhausted := append([]string{": replay-exhausted evict 0:15"}, held...)
-	same(t, exhausted, p.replay(after("evict", 0, 0)))
-	same(t, exhausted, p.replay("", "Last-Event-ID", "evict:0:13"))
-	same(t, held, p.replay(after("evict", 0, 14)))
-	same(t, held, p.replay("from=all"))
+	aeptest.Same(t, exhausted, p.replay(after("evict", 0, 0)))
+	aeptest.Same(t, exhausted, p.replay("", "Last-Event-ID", "evict:0:13"))
+	aeptest.Same(t, held, p.replay(after("evict", 0, 14)))
+	aeptest.Same(t, held, p.replay("from=all"))
 	p.emit(events("x\n\ndata: y", 0, 6)...)
-	same(t, `: replay-exhausted "x\n\ndata: y" 0:1`, p.replay(after("x\n\ndata: y", 0, -1))[0])
+	aeptest.Same(t, `: replay-exhausted "x\n\ndata: y" 0:1`, p.replay(after("x\n\ndata: y", 0, -1))[0])
 }
 
 func testStreamLimits(t *testing.T, s *aeptest.Space, _ *aeptest.Instance) {
@@ -139,20 +139,9 @@ func testStreamLimits(t *testing.T, s *aeptest.Space, _ *aeptest.Instance) {
 	other.stream(never)
 	wantAnswer(t, other.do("GET", "/stream", nil), "429 limit-exceeded")
 	as(t, s, i, "coder").emit(event("unmatched", 0))
-	same(t, []string{": ping", ": ping"}, []string{first.block(), first.block()})
+	aeptest.Same(t, []string{": ping", ": ping"}, []string{first.block(), first.block()})
 	first.body.Close()
 	eventually(t, "200", func() *http.Response { return other.do("GET", "/stream", nil) })
-}
-
-func testRevoked(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
-	s.Add("leaver", "consumer", "views: [{}]")
-	p := as(t, s, i, "leaver")
-	live := p.stream(only("revoked"))
-	began := time.Now()
-	s.Revoke("leaver")
-	live.want("")
-	t.Logf("the stream ended after %s", time.Since(began))
-	wantAnswer(t, p.do("GET", "/stream", nil), "401 unauthorized")
 }
 
 // TestSleepers stores more than the socket buffers and the log's cache hold, so that writes block and slow readers catch up from JetStream.
@@ -169,7 +158,7 @@ func TestSleepers(t *testing.T) {
 	reader, dropped := as(t, s, i, "reader"), as(t, s, hasty, "reader")
 	reader.stream("")
 	dropped.stream("")
-	sleepThrough(t, s, i, 192, 8, padding(256<<10))
+	sleepThrough(t, s, i)
 	eventually(t, "200", func() *http.Response { return dropped.do("GET", "/stream", nil) })
 
 	cutOff := as(t, s, i, "on-call").stream("from=all&live=0")
@@ -184,27 +173,18 @@ func TestSleepers(t *testing.T) {
 	eventually(t, "200", func() *http.Response { return reader.do("GET", "/stream", nil) })
 }
 
-func TestLongSleeper(t *testing.T) {
-	if testing.Short() {
-		t.Skip("stores 100,000 events")
-	}
-	s := aeptest.New(t, aeptest.Options{})
-	sleepThrough(t, s, s.Serve(), 100_000, 1000, padding(200))
-}
-
 // sleepThrough checks that a subscriber that reads nothing for a while loses no event and delays no other subscriber.
-func sleepThrough(t *testing.T, s *aeptest.Space, i *aeptest.Instance, count, batch int, more string) {
+func sleepThrough(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
+	count, batch, more := 192, 8, padding(256<<10)
 	sleeper, awake := as(t, s, i, "viewer").stream(""), as(t, s, i, "all").stream("")
 	for from := 0; from < count; from += batch {
 		lines := events("sleep", from, from+batch, more)
 		as(t, s, i, "coder").emit(lines...)
 		awake.want(lines...)
 	}
-	began := time.Now()
 	for seq := range count {
 		sleeper.want(event("sleep", seq, more))
 	}
-	t.Logf("the sleeper got %d of %d events, in order, in %s", count, count, time.Since(began))
 }
 
 func TestLongReplayAfterAccepted(t *testing.T) {
@@ -232,6 +212,6 @@ func replayAfterAccepted(t *testing.T, s *aeptest.Space, i *aeptest.Instance, co
 			}
 		}
 		t.Logf("at %s instance %d of %d replays lack their event", name, lacking, count)
-		same(t, 0, lacking)
+		aeptest.Same(t, 0, lacking)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func TestLongManyCursorsBehindKeepTheConnection(t *testing.T) {
@@ -17,7 +18,7 @@ func TestLongManyCursorsBehindKeepTheConnection(t *testing.T) {
 	early := s.Serve()
 	for seq := range 40 {
 		_, err := early.Log.Send(patient(t), early.Login("coder"), status(t, "s", seq, strings.Repeat("x", 70_000)), eventlog.Target{})
-		ok(t, err)
+		natstest.OK(t, err)
 	}
 	late := s.Serve() // a new instance has no events cached
 	var readers sync.WaitGroup
@@ -31,5 +32,5 @@ func TestLongManyCursorsBehindKeepTheConnection(t *testing.T) {
 		})
 	}
 	readers.Wait()
-	same(t, "reconnects", 0, late.Relay.Stats().Reconnects)
+	aeptest.Equal(t, "reconnects", 0, late.Relay.Stats().Reconnects)
 }

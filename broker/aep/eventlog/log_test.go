@@ -9,27 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
-
-func ok(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func same[T any](t *testing.T, what string, want, got T) {
-	t.Helper()
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("%s (-want +got):\n%s", what, diff)
-	}
-}
 
 func patient(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -45,7 +31,7 @@ func status(t *testing.T, session string, seq int, message string) *aep.Event {
 		e.Capture, e.Data = aep.Redacted, fmt.Appendf(nil, `{"message":%q}`, message)
 	}
 	made, err := aep.New(e)
-	ok(t, err)
+	natstest.OK(t, err)
 	return made
 }
 
@@ -61,7 +47,7 @@ func readUntil(t *testing.T, c *eventlog.Cursor, last string) (got []string) {
 	t.Helper()
 	for ctx := patient(t); !slices.Contains(got, last); {
 		batch, err := c.Next(ctx)
-		ok(t, err)
+		natstest.OK(t, err)
 		for _, e := range batch {
 			got = append(got, e.ID)
 		}
@@ -71,7 +57,7 @@ func readUntil(t *testing.T, c *eventlog.Cursor, last string) (got []string) {
 
 func follow(t *testing.T, l *eventlog.Log) *eventlog.Cursor {
 	head, err := l.Head(patient(t))
-	ok(t, err)
+	natstest.OK(t, err)
 	c := l.Follow(head)
 	t.Cleanup(c.Close)
 	return c
@@ -80,7 +66,7 @@ func follow(t *testing.T, l *eventlog.Log) *eventlog.Cursor {
 func scan(t *testing.T, l *eventlog.Log, q eventlog.Query) (got []string) {
 	t.Helper()
 	for e, err := range l.Scan(patient(t), q) {
-		ok(t, err)
+		natstest.OK(t, err)
 		got = append(got, e.ID)
 	}
 	return got
@@ -98,14 +84,14 @@ func TestLog(t *testing.T) {
 			batch = append(batch, status(t, "batch", seq, ""))
 		}
 		batch = append(batch, batch[7], status(t, "batch", 2500, "")) // a redelivery passes
-		ok(t, here.Log.Append(patient(t), coder, batch))
-		same(t, "here", ids(batch), readUntil(t, near, "batch-2500"))
-		same(t, "there", ids(batch), readUntil(t, far, "batch-2500"))
+		natstest.OK(t, here.Log.Append(patient(t), coder, batch))
+		aeptest.Equal(t, "here", ids(batch), readUntil(t, near, "batch-2500"))
+		aeptest.Equal(t, "there", ids(batch), readUntil(t, far, "batch-2500"))
 	})
 
 	t.Run("a refusal stores nothing", func(t *testing.T) {
 		cursor := follow(t, here.Log)
-		ok(t, here.Log.Append(patient(t), coder, []*aep.Event{status(t, "taken", 0, "")}))
+		natstest.OK(t, here.Log.Append(patient(t), coder, []*aep.Event{status(t, "taken", 0, "")}))
 		for name, c := range map[string]struct {
 			w     eventlog.Writer
 			bad   *aep.Event
@@ -121,13 +107,13 @@ func TestLog(t *testing.T) {
 				t.Errorf("%s: got %#v, want %v at %d", name, err, c.want, c.index)
 			}
 		}
-		ok(t, there.Log.Append(patient(t), deployer, []*aep.Event{status(t, "free", 2, strings.Repeat("x", eventlog.MaxEventBytes-300))}))
-		same(t, "stored", []string{"taken-0", "free-2"}, readUntil(t, cursor, "free-2"))
+		natstest.OK(t, there.Log.Append(patient(t), deployer, []*aep.Event{status(t, "free", 2, strings.Repeat("x", eventlog.MaxEventBytes-300))}))
+		aeptest.Equal(t, "stored", []string{"taken-0", "free-2"}, readUntil(t, cursor, "free-2"))
 	})
 
 	t.Run("what a native emitter forges is no event", func(t *testing.T) {
 		cursor := follow(t, here.Log)
-		ok(t, here.Log.Append(patient(t), coder, []*aep.Event{status(t, "victim", 0, "")}))
+		natstest.OK(t, here.Log.Append(patient(t), coder, []*aep.Event{status(t, "victim", 0, "")}))
 		native := s.Dial("emitter", "", map[string]any{"party": "forger", "emits": []any{map[string]any{}}})
 		const own = "aep.main.ev.meta.forger.forger."
 		for _, m := range []*nats.Msg{
@@ -139,11 +125,11 @@ func TestLog(t *testing.T) {
 				Header: nats.Header{"Nats-Subject": {"aep.main.ev.meta.coder.coder.forger.progress.status"}, "Nats-Sequence": {"999999"}}},
 		} {
 			_, err := native.RequestMsgWithContext(patient(t), m)
-			ok(t, err)
+			natstest.OK(t, err)
 		}
-		same(t, "live", []string{"victim-0", "forger-2"}, readUntil(t, cursor, "forger-2"))
-		same(t, "the victim's session", []string{"victim-0"}, scan(t, there.Log, eventlog.Query{Session: "victim"}))
-		same(t, "the forger's own", []string{"forger-2"}, scan(t, there.Log, eventlog.Query{Owner: "forger"}))
+		aeptest.Equal(t, "live", []string{"victim-0", "forger-2"}, readUntil(t, cursor, "forger-2"))
+		aeptest.Equal(t, "the victim's session", []string{"victim-0"}, scan(t, there.Log, eventlog.Query{Session: "victim"}))
+		aeptest.Equal(t, "the forger's own", []string{"forger-2"}, scan(t, there.Log, eventlog.Query{Owner: "forger"}))
 	})
 
 	t.Run("a query selects", func(t *testing.T) {
@@ -151,9 +137,9 @@ func TestLog(t *testing.T) {
 		var times []time.Time
 		for seq := range 4 {
 			at, err := here.Log.Send(patient(t), coder, status(t, "query", seq, "with a cut copy"), eventlog.Target{})
-			ok(t, err)
+			natstest.OK(t, err)
 			e, err := there.Log.Get(patient(t), at)
-			ok(t, err)
+			natstest.OK(t, err)
 			stored, times = append(stored, at), append(times, e.At)
 		}
 		for name, c := range map[string]struct {
@@ -168,61 +154,61 @@ func TestLog(t *testing.T) {
 			"since later":    {eventlog.Query{Since: times[3].Add(time.Hour)}, nil},
 		} {
 			c.q.Session = "query"
-			same(t, name, c.want, scan(t, there.Log, c.q))
+			aeptest.Equal(t, name, c.want, scan(t, there.Log, c.q))
 		}
 	})
 
 	t.Run("of two writers after the same message one is behind", func(t *testing.T) {
 		for seq := range 2 {
 			last, err := there.Log.Last(patient(t), "coder", "shared")
-			ok(t, err)
+			natstest.OK(t, err)
 			_, err = here.Log.Send(patient(t), coder, status(t, "shared", seq, ""), eventlog.Target{After: &last})
-			ok(t, err)
+			natstest.OK(t, err)
 			_, err = there.Log.Send(patient(t), there.Login("coder"), status(t, "shared", 9, ""), eventlog.Target{After: &last})
-			same(t, "behind", true, errors.Is(err, eventlog.ErrBehind))
+			aeptest.Equal(t, "behind", true, errors.Is(err, eventlog.ErrBehind))
 		}
-		same(t, "stored", []string{"shared-0", "shared-1"}, scan(t, here.Log, eventlog.Query{Session: "shared"}))
+		aeptest.Equal(t, "stored", []string{"shared-0", "shared-1"}, scan(t, here.Log, eventlog.Query{Session: "shared"}))
 	})
 
 	t.Run("the first value counts", func(t *testing.T) {
 		for n, c := range [][3]string{{"a", "1", "1"}, {"a", "2", "1"}, {"b", "2", "2"}} {
 			got, err := []*eventlog.Log{here.Log, there.Log}[n%2].First(patient(t), c[0], c[1])
-			ok(t, err)
-			same(t, "key "+c[0], c[2], got)
+			natstest.OK(t, err)
+			aeptest.Equal(t, "key "+c[0], c[2], got)
 		}
 	})
 
 	t.Run("a native consumer gets a cut copy", func(t *testing.T) {
 		native := s.Dial("consumer", "", map[string]any{"party": "board", "views": []any{map[string]any{}}})
 		sub, err := native.SubscribeSync("aep.main.ev.redacted-cut.*.*.copied.>")
-		ok(t, errors.Join(err, native.Flush()))
+		natstest.OK(t, errors.Join(err, native.Flush()))
 		original := status(t, "copied", 0, "a private word")
-		ok(t, here.Log.Append(patient(t), coder, []*aep.Event{original}))
+		natstest.OK(t, here.Log.Append(patient(t), coder, []*aep.Event{original}))
 		m, err := sub.NextMsgWithContext(patient(t))
-		ok(t, err)
-		same(t, "copy", string(original.Cut(aep.Metadata).Bytes()), string(m.Data))
-		same(t, "has the text", false, strings.Contains(string(m.Data), "private"))
+		natstest.OK(t, err)
+		aeptest.Equal(t, "copy", string(original.Cut(aep.Metadata).Bytes()), string(m.Data))
+		aeptest.Equal(t, "has the text", false, strings.Contains(string(m.Data), "private"))
 	})
 
 	t.Run("a cursor outlasts a restart, and reads the stream where memory has nothing", func(t *testing.T) {
 		head, err := here.Log.Head(patient(t))
-		ok(t, err)
+		natstest.OK(t, err)
 		waiting := follow(t, there.Log)
-		ok(t, here.Log.Append(patient(t), coder, []*aep.Event{status(t, "restart", 0, "")}))
+		natstest.OK(t, here.Log.Append(patient(t), coder, []*aep.Event{status(t, "restart", 0, "")}))
 		s.RestartServer(0)
 		late := s.Serve()
-		ok(t, late.Log.Append(patient(t), late.Login("coder"), []*aep.Event{status(t, "restart", 1, "")}))
+		natstest.OK(t, late.Log.Append(patient(t), late.Login("coder"), []*aep.Event{status(t, "restart", 1, "")}))
 		behind := late.Log.Follow(head)
 		defer behind.Close()
-		same(t, "waiting", []string{"restart-0", "restart-1"}, readUntil(t, waiting, "restart-1"))
-		same(t, "behind", []string{"restart-0", "restart-1"}, readUntil(t, behind, "restart-1"))
+		aeptest.Equal(t, "waiting", []string{"restart-0", "restart-1"}, readUntil(t, waiting, "restart-1"))
+		aeptest.Equal(t, "behind", []string{"restart-0", "restart-1"}, readUntil(t, behind, "restart-1"))
 	})
 
 	t.Run("a cursor says when its events are evicted", func(t *testing.T) {
 		s.KeepLast(1)
 		late := s.Serve()
 		_, err := late.Log.Follow(1).Next(patient(t))
-		same(t, "evicted", true, errors.Is(err, eventlog.ErrEvicted))
-		same(t, "the log knows", true, late.Log.Evicted())
+		aeptest.Equal(t, "evicted", true, errors.Is(err, eventlog.ErrEvicted))
+		aeptest.Equal(t, "the log knows", true, late.Log.Evicted())
 	})
 }

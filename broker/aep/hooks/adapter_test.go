@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -29,7 +30,7 @@ func realSessions(t *testing.T, r rig) {
 	} {
 		s := r.session(t, agent)
 		lines, err := os.ReadFile("testdata/" + agent + "-session.jsonl")
-		must(t, err)
+		natstest.OK(t, err)
 		at, other := r.a, r.b
 		for line := range bytes.Lines(append(lines, `{"hook_event_name":"SessionEnd"}`...)) {
 			hook := decode(line)
@@ -40,7 +41,7 @@ func realSessions(t *testing.T, r rig) {
 			}
 			at, other = other, at
 		}
-		equal(t, agent, strings.Fields("session.started "+want+" session.ended"), s.types())
+		aeptest.Equal(t, agent, strings.Fields("session.started "+want+" session.ended"), s.types())
 		for _, e := range s.events() {
 			if e.Category() != "attention" && (e.Capture != aep.Metadata || bytes.Contains(e.Bytes(), []byte("touch"))) ||
 				bytes.Contains(e.Bytes(), []byte("/home/dev")) {
@@ -54,7 +55,7 @@ func ceilings(t *testing.T, r rig) {
 	const command = "deploy /home/ann/shop --key hunter2 --to ann@example.com"
 	serve := func(levels ...string) *aeptest.Instance {
 		ceilings, err := hooks.ParseCeilings(levels)
-		must(t, err)
+		natstest.OK(t, err)
 		return r.Serve(func(c *aeptest.Config) { c.Hooks = hooks.Policy{Ceilings: ceilings, Secrets: []string{"hunter2"}} })
 	}
 	open, closed := serve("full", "session=redacted"), serve("none", "attention=none")
@@ -75,15 +76,15 @@ func ceilings(t *testing.T, r rig) {
 		s := r.session(t, "claude-code")
 		s.token, s.query = r.Token("up-to-"+c.level), "home=/home/ann"
 		s.tell(c.at, object{"hook_event_name": "UserPromptSubmit", "prompt": "Ship /home/ann/shop\nand more"})
-		equal(t, c.name+": label", c.label, decode(s.next("session.started").Data)["label"])
+		aeptest.Equal(t, c.name+": label", c.label, decode(s.next("session.started").Data)["label"])
 		s.tell(c.at, bash("PreToolUse", command))
 		data := decode(s.next("tool.requested").Data)
-		if equal(t, c.name+": arguments", c.args, data[c.member]); c.at == open {
-			equal(t, c.name+": digest", any(digest), data["args_digest"])
+		if aeptest.Equal(t, c.name+": arguments", c.args, data[c.member]); c.at == open {
+			aeptest.Equal(t, c.name+": digest", any(digest), data["args_digest"])
 		}
 		p := s.ask(c.at, bash("PermissionRequest", command))
-		equal(t, c.name+": prompt", c.prompt, decode(p.Data)["prompt"])
-		equal(t, c.name+": allow", c.allow, outcome(s.answer(p, "allow")))
+		aeptest.Equal(t, c.name+": prompt", c.prompt, decode(p.Data)["prompt"])
+		aeptest.Equal(t, c.name+": allow", c.allow, outcome(s.answer(p, "allow")))
 		p.hangUp()
 		s.events()
 	}
@@ -92,7 +93,7 @@ func ceilings(t *testing.T, r rig) {
 func TestParseCeilings(t *testing.T) {
 	for list, valid := range map[string]bool{"redacted,tool=full": true, "all": false, "tools=full": false, "tool=": false, "=full": false} {
 		_, err := hooks.ParseCeilings(strings.Split(list, ","))
-		equal(t, list, valid, err == nil)
+		aeptest.Equal(t, list, valid, err == nil)
 	}
 }
 
@@ -104,9 +105,9 @@ func resume(t *testing.T, r rig) {
 		s.tell(r.a, hook)
 	}
 	s.tell(r.b, named("SessionEnd"))
-	equal(t, "the first life", []string{"session.started", "tool.requested", "session.ended", "tool.failed"}, s.types())
+	aeptest.Equal(t, "the first life", []string{"session.started", "tool.requested", "session.ended", "tool.failed"}, s.types())
 	s.name += ".2"
-	equal(t, "the second", []string{"session.started", "session.ended"}, s.types())
+	aeptest.Equal(t, "the second", []string{"session.started", "session.ended"}, s.types())
 }
 
 // firstHooks has both instances begin one session at once.
@@ -114,8 +115,8 @@ func firstHooks(t *testing.T, r rig) {
 	for range 20 {
 		s := r.session(t, "codex")
 		first, second := s.start(r.a, bash("PreToolUse", "ls")), s.start(r.b, bash("PreToolUse", "pwd"))
-		equal(t, "answers", []response{terminal, terminal}, []response{<-first.done, <-second.done})
-		equal(t, "events", []string{"session.started", "tool.requested", "tool.requested"}, s.types())
+		aeptest.Equal(t, "answers", []response{terminal, terminal}, []response{<-first.done, <-second.done})
+		aeptest.Equal(t, "events", []string{"session.started", "tool.requested", "tool.requested"}, s.types())
 	}
 }
 
@@ -125,13 +126,13 @@ func forms(t *testing.T, r rig) {
 		"required": []string{"size"}, "properties": object{"size": object{"title": "Size", "enum": []string{"S"}}, "n": object{"type": "integer"}},
 	}})
 	p := &pending{Entry: s.next("attention.requested")}
-	equal(t, "form", object{"kind": "form", "prompt": "Which size?", "respond_via": []any{"oob"}, "fields": []any{
+	aeptest.Equal(t, "form", object{"kind": "form", "prompt": "Which size?", "respond_via": []any{"oob"}, "fields": []any{
 		object{"id": "n", "label": "n", "required": false, "type": "number"},
 		object{"id": "size", "label": "Size", "required": true, "type": "select", "choices": []any{object{"id": "1", "label": "S"}}},
 	}}, decode(p.Data))
 	s.tell(r.b, object{"hook_event_name": "ElicitationResult", "mcp_server_name": "shop", "action": "decline"})
 	s.tell(r.a, object{"hook_event_name": "Notification", "notification_type": "permission_prompt", "message": "Claude needs your permission"})
 	s.tell(r.b, bash("PermissionDenied", "ls"))
-	equal(t, "events", strings.Fields("session.started attention.requested attention.answered attention.resolved "+
+	aeptest.Equal(t, "events", strings.Fields("session.started attention.requested attention.answered attention.resolved "+
 		"attention.requested attention.resolved tool.denied"), s.types())
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -19,14 +20,14 @@ func byRule(t *testing.T, r rig) {
 	terms := object{"command": "go test", "more": true, "scope": "session", "ends": time.Now().Add(time.Hour)}
 	rule := s.command("on-call", rules.Add, "", terms, nil)
 	_, err := r.b.Log.Send(t.Context(), r.b.Login("on-call"), rule, eventlog.Target{Owner: "coder"})
-	must(t, err)
-	equal(t, "a command of the rule", allowed, <-s.ask(r.a, bash("PermissionRequest", "go test ./shop")).done)
+	natstest.OK(t, err)
+	aeptest.Equal(t, "a command of the rule", allowed, <-s.ask(r.a, bash("PermissionRequest", "go test ./shop")).done)
 	answered := s.next("attention.answered")
-	equal(t, "who answered", []any{rule.ID, "on-call"}, []any{answered.Extensions["cotalctlrule"], decode(answered.Data)["by"]})
+	aeptest.Equal(t, "who answered", []any{rule.ID, "on-call"}, []any{answered.Extensions["cotalctlrule"], decode(answered.Data)["by"]})
 	for _, input := range []object{{"command": "go test; rm -rf ~"}, {"command": "go test", "dangerouslyDisableSandbox": true}} {
 		p := s.ask(r.a, bash("PermissionRequest", "", object{"tool_input": input}))
 		s.answer(p, "deny")
-		equal(t, fmt.Sprint(input), denied("Denied by on-call."), <-p.done)
+		aeptest.Equal(t, fmt.Sprint(input), denied("Denied by on-call."), <-p.done)
 	}
 	s.events()
 }
@@ -61,14 +62,14 @@ func badInput(t *testing.T, r rig) {
 			token = r.Token(c.login)
 		}
 		got := post(t.Context(), r.a.URL+"/hooks/"+c.path, token, []byte(c.body))
-		equal(t, c.name, []any{c.status, c.status != 200}, []any{got.Status, got.Body["detail"] != nil})
+		aeptest.Equal(t, c.name, []any{c.status, c.status != 200}, []any{got.Status, got.Body["detail"] != nil})
 	}
 	req, _ := http.NewRequest(http.MethodPost, r.a.URL+"/hooks/codex", strings.NewReader(strings.Repeat(" ", hooks.MaxBody)+good))
 	req.Header = http.Header{"Authorization": {"Bearer " + r.Token("coder")}, "Expect": {"100-continue"}}
 	resp, err := http.DefaultClient.Do(req)
-	must(t, err)
+	natstest.OK(t, err)
 	resp.Body.Close()
-	equal(t, "too large", 413, resp.StatusCode)
+	aeptest.Equal(t, "too large", 413, resp.StatusCode)
 }
 
 func limits(t *testing.T, r rig) {
@@ -80,11 +81,11 @@ func limits(t *testing.T, r rig) {
 	}
 	s := as("coder")
 	p := s.ask(at, bash("PermissionRequest", "make"))
-	equal(t, "a second of one party", 429, (<-as("coder").start(at, bash("PermissionRequest", "make")).done).Status)
+	aeptest.Equal(t, "a second of one party", 429, (<-as("coder").start(at, bash("PermissionRequest", "make")).done).Status)
 	as("deployer").ask(at, bash("PermissionRequest", "make"))
-	equal(t, "a third of all", 429, (<-as("all").start(at, bash("PermissionRequest", "make")).done).Status)
+	aeptest.Equal(t, "a third of all", 429, (<-as("all").start(at, bash("PermissionRequest", "make")).done).Status)
 	s.answer(p, "allow")
-	equal(t, "the first", allowed, <-p.done)
+	aeptest.Equal(t, "the first", allowed, <-p.done)
 	s.ask(at, bash("PermissionRequest", "make"))
 }
 
@@ -92,10 +93,10 @@ func anonymous(t *testing.T, r rig) {
 	at, s := r.Serve(func(c *aeptest.Config) { c.Anonymous = "coder" }), r.session(t, "claude-code")
 	s.token = ""
 	p := s.ask(at, bash("PermissionRequest", "make"))
-	equal(t, "answer", terminal, <-p.done)
-	equal(t, "respond_via", any([]any{"oob"}), decode(p.Data)["respond_via"])
+	aeptest.Equal(t, "answer", terminal, <-p.done)
+	aeptest.Equal(t, "respond_via", any([]any{"oob"}), decode(p.Data)["respond_via"])
 	s.tell(at, bash("PostToolUse", "make"))
-	equal(t, "answered", object{"answer": object{"option": "allow"}, "via": "oob"}, decode(s.next("attention.answered").Data))
+	aeptest.Equal(t, "answered", object{"answer": object{"option": "allow"}, "via": "oob"}, decode(s.next("attention.answered").Data))
 }
 
 func stop(t *testing.T, r rig) {
@@ -103,8 +104,8 @@ func stop(t *testing.T, r rig) {
 	s.query = "else=deny"
 	p := s.ask(at, bash("PermissionRequest", "make"))
 	at.Stop()
-	equal(t, "answer", terminal, <-p.done)
-	equal(t, "why", any("receiver-stopped"), s.next("attention.resolved").Extensions["cotalctlwhy"])
+	aeptest.Equal(t, "answer", terminal, <-p.done)
+	aeptest.Equal(t, "why", any("receiver-stopped"), s.next("attention.resolved").Extensions["cotalctlwhy"])
 }
 
 // lostHolder stores a request whose holder has no claim, as if that instance had been killed.
@@ -117,14 +118,14 @@ func lostHolder(t *testing.T, r rig) {
 	lost := *alive.Event
 	lost.ID, lost.Seq, lost.Extensions = "lost", alive.Seq+1, object{"cotalctlholder": "killed", "cotalctlcall": "other"}
 	e, err := aep.New(lost)
-	must(t, err)
-	must(t, r.a.Log.Append(t.Context(), r.a.Login("coder"), []*aep.Event{e}))
+	natstest.OK(t, err)
+	natstest.OK(t, r.a.Log.Append(t.Context(), r.a.Login("coder"), []*aep.Event{e}))
 	time.Sleep(2100 * time.Millisecond)
 	s.tell(r.b, bash("PreToolUse", "ls"))
 	closed := s.next("attention.resolved")
-	equal(t, "closed", []any{"lost", "receiver-lost"}, []any{closed.Subject, closed.Extensions["cotalctlwhy"]})
+	aeptest.Equal(t, "closed", []any{"lost", "receiver-lost"}, []any{closed.Subject, closed.Extensions["cotalctlwhy"]})
 	s.answer(alive, "allow")
-	equal(t, "the request whose holder lives", allowed, <-alive.done)
+	aeptest.Equal(t, "the request whose holder lives", allowed, <-alive.done)
 }
 
 // TestOutage has a space of its own, because it changes the logins and stops the broker.
@@ -138,18 +139,18 @@ func TestOutage(t *testing.T) {
 	s.token = r.Token("deployer")
 	p := s.ask(at, bash("PermissionRequest", "make"))
 	r.Revoke("deployer")
-	equal(t, "a revoked login", terminal, <-p.done)
+	aeptest.Equal(t, "a revoked login", terminal, <-p.done)
 
 	s = r.session(t, "claude-code")
 	p = s.ask(at, bash("PermissionRequest", "make"))
 	r.StopServer(0)
 	if !testing.Short() {
-		equal(t, "without a broker", 503, (<-s.start(at, bash("PermissionRequest", "make")).done).Status)
+		aeptest.Equal(t, "without a broker", 503, (<-s.start(at, bash("PermissionRequest", "make")).done).Status)
 	}
 	r.StartServer(0)
 	r.AwaitReady()
 	command, l := s.respond("on-call", p, object{"option": "allow"}), at.Login("on-call")
-	must(t, at.Router.Send(t.Context(), l, command, ""))
-	equal(t, "a request that waited through a restart", allowed, <-p.done)
+	natstest.OK(t, at.Router.Send(t.Context(), l, command, ""))
+	aeptest.Equal(t, "a request that waited through a restart", allowed, <-p.done)
 	s.events()
 }

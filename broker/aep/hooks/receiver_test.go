@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -50,21 +51,22 @@ func fixtures(t *testing.T, r rig) {
 		s.query = "host=build-7"
 		p := s.ask(r.a, fixture(t, c.request))
 		data := decode(p.Data)
-		equal(t, "source", "aep://build-7/agent/"+c.agent+"/session/"+s.name, p.Source)
-		equal(t, "request", []any{aep.Redacted, "permission", c.prompt, "ask", object{"shell": true, "whole": true, "cwd": c.cwd, "says": c.says}},
+		aeptest.Equal(t, "source", "aep://build-7/agent/"+c.agent+"/session/"+s.name, p.Source)
+		aeptest.Equal(t, "request",
+			[]any{aep.Redacted, "permission", c.prompt, "ask", object{"shell": true, "whole": true, "cwd": c.cwd, "says": c.says}},
 			[]any{p.Capture, data["kind"], data["prompt"], p.Extensions["cotalctlelse"], data["cotalctl"]})
 		expires, err := time.Parse(time.RFC3339, data["expires_at"].(string))
-		must(t, err)
+		natstest.OK(t, err)
 		if limit := map[bool]time.Duration{true: 54, false: 590}[c.agent == "gemini-cli"] * time.Second; time.Until(expires) > limit ||
 			time.Until(expires) < limit-patience {
 			t.Errorf("%s: expires in %v, want %v", c.agent, time.Until(expires), limit)
 		}
 		command := s.respond("db-owner", p, c.answer)
 		s.send(r.b, "db-owner", command)
-		equal(t, c.request, response{200, fixture(t, c.agent+"-answer")}, <-p.done)
+		aeptest.Equal(t, c.request, response{200, fixture(t, c.agent+"-answer")}, <-p.done)
 		all := s.events() // the events are stored before the agent gets its answer
 		answered := all[len(all)-2]
-		equal(t, "answered", []any{p.ID, command.ID, object{"answer": c.answer, "by": "db-owner", "via": "control"}},
+		aeptest.Equal(t, "answered", []any{p.ID, command.ID, object{"answer": c.answer, "by": "db-owner", "via": "control"}},
 			[]any{answered.Subject, answered.Cause, decode(answered.Data)})
 	}
 }
@@ -97,11 +99,12 @@ func twoAnswers(t *testing.T, r rig) {
 				first = e
 			}
 		}
-		equal(t, "acknowledgements, by whether the command came first", map[string]string{"true": "control.accepted", "false": "control.rejected"}, acks)
-		equal(t, "the agent's answer", map[string]response{"on-call": allowed, "db-owner": denied("Denied by db-owner.")}[first.By], <-p.done)
+		aeptest.Equal(t, "acknowledgements, by whether the command came first",
+			map[string]string{"true": "control.accepted", "false": "control.rejected"}, acks)
+		aeptest.Equal(t, "the agent's answer", map[string]response{"on-call": allowed, "db-owner": denied("Denied by db-owner.")}[first.By], <-p.done)
 		wins[first.By]++
 	}
-	equal(t, "answers that count", rounds, strings.Count(strings.Join(s.types(), " "), "attention.answered"))
+	aeptest.Equal(t, "answers that count", rounds, strings.Count(strings.Join(s.types(), " "), "attention.answered"))
 	t.Log("first:", wins)
 }
 
@@ -110,7 +113,7 @@ func answers(t *testing.T, r rig) {
 	for text, want := range map[string]response{" Allow\n": allowed, "DENY": denied("Denied by on-call."), "allow it": denied("allow it")} {
 		p := s.ask(r.a, bash("PermissionRequest", "make"))
 		s.send(r.a, "on-call", s.respond("on-call", p, object{"text": text}))
-		equal(t, text, want, <-p.done)
+		aeptest.Equal(t, text, want, <-p.done)
 	}
 
 	p := s.ask(r.a, bash("PermissionRequest", "make <all>"))
@@ -127,13 +130,13 @@ func answers(t *testing.T, r rig) {
 		"another option":  s.respond("on-call", p, object{"option": "always"}),
 		"no answer":       s.respond("on-call", p, object{"text": " "}),
 	} {
-		equal(t, name, "invalid", outcome(s.send(r.b, "on-call", command)))
+		aeptest.Equal(t, name, "invalid", outcome(s.send(r.b, "on-call", command)))
 	}
 	command := s.command("on-call", "control.attention.respond", p.ID, yes, seen("make <all>"))
 	ack := s.send(r.b, "on-call", command)
-	equal(t, "the right text", allowed, <-p.done)
-	equal(t, "a retry", string(ack.Bytes()), string(s.send(r.a, "on-call", command).Bytes()))
-	equal(t, "a late answer", "invalid", outcome(s.answer(p, "deny")))
+	aeptest.Equal(t, "the right text", allowed, <-p.done)
+	aeptest.Equal(t, "a retry", string(ack.Bytes()), string(s.send(r.a, "on-call", command).Bytes()))
+	aeptest.Equal(t, "a late answer", "invalid", outcome(s.answer(p, "deny")))
 	s.events()
 }
 
@@ -141,15 +144,15 @@ func denyOnly(t *testing.T, r rig) {
 	s := r.session(t, "codex")
 	for _, command := range []string{"token=$(./x) make", "make \u202ella", "make\rls", "echo " + strings.Repeat("a", 70_000)} {
 		p := s.ask(r.a, bash("PermissionRequest", command))
-		equal(t, "allow", "refused", outcome(s.answer(p, "allow")))
-		equal(t, "allow as text", "refused", outcome(s.send(r.a, "on-call", s.respond("on-call", p, object{"text": "allow"}))))
+		aeptest.Equal(t, "allow", "refused", outcome(s.answer(p, "allow")))
+		aeptest.Equal(t, "allow as text", "refused", outcome(s.send(r.a, "on-call", s.respond("on-call", p, object{"text": "allow"}))))
 		s.answer(p, "deny")
-		equal(t, "deny", denied("Denied by on-call."), <-p.done)
+		aeptest.Equal(t, "deny", denied("Denied by on-call."), <-p.done)
 	}
 	p := s.ask(r.a, bash("PermissionRequest", "token=abc123 make"))
-	equal(t, "prompt", any("token=[REDACTED:secret] make"), decode(p.Data)["prompt"])
+	aeptest.Equal(t, "prompt", any("token=[REDACTED:secret] make"), decode(p.Data)["prompt"])
 	s.answer(p, "allow")
-	equal(t, "a secret that is only a value", allowed, <-p.done)
+	aeptest.Equal(t, "a secret that is only a value", allowed, <-p.done)
 }
 
 func atTheTerminal(t *testing.T, r rig) {
@@ -174,14 +177,14 @@ func atTheTerminal(t *testing.T, r rig) {
 			p.hangUp()
 		} else {
 			s.tell(c.at, c.next)
-			equal(t, name, terminal, <-p.done)
+			aeptest.Equal(t, name, terminal, <-p.done)
 		}
 		resolved := s.next("attention.resolved")
 		took := time.Since(began)
 		if t.Logf("%s: closed in %v", name, took); took > time.Second {
 			t.Errorf("%s: want at most 1 s", name)
 		}
-		equal(t, name, any(c.resolution), decode(resolved.Data)["resolution"])
+		aeptest.Equal(t, name, any(c.resolution), decode(resolved.Data)["resolution"])
 		s.events()
 	}
 }
@@ -197,7 +200,7 @@ func parallel(t *testing.T, r rig) {
 		posts = append(posts, s.start([]*aeptest.Instance{r.a, r.b}[i%2], bash("PreToolUse", fmt.Sprint("ls ", i))))
 	}
 	for _, p := range posts {
-		equal(t, "one of many hooks at once", terminal, <-p.done)
+		aeptest.Equal(t, "one of many hooks at once", terminal, <-p.done)
 	}
 	s.tell(r.b, bash("PostToolUse", "ls 1"))
 	s.tell(r.a, bash("PostToolUse", "make", object{"tool_use_id": "earlier"}))
@@ -210,14 +213,14 @@ func parallel(t *testing.T, r rig) {
 			claims++
 		}
 	}
-	equal(t, "claims in the roster", 1, claims)
+	aeptest.Equal(t, "claims in the roster", 1, claims)
 	s.answer(main, "allow")
-	equal(t, "the main agent", allowed, <-main.done)
+	aeptest.Equal(t, "the main agent", allowed, <-main.done)
 	s.tell(r.a, named("Stop"))
 	s.tell(r.a, named("UserPromptSubmit"))
 	s.answer(other, "allow")
-	equal(t, "the subagent in the background", allowed, <-other.done)
-	equal(t, "calls", 22, strings.Count(strings.Join(s.types(), " "), "tool.requested"))
+	aeptest.Equal(t, "the subagent in the background", allowed, <-other.done)
+	aeptest.Equal(t, "calls", 22, strings.Count(strings.Join(s.types(), " "), "tool.requested"))
 }
 
 func expiry(t *testing.T, r rig) {
@@ -232,9 +235,9 @@ func expiry(t *testing.T, r rig) {
 		s := r.session(t, c.agent)
 		s.query = c.query
 		p := s.ask(r.a, fixture(t, c.agent+"-request"))
-		equal(t, c.query, c.want, <-p.done)
-		equal(t, "timeout of", p.ID, s.next("attention.timeout").Subject)
-		equal(t, "a late answer", "invalid", outcome(s.answer(p, "allow")))
+		aeptest.Equal(t, c.query, c.want, <-p.done)
+		aeptest.Equal(t, "timeout of", p.ID, s.next("attention.timeout").Subject)
+		aeptest.Equal(t, "a late answer", "invalid", outcome(s.answer(p, "allow")))
 		s.events()
 	}
 }
@@ -250,12 +253,12 @@ func cancelRun(t *testing.T, r rig) {
 			return s.command("on-call", "control.cancel", "", object{"scope": scope}, nil)
 		}
 		first, second := s.ask(r.a, fixture(t, agent+"-request")), s.ask(r.b, fixture(t, agent+"-request"))
-		equal(t, "scope session", "refused", outcome(s.send(r.b, "on-call", cancel("session"))))
+		aeptest.Equal(t, "scope session", "refused", outcome(s.send(r.b, "on-call", cancel("session"))))
 		command := cancel("run")
-		equal(t, "scope run", "accepted", outcome(s.send(r.b, "on-call", command)))
-		equal(t, agent, []response{want, want}, []response{<-first.done, <-second.done})
-		equal(t, "cause", command.ID, s.next("run.cancelled").Cause)
-		equal(t, "after the run", "invalid", outcome(s.send(r.b, "on-call", cancel("run"))))
+		aeptest.Equal(t, "scope run", "accepted", outcome(s.send(r.b, "on-call", command)))
+		aeptest.Equal(t, agent, []response{want, want}, []response{<-first.done, <-second.done})
+		aeptest.Equal(t, "cause", command.ID, s.next("run.cancelled").Cause)
+		aeptest.Equal(t, "after the run", "invalid", outcome(s.send(r.b, "on-call", cancel("run"))))
 		s.events()
 	}
 }
@@ -268,9 +271,9 @@ func ownLogin(t *testing.T, r rig) {
 	forged.ID, forged.Type, forged.Subject, forged.Seq = "forged", "attention.answered", p.ID, p.Seq+1
 	forged.Data = []byte(`{"answer":{"option":"allow"},"by":"on-call","via":"control"}`)
 	e, err := aep.New(forged)
-	must(t, err)
-	must(t, r.b.Log.Append(t.Context(), r.b.Login("coder"), []*aep.Event{e}))
-	equal(t, "answer", terminal, <-p.done)
+	natstest.OK(t, err)
+	natstest.OK(t, r.b.Log.Append(t.Context(), r.b.Login("coder"), []*aep.Event{e}))
+	aeptest.Equal(t, "answer", terminal, <-p.done)
 }
 
 // TestLongCluster runs the racing tests on three servers, and fills a party's quota of waiting requests.
@@ -293,7 +296,7 @@ func TestLongCluster(t *testing.T) {
 	}
 	for s, p := range waiting {
 		s.answer(p, "allow")
-		equal(t, "one of many", allowed, <-p.done)
+		aeptest.Equal(t, "one of many", allowed, <-p.done)
 	}
 	t.Logf("%d requests at once, asked and answered in %v", len(waiting), time.Since(began))
 }

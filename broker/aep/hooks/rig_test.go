@@ -13,10 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 	"github.com/cotalctl/cotalctl/wire/aep/check"
 )
@@ -42,24 +41,10 @@ type session struct {
 
 func (r rig) session(t *testing.T, agent string) *session {
 	head, err := r.a.Log.Head(t.Context())
-	must(t, err)
+	natstest.OK(t, err)
 	s := &session{T: t, rig: r, agent: agent, name: rand.Text(), token: r.Token("coder"), cursor: r.a.Log.Follow(head)}
 	t.Cleanup(s.cursor.Close)
 	return s
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func equal[T any](t *testing.T, what string, want, got T) {
-	t.Helper()
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("%s (-want +got):\n%s", what, diff)
-	}
 }
 
 func decode(text []byte) (o object) {
@@ -69,7 +54,7 @@ func decode(text []byte) (o object) {
 
 func fixture(t *testing.T, name string) object {
 	text, err := os.ReadFile("testdata/" + name + ".json")
-	must(t, err)
+	natstest.OK(t, err)
 	return decode(text)
 }
 
@@ -121,7 +106,7 @@ func (s *session) start(at *aeptest.Instance, hook object) *pending {
 // tell posts a hook that does not wait.
 func (s *session) tell(at *aeptest.Instance, hook object) {
 	s.Helper()
-	equal(s.T, "the answer to "+hook["hook_event_name"].(string), response{Status: 200}, <-s.start(at, hook).done)
+	aeptest.Equal(s.T, "the answer to "+hook["hook_event_name"].(string), response{Status: 200}, <-s.start(at, hook).done)
 }
 
 // ask posts a permission request, and returns once it is stored.
@@ -156,7 +141,7 @@ func (s *session) events() (all []*eventlog.Entry) {
 	s.Helper()
 	var stream check.Stream
 	for e, err := range s.a.Log.Scan(s.Context(), eventlog.Query{Session: s.name}) {
-		must(s.T, err)
+		natstest.OK(s.T, err)
 		if err := stream.Add(e.Event); err != nil && !e.IsCommand() {
 			s.Errorf("%s: %v", e.Bytes(), err)
 		}
@@ -179,7 +164,7 @@ func (s *session) command(by, eventType, subject string, data, extensions object
 		ID: rand.Text(), Type: eventType, Subject: subject, Time: time.Now().Format(time.RFC3339), Source: "aep://desk/agent/" + by,
 		Agent: "desk", Session: s.name, Capture: aep.Redacted, Data: text, Extensions: extensions,
 	})
-	must(s.T, err)
+	natstest.OK(s.T, err)
 	return e
 }
 
@@ -190,7 +175,7 @@ func (s *session) respond(by string, p *pending, answer object) *aep.Event {
 // send returns the acknowledgement of a command.
 func (s *session) send(at *aeptest.Instance, by string, command *aep.Event) *eventlog.Entry {
 	s.Helper()
-	must(s.T, at.Router.Send(s.Context(), at.Login(by), command, ""))
+	natstest.OK(s.T, at.Router.Send(s.Context(), at.Login(by), command, ""))
 	return s.next("control.accepted", "control.rejected")
 }
 

@@ -60,7 +60,7 @@ func twoAnswers(t rig) {
 	people := []user{t.as("on-call", t.a), t.as("db-owner", t.b)}
 	answers := []inbox.Answer{{ID: "first-tap", Option: "allow"}, {ID: "other-tap", Option: "deny", Text: "Ask ops@example.com"}}
 	r := people[1].waiting("two")
-	want(t.T, "request", []any{"psql -h db-2 -f a.sql", "build-7", "/srv/two", "deny", inbox.May{Allow: true, Deny: true, Rule: true}},
+	aeptest.Equal(t, "request", []any{"psql -h db-2 -f a.sql", "build-7", "/srv/two", "deny", inbox.May{Allow: true, Deny: true, Rule: true}},
 		[]any{plain(r.Command), r.Host, r.Cwd, r.Else, inbox.May{Allow: r.May.Allow, Deny: r.May.Deny, Rule: r.May.Rule}})
 	var both sync.WaitGroup
 	for i, u := range people {
@@ -70,10 +70,10 @@ func twoAnswers(t rig) {
 	won := slices.Index([]string{"allow", "deny"}, <-decision)
 	for i, u := range people {
 		got := u.request(r.Key)
-		want(t.T, "outcome", []string{"approved person on-call", "denied person db-owner"}[won], outcome(got.Row))
-		want(t.T, "reason", []string{"", "Ask [REDACTED:pii]"}[won], got.Outcome.Reason)
-		want(t.T, "the own answer is used", i == won, got.Mine != nil && got.Mine.Used)
-		want(t.T, "sent again", map[bool]string{true: "", false: "closed"}[i == won], t.as(u.name, people[1-i].at).answer(r, answers[i]))
+		aeptest.Equal(t, "outcome", []string{"approved person on-call", "denied person db-owner"}[won], outcome(got.Row))
+		aeptest.Equal(t, "reason", []string{"", "Ask [REDACTED:pii]"}[won], got.Outcome.Reason)
+		aeptest.Equal(t, "the own answer is used", i == won, got.Mine != nil && got.Mine.Used)
+		aeptest.Equal(t, "sent again", map[bool]string{true: "", false: "closed"}[i == won], t.as(u.name, people[1-i].at).answer(r, answers[i]))
 	}
 }
 
@@ -81,7 +81,7 @@ func refusals(t rig) {
 	coder, onCall := t.as("coder", t.a), t.as("on-call", t.b)
 	forced, marked := coder.ask("forced", bash("git push --force origin main")), coder.ask("marked", bash("ls \u202ea"))
 	r, m := onCall.waiting("forced"), onCall.waiting("marked")
-	want(t.T, "warning", "Overwrite a shared branch? main", r.Warning.Question+" "+r.Warning.On)
+	aeptest.Equal(t, "warning", "Overwrite a shared branch? main", r.Warning.Question+" "+r.Warning.On)
 	ticked := inbox.Answer{Option: "allow", Ticked: true}
 	for i, c := range []struct {
 		code string
@@ -104,9 +104,9 @@ func refusals(t rig) {
 		{"", t.as("blind", t.b), m, deny},
 		{"", onCall, r, ticked},
 	} {
-		want(t.T, fmt.Sprint("case ", i), c.code, c.by.answer(c.r, c.a))
+		aeptest.Equal(t, fmt.Sprint("case ", i), c.code, c.by.answer(c.r, c.a))
 	}
-	want(t.T, "decisions", "allow deny", <-forced+" "+<-marked)
+	aeptest.Equal(t, "decisions", "allow deny", <-forced+" "+<-marked)
 }
 
 func cuts(t rig) {
@@ -118,23 +118,23 @@ func cuts(t rig) {
 	leaks := func(name string, paths ...string) {
 		for _, path := range paths {
 			text := string(get[json.RawMessage](t.as(name, t.b), path))
-			want(t.T, name+" finds the words in "+path, name == "reader", strings.Contains(text, "private") || strings.Contains(text, r.Seen))
+			aeptest.Equal(t, name+" finds the words in "+path, name == "reader", strings.Contains(text, "private") || strings.Contains(text, r.Seen))
 		}
 	}
 	for _, name := range []string{"reader", "viewer"} {
 		leaks(name, "now", "requests/"+r.Key)
 	}
 	for name, none := range map[string]bool{"coder": true, "viewer": false, "all": false} {
-		want(t.T, name+" may see no events", none, get[inbox.Now](t.as(name, t.b), "now").Me.NoEvents)
+		aeptest.Equal(t, name+" may see no events", none, get[inbox.Now](t.as(name, t.b), "now").Me.NoEvents)
 	}
 	cut := t.as("viewer", t.b).request(r.Key)
-	want(t.T, "hidden, dangerous, limit", []any{true, false, "look"}, []any{cut.Hidden, cut.Dangerous, cut.Limit})
+	aeptest.Equal(t, "hidden, dangerous, limit", []any{true, false, "look"}, []any{cut.Hidden, cut.Dangerous, cut.Limit})
 	onCall.answer(r, inbox.Answer{Option: "deny", Text: "private reason"})
 	<-decision
 	for name, hits := range map[string]int{"reader": 1, "viewer": 0, "other": 0} {
 		leaks(name, "history", "now")
 		for _, query := range []string{"has=PRIVATE.txt", "dangerous=1&session=" + r.Session} {
-			want(t.T, name+" finds "+query, hits, get[inbox.History](t.as(name, t.b), "history?"+query).Matched)
+			aeptest.Equal(t, name+" finds "+query, hits, get[inbox.History](t.as(name, t.b), "history?"+query).Matched)
 		}
 	}
 	leaks("viewer", "requests/"+r.Key)
@@ -154,12 +154,12 @@ func group(t rig) {
 	rows := get[inbox.Now](onCall, "now").Alike
 	row := rows[slices.IndexFunc(rows, func(a inbox.Alike) bool { return a.Cwd == "/srv/group" })]
 	members := get[inbox.Group](onCall, "groups/"+row.Key).Members
-	want(t.T, "group", []any{"go test", 3, 3, "Runs another program"}, []any{row.Program, row.Count, len(members), members[2].Alone})
+	aeptest.Equal(t, "group", []any{"go test", 3, 3, "Runs another program"}, []any{row.Program, row.Count, len(members), members[2].Alone})
 	var sent inbox.GroupSent
 	onCall.do("POST", "/inbox/answers", answer, &sent)
-	want(t.T, "sent", []any{2, "alone", "alone"}, []any{sent.Sent, sent.Refused[keys[2]].Code, sent.Refused[keys[3]].Code})
-	want(t.T, "decisions", "allow allow", <-decisions[0]+" "+<-decisions[1])
-	want(t.T, "the dangerous one", inbox.Waiting, onCall.request(keys[3]).State)
+	aeptest.Equal(t, "sent", []any{2, "alone", "alone"}, []any{sent.Sent, sent.Refused[keys[2]].Code, sent.Refused[keys[3]].Code})
+	aeptest.Equal(t, "decisions", "allow allow", <-decisions[0]+" "+<-decisions[1])
+	aeptest.Equal(t, "the dangerous one", inbox.Waiting, onCall.request(keys[3]).State)
 }
 
 func terminal(t rig) {
@@ -178,8 +178,8 @@ func terminal(t rig) {
 		onCall.until(func(now inbox.Now) bool {
 			return !slices.ContainsFunc(now.Single, func(row inbox.Row) bool { return row.Key == r.Key })
 		})
-		want(t.T, session, result, outcome(onCall.request(r.Key).Row))
-		want(t.T, "a late answer", "closed", onCall.answer(r, allow))
+		aeptest.Equal(t, session, result, outcome(onCall.request(r.Key).Row))
+		aeptest.Equal(t, "a late answer", "closed", onCall.answer(r, allow))
 	}
 }
 
@@ -196,29 +196,29 @@ func steps(t rig) {
 	if len(r.Before) != 1 {
 		t.Fatalf("got the steps %+v, want the one that wrote", r.Before)
 	}
-	want(t.T, "step", []any{"Wrote", "/srv/steps/a.sql", true}, []any{r.Before[0].Verb, plain(r.Before[0].Text), r.Before[0].Named})
+	aeptest.Equal(t, "step", []any{"Wrote", "/srv/steps/a.sql", true}, []any{r.Before[0].Verb, plain(r.Before[0].Text), r.Before[0].Named})
 	file, viewer := "requests/"+r.Key+"/steps/"+r.Before[0].File, t.as("viewer", t.b)
-	want(t.T, "file", "select 1", plain(get[inbox.File](onCall, file).Text))
-	want(t.T, "file at metadata", "unknown", viewer.do("GET", "/inbox/"+file, nil, nil))
-	want(t.T, "step at metadata", "Write", plain(viewer.request(r.Key).Before[0].Text))
+	aeptest.Equal(t, "file", "select 1", plain(get[inbox.File](onCall, file).Text))
+	aeptest.Equal(t, "file at metadata", "unknown", viewer.do("GET", "/inbox/"+file, nil, nil))
+	aeptest.Equal(t, "step at metadata", "Write", plain(viewer.request(r.Key).Before[0].Text))
 }
 
 func stop(t rig) {
 	decision, onCall := t.as("coder", t.a).ask("stop", bash("ls")), t.as("on-call", t.a)
 	r := onCall.waiting("stop")
 	path, order := "/inbox/sessions/"+r.Session, inbox.Order{ID: rand.Text()}
-	want(t.T, "without the right", "forbidden", t.as("blind", t.b).do("POST", path+"/stop", order, nil))
-	want(t.T, "a hook cannot pause", "unsupported", t.as("all", t.b).do("POST", path+"/pause", order, nil))
-	want(t.T, "offered while it waits", true, r.May.Stop)
-	want(t.T, "stop", inbox.Ack{State: "accepted"}, onCall.stop(r.Session))
-	want(t.T, "decision", "deny", <-decision)
+	aeptest.Equal(t, "without the right", "forbidden", t.as("blind", t.b).do("POST", path+"/stop", order, nil))
+	aeptest.Equal(t, "a hook cannot pause", "unsupported", t.as("all", t.b).do("POST", path+"/pause", order, nil))
+	aeptest.Equal(t, "offered while it waits", true, r.May.Stop)
+	aeptest.Equal(t, "stop", inbox.Ack{State: "accepted"}, onCall.stop(r.Session))
+	aeptest.Equal(t, "decision", "deny", <-decision)
 
 	t.as("coder", t.a).hook(t.Context(), "stop", "UserPromptSubmit", object{"prompt": "go on"})
-	want(t.T, "offered while nothing waits", false, onCall.request(r.Key).May.Stop)
+	aeptest.Equal(t, "offered while nothing waits", false, onCall.request(r.Key).May.Stop)
 	refused := inbox.Ack{State: "rejected", Why: "refused"}
-	want(t.T, "at metadata", refused, t.as("stopper", t.b).stop(r.Session))
+	aeptest.Equal(t, "at metadata", refused, t.as("stopper", t.b).stop(r.Session))
 	refused.Detail = "a run can be stopped only while it waits for a permission"
-	want(t.T, "at redacted", refused, onCall.stop(r.Session))
+	aeptest.Equal(t, "at redacted", refused, onCall.stop(r.Session))
 }
 
 func otherEmitters(t rig) {
@@ -227,15 +227,15 @@ func otherEmitters(t rig) {
 		deployer.emit("", aep.Event{Type: "attention.requested", Session: session, Severity: severity}, data)
 		return onCall.waiting(session)
 	}
-	want(t.T, "oob", "terminal", onCall.answer(ask("oob", aep.Notice, permission("Deploy?", object{"respond_via": []string{"oob"}})), deny))
-	want(t.T, "severe", "tick", onCall.answer(ask("severe", aep.Error, permission("Deploy?", object{})), allow))
-	want(t.T, "broken payload", true, ask("broken", aep.Notice, object{"kind": "permission", "prompt": 7}).Hidden)
+	aeptest.Equal(t, "oob", "terminal", onCall.answer(ask("oob", aep.Notice, permission("Deploy?", object{"respond_via": []string{"oob"}})), deny))
+	aeptest.Equal(t, "severe", "tick", onCall.answer(ask("severe", aep.Error, permission("Deploy?", object{})), allow))
+	aeptest.Equal(t, "broken payload", true, ask("broken", aep.Notice, object{"kind": "permission", "prompt": 7}).Hidden)
 	r := ask("question", aep.Notice, object{"kind": "input", "prompt": "Which colour?"})
-	want(t.T, "question", inbox.May{Write: true}, r.May)
-	want(t.T, "without a claim", "no-route", onCall.answer(r, inbox.Answer{Text: "blue"}))
+	aeptest.Equal(t, "question", inbox.May{Write: true}, r.May)
+	aeptest.Equal(t, "without a claim", "no-route", onCall.answer(r, inbox.Answer{Text: "blue"}))
 
 	deployer.emit("", aep.Event{Type: "attention.requested", Session: "lapsed"}, permission("lapsed", object{"expires_at": "2020-01-01T00:00:00Z"}))
-	want(t.T, "past its expiry", "expired nobody", outcome(get[inbox.History](onCall, "history?has=lapsed").Rows[0]))
+	aeptest.Equal(t, "past its expiry", "expired nobody", outcome(get[inbox.History](onCall, "history?has=lapsed").Rows[0]))
 }
 
 func forgeries(t rig) {
@@ -254,7 +254,7 @@ func forgeries(t rig) {
 		if c.sent != "" {
 			answered.Cause = onCall.emit("deployer", aep.Event{Type: "control.attention.respond", Session: session, Subject: id},
 				object{"answer": object{"option": c.sent}})
-			want(t.T, "before the agent confirms", "sent", onCall.request(r.Key).Mine.State)
+			aeptest.Equal(t, "before the agent confirms", "sent", onCall.request(r.Key).Mine.State)
 		}
 		if c.rule != "" {
 			answered.Extensions = object{"cotalctlrule": c.rule}
@@ -262,9 +262,9 @@ func forgeries(t rig) {
 		data := object{"answer": object{"option": c.applied}, "by": "db-owner", "via": "control"}
 		t.as("coder", t.a).emit("", answered, data)
 		t.as("coder", t.a).emit("", aep.Event{Type: "session.ended", Session: session}, object{})
-		want(t.T, "after another party's events", "waiting", outcome(onCall.request(r.Key).Row))
+		aeptest.Equal(t, "after another party's events", "waiting", outcome(onCall.request(r.Key).Row))
 		deployer.emit("", answered, data)
-		want(t.T, session, c.want, outcome(onCall.request(r.Key).Row))
+		aeptest.Equal(t, session, c.want, outcome(onCall.request(r.Key).Row))
 	}
 }
 
@@ -291,20 +291,20 @@ func history(t rig) {
 				pages[len(pages)-1] += strings.TrimPrefix(plain(row.Command), "paged ")
 			}
 		}
-		want(t.T, query, rows, strings.Join(pages, " "))
+		aeptest.Equal(t, query, rows, strings.Join(pages, " "))
 	}
-	want(t.T, "the parties of a login with one", []string{"deployer"}, get[inbox.History](t.as("other", t.b), "history").Owners)
-	want(t.T, "a bad filter", "invalid", onCall.do("GET", "/inbox/history?since=today", nil, nil))
+	aeptest.Equal(t, "the parties of a login with one", []string{"deployer"}, get[inbox.History](t.as("other", t.b), "history").Owners)
+	aeptest.Equal(t, "a bad filter", "invalid", onCall.do("GET", "/inbox/history?since=today", nil, nil))
 }
 
 func revoked(t rig) {
 	lines, _ := t.as("leaving", t.b).feed()
-	want(t.T, "me", "leaving", (<-lines).Me.Party)
+	aeptest.Equal(t, "me", "leaving", (<-lines).Me.Party)
 	t.space.Revoke("leaving")
 	began := time.Now()
 	for range lines {
 	}
-	want(t.T, "the feed has ended by itself", true, time.Since(began) < patience/2)
+	aeptest.Equal(t, "the feed has ended by itself", true, time.Since(began) < patience/2)
 }
 
 func TestLongAnOrderWithoutAnAnswer(t *testing.T) {
@@ -319,6 +319,6 @@ func TestLongAnOrderWithoutAnAnswer(t *testing.T) {
 	r.as("deployer", r.a).emit("", aep.Event{Type: "run.started", Session: "silent", Run: "r1"}, object{})
 	onCall := r.as("on-call", r.a)
 	session := get[inbox.Now](onCall, "now").Sessions.List[0]
-	want(t, "offered, because it is no hook", true, session.May.Stop)
-	want(t, "ack", inbox.Ack{State: "sent"}, onCall.stop(session.Key))
+	aeptest.Equal(t, "offered, because it is no hook", true, session.May.Stop)
+	aeptest.Equal(t, "ack", inbox.Ack{State: "sent"}, onCall.stop(session.Key))
 }

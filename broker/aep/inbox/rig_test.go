@@ -13,12 +13,11 @@ import (
 	"testing"
 	"time"
 
-	gocmp "github.com/google/go-cmp/cmp"
-
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/broker/aep/inbox"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -32,13 +31,6 @@ type user struct {
 	at    *aeptest.Instance
 	name  string
 	token string
-}
-
-func want[T any](t *testing.T, what string, want, got T) {
-	t.Helper()
-	if diff := gocmp.Diff(want, got); diff != "" {
-		t.Errorf("%s (-want +got):\n%s", what, diff)
-	}
 }
 
 func (u user) open(ctx context.Context, method, path string, body any) (*http.Response, error) {
@@ -90,7 +82,7 @@ func (u user) answer(r inbox.Request, a inbox.Answer) string {
 
 func (u user) stop(session string) (ack inbox.Ack) {
 	u.t.Helper()
-	want(u.t, "problem", "", u.do("POST", "/inbox/sessions/"+session+"/stop", inbox.Order{ID: rand.Text()}, &ack))
+	aeptest.Equal(u.t, "problem", "", u.do("POST", "/inbox/sessions/"+session+"/stop", inbox.Order{ID: rand.Text()}, &ack))
 	return ack
 }
 
@@ -189,9 +181,7 @@ func (u user) emit(owner string, e aep.Event, data object) string {
 	if err == nil {
 		_, err = u.at.Log.Send(u.t.Context(), u.at.Login(u.name), event, eventlog.Target{Owner: owner})
 	}
-	if err != nil {
-		u.t.Fatal(err)
-	}
+	natstest.OK(u.t, err)
 	return e.ID
 }
 

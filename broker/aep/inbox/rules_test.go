@@ -18,34 +18,34 @@ func rulesFromThePage(t rig) {
 	r := onCall.waiting("ruled")
 	path := "/inbox/requests/" + r.Key + "/rule"
 	offer := get[inbox.Offer](onCall, "requests/"+r.Key+"/rule")
-	want(t.T, "first choice", inbox.Choice{Command: "go vet", More: true, Scope: "session", Would: 1}, offer.Choices[0])
+	aeptest.Equal(t, "first choice", inbox.Choice{Command: "go vet", More: true, Scope: "session", Would: 1}, offer.Choices[0])
 
 	rule, sent := inbox.NewRule{ID: rand.Text(), Seen: r.Seen, More: true, Scope: "folder", Seconds: 8 * 86400}, inbox.Sent{}
-	want(t.T, "8 days", "invalid", onCall.do("POST", path, rule, nil))
+	aeptest.Equal(t, "8 days", "invalid", onCall.do("POST", path, rule, nil))
 	rule.Seconds = 7 * 86400
-	want(t.T, "without seeing the command", "no-rule", t.as("blind", t.b).do("POST", path, rule, nil))
-	want(t.T, "anonymous", "no-rule", user{t: t.T, at: t.b}.do("POST", path, rule, nil))
-	want(t.T, "7 days", "", onCall.do("POST", path, rule, &sent))
-	want(t.T, "its own request, and the next", "allow allow", <-decision+" "+<-builder.ask("ruled", bash("go vet ./b")))
-	want(t.T, "sent again", "", t.as("on-call", t.a).do("POST", path, rule, nil))
+	aeptest.Equal(t, "without seeing the command", "no-rule", t.as("blind", t.b).do("POST", path, rule, nil))
+	aeptest.Equal(t, "anonymous", "no-rule", user{t: t.T, at: t.b}.do("POST", path, rule, nil))
+	aeptest.Equal(t, "7 days", "", onCall.do("POST", path, rule, &sent))
+	aeptest.Equal(t, "its own request, and the next", "allow allow", <-decision+" "+<-builder.ask("ruled", bash("go vet ./b")))
+	aeptest.Equal(t, "sent again", "", t.as("on-call", t.a).do("POST", path, rule, nil))
 
 	late := t.space.Serve()
 	defer late.Stop()
 	for _, at := range []*aeptest.Instance{t.b, late} {
 		u := t.as("db-owner", at)
-		want(t.T, "outcome", "approved rule on-call", outcome(get[inbox.History](u, "history?session="+r.Session).Rows[0]))
+		aeptest.Equal(t, "outcome", "approved rule on-call", outcome(get[inbox.History](u, "history?session="+r.Session).Rows[0]))
 		list := slices.DeleteFunc(get[inbox.Rules](u, "rules").List, func(r inbox.Rule) bool { return r.Party != "builder" })
-		want(t.T, "rules", []inbox.Rule{{Key: sent.Rule, Command: "go vet", More: true, Scope: "folder", Party: "builder", Cwd: "/srv/ruled",
+		aeptest.Equal(t, "rules", []inbox.Rule{{Key: sent.Rule, Command: "go vet", More: true, Scope: "folder", Party: "builder", Cwd: "/srv/ruled",
 			Host: "build-7", By: "on-call", Ends: list[0].Ends, Used: 1, Remove: true}}, list)
 	}
 
-	want(t.T, "a reader takes it back", "forbidden", t.as("reader", t.b).do("DELETE", "/inbox/rules/"+sent.Rule, nil, nil))
-	want(t.T, "anonymous takes it back", "forbidden", user{t: t.T, at: t.b}.do("DELETE", "/inbox/rules/"+sent.Rule, nil, nil))
-	want(t.T, "taken back", "", t.as("db-owner", t.b).do("DELETE", "/inbox/rules/"+sent.Rule, nil, nil))
-	want(t.T, "sent again after that", "no-rule", onCall.do("POST", path, rule, nil))
+	aeptest.Equal(t, "a reader takes it back", "forbidden", t.as("reader", t.b).do("DELETE", "/inbox/rules/"+sent.Rule, nil, nil))
+	aeptest.Equal(t, "anonymous takes it back", "forbidden", user{t: t.T, at: t.b}.do("DELETE", "/inbox/rules/"+sent.Rule, nil, nil))
+	aeptest.Equal(t, "taken back", "", t.as("db-owner", t.b).do("DELETE", "/inbox/rules/"+sent.Rule, nil, nil))
+	aeptest.Equal(t, "sent again after that", "no-rule", onCall.do("POST", path, rule, nil))
 	decision = builder.ask("ruled", bash("go vet ./c"))
-	want(t.T, "the next waits", "", onCall.answer(onCall.waiting("ruled"), deny))
-	want(t.T, "decision", "deny", <-decision)
+	aeptest.Equal(t, "the next waits", "", onCall.answer(onCall.waiting("ruled"), deny))
+	aeptest.Equal(t, "decision", "deny", <-decision)
 }
 
 func ruleOfALeaver(t rig) {
@@ -55,13 +55,13 @@ func ruleOfALeaver(t rig) {
 	decision, leaver := t.as("tester", t.a).ask("left", bash("go vet ./a")), t.as("leaver", t.a)
 	r := leaver.waiting("left")
 	rule := inbox.NewRule{ID: rand.Text(), Seen: r.Seen, Scope: "party", Seconds: 3600}
-	want(t.T, "made", " allow", leaver.do("POST", "/inbox/requests/"+r.Key+"/rule", rule, nil)+" "+<-decision)
+	aeptest.Equal(t, "made", " allow", leaver.do("POST", "/inbox/requests/"+r.Key+"/rule", rule, nil)+" "+<-decision)
 	stands := func(what string, stands bool) {
 		for _, at := range []*aeptest.Instance{t.a, t.b} {
 			asked := rules.Request{Owner: "tester", Host: "build-7", Command: "go vet ./a", Shell: true, Whole: true}
 			_, answers := at.Book.Match(t.Context(), asked)
 			listed := slices.ContainsFunc(get[inbox.Rules](t.as("on-call", at), "rules").List, func(r inbox.Rule) bool { return r.By == "leaver" })
-			want(t.T, what, []bool{stands, stands}, []bool{answers, listed})
+			aeptest.Equal(t, what, []bool{stands, stands}, []bool{answers, listed})
 		}
 	}
 	for _, less := range [][2]string{{", rules", ""}, {"respond, ", ""}, {"redacted", "metadata"}, {"{verbs", "{party: coder, verbs"}} {
@@ -90,9 +90,9 @@ func nativeRules(t rig) {
 	terms := object{"command": "npm ci", "scope": "session", "ends": ends}
 	for range 20 {
 		id := add("native", terms)
-		want(t.T, "added", true, answers(t.b, "native"))
+		aeptest.Equal(t, "added", true, answers(t.b, "native"))
 		onCall.emit("deployer", aep.Event{Type: rules.Remove, Session: "native", Subject: id}, object{})
-		want(t.T, "taken back", false, answers(t.b, "native"))
+		aeptest.Equal(t, "taken back", false, answers(t.b, "native"))
 	}
 	add("narrowed", object{"command": "npm ci", "scope": "session", "ends": ends, "branch": "main"})
 	add("endless", object{"command": "npm ci", "scope": "session"})
@@ -103,9 +103,9 @@ func nativeRules(t rig) {
 	late := t.space.Serve()
 	for _, at := range []*aeptest.Instance{t.b, late} {
 		for _, session := range []string{"native", "narrowed", "endless", "over", "lasting"} {
-			want(t.T, session, session == "lasting", answers(at, session))
+			aeptest.Equal(t, session, session == "lasting", answers(at, session))
 		}
 	}
 	late.Stop()
-	want(t.T, "without the log", false, answers(late, "lasting"))
+	aeptest.Equal(t, "without the log", false, answers(late, "lasting"))
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/inbox"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -31,16 +32,14 @@ func TestALateInstanceFindsWhatLiesBehindManyEvents(t *testing.T) {
 		events[i], _ = aep.New(aep.Event{ID: fmt.Sprint(i), Type: "tool.completed", Time: "2026-01-01T00:00:00Z", Source: "aep://h/agent/a",
 			Agent: "a", Session: "busy", Seq: int64(i)})
 	}
-	if err := r.a.Log.Append(t.Context(), r.a.Login("deployer"), events); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, r.a.Log.Append(t.Context(), r.a.Login("deployer"), events))
 	if most := 3 + int(time.Since(began)/time.Second); len(lines) > most {
 		t.Errorf("the feed has sent %d lines, want at most %d", len(lines), most)
 	}
 	stop()
 
 	late := r.as("on-call", space.Serve())
-	want(t, "closed", "denied person on-call", outcome(late.request(closed.Key).Row))
+	aeptest.Equal(t, "closed", "denied person on-call", outcome(late.request(closed.Key).Row))
 	now := get[inbox.Now](late, "now")
-	want(t, "waiting", []string{open.Key, "Fix it"}, []string{now.Single[0].Key, now.Single[0].Title})
+	aeptest.Equal(t, "waiting", []string{open.Key, "Fix it"}, []string{now.Single[0].Key, now.Single[0].Title})
 }

@@ -49,9 +49,7 @@ func admitAll(context.Context, string) error { return nil }
 func get(t *testing.T, logins *login.Logins, token string) *login.Login {
 	t.Helper()
 	l, err := logins.Get(t.Context(), token)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return l
 }
 
@@ -67,9 +65,7 @@ func TestMayIsWhatTheBrokerDoes(t *testing.T) {
 	allowed := func(do func()) bool {
 		before := l.Conn().LastError()
 		do()
-		if err := l.Conn().FlushTimeout(time.Minute); err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, l.Conn().FlushTimeout(time.Minute))
 		return l.Conn().LastError() == before
 	}
 	yes := 0

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -25,9 +26,7 @@ var (
 // rig lets the script add and revoke logins. It is also a site of another origin, and a proxy that has the page below /agents/.
 func rig(t *testing.T, space *aeptest.Space, instance string) string {
 	target, err := url.Parse(instance)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /add", func(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, space.Add(r.FormValue("name"), r.FormValue("profile"), r.FormValue("params")))
@@ -47,9 +46,7 @@ func TestBrowser(t *testing.T) {
 		t.Skip("make browser runs this")
 	}
 	if *shots != "" {
-		if err := os.MkdirAll(*shots, 0o755); err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, os.MkdirAll(*shots, 0o755))
 	}
 	space := aeptest.New(t, aeptest.Options{})
 	withTitles := func(c *aeptest.Config) { c.Hooks.Ceilings = hooks.Ceilings{"": aep.Redacted} }
@@ -58,7 +55,5 @@ func TestBrowser(t *testing.T) {
 	cmd.Dir, cmd.Stdout, cmd.Stderr = "testdata/browser", t.Output(), t.Output()
 	// The browser launcher, which is shared with internal/report, requires PAGES.
 	cmd.Env = append(os.Environ(), "FIRST="+first, "SECOND="+second, "RIG="+rig(t, space, first), "SHOTS="+*shots, "ONLY="+*only, "PAGES=.")
-	if err := cmd.Run(); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, cmd.Run())
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/broker/aep/inbox"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata/browser/api.d.ts")
@@ -65,9 +66,7 @@ func TestTypesAreCurrent(t *testing.T) {
 	}
 	want += "}\n"
 	if *update {
-		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, os.WriteFile(path, []byte(want), 0o644))
 	}
 	got, err := os.ReadFile(path)
 	if diff := cmp.Diff(want, string(got)); err != nil || diff != "" {

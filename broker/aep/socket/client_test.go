@@ -76,9 +76,7 @@ func command(kind, id, session string) string {
 func (c *client) send(messages ...string) {
 	c.t.Helper()
 	for _, m := range messages {
-		if err := c.ws.Write(c.t.Context(), websocket.MessageText, []byte(m)); err != nil {
-			c.t.Fatal(err)
-		}
+		natstest.OK(c.t, c.ws.Write(c.t.Context(), websocket.MessageText, []byte(m)))
 	}
 }
 
@@ -94,9 +92,7 @@ func (c *client) next() string {
 	c.t.Helper()
 	for {
 		text, err := c.read()
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		natstest.OK(c.t, err)
 		if !strings.HasPrefix(text, `{"type":"ping"`) {
 			return text
 		}
@@ -178,15 +174,5 @@ func (c *client) roster(session string) (entries []string) {
 
 func (c *client) awaitClaims(session string, n int) {
 	c.t.Helper()
-	eventually(c.t, fmt.Sprintf("%d claims on %s", n, session), func() bool { return len(c.roster(session)) == n })
-}
-
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	natstest.Await(t, func() string {
-		if done() {
-			return ""
-		}
-		return what
-	})
+	aeptest.Eventually(c.t, fmt.Sprintf("%d claims on %s", n, session), func() bool { return len(c.roster(session)) == n })
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
-	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 )
@@ -121,9 +120,7 @@ func (r rig) roster(t *testing.T) {
 	for login, want := range map[string][]string{"viewer": want, "narrow": want[1:]} {
 		c := open(t, late, r.Token(login), "consumer", "")
 		c.awaitClaims("listed", len(want))
-		if diff := cmp.Diff(want, c.roster("listed")); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", login, diff)
-		}
+		aeptest.Equal(t, login, want, c.roster("listed"))
 	}
 	open(t, r.a, r.Token("all"), "consumer", "").sync(event("unlisted", 0))
 	if got := open(t, r.a, r.Token("all"), "both", "").roster("unlisted"); got != nil {

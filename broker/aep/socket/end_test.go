@@ -72,7 +72,7 @@ func (r rig) limits(t *testing.T) {
 	first.sendAndWant(`{"type":"subscribe","id":"s"}`, `{"code":"limit-exceeded"}`)
 	other.subscribe("s", "none", "")
 	first.ws.CloseNow()
-	eventually(t, "a free place", func() bool { return at.Sockets.Open() == 2 })
+	aeptest.Eventually(t, "a free place", func() bool { return at.Sockets.Open() == 2 })
 	open(t, at, r.Token("viewer"), "consumer", "").subscribe("s", "none", "")
 }
 
@@ -107,7 +107,7 @@ func (r rig) stall(t *testing.T) {
 		c.subscribe(fmt.Sprint(i), "stall", "")
 	}
 	open(t, r.a, r.Token("coder"), "emitter", "").send(event("stall", 0, `"subject":"`+strings.Repeat("x", 900<<10)+`"`))
-	eventually(t, "the end of the link", func() bool {
+	aeptest.Eventually(t, "the end of the link", func() bool {
 		c.send(`{"type":"pong"}`)
 		return watcher.roster("stall-claim") == nil
 	})
@@ -132,7 +132,7 @@ func TestBrokerAway(t *testing.T) {
 	hasty.subscribe("s", "away", "")
 	coder := r.a.Login("coder")
 	r.StopServer(0)
-	eventually(t, "the loss to show", func() bool { return !coder.Conn().IsConnected() })
+	aeptest.Eventually(t, "the loss to show", func() bool { return !coder.Conn().IsConnected() })
 	patient.send(event("away", 0))
 	hasty.sendAndWant(event("lost", 0), `{"type":"error","cause":"lost-0","code":"unavailable"}`)
 	r.StartServer(0)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const crowd = 10_000
@@ -54,13 +55,11 @@ func TestLongManySockets(t *testing.T) {
 	clients.Env = append(os.Environ(), "CROWD_URL="+r.a.URL, "CROWD_TOKEN="+r.Token("all"))
 	hold, _ := clients.StdinPipe()
 	out, _ := clients.StdoutPipe()
-	if err := clients.Start(); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, clients.Start())
 	if line, _ := bufio.NewReader(out).ReadString('\n'); line != "open\n" {
 		t.Fatalf("the clients say %q", line)
 	}
-	eventually(t, "all claims", func() bool { return len(r.b.Router.Roster(r.b.Login("viewer"))) == crowd+1 })
+	aeptest.Eventually(t, "all claims", func() bool { return len(r.b.Router.Roster(r.b.Login("viewer"))) == crowd+1 })
 	each, beside := (memory()-before)/crowd, latency()
 	t.Logf("%d KiB for a socket with a claim and a subscription; another party's event takes %s, and took %s", each>>10, beside, alone)
 	if each > 64<<10 || beside > 20*alone {
@@ -71,16 +70,14 @@ func TestLongManySockets(t *testing.T) {
 	}
 	hold.Close()
 	_ = clients.Wait()
-	eventually(t, "the end of all", func() bool { return r.a.Sockets.Open() == 2 && len(r.b.Router.Roster(r.b.Login("viewer"))) == 1 })
+	aeptest.Eventually(t, "the end of all", func() bool { return r.a.Sockets.Open() == 2 && len(r.b.Router.Roster(r.b.Login("viewer"))) == 1 })
 }
 
 func openCrowd(t *testing.T, url, token string) {
 	var all []*client
 	for i := range crowd {
 		ws, _, err := websocket.Dial(t.Context(), url+"/socket?access_token="+token, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		c := &client{t, ws}
 		c.sendAndWant(strings.Replace(hello("both", cancels), "{", fmt.Sprintf(`{"sessions":["s%d"],`, i), 1), `{"type":"hello"}`)
 		c.subscribe("s", "never", "")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/endpoint"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const buffer = 5
@@ -114,9 +115,7 @@ func (r rig) unknownFrames(t *testing.T) {
 	c := open(t, r.a, r.Token("all"), "both", "")
 	c.sync(`{"type":"future","id":"x"}`, `{"type":"pong"}`, `{"type":"error"}`, `{"type":"closing"}`, hello("emitter", ""))
 	c.subscribe("s", "none", `,"future":true`)
-	if err := c.ws.Write(t.Context(), websocket.MessageBinary, []byte(event("binary", 0))); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, c.ws.Write(t.Context(), websocket.MessageBinary, []byte(event("binary", 0))))
 	c.want(`{"type":"error","code":"binary-unsupported"}`, `{"type":"closing","delivered":[]}`)
 	c.wantClose(websocket.StatusUnsupportedData)
 }

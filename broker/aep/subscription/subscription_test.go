@@ -9,20 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/broker/aep/subscription"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
-
-func ok(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // write stores the events that words such as "0:3" (epoch and seq) and "pause" (a command) describe. The word is the event's id.
 func write(t *testing.T, i *aeptest.Instance, owner, session, words, text string) {
@@ -34,9 +26,9 @@ func write(t *testing.T, i *aeptest.Instance, owner, session, words, text string
 			e.Capture, e.Data = aep.Redacted, fmt.Appendf(nil, `{"message":%q}`, text)
 		}
 		made, err := aep.New(e)
-		ok(t, err)
+		natstest.OK(t, err)
 		_, err = i.Log.Send(t.Context(), i.Login(writer), made, eventlog.Target{Owner: owner})
-		ok(t, err)
+		natstest.OK(t, err)
 	}
 }
 
@@ -46,7 +38,7 @@ func replayed(t *testing.T, source subscription.Source, r eventlog.Reader, reque
 	defer cancel()
 	request.ReplayOnly, request.Ceiling = true, aep.Full
 	sub, err := source.Open(ctx, r, request)
-	ok(t, err)
+	natstest.OK(t, err)
 	defer sub.Close()
 	var words []string
 	for {
@@ -54,7 +46,7 @@ func replayed(t *testing.T, source subscription.Source, r eventlog.Reader, reque
 		if err == io.EOF {
 			return strings.Join(words, " ")
 		}
-		ok(t, err)
+		natstest.OK(t, err)
 		for _, item := range items {
 			if at := item.Exhausted; at != nil {
 				words = append(words, fmt.Sprintf("!%d:%d", at.Epoch, at.Seq))
@@ -83,9 +75,7 @@ func TestReplay(t *testing.T) {
 		write(t, i, "deployer", "c", "4:0", "")
 		for login, want := range map[string]string{"reader": "3:0 4:0 1:0 1:1 pause 2:1 2:2 2:3", "narrow": "3:0 4:0"} {
 			got := replayed(t, subscription.Source{Log: i.Log, Buffer: 3}, i.Login(login), subscription.Request{All: true})
-			if diff := cmp.Diff(want, got); diff != "" {
-				t.Errorf("%s (-want +got):\n%s", login, diff)
-			}
+			aeptest.Equal(t, login, want, got)
 		}
 	})
 	for name, c := range map[string]struct {
@@ -118,31 +108,23 @@ func TestReplay(t *testing.T) {
 			reader := i.Login(map[bool]string{false: "reader", true: "narrow"}[c.narrow])
 			got := replayed(t, subscription.Source{Log: i.Log, Buffer: c.buffer}, reader,
 				subscription.Request{From: []aep.Position{{Session: session, Epoch: c.epoch, Seq: c.seq}}})
-			if diff := cmp.Diff(c.want, got); diff != "" {
-				t.Errorf("(-want +got):\n%s", diff)
-			}
+			aeptest.Same(t, c.want, got)
 		})
 	}
 
 	source := subscription.Source{Log: i.Log, Buffer: 1}
 	write(t, i, "deployer", "zz", "7:0 7:1", "")
-	if diff := cmp.Diff("3:0 4:0 5:0 5:0 7:1", replayed(t, source, i.Login("narrow"), subscription.Request{All: true})); diff != "" {
-		t.Errorf("all sessions, without a notice (-want +got):\n%s", diff)
-	}
+	aeptest.Equal(t, "all sessions, without a notice", "3:0 4:0 5:0 5:0 7:1", replayed(t, source, i.Login("narrow"), subscription.Request{All: true}))
 	for _, step := range [][2]string{{"plain", "8:0"}, {"late", "9:1 9:0"}, {"twice", "10:0 x x"}, {"plain", "y 8:1"}} {
 		write(t, i, "coder", step[0], step[1], "")
 	}
 	some, err := aep.ParseFilter([]byte(`{"source": ["aep://coder/plain", "aep://all/plain", "aep://coder/late", "aep://coder/twice", "aep://all/twice"]}`))
-	ok(t, err)
+	natstest.OK(t, err)
 	got := replayed(t, subscription.Source{Log: i.Log}, i.Login("reader"), subscription.Request{All: true, Filter: some})
-	if diff := cmp.Diff("8:0 y 8:1 9:0 9:1 10:0 x", got); diff != "" {
-		t.Errorf("all sessions, each in order and once (-want +got):\n%s", diff)
-	}
+	aeptest.Equal(t, "all sessions, each in order and once", "8:0 y 8:1 9:0 9:1 10:0 x", got)
 	filter, err := aep.ParseFilter([]byte(`{"session": ["zz", "absent"]}`))
-	ok(t, err)
-	if diff := cmp.Diff("7:1", replayed(t, source, i.Login("narrow"), subscription.Request{All: true, Filter: filter})); diff != "" {
-		t.Errorf("all sessions of a filter (-want +got):\n%s", diff)
-	}
+	natstest.OK(t, err)
+	aeptest.Equal(t, "all sessions of a filter", "7:1", replayed(t, source, i.Login("narrow"), subscription.Request{All: true, Filter: filter}))
 	for n, want := range map[int]error{subscription.MaxFrom: nil, subscription.MaxFrom + 1: subscription.ErrLimit} {
 		if _, err := source.Open(t.Context(), i.Login("reader"), subscription.Request{From: make([]aep.Position, n)}); !errors.Is(err, want) {
 			t.Errorf("%d positions: got %v, want %v", n, err, want)

@@ -24,13 +24,6 @@ import (
 
 const patience = time.Minute
 
-func ok(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 var serial atomic.Int64
 
 func event() string {
@@ -41,7 +34,7 @@ func event() string {
 func request(t *testing.T, method, url, token, body string) *http.Request {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	ok(t, err)
+	natstest.OK(t, err)
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("AEP-Version", "0.1")
 	if token != "" {
@@ -53,7 +46,7 @@ func request(t *testing.T, method, url, token, body string) *http.Request {
 func status(t *testing.T, r *http.Request) int {
 	t.Helper()
 	answer, err := http.DefaultClient.Do(r)
-	ok(t, err)
+	natstest.OK(t, err)
 	answer.Body.Close()
 	return answer.StatusCode
 }
@@ -93,7 +86,7 @@ type stream struct {
 func follow(t *testing.T, i *aeptest.Instance, token string) *stream {
 	t.Helper()
 	answer, err := http.DefaultClient.Do(request(t, http.MethodGet, i.URL+"/stream", token, ""))
-	ok(t, err)
+	natstest.OK(t, err)
 	if answer.StatusCode != http.StatusOK {
 		t.Fatalf("GET /stream: got %s", answer.Status)
 	}
@@ -170,7 +163,7 @@ func testAnonymous(t *testing.T, s *aeptest.Space) {
 	}
 	r.RemoteAddr = "127.0.0.1:1"
 	anonymous, err := i.Logins.Of(r)
-	ok(t, err)
+	natstest.OK(t, err)
 	defer anonymous.Release()
 	for _, kind := range []string{"control.attention.respond", "control.cancel", "x.cotalctl.control.rule.add"} {
 		if subject := "aep.main.ev.meta.coder.all.s1." + kind; anonymous.MayPublish(subject) || !i.Login("all").MayPublish(subject) {
@@ -204,18 +197,18 @@ func testStop(t *testing.T, s *aeptest.Space) {
 
 func testTLS(t *testing.T, s *aeptest.Space) {
 	dir := t.TempDir()
-	ok(t, natstest.WriteCertificate(dir, "127.0.0.1"))
+	natstest.OK(t, natstest.WriteCertificate(dir, "127.0.0.1"))
 	config, err := daemon.ServerTLS(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), "", slog.Default())
-	ok(t, err)
+	natstest.OK(t, err)
 	i := s.Serve(func(c *aepd.Config) { c.TLS = config })
 	defer i.Stop()
 	pem, err := os.ReadFile(filepath.Join(dir, "cert.pem"))
-	ok(t, err)
+	natstest.OK(t, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true}}
 	answer, err := client.Do(request(t, http.MethodPost, i.URL+"/events", s.Token("coder"), event()))
-	ok(t, err)
+	natstest.OK(t, err)
 	if answer.Body.Close(); answer.StatusCode != http.StatusAccepted || answer.ProtoMajor != 2 {
 		t.Errorf("got %s by %s, want 202 by HTTP/2", answer.Status, answer.Proto)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/access"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
@@ -31,7 +32,7 @@ const (
 func load(t *testing.T, s *aeptest.Space) *login.Rules {
 	t.Helper()
 	rules, err := loader.Load(s.LoginsFile, loader.Options{Dir: s.Dir})
-	ok(t, err)
+	natstest.OK(t, err)
 	return rules
 }
 
@@ -40,7 +41,7 @@ func putRow(t *testing.T, s *aeptest.Space, name, state string) {
 	conn := s.Dial("login-writer", "", nil)
 	defer conn.Close()
 	_, err := conn.Request("$KV."+load(t, s).Buckets()[0]+".party."+name, fmt.Appendf(nil, `{"state": %q}`, state), patience)
-	ok(t, err)
+	natstest.OK(t, err)
 }
 
 // wantPrompt enforces the promised one second only in long tests. Other tests allow 10 s, because the machine may be busy.
@@ -87,10 +88,10 @@ func testRevocation(t *testing.T, servers int) {
 	t.Run("file", func(t *testing.T) {
 		revoked(t, s.Add("leaver", "controller", both), func() time.Time {
 			text, err := os.ReadFile(s.LoginsFile)
-			ok(t, err)
+			natstest.OK(t, err)
 			text, err = aepd.RemoveLogin(text, load(t, s), "leaver")
-			ok(t, err)
-			ok(t, trust.ReplaceFile(s.LoginsFile, text)) // no Reload: the instances must notice the change by polling
+			natstest.OK(t, err)
+			natstest.OK(t, trust.ReplaceFile(s.LoginsFile, text)) // no Reload: the instances must notice the change by polling
 			return time.Now()
 		})
 	})
@@ -109,11 +110,11 @@ func testRevocation(t *testing.T, servers int) {
 func loginRevoke(t *testing.T, s *aeptest.Space, name string) time.Time {
 	site, err := access.Open(t.Context(), access.Config{Rules: load(t, s), Dir: s.Dir, Server: s.URL, Now: time.Now, Timeout: patience,
 		AuthTimeout: time.Millisecond, Env: &space.Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}})
-	ok(t, err)
+	natstest.OK(t, err)
 	defer site.Close()
 	began := time.Now()
 	result, err := site.Revoke(t.Context(), name, nil)
-	if ok(t, err); result.ExitCode() != 0 {
+	if natstest.OK(t, err); result.ExitCode() != 0 {
 		result.Write(t.Output())
 		t.Fatal("the revocation is not done")
 	}
@@ -129,9 +130,9 @@ func TestRuleNeedsItsMakersRow(t *testing.T) {
 	e, err := aep.New(aep.Event{ID: "r", Type: rules.Add, Time: now.Format(time.RFC3339), Source: "aep://h/agent/a", Agent: "a", Session: "s",
 		Capture: aep.Redacted, Extensions: map[string]any{rules.MakerExtension: guest.Mark()},
 		Data: fmt.Appendf(nil, `{"command": "ls", "scope": "party", "ends": %q}`, now.Add(time.Hour).Format(time.RFC3339))})
-	ok(t, err)
+	natstest.OK(t, err)
 	_, err = i.Log.Send(t.Context(), guest, e, eventlog.Target{Owner: "coder"})
-	ok(t, err)
+	natstest.OK(t, err)
 	for _, state := range []string{"active", "revoked"} {
 		putRow(t, s, "guest", state)
 		if _, got := i.Book.Match(t.Context(), rules.Request{Owner: "coder", Command: "ls", Shell: true, Whole: true}); got != (state == "active") {
@@ -147,7 +148,7 @@ func TestReloadEndsOnlyWhatChanged(t *testing.T) {
 	token := s.Add("reader", "consumer", "views: [{party: coder}]")
 	changed.end(t)
 	again := follow(t, i, token)
-	ok(t, os.WriteFile(s.LoginsFile, []byte("logins: ["), 0o600))
+	natstest.OK(t, os.WriteFile(s.LoginsFile, []byte("logins: ["), 0o600))
 	if i.Reload() == nil {
 		t.Error("a broken file was loaded")
 	}
@@ -160,10 +161,10 @@ func TestEndOfToken(t *testing.T) {
 		t.Skip("it waits for tokens to end")
 	}
 	sso, err := local.Start()
-	ok(t, err)
+	natstest.OK(t, err)
 	defer sso.Close()
 	gone, err := local.Start()
-	ok(t, err)
+	natstest.OK(t, err)
 	gone.Close()
 	s := aeptest.New(t, aeptest.Options{})
 	for name, issuer := range map[string]*local.Issuer{"sso": sso, "gone": gone} {
@@ -174,7 +175,7 @@ func TestEndOfToken(t *testing.T) {
 	sign := func(issuer *local.Issuer, lifetime time.Duration) (string, time.Time) {
 		now := time.Now().Truncate(time.Second)
 		token, err := issuer.Sign(issuer.Keycloak("alice", nil, now, lifetime))
-		ok(t, err)
+		natstest.OK(t, err)
 		return token, now.Add(lifetime)
 	}
 	undecided, _ := sign(gone, time.Hour)

@@ -1,0 +1,34 @@
+package aeptest
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
+)
+
+// Equal reports a test error with a diff if got differs from want. what names the case.
+func Equal[T any](t testing.TB, what string, want, got T) {
+	t.Helper()
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("%s (-want +got):\n%s", what, diff)
+	}
+}
+
+// Same is Equal for a case that needs no name.
+func Same[T any](t testing.TB, want, got T) {
+	t.Helper()
+	Equal(t, "", want, got)
+}
+
+// Eventually polls done until it returns true. what names the condition in the failure.
+func Eventually(t testing.TB, what string, done func() bool) {
+	t.Helper()
+	natstest.Await(t, func() string {
+		if done() {
+			return ""
+		}
+		return what
+	})
+}
