@@ -5,11 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
-
-	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // Login is an admitted token with its connection. All requests with that token share it.
@@ -64,36 +61,6 @@ func (l *Login) Release() {
 	defer l.logins.mu.Unlock()
 	l.users--
 	l.released = time.Now()
-}
-
-// Rights are a user's NATS permissions.
-type Rights struct{ may subject.Permissions }
-
-// RightsOf returns the rights of a user with these permissions.
-func RightsOf(p jwt.Permissions) *Rights {
-	may, _ := subject.Read(subject.Texts{Allow: p.Pub.Allow, Deny: p.Pub.Deny}, subject.Texts{Allow: p.Sub.Allow, Deny: p.Sub.Deny})
-	return &Rights{may}
-}
-
-// MayPublish reports whether the broker lets the login publish on a subject without wildcards.
-func (r *Rights) MayPublish(subject string) bool { return admits(&r.may.Pub, subject, true) }
-
-// MaySubscribe reports whether the broker lets the login subscribe to a subject without wildcards, outside any queue.
-func (r *Rights) MaySubscribe(subject string) bool { return admits(&r.may.Sub, subject, false) }
-
-// admits decides like package subject, but builds no explanation and so does not allocate. A deny entry with a queue applies to every
-// publish.
-func admits(list *subject.List, text string, publish bool) bool {
-	return (list.Open() || matches(list.Allow, text, false)) && !matches(list.Deny, text, publish)
-}
-
-func matches(entries []subject.Entry, text string, queued bool) bool {
-	for i := range entries {
-		if e := &entries[i]; (queued || e.Queue == "") && e.Pattern.Matches(text) {
-			return true
-		}
-	}
-	return false
 }
 
 // open admits the login for the first time and connects it. The user's key never leaves the process.
