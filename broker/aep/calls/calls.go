@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	tries     = 3   // attempts per call
-	maxCalls  = 32  // concurrent calls
-	maxRouted = 200 // requests of one party that a call can cover
+	maxAttempts = 3   // attempts per call
+	maxCalls    = 32  // concurrent calls
+	maxRouted   = 200 // requests of one party that a call can cover
 )
 
 // Request is a request that is waiting for an answer.
@@ -56,11 +56,11 @@ type Caller struct {
 	logger *slog.Logger
 	client *http.Client
 
-	stop    context.CancelFunc
-	running sync.WaitGroup
-	mu      sync.Mutex
-	busy    map[line]bool
-	rests   map[line]time.Time // earliest time of each line's next call
+	stop      context.CancelFunc
+	running   sync.WaitGroup
+	mu        sync.Mutex
+	busy      map[line]bool
+	notBefore map[line]time.Time // earliest time of each line's next call
 }
 
 // line is the unit of rate limiting: it gets at most one call per Config.Every. Dangerous requests have separate lines, so that they do not
@@ -75,11 +75,11 @@ func Start(c Config, log *eventlog.Log, inbox Inbox, logger *slog.Logger) *Calle
 	c.After, c.Every = cmp.Or(c.After, 20*time.Second), cmp.Or(c.Every, time.Minute)
 	ctx, stop := context.WithCancel(context.Background())
 	caller := &Caller{Config: c, log: log, inbox: inbox, logger: logger, client: newClient(c.Every / 12), stop: stop,
-		busy: map[line]bool{}, rests: map[line]time.Time{}}
+		busy: map[line]bool{}, notBefore: map[line]time.Time{}}
 	caller.running.Go(func() {
 		for len(c.People) > 0 && sleep(ctx, min(c.After/4, 250*time.Millisecond)) {
 			for party, waiting := range byParty(inbox.Waiting()) {
-				caller.look(ctx, party, waiting)
+				caller.startDueCalls(ctx, party, waiting)
 			}
 		}
 	})
@@ -126,8 +126,8 @@ func (c *Caller) due(p Person, rank int, waiting []Request) (due []Request, urge
 	return due, urgent
 }
 
-// look starts the calls about a party that are due.
-func (c *Caller) look(ctx context.Context, party string, waiting []Request) {
+// startDueCalls starts the calls about a party that are due.
+func (c *Caller) startDueCalls(ctx context.Context, party string, waiting []Request) {
 	people := slices.DeleteFunc(slices.Clone(c.People), func(p Person) bool { return !p.isFor(party) })
 	for rank, p := range people {
 		due, urgent := c.due(p, rank, waiting)
@@ -146,10 +146,10 @@ func (c *Caller) look(ctx context.Context, party string, waiting []Request) {
 func (c *Caller) take(l line) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.busy[l] || len(c.busy) >= maxCalls || time.Now().Before(c.rests[l]) {
+	if c.busy[l] || len(c.busy) >= maxCalls || time.Now().Before(c.notBefore[l]) {
 		return false
 	}
-	delete(c.rests, l)
+	delete(c.notBefore, l)
 	c.busy[l] = true
 	return true
 }
@@ -158,7 +158,7 @@ func (c *Caller) release(l line, until time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.busy, l)
-	c.rests[l] = until
+	c.notBefore[l] = until
 }
 
 // call makes the line's next call, unless another instance does. It returns when to check the line again.
@@ -185,7 +185,7 @@ func (c *Caller) call(ctx context.Context, l line, p Person, rank int) (time.Tim
 		again, err := post(ctx, c.client, p, c.message(l, waiting))
 		if err == nil {
 			break
-		} else if !again || try == tries || !sleep(ctx, c.Every/60*time.Duration(try)) {
+		} else if !again || try == maxAttempts || !sleep(ctx, c.Every/60*time.Duration(try)) {
 			return until, err
 		}
 	}

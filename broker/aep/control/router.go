@@ -121,7 +121,7 @@ func (r *Router) onClaim(m *nats.Msg) {
 	if !ok || err != nil || strings.HasPrefix(c.Group, r.id) {
 		return
 	}
-	if incomplete := r.claims.hear(party, link, c, time.Now()); incomplete {
+	if incomplete := r.claims.applyMessage(party, link, c, time.Now()); incomplete {
 		r.ask(c.Group)
 	}
 }

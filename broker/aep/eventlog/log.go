@@ -22,10 +22,10 @@ import (
 const (
 	requestWait = 5 * time.Second // timeout of one request to the broker
 	retryWait   = 100 * time.Millisecond
-	mostScans   = 16 // concurrent scans; further scans wait
+	maxScans    = 16 // concurrent scans; further scans wait
 
-	// mostBehind is how many cursors read the stream at once. Each asks for pullBytes, and a server drops a connection that has 64 MiB pending.
-	mostBehind = 8
+	// maxBehind is how many cursors read the stream at once. Each asks for pullBytes, and a server drops a connection that has 64 MiB pending.
+	maxBehind = 8
 )
 
 // ErrClosed is the error of a log after Close.
@@ -68,8 +68,8 @@ func Open(ctx context.Context, c Config) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Log{space: c.Space, stream: c.Space.Stream(), conn: c.Conn, js: js, log: c.Logger, scans: make(chan struct{}, mostScans),
-		behind: make(chan struct{}, mostBehind)}
+	l := &Log{space: c.Space, stream: c.Space.Stream(), conn: c.Conn, js: js, log: c.Logger, scans: make(chan struct{}, maxScans),
+		behind: make(chan struct{}, maxBehind)}
 	l.firsts = &firsts{conn: c.Ledger, stream: "AEP_FIRSTS_" + string(c.Space), prefix: "aep." + string(c.Space) + ".first."}
 	l.life, l.end = context.WithCancelCause(context.Background())
 	head, err := l.awaitStreams(ctx)

@@ -14,8 +14,8 @@ const (
 	entryBytes  = 600      // estimated overhead per entry
 	batchBytes  = 256 << 10
 
-	// mostGathered limits how many messages of a burst are read before the cursors are woken. Each wake-up costs every subscriber a write.
-	mostGathered = 256
+	// maxGathered limits how many messages of a burst are read before the cursors are woken. Each wake-up costs every subscriber a write.
+	maxGathered = 256
 )
 
 // tail reads every new message into the cache, and recreates its consumer after each failure.
@@ -60,7 +60,7 @@ func (l *Log) tailOnce() error {
 		if err != nil {
 			return err
 		}
-		if !more && !p.waiting() || gathered == mostGathered {
+		if !more && !p.waiting() || gathered == maxGathered {
 			l.recent.announce()
 			gathered = 0
 		}

@@ -17,7 +17,7 @@ import (
 func (w *writer) record(h *hook) {
 	w.startSession(h)
 	w.closeRequests(h)
-	switch h.moment() {
+	switch h.eventName() {
 	case "SessionEnd":
 		w.endSession()
 	case "UserPromptSubmit":
@@ -160,14 +160,14 @@ func (w *writer) endTool(h *hook) {
 // closeRequests closes the requests that h shows to be finished. Hooks of other tool calls or other subagents run concurrently and close
 // nothing. Likewise, the main agent's prompts and stops do not close a background subagent's requests.
 func (w *writer) closeRequests(h *hook) {
-	moment := h.moment()
-	if moment == "PostToolUse" || moment == "PostToolUseFailure" || moment == "PermissionDenied" || moment == "ElicitationResult" {
+	eventName := h.eventName()
+	if eventName == "PostToolUse" || eventName == "PostToolUseFailure" || eventName == "PermissionDenied" || eventName == "ElicitationResult" {
 		w.closeCall(h)
 	}
-	turnOver := slices.Contains([]string{"UserPromptSubmit", "Stop", "StopFailure", "Interrupt", "PostToolBatch", "SubagentStop"}, moment)
+	turnOver := slices.Contains([]string{"UserPromptSubmit", "Stop", "StopFailure", "Interrupt", "PostToolBatch", "SubagentStop"}, eventName)
 	for _, r := range slices.Clone(w.requests) {
-		notified := r.what == "" && moment != "Notification" // the request is known only from a Notification hook
-		if moment == "SessionEnd" || r.subagent == h.subagent() && (turnOver || notified) {
+		notified := r.what == "" && eventName != "Notification" // the request is known only from a Notification hook
+		if eventName == "SessionEnd" || r.subagent == h.subagent() && (turnOver || notified) {
 			w.dismiss(r, WhyNextEvent, r.id)
 		}
 	}
@@ -237,7 +237,7 @@ func (w *writer) ask(h *hook, s shown, waiter *waiter, o Options) {
 // raise emits a request. At the limit it first dismisses the oldest terminal-only request, so that the state never drops an open request
 // silently.
 func (w *writer) raise(e aep.Event, data object) {
-	if len(w.requests) == remembered && w.err == nil {
+	if len(w.requests) == maxKept && w.err == nil {
 		oldest := find(w.requests, func(r *request) bool { return r.holder == "" })
 		if oldest == nil {
 			w.err = errBusy

@@ -37,7 +37,7 @@ const (
 
 const (
 	maxCommands = 1024 // unacknowledged commands; further ones are ignored, and their senders must retry
-	remembered  = 64   // limit for each of a state's lists: requests, calls, acknowledgements and ended runs
+	maxKept     = 64   // limit for each of a state's lists: requests, calls, acknowledgements and ended runs
 	maxName     = 256  // bytes kept of an id or a source
 )
 
@@ -90,7 +90,7 @@ func extension(e *aep.Event, name string) string {
 
 // keep appends to a list and drops its oldest beyond the limit.
 func keep[T any](list []T, item T) []T {
-	if len(list) == remembered {
+	if len(list) == maxKept {
 		list = slices.Delete(list, 0, 1)
 	}
 	return append(list, item)

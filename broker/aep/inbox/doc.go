@@ -1,5 +1,6 @@
 // Package inbox is the JSON API of the page: what waits for a person, sessions, history and rules, as one login may see them.
-// Its state comes from the log alone, so all instances agree. It judges; the page only shows.
+// Its state comes from the log alone, so all instances agree. All checks are made here, not in the page.
+// Start in inbox.go, which has the routes.
 //
 // Every route needs "Authorization: Bearer TOKEN", unless the instance has an anonymous login, which only looks.
 // A POST needs "Content-Type: application/json". A failure is a [Problem]. Times are milliseconds since 1970 by the server's clock.

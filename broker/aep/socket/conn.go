@@ -69,9 +69,9 @@ type conn struct {
 	subscriptions map[string]*subscriber
 	handled       string // the id of the last event that was stored or refused
 
-	writing   sync.Mutex
-	said      bool // the last frame is sent, or a write has failed
-	delivered delivered
+	writing     sync.Mutex
+	writesEnded bool // the last frame is sent, or a write has failed
+	delivered   delivered
 }
 
 func newConn(h *Handler, l *login.Login, q *quota, ws *websocket.Conn, t *transport.Conn) *conn {
@@ -128,13 +128,13 @@ func (c *conn) finish() {
 	if why == gone {
 		return
 	}
-	c.sayLast(why)
-	if unanswered := c.ws.Close(why.status, "") != nil; unanswered && why.asleep { // sayLast has already sent the reason
+	c.sendClosing(why)
+	if unanswered := c.ws.Close(why.status, "") != nil; unanswered && why.asleep { // sendClosing has already sent the reason
 		c.transport.Linger()
 	}
 }
 
-func (c *conn) sayLast(why *ending) {
+func (c *conn) sendClosing(why *ending) {
 	var frames [][]byte
 	if why.code != "" {
 		frames = append(frames, encode(errorOf(why)))
@@ -145,7 +145,7 @@ func (c *conn) sayLast(why *ending) {
 		frames = append(frames, encode(closingFrame{"closing", why.reason, c.delivered.sorted(), c.delivered.truncated, c.handled}))
 	}
 	c.writeLocked(frames...)
-	c.said = true
+	c.writesEnded = true
 }
 
 // tick enforces the hello deadline, and afterwards checks liveness (§3.5 item 5).
@@ -179,7 +179,7 @@ func (c *conn) write(frames ...[]byte) {
 
 // writeLocked sets no deadline, because the closing frame could not follow a partly written frame. tick detects stalled writes instead.
 func (c *conn) writeLocked(frames ...[]byte) {
-	if c.said {
+	if c.writesEnded {
 		return
 	}
 	err := c.transport.Join(func() error {
@@ -190,11 +190,11 @@ func (c *conn) writeLocked(frames ...[]byte) {
 		}
 		return nil
 	})
-	c.said = err != nil // do not end the connection yet: read fails too, after draining the client's messages
+	c.writesEnded = err != nil // do not end the connection yet: read fails too, after draining the client's messages
 }
 
-// persist retries a request while the broker is unavailable, for up to Limits.Patience.
-func (c *conn) persist(ctx context.Context, request func() error) error {
+// retry retries a request while the broker is unavailable, for up to Limits.Patience.
+func (c *conn) retry(ctx context.Context, request func() error) error {
 	for start := time.Now(); ; {
 		err := request()
 		if code, _ := refusal(err); code != unavailable || time.Since(start) > c.config.Patience {

@@ -3,4 +3,5 @@
 //
 // A connection's messages are handled in the order of their arrival, so a pong shows that every event before the ping is stored
 // or refused. Nothing is dropped for a slow reader: its subscriptions wait, and read on from the stream.
+// Start in socket.go; frames.go dispatches each message.
 package socket

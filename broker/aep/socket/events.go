@@ -30,7 +30,7 @@ func (c *conn) store(events []*aep.Event) {
 
 func (c *conn) append(events []*aep.Event) {
 	for len(events) > 0 {
-		err := c.persist(c.work, func() error { return c.config.Source.Log.Append(c.work, c.login, events) })
+		err := c.retry(c.work, func() error { return c.config.Source.Log.Append(c.work, c.login, events) })
 		refused, ok := errors.AsType[*eventlog.Refusal](err)
 		if !ok {
 			c.settle(err, events...)
@@ -44,7 +44,7 @@ func (c *conn) append(events []*aep.Event) {
 
 func (c *conn) route(command *aep.Event, m message) {
 	c.awaitOthers(m)
-	c.settle(c.persist(c.work, func() error { return c.config.Router.SendQueued(c.work, c.login, command, "", m.arrived) }), command)
+	c.settle(c.retry(c.work, func() error { return c.config.Router.SendQueued(c.work, c.login, command, "", m.arrived) }), command)
 }
 
 // awaitOthers delays m by Limits.Lag, so that a claim sent just before on another socket is handled first. Clients cannot wait for that

@@ -103,7 +103,7 @@ func (c *conn) open(id raw, request subscription.Request) (sub *subscription.Sub
 	case !c.quota.subscriptions.try():
 		return nil, fmt.Sprintf("an instance serves %d subscriptions, and %d of one party", 2*c.config.Sockets, 2*c.config.PartySockets)
 	}
-	err := c.persist(c.ctx, func() (err error) {
+	err := c.retry(c.ctx, func() (err error) {
 		sub, err = c.config.Source.Open(c.ctx, c.login, request)
 		return err
 	})

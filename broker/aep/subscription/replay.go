@@ -16,8 +16,8 @@ const (
 	itemsBytes = 256 << 10
 )
 
-// held is one item of a pending replay: an event, or the replay-exhausted notice.
-type held struct {
+// replayItem is one item of a pending replay: an event, or the replay-exhausted notice.
+type replayItem struct {
 	epoch, seq int64 // a command has the position of the preceding event
 	stored     uint64
 	id         uint64 // a hash of source and id
@@ -27,14 +27,14 @@ type held struct {
 	item       Item // empty if the event is filtered out, or exceeded keptBytes
 }
 
-func (h held) position(session string) aep.Position {
+func (h replayItem) position(session string) aep.Position {
 	return aep.Position{Session: session, Epoch: h.epoch, Seq: h.seq}
 }
 
 // buffer holds the latest events of one owner's session, without duplicates, in the order of (epoch, seq).
 type buffer struct {
 	session string
-	events  []held
+	events  []replayItem
 	ids     map[uint64]bool
 	latest  aep.Position
 	dropped *aep.Position // the latest event that no longer fits
@@ -44,7 +44,7 @@ type buffer struct {
 var idSeed = maphash.MakeSeed()
 
 // collect reads a session from the stream. Parties may have sessions of the same name, and each has its own buffer.
-func (s *Subscription) collect(ctx context.Context, r replay) (all []held, _ error) {
+func (s *Subscription) collect(ctx context.Context, r replay) (all []replayItem, _ error) {
 	buffers, kept := map[string]*buffer{}, 0
 	r.query.UpTo = s.head
 	for e, err := range s.log.Scan(ctx, r.query) {
@@ -75,18 +75,18 @@ func (s *Subscription) collect(ctx context.Context, r replay) (all []held, _ err
 		b := buffers[owner]
 		b.trim(s.buffer)
 		if earliest := b.exhausted(r.from, s.log.Evicted()); earliest != nil {
-			all = append(all, held{item: Item{Exhausted: earliest}})
+			all = append(all, replayItem{item: Item{Exhausted: earliest}})
 		}
-		all = append(all, slices.DeleteFunc(b.events, func(h held) bool { return !h.wanted })...)
+		all = append(all, slices.DeleteFunc(b.events, func(h replayItem) bool { return !h.wanted })...)
 	}
 	return all, nil
 }
 
 // place assigns e its position in the buffer. It returns false for a duplicate.
-func (b *buffer) place(e *eventlog.Entry) (held, bool) {
+func (b *buffer) place(e *eventlog.Entry) (replayItem, bool) {
 	id := idOf(e)
 	if b.ids[id] {
-		return held{}, false
+		return replayItem{}, false
 	}
 	b.ids[id] = true
 	at := b.latest
@@ -95,11 +95,11 @@ func (b *buffer) place(e *eventlog.Entry) (held, bool) {
 			b.latest = at
 		}
 	}
-	return held{epoch: at.Epoch, seq: at.Seq, stored: e.Stored, id: id, sequenced: e.Sequenced, starts: e.Type == "session.started"}, true
+	return replayItem{epoch: at.Epoch, seq: at.Seq, stored: e.Stored, id: id, sequenced: e.Sequenced, starts: e.Type == "session.started"}, true
 }
 
 // follows reports whether a subscriber that resumes at from needs h. A command right after that position is included.
-func follows(h held, from *aep.Position) bool {
+func follows(h replayItem, from *aep.Position) bool {
 	if from == nil {
 		return true
 	}
@@ -109,7 +109,7 @@ func follows(h held, from *aep.Position) bool {
 
 // trim sorts the events, keeps the last n, and returns the bytes that it has freed.
 func (b *buffer) trim(n int) (freed int) {
-	slices.SortFunc(b.events, func(x, y held) int {
+	slices.SortFunc(b.events, func(x, y replayItem) int {
 		return cmp.Or(x.position(b.session).Compare(y.position(b.session)), cmp.Compare(x.stored, y.stored))
 	})
 	over := max(len(b.events)-n, 0)
@@ -132,7 +132,7 @@ func (b *buffer) exhausted(from *aep.Position, evicted bool) *aep.Position {
 	if from == nil || !b.visible {
 		return nil
 	}
-	i := slices.IndexFunc(b.events, func(h held) bool { return h.sequenced })
+	i := slices.IndexFunc(b.events, func(h replayItem) bool { return h.sequenced })
 	if i < 0 { // the buffer holds only commands, or nothing
 		if b.dropped != nil && b.dropped.Compare(*from) > 0 {
 			return &aep.Position{Session: b.session, Epoch: b.dropped.Epoch, Seq: b.dropped.Seq + 1}
@@ -150,12 +150,12 @@ func (b *buffer) exhausted(from *aep.Position, evicted bool) *aep.Position {
 	return &earliest
 }
 
-// nextHeld moves the next batch of the replay from s.held to s.items.
-func (s *Subscription) nextHeld(ctx context.Context) error {
-	for bytes := 0; len(s.held) > 0 && bytes < itemsBytes; s.held = s.held[1:] {
-		item := s.held[0].item
+// nextQueued moves the next batch of the replay from s.queue to s.items.
+func (s *Subscription) nextQueued(ctx context.Context) error {
+	for bytes := 0; len(s.queue) > 0 && bytes < itemsBytes; s.queue = s.queue[1:] {
+		item := s.queue[0].item
 		if item == (Item{}) {
-			e, err := s.log.Get(ctx, s.held[0].stored)
+			e, err := s.log.Get(ctx, s.queue[0].stored)
 			if err != nil {
 				return err
 			} else if e == nil {
@@ -166,10 +166,10 @@ func (s *Subscription) nextHeld(ctx context.Context) error {
 		if item.Event != nil {
 			bytes += len(item.Event.Bytes())
 		}
-		s.items, s.held[0] = append(s.items, item), held{}
+		s.items, s.queue[0] = append(s.items, item), replayItem{}
 	}
-	if len(s.held) == 0 {
-		s.held = nil
+	if len(s.queue) == 0 {
+		s.queue = nil
 	}
 	return nil
 }

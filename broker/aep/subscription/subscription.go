@@ -55,9 +55,9 @@ type Subscription struct {
 	reader eventlog.Reader
 	head   uint64 // replay ends here, and the live events begin after it
 
-	sweep   *sweep   // set during a replay of all sessions
-	replays []replay // sessions still to replay
-	held    []held   // remaining items of the current replay
+	sweep   *sweep       // set during a replay of all sessions
+	replays []replay     // sessions still to replay
+	queue   []replayItem // remaining items of the current replay
 	live    *eventlog.Cursor
 	items   []Item
 }
@@ -119,12 +119,12 @@ func (s *Subscription) Next(ctx context.Context) (_ []Item, err error) {
 	clear(s.items)
 	for s.items = s.items[:0]; len(s.items) == 0 && err == nil; {
 		switch {
-		case len(s.held) > 0:
-			err = s.nextHeld(ctx)
+		case len(s.queue) > 0:
+			err = s.nextQueued(ctx)
 		case s.sweep != nil:
 			err = s.sweepOn(ctx)
 		case len(s.replays) > 0:
-			if s.held, err = s.collect(ctx, s.replays[0]); err == nil {
+			if s.queue, err = s.collect(ctx, s.replays[0]); err == nil {
 				s.replays[0], s.replays = replay{}, s.replays[1:]
 			}
 		case s.ReplayOnly:
@@ -141,7 +141,7 @@ func (s *Subscription) Next(ctx context.Context) (_ []Item, err error) {
 
 // Cursor returns the log sequence up to which Next has returned everything. ok is false until the replay has finished.
 func (s *Subscription) Cursor() (stored uint64, ok bool) {
-	return s.live.Position(), s.sweep == nil && len(s.replays) == 0 && len(s.held) == 0
+	return s.live.Position(), s.sweep == nil && len(s.replays) == 0 && len(s.queue) == 0
 }
 
 // Close releases the subscription.

@@ -93,9 +93,9 @@ func (t *table) removeLocal(c *Claim) {
 	t.remove(c)
 }
 
-// hear applies a claim message. It returns true if earlier messages of the group were lost; the caller must then ask for the group's
+// applyMessage applies a claim message. It returns true if earlier messages of the group were lost; the caller must then ask for the group's
 // claims.
-func (t *table) hear(party, link string, m aep.Claim, now time.Time) (incomplete bool) {
+func (t *table) applyMessage(party, link string, m aep.Claim, now time.Time) (incomplete bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	key := peerKey{party: party, group: m.Group}

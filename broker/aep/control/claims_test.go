@@ -19,7 +19,7 @@ func TestTableHears(t *testing.T) {
 	beat := func(n, since int) string { return fmt.Sprintf(`{"group":"g","n":%d,"since":%d}`, n, since) }
 	for name, c := range map[string]struct {
 		messages, want []string
-		asks           bool // result of hear for the last message
+		asks           bool // result of applyMessage for the last message
 	}{
 		"complete":             {[]string{claim(1, "a"), claim(2, "b"), beat(3, 1)}, []string{"a", "b"}, false},
 		"late listener":        {[]string{beat(7, 1)}, nil, true},
@@ -37,7 +37,7 @@ func TestTableHears(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			asks = claims.hear("coder", "link", m, now)
+			asks = claims.applyMessage("coder", "link", m, now)
 		}
 		claims.lapse(now)
 		var got []string
@@ -57,7 +57,7 @@ func TestTableHears(t *testing.T) {
 func TestTableBoundsEachParty(t *testing.T) {
 	claims, agent := newTable(), strings.Repeat("x", 7000)
 	hear := func(party, session string) int {
-		claims.hear(party, "link", aep.Claim{RosterEntry: aep.RosterEntry{Session: session, Agent: agent}}, time.Now())
+		claims.applyMessage(party, "link", aep.Claim{RosterEntry: aep.RosterEntry{Session: session, Agent: agent}}, time.Now())
 		got, _ := claims.of(session)
 		return len(got)
 	}

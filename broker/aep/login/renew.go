@@ -124,7 +124,7 @@ func (l *Login) keep() {
 		case err != nil:
 			renewal.Reset(min(retryWait, l.untilRenewal()))
 		default:
-			l.takeUpUser()
+			l.switchToNewJWT()
 			renewal.Reset(l.untilRenewal())
 		}
 	}
@@ -135,8 +135,8 @@ func (l *Login) untilRenewal() time.Duration {
 	return max(time.Until(l.connUser.Load().expires)/2, reconnectWait)
 }
 
-// takeUpUser reconnects with the new JWT, if that lasts longer and the current one is past half of its lifetime.
-func (l *Login) takeUpUser() {
+// switchToNewJWT reconnects with the new JWT, if that lasts longer and the current one is past half of its lifetime.
+func (l *Login) switchToNewJWT() {
 	old, next := l.connUser.Load(), l.user.Load()
 	if next.expires.After(old.expires) && time.Until(old.expires) <= time.Since(old.minted) && l.conn.IsConnected() {
 		_ = l.conn.ForceReconnect() // fails only if the connection is closed, which wakes keep

@@ -19,7 +19,7 @@ const (
 	maxRows    = 200
 	leastRows  = 20 // rows reserved for each party, however many requests other parties have
 	hasty      = 2 * time.Second
-	feedLook   = 100 * time.Millisecond // how often a feed polls for changes
+	feedPoll   = 100 * time.Millisecond // how often a feed polls for changes
 	feedSlow   = time.Second            // how often a feed refreshes sessions and time-dependent fields
 	heartbeat  = 15 * time.Second
 	writeWait  = 10 * time.Second
@@ -179,7 +179,7 @@ func (h *Inbox) feed(w http.ResponseWriter, r *http.Request, l *login.Login) err
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(min(max(feedLook, 10*time.Since(began)), feedSlow/2)):
+		case <-time.After(min(max(feedPoll, 10*time.Since(began)), feedSlow/2)):
 		}
 	}
 }
@@ -187,17 +187,17 @@ func (h *Inbox) feed(w http.ResponseWriter, r *http.Request, l *login.Login) err
 // feeder remembers what a feed has sent.
 type feeder struct {
 	changes            uint64
-	looked, sent       time.Time
+	polled, sent       time.Time
 	lists, sessionList []byte
 }
 
 func (f *feeder) next(h *Inbox, l *login.Login) (Now, bool) {
 	changes := h.changes.Load()
-	if changes == f.changes && time.Since(f.looked) < feedSlow {
+	if changes == f.changes && time.Since(f.polled) < feedSlow {
 		return Now{}, false
 	}
 	v := h.view(l)
-	f.changes, f.looked = changes, v.now
+	f.changes, f.polled = changes, v.now
 	recent := v.recent()
 	now, working := v.snapshot(recent), v.working(recent)
 	lists, sessionList := encode(now), encode(working)

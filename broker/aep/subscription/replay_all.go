@@ -80,6 +80,6 @@ func (s *Subscription) deliver(e *eventlog.Entry, t *tally) {
 	case t.apart:
 		t.queued, s.replays = true, append(s.replays, replay{query: e.SessionQuery()})
 	default:
-		s.held = append(s.held, held{item: Item{Event: event}})
+		s.queue = append(s.queue, replayItem{item: Item{Event: event}})
 	}
 }

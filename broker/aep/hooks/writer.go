@@ -84,7 +84,7 @@ func (w *writer) catchUp() error {
 		if err != nil {
 			return err
 		}
-		w.takeIn(e)
+		w.observe(e)
 		w.read = e.Stored
 	}
 	w.read = head
@@ -101,7 +101,7 @@ func (w *writer) follow(head uint64) error {
 		}
 		for _, e := range entries {
 			if e.Owner == w.party && e.Session == w.name {
-				w.takeIn(e)
+				w.observe(e)
 			}
 		}
 		w.read = cursor.Position()
@@ -109,8 +109,8 @@ func (w *writer) follow(head uint64) error {
 	return nil
 }
 
-// takeIn applies an entry to the state, and notifies the request's waiter.
-func (s *session) takeIn(e *eventlog.Entry) {
+// observe applies an entry to the state, and notifies the request's waiter.
+func (s *session) observe(e *eventlog.Entry) {
 	s.apply(e)
 	if waiter := s.waiters[e.Subject]; waiter != nil && e.By == e.Owner && e.Category() == "attention" && waiter.learn(e.Event) {
 		delete(s.waiters, e.Subject)
@@ -158,7 +158,7 @@ func (w *writer) send(e *aep.Event) {
 	var stored uint64
 	if stored, w.err = w.config.Log.Send(w.ctx, w.login, e, eventlog.Target{After: &w.last}); w.err == nil {
 		w.last = stored
-		w.takeIn(&eventlog.Entry{Event: e, Stored: stored, At: time.Now(), Owner: w.party, By: w.party})
+		w.observe(&eventlog.Entry{Event: e, Stored: stored, At: time.Now(), Owner: w.party, By: w.party})
 	}
 }
 

@@ -82,8 +82,8 @@ func parseHook(agent Agent, body []byte) (*hook, error) {
 
 func (h *hook) asks() bool { return h.agent.Asks(h.Event, h.Tool) }
 
-// moment returns the hook's event name, translated to Claude Code's vocabulary.
-func (h *hook) moment() string {
+// eventName returns the hook's event name, translated to Claude Code's vocabulary.
+func (h *hook) eventName() string {
 	if h.agent != GeminiCLI {
 		return h.Event
 	}
