@@ -1,4 +1,4 @@
-// The buttons of a request that waits.
+// The buttons of a waiting request.
 import { el } from './dom.js';
 import { button, endSeen } from './guard.js';
 import { address, serverTime, state } from './state.js';
@@ -46,7 +46,7 @@ export function answerBar(view, request) {
 
 export const reconnect = () => links(el('button.link', { onclick: () => dispatchEvent(new Event('online')) }, 'Try to connect now'));
 
-/** What is known of the login's answer while the request still waits. @param {RequestView} view @param {API.Request} request */
+/** The status of the login's answer while the request is still waiting. @param {RequestView} view @param {API.Request} request */
 function sending(view, { mine }) {
   const { tap } = view, says = 'Sent. The agent has not confirmed.';
   if (tap?.refused) return {};
@@ -83,7 +83,7 @@ function textField(form, label) {
     el('textarea', { rows: 2, maxlength: 600, 'data-focus': form.explains, oninput }, form.text));
 }
 
-/** The labels are the agent's, so they stand in no button. @param {RequestView['form']} form @param {API.Request} request */
+/** The labels are untrusted agent text, so they never appear in a button. @param {RequestView['form']} form @param {API.Request} request */
 function options(form, { options = [] }) {
   return el('fieldset.field', {}, el('legend', {}, 'The agent offers'),
     options.map(({ id, label }) => choice('radio', 'option', form.option === id, () => form.option = id, mono(label || id))));

@@ -24,8 +24,8 @@ async function send(method, path, body, signal) {
 }
 
 /**
- * It fails with a Failure only.
- * @param {string} method @param {string} path @param {object} [body] @param {number} held how long the server may wait on purpose
+ * Calls the API. Every error that it throws is a Failure.
+ * @param {string} method @param {string} path @param {object} [body] @param {number} held extra time allowed for a route that blocks
  * @returns {Promise<any>}
  */
 export async function call(method, path, body, held = 0) {
@@ -39,7 +39,7 @@ export async function call(method, path, body, held = 0) {
   }
 }
 
-/** A key comes from the address, where anyone can write one. @param {string} kind @param {string} key */
+/** The key comes from the URL, so it is untrusted. @param {string} kind @param {string} key */
 export const pathOf = (kind, key) => `${kind}/${/^\.*$/.test(key) ? '-' : encodeURIComponent(key)}`;
 
 /** crypto.randomUUID would need HTTPS. */

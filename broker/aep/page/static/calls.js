@@ -1,4 +1,4 @@
-// How the open page calls a person: title, icon, sound, notification and spoken words. None of them has text of an agent.
+// Alerts from the open page: title, icon, sound, notification and screen reader. None contains agent text.
 import { el } from './dom.js';
 import { address, kept, state } from './state.js';
 import { count, timer } from './words.js';
@@ -37,7 +37,7 @@ export function announce(before, now) {
   if (!document.hasFocus()) notify(now, fresh).catch(() => {});
 }
 
-// A browser lets a page sound only after a tap or a key.
+// Browsers allow sound only after a tap or a key press.
 for (const type of ['click', 'keydown']) {
   addEventListener(type, () => {
     if (kept.get('mute') || soundOn()) return;

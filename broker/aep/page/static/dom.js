@@ -1,6 +1,6 @@
-// Elements, and how the page is brought up to date. A string only ever becomes a text node.
+// Builds elements and updates the DOM. Strings always become text nodes, never markup.
 
-/** @typedef {Node | string | false | 0 | null | undefined} Piece  What is false or empty is left out. */
+/** @typedef {Node | string | false | 0 | null | undefined} Piece  Falsy pieces are skipped. */
 /** @typedef {Record<string, string | number | boolean | undefined | ((event: any) => unknown)>} Attributes */
 
 const SVG = new Set(['svg', 'path', 'rect']), HANDLERS = /** @type {const} */ (['onclick', 'oninput', 'onchange', 'onsubmit']);
@@ -44,7 +44,7 @@ export function icon(name) {
 const identity = node => node.nodeName + (node instanceof Element ? node.getAttribute('data-key') ?? '' : '');
 
 /**
- * Gives `live` the children of `fresh`, and keeps each node that has the same tag and data-key: its focus, selection and scrolling stay.
+ * Updates the children of `live` to match `fresh`. Nodes with the same tag and data-key are reused, so focus, selection and scrolling survive.
  * @param {Node} live @param {Node} fresh
  */
 export function patch(live, fresh) {

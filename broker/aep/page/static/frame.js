@@ -1,4 +1,4 @@
-// What stands around a view: header, tabs, the panes beside it at a desk, and the notice of a lost connection.
+// The frame around a view: header, tabs, side panes on wide screens, and the offline notice.
 import { reconnect } from './answer.js';
 import { soundOn } from './calls.js';
 import { el, icon } from './dom.js';

@@ -1,4 +1,4 @@
-// Alike requests. Each is shown whole and gets its own answer.
+// A group of similar requests. Each is shown whole and gets its own answer.
 import { reconnect } from './answer.js';
 import { call, newID, pathOf } from './api.js';
 import { el } from './dom.js';
@@ -12,11 +12,11 @@ const SCROLL = 'Scroll through all commands to approve them.';
 
 export class GroupView extends View {
   back = { href: '#' };
-  /** @type {API.Group | undefined} Its members are those of the first reading, so that none joins unseen and no row moves. */
+  /** @type {API.Group | undefined} Keeps the members of the first load, so that none is added unseen and no row moves. */
   group;
   /** @type {Set<string>} */
   unticked = new Set();
-  /** @type {Map<string, string>} What became of the tap, by key. */
+  /** @type {Map<string, string>} The result of each answer, by request key. */
   sent = new Map();
 
   async read() {

@@ -1,4 +1,4 @@
-// What keeps a tap from answering something unseen: buttons that sleep, and the ends of commands that have been on the screen.
+// Prevents accidental answers: disables buttons briefly after they move, and tracks whether the end of a command was visible.
 import { el, icon } from './dom.js';
 import { state } from './state.js';
 
@@ -15,7 +15,7 @@ export function sleep() {
   setTimeout(state.redraw, SLEEP + 5);
 }
 
-/** The page stands still while a finger is down, but not for long. */
+/** Redrawing pauses briefly while a finger is down. */
 export const held = () => performance.now() < heldUntil;
 
 addEventListener('pointerdown', () => {
@@ -25,7 +25,7 @@ addEventListener('pointerdown', () => {
 for (const type of ['click', 'pointercancel']) addEventListener(type, () => heldUntil = 0, true);
 
 /**
- * A button that sleeps after it came or moved. One that is off or asleep keeps its place in the order of Tab.
+ * A button that ignores taps briefly after it appears or moves. It stays in the tab order while it is disabled.
  * @param {string} look its classes @param {string} label the page's words @param {() => unknown} act
  * @param {{off?: boolean, sign?: import('./dom.js').Icon, key?: string, about?: string}} options
  */
@@ -36,7 +36,7 @@ export function button(look, label, act, { off = false, sign, key = label, about
   return el(`button.${look}`, { ...attributes, 'aria-disabled': off || asleep(), onclick }, sign && icon(sign), label);
 }
 
-/** Where each such button stands now. */
+/** The current positions of the guarded buttons. */
 export function places() {
   return new Map([...document.querySelectorAll('[data-sleeps]')].map(element => {
     const { x, y } = element.getBoundingClientRect();
@@ -47,7 +47,7 @@ export function places() {
 /** @param {API.Request} request */
 const endName = request => `${request.key} ${request.seen}`;
 
-/** It stands after the last line of a command. @param {API.Request} request */
+/** A marker placed after the last line of a command. @param {API.Request} request */
 export const endOf = request => el('span.end', { 'data-end': endName(request) });
 
 /** @param {API.Request} request */
@@ -55,7 +55,7 @@ export const endSeen = request => endsSeen.has(endName(request));
 
 export const forgetEnds = () => endsSeen.clear();
 
-/** Notes the ends that are on the screen with nothing over them, and says whether one is new. */
+/** Records the end markers that are visible and not covered. Returns true if one was seen for the first time. */
 export function noteEnds() {
   const before = endsSeen.size;
   for (const end of document.hidden ? [] : document.querySelectorAll('[data-end]')) {

@@ -1,4 +1,4 @@
-// Who answered what. The filters stand in the address.
+// The history of answers. Its filters are kept in the URL.
 import { call } from './api.js';
 import { el, icon } from './dom.js';
 import { STATES } from './outcome.js';
@@ -60,7 +60,7 @@ export class HistoryView extends View {
     this.page = await call('GET', `history?${query}`);
   }
 
-  /** The view stays, and with it the focus. @param {string} name @param {string} value */
+  /** Changes a filter without replacing the view, so that the focus stays. @param {string} name @param {string} value */
   #filter(name, value) {
     history.replaceState(null, '', changed({ [name]: value }));
     state.redraw();

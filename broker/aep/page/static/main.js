@@ -47,15 +47,15 @@ function signIn(pasted) {
   restart();
 }
 
-/** Nothing that one login has read stays for the next. */
+/** Discards the login's data, so that the next login cannot see it. */
 function restart() {
   Object.assign(state, { now: undefined, signIn: undefined, lost: 0 });
   connect();
   state.redraw();
 }
 
-// A browser has six connections to a server without HTTP/2, and each link of a call opens a tab.
-// So hidden tabs leave the feed to the last one shown.
+// Without HTTP/2 a browser allows six connections per server, and every notification link opens a new tab.
+// Hidden tabs therefore leave the feed to the tab that was shown last.
 const otherTabs = new BroadcastChannel(kept.key('feed'));
 let claim = 0, takeOver = 0;
 

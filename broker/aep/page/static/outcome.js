@@ -1,4 +1,4 @@
-// A request that no longer waits: who answered, when, why, and what became of the tap on this page.
+// A closed request: who answered, when and why, and whether this page's answer was used.
 import { el } from './dom.js';
 import { state } from './state.js';
 import { bar, facts, hasty, heading, link, notice, pane, timeline, toList } from './view.js';

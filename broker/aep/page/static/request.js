@@ -10,7 +10,7 @@ import { View, bar, facts, head, heading, pane, timeline } from './view.js';
 import { clock, count, inline, mono, span, timer, whole } from './words.js';
 
 /** @typedef {import('./dom.js').Piece} Piece */
-/** @typedef {{answer: API.Answer, at: number, earlier?: number, refused?: string}} Sending  `earlier`: the login's answer before. */
+/** @typedef {{answer: API.Answer, at: number, earlier?: number, refused?: string}} Sending  `earlier`: the login's previous answer. */
 
 export class RequestView extends View {
   back = { href: '#' };
@@ -20,7 +20,7 @@ export class RequestView extends View {
   tap;
   /** @type {API.File | undefined} */
   file;
-  /** What the person has entered. */
+  /** The user's input. */
   form = { ticked: false, explains: false, text: '', option: '' };
   #left = Infinity;
 
@@ -144,7 +144,7 @@ function band(request) {
     whole(command), endOf(request), labels > 0 && el('small', {}, marked));
 }
 
-/** As "Branch main on origin, 1 file". @param {API.Name[]} names @returns {Piece[]} */
+/** For example "Branch main on origin, 1 file". @param {API.Name[]} names @returns {Piece[]} */
 function named(names) {
   const files = names.filter(name => name.kind === 'file').length, others = names.filter(name => name.kind !== 'file');
   const pieces = others.flatMap(({ kind, text }, i) => {

@@ -1,4 +1,4 @@
-// The rules in force, and a new one.
+// The list of active rules, and the form for a new rule.
 import { SCROLL } from './answer.js';
 import { call, newID, pathOf } from './api.js';
 import { el } from './dom.js';
@@ -46,7 +46,7 @@ export class NewRuleView extends View {
   back = { href: address({ request: this.key }), label: 'Request' };
   /** @type {API.Request | undefined} */
   request;
-  /** @type {API.Offer | undefined} It is read once, so that no choice changes under the finger. */
+  /** @type {API.Offer | undefined} Loaded once, so that the choices do not change during a tap. */
   offer;
   /** @type {API.Choice | undefined} */
   chosen;

@@ -1,4 +1,4 @@
-// The sessions of the last 30 minutes, and one of them.
+// The list of sessions active in the last 30 minutes, and the view of one session.
 import { el } from './dom.js';
 import { address, serverTime, state } from './state.js';
 import { View, bar, facts, head, link, links, pane, toList } from './view.js';

@@ -1,11 +1,11 @@
-// What all views share: the last line of the feed, the server's clock, and the address.
+// State shared by all views: the last line of the feed, the server's clock, and the address.
 
 export const state = {
   /** @type {API.Now | undefined} */
   now: undefined,
   /** @type {string | undefined} Why the sign-in form is shown; it may be empty. */
   signIn: undefined,
-  /** Since when there is no connection, or 0. */
+  /** When the connection was lost, or 0. */
   lost: 0,
   /** Another tab follows the feed. */
   yielded: false,
@@ -25,7 +25,7 @@ export const here = () => new URLSearchParams(location.hash.slice(1));
 /** @param {Record<string, string> | URLSearchParams} parts */
 export const address = parts => `#${new URLSearchParams(parts)}`.replace(/=(?=&|$)/g, '');
 
-/** What the browser keeps for this page. Where storage is forbidden, it lasts as long as the tab. */
+/** Browser storage. If storage is blocked, values last only as long as the tab. */
 export const kept = {
   /** @type {Map<string, string>} */
   fallback: new Map(),

@@ -1,4 +1,4 @@
-// What an address shows, and the parts that several views use.
+// The base class of views, and the components that they share.
 import { call, newID, pathOf } from './api.js';
 import { say } from './calls.js';
 import { el, icon } from './dom.js';
@@ -17,17 +17,17 @@ const REASONS = {
   invalid: 'the order does not fit the session',
 };
 
-/** A view lives as long as its address is shown. This one reads nothing and draws nothing. */
+/** A view lives as long as its address is shown. The base class loads and draws nothing. */
 export class View {
-  /** The tab that it belongs to. */
+  /** The tab that the view belongs to. */
   tab = 'waiting';
-  /** @type {{href: string, label?: string} | undefined} A view with a way back has no tabs, or stands beside the list. */
+  /** @type {{href: string, label?: string} | undefined} A view with a back link has no tabs, or is shown beside the list. */
   back;
-  /** @type {Failure | undefined} Of the last reading. */
+  /** @type {Failure | undefined} The error of the last load. */
   failure;
   busy = false;
   #note = '';
-  /** The agent's words about the last tap. */
+  /** The agent's message about the last action. */
   #detail = '';
   #reading = false;
   #again = false;
@@ -37,7 +37,7 @@ export class View {
     this.key = key;
   }
 
-  /** What became of the last tap. */
+  /** The result of the last action. */
   get note() {
     return this.#note && el('span', {}, this.#note, this.#detail && ' It says: ', mono(this.#detail));
   }
@@ -49,7 +49,7 @@ export class View {
     return undefined;
   }
 
-  /** Reads again, one reading at a time. */
+  /** Reloads the data. Only one load runs at a time. */
   async refresh() {
     this.#again = true;
     if (this.#reading) return;
@@ -62,7 +62,7 @@ export class View {
     this.#reading = false;
   }
 
-  /** Makes one change at a time, and notes why it failed. @param {() => Promise<string | void>} change it may give a note */
+  /** Makes one change at a time, and notes why it failed. @param {() => Promise<string | void>} change may return a note to show */
   async act(change) {
     if (this.busy) return;
     this.busy = true;
@@ -88,7 +88,7 @@ export class View {
     return button(look, ORDERS[verb], () => this.act(send), { off: Boolean(state.lost || this.busy) });
   }
 
-  /** Stands for the view until it is read. @param {string} unknown the heading if the server does not know the key */
+  /** The placeholder shown until the data is loaded. @param {string} unknown the heading if the server does not know the key */
   absent(unknown) {
     if (!this.failure) return pane('reading', '', el('p.pad.quiet', {}, 'Reading…'));
     const heading = this.failure.code === 'unknown' ? unknown : 'This cannot be shown';
@@ -137,7 +137,7 @@ export function choice(type, name, checked, set, ...label) {
   return el('label.choice', {}, el('input', { type, name, checked, onchange }), el('span', {}, label));
 }
 
-/** After five fast approvals in a row. @param {Piece[]} offers */
+/** The warning shown after five fast approvals in a row. @param {Piece[]} offers */
 export function hasty(...offers) {
   const { hasty: n = 0, party = '' } = state.now?.me ?? {};
   return n >= 5 && notice('', 'clock', el('b', {}, `You approved ${n} requests in under 2 seconds each`),
@@ -145,7 +145,7 @@ export function hasty(...offers) {
     links(link('Look at them again', { history: '', when: 'hour', answer: 'approved', by: party }), ...offers));
 }
 
-/** Each piece of a fact has a line of its own. A fact without any is left out. @param {Record<string, Piece | Piece[]>} all */
+/** Each piece of a fact has a line of its own. Empty facts are omitted. @param {Record<string, Piece | Piece[]>} all */
 export function facts(all) {
   return el('dl.facts', {}, Object.entries(all).map(([term, value]) => {
     const lines = [value].flat().filter(Boolean);

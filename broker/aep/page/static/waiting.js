@@ -1,4 +1,4 @@
-// The list of all that wait. No answer is given from here.
+// The list of waiting requests. It has no answer buttons.
 import { el, icon } from './dom.js';
 import { address, here } from './state.js';
 import { hasty, head, pane } from './view.js';

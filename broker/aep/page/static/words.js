@@ -1,4 +1,4 @@
-// Numbers and times in the page's words, and an agent's words as text.
+// Formats numbers, times and agent text.
 import { el } from './dom.js';
 import { serverTime, state } from './state.js';
 
@@ -10,21 +10,21 @@ export const count = (n, noun) => `${n} ${noun}${n === 1 ? '' : 's'}`;
 /** @param {number} n */
 const two = n => String(n).padStart(2, '0');
 
-/** As 14:28, with the day if that is not today. @param {number} time */
+/** Formats as 14:28, with the day if that is not today. @param {number} time */
 export function clock(time, seconds = false) {
   const at = new Date(time), today = at.toDateString() === new Date(serverTime()).toDateString();
   const day = today ? '' : `${at.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })} `;
   return `${day}${at.getHours()}:${two(at.getMinutes())}${seconds ? `:${two(at.getSeconds())}` : ''}`;
 }
 
-/** As "41 s", "3 min", "6 days". @param {number} ms */
+/** Formats as "41 s", "3 min", "6 days". @param {number} ms */
 export function span(ms) {
   if (ms < MINUTE) return `${Math.max(0, Math.floor(ms / 1000))}\u00a0s`;
   if (ms < HOUR) return `${Math.floor(ms / MINUTE)}\u00a0min`;
   return ms < 2 * DAY ? `${Math.round(ms / HOUR)}\u00a0h` : count(Math.round(ms / DAY), 'day');
 }
 
-/** As 3:42. @param {number} ms */
+/** Formats as 3:42. @param {number} ms */
 export function timer(ms) {
   const seconds = Math.max(0, Math.floor(ms / 1000));
   return ms < HOUR ? `${Math.floor(seconds / 60)}:${two(seconds % 60)}` : span(ms);
@@ -40,14 +40,14 @@ export function left(expires) {
 /** @param {string | undefined} text an agent's */
 export const mono = text => text ? el('samp', {}, text) : undefined;
 
-/** Whether the login sees more than one party, at work or among these. @param {string[]} more */
+/** Whether the login sees more than one party, counting active sessions and `more`. @param {string[]} more */
 export function manyParties(more = []) {
   const { sessions, dangerous = [], single = [], alike = [] } = state.now ?? {};
   const parties = [...more, ...[...sessions?.list ?? [], ...dangerous, ...single, ...alike].map(({ party }) => party)];
   return parties.some(party => party !== parties[0]);
 }
 
-/** It starts a line of a row. A party comes from a login, so it is in the page's type. @param {{party: string}} row */
+/** The party at the start of a row. Its name is trusted, so it uses the page's normal font. @param {{party: string}} row */
 export const partyOf = ({ party }) => el('span.party', {}, `${party} `);
 
 /** A browser would break "-rf" after the hyphen, so such a word is a box of its own. @param {string} text */
