@@ -79,7 +79,7 @@ func post(ctx context.Context, client *http.Client, p Person, m message) (again 
 // withoutURL reduces err to its kind, because the errors of net/http quote the URL or its host.
 func withoutURL(err error) error {
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
-		return errors.New("the host's name is not found")
+		return errors.New("the host name cannot be resolved")
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return errors.New("the certificate is not trusted")

@@ -158,14 +158,14 @@ func (s *stream) take(m message) (Item, bool) {
 			s.cursor = cursor
 		} else if string(m.text) == "cursor-exhausted" {
 			s.cursor, s.request.All = "", true // every event still in the log is unread
-			s.client.note(errors.New("the log has dropped events that were not read yet; going on with what it has"))
+			s.client.note(errors.New("the log has dropped events that were not read yet; continuing with the oldest that remain"))
 		}
 		earliest, ok := exhausted(string(m.text))
 		return Item{Exhausted: &earliest}, ok
 	}
 	e, err := aep.Parse(m.text)
 	if err != nil {
-		s.client.note(fmt.Errorf("skipped a message that is no event: %w", err))
+		s.client.note(fmt.Errorf("skipped a message that is not a valid event: %w", err))
 		return Item{}, false
 	}
 	if !s.seen.First(e) {

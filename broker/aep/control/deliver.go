@@ -15,7 +15,7 @@ func (r *Router) deliver(entries []*eventlog.Entry) {
 			continue
 		}
 		if l := r.target(e); l != nil && !l.offer(e) {
-			r.cfg.Logger.Warn("closing a link that does not take its commands", "party", e.Owner)
+			r.cfg.Logger.Warn("closing a connection that does not read its commands", "party", e.Owner)
 			go l.Close() // Close publishes, which may block
 		}
 	}

@@ -85,7 +85,7 @@ func (e *Endpoint) read(r *http.Request, party string) (body []byte, _ *refusal)
 			}
 			if !take(party, size-cap(body)) {
 				return body, &refusal{Status: http.StatusServiceUnavailable, Code: "limit-exceeded",
-					Detail: "the requests in progress hold too many bytes; try again"}
+					Detail: "too much data is being uploaded at once; try again"}
 			}
 			body = append(make([]byte, 0, size), body...)
 		}

@@ -103,7 +103,7 @@ func parseRequest(r *http.Request) (request subscription.Request, withCursor boo
 		}
 	}
 	if request.After != nil && (query.Has("from") || request.ReplayOnly) {
-		return request, false, errors.New("cursor: a number goes with neither from nor live=0")
+		return request, false, errors.New("cursor: a number cannot be combined with from or live=0")
 	}
 	if id := r.Header.Get("Last-Event-Id"); id != "" && !query.Has("from") && request.After == nil {
 		position, err := aep.ParsePosition(id)

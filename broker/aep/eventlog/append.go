@@ -171,7 +171,7 @@ func (l *Log) publish(ctx context.Context, conn *nats.Conn, round []outgoing, he
 	}
 	for i := range others {
 		if !others[i].arrived.Load() {
-			return 0, errors.New("the stream did not take every event")
+			return 0, errors.New("the stream did not store every event of the batch")
 		}
 	}
 	return stored, nil
@@ -189,7 +189,7 @@ func store(ctx context.Context, conn *nats.Conn, m *nats.Msg) (uint64, error) {
 	case ack.Error != nil:
 		return 0, ack.Error
 	case ack.Seq == 0:
-		return 0, errors.New("the answer to an event is no acknowledgement")
+		return 0, errors.New("the reply to a published event is not a JetStream acknowledgement")
 	}
 	return ack.Seq, nil
 }

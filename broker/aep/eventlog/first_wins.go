@@ -53,7 +53,7 @@ func (f *firsts) first(ctx context.Context, key [sha256.Size]byte, value string)
 		}
 		time.Sleep(10 * time.Millisecond) // the first value is still being replicated
 	}
-	return "", errors.New("stream " + f.stream + " neither takes a value nor has one")
+	return "", errors.New("stream " + f.stream + " refuses the value, but has no earlier one")
 }
 
 // bind assigns a source to the first party that uses it. Consumers drop duplicates by (source, id), so an attacker who could use another

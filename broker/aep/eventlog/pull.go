@@ -113,7 +113,7 @@ func (p *pull) receive(ctx context.Context) (*nats.Msg, error) {
 	case m := <-p.inbox:
 		return m, nil
 	case <-p.quiet.C:
-		return nil, errors.New("the consumer is silent")
+		return nil, errors.New("the JetStream consumer sends no heartbeats")
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}

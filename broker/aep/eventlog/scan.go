@@ -39,7 +39,7 @@ func (l *Log) filter(q Query) (string, error) {
 	}
 	filter := l.space.Format(aep.Address{Level: "*", Owner: cmp.Or(q.Owner, "*"), By: "*", Session: cmp.Or(q.token, "*"), Type: cmp.Or(q.Types, ">")})
 	if _, err := subject.ParseStrict(filter); err != nil || q.Owner != "" && !subject.IsToken(q.Owner) {
-		return "", errors.New("the owner or the types of the query fit no subject")
+		return "", errors.New("the query's owner or types are not valid in a subject")
 	}
 	return filter, nil
 }

@@ -115,7 +115,7 @@ func (w *writer) decide(c *command) {
 		w.send(ack) // AEP-0004 §3: "MUST re-emit the recorded ack Event byte-identically"
 		return
 	}
-	no, mine := &rejection{"unsupported", "the receiver of hooks does not take this command from this agent's session"}, true
+	no, mine := &rejection{"unsupported", "the hook receiver does not support this command for this agent"}, true
 	switch {
 	case c.kind == "control.attention.respond":
 		no, mine = w.judgeAnswer(c)
@@ -157,7 +157,7 @@ func (w *writer) judgeCancel(c *command) (no *rejection, mine bool) {
 	case c.scope != "run":
 		return &rejection{"invalid", "scope must be run or session"}, true
 	case w.run == nil || c.run != "" && c.run != w.run.id:
-		return &rejection{"invalid", "the run is not under way"}, true
+		return &rejection{"invalid", "the run is not active"}, true
 	case r == nil:
 		return &rejection{"refused", "a run can be stopped only while it waits for a permission"}, true
 	}
@@ -176,7 +176,7 @@ func (w *waiter) judge(c *command) (verdict, *rejection) {
 	case v.option != allow && v.option != deny:
 		return v, &rejection{"invalid", "the answer must have the option allow or deny, or a text"}
 	case c.seen != "" && c.seen != w.seen:
-		return v, &rejection{"invalid", "the answer is for another text than that of the request"}
+		return v, &rejection{"invalid", "the answer was given for a text that differs from the request's"}
 	case v.option == allow && w.denyOnly != "":
 		return v, &rejection{"refused", w.denyOnly}
 	}

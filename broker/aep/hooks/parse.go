@@ -68,7 +68,7 @@ func parseHook(agent Agent, body []byte) (*hook, error) {
 	h := &hook{agent: agent}
 	// Allow invalid UTF-8: JavaScript agents truncate tool output in the middle of surrogate pairs.
 	if err := json.Unmarshal(body, h, jsontext.AllowInvalidUTF8(true)); err != nil {
-		return nil, errors.New("the body must be the JSON object of a hook, without doubled keys")
+		return nil, errors.New("the body must be the JSON object of a hook, without duplicate keys")
 	}
 	if h.Event == "" || h.Session == "" {
 		return nil, errors.New("the hook lacks hook_event_name or session_id")

@@ -70,7 +70,7 @@ func (v *view) draft(r *request, more bool, scope string, life time.Duration) (r
 	}
 	rule, err := rules.New(&eventlog.Entry{Event: r.Event, Owner: r.Owner, At: v.now}, t, v.list)
 	if err != nil {
-		return rule, &Problem{errNoRule.Code, "There is no such rule: " + err.Error() + "."}
+		return rule, &Problem{errNoRule.Code, "This rule cannot be made: " + err.Error() + "."}
 	}
 	return rule, nil
 }

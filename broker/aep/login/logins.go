@@ -87,7 +87,7 @@ type tokenHash = [sha256.Size]byte
 var (
 	errClosed = errors.New("the instance stops")
 	errIdle   = errors.New("it is not in use")
-	errAway   = errors.New("the broker is away")
+	errAway   = errors.New("the broker is unreachable")
 )
 
 // New returns logins that the caller must Close.

@@ -25,7 +25,7 @@ const (
 var (
 	errChanged = errors.New("the rules give it other permissions")
 	errExpired = errors.New("it has expired")
-	errStale   = errors.New("the login is not admitted again yet")
+	errStale   = errors.New("the login is still being renewed")
 )
 
 // user is a minted JWT.

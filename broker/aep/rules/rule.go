@@ -73,13 +73,13 @@ func New(e *eventlog.Entry, t Terms, list danger.List) (Rule, error) {
 	case v.Alone != "":
 		return Rule{}, errors.New("the command is dangerous, runs another program, or is not one plain command")
 	case t.More && v.Program != len(v.Words):
-		return Rule{}, errors.New("more words may follow only a program and its subcommand")
+		return Rule{}, errors.New("a rule that allows any arguments must name only a program and its subcommand")
 	case t.Scope != Session && t.Scope != Folder && t.Scope != Party:
 		return Rule{}, errors.New("the scope must be session, folder or party")
 	case (t.Scope == Folder) != (t.Cwd != ""):
 		return Rule{}, errors.New("the scope folder needs a cwd, and no other scope has one")
 	case !t.Ends.After(e.At) || t.Ends.After(e.At.Add(MaxLife+maxSkew)):
-		return Rule{}, errors.New("the end must lie within the next 7 days")
+		return Rule{}, errors.New("the rule must end within the next 7 days")
 	}
 	r := Rule{Terms: t, Entry: e, words: v.Words}
 	r.endBy(e.At.Add(MaxLife))
@@ -90,7 +90,7 @@ func New(e *eventlog.Entry, t Terms, list danger.List) (Rule, error) {
 func read(e *eventlog.Entry, list danger.List) (Rule, error) {
 	var t Terms
 	if len(e.Bytes()) > maxEvent || json.Unmarshal(e.Data, &t, json.RejectUnknownMembers(true)) != nil {
-		return Rule{}, errors.New("the data is not that of a rule")
+		return Rule{}, errors.New("the data is too large, or is not a valid rule")
 	}
 	return New(e, t, list)
 }

@@ -156,7 +156,7 @@ func (c *conn) tick() {
 	c.timer.Reset(c.config.Ping)
 	switch blocked := c.transport.Writing.Age(); {
 	case !c.greeted.Load():
-		c.end(noHello("no hello has come in time"))
+		c.end(noHello("the client sent no hello in time"))
 	case blocked > c.config.Stall:
 		c.end(stalled)
 	case blocked > c.config.Ping/2 || c.queue.full(): // backpressure blocks the ping or the pong, so do not count this as silence

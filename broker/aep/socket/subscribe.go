@@ -21,7 +21,7 @@ type subscriber struct {
 func parseSubscribe(text []byte) (request subscription.Request, err error) {
 	o, err := parseObject(text)
 	if err != nil {
-		return request, errors.New("the frame is no JSON object, or has a name twice")
+		return request, errors.New("the frame is not a JSON object, or has a duplicate key")
 	}
 	request.Ceiling = aep.Full
 	if filter, ok := o["filter"]; ok {

@@ -67,7 +67,7 @@ func Payload(e *aep.Event) error {
 		return violation(Schema, "data is not JSON")
 	}
 	if object, _ := data.(map[string]any); e.Capture == aep.None && len(object) > 0 {
-		return violation(Capture, "an event at the capture none has no data")
+		return violation(Capture, "an event at the capture level none must have no data")
 	}
 	field := schemas.Payloads()[e.Type]
 	if field == nil || e.Capture == aep.None {
