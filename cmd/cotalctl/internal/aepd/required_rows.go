@@ -48,7 +48,7 @@ func (i *Instance) watchRows() {
 		}
 		err := i.proveRows(i.stopping)
 		if err != nil && !failed && i.stopping.Err() == nil {
-			i.log.Error("cannot read the buckets of required rows", "error", err)
+			i.log.Error("reader failed", "error", err)
 		}
 		failed = err != nil
 	}
