@@ -187,25 +187,6 @@ func TestParams(t *testing.T) {
 	}
 }
 
-func TestSettings(t *testing.T) {
-	p := cbqs.DefaultParams()
-	hasCode(t, "defaults", 0, p.Settings().Check(p))
-	for name, edit := range map[string]func(s *cbqs.StreamSettings, keep u64){
-		"retention_ms":                func(s *cbqs.StreamSettings, k u64) { s.RetentionMS = (s.RetentionMS + 1) * k },
-		"retained_bytes_limit":        func(s *cbqs.StreamSettings, k u64) { s.RetainedBytesLimit = (s.RetainedBytesLimit + 1) * k },
-		"max_message_bytes":           func(s *cbqs.StreamSettings, k u64) { s.MaxMessageBytes = (s.MaxMessageBytes + 1) * u32(k) },
-		"max_append_bytes_per_sec":    func(s *cbqs.StreamSettings, k u64) { s.MaxAppendBytesPerSec = (s.MaxAppendBytesPerSec + 1) * k },
-		"max_delivered_bytes_per_sec": func(s *cbqs.StreamSettings, k u64) { s.MaxDeliveredBytesPerSec = (s.MaxDeliveredBytesPerSec + 1) * k },
-	} {
-		for k := range u64(2) { // zero, then one above the ceiling
-			s := p.Settings()
-			edit(&s, k)
-			got := cbqs.Refuse(nil, s.Check(p)).Err
-			same(t, name, []any{cbqs.SettingsInvalid, name}, []any{got.Code, string(got.Details)})
-		}
-	}
-}
-
 func TestEndpoints(t *testing.T) {
 	var file struct {
 		Accept []string

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/test/timing"
 )
 
@@ -22,9 +23,7 @@ func TestTimingAppend(t *testing.T) {
 
 	// The baseline writes to the log of a space that nobody serves, so both have the same settings.
 	js, err := jetstream.New(cbqstest.New(t, cbqstest.Options{}).Dial("plugin", "store", nil))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	publish := func() error {
 		_, err := js.Publish(t.Context(), "cbqs.main.log.plain.l.0", payload)
 		return err

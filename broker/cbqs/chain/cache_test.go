@@ -95,7 +95,7 @@ func (w *world) Save(_ context.Context, name string, data []byte) error {
 }
 
 func (w *world) start(t *testing.T, edit ...func(*Config)) *Cache {
-	config := Config{Source: w, Keeper: w, Keys: []cbqs.Key{ourKey}}
+	config := Config{Source: w, Keeper: w, Provider: cbqs.Address{2}, Keys: []cbqs.Key{ourKey}}
 	for _, e := range edit {
 		e(&config)
 	}
@@ -184,10 +184,8 @@ func TestFirstUse(t *testing.T) {
 		edit   func(*cbqs.Snapshot)
 		want   cbqs.Code
 	}{
-		"our key":                     {func(*Config) {}, revoked, 0},
-		"another key":                 {func(*Config) {}, otherKey, cbqs.StreamUnknownToBroker},
-		"our address, another key":    {func(c *Config) { c.Provider = cbqs.Address{2} }, otherKey, 0},
-		"our key at another address":  {func(c *Config) { c.Provider = cbqs.Address{2} }, otherProvider, cbqs.StreamUnknownToBroker},
+		"our address, another key":    {func(*Config) {}, otherKey, 0},
+		"our key at another address":  {func(*Config) {}, otherProvider, cbqs.StreamUnknownToBroker},
 		"the configured chain":        {func(c *Config) { c.ChainInstance = cbqs.ID{7} }, revoked, 0},
 		"another than the configured": {func(c *Config) { c.ChainInstance = cbqs.ID{7} }, otherChain, cbqs.StreamUnknownToBroker},
 	} {
@@ -302,12 +300,12 @@ func TestARestartKnowsTheLastSnapshotAndItsAge(t *testing.T) {
 }
 
 func TestTheOriginStaysPinned(t *testing.T) {
-	w := newWorld(snapshotOf(streamA, 10), snapshotOf(streamB, 10, otherProvider))
+	w := newWorld(snapshotOf(streamA, 10), snapshotOf(streamB, 10, otherChain))
 	get(t, w.start(t), streamA)
 	again := w.start(t)
 	want(t, "restore", again.Restore(t.Context()), nil)
 	_, err := again.Get(t.Context(), streamB)
-	want(t, "a provider that has copied our key", cbqs.CodeOf(err), cbqs.StreamUnknownToBroker)
+	want(t, "another chain than the first snapshot's", cbqs.CodeOf(err), cbqs.StreamUnknownToBroker)
 	err = w.start(t, func(c *Config) { c.Provider = cbqs.Address{9} }).Restore(t.Context())
 	want(t, "another --provider", errors.Is(err, ErrOtherOrigin), true)
 }

@@ -34,8 +34,7 @@ func (c *Cache) Restore(ctx context.Context) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if o := c.origin; o.ChainInstance != (cbqs.ID{}) && o.ChainInstance != kept.ChainInstance ||
-		o.Provider != (cbqs.Address{}) && o.Provider != kept.Provider {
+	if o := c.origin; o.ChainInstance != (cbqs.ID{}) && o.ChainInstance != kept.ChainInstance || o.Provider != kept.Provider {
 		return fmt.Errorf("%w: it holds the streams of provider %s on chain instance %s", ErrOtherOrigin, kept.Provider, kept.ChainInstance)
 	}
 	c.origin, c.originKept = kept, true

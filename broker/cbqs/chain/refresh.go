@@ -153,12 +153,8 @@ func (c *Cache) check(stream cbqs.ID, s *cbqs.Snapshot) error {
 		return fmt.Errorf("%w: got %s", errOtherStream, s.Stream.StreamID)
 	case want.ChainInstance != cbqs.ID{} && s.ChainInstanceID != want.ChainInstance:
 		return fmt.Errorf("%w: got chain instance %s, want %s", errForeign, s.ChainInstanceID, want.ChainInstance)
-	case want.Provider != cbqs.Address{}:
-		if p.Provider != want.Provider {
-			return fmt.Errorf("%w: got provider %s, want %s", errForeign, p.Provider, want.Provider)
-		}
-	case !c.signsFor(s):
-		return fmt.Errorf("%w: the signing key of provider %s is none of this broker's keys", errForeign, p.Provider)
+	case p.Provider != want.Provider:
+		return fmt.Errorf("%w: got provider %s, want %s", errForeign, p.Provider, want.Provider)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@
 package client
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -53,7 +54,7 @@ func Dial(ctx context.Context, endpoint string, o Options) (*Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		g := &gatherer{Conn: conn}
+		g := &gatherer{Conn: conn, buffer: bufio.NewWriterSize(conn, gatherBytes)}
 		tcp.Store(g)
 		return g, nil
 	}

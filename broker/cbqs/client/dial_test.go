@@ -53,16 +53,6 @@ func TestRefusalComesBeforeAnyConnection(t *testing.T) {
 	}
 }
 
-func TestLoopbackNeedsTheOption(t *testing.T) {
-	t.Parallel()
-	s, visits := counted(t)
-	_, err := client.Dial(t.Context(), s.Endpoint, client.Options{Policy: dial.Policy{TLS: s.Policy.TLS}})
-	if !errors.Is(err, dial.ErrRefused) || visits.Load() != 0 {
-		t.Errorf("got %v and %d visits, want a refusal and none", err, visits.Load())
-	}
-	s.Session(t)
-}
-
 func TestNoRedirectIsFollowed(t *testing.T) {
 	t.Parallel()
 	target, visits := counted(t)

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bufio"
 	"net"
 	"sync"
 )
@@ -14,20 +15,17 @@ type gatherer struct {
 	net.Conn
 	mu      sync.Mutex
 	holding bool
-	held    []byte
+	buffer  *bufio.Writer
 }
 
 func (g *gatherer) Write(p []byte) (int, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.holding && len(g.held)+len(p) <= gatherBytes {
-		g.held = append(g.held, p...)
-		return len(p), nil
+	n, err := g.buffer.Write(p)
+	if err == nil && !g.holding {
+		err = g.buffer.Flush()
 	}
-	if err := g.flush(); err != nil {
-		return 0, err
-	}
-	return g.Conn.Write(p)
+	return n, err
 }
 
 func (g *gatherer) hold() {
@@ -40,14 +38,5 @@ func (g *gatherer) release() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.holding = false
-	return g.flush()
-}
-
-func (g *gatherer) flush() error {
-	if len(g.held) == 0 {
-		return nil
-	}
-	_, err := g.Conn.Write(g.held)
-	g.held = g.held[:0]
-	return err
+	return g.buffer.Flush()
 }

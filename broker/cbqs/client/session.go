@@ -9,11 +9,10 @@ import (
 
 // A Session acts under one grant. It is safe for concurrent use.
 type Session struct {
-	conn   *Conn
-	id     cbqs.ID
-	grant  cbqs.Grant
-	height uint64
-	life   context.Context
+	conn  *Conn
+	id    cbqs.ID
+	grant cbqs.Grant
+	life  context.Context
 }
 
 // Open presents a grant and proves the holder's key (§7). The protocol has no way
@@ -46,17 +45,11 @@ func (c *Conn) Open(ctx context.Context, g *cbqs.Grant, holder ed25519.PrivateKe
 		end(err)
 		return nil, err
 	}
-	return &Session{conn: c, id: opened.SessionID, grant: *g, height: opened.SnapshotHeight, life: life}, nil
+	return &Session{conn: c, id: opened.SessionID, grant: *g, life: life}, nil
 }
-
-// ID returns the id that the broker gave the session.
-func (s *Session) ID() cbqs.ID { return s.id }
 
 // Grant returns the grant of the session. Do not change it.
 func (s *Session) Grant() *cbqs.Grant { return &s.grant }
-
-// Height returns the height of the snapshot by which the broker says it checked the grant.
-func (s *Session) Height() uint64 { return s.height }
 
 // Conn returns the connection of the session.
 func (s *Session) Conn() *Conn { return s.conn }

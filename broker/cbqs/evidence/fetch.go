@@ -15,22 +15,6 @@ import (
 // maxReceipts bounds the temporary file of one Fetch, at about 4 GiB.
 const maxReceipts = 1 << 24
 
-// Verify is Fetch and Check without a file.
-func Verify(ctx context.Context, session *client.Session, s *cbqs.Snapshot, o Options) (*Result, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	r, w := io.Pipe()
-	fetched := make(chan struct{})
-	go func() {
-		defer close(fetched)
-		w.CloseWithError(Fetch(ctx, w, session, o))
-	}()
-	result, err := Check(r, s, o)
-	cancel()
-	r.Close()
-	<-fetched
-	return result, err
-}
-
 // ReadsAll reports whether a grant may read whole batches, without which no record can be checked (§10).
 func ReadsAll(g *cbqs.Grant) bool { return g.Verbs&cbqs.VerbReplay != 0 && g.Lanes.Kind == cbqs.Any }
 

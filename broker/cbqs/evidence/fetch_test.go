@@ -1,6 +1,7 @@
 package evidence_test
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"testing"
@@ -96,7 +97,11 @@ func TestFetch(t *testing.T) {
 			if c.lanes.Kind != 0 {
 				s.Grant.Lanes = c.lanes
 			}
-			got, err := evidence.Verify(t.Context(), s.Session(t), snapshot(), c.o)
+			var file bytes.Buffer
+			if err := evidence.Fetch(t.Context(), &file, s.Session(t), c.o); err != nil {
+				t.Fatal(err)
+			}
+			got, err := evidence.Check(&file, snapshot(), c.o)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -111,7 +116,7 @@ func TestWithheldRecordIsNoVerdict(t *testing.T) {
 	t.Parallel()
 	b := broker{history: signed(provider, "ab cde fg"), order: []uint64{1, 2, 3, 5, 6, 7}}
 	s := clienttest.Serve(t, clienttest.Script(b.answer)).Session(t)
-	_, err := evidence.Verify(t.Context(), s, snapshot(), evidence.Options{Patience: 100 * time.Millisecond})
+	err := evidence.Fetch(t.Context(), new(bytes.Buffer), s, evidence.Options{Patience: 100 * time.Millisecond})
 	if err == nil || !strings.Contains(err.Error(), "in time") {
 		t.Errorf("got %v, want an end of patience", err)
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 // withSource opens a source and runs use in a goroutine of its own.
-func (se *session) withSource(s *cbqs.Snapshot, open *cbqs.OpenSubscription, use func(*queue.Source)) error {
-	source, err := se.queue.Subscribe(se.service.ctx, se.grant, s, open)
+func (se *session) withSource(open *cbqs.OpenSubscription, use func(*queue.Source)) error {
+	source, err := se.queue.Subscribe(se.service.ctx, se.grant, open)
 	if err != nil {
 		return err
 	}
@@ -40,8 +40,8 @@ func (se *session) take(ctx context.Context, source *queue.Source, maxBytes uint
 }
 
 // pull answers a read or a lease: with records, or after its wait without.
-func (se *session) pull(c *call, r request, s *cbqs.Snapshot, open *cbqs.OpenSubscription) {
-	err := se.withSource(s, open, func(source *queue.Source) {
+func (se *session) pull(c *call, r request, open *cbqs.OpenSubscription) {
+	err := se.withSource(open, func(source *queue.Source) {
 		ctx, cancel := context.WithTimeout(se.ctx, r.wait)
 		defer cancel()
 		records, err := se.take(ctx, source, r.maxBytes)
@@ -72,7 +72,7 @@ type feed struct {
 }
 
 // watch starts a feed, or prolongs the one that runs.
-func (se *session) watch(r request, s *cbqs.Snapshot, open *cbqs.OpenSubscription) error {
+func (se *session) watch(r request, open *cbqs.OpenSubscription) error {
 	maps.DeleteFunc(se.feeds, func(_ string, f *feed) bool { return f.ctx.Err() != nil })
 	if f := se.feeds[r.feed]; f != nil {
 		if f.timer.Stop() {
@@ -84,7 +84,7 @@ func (se *session) watch(r request, s *cbqs.Snapshot, open *cbqs.OpenSubscriptio
 	ctx, stop := context.WithCancel(se.ctx)
 	f := &feed{ctx, stop, time.AfterFunc(r.wait, stop)}
 	subject := se.prefixes.Live + "." + r.feed
-	err := se.withSource(s, open, func(source *queue.Source) {
+	err := se.withSource(open, func(source *queue.Source) {
 		err := se.publishRecords(ctx, source, subject)
 		f.close()
 		if !errors.Is(err, context.Canceled) && se.service.open.Err() == nil {

@@ -76,9 +76,9 @@ func (se *session) serve(c *call) {
 	case !ok:
 		se.queue.Do(se.service.ctx, se.grant, snapshot, r.body, func(body cbqs.ResponseBody, err error) { se.finish(c, body, err) })
 	case r.feed != "":
-		se.finish(c, &cbqs.OK{}, se.watch(r, snapshot, open))
+		se.finish(c, &cbqs.OK{}, se.watch(r, open))
 	default:
-		se.pull(c, r, snapshot, open)
+		se.pull(c, r, open)
 	}
 }
 

@@ -100,7 +100,6 @@ func (q *Queue) commit(lane uint64, payload []byte, refusal, failure error, done
 		if err != nil {
 			done(nil, err)
 		} else {
-			q.qs.appends.Add(1)
 			done(&cbqs.Appended{Sequence: sequence}, nil)
 		}
 		for _, f := range drained {

@@ -77,7 +77,7 @@ func (c *cursor) next(ctx context.Context, credit uint64) ([]cbqs.Delivery, uint
 		if deliveries != nil {
 			return deliveries, 0, nil
 		}
-		if err := sleep(ctx, min(wait, longestSleep)); err != nil {
+		if err := store.Sleep(ctx, min(wait, longestSleep)); err != nil {
 			return nil, 0, err
 		}
 	}

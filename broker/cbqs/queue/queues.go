@@ -52,7 +52,7 @@ type Queues struct {
 	mu     sync.RWMutex
 	queues map[cbqs.ID]*Queue
 
-	appends, deliveries, expired atomic.Uint64
+	deliveries, expired atomic.Uint64
 }
 
 // Stats counts what the queues hold, and what they did since New.
@@ -62,7 +62,6 @@ type Stats struct {
 	Lanes      int    // active ones
 	Groups     int    // of all streams
 	InFlight   int    // leases
-	Appends    uint64 // acknowledged
 	Deliveries uint64 // of cursors and groups
 	Expired    uint64 // delivery cycles that were seen to end without an Ack
 }
@@ -150,7 +149,7 @@ func (qs *Queues) load(stream cbqs.ID) (*Queue, error) {
 
 // Stats returns the current counts.
 func (qs *Queues) Stats() Stats {
-	s := Stats{Appends: qs.appends.Load(), Deliveries: qs.deliveries.Load(), Expired: qs.expired.Load()}
+	s := Stats{Deliveries: qs.deliveries.Load(), Expired: qs.expired.Load()}
 	for _, q := range qs.all() {
 		q.mu.Lock()
 		s.Streams, s.Lanes, s.Groups, s.InFlight = s.Streams+1, s.Lanes+len(q.book.lanes), s.Groups+len(q.book.groups), s.InFlight+q.book.leased
@@ -168,14 +167,5 @@ func (qs *Queues) nowMS() uint64 { return uint64(max(qs.config.Now().UnixMilli()
 func (qs *Queues) warn(message string, stream cbqs.ID, err error) {
 	if qs.life.Err() == nil && qs.config.Store.Err() == nil {
 		qs.config.Log.Warn(message, "stream", stream, "error", err)
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
 	}
 }

@@ -48,7 +48,7 @@ func (q *Queue) allowPurge(floor uint64, written error) {
 
 // keepUp does for all streams what no request asks for.
 func (qs *Queues) keepUp() {
-	for sleep(qs.life, qs.config.Upkeep) == nil {
+	for store.Sleep(qs.life, qs.config.Upkeep) == nil {
 		for _, q := range qs.all() {
 			if err := q.keepUp(); err != nil {
 				qs.warn("cannot apply the retention of a stream", q.id, err)
@@ -96,7 +96,7 @@ func (qs *Queues) loadStored() {
 				qs.warn("the retention of a stored stream does not run yet", stream, err)
 			}
 		}
-		if err == nil || sleep(qs.life, pause) != nil {
+		if err == nil || store.Sleep(qs.life, pause) != nil {
 			return
 		}
 	}

@@ -37,7 +37,7 @@ type Source struct {
 }
 
 // Subscribe opens a source, which the caller must close. It waits until the lanes or the group that it names are durable.
-func (q *Queue) Subscribe(ctx context.Context, g *cbqs.Grant, _ *cbqs.Snapshot, open *cbqs.OpenSubscription) (*Source, error) {
+func (q *Queue) Subscribe(ctx context.Context, g *cbqs.Grant, open *cbqs.OpenSubscription) (*Source, error) {
 	if err := g.Authorize(open); err != nil {
 		return nil, err
 	}
@@ -155,5 +155,5 @@ func (q *Queue) outlast(ctx context.Context, err error) error {
 	if q.qs.warn("cannot read a stream", q.id, err); errors.Is(err, store.ErrDamaged) {
 		return err
 	}
-	return sleep(ctx, q.qs.config.Upkeep)
+	return store.Sleep(ctx, q.qs.config.Upkeep)
 }

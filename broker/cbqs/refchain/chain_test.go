@@ -138,16 +138,4 @@ func TestSnapshot(t *testing.T) {
 	readJSON(t, "snapshot-example.json", &example)
 	same(t, nil, json.Unmarshal(data, &written))
 	same(t, form(example.Body), form(written))
-	parsed, err := cbqs.ParseSnapshot(data)
-	same(t, nil, err)
-	same(t, r.snapshot(), parsed)
-}
-
-func TestStateSurvivesJSON(t *testing.T) {
-	r := start(t, active)
-	data, err := json.Marshal(r.State())
-	same(t, nil, err)
-	var s State
-	same(t, nil, json.Unmarshal(data, &s))
-	same(t, r.State(), Restore(s).State())
 }

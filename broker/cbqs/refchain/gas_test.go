@@ -14,12 +14,8 @@ import (
 func readJSON(t *testing.T, name string, v any) {
 	t.Helper()
 	data, err := os.ReadFile("testdata/" + name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := json.Unmarshal(data, v); err != nil {
-		t.Fatal(err)
-	}
+	same(t, nil, err)
+	same(t, nil, json.Unmarshal(data, v))
 }
 
 // path takes an instruction along the path that a vector names. The states of the account prove that it went there.

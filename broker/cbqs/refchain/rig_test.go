@@ -65,9 +65,7 @@ func start(t *testing.T, steps ...step) rig {
 	c, err := New(Genesis{ChainInstanceID: instance, Funds: map[cbqs.Address]uint64{
 		owner: funds, provider: funds, payer: funds, lastReserved: funds, firstFree: funds, poor: CreationCharge - 1,
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	same(t, nil, err)
 	r := rig{c, t}
 	all(steps...)(r)
 	return r
@@ -88,9 +86,7 @@ func wait(blocks uint64) step { return func(r rig) { r.Advance(blocks) } }
 
 func govern(name string, value uint64) step {
 	return func(r rig) {
-		if err := r.SetParam(name, value); err != nil {
-			r.t.Fatal(err)
-		}
+		same(r.t, nil, r.SetParam(name, value))
 	}
 }
 
@@ -133,17 +129,13 @@ func (r rig) account() *cbqs.Account {
 func (r rig) snapshot() *cbqs.Snapshot {
 	r.t.Helper()
 	s, err := r.Snapshot(id(0))
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	same(r.t, nil, err)
 	return s
 }
 
 func decoded[T any](t *testing.T, data []byte) *T {
 	v := new(T)
-	if err := cbqs.Decode(data, any(v).(cbqs.Structure)); err != nil {
-		t.Fatal(err)
-	}
+	same(t, nil, cbqs.Decode(data, any(v).(cbqs.Structure)))
 	return v
 }
 

@@ -37,7 +37,7 @@ func (c *conn) subscribe(call *call, open *cbqs.OpenSubscription) error {
 	if err := c.reserve(open.SubscriptionID, call.snapshot.Params.MaxSubscriptionsPerConnection); err != nil {
 		return err
 	}
-	source, err := s.queue.Subscribe(c.ctx, &s.Grant, call.snapshot, open)
+	source, err := s.queue.Subscribe(c.ctx, &s.Grant, open)
 	if err != nil {
 		c.subscriptions.give()
 		return err

@@ -79,7 +79,7 @@ func (s *Store) standBy(ctx context.Context, c Config) error {
 				c.Standby()
 			}
 		}
-		pause(ctx, min(c.Takeover/4, 250*time.Millisecond))
+		_ = Sleep(ctx, min(c.Takeover/4, 250*time.Millisecond))
 	}
 }
 
@@ -179,7 +179,7 @@ func (s *Store) checkClaim(ctx context.Context) error {
 
 // watch lets an idle writer learn that it was replaced, that the server is away, or that the store has room again.
 func (s *Store) watch() {
-	for pause(s.life, watchEvery) {
+	for Sleep(s.life, watchEvery) == nil {
 		if err := s.checkClaim(s.life); err != nil {
 			s.unreachable.Store(&err)
 			continue

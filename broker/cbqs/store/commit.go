@@ -112,7 +112,7 @@ func (s *Store) commit(messages []message) error {
 				return err
 			}
 		}
-		pause(s.life, retryEvery)
+		_ = Sleep(s.life, retryEvery)
 	}
 	return s.Err()
 }
@@ -121,7 +121,7 @@ func (s *Store) commit(messages []message) error {
 func (s *Store) isStored(count int, id string) (bool, error) {
 	m, err := s.lastMessage(s.life)
 	for ; err != nil; m, err = s.lastMessage(s.life) {
-		if !pause(s.life, retryEvery) {
+		if Sleep(s.life, retryEvery) != nil {
 			return false, s.Err()
 		}
 	}

@@ -208,18 +208,18 @@ func (s *Store) retry(ctx context.Context, read func(context.Context) error) err
 	}
 	for began := time.Now(); ; {
 		err := read(ctx)
-		if err == nil || time.Since(began) > patience || !pause(ctx, retryEvery) {
+		if err == nil || time.Since(began) > patience || Sleep(ctx, retryEvery) != nil {
 			return cmp.Or(s.Err(), context.Cause(ctx), err)
 		}
 	}
 }
 
-// pause reports whether the time has passed before ctx ended.
-func pause(ctx context.Context, d time.Duration) bool {
+// Sleep waits for d. If ctx ends first, it returns the cause.
+func Sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):
-		return true
+		return nil
 	case <-ctx.Done():
-		return false
+		return context.Cause(ctx)
 	}
 }

@@ -102,13 +102,6 @@ func (j *Journal) After(f func(error)) {
 	j.start()
 }
 
-// Err returns the journal's first failure. Nothing is written after it: open the journal again, and rebuild the state from it.
-func (j *Journal) Err() error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.err
-}
-
 func (j *Journal) start() {
 	if !j.flushing {
 		j.flushing = true

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -58,9 +59,7 @@ func TestLogAgainstModel(t *testing.T) {
 				batch[i] = Record{Place{Sequence: uint64(len(m.records) + i + 1)}, random.Uint64N(5) / 2, uint64(r.clockMS.Load()),
 					bytes.Repeat([]byte{byte(i)}, random.IntN([]int{2, 300, 300, 50_000}[random.IntN(4)]))}
 			}
-			if err := add(l, batch...); err != nil {
-				t.Fatal(err)
-			}
+			natstest.OK(t, add(l, batch...))
 			last := uint64(len(m.records))
 			m.records = append(m.records, batch...)
 			m.receipts = append(m.receipts, slices.DeleteFunc(r.receipts(l), func(r *cbqs.Receipt) bool { return r.LastSequence <= last })...)
@@ -74,9 +73,7 @@ func TestLogAgainstModel(t *testing.T) {
 				t.Fatalf("got floor %d, want %d", got, m.floor)
 			}
 			durable = m.floor
-			if err := l.Purge(t.Context(), []uint64{earlier, durable}[random.IntN(2)]); err != nil {
-				t.Fatal(err)
-			}
+			natstest.OK(t, l.Purge(t.Context(), []uint64{earlier, durable}[random.IntN(2)]))
 		case action == 9:
 			l = r.log(s, durable)
 		}
@@ -129,9 +126,7 @@ func TestBatchCloses(t *testing.T) {
 			for i := range records {
 				records[i] = Record{Lane: uint64(i % c.lanes), Payload: make([]byte, c.size)}
 			}
-			if err := add(l, records...); err != nil {
-				t.Fatal(err)
-			}
+			natstest.OK(t, add(l, records...))
 			var got []uint64
 			for _, receipt := range r.receipts(l) {
 				got = append(got, receipt.LastSequence)
@@ -147,15 +142,11 @@ func TestTornBatchGetsAReceipt(t *testing.T) {
 	r := newRig(t)
 	s := r.acquire()
 	l := r.log(s, 0)
-	if err := add(l, Record{Payload: []byte("whole")}); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, add(l, Record{Payload: []byte("whole")}))
 	s.Close()
 	must(r.js.Publish(t.Context(), l.prefix+"l.7", appendItem(appendItem(l.tail.mark.encode(0), []byte("torn")), []byte("too"))))
 	l = r.log(r.acquire(), 0)
-	if err := add(l, Record{Payload: []byte("later")}); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, add(l, Record{Payload: []byte("later")}))
 	if got := r.verify(l); got.Verdict != cbqs.Valid || got.Receipts != 3 || got.Records != 4 {
 		t.Errorf("got %+v, want 3 valid receipts of 4 records", got)
 	}

@@ -47,9 +47,7 @@ func TestReplacedWriterWritesNothing(t *testing.T) {
 			s := r.acquire()
 			l := r.log(s, 0)
 			j, _ := r.journal(s)
-			if err := errors.Join(add(l, Record{}), try(l, j), add(l, Record{})); err != nil {
-				t.Fatal(err)
-			}
+			natstest.OK(t, errors.Join(add(l, Record{}), try(l, j), add(l, Record{})))
 			must(l.Trim(t.Context(), cbqs.StreamSettings{}))
 			must(r.js.Publish(t.Context(), "cbqs.main.writer", []byte{version}))
 			before := r.state()
@@ -120,9 +118,7 @@ func TestFullStore(t *testing.T) {
 	s := r.acquire()
 	l, record := r.log(s, 0), Record{Payload: make([]byte, 10_000)}
 	j, _ := r.journal(s)
-	if err := add(l, record, record); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, add(l, record, record))
 	r.limit(int64(r.state().Bytes))
 	j.Add([]byte("lost"))
 	for what, err := range map[string]error{"append": add(l, record), "journal": flush(j), "ready": s.Ready()} {
@@ -137,9 +133,7 @@ func TestFullStore(t *testing.T) {
 	if got := r.verify(l); got.Records != 2 {
 		t.Errorf("a full store gives %d records", got.Records)
 	}
-	if err := l.Purge(t.Context(), must(l.Trim(t.Context(), cbqs.StreamSettings{}))); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, l.Purge(t.Context(), must(l.Trim(t.Context(), cbqs.StreamSettings{}))))
 	if err := errors.Join(add(l, record), s.Ready()); err != nil {
 		t.Errorf("with room again: %v", err)
 	}

@@ -78,13 +78,6 @@ type Instance struct {
 // Config is what the edits of Serve change. Tests outside cmd/cotalctl cannot import its package.
 type Config = cbqsd.Config
 
-func ok(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // NewKey returns a new key.
 func NewKey() ed25519.PrivateKey {
 	_, key, _ := ed25519.GenerateKey(nil) // the system's randomness never fails
@@ -101,10 +94,10 @@ func New(t testing.TB, o Options) *Space {
 	s := &Space{t: t, ProviderKey: NewKey(), suspended: map[cbqs.ID]bool{}, ProviderKeyFile: filepath.Join(folder, "provider.key"),
 		CertFile: filepath.Join(folder, "cert.pem"), KeyFile: filepath.Join(folder, "key.pem"),
 		Space: testspace.New(t, testspace.Options{Name: Name, Contract: cbqsd.Contract, Servers: o.Servers, Processes: o.Processes})}
-	ok(t, keyfile.WriteKey(s.ProviderKeyFile, s.ProviderKey))
-	ok(t, natstest.WriteCertificate(folder, "127.0.0.1", "localhost"))
+	natstest.OK(t, keyfile.WriteKey(s.ProviderKeyFile, s.ProviderKey))
+	natstest.OK(t, natstest.WriteCertificate(folder, "127.0.0.1", "localhost"))
 	pem, err := os.ReadFile(s.CertFile)
-	ok(t, err)
+	natstest.OK(t, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
 	s.Policy = dial.Policy{AllowLoopback: true, TLS: &tls.Config{RootCAs: roots}}
@@ -120,9 +113,9 @@ func New(t testing.TB, o Options) *Space {
 func (s *Space) Start(edit ...func(*Config)) *Instance {
 	s.t.Helper()
 	source, err := chain.Open(s.ChainURL)
-	ok(s.t, err)
-	c := Config{Servers: cbqsd.FromDir(s.Resident), Chain: source, Keys: []ed25519.PrivateKey{s.ProviderKey}, BlockTime: time.Second,
-		Now: s.Now, Log: testspace.Warnings(s.t), Became: func(i *cbqsd.Instance, role cbqsd.Role) error {
+	natstest.OK(s.t, err)
+	c := Config{Servers: cbqsd.FromDir(s.Resident), Chain: source, Provider: s.Provider, Keys: []ed25519.PrivateKey{s.ProviderKey},
+		BlockTime: time.Second, Now: s.Now, Log: testspace.Warnings(s.t), Became: func(i *cbqsd.Instance, role cbqsd.Role) error {
 			if role != cbqsd.Writer || i.Endpoint[:4] != "wss:" {
 				return nil
 			}
@@ -130,12 +123,12 @@ func (s *Space) Start(edit ...func(*Config)) *Instance {
 		}}
 	c.Servers.Check = nil
 	c.TLS, err = daemon.ServerTLS(s.CertFile, s.KeyFile, "", c.Log)
-	ok(s.t, err)
+	natstest.OK(s.t, err)
 	for _, e := range edit {
 		e(&c)
 	}
 	started, err := cbqsd.Start(c)
-	ok(s.t, err)
+	natstest.OK(s.t, err)
 	s.t.Cleanup(started.Stop)
 	i := &Instance{started, s}
 	s.mu.Lock()
@@ -182,7 +175,7 @@ func (i *Instance) await(role cbqsd.Role, and func() bool) {
 		ctx, cancel := context.WithTimeout(i.space.Context, 2*time.Millisecond)
 		err := i.Wait(ctx)
 		cancel()
-		ok(t, err)
+		natstest.OK(t, err)
 	}
 }
 

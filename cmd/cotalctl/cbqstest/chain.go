@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/refchain"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -25,9 +26,9 @@ func NewID() (id cbqs.ID) {
 func (s *Space) startChain() {
 	var err error
 	s.Chain, err = refchain.New(refchain.Genesis{ChainInstanceID: NewID()})
-	ok(s.t, err)
+	natstest.OK(s.t, err)
 	s.Provider = refchain.AddressOf(cbqs.KeyOf(s.ProviderKey))
-	ok(s.t, s.Chain.Provide(s.Provider, cbqs.KeyOf(s.ProviderKey), "wss://127.0.0.1:1/ws"))
+	natstest.OK(s.t, s.Chain.Provide(s.Provider, cbqs.KeyOf(s.ProviderKey), "wss://127.0.0.1:1/ws"))
 	web := httptest.NewServer(http.HandlerFunc(s.serveChain))
 	s.t.Cleanup(web.Close)
 	s.ChainURL = web.URL
@@ -87,7 +88,7 @@ func (s *Space) Advance(d time.Duration) { s.step(func() { s.shift.Add(int64(d))
 // SetParam changes a parameter for all streams, such as "cbqs.commit_batch_max_ms". It is in force when SetParam returns.
 func (s *Space) SetParam(name string, value uint64) {
 	s.t.Helper()
-	ok(s.t, s.Chain.SetParam(name, value))
+	natstest.OK(s.t, s.Chain.SetParam(name, value))
 	s.Refresh()
 }
 
@@ -116,8 +117,8 @@ func (s *Space) Stream(t testing.TB) *Stream {
 	st := &Stream{Admin: NewKey(), t: t, space: s}
 	st.Owner = refchain.AddressOf(cbqs.KeyOf(st.Admin))
 	s.Chain.Fund(st.Owner, refchain.TrialFunds)
-	ok(t, s.Chain.Submit(st.Owner, &cbqs.TopUpAccount{Owner: st.Owner, Provider: s.Provider, Amount: refchain.Nano(refchain.TrialFunds / 2)}).Err)
-	ok(t, s.Chain.Submit(st.Owner, &cbqs.CreateStream{Provider: s.Provider, AdminKey: cbqs.KeyOf(st.Admin)}).Err)
+	natstest.OK(t, s.Chain.Submit(st.Owner, &cbqs.TopUpAccount{Owner: st.Owner, Provider: s.Provider, Amount: refchain.Nano(refchain.TrialFunds / 2)}).Err)
+	natstest.OK(t, s.Chain.Submit(st.Owner, &cbqs.CreateStream{Provider: s.Provider, AdminKey: cbqs.KeyOf(st.Admin)}).Err)
 	st.ID = cbqs.StreamID(s.Chain.Info().ChainInstanceID, st.Owner, 0)
 	return st
 }
@@ -128,7 +129,7 @@ func (st *Stream) Snapshot() *cbqs.Snapshot {
 	st.space.chainMu.Lock()
 	defer st.space.chainMu.Unlock()
 	snapshot, err := st.space.snapshot(st.ID)
-	ok(st.t, err)
+	natstest.OK(st.t, err)
 	return snapshot
 }
 
@@ -154,7 +155,7 @@ func (st *Stream) Close() {
 // Submit sends an instruction as the owner, and calls Refresh.
 func (st *Stream) Submit(in cbqs.Instruction) {
 	st.t.Helper()
-	ok(st.t, st.space.Chain.Submit(st.Owner, in).Err)
+	natstest.OK(st.t, st.space.Chain.Submit(st.Owner, in).Err)
 	st.space.Refresh()
 }
 
@@ -176,6 +177,6 @@ func (st *Stream) GrantTo(holder ed25519.PrivateKey, edit ...func(*cbqs.Grant)) 
 	for _, e := range edit {
 		e(g)
 	}
-	ok(st.t, g.Sign(st.Admin))
+	natstest.OK(st.t, g.Sign(st.Admin))
 	return g, holder
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -15,7 +16,7 @@ import (
 func (i *Instance) Conn(t testing.TB) *client.Conn {
 	t.Helper()
 	conn, err := client.Dial(t.Context(), i.Endpoint, client.Options{Policy: i.space.Policy, Timeout: Patience})
-	ok(t, err)
+	natstest.OK(t, err)
 	t.Cleanup(conn.Close)
 	return conn
 }
@@ -26,7 +27,7 @@ func (i *Instance) Session(t testing.TB, g *cbqs.Grant, holder ed25519.PrivateKe
 	ctx, cancel := context.WithTimeout(t.Context(), Patience)
 	defer cancel()
 	session, err := i.Conn(t).Open(ctx, g, holder)
-	ok(t, err)
+	natstest.OK(t, err)
 	return session
 }
 
@@ -41,14 +42,8 @@ type Raw struct {
 // Raw connects a bare WebSocket. It closes when the test ends.
 func (i *Instance) Raw(t testing.TB) *Raw {
 	t.Helper()
-	return i.space.Raw(t, i.Endpoint)
-}
-
-// Raw connects a bare WebSocket to an endpoint, such as that of a process.
-func (s *Space) Raw(t testing.TB, endpoint string) *Raw {
-	t.Helper()
-	conn, _, err := websocket.Dial(t.Context(), endpoint, &websocket.DialOptions{HTTPClient: s.HTTP})
-	ok(t, err)
+	conn, _, err := websocket.Dial(t.Context(), i.Endpoint, &websocket.DialOptions{HTTPClient: i.space.HTTP})
+	natstest.OK(t, err)
 	return NewRaw(t, conn)
 }
 
@@ -63,7 +58,7 @@ func NewRaw(t testing.TB, conn *websocket.Conn) *Raw {
 func (r *Raw) Send(frame cbqs.ClientFrame) {
 	r.t.Helper()
 	message, err := cbqs.EncodeClient(frame)
-	ok(r.t, err)
+	natstest.OK(r.t, err)
 	r.SendBytes(message)
 }
 
@@ -72,14 +67,14 @@ func (r *Raw) SendBytes(message []byte) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), Patience)
 	defer cancel()
-	ok(r.t, r.Conn.Write(ctx, websocket.MessageBinary, message))
+	natstest.OK(r.t, r.Conn.Write(ctx, websocket.MessageBinary, message))
 }
 
 // Next returns the next frame.
 func (r *Raw) Next() cbqs.ServerFrame {
 	r.t.Helper()
 	frame, err := r.Read()
-	ok(r.t, err)
+	natstest.OK(r.t, err)
 	return frame
 }
 
@@ -105,7 +100,7 @@ func (r *Raw) Await(request cbqs.ID) (cbqs.ServerFrame, error) {
 	defer func() { r.skipped = append(others, r.skipped...) }()
 	for {
 		frame := r.Next()
-		if id := requestOf(frame); id == nil || *id != request {
+		if id := RequestOf(frame); id == nil || *id != request {
 			others = append(others, frame)
 		} else if refusal, refused := frame.(*cbqs.ErrorFrame); refused {
 			return nil, &refusal.Err
@@ -115,7 +110,8 @@ func (r *Raw) Await(request cbqs.ID) (cbqs.ServerFrame, error) {
 	}
 }
 
-func requestOf(frame cbqs.ServerFrame) *cbqs.ID {
+// RequestOf returns the id of the request that a frame answers, or nil.
+func RequestOf(frame cbqs.ServerFrame) *cbqs.ID {
 	switch f := frame.(type) {
 	case *cbqs.SessionChallenge:
 		return &f.RequestID
@@ -133,7 +129,7 @@ func requestOf(frame cbqs.ServerFrame) *cbqs.ID {
 func (r *Raw) Open(g *cbqs.Grant, holder ed25519.PrivateKey) cbqs.ID {
 	r.t.Helper()
 	session, err := r.TryOpen(g, holder)
-	ok(r.t, err)
+	natstest.OK(r.t, err)
 	return session
 }
 
@@ -147,7 +143,7 @@ func (r *Raw) TryOpen(g *cbqs.Grant, holder ed25519.PrivateKey) (cbqs.ID, error)
 		return cbqs.ID{}, err
 	}
 	proof, err := g.Prove(holder, challenge.(*cbqs.SessionChallenge))
-	ok(r.t, err)
+	natstest.OK(r.t, err)
 	complete := &cbqs.CompleteSession{RequestID: NewID(), Proof: proof}
 	r.Send(complete)
 	opened, err := r.Await(complete.RequestID)

@@ -30,7 +30,7 @@ func addressOf(key ed25519.PrivateKey) cbqs.Address { return refchain.AddressOf(
 
 func (d *cbqsDemo) startProvider(ctx context.Context) (err error) {
 	d.step("1. Run a provider and a chain in " + filepath.Dir(d.dir))
-	config := cbqsd.Config{Keys: []ed25519.PrivateKey{d.provider}, Takeover: time.Second}
+	config := cbqsd.Config{Provider: addressOf(d.provider), Keys: []ed25519.PrivateKey{d.provider}, Takeover: time.Second}
 	if config.Servers, err = d.startServers(); err != nil {
 		return err
 	}

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
-	"github.com/cotalctl/cotalctl/broker/cbqs/queue"
 	"github.com/cotalctl/cotalctl/broker/cbqs/socket"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/login/service"
@@ -135,14 +134,6 @@ func (i *Instance) Wait(ctx context.Context) error {
 
 // Role returns what the instance does now.
 func (i *Instance) Role() Role { return i.role.Load().(Role) }
-
-// Queues returns the streams of a writer, else nil.
-func (i *Instance) Queues() *queue.Queues {
-	if t := i.term.Load(); t != nil {
-		return t.queues
-	}
-	return nil
-}
 
 // Sockets returns the counters of a writer's WebSocket, else zeros.
 func (i *Instance) Sockets() socket.Stats {

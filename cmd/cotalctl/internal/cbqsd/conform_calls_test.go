@@ -33,7 +33,7 @@ func (s *specSession) ok(body cbqs.RequestBody) cbqs.ResponseBody {
 	s.t.Helper()
 	got := specAs[*cbqs.Response](s.t, s.answer(s.send(body))).Body
 	method, _ := cbqs.MethodOf(body)
-	specSame(s.t, "the answer to "+method.Name, "*cbqs."+method.Response, fmt.Sprintf("%T", got))
+	same(s.t, "the answer to "+method.Name, "*cbqs."+method.Response, fmt.Sprintf("%T", got))
 	return got
 }
 
@@ -92,10 +92,6 @@ func specJoin(c cbqs.GroupConfig) *cbqs.OpenSubscription {
 
 func specCursor(lanes cbqs.Scope, start cbqs.Start) *cbqs.OpenSubscription {
 	return &cbqs.OpenSubscription{SubscriptionID: cbqstest.NewID(), Cursor: &cbqs.CursorSource{Lanes: lanes, Start: start}}
-}
-
-func specReplay(from uint64) *cbqs.OpenSubscription {
-	return specCursor(cbqs.AnyScope(), cbqs.At(from))
 }
 
 // subscribe opens a subscription with more credit than a test needs.
@@ -161,7 +157,7 @@ func (s *specSession) keep(bytes uint64) {
 // floor returns the first retained sequence, as a replay from 1 reports it.
 func (s *specSession) floor() uint64 {
 	s.t.Helper()
-	open := specReplay(1)
+	open := replayFrom(1)
 	if e, ok := s.answer(s.send(open)).(*cbqs.ErrorFrame); ok {
 		floor, ok := e.Err.Floor()
 		if !ok || floor < 2 {

@@ -30,7 +30,7 @@ func TestConformCodes(t *testing.T) {
 	lane := do(func() cbqs.RequestBody { return &cbqs.CreateLane{} })
 	provoke := func(want cbqs.Code, control, got cbqs.Code) {
 		t.Helper()
-		specSame(t, "the control and the refusal", []cbqs.Code{0, want}, []cbqs.Code{control, got})
+		same(t, "the control and the refusal", []cbqs.Code{0, want}, []cbqs.Code{control, got})
 		seen = append(seen, got)
 	}
 	after := func(want cbqs.Code, probe func() cbqs.Code, change func()) {
@@ -48,11 +48,11 @@ func TestConformCodes(t *testing.T) {
 	provoke(cbqs.StreamUnknownToBroker, open(), open(func(g *cbqs.Grant) { g.StreamID[0]++ }))
 	provoke(cbqs.AuthorizationGenerationStale, open(), open(func(g *cbqs.Grant) { g.AuthorizationGeneration++ }))
 	provoke(cbqs.GrantExpired, open(), open(func(g *cbqs.Grant) { g.NotBeforeMS, g.ExpiresAtMS = 1, 2 }))
-	provoke(cbqs.InvalidGrant, open(), open(specVerbs(1<<8)))
+	provoke(cbqs.InvalidGrant, open(), open(withVerbs(1<<8)))
 	proof := st.prove(st.Grant())
 	after(cbqs.InvalidProofOfPossession, func() cbqs.Code { return specCode(st.complete(proof)) }, func() {})
 	frozen(cbqs.SessionLimitExceeded, "max_sessions_per_connection", session)
-	frozen(cbqs.SubscriptionLimitExceeded, "max_subscriptions_per_connection", do(func() cbqs.RequestBody { return specReplay(1) }))
+	frozen(cbqs.SubscriptionLimitExceeded, "max_subscriptions_per_connection", do(func() cbqs.RequestBody { return replayFrom(1) }))
 	frozen(cbqs.GroupLimitExceeded, "max_groups_per_stream", do(func() cbqs.RequestBody { return &cbqs.CreateGroup{Config: specConfig()} }))
 	frozen(cbqs.LaneLimitExceeded, "max_lanes_per_stream", lane)
 	frozen(cbqs.RateLimited, "max_lane_creates_per_min", lane)

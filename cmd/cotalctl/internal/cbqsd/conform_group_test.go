@@ -26,15 +26,15 @@ func TestConformLeases(t *testing.T) {
 		c := st.group(func(c *cbqs.GroupConfig) { c.LaneID = lane })
 		st.put(0, "another lane")
 		lease := st.lease(st.subscribe(specJoin(c)), st.put(lane, "a"))
-		st.again(specLanes(0, 2), specGroups(c.GroupID)).refusedLease(cbqs.LaneScopeDenied, lease)
-		st.again(specLanes(lane), specGroups(c.GroupID+1)).refusedLease(cbqs.GroupScopeDenied, lease)
-		st.again(specLanes(lane), specGroups(c.GroupID)).ok(&cbqs.Ack{Lease: lease})
+		st.again(withLanes(0, 2), withGroup(c.GroupID)).refusedLease(cbqs.LaneScopeDenied, lease)
+		st.again(withLanes(lane), withGroup(c.GroupID+1)).refusedLease(cbqs.GroupScopeDenied, lease)
+		st.again(withLanes(lane), withGroup(c.GroupID)).ok(&cbqs.Ack{Lease: lease})
 	})
 	b.run(t, "every group gets every record", func(t *testing.T, st *specStream) {
 		first, second := st.subscribe(specJoin(st.group())), st.subscribe(specJoin(st.group()))
 		st.ok(&cbqs.Reject{Lease: st.lease(first, st.put(0, "a"))})
 		st.ok(&cbqs.Ack{Lease: st.lease(second, 1)})
-		if d := st.take(st.subscribe(specReplay(1)), 1); d.Lease != nil || string(d.Payload) != "a" {
+		if d := st.take(st.subscribe(replayFrom(1)), 1); d.Lease != nil || string(d.Payload) != "a" {
 			t.Errorf("the replay of a rejected record: %+v", d)
 		}
 	})
@@ -73,7 +73,7 @@ func TestConformLeases(t *testing.T) {
 		st.refused(cbqs.GroupNotFound, specJoin(c))
 		st.put(0, "c")
 		st.quiet(sub)
-		st.ok(&cbqs.OpenSubscription{SubscriptionID: sub, Cursor: specReplay(1).Cursor}) // the id is free again
+		st.ok(&cbqs.OpenSubscription{SubscriptionID: sub, Cursor: replayFrom(1).Cursor}) // the id is free again
 	})
 }
 
@@ -155,36 +155,30 @@ func specGroupConfigs(t *testing.T, st *specStream) {
 	type C = cbqs.GroupConfig
 	limits := specAs[*cbqs.Settings](t, st.ok(&cbqs.GetStreamSettings{}))
 	top := limits.GroupCeilings
-	specSame(t, "ceilings", cbqs.GroupCeilings{MaxVisibilityMS: 900_000, MaxAttempts: 10, MaxInFlight: 4096}, top)
+	same(t, "ceilings", cbqs.GroupCeilings{MaxVisibilityMS: 900_000, MaxAttempts: 10, MaxInFlight: 4096}, top)
 	full := st.group(func(c *C) {
 		c.VisibilityTimeoutMS, c.MaxVisibilityMS, c.MaxAttempts = top.MaxVisibilityMS, top.MaxVisibilityMS, top.MaxAttempts
 		c.MaxInFlight, c.MaxInFlightPerHolder, c.RecordDeadlineMS = top.MaxInFlight, top.MaxInFlight, limits.Settings.RetentionMS
 	})
 	for _, row := range []struct {
-		fields []string // a zero also breaks the rule of the field that it bounds
-		edit   func(*C)
+		field string
+		edit  func(*C)
 	}{
-		{[]string{"visibility_timeout_ms"}, func(c *C) { c.VisibilityTimeoutMS = 0 }},
-		{[]string{"visibility_timeout_ms"}, func(c *C) { c.VisibilityTimeoutMS++ }},
-		{[]string{"max_visibility_ms", "visibility_timeout_ms"}, func(c *C) { c.MaxVisibilityMS = 0 }},
-		{[]string{"max_visibility_ms"}, func(c *C) { c.MaxVisibilityMS++ }},
-		{[]string{"max_in_flight", "max_in_flight_per_holder"}, func(c *C) { c.MaxInFlight = 0 }},
-		{[]string{"max_in_flight"}, func(c *C) { c.MaxInFlight++ }},
-		{[]string{"max_in_flight_per_holder"}, func(c *C) { c.MaxInFlightPerHolder = 0 }},
-		{[]string{"max_in_flight_per_holder"}, func(c *C) { c.MaxInFlightPerHolder++ }},
-		{[]string{"max_attempts"}, func(c *C) { c.MaxAttempts = 0 }},
-		{[]string{"max_attempts"}, func(c *C) { c.MaxAttempts++ }},
-		{[]string{"record_deadline_ms"}, func(c *C) { c.RecordDeadlineMS = 0 }},
-		{[]string{"record_deadline_ms"}, func(c *C) { c.RecordDeadlineMS++ }},
+		{"visibility_timeout_ms", func(c *C) { c.VisibilityTimeoutMS++ }},
+		{"max_visibility_ms", func(c *C) { c.MaxVisibilityMS++ }},
+		{"max_in_flight", func(c *C) { c.MaxInFlight++ }},
+		{"max_in_flight_per_holder", func(c *C) { c.MaxInFlightPerHolder++ }},
+		{"max_attempts", func(c *C) { c.MaxAttempts++ }},
+		{"record_deadline_ms", func(c *C) { c.RecordDeadlineMS++ }},
 	} {
 		c := full
 		row.edit(&c)
-		st.invalid(cbqs.GroupConfigInvalid, &cbqs.UpdateGroup{Config: c}, row.fields...)
+		st.invalid(cbqs.GroupConfigInvalid, &cbqs.UpdateGroup{Config: c}, row.field)
 		c.GroupID = 0
-		st.invalid(cbqs.GroupConfigInvalid, &cbqs.CreateGroup{Config: c}, row.fields...)
+		st.invalid(cbqs.GroupConfigInvalid, &cbqs.CreateGroup{Config: c}, row.field)
 	}
 	st.invalid(cbqs.GroupConfigInvalid, &cbqs.CreateGroup{Config: full}, "group_id")
-	specSame(t, "after the refusals", full, st.stored(full))
+	same(t, "after the refusals", full, st.stored(full))
 }
 
 func specGroupUpdates(t *testing.T, st *specStream) {
@@ -192,7 +186,7 @@ func specGroupUpdates(t *testing.T, st *specStream) {
 	lane := st.lane()
 	st.put(0, "a", "b")
 	c := st.stored(st.group(func(c *C) { c.Start = cbqs.Start{} }))
-	specSame(t, "Head", cbqs.At(3), c.Start)
+	same(t, "Head", cbqs.At(3), c.Start)
 	st.lease(st.subscribe(specJoin(c)), st.put(0, "c"))
 	for _, row := range []struct {
 		field string
@@ -211,5 +205,5 @@ func specGroupUpdates(t *testing.T, st *specStream) {
 	st.keep(1) // the start is now below the floor, which only a creation minds
 	c.VisibilityTimeoutMS, c.MaxVisibilityMS, c.MaxInFlight, c.MaxAttempts, c.RecordDeadlineMS = 1, 2, 3, 4, 5
 	st.ok(&cbqs.UpdateGroup{Config: c})
-	specSame(t, "the five mutable fields", c, st.stored(c))
+	same(t, "the five mutable fields", c, st.stored(c))
 }

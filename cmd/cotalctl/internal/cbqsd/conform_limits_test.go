@@ -18,7 +18,7 @@ func TestConformRates(t *testing.T) {
 	b.run(t, "under the rate", func(t *testing.T, st *specStream) {
 		slow(st)
 		b.Advance(2 * time.Second)
-		specSame(t, "answers", map[cbqs.Code]int{0: 10}, specBurst(times(10, good), st.specSession))
+		same(t, "answers", map[cbqs.Code]int{0: 10}, specBurst(times(10, good), st.specSession))
 	})
 	b.run(t, "the request counts, not the payload", func(t *testing.T, st *specStream) {
 		slow(st)
@@ -43,12 +43,12 @@ func TestConformRates(t *testing.T) {
 	})
 	b.run(t, "a holder has one budget", func(t *testing.T, st *specStream) {
 		limit := func(g *cbqs.Grant) { g.MaxAppendBytesPerSec = rate }
-		var same, different []*specSession
+		var oneHolder, different []*specSession
 		for range 20 {
-			same, different = append(same, st.again(limit)), append(different, st.stranger(limit))
+			oneHolder, different = append(oneHolder, st.again(limit)), append(different, st.stranger(limit))
 		}
-		specLimited(t, specBurst(times(9, good), same...))
-		specSame(t, "twenty holders", map[cbqs.Code]int{0: 180}, specBurst(times(9, good), different...))
+		specLimited(t, specBurst(times(9, good), oneHolder...))
+		same(t, "twenty holders", map[cbqs.Code]int{0: 180}, specBurst(times(9, good), different...))
 	})
 	b.run(t, "responses count as delivered", specDeliveredRate)
 	b.run(t, "all subscriptions share the delivered rate", func(t *testing.T, st *specStream) {
@@ -58,7 +58,7 @@ func TestConformRates(t *testing.T) {
 		began, cursors := time.Now(), map[cbqs.ID]*specSession{}
 		for range 3 {
 			s := b.connect(t).open(st.Grant())
-			cursors[s.subscribe(specReplay(1))] = s
+			cursors[s.subscribe(replayFrom(1))] = s
 		}
 		for cursor, s := range cursors {
 			for i := range uint64(10) {
@@ -130,7 +130,7 @@ func TestConformLimits(t *testing.T) {
 		st.ok(&cbqs.CloseLane{LaneID: st.lane()})
 		b.connect(t).open(st.Grant()).refused(cbqs.RateLimited, &cbqs.CreateLane{})
 		b.Advance(time.Minute)
-		specSame(t, "lane", 4, st.lane())
+		same(t, "lane", 4, st.lane())
 	})
 	b.run(t, "groups", func(t *testing.T, st *specStream) {
 		st.group()
@@ -140,20 +140,20 @@ func TestConformLimits(t *testing.T) {
 		st.ok(&cbqs.DeleteGroup{GroupID: st.group().GroupID})
 		b.connect(t).open(st.Grant()).refused(cbqs.RateLimited, &cbqs.CreateGroup{Config: specConfig()})
 		b.Advance(time.Minute)
-		specSame(t, "group", 4, st.group().GroupID)
+		same(t, "group", 4, st.group().GroupID)
 	})
 	b.run(t, "sessions and subscriptions", func(t *testing.T, st *specStream) {
 		second := st.stranger()
-		specSame(t, "a third session", cbqs.SessionLimitExceeded, st.try(st.Grant()))
-		first := st.subscribe(specReplay(1))
-		second.ok(specReplay(1))
-		second.refused(cbqs.SubscriptionLimitExceeded, specReplay(1))
-		b.connect(t).open(st.Grant()).ok(specReplay(1))
+		same(t, "a third session", cbqs.SessionLimitExceeded, st.try(st.Grant()))
+		first := st.subscribe(replayFrom(1))
+		second.ok(replayFrom(1))
+		second.refused(cbqs.SubscriptionLimitExceeded, replayFrom(1))
+		b.connect(t).open(st.Grant()).ok(replayFrom(1))
 		st.ok(&cbqs.CloseSubscription{SubscriptionID: first})
-		second.ok(specReplay(1))
+		second.ok(replayFrom(1))
 	})
 	b.run(t, "credit saturates", func(_ *testing.T, st *specStream) {
-		sub := st.subscribe(specReplay(1))
+		sub := st.subscribe(replayFrom(1))
 		st.put(0, "", "", "") // 120 bytes each
 		st.take(sub, 1)
 		st.take(sub, 2)
@@ -169,6 +169,6 @@ func TestConformLimits(t *testing.T) {
 		st.ok(&cbqs.Extend{Lease: st.lease(st.subscribe(specJoin(c)), st.put(0, "long")), ExtendMS: specMS(specVisibility)})
 		st.invalid(cbqs.SettingsInvalid, &cbqs.SetStreamSettings{Settings: settings}, "max_message_bytes")
 		st.invalid(cbqs.GroupConfigInvalid, &cbqs.CreateGroup{Config: specConfig()}, "max_visibility_ms")
-		specSame(t, "the settings of a new stream", 1, b.stream(t).settings().MaxMessageBytes)
+		same(t, "the settings of a new stream", 1, b.stream(t).settings().MaxMessageBytes)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -19,7 +20,7 @@ func (s *specSession) receipts() []*cbqs.Receipt {
 	all := []*cbqs.Receipt{s.receipt(nil)}
 	for all[0].PreviousCheckpoint != cbqs.Genesis(s.grant.ChainInstanceID, s.grant.StreamID) {
 		r := s.receipt(&all[0].PreviousCheckpoint)
-		specSame(s.t, "the id", all[0].PreviousCheckpoint, r.ID())
+		same(s.t, "the id", all[0].PreviousCheckpoint, r.ID())
 		all = slices.Insert(all, 0, r)
 	}
 	return all
@@ -28,7 +29,7 @@ func (s *specSession) receipts() []*cbqs.Receipt {
 // audit recomputes the chain of §10 from a replay, and returns the payloads.
 func (st *specStream) audit() (payloads []string) {
 	st.t.Helper()
-	cursor, last, provider := st.subscribe(specReplay(1)), &cbqs.Receipt{}, st.Snapshot().Provider
+	cursor, last, provider := st.subscribe(replayFrom(1)), &cbqs.Receipt{}, st.Snapshot().Provider
 	for _, r := range st.receipts() {
 		if r.FirstSequence != last.LastSequence+1 || r.LastSequence < r.FirstSequence || r.CommittedAtMS < last.CommittedAtMS ||
 			r.SnapshotHeight < last.SnapshotHeight || r.StreamID != st.ID || r.Verify(&provider) != cbqs.Valid {
@@ -39,7 +40,7 @@ func (st *specStream) audit() (payloads []string) {
 			d := st.take(cursor, sequence)
 			digests, payloads = append(digests, cbqs.RecordDigest(d.Header, d.Payload)), append(payloads, string(d.Payload))
 		}
-		specSame(st.t, "records_digest", r.RecordsDigest, cbqs.RecordsDigest(digests))
+		same(st.t, "records_digest", r.RecordsDigest, cbqs.RecordsDigest(digests))
 		last = r
 	}
 	return payloads
@@ -76,7 +77,7 @@ func TestConformCheckpoints(t *testing.T) {
 			}
 			b.Advance(-time.Second) // a clock that is set back
 		}
-		specSame(t, "payloads", want, st.audit())
+		same(t, "payloads", want, st.audit())
 		for _, r := range st.receipts() {
 			if r.LastSequence-r.FirstSequence >= 7 {
 				t.Errorf("a batch from %d to %d", r.FirstSequence, r.LastSequence)
@@ -92,7 +93,7 @@ func TestConformCheckpoints(t *testing.T) {
 			st.raw.Send(request)
 			st.answer(request.RequestID)
 		}
-		specSame(t, "payloads", []string{"a", "a"}, st.audit())
+		same(t, "payloads", []string{"a", "a"}, st.audit())
 	})
 	b.run(t, "a new writer continues, and issues no id again", func(t *testing.T, st *specStream) {
 		st.ok(&cbqs.CloseLane{LaneID: st.lane()})
@@ -100,9 +101,9 @@ func TestConformCheckpoints(t *testing.T) {
 		lease := st.lease(st.subscribe(specJoin(c)), st.put(0, "a"))
 		st.ok(&cbqs.DeleteGroup{GroupID: st.group().GroupID})
 		st.restart()
-		specSame(t, "lane, group, sequence", []uint64{2, 3, 2}, []uint64{st.lane(), st.group().GroupID, st.put(0, "b")})
+		same(t, "lane, group, sequence", []uint64{2, 3, 2}, []uint64{st.lane(), st.group().GroupID, st.put(0, "b")})
 		st.ok(&cbqs.Ack{Lease: lease})
-		specSame(t, "payloads", []string{"a", "b"}, st.audit())
+		same(t, "payloads", []string{"a", "b"}, st.audit())
 	})
 }
 
@@ -110,23 +111,23 @@ func TestConformCheckpoints(t *testing.T) {
 func TestConformStalledCommit(t *testing.T) {
 	b := newSpecBroker(t, nil)
 	st := b.stream(t)
-	cursor := st.subscribe(specReplay(1))
+	cursor := st.subscribe(replayFrom(1))
 	st.take(cursor, st.put(0, "stored"))
 	specProbe(t, b, "/readyz", http.StatusOK, "")
 	b.StopServer(0)
 	defer b.StartServer(0)
 	st.send(&cbqs.Append{Payload: []byte("waiting")})
 	// The probe does not say why, and the lost connection alone would fail it.
-	socketEventually(t, "the commit counts as stalled", func() bool { return strings.Contains(fmt.Sprint(b.server.Ready()), "commit") })
+	eventually(t, "the commit counts as stalled", func() bool { return strings.Contains(fmt.Sprint(b.server.Ready()), "commit") })
 	specProbe(t, b, "/readyz", http.StatusServiceUnavailable, "")
 	st.ok(&cbqs.Credit{SubscriptionID: cursor})
-	specSame(t, "frames", 0, len(st.kept))
+	same(t, "frames", 0, len(st.kept))
 }
 
 // rotate gives the provider another key on the chain.
 func (st *specStream) rotate(key ed25519.PrivateKey) {
 	st.t.Helper()
-	specCheck(st.t, st.broker.Chain.Submit(st.broker.Provider, &cbqs.UpdateProvider{SigningKey: new(cbqs.KeyOf(key))}).Err)
+	natstest.OK(st.t, st.broker.Chain.Submit(st.broker.Provider, &cbqs.UpdateProvider{SigningKey: new(cbqs.KeyOf(key))}).Err)
 	st.broker.Refresh()
 }
 
@@ -148,18 +149,23 @@ func TestConformKeyRotation(t *testing.T) {
 		st.rotate(keys[i])
 		st.put(0, "next key")
 		r := st.receipt(nil)
-		specSame(t, "signed by the new key", true, cbqs.KeyOf(keys[i]).Verify(r.ID(), r.Signature))
-		specSame(t, "verdicts", want, verdicts(func(*cbqs.Receipt) {}))
+		same(t, "signed by the new key", true, cbqs.KeyOf(keys[i]).Verify(r.ID(), r.Signature))
+		same(t, "verdicts", want, verdicts(func(*cbqs.Receipt) {}))
 	}
-	specSame(t, "another digest", []cbqs.Verdict{cbqs.Unverifiable, cbqs.Invalid, cbqs.Invalid},
+	same(t, "another digest", []cbqs.Verdict{cbqs.Unverifiable, cbqs.Invalid, cbqs.Invalid},
 		verdicts(func(r *cbqs.Receipt) { r.RecordsDigest[0]++ }))
-	specSame(t, "another provider, with a good signature", cbqs.Invalid,
+	same(t, "another provider, with a good signature", cbqs.Invalid,
 		verdicts(func(r *cbqs.Receipt) { r.Provider[0]++; r.Sign(keys[1]) })[2])
+
+	specProbe(t, b, "/statusz", http.StatusOK, `"status":"healthy"`)
 
 	// A broker that lacks the key of its height can sign nothing valid, so it acknowledges nothing.
 	st.rotate(cbqstest.NewKey())
-	specSame(t, "the message of Internal", "", st.refused(cbqs.Internal, &cbqs.Append{}).Message)
-	specSame(t, "the last sequence", 3, st.receipt(nil).LastSequence)
+	same(t, "the message of Internal", "", st.refused(cbqs.Internal, &cbqs.Append{}).Message)
+	same(t, "the last sequence", 3, st.receipt(nil).LastSequence)
+	specProbe(t, b, "/statusz", http.StatusOK, `"signing_key_missing":1`)
+	specProbe(t, b, "/statusz", http.StatusOK, `"status":"unhealthy"`)
+	specProbe(t, b, "/readyz", http.StatusOK, "")
 }
 
 // §12. A record counts its header of 41 bytes and its payload, and a receipt 245 bytes.
@@ -175,27 +181,27 @@ func TestConformRetention(t *testing.T) {
 			kept := slices.DeleteFunc(slices.Clone(receipts), func(r *cbqs.Receipt) bool { return r.LastSequence < floor })
 			size := (7-floor)*record + uint64(len(kept))*receipt
 			st.keep(size)
-			specSame(t, fmt.Sprint("the floor at ", size, " bytes"), floor, st.floor())
+			same(t, fmt.Sprint("the floor at ", size, " bytes"), floor, st.floor())
 			for _, r := range receipts {
 				id := r.ID()
-				specSame(t, fmt.Sprint("the receipt up to ", r.LastSequence, " at the floor ", floor), slices.Contains(kept, r),
+				same(t, fmt.Sprint("the receipt up to ", r.LastSequence, " at the floor ", floor), slices.Contains(kept, r),
 					st.code(&cbqs.GetCheckpoint{CheckpointID: &id}) == 0)
 			}
 			st.keep(size - 1)
-			specSame(t, fmt.Sprint("the floor at ", size-1, " bytes"), floor+1, st.floor())
+			same(t, fmt.Sprint("the floor at ", size-1, " bytes"), floor+1, st.floor())
 		}
 		st.refused(cbqs.CheckpointNotFound, &cbqs.GetCheckpoint{})
 		st.keep(1 << 20)
-		specSame(t, "the floor after the limit grew", 7, st.floor())
+		same(t, "the floor after the limit grew", 7, st.floor())
 		st.put(0, batch...)
-		st.take(st.subscribe(specReplay(7)), 7)
+		st.take(st.subscribe(replayFrom(7)), 7)
 	})
 	b.run(t, "an append evicts, and is not refused", func(t *testing.T, st *specStream) {
 		st.keep(2*record + receipt)
 		st.put(0, batch...)
 		st.put(0, batch...)
 		if r := st.receipt(nil); r.FirstSequence <= 5 {
-			specSame(t, "floor", 5, st.floor())
+			same(t, "floor", 5, st.floor())
 		}
 	})
 	b.run(t, "age", func(t *testing.T, st *specStream) {
@@ -203,23 +209,23 @@ func TestConformRetention(t *testing.T) {
 		for _, floor := range []uint64{1, 4} {
 			st.put(0, batch...)
 			b.Advance(6 * time.Minute)
-			specSame(t, "floor", floor, st.floor())
+			same(t, "floor", floor, st.floor())
 		}
 		floor, _ := st.refused(cbqs.CursorTooOld, &cbqs.CreateGroup{Config: specConfig(func(c *cbqs.GroupConfig) {
 			c.Start, c.RecordDeadlineMS = cbqs.At(3), 1
 		})}).Floor()
-		specSame(t, "the floor for a group", 4, floor)
+		same(t, "the floor for a group", 4, floor)
 		st.set(func(s *cbqs.StreamSettings) { s.RetentionMS = specMS(5 * time.Minute) })
 		st.set(func(s *cbqs.StreamSettings) { s.RetentionMS = specMS(time.Hour) })
-		specSame(t, "the floor after a short retention", 7, st.floor())
+		same(t, "the floor after a short retention", 7, st.floor())
 	})
 	b.run(t, "the floor overtakes a cursor", func(t *testing.T, st *specStream) {
-		open := specReplay(1)
+		open := replayFrom(1)
 		st.ok(open)
 		st.put(0, batch...)
 		st.keep(1)
 		floor, _ := st.ended(cbqs.CursorTooOld).Floor()
-		specSame(t, "floor", 4, floor)
+		same(t, "floor", 4, floor)
 	})
 	b.run(t, "cycles go with their records", func(t *testing.T, st *specStream) {
 		sub := st.subscribe(specJoin(st.group(func(c *cbqs.GroupConfig) { c.MaxInFlight, c.MaxInFlightPerHolder = 1, 1 })))
@@ -247,12 +253,12 @@ func TestConformRetention(t *testing.T) {
 		st.keep(1)
 		st.keep(1 << 20)
 		st.restart()
-		specSame(t, "floor", 4, st.floor())
+		same(t, "floor", 4, st.floor())
 		st.put(0, batch...)
 		r := st.receipt(nil)
 		for r.FirstSequence > 4 {
 			r = st.receipt(&r.PreviousCheckpoint)
 		}
-		specSame(t, "the link over the seam", last, r.PreviousCheckpoint)
+		same(t, "the link over the seam", last, r.PreviousCheckpoint)
 	})
 }

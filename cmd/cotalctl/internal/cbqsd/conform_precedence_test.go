@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -72,7 +73,7 @@ func newSpecScene(st *specStream) *specScene {
 	for n := range 16 {
 		k := [4]bool{n&1 != 0, n&2 != 0, n&4 != 0, n&8 != 0}
 		var edits []func(*cbqs.Grant)
-		for i, edit := range []func(*cbqs.Grant){specVerbs(0), specLanes(7), specGroups(7)} {
+		for i, edit := range []func(*cbqs.Grant){withVerbs(0), withLanes(7), withGroup(7)} {
 			if k[i] {
 				edits = append(edits, edit)
 			}
@@ -111,7 +112,7 @@ func (s *specScene) methods() []specMethod {
 	settings, own := s.settings(), cbqstest.NewID()
 	onLease := F{verb, lanes, groups, cbqs.LeaseNotYours, cbqs.LeaseStale, cbqs.DeliveryTerminal}
 	subscription := func(f F) cbqs.ID { return specPick(f, cbqs.SubscriptionNotYours, s.foreign, own) }
-	s.sessions[[4]bool{}].ok(&cbqs.OpenSubscription{SubscriptionID: own, Cursor: specReplay(2).Cursor})
+	s.sessions[[4]bool{}].ok(&cbqs.OpenSubscription{SubscriptionID: own, Cursor: replayFrom(2).Cursor})
 	return []specMethod{
 		{"Append", F{verb, lanes, suspended, cbqs.LaneNotFound, cbqs.LaneClosed, cbqs.MessageTooLarge}, func(f F) R {
 			return &cbqs.Append{LaneID: lane(f), Payload: make([]byte, specPick(f, cbqs.MessageTooLarge, 9, 8))}
@@ -154,7 +155,7 @@ func (s *specScene) ask(m specMethod, f specFaults) cbqs.Code {
 		f.has(cbqs.GroupScopeDenied, cbqs.GroupScopeTooNarrow), f.has(cbqs.LeaseNotYours)}]
 	request := &cbqs.Request{RequestID: cbqstest.NewID(), SessionID: specPick(f, cbqs.SessionNotOpen, cbqs.ID{}, session.id), Body: m.body(f)}
 	frame, err := cbqs.EncodeClient(request)
-	specCheck(s.t, err)
+	natstest.OK(s.t, err)
 	frame[0] = specPick(f, cbqs.UnsupportedVersion, 1, frame[0])
 	frame[66] = specPick(f, cbqs.UnknownMethod, 200, frame[66])
 	if f.has(cbqs.MalformedFrame) {
@@ -183,7 +184,7 @@ func (m specMethod) cases(pairs bool) (out []specFaults) {
 // play sends the cases of every method, and then each method without a fault. It returns the cases.
 func (s *specScene) play(pairs bool) (played []specFaults) {
 	methods := s.methods()
-	specSame(s.t, "methods, with OpenSubscription twice", len(cbqs.Methods())+1, len(methods))
+	same(s.t, "methods, with OpenSubscription twice", len(cbqs.Methods())+1, len(methods))
 	for _, suspended := range []bool{false, true} {
 		if suspended {
 			s.Suspend()
@@ -200,7 +201,7 @@ func (s *specScene) play(pairs bool) (played []specFaults) {
 	s.Revive()
 	next := uint64(4) // record 5 is the control for Append
 	for _, m := range methods {
-		specSame(s.t, m.name+" without a fault", 0, s.ask(m, nil))
+		same(s.t, m.name+" without a fault", 0, s.ask(m, nil))
 		if m.name == "Ack" || m.name == "Nack" {
 			s.leases[[2]bool{}] = s.lease(s.foreign, next)
 			next++

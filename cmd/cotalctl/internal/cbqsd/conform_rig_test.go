@@ -9,9 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -106,17 +105,8 @@ func (c *specConn) checkError(e cbqs.Error) {
 func (c *specConn) answer(request cbqs.ID) cbqs.ServerFrame {
 	c.t.Helper()
 	return c.wait(func(f cbqs.ServerFrame) bool {
-		switch f := f.(type) {
-		case *cbqs.SessionChallenge:
-			return f.RequestID == request
-		case *cbqs.SessionOpened:
-			return f.RequestID == request
-		case *cbqs.Response:
-			return f.RequestID == request
-		case *cbqs.ErrorFrame:
-			return f.RequestID != nil && *f.RequestID == request
-		}
-		return false
+		id := cbqstest.RequestOf(f)
+		return id != nil && *id == request
 	})
 }
 
@@ -137,7 +127,7 @@ func (c *specConn) present(g *cbqs.Grant) cbqs.ServerFrame {
 func (c *specConn) prove(g *cbqs.Grant, key ed25519.PrivateKey) cbqs.Proof {
 	c.t.Helper()
 	p, err := g.Prove(key, specAs[*cbqs.SessionChallenge](c.t, c.present(g)))
-	specCheck(c.t, err)
+	natstest.OK(c.t, err)
 	return p
 }
 
@@ -176,35 +166,11 @@ func specAs[T any](t *testing.T, v any) T {
 	return got
 }
 
-func specCheck(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func specSame[T any](t *testing.T, what string, want, got T) {
-	t.Helper()
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("%s (-want +got):\n%s", what, diff)
-	}
-}
-
 func specOneOf(t *testing.T, what string, got cbqs.Code, want ...cbqs.Code) {
 	t.Helper()
 	if !slices.Contains(want, got) {
 		t.Errorf("%s: got %v, want one of %v", what, got, want)
 	}
-}
-
-func specVerbs(v cbqs.Verbs) func(*cbqs.Grant) { return func(g *cbqs.Grant) { g.Verbs = v } }
-
-func specLanes(ids ...uint64) func(*cbqs.Grant) {
-	return func(g *cbqs.Grant) { g.Lanes = cbqs.ScopeOf(ids...) }
-}
-
-func specGroups(id uint64) func(*cbqs.Grant) {
-	return func(g *cbqs.Grant) { g.Groups = cbqs.ScopeOf(id) }
 }
 
 func specMS(d time.Duration) uint64 { return uint64(d.Milliseconds()) }

@@ -1,7 +1,7 @@
 package cbqsd_test
 
 import (
-	"io"
+	"fmt"
 	"math"
 	"net/http"
 	"strings"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -41,7 +42,7 @@ func TestConformSevenChecks(t *testing.T) {
 				g, key = st.Grant(first.edit)
 			}
 			if first.check == 3 || second.check == 3 {
-				specCheck(t, g.Sign(key))
+				natstest.OK(t, g.Sign(key))
 			}
 			got := c.try(g, key)
 			if got == 0 {
@@ -67,12 +68,12 @@ func TestConformSessions(t *testing.T) {
 		other.refused(cbqs.SessionNotOpen, &cbqs.Append{})
 		other.id = other.prove(st.Grant()).SessionID // challenged, not proved
 		other.refused(cbqs.SessionNotOpen, &cbqs.Append{})
-		specSame(t, "sequence", 2, st.put(0, "next"))
+		same(t, "sequence", 2, st.put(0, "next"))
 	})
 	b.run(t, "the height is the chain's", func(t *testing.T, st *specStream) {
 		b.Chain.Advance(7)
 		b.Refresh()
-		specSame(t, "height", b.Chain.Height(), st.stranger().height)
+		same(t, "height", b.Chain.Height(), st.stranger().height)
 	})
 	for name, c := range map[string]struct {
 		revoke func(*specStream)
@@ -90,7 +91,7 @@ func TestConformSessions(t *testing.T) {
 			c.revoke(st)
 			specOneOf(t, "the first request", st.code(&cbqs.Append{}), c.code, cbqs.SessionNotOpen)
 			st.refused(cbqs.SessionNotOpen, &cbqs.GetStreamSettings{})
-			specSame(t, "a new session", c.code, st.try(st.grant, st.key))
+			same(t, "a new session", c.code, st.try(st.grant, st.key))
 			specOneOf(t, "a handshake that began before", specCode(st.complete(pending)), c.code, cbqs.InvalidProofOfPossession)
 			neighbour.put(0, "another stream on the same connection")
 		})
@@ -98,7 +99,7 @@ func TestConformSessions(t *testing.T) {
 	b.run(t, "the broker reads the chain by itself", func(t *testing.T, st *specStream) {
 		b.SetParam("cbqs.snapshot_refresh_ms", 20)
 		defer b.SetParam("cbqs.snapshot_refresh_ms", 2000)
-		specCheck(t, b.Chain.Submit(st.Owner, &cbqs.CloseStream{StreamID: st.ID}).Err)
+		natstest.OK(t, b.Chain.Submit(st.Owner, &cbqs.CloseStream{StreamID: st.ID}).Err)
 		st.ended(cbqs.StreamNotActive)
 	})
 	b.run(t, "a grant expires on time", func(t *testing.T, st *specStream) {
@@ -110,10 +111,10 @@ func TestConformSessions(t *testing.T) {
 		s.ended(cbqs.GrantExpired)
 	})
 	b.run(t, "revocation ends subscriptions", func(t *testing.T, st *specStream) {
-		cursor, group := st.subscribe(specReplay(1)), st.subscribe(specJoin(st.group()))
+		cursor, group := st.subscribe(replayFrom(1)), st.subscribe(specJoin(st.group()))
 		st.Revoke()
 		next := st.stranger()
-		next.take(next.subscribe(specReplay(1)), next.put(0, "secret"))
+		next.take(next.subscribe(replayFrom(1)), next.put(0, "secret"))
 		next.quiet(cursor)
 		next.quiet(group)
 	})
@@ -143,12 +144,12 @@ func specGrantBounds(t *testing.T, st *specStream) {
 		"an empty set":               {set(), cbqs.InvalidGrant},
 		"a set that is not sorted":   {set(2, 1), cbqs.InvalidGrant},
 		"a set with an id twice":     {set(1, 1), cbqs.InvalidGrant},
-		"bit 5":                      {specVerbs(1 << 5), 0},
-		"no verb":                    {specVerbs(0), 0},
-		"bit 15":                     {specVerbs(1<<15 | 1), cbqs.InvalidGrant},
+		"bit 5":                      {withVerbs(1 << 5), 0},
+		"no verb":                    {withVerbs(0), 0},
+		"bit 15":                     {withVerbs(1<<15 | 1), cbqs.InvalidGrant},
 		"a generation of the future": {func(g *cbqs.Grant) { g.AuthorizationGeneration = math.MaxUint64 }, cbqs.AuthorizationGenerationStale},
 	} {
-		specSame(t, name, c.want, st.try(st.Grant(c.edit)))
+		same(t, name, c.want, st.try(st.Grant(c.edit)))
 	}
 }
 
@@ -167,24 +168,26 @@ func specBadProofs(t *testing.T, st *specStream) {
 			signer = st.key
 		}
 		bad.Signature = cbqs.Sign(signer, cbqs.Hash(bad.SigningBytes()))
-		specSame(t, "another "+name, cbqs.InvalidProofOfPossession, specCode(st.complete(bad)))
-		specSame(t, "the good proof after another "+name, cbqs.InvalidProofOfPossession, specCode(st.complete(good)))
+		same(t, "another "+name, cbqs.InvalidProofOfPossession, specCode(st.complete(bad)))
+		same(t, "the good proof after another "+name, cbqs.InvalidProofOfPossession, specCode(st.complete(good)))
 	}
 
 	// The neutral point as the key and as R, with S = 0, satisfies the equation for every message.
 	weak, _ := st.Grant(func(g *cbqs.Grant) { g.HolderKey = cbqs.Key{1} })
-	f := st.present(weak)
-	if c, ok := f.(*cbqs.SessionChallenge); ok {
-		id, _ := weak.ID()
-		f = st.complete(cbqs.Proof{ChainInstanceID: weak.ChainInstanceID, StreamID: st.ID, GrantID: id, SessionID: c.SessionID,
-			Challenge: c.Challenge, Signature: cbqs.Signature{1}})
-	}
-	specOneOf(t, "a key of small order", specCode(f), cbqs.InvalidGrant, cbqs.InvalidProofOfPossession)
+	c := specAs[*cbqs.SessionChallenge](t, st.present(weak))
+	forged := cbqs.Proof{ChainInstanceID: weak.ChainInstanceID, StreamID: st.ID, GrantID: natstest.Must(weak.ID())(t), SessionID: c.SessionID,
+		Challenge: c.Challenge, Signature: cbqs.Signature{1}}
+	same(t, "a holder key of small order", cbqs.InvalidProofOfPossession, specCode(st.complete(forged)))
 
 	late := st.prove(st.Grant())
 	st.broker.Advance(61 * time.Second)
-	specSame(t, "a late proof", cbqs.InvalidProofOfPossession, specCode(st.complete(late)))
+	same(t, "a late proof", cbqs.InvalidProofOfPossession, specCode(st.complete(late)))
 	st.put(0, "the connection and its session live on")
+
+	st.Submit(&cbqs.UpdateStream{StreamID: st.ID, AdminKey: &weak.HolderKey})
+	g, key := st.Grant()
+	g.Signature = forged.Signature
+	same(t, "an admin key of small order", cbqs.InvalidGrant, st.try(g, key))
 }
 
 func specReplayedProof(t *testing.T, st *specStream) {
@@ -193,10 +196,10 @@ func specReplayedProof(t *testing.T, st *specStream) {
 	if proof.SessionID == second.SessionID || proof.Challenge == second.Challenge || proof.Challenge == proof.SessionID {
 		t.Errorf("values repeat in %+v and %+v", proof, second)
 	}
-	specSame(t, "on another connection", cbqs.InvalidProofOfPossession, specCode(other.complete(proof)))
+	same(t, "on another connection", cbqs.InvalidProofOfPossession, specCode(other.complete(proof)))
 	opened := specAs[*cbqs.SessionOpened](t, st.complete(proof))
-	specSame(t, "the session", proof.SessionID, opened.SessionID)
-	specSame(t, "a second time", cbqs.InvalidProofOfPossession, specCode(st.complete(proof)))
+	same(t, "the session", proof.SessionID, opened.SessionID)
+	same(t, "a second time", cbqs.InvalidProofOfPossession, specCode(st.complete(proof)))
 	st.id = opened.SessionID
 	st.put(0, "the replay has not closed the session")
 }
@@ -207,21 +210,21 @@ func TestConformSilentChain(t *testing.T) {
 	st := b.stream(t)
 	long := func(g *cbqs.Grant) { g.ExpiresAtMS += specMS(40 * time.Hour) }
 	s := st.stranger(long)
-	short, cursor := st.subscribe(specReplay(1)), s.subscribe(specReplay(1))
+	short, cursor := st.subscribe(replayFrom(1)), s.subscribe(replayFrom(1))
 	st.take(short, s.put(0, "one"))
 	specProbe(t, b, "/statusz", http.StatusOK, `"degraded":false`)
 
 	b.Silence(true)
 	st.Revoke()
-	specSame(t, "a session while the snapshot is young", 0, s.try(s.grant, s.key))
+	same(t, "a session while the snapshot is young", 0, s.try(s.grant, s.key))
 	b.Advance(24 * time.Hour)
-	specSame(t, "a session after a day", cbqs.ChainStateStale, s.try(s.grant, s.key))
+	same(t, "a session after a day", cbqs.ChainStateStale, s.try(s.grant, s.key))
 
 	s.put(0, "two")
 	s.take(cursor, 1)
 	s.take(cursor, 2)
 	s.ok(&cbqs.Ack{Lease: s.lease(s.subscribe(specJoin(s.group(func(c *cbqs.GroupConfig) { c.Start = cbqs.At(2) }))), 2)})
-	specSame(t, "the height of a receipt", s.height, s.receipt(nil).SnapshotHeight)
+	same(t, "the height of a receipt", s.height, s.receipt(nil).SnapshotHeight)
 
 	s.quiet(short) // its grant has expired, and it has sent nothing since
 	specOneOf(t, "a request after the expiry", st.code(&cbqs.Append{}), cbqs.GrantExpired, cbqs.SessionNotOpen)
@@ -233,23 +236,17 @@ func TestConformSilentChain(t *testing.T) {
 
 	b.Silence(false)
 	specOneOf(t, "a request after the refresh", s.code(&cbqs.Append{}), cbqs.AuthorizationGenerationStale, cbqs.SessionNotOpen)
-	specSame(t, "sequence", 3, st.stranger().put(0, "three"))
+	same(t, "sequence", 3, st.stranger().put(0, "three"))
 }
 
 // specProbe waits until a probe answers with a status and a text, blanks aside.
 func specProbe(t *testing.T, b *specBroker, path string, status int, want string) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		r, err := b.HTTP.Get(b.server.URL + path)
-		specCheck(t, err)
-		body, err := io.ReadAll(r.Body)
-		r.Body.Close()
-		specCheck(t, err)
-		if r.StatusCode == status && strings.Contains(strings.ReplaceAll(string(body), " ", ""), want) {
-			return
+	natstest.Await(t, func() string {
+		code, body := get(t, b.HTTP, b.server.URL+path)
+		if code == status && strings.Contains(strings.ReplaceAll(body, " ", ""), want) {
+			return ""
 		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: got %s %s, want %d with %s", path, r.Status, body, status, want)
-		}
-	}
+		return fmt.Sprintf("%s: got %d %s, want %d with %s", path, code, body, status, want)
+	})
 }

@@ -1,7 +1,7 @@
 package cbqsd_test
 
 import (
-	"slices"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -10,11 +10,9 @@ import (
 )
 
 // invalid wants a refusal whose details name one of the fields.
-func (s *specSession) invalid(want cbqs.Code, body cbqs.RequestBody, fields ...string) {
+func (s *specSession) invalid(want cbqs.Code, body cbqs.RequestBody, field string) {
 	s.t.Helper()
-	if got := string(s.refused(want, body).Details); !slices.Contains(fields, got) {
-		s.t.Errorf("%+v: the details are %q, want one of %q", body, got, fields)
-	}
+	same(s.t, fmt.Sprintf("the details for %+v", body), field, string(s.refused(want, body).Details))
 }
 
 // §8, §9.2, §11 and §13, as far as no time has to pass.
@@ -33,11 +31,11 @@ func specVerbTable(t *testing.T, st *specStream) {
 	const consume, replay, groups, lanes = cbqs.VerbConsume, cbqs.VerbReplay, cbqs.VerbGroupAdmin, cbqs.VerbLaneAdmin
 	c := st.group()
 	for bit := range 8 {
-		s := st.stranger(specVerbs(1 << bit))
+		s := st.stranger(withVerbs(1 << bit))
 		for request, verbs := range map[cbqs.RequestBody]cbqs.Verbs{
 			&cbqs.Append{}: cbqs.VerbAppend, &cbqs.CreateLane{}: lanes, &cbqs.CloseLane{}: lanes, &cbqs.ListLanes{}: consume | replay | lanes,
 			&cbqs.CreateGroup{}: groups, &cbqs.UpdateGroup{}: groups, &cbqs.DeleteGroup{}: groups, &cbqs.GetGroup{}: consume | groups,
-			specReplay(1): replay, specCursor(cbqs.AnyScope(), cbqs.Start{}): consume | replay, specJoin(c): consume,
+			replayFrom(1): replay, specCursor(cbqs.AnyScope(), cbqs.Start{}): consume | replay, specJoin(c): consume,
 			&cbqs.CloseSubscription{}: 0xff, &cbqs.Credit{}: 0xff, &cbqs.GetCheckpoint{}: consume | replay,
 			&cbqs.Ack{}: cbqs.VerbAcknowledge, &cbqs.Nack{}: cbqs.VerbAcknowledge, &cbqs.Extend{}: cbqs.VerbAcknowledge,
 			&cbqs.Reject{}: cbqs.VerbAcknowledge, &cbqs.SetStreamSettings{}: cbqs.VerbStreamAdmin,
@@ -61,31 +59,31 @@ func specLaneRules(t *testing.T, st *specStream) {
 		t.Errorf("a new stream lists %+v", got)
 	}
 	st.refused(cbqs.PageLimitInvalid, &cbqs.ListLanes{Limit: 257})
-	specSame(t, "ids", []uint64{1, 2, 3, 4}, []uint64{st.lane(), st.lane(), st.lane(), st.lane()})
+	same(t, "ids", []uint64{1, 2, 3, 4}, []uint64{st.lane(), st.lane(), st.lane(), st.lane()})
 	st.put(2, "kept")
 	st.ok(&cbqs.CloseLane{LaneID: 2})
 	st.refused(cbqs.LaneClosed, &cbqs.Append{LaneID: 2})
 	st.take(st.subscribe(specCursor(cbqs.ScopeOf(2), cbqs.At(1))), 1)
 
 	two := uint64(2)
-	specSame(t, "page 1", &cbqs.Lanes{Lanes: []cbqs.Lane{lane(1, cbqs.Active), lane(2, cbqs.Closed)}, NextAfterLaneID: &two},
+	same(t, "page 1", &cbqs.Lanes{Lanes: []cbqs.Lane{lane(1, cbqs.Active), lane(2, cbqs.Closed)}, NextAfterLaneID: &two},
 		list(st.specSession, nil, 2))
-	specSame(t, "page 2", &cbqs.Lanes{Lanes: []cbqs.Lane{lane(3, cbqs.Active), lane(4, cbqs.Active)}}, list(st.specSession, &two, 3))
-	narrow := st.stranger(specLanes(0, 4, 5))
-	specSame(t, "the scope comes before the limit", []cbqs.Lane{lane(4, cbqs.Active)}, list(narrow, nil, 1).Lanes)
+	same(t, "page 2", &cbqs.Lanes{Lanes: []cbqs.Lane{lane(3, cbqs.Active), lane(4, cbqs.Active)}}, list(st.specSession, &two, 3))
+	narrow := st.stranger(withLanes(0, 4, 5))
+	same(t, "the scope comes before the limit", []cbqs.Lane{lane(4, cbqs.Active)}, list(narrow, nil, 1).Lanes)
 	narrow.refused(cbqs.LaneScopeTooNarrow, &cbqs.CreateLane{})
 	narrow.refused(cbqs.LaneNotFound, &cbqs.Append{LaneID: 5})
-	narrow.put(st.stranger(specGroups(1)).lane(), "a scope may name a later lane")
+	narrow.put(st.stranger(withGroup(1)).lane(), "a scope may name a later lane")
 	narrow.group() // a narrow scope of lanes may create groups in them
 }
 
 func specCursors(t *testing.T, st *specStream) {
 	a, b := st.lane(), st.lane()
 	for i, lane := range []uint64{0, a, b, a} {
-		specSame(t, "one order for all lanes", uint64(i+1), st.put(lane, "the same payload"))
+		same(t, "one order for all lanes", uint64(i+1), st.put(lane, "the same payload"))
 	}
-	s := st.stranger(specLanes(0, a))
-	s.refused(cbqs.LaneScopeDenied, specReplay(1))
+	s := st.stranger(withLanes(0, a))
+	s.refused(cbqs.LaneScopeDenied, replayFrom(1))
 	s.refused(cbqs.LaneScopeDenied, specCursor(cbqs.ScopeOf(a, b), cbqs.At(1)))
 	cursors := map[cbqs.ID][]uint64{
 		s.subscribe(specCursor(cbqs.ScopeOf(a), cbqs.At(2))):      {2, 4, 6, 8},
@@ -111,9 +109,9 @@ func specProgress(t *testing.T, st *specStream) {
 		return specAs[*cbqs.CursorProgress](t, st.ok(&cbqs.GetCursorProgress{SubscriptionID: sub}))
 	}
 	head, waiting := st.subscribe(specCursor(cbqs.ScopeOf(lane), cbqs.Start{})), specCursor(cbqs.ScopeOf(lane), cbqs.At(1))
-	specSame(t, "at the head", &cbqs.CursorProgress{SubscriptionID: head, LaneID: lane, ScannedThrough: 2}, progress(head))
+	same(t, "at the head", &cbqs.CursorProgress{SubscriptionID: head, LaneID: lane, ScannedThrough: 2}, progress(head))
 	st.ok(waiting)
-	specSame(t, "without credit", 0, progress(waiting.SubscriptionID).ScannedThrough)
+	same(t, "without credit", 0, progress(waiting.SubscriptionID).ScannedThrough)
 }
 
 // §11.1: a refusal reads the same whether or not a thing exists that the session may not see.
@@ -121,7 +119,7 @@ func specMessages(t *testing.T, st *specStream) {
 	c := specConfig(func(c *cbqs.GroupConfig) { c.LaneID, c.GroupID = 1, 1 })
 	moved := c
 	moved.LaneID = 0
-	sessions := []*specSession{st.stranger(specVerbs(0)), st.stranger(specLanes(0))}
+	sessions := []*specSession{st.stranger(withVerbs(0)), st.stranger(withLanes(0))}
 	refusals := func() (out []cbqs.Error) {
 		for _, s := range sessions {
 			for _, request := range []cbqs.RequestBody{&cbqs.Append{LaneID: 1}, &cbqs.CloseLane{LaneID: 1}, specJoin(c), specJoin(moved),
@@ -134,20 +132,20 @@ func specMessages(t *testing.T, st *specStream) {
 	}
 	before := refusals()
 	st.group(func(c *cbqs.GroupConfig) { c.LaneID = st.lane() })
-	specSame(t, "with the lane and the group", before, refusals())
+	same(t, "with the lane and the group", before, refusals())
 }
 
 func specSubscriptions(t *testing.T, st *specStream) {
-	open := specReplay(1)
+	open := replayFrom(1)
 	sub := open.SubscriptionID
 	st.ok(open)
-	for _, other := range []*specSession{st.stranger(specVerbs(cbqs.VerbAppend)), st.open(st.grant, st.key)} {
+	for _, other := range []*specSession{st.stranger(withVerbs(cbqs.VerbAppend)), st.open(st.grant, st.key)} {
 		other.refused(cbqs.SubscriptionNotYours, &cbqs.Credit{SubscriptionID: sub, Bytes: 1 << 20})
 		other.refused(cbqs.SubscriptionNotYours, &cbqs.CloseSubscription{SubscriptionID: sub})
 	}
 	st.put(0, "abc", "def")
 	short := st.wait(func(f cbqs.ServerFrame) bool { _, ok := f.(*cbqs.DeliveryState); return ok })
-	specSame[cbqs.ServerFrame](t, "without credit", &cbqs.DeliveryState{SessionID: st.id, SubscriptionID: sub, NeededBytes: 123}, short)
+	same[cbqs.ServerFrame](t, "without credit", &cbqs.DeliveryState{SessionID: st.id, SubscriptionID: sub, NeededBytes: 123}, short)
 	st.ok(&cbqs.Credit{SubscriptionID: sub, Bytes: 2*123 - 1})
 	st.take(sub, 1)
 	st.quiet(sub)
@@ -163,7 +161,7 @@ func specSettings(t *testing.T, st *specStream) {
 	type S = cbqs.StreamSettings
 	top := S{RetentionMS: 604_800_000, RetainedBytesLimit: 1 << 30, MaxMessageBytes: 1 << 18, MaxAppendBytesPerSec: 1 << 20,
 		MaxDeliveredBytesPerSec: 1 << 22}
-	specSame(t, "defaults", top, st.settings())
+	same(t, "defaults", top, st.settings())
 	for field, edits := range map[string][2]func(*S){
 		"retention_ms":                {func(s *S) { s.RetentionMS = 0 }, func(s *S) { s.RetentionMS++ }},
 		"retained_bytes_limit":        {func(s *S) { s.RetainedBytesLimit = 0 }, func(s *S) { s.RetainedBytesLimit++ }},
@@ -180,7 +178,7 @@ func specSettings(t *testing.T, st *specStream) {
 	st.ok(&cbqs.SetStreamSettings{Settings: top})
 	lower := S{RetentionMS: 1000, RetainedBytesLimit: 2000, MaxMessageBytes: 3000, MaxAppendBytesPerSec: 4000, MaxDeliveredBytesPerSec: 5000}
 	st.ok(&cbqs.SetStreamSettings{Settings: lower})
-	specSame(t, "settings", lower, st.stranger().settings())
+	same(t, "settings", lower, st.stranger().settings())
 	st.invalid(cbqs.GroupConfigInvalid, &cbqs.CreateGroup{Config: specConfig()}, "record_deadline_ms")
 }
 
@@ -204,7 +202,7 @@ func TestConformSuspension(t *testing.T) {
 		st.put(0, "the last block that is paid")
 		b.Chain.Advance(1)
 		b.Refresh()
-		specSame(t, "the flag", false, st.Snapshot().Account.Suspended)
+		same(t, "the flag", false, st.Snapshot().Account.Suspended)
 		st.refused(cbqs.AccountSuspended, &cbqs.Append{})
 	})
 }
@@ -223,7 +221,7 @@ func specSuspended(t *testing.T, st *specStream) {
 	for _, request := range append(creating, &cbqs.Extend{Lease: leases[0], ExtendMS: 1}) {
 		st.refused(cbqs.AccountSuspended, request)
 	}
-	specSame(t, "a new session", cbqs.AccountSuspended, st.try(st.Grant()))
+	same(t, "a new session", cbqs.AccountSuspended, st.try(st.Grant()))
 	c.MaxInFlight++
 	for _, request := range []cbqs.RequestBody{
 		&cbqs.Ack{Lease: leases[0]}, &cbqs.Reject{Lease: leases[1]}, &cbqs.Nack{Lease: leases[2]}, &cbqs.UpdateGroup{Config: c},
@@ -231,7 +229,7 @@ func specSuspended(t *testing.T, st *specStream) {
 	} {
 		st.ok(request)
 	}
-	st.take(st.subscribe(specReplay(5)), 5) // reads are the provider's choice, and this one serves them
+	st.take(st.subscribe(replayFrom(5)), 5) // reads are the provider's choice, and this one serves them
 	for range 3 {
 		st.quiet(sub)
 		st.broker.Advance(specVisibility + time.Second)

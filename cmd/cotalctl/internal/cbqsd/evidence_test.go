@@ -1,12 +1,14 @@
 package cbqsd_test
 
 import (
+	"bytes"
 	"context"
 	"sync"
 	"testing"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/evidence"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -42,10 +44,10 @@ func TestEvidenceWhileTheFloorMoves(t *testing.T) {
 		if last = producing.Err() != nil; last {
 			o.Anchor = nil // it may be out of reach
 		}
-		got, err := evidence.Verify(t.Context(), auditor, stream.Snapshot(), o)
+		var file bytes.Buffer
+		natstest.OK(t, evidence.Fetch(t.Context(), &file, auditor, o))
+		got := natstest.Must(evidence.Check(&file, stream.Snapshot(), o))(t)
 		switch {
-		case err != nil:
-			t.Fatal(err)
 		case got.Verdict == cbqs.Invalid:
 			t.Fatalf("at the sequence %d: %s", got.Sequence, got.Reason)
 		case last && (got.Verdict != cbqs.Valid || got.Last != 320 || got.First == 1):

@@ -34,7 +34,7 @@ func nativeWaitDuring(change func(*nativeCase)) func(*nativeCase) nativeAnswer {
 		refusal := waiting.next()
 		next := c.holder(nativeDay)
 		next.must("append.0", "job")
-		nativeSame(c.t, "the next holder's lease", "job", next.must("lease.0.1", nativeLongWait).Body)
+		same(c.t, "the next holder's lease", "job", next.must("lease.0.1", nativeLongWait).Body)
 		return refusal
 	}
 }
@@ -48,7 +48,7 @@ func nativeDay(g *cbqs.Grant) {
 func nativeAckWith(narrow func(*cbqs.Grant)) func(*nativeCase) nativeAnswer {
 	return func(c *nativeCase) nativeAnswer {
 		lease := c.lease().leaseJSON()
-		defer c.again(c.admin, nativeLanes(0, 5), nativeGroup(1)).must("ack", lease)
+		defer c.again(c.admin, withLanes(0, 5), withGroup(1)).must("ack", lease)
 		return c.again(c.admin, narrow).ask("ack", lease)
 	}
 }
@@ -70,8 +70,8 @@ func nativeWays() []nativeWay {
 	revoke := func(c *nativeCase) { c.stream.Revoke() }
 	slow := func(g *cbqs.Grant) { g.MaxAppendBytesPerSec = 100 }
 	return []nativeWay{
-		{"ack in another lane", handle, cbqs.LaneScopeDenied, nativeAckWith(nativeLanes(4, 5))},
-		{"ack in another group", handle, cbqs.GroupScopeDenied, nativeAckWith(nativeGroup(2))},
+		{"ack in another lane", handle, cbqs.LaneScopeDenied, nativeAckWith(withLanes(4, 5))},
+		{"ack in another group", handle, cbqs.GroupScopeDenied, nativeAckWith(withGroup(2))},
 		{"ack of another holder's lease", handle, cbqs.LeaseNotYours, func(c *nativeCase) nativeAnswer {
 			lease := c.lease().leaseJSON()
 			defer c.admin.must("ack", lease)
@@ -80,7 +80,7 @@ func nativeWays() []nativeWay {
 		{"another group in the body", "the server reads no body", cbqs.MalformedFrame, func(c *nativeCase) nativeAnswer {
 			c.admin.must("create-group.0", nativeGroupJSON)
 			c.admin.must("create-group.0", nativeGroupJSON)
-			h := c.holder(nativeGroup(1))
+			h := c.holder(withGroup(1))
 			h.must("update-group.0.1", h.must("get-group.0.1", "").Body)
 			return h.ask("update-group.0.1", c.admin.must("get-group.0.2", "").Body)
 		}},
@@ -98,7 +98,7 @@ func nativeWays() []nativeWay {
 			h := c.holder(slow)
 			h.must("append.0", strings.Repeat("x", 50_000)) // a debt of 500 seconds
 			c.holder(slow).must("append.0", strings.Repeat("x", 80))
-			return c.again(h, slow, nativeLanes(0)).ask("append.0", strings.Repeat("x", 80))
+			return c.again(h, slow, withLanes(0)).ask("append.0", strings.Repeat("x", 80))
 		}},
 		{"a revoked grant", chain, cbqs.AuthorizationGenerationStale, nativeAfter(revoke)},
 		{"a wait across a revocation", chain, cbqs.AuthorizationGenerationStale, nativeWaitDuring(revoke)},
@@ -138,7 +138,7 @@ func TestNativePluginRefuses(t *testing.T) {
 	ways := nativeWays()
 	for _, way := range ways {
 		t.Run(way.name, func(t *testing.T) {
-			nativeSame(t, way.why, way.want, way.try(newNativeCase(t, s, broker)).Code)
+			same(t, way.why, way.want, way.try(newNativeCase(t, s, broker)).Code)
 		})
 	}
 	t.Logf("the plug-in refused %d ways past a grant", len(ways))

@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/native"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -45,34 +45,10 @@ func mintNativeHolder(t *testing.T, s *cbqstest.Space, g *cbqs.Grant, key ed2551
 	t.Helper()
 	env := &space.Env{Context: t.Context(), Now: func() time.Time { return now }, Rand: rand.Reader, Notes: io.Discard}
 	minted, err := cbqsd.MintGrant(env, space.MintRequest{Dir: s.Dir}, g, snapshot)
-	nativeOK(t, err)
+	natstest.OK(t, err)
 	h := &nativeHolder{Prefixes: native.PrefixesOf(cbqstest.Name, g), t: t, space: s, grant: g, key: key, jwt: minted.JWT}
-	nativeSame(t, "inbox", h.Inbox, minted.Inbox)
+	same(t, "inbox", h.Inbox, minted.Inbox)
 	return h
-}
-
-func nativeOK(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func nativeSame[T any](t *testing.T, what string, want, got T) {
-	t.Helper()
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("%s (-want +got):\n%s", what, diff)
-	}
-}
-
-func nativeVerbs(v cbqs.Verbs) func(*cbqs.Grant) { return func(g *cbqs.Grant) { g.Verbs = v } }
-
-func nativeLanes(ids ...uint64) func(*cbqs.Grant) {
-	return func(g *cbqs.Grant) { g.Lanes = cbqs.ScopeOf(ids...) }
-}
-
-func nativeGroup(id uint64) func(*cbqs.Grant) {
-	return func(g *cbqs.Grant) { g.Groups = cbqs.ScopeOf(id) }
 }
 
 func (h *nativeHolder) sign(nonce []byte) ([]byte, error) { return ed25519.Sign(h.key, nonce), nil }
@@ -83,7 +59,7 @@ func (h *nativeHolder) nats() *nats.Conn {
 		var err error
 		h.conn, err = nats.Connect(h.space.URL, nats.UserJWT(func() (string, error) { return h.jwt, nil }, h.sign), nats.CustomInboxPrefix(h.Inbox),
 			nats.Timeout(cbqstest.Patience))
-		nativeOK(h.t, err)
+		natstest.OK(h.t, err)
 		h.t.Cleanup(h.conn.Close)
 	}
 	return h.conn
@@ -106,14 +82,14 @@ type nativeInbox struct {
 func (h *nativeHolder) subscribe(subject string) nativeInbox {
 	h.t.Helper()
 	sub, err := h.nats().SubscribeSync(subject)
-	nativeOK(h.t, err)
+	natstest.OK(h.t, err)
 	return nativeInbox{h.t, sub}
 }
 
 func (in nativeInbox) next() nativeAnswer {
 	in.t.Helper()
 	m, err := in.sub.NextMsg(cbqstest.Patience)
-	nativeOK(in.t, err)
+	natstest.OK(in.t, err)
 	code, _ := strconv.Atoi(m.Header.Get(native.HeaderErrorCode))
 	return nativeAnswer{cbqs.Code(code), m.Header.Get(native.HeaderSequence), m.Header.Get(native.HeaderLane),
 		m.Header.Get(native.HeaderRemaining), string(m.Data), m.Header.Get(native.HeaderLease)}
@@ -123,7 +99,7 @@ func (in nativeInbox) next() nativeAnswer {
 func (h *nativeHolder) send(method, body string) nativeInbox {
 	h.t.Helper()
 	in := h.subscribe(h.nats().NewInbox())
-	nativeOK(h.t, h.conn.PublishRequest(h.Do+"."+method, in.sub.Subject, []byte(body)))
+	natstest.OK(h.t, h.conn.PublishRequest(h.Do+"."+method, in.sub.Subject, []byte(body)))
 	return in
 }
 
@@ -156,7 +132,7 @@ func (h *nativeHolder) waiting(method, body string) nativeInbox {
 func (h *nativeHolder) setting(name string, value uint64) {
 	h.t.Helper()
 	var now struct{ Settings map[string]uint64 }
-	nativeOK(h.t, json.Unmarshal([]byte(h.must("get-settings", "").Body), &now))
+	natstest.OK(h.t, json.Unmarshal([]byte(h.must("get-settings", "").Body), &now))
 	now.Settings[name] = value
 	body, _ := json.Marshal(now.Settings)
 	h.must("set-settings", string(body))

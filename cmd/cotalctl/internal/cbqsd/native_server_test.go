@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cbqs/native"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
 	"github.com/cotalctl/cotalctl/internal/probe/raw"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -19,10 +20,10 @@ import (
 func (h *nativeHolder) login(t *testing.T) (*raw.Conn, error) {
 	t.Helper()
 	socket, err := net.Dial("tcp", strings.TrimPrefix(h.space.URL, "nats://"))
-	nativeOK(t, err)
+	natstest.OK(t, err)
 	t.Cleanup(func() { socket.Close() })
 	conn, err := raw.Open(socket, cbqstest.Patience)
-	nativeOK(t, err)
+	natstest.OK(t, err)
 	return conn, conn.Login(raw.Login{JWT: h.jwt, Sign: h.sign})
 }
 
@@ -39,7 +40,7 @@ func (h *nativeHolder) try(t *testing.T, op string) string {
 	}
 	reply, err := conn.One(op)
 	if len(reply.Errs) == 0 {
-		nativeOK(t, err)
+		natstest.OK(t, err)
 	}
 	return strings.Join(reply.Errs, "; ")
 }
@@ -59,9 +60,9 @@ func TestNativeServerRefuses(t *testing.T) {
 	s := cbqstest.New(t, cbqstest.Options{})
 	st := s.Stream(t)
 	holder := func(edit ...func(*cbqs.Grant)) *nativeHolder { return newNativeHolder(t, s, st, edit...) }
-	all, narrow := holder(), holder(nativeLanes(1, 2), nativeGroup(7))
-	producer := holder(nativeVerbs(cbqs.VerbAppend), nativeLanes(1), func(g *cbqs.Grant) { g.MaxMessageBytes, g.MaxAppendBytesPerSec = 100, 1000 })
-	consumer, replayer := holder(nativeVerbs(cbqs.VerbConsume)), holder(nativeVerbs(cbqs.VerbReplay))
+	all, narrow := holder(), holder(withLanes(1, 2), withGroup(7))
+	producer := holder(withVerbs(cbqs.VerbAppend), withLanes(1), func(g *cbqs.Grant) { g.MaxMessageBytes, g.MaxAppendBytesPerSec = 100, 1000 })
+	consumer, replayer := holder(withVerbs(cbqs.VerbConsume)), holder(withVerbs(cbqs.VerbReplay))
 	ways := 0
 	refused := func(name, want, got, control string) {
 		t.Helper()
@@ -119,9 +120,9 @@ func TestNativeServerRefuses(t *testing.T) {
 		"the next generation":   func(g *cbqs.Grant) { g.AuthorizationGeneration++ },
 		"another holder":        func(g *cbqs.Grant) { g.HolderKey = all.grant.HolderKey },
 		"another chain":         func(g *cbqs.Grant) { g.ChainInstanceID[0]++ },
-		"terms with more verbs": nativeVerbs(0xff),
-		"terms with more lanes": nativeLanes(1, 2),
-		"terms with a group":    nativeGroup(1),
+		"terms with more verbs": withVerbs(0xff),
+		"terms with more lanes": withLanes(1, 2),
+		"terms with a group":    withGroup(1),
 		"an earlier beginning":  func(g *cbqs.Grant) { g.NotBeforeMS-- },
 		"a later expiry":        func(g *cbqs.Grant) { g.ExpiresAtMS++ },
 		"larger messages":       func(g *cbqs.Grant) { g.MaxMessageBytes++ },
@@ -151,7 +152,7 @@ func TestNativeServerRefuses(t *testing.T) {
 		"hear the shared inbox":           "_INBOX.>",
 		"hear the plug-in's inbox":        "_INBOX_plugin.>",
 		"hear another holder's feed":      all.Live + ".1",
-		"hear its feed of wider terms":    narrow.as(nativeLanes(1, 2, 3)).Live + ".3",
+		"hear its feed of wider terms":    narrow.as(withLanes(1, 2, 3)).Live + ".3",
 		"hear the next generation's feed": narrow.as(func(g *cbqs.Grant) { g.AuthorizationGeneration++ }).Live + ".1",
 		"hear all feeds":                  "cbqs.main.live.>",
 		"hear requests":                   "cbqs.main.do.>",
@@ -204,7 +205,7 @@ func TestNativeServerRefuses(t *testing.T) {
 	for length := 2200 * time.Millisecond; ; length *= 2 {
 		if conn, err := window(-time.Minute, length).login(t); err == nil {
 			reply, err := conn.Await()
-			nativeSame(t, "closed", true, errors.Is(err, raw.ErrClosed))
+			same(t, "closed", true, errors.Is(err, raw.ErrClosed))
 			refused("stay connected after the window", "Authentication Expired", strings.Join(reply.Errs, "; "), valid.try(t, ""))
 			break
 		} else if length > cbqstest.Patience {
@@ -240,18 +241,18 @@ func nativeDecidesAlike(t *testing.T, s *cbqstest.Space, st *cbqstest.Stream) {
 	}
 	verdicts := map[bool]int{}
 	for _, bit := range []int{0, 1, 2, 3, 4, 6, 7} {
-		for _, scopes := range [][]func(*cbqs.Grant){{nativeGroup(7)}, {nativeLanes(1, 2)}} {
-			h := newNativeHolder(t, s, st, append(scopes, nativeVerbs(1<<bit))...)
+		for _, scopes := range [][]func(*cbqs.Grant){{withGroup(7)}, {withLanes(1, 2)}} {
+			h := newNativeHolder(t, s, st, append(scopes, withVerbs(1<<bit))...)
 			methods["read.all"], methods["watch.all"] = cursor(h.grant.Lanes, cbqs.At(1)), cursor(h.grant.Lanes, cbqs.Start{})
 			conn, err := h.login(t)
-			nativeOK(t, err)
+			natstest.OK(t, err)
 			for method, request := range methods {
 				reply, err := conn.One(h.pub(method))
-				nativeOK(t, err)
+				natstest.OK(t, err)
 				allowed := h.grant.Authorize(request) == nil
 				verdicts[allowed]++
 				what := fmt.Sprintf("%s with bit %d, lanes %v, groups %v", method, bit, h.grant.Lanes.IDs, h.grant.Groups.IDs)
-				nativeSame(t, what, allowed, len(reply.Errs) == 0)
+				same(t, what, allowed, len(reply.Errs) == 0)
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -77,37 +78,37 @@ func nativeRecords(c *nativeCase) {
 		{"list-lanes", `{"limit":1}`, `{"lanes":[{"lane_id":1,"status":"Active"}],"next_after_lane_id":1}`},
 		{"list-lanes", `{"after_lane_id":1}`, `{"lanes":[{"lane_id":2,"status":"Closed"}],"next_after_lane_id":null}`},
 	} {
-		nativeSame(t, step[0], step[2], h.must(step[0], step[1]).Body)
+		same(t, step[0], step[2], h.must(step[0], step[1]).Body)
 	}
-	nativeSame(t, "closed lane", cbqs.LaneClosed, h.ask("append.2", "x").Code)
-	nativeSame(t, "the first", nativeAnswer{Sequence: "1", Lane: "0", Body: "a"}, h.ask("read.all", nativeLongWait))
-	nativeSame(t, "one lane", nativeAnswer{Sequence: "3", Lane: "2", Body: "\x00\xff"}, h.ask("read.2", nativeLongWait))
-	nativeSame(t, "nothing", nativeAnswer{Body: `{"scanned_through":3}`}, h.ask("read.0", `{"from":4,"wait_ms":1}`))
+	same(t, "closed lane", cbqs.LaneClosed, h.ask("append.2", "x").Code)
+	same(t, "the first", nativeAnswer{Sequence: "1", Lane: "0", Body: "a"}, h.ask("read.all", nativeLongWait))
+	same(t, "one lane", nativeAnswer{Sequence: "3", Lane: "2", Body: "\x00\xff"}, h.ask("read.2", nativeLongWait))
+	same(t, "nothing", nativeAnswer{Body: `{"scanned_through":3}`}, h.ask("read.0", `{"from":4,"wait_ms":1}`))
 
 	// "all" is the lanes of the grant.
-	narrow := c.holder(nativeLanes(0, 2))
+	narrow := c.holder(withLanes(0, 2))
 	batch := narrow.send("read.all", `{"max_bytes":9999,"wait_ms":30000}`)
-	nativeSame(t, "batch", []nativeAnswer{{Sequence: "1", Lane: "0", Remaining: "1", Body: "a"}, {Sequence: "3", Lane: "2", Body: "\x00\xff"}},
+	same(t, "batch", []nativeAnswer{{Sequence: "1", Lane: "0", Remaining: "1", Body: "a"}, {Sequence: "3", Lane: "2", Body: "\x00\xff"}},
 		[]nativeAnswer{batch.next(), batch.next()})
-	nativeSame(t, "its lanes", `{"lanes":[{"lane_id":2,"status":"Closed"}],"next_after_lane_id":null}`, narrow.must("list-lanes", "").Body)
+	same(t, "its lanes", `{"lanes":[{"lane_id":2,"status":"Closed"}],"next_after_lane_id":null}`, narrow.must("list-lanes", "").Body)
 
 	waiting := h.waiting("read.0", `{"from":4,"wait_ms":30000}`)
 	large := strings.Repeat("x", int(c.stream.Snapshot().Params.MaxMessageBytes))
 	h.must("append.0", large)
-	nativeSame(t, "a waiting read gets the largest record", true, waiting.next().Body == large)
+	same(t, "a waiting read gets the largest record", true, waiting.next().Body == large)
 
 	var checkpoint struct{ Receipt string }
-	nativeOK(t, json.Unmarshal([]byte(h.must("get-checkpoint", "").Body), &checkpoint))
+	natstest.OK(t, json.Unmarshal([]byte(h.must("get-checkpoint", "").Body), &checkpoint))
 	encoded, _ := hex.DecodeString(checkpoint.Receipt[2:])
 	var receipt cbqs.Receipt
-	nativeOK(t, cbqs.Decode(encoded, &receipt))
-	nativeSame(t, "verdict", cbqs.Valid, receipt.Verify(&c.stream.Snapshot().Provider))
+	natstest.OK(t, cbqs.Decode(encoded, &receipt))
+	same(t, "verdict", cbqs.Valid, receipt.Verify(&c.stream.Snapshot().Provider))
 	earlier := h.must("get-checkpoint", fmt.Sprintf(`{"checkpoint_id":%q}`, receipt.PreviousCheckpoint)).Body
-	nativeSame(t, "the one before", true, strings.Contains(earlier, `"last_sequence":3`))
+	same(t, "the one before", true, strings.Contains(earlier, `"last_sequence":3`))
 
 	h.setting("retained_bytes_limit", 1000)
 	old := h.ask("read.all", "")
-	nativeSame(t, "below the floor", true, old.Code == cbqs.CursorTooOld && strings.Contains(old.Body, `"floor":5`))
+	same(t, "below the floor", true, old.Code == cbqs.CursorTooOld && strings.Contains(old.Body, `"floor":5`))
 }
 
 func nativeLeases(c *nativeCase) {
@@ -118,30 +119,30 @@ func nativeLeases(c *nativeCase) {
 	}
 	h.must("extend", fmt.Sprintf(`{"lease":%q,"extend_ms":1000}`, first.Lease))
 	h.must("ack", first.leaseJSON())
-	nativeSame(t, "a second ack", cbqs.DeliveryTerminal, h.ask("ack", first.leaseJSON()).Code)
+	same(t, "a second ack", cbqs.DeliveryTerminal, h.ask("ack", first.leaseJSON()).Code)
 	for i, action := range []string{"nack", "reject"} {
 		one := h.must("lease.0.1", nativeLongWait)
-		nativeSame(t, "one lease a request", [2]string{fmt.Sprint(2 + i), ""}, [2]string{one.Sequence, one.Remaining})
+		same(t, "one lease a request", [2]string{fmt.Sprint(2 + i), ""}, [2]string{one.Sequence, one.Remaining})
 		h.must(action, one.leaseJSON())
 	}
 	batch := h.send("lease.0.1", `{"max_bytes":9999,"wait_ms":30000}`)
-	nativeSame(t, "batch", []string{"4", "5"}, []string{batch.next().Sequence, batch.next().Sequence})
-	nativeSame(t, "nothing", nativeAnswer{Body: "{}"}, h.ask("lease.0.1", `{"wait_ms":1}`))
+	same(t, "batch", []string{"4", "5"}, []string{batch.next().Sequence, batch.next().Sequence})
+	same(t, "nothing", nativeAnswer{Body: "{}"}, h.ask("lease.0.1", `{"wait_ms":1}`))
 
 	changed := strings.Replace(h.must("get-group.0.1", "").Body, `"max_in_flight":8`, `"max_in_flight":1`, 1)
 	h.must("update-group.0.1", changed)
-	nativeSame(t, "changed", changed, h.must("get-group.0.1", "").Body)
+	same(t, "changed", changed, h.must("get-group.0.1", "").Body)
 	h.must("append.0", "no room")
-	nativeSame(t, "a full group", cbqs.Backpressure, c.holder().ask("lease.0.1", `{"wait_ms":100}`).Code)
+	same(t, "a full group", cbqs.Backpressure, c.holder().ask("lease.0.1", `{"wait_ms":100}`).Code)
 	waiting := h.waiting("lease.0.1", nativeLongWait)
 	h.must("delete-group.0.1", "")
-	nativeSame(t, "deleted", cbqs.GroupNotFound, waiting.next().Code)
+	same(t, "deleted", cbqs.GroupNotFound, waiting.next().Code)
 
 	h.must("create-group.0", strings.Replace(nativeGroupJSON, `"max_in_flight_per_holder":4`, `"max_in_flight_per_holder":1`, 1))
 	h.must("append.0", "one")
 	h.must("append.0", "two")
 	h.must("lease.0.2", nativeLongWait)
-	nativeSame(t, "a holder at its bound", cbqs.HolderInFlightLimitExceeded, h.ask("lease.0.2", `{"wait_ms":100}`).Code)
+	same(t, "a holder at its bound", cbqs.HolderInFlightLimitExceeded, h.ask("lease.0.2", `{"wait_ms":100}`).Code)
 }
 
 // A wait that ends while the lease is being stored must not hide that lease: the record has only one attempt here.
@@ -150,12 +151,12 @@ func nativeShortWaits(c *nativeCase) {
 	h.must("create-group.0", strings.Replace(nativeGroupJSON, `"max_attempts":3`, `"max_attempts":1`, 1))
 	const records = 30
 	for range records {
-		nativeOK(c.t, h.conn.PublishRequest(h.Do+".append.0", h.Inbox+".unheard", nil))
+		natstest.OK(c.t, h.conn.PublishRequest(h.Do+".append.0", h.Inbox+".unheard", nil))
 	}
 	h.must("append.0", "last")
 	for want, began := 1, time.Now(); want <= records && !c.t.Failed(); {
 		if a := h.must("lease.0.1", `{"wait_ms":1}`); a.Lease != "" || time.Since(began) > cbqstest.Patience {
-			nativeSame(c.t, "sequence", fmt.Sprint(want), a.Sequence)
+			same(c.t, "sequence", fmt.Sprint(want), a.Sequence)
 			h.must("ack", a.leaseJSON())
 			want++
 		}
@@ -163,7 +164,7 @@ func nativeShortWaits(c *nativeCase) {
 }
 
 func nativeFeed(c *nativeCase) {
-	t, h := c.t, c.holder(nativeVerbs(cbqs.VerbConsume))
+	t, h := c.t, c.holder(withVerbs(cbqs.VerbConsume))
 	c.admin.must("create-lane", "")
 	feeds, bystander := h.subscribe(h.Live+".>"), c.admin.subscribe(c.admin.Live+".>")
 	c.admin.must("append.1", "before")
@@ -172,7 +173,7 @@ func nativeFeed(c *nativeCase) {
 	for _, record := range [][2]string{{"0", "another lane"}, {"1", "a"}, {"1", "b"}} {
 		c.admin.must("append."+record[0], record[1])
 	}
-	nativeSame(t, "feed", []nativeAnswer{{Sequence: "3", Lane: "1", Body: "a"}, {Sequence: "4", Lane: "1", Body: "b"}},
+	same(t, "feed", []nativeAnswer{{Sequence: "3", Lane: "1", Body: "a"}, {Sequence: "4", Lane: "1", Body: "b"}},
 		[]nativeAnswer{feeds.next(), feeds.next()})
 
 	// A feed that has run out is silent, and can start again.
@@ -182,16 +183,16 @@ func nativeFeed(c *nativeCase) {
 	c.admin.must("append.1", "unseen")
 	h.must("watch.1", "")
 	c.admin.must("append.1", "c")
-	nativeSame(t, "again", "c", feeds.next().Body)
+	same(t, "again", "c", feeds.next().Body)
 	unasked, _, _ := bystander.sub.Pending()
-	nativeSame(t, "records for a holder that does not watch", 0, unasked)
+	same(t, "records for a holder that does not watch", 0, unasked)
 
 	c.stream.Revoke()
-	nativeSame(t, "revoked", cbqs.AuthorizationGenerationStale, feeds.next().Code)
+	same(t, "revoked", cbqs.AuthorizationGenerationStale, feeds.next().Code)
 	c.holder().must("append.1", "secret")
-	nativeSame(t, "watch again", cbqs.AuthorizationGenerationStale, h.ask("watch.1", "").Code)
+	same(t, "watch again", cbqs.AuthorizationGenerationStale, h.ask("watch.1", "").Code)
 	later, _, _ := feeds.sub.Pending()
-	nativeSame(t, "records after the revocation", 0, later)
+	same(t, "records after the revocation", 0, later)
 }
 
 func nativeBesideSocket(c *nativeCase) {
@@ -201,36 +202,36 @@ func nativeBesideSocket(c *nativeCase) {
 	session := c.broker.Session(t, h.grant, h.key)
 	leased := c.lease()
 	sequence, err := session.Append(ctx, 0, []byte("socket"))
-	nativeOK(t, err)
-	nativeSame(t, "one order", uint64(2), sequence)
-	nativeSame(t, "read", "socket", h.must("read.0", `{"from":2,"wait_ms":30000}`).Body)
+	natstest.OK(t, err)
+	same(t, "one order", uint64(2), sequence)
+	same(t, "read", "socket", h.must("read.0", `{"from":2,"wait_ms":30000}`).Body)
 
 	sub, err := session.Subscribe(ctx, cbqs.OpenSubscription{Group: &cbqs.GroupSource{GroupID: 1}})
-	nativeOK(t, err)
+	natstest.OK(t, err)
 	delivery, err := sub.Next(ctx)
-	nativeOK(t, err)
-	nativeSame(t, "the native lease holds", uint64(2), delivery.Sequence)
+	natstest.OK(t, err)
+	same(t, "the native lease holds", uint64(2), delivery.Sequence)
 	h.must("ack", nativeAnswer{Lease: delivery.Lease.String()}.leaseJSON())
 	_, err = session.Do(ctx, &cbqs.Ack{Lease: *delivery.Lease})
-	nativeSame(t, "the native ack holds", cbqs.DeliveryTerminal, cbqs.CodeOf(err))
+	same(t, "the native ack holds", cbqs.DeliveryTerminal, cbqs.CodeOf(err))
 	var ack cbqs.Ack
-	nativeOK(t, ack.Lease.UnmarshalText([]byte(leased.Lease)))
+	natstest.OK(t, ack.Lease.UnmarshalText([]byte(leased.Lease)))
 	_, err = session.Do(ctx, &ack)
-	nativeOK(t, err)
+	natstest.OK(t, err)
 }
 
 // NATS does not confine a reply, so only the plug-in can keep an answer from another holder's inbox.
 func nativeReplies(c *nativeCase) {
 	t, h, victim := c.t, c.holder(), c.admin
 	heard := victim.subscribe(victim.Inbox + ".x")
-	nativeOK(t, victim.conn.Flush())
+	natstest.OK(t, victim.conn.Flush())
 	for _, reply := range []string{victim.Inbox + ".x", "", h.Inbox + ".*", h.Inbox + "." + strings.Repeat("x", 60_000)} {
-		nativeOK(t, h.nats().PublishMsg(&nats.Msg{Subject: h.Do + ".append.0", Reply: reply, Data: []byte("dropped")}))
+		natstest.OK(t, h.nats().PublishMsg(&nats.Msg{Subject: h.Do + ".append.0", Reply: reply, Data: []byte("dropped")}))
 	}
-	nativeSame(t, "nothing was stored", `{"sequence":1}`, h.must("append.0", "a").Body)
+	same(t, "nothing was stored", `{"sequence":1}`, h.must("append.0", "a").Body)
 	victim.must("get-settings", "")
 	forged, _, _ := heard.sub.Pending()
-	nativeSame(t, "answers at the victim", 0, forged)
+	same(t, "answers at the victim", 0, forged)
 }
 
 func nativeBadInput(c *nativeCase) {
@@ -243,7 +244,7 @@ func nativeBadInput(c *nativeCase) {
 		{"create-group.0", "{}", cbqs.GroupConfigInvalid}, {"set-settings", "", cbqs.SettingsInvalid}, {"close-lane.0", "", cbqs.LaneNotClosable},
 		{"list-lanes", `{"limit":0}`, cbqs.PageLimitInvalid}, {"get-checkpoint", "", cbqs.CheckpointNotFound},
 	} {
-		nativeSame(c.t, bad.method+" "+bad.body, bad.want, c.admin.ask(bad.method, bad.body).Code)
+		same(c.t, bad.method+" "+bad.body, bad.want, c.admin.ask(bad.method, bad.body).Code)
 	}
 	c.admin.must("append.0", "x")
 }
@@ -252,18 +253,18 @@ func nativeLimits(c *nativeCase) {
 	t, h := c.t, c.holder()
 	answers := h.subscribe(h.Inbox + ".many")
 	for range 257 {
-		nativeOK(t, h.conn.PublishRequest(h.Do+".read.0", answers.sub.Subject, []byte(nativeLongWait)))
+		natstest.OK(t, h.conn.PublishRequest(h.Do+".read.0", answers.sub.Subject, []byte(nativeLongWait)))
 	}
-	nativeSame(t, "one wait too many", cbqs.SubscriptionLimitExceeded, answers.next().Code)
+	same(t, "one wait too many", cbqs.SubscriptionLimitExceeded, answers.next().Code)
 	c.admin.must("append.0", "x")
 	for range 256 {
-		nativeSame(t, "the others", "1", answers.next().Sequence)
+		same(t, "the others", "1", answers.next().Sequence)
 	}
 
 	// Answers that the delivered rate holds back fill the room for requests.
 	c.admin.setting("max_delivered_bytes_per_sec", 100)
 	for range 1100 {
-		nativeOK(t, h.conn.PublishRequest(h.Do+".get-settings", answers.sub.Subject, nil))
+		natstest.OK(t, h.conn.PublishRequest(h.Do+".get-settings", answers.sub.Subject, nil))
 	}
 	for answers.next().Code != cbqs.RateLimited {
 	}
@@ -298,11 +299,11 @@ func TestNativeTakeover(t *testing.T) {
 	leased := c.lease()
 	appended, waiting := c.admin.send("append.0", "taken"), c.admin.waiting("read.0", `{"from":9,"wait_ms":30000}`)
 	first.Stop()
-	nativeSame(t, "a stop answers what it has taken", []nativeAnswer{{Body: `{"sequence":2}`}, {}},
+	same(t, "a stop answers what it has taken", []nativeAnswer{{Body: `{"sequence":2}`}, {}},
 		[]nativeAnswer{appended.next(), {Code: waiting.next().Code}})
 	second.AwaitWriter()
 	c.admin.must("ack", leased.leaseJSON())
-	nativeSame(t, "next", `{"sequence":3}`, c.admin.must("append.0", "x").Body)
+	same(t, "next", `{"sequence":3}`, c.admin.must("append.0", "x").Body)
 	again, _, _ := appended.sub.Pending()
-	nativeSame(t, "second answers", 0, again)
+	same(t, "second answers", 0, again)
 }

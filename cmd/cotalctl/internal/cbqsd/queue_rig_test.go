@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/queue"
 	"github.com/cotalctl/cotalctl/broker/cbqs/store"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -35,9 +35,7 @@ func newQueueSpace(t testing.TB) *queueSpace {
 	if err == nil {
 		s.store, err = store.Acquire(s.Context, store.Config{Conn: conn, Space: cbqstest.Name})
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	t.Cleanup(s.store.Close)
 	return s
 }
@@ -159,22 +157,6 @@ func (r *queueRig) refused(want cbqs.Code, request cbqs.RequestBody) {
 	}
 }
 
-func (r *queueRig) same(what string, want, got any) {
-	r.Helper()
-	if diff := cmp.Diff(want, got); diff != "" {
-		r.Fatalf("%s (-want +got):\n%s", what, diff)
-	}
-}
-
-func (r *queueRig) eventually(what string, holds func() bool) {
-	r.Helper()
-	for deadline := time.Now().Add(cbqstest.Patience); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.Fatalf("still not so: %s", what)
-		}
-	}
-}
-
 func queueAppends(lane uint64, count, bytes int) (requests []cbqs.RequestBody) {
 	for range count {
 		requests = append(requests, &cbqs.Append{LaneID: lane, Payload: make([]byte, bytes)})
@@ -195,10 +177,8 @@ func queueGroup(lane uint64, start cbqs.Start) *cbqs.CreateGroup {
 
 func (r *queueRig) subscribe(open *cbqs.OpenSubscription) *queue.Source {
 	r.Helper()
-	source, err := r.Subscribe(r.Context(), r.grant, r.Latest(r.stream.ID), open)
-	if err != nil {
-		r.Fatal(err)
-	}
+	source, err := r.Subscribe(r.Context(), r.grant, open)
+	natstest.OK(r, err)
 	r.Cleanup(source.Close)
 	return source
 }
@@ -208,14 +188,10 @@ func (r *queueRig) join(lane, group uint64) *queue.Source {
 	return r.subscribe(&cbqs.OpenSubscription{Group: &cbqs.GroupSource{LaneID: lane, GroupID: group}})
 }
 
-func queueReplay(from uint64) *cbqs.OpenSubscription {
-	return &cbqs.OpenSubscription{Cursor: &cbqs.CursorSource{Lanes: cbqs.AnyScope(), Start: cbqs.At(from)}}
-}
-
 // floor asks by a cursor that starts before all records.
 func (r *queueRig) floor() uint64 {
 	r.Helper()
-	_, err := r.Subscribe(r.Context(), r.grant, r.Latest(r.stream.ID), queueReplay(0))
+	_, err := r.Subscribe(r.Context(), r.grant, replayFrom(0))
 	floor, ok := cbqs.Refuse(nil, err).Err.Floor()
 	if !ok {
 		r.Fatalf("got %v, want CursorTooOld", err)
@@ -244,7 +220,7 @@ func (r *queueRig) receive(source *queue.Source, want ...uint64) (leases []cbqs.
 			}
 		}
 	}
-	r.same("sequences", want, got)
+	same(r, "sequences", want, got)
 	return leases
 }
 
@@ -258,9 +234,7 @@ func (r *queueRig) stored(kind string) (messages uint64) {
 	r.space.asking.Lock()
 	defer r.space.asking.Unlock()
 	info, err := r.space.log.Info(r.Context(), jetstream.WithSubjectFilter(subject))
-	if err != nil {
-		r.Fatal(err)
-	}
+	natstest.OK(r, err)
 	for _, n := range info.State.Subjects {
 		messages += n
 	}

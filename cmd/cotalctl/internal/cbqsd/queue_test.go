@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/queue"
 	"github.com/cotalctl/cotalctl/broker/cbqs/store"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -38,10 +39,10 @@ func queueRestart(r *queueRig) {
 		&cbqs.Extend{Lease: leases[3], ExtendMS: 20_000})
 
 	r.restart()
-	r.same("counts", queue.Stats{Streams: 1, Lanes: 1, Groups: 1, InFlight: 3}, r.queues.Stats())
-	r.same("settings", settings.Settings, r.must(&cbqs.GetStreamSettings{}).(*cbqs.Settings).Settings)
-	r.same("lane", &cbqs.LaneCreated{LaneID: 3}, r.must(&cbqs.CreateLane{}))
-	r.same("group", &cbqs.GroupCreated{GroupID: 3}, r.must(queueGroup(0, cbqs.Start{})))
+	same(r, "counts", queue.Stats{Streams: 1, Lanes: 1, Groups: 1, InFlight: 3}, r.queues.Stats())
+	same(r, "settings", settings.Settings, r.must(&cbqs.GetStreamSettings{}).(*cbqs.Settings).Settings)
+	same(r, "lane", &cbqs.LaneCreated{LaneID: 3}, r.must(&cbqs.CreateLane{}))
+	same(r, "group", &cbqs.GroupCreated{GroupID: 3}, r.must(queueGroup(0, cbqs.Start{})))
 	r.refused(cbqs.LaneClosed, &cbqs.Append{LaneID: 2})
 	r.refused(cbqs.DeliveryTerminal, &cbqs.Ack{Lease: leases[0]})
 	r.refused(cbqs.DeliveryTerminal, &cbqs.Ack{Lease: leases[1]})
@@ -61,9 +62,7 @@ func queueCompaction(r *queueRig) {
 	source, kept := r.join(0, 1), cbqs.ID{}
 	for seen := 0; seen < records; {
 		deliveries, _, err := r.next(source, 40_000)
-		if err != nil {
-			r.Fatal(err)
-		}
+		natstest.OK(r, err)
 		var acks []cbqs.RequestBody
 		for _, d := range deliveries {
 			if seen++; d.Sequence == 1 {
@@ -79,7 +78,7 @@ func queueCompaction(r *queueRig) {
 		r.Fatalf("got %d entries and %v, want fewer than one for each Ack", len(entries), err)
 	}
 	r.restart()
-	r.same("counts", queue.Stats{Streams: 1, Lanes: 1, Groups: 1, InFlight: 1}, r.queues.Stats())
+	same(r, "counts", queue.Stats{Streams: 1, Lanes: 1, Groups: 1, InFlight: 1}, r.queues.Stats())
 	r.must(&cbqs.Ack{Lease: kept}, &cbqs.Append{})
 	r.receive(r.join(0, 1), records+1)
 }
@@ -87,13 +86,13 @@ func queueCompaction(r *queueRig) {
 func queueFloorInBatch(r *queueRig) {
 	r.edit(func(s *cbqs.Snapshot) { s.Params.CommitBatchMaxMS, s.Params.CommitBatchMaxRecords = 60_000, 5 })
 	r.must(append(queueAppends(0, 5, 59), queueGroup(0, cbqs.At(1)))...)
-	leases, cursor := r.receive(r.join(0, 1), 1, 2, 3, 4, 5), r.subscribe(queueReplay(1))
+	leases, cursor := r.receive(r.join(0, 1), 1, 2, 3, 4, 5), r.subscribe(replayFrom(1))
 	if _, needed, err := r.next(cursor, 0); needed == 0 { // it has read the records now
 		r.Fatal(err)
 	}
 	const receipt, record = 245, 41 + 59
 	r.must(r.settings(func(s *cbqs.StreamSettings) { s.RetainedBytesLimit = receipt + 3*record }))
-	r.same("floor", uint64(3), r.floor())
+	same(r, "floor", uint64(3), r.floor())
 	if _, _, err := r.next(cursor, 1<<20); !errors.Is(err, cbqs.CursorTooOld) {
 		r.Fatalf("a cursor behind the floor got %v", err)
 	}
@@ -102,7 +101,7 @@ func queueFloorInBatch(r *queueRig) {
 	r.must(&cbqs.Ack{Lease: leases[2]}, &cbqs.GetCheckpoint{})
 
 	r.restart()
-	r.receive(r.subscribe(queueReplay(3)), 3, 4, 5)
+	r.receive(r.subscribe(replayFrom(3)), 3, 4, 5)
 	r.nowMS.Add(10_000)
 	r.receive(r.join(0, 1), 4, 5)
 }
@@ -114,28 +113,28 @@ func queueLowered(r *queueRig) {
 	r.must(r.settings(func(s *cbqs.StreamSettings) { s.RetentionMS = 5000 }))
 	r.must(r.settings(func(*cbqs.StreamSettings) {}))
 	r.restart()
-	r.same("floor after the retention was raised again", uint64(3), r.floor())
+	same(r, "floor after the retention was raised again", uint64(3), r.floor())
 
 	r.must(r.settings(func(s *cbqs.StreamSettings) { s.RetentionMS = 5000 }))
 	r.nowMS.Add(5000)
-	r.same("floor", uint64(4), r.floor())
+	same(r, "floor", uint64(4), r.floor())
 	r.nowMS.Add(-5000)
 	r.restart()
-	r.same("floor after the clock stepped back", uint64(4), r.floor())
+	same(r, "floor after the clock stepped back", uint64(4), r.floor())
 	r.refused(cbqs.CheckpointNotFound, &cbqs.GetCheckpoint{})
 }
 
 func queueUnused(r *queueRig) {
 	r.must(&cbqs.GetStreamSettings{})
-	r.same("journal after a read", uint64(0), r.stored("state"))
+	same(r, "journal after a read", uint64(0), r.stored("state"))
 	r.must(&cbqs.Append{})
 	r.must(&cbqs.Append{})
-	r.same("runs and receipts", uint64(4), r.stored("log"))
+	same(r, "runs and receipts", uint64(4), r.stored("log"))
 	r.queues.Close()
 	r.edit(func(s *cbqs.Snapshot) { s.Stream.Status = cbqs.Closed })
 	r.nowMS.Add(int64(cbqs.DefaultParams().RetentionMS))
 	r.start()
-	r.eventually("only the last receipt is left", func() bool { return r.stored("log") == 1 })
+	eventually(r, "only the last receipt is left", func() bool { return r.stored("log") == 1 })
 }
 
 func queueCloseLane(r *queueRig) {
@@ -148,8 +147,8 @@ func queueCloseLane(r *queueRig) {
 	note(&cbqs.Append{LaneID: 1}, 1)
 	note(&cbqs.CloseLane{LaneID: 1}, 2)
 	r.refused(cbqs.LaneClosed, &cbqs.Append{LaneID: 1})
-	r.same("order of the answers", []cbqs.Code{1, 2}, []cbqs.Code{<-order, <-order})
-	r.receive(r.subscribe(queueReplay(1)), 1)
+	same(r, "order of the answers", []cbqs.Code{1, 2}, []cbqs.Code{<-order, <-order})
+	r.receive(r.subscribe(replayFrom(1)), 1)
 }
 
 // queueTurns has one slot for three subscriptions. Each that waits gets a record before any gets another.
@@ -172,7 +171,7 @@ func queueTurns(r *queueRig) {
 	}
 	got := make([]int, len(sources))
 	for t := <-turns; ; t = <-turns {
-		r.same("why it waits", cbqs.Backpressure, cbqs.CodeOf(sources[0].Blocked()))
+		same(r, "why it waits", cbqs.Backpressure, cbqs.CodeOf(sources[0].Blocked()))
 		if got[t.source]++; min(got[0], got[1], got[2]) >= 5 {
 			break
 		} else if got[0]+got[1]+got[2] == 100 {
@@ -189,15 +188,15 @@ func queueTurns(r *queueRig) {
 
 func queueCredit(r *queueRig) {
 	r.must(append(queueAppends(0, 3, 10), queueGroup(0, cbqs.At(1)))...)
-	for _, source := range []*queue.Source{r.subscribe(queueReplay(1)), r.join(0, 1)} {
+	for _, source := range []*queue.Source{r.subscribe(replayFrom(1)), r.join(0, 1)} {
 		_, needed, _ := r.next(source, 0)
-		r.same("leases without credit", 0, r.queues.Stats().InFlight)
+		same(r, "leases without credit", 0, r.queues.Stats().InFlight)
 		deliveries, _, err := r.next(source, 3*uint64(needed)-1)
 		if len(deliveries) != 2 {
 			r.Fatalf("got %d records and %v, want 2", len(deliveries), err)
 		}
 		frame, _ := cbqs.EncodeServer(&deliveries[0])
-		r.same("needed bytes", len(frame), int(needed))
+		same(r, "needed bytes", len(frame), int(needed))
 		r.receive(source, 3)
 	}
 }
@@ -217,7 +216,7 @@ func queueSuspension(r *queueRig) {
 	source := r.join(0, 1)
 	r.edit(func(s *cbqs.Snapshot) { s.Account.Suspended = true })
 	queueSilent(r, source)
-	r.same("why it waits", cbqs.AccountSuspended, cbqs.CodeOf(source.Blocked()))
+	same(r, "why it waits", cbqs.AccountSuspended, cbqs.CodeOf(source.Blocked()))
 	time.AfterFunc(20*time.Millisecond, func() { r.edit(func(s *cbqs.Snapshot) { s.Account.Suspended = false }) })
 	r.receive(source, 1)
 }
@@ -225,15 +224,15 @@ func queueSuspension(r *queueRig) {
 func queueDeliveredRate(r *queueRig) {
 	r.must(append(queueAppends(0, 2, 2000), queueGroup(0, cbqs.At(1)),
 		r.settings(func(s *cbqs.StreamSettings) { s.MaxDeliveredBytesPerSec = 1000 }))...)
-	for _, source := range []*queue.Source{r.subscribe(queueReplay(1)), r.join(0, 1)} {
+	for _, source := range []*queue.Source{r.subscribe(replayFrom(1)), r.join(0, 1)} {
 		r.receive(source, 1)
 		queueSilent(r, source)
-		r.same("an answer waits", true, r.Spend(35) > 0)
+		same(r, "an answer waits", true, r.Spend(35) > 0)
 		r.nowMS.Add(3000)
 		r.receive(source, 2)
 		r.nowMS.Add(3000)
 	}
-	r.same("an answer's wait", time.Duration(0), r.Spend(35))
+	same(r, "an answer's wait", time.Duration(0), r.Spend(35))
 }
 
 func TestQueueOnAFullStore(t *testing.T) {
@@ -244,9 +243,7 @@ func TestQueueOnAFullStore(t *testing.T) {
 	r.must(&cbqs.Append{}, &cbqs.Append{}, queueGroup(0, cbqs.At(2)))
 	source := r.join(0, 1)
 	first, _, err := r.next(source, 152)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 
 	js, _ := jetstream.New(r.space.Dial("cotalctl-provisioner", "store", nil))
 	info, err := r.space.log.Info(t.Context())
@@ -254,9 +251,7 @@ func TestQueueOnAFullStore(t *testing.T) {
 		info.Config.MaxBytes = int64(info.State.Bytes) + 1
 		_, err = js.UpdateStream(t.Context(), info.Config)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	answers := r.send(&cbqs.CreateLane{}, &cbqs.ListLanes{Limit: 9}, &cbqs.Ack{Lease: *first[0].Lease}, &cbqs.Append{},
 		r.settings(func(s *cbqs.StreamSettings) { s.RetainedBytesLimit = 1 }))
 	for i, a := range answers {
@@ -264,19 +259,19 @@ func TestQueueOnAFullStore(t *testing.T) {
 			t.Errorf("request %d: got %+v and %v, want ErrFull", i, a.response, a.err)
 		}
 	}
-	r.same("a read behind a write that failed", cbqs.ResponseBody(&cbqs.Lanes{}), answers[1].response)
+	same(r, "a read behind a write that failed", cbqs.ResponseBody(&cbqs.Lanes{}), answers[1].response)
 	queueSilent(r, source)
-	r.receive(r.subscribe(queueReplay(1)), 1, 2, 3)
+	r.receive(r.subscribe(replayFrom(1)), 1, 2, 3)
 	r.refused(cbqs.LaneNotFound, &cbqs.Append{LaneID: 1})
 
 	r.nowMS.Add(300_000 - 1)
-	r.same("floor", uint64(1), r.floor())
+	same(r, "floor", uint64(1), r.floor())
 	r.nowMS.Add(1) // retention frees the large record, and the group's lease has long expired
 	r.receive(source, 2, 3)
-	r.same("lane", &cbqs.LaneCreated{LaneID: 1}, r.must(&cbqs.CreateLane{}))
-	r.same("sequence", &cbqs.Appended{Sequence: 4}, r.must(&cbqs.Append{}))
+	same(r, "lane", &cbqs.LaneCreated{LaneID: 1}, r.must(&cbqs.CreateLane{}))
+	same(r, "sequence", &cbqs.Appended{Sequence: 4}, r.must(&cbqs.Append{}))
 	r.restart()
-	r.same("floor", uint64(2), r.floor())
+	same(r, "floor", uint64(2), r.floor())
 }
 
 // BenchmarkQueue has 1,024 appends under way. With a group, one subscription also receives and acknowledges every record.

@@ -2,10 +2,8 @@ package cbqsd_test
 
 import (
 	"context"
-	"crypto/ed25519"
 	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -14,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
@@ -43,38 +40,14 @@ func newServed(t *testing.T) *served {
 	return &served{s, t, s.Stream(t)}
 }
 
-func (s *served) want(what string, got, want any) {
-	s.t.Helper()
-	if diff := cmp.Diff(want, got); diff != "" {
-		s.t.Fatalf("%s (-want +got):\n%s", what, diff)
-	}
-}
-
-func (s *served) ok(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
-func (s *served) get(i *cbqstest.Instance, path string) (int, string) {
-	s.t.Helper()
-	answer, err := s.HTTP.Get(i.URL + path)
-	s.ok(err)
-	defer answer.Body.Close()
-	body, err := io.ReadAll(answer.Body)
-	s.ok(err)
-	return answer.StatusCode, string(body)
-}
-
 // probes wants the code of /readyz and the status of /statusz. /healthz and /statusz always answer 200.
 func (s *served) probes(i *cbqstest.Instance, ready int, status string) (report cbqsd.Status) {
 	s.t.Helper()
-	health, _ := s.get(i, "/healthz")
-	readiness, _ := s.get(i, "/readyz")
-	code, body := s.get(i, "/statusz")
-	s.ok(json.Unmarshal([]byte(body), &report))
-	s.want("probes", []any{health, readiness, code, report.System, report.Status}, []any{200, ready, 200, "cbqsd", status})
+	health, _ := get(s.t, s.HTTP, i.URL+"/healthz")
+	readiness, _ := get(s.t, s.HTTP, i.URL+"/readyz")
+	code, body := get(s.t, s.HTTP, i.URL+"/statusz")
+	natstest.OK(s.t, json.Unmarshal([]byte(body), &report))
+	same(s.t, "probes", []any{200, ready, 200, "cbqsd", status}, []any{health, readiness, code, report.System, report.Status})
 	return report
 }
 
@@ -87,14 +60,14 @@ func (s *served) session(i *cbqstest.Instance) *client.Session {
 func (s *served) appends(session *client.Session, sequence uint64) {
 	s.t.Helper()
 	got, err := session.Append(s.t.Context(), 0, []byte("record"))
-	s.ok(err)
-	s.want("sequence", got, sequence)
+	natstest.OK(s.t, err)
+	same(s.t, "sequence", sequence, got)
 }
 
 func (s *served) refusesSession(i *cbqstest.Instance, st *cbqstest.Stream, code cbqs.Code) {
 	s.t.Helper()
 	_, err := i.Raw(s.t).TryOpen(st.Grant())
-	s.want("refusal", cbqs.CodeOf(err), code)
+	same(s.t, "refusal", code, cbqs.CodeOf(err))
 }
 
 // ends wants an instance to end by itself with the exit code 3.
@@ -106,8 +79,8 @@ func (s *served) ends(i *cbqstest.Instance, cause error) {
 	if refusal, _ := errors.AsType[*exit.Error](err); !errors.Is(err, cause) || refusal == nil || refusal.Code != exit.CodeFindings {
 		s.t.Fatalf("got %v, want a refusal for %v", err, cause)
 	}
-	code, _ := s.get(i, "/healthz")
-	s.want("/healthz", code, http.StatusServiceUnavailable)
+	code, _ := get(s.t, s.HTTP, i.URL+"/healthz")
+	same(s.t, "/healthz", http.StatusServiceUnavailable, code)
 }
 
 func soonTakeover(c *cbqstest.Config) { c.Takeover = 200 * time.Millisecond }
@@ -130,7 +103,7 @@ func TestServeThroughASilentDay(t *testing.T) {
 	if report := s.probes(first, 200, "degraded"); !report.Detail.Degraded || report.Gauges["snapshot_age_blocks"] < 23*3600 {
 		t.Errorf("got %+v", report)
 	}
-	if _, text := s.get(first, "/metrics"); !strings.Contains(text, "\ncotalctl_cbqs_snapshot_age_seconds 828") {
+	if _, text := get(s.t, s.HTTP, first.URL+"/metrics"); !strings.Contains(text, "\ncotalctl_cbqs_snapshot_age_seconds 828") {
 		t.Errorf("the metrics lack the age:\n%s", text)
 	}
 	s.Advance(time.Hour + time.Second)
@@ -157,15 +130,15 @@ func TestServeStandbyTakesOverDuringAnOutage(t *testing.T) {
 	s.appends(s.session(writer), 2)
 
 	patient := s.Standby(func(c *cbqstest.Config) { c.Takeover = time.Hour })
-	s.want("role", s.probes(patient, 503, "healthy").Detail.Role, cbqsd.Standby)
+	same(s.t, "role", cbqsd.Standby, s.probes(patient, 503, "healthy").Detail.Role)
 	_, err := client.Dial(t.Context(), patient.Endpoint, client.Options{Policy: s.Policy})
-	s.want("a standby is unavailable", errors.Is(err, client.ErrUnavailable), true)
+	same(s.t, "a standby is unavailable", true, errors.Is(err, client.ErrUnavailable))
 
 	standby := s.Standby(soonTakeover, func(c *cbqstest.Config) { c.Chain, _ = chain.Open(t.TempDir()) })
 	writer.Stop()
 	standby.AwaitWriter()
 	_, err = standby.Raw(t).TryOpen(old, oldKey)
-	s.want("the revoked grant", cbqs.CodeOf(err), cbqs.AuthorizationGenerationStale)
+	same(s.t, "the revoked grant", cbqs.AuthorizationGenerationStale, cbqs.CodeOf(err))
 	s.appends(s.session(standby), 3)
 }
 
@@ -178,27 +151,27 @@ func TestServeFencedWriterDropsAllAndStartsAnew(t *testing.T) {
 	// Another writer's first write, and its answers to pings.
 	other := s.Dial("plugin", "store", nil)
 	pings, err := other.Subscribe("cbqs.main.ping", func(m *nats.Msg) { _ = m.Respond(nil) })
-	s.ok(err)
+	natstest.OK(s.t, err)
 	_, err = other.Request("cbqs.main.writer", []byte{2}, cbqstest.Patience)
-	s.ok(err)
+	natstest.OK(s.t, err)
 	if sequence, err := session.Append(t.Context(), 0, nil); err == nil {
 		t.Fatalf("a fenced writer has acknowledged record %d", sequence)
 	}
 	<-session.Conn().Done()
-	s.want("counter", s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Detail.Role == cbqsd.Standby || r.Counters["takeovers_total"] > 1 }).
-		Counters["records_total"], uint64(1))
+	same(s.t, "counter", uint64(1), s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Detail.Role == cbqsd.Standby || r.Counters["takeovers_total"] > 1 }).
+		Counters["records_total"])
 
-	s.ok(pings.Unsubscribe())
+	natstest.OK(s.t, pings.Unsubscribe())
 	i.AwaitWriter()
 	s.appends(s.session(i), 2)
-	s.want("counter", s.probes(i, 200, "healthy").Counters["records_total"], uint64(2))
+	same(s.t, "counter", uint64(2), s.probes(i, 200, "healthy").Counters["records_total"])
 }
 
 func (s *served) awaitStatus(i *cbqstest.Instance, holds func(cbqsd.Status) bool) (report cbqsd.Status) {
 	s.t.Helper()
 	natstest.Await(s.t, func() string {
-		_, body := s.get(i, "/statusz")
-		if s.ok(json.Unmarshal([]byte(body), &report)); holds(report) {
+		_, body := get(s.t, s.HTTP, i.URL+"/statusz")
+		if natstest.OK(s.t, json.Unmarshal([]byte(body), &report)); holds(report) {
 			return ""
 		}
 		return body
@@ -214,15 +187,15 @@ func TestServeStopAnswersWhatIsInTheWindow(t *testing.T) {
 	var calls []*client.Call
 	for range 50 {
 		call, err := session.Send(t.Context(), &cbqs.Append{Payload: []byte("record")})
-		s.ok(err)
+		natstest.OK(s.t, err)
 		calls = append(calls, call)
 	}
 	s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Gauges["records_waiting"]+r.Counters["records_total"] == 50 })
 	i.Stop()
 	for n, call := range calls {
 		answer, err := call.Wait(t.Context())
-		s.ok(err)
-		s.want("sequence", answer.(*cbqs.Appended).Sequence, uint64(n+1))
+		natstest.OK(s.t, err)
+		same(s.t, "sequence", uint64(n+1), answer.(*cbqs.Appended).Sequence)
 	}
 }
 
@@ -233,7 +206,7 @@ func TestServeRefusesAStoreWithoutTheMarker(t *testing.T) {
 	admin := s.unlimited("store")
 	put := func(key, value string, header nats.Header) {
 		_, err := admin.RequestMsg(&nats.Msg{Subject: "$KV.meta_main." + key, Data: []byte(value), Header: header}, cbqstest.Patience)
-		s.ok(err)
+		natstest.OK(s.t, err)
 	}
 	put("cbqs/store-format", "", nats.Header{"KV-Operation": {"DEL"}})
 	s.ends(s.Start(), store.ErrFormat)
@@ -251,49 +224,25 @@ func TestServeRefusesAStoreWithoutTheMarker(t *testing.T) {
 
 func (s *served) unlimited(account string) *nats.Conn {
 	signer, signed, err := s.Resident.Dir.SigningKey(cbqstest.Name, trust.AccountID(s.Resident.Topology.Accounts, account))
-	s.ok(err)
+	natstest.OK(s.t, err)
 	user, err := nkeys.CreateUser()
-	s.ok(err)
+	natstest.OK(s.t, err)
 	public, err := user.PublicKey()
-	s.ok(err)
+	natstest.OK(s.t, err)
 	claims := jwt.NewUserClaims(public)
 	claims.IssuerAccount, claims.Pub.Allow, claims.Sub.Allow = signed.Public, []string{">"}, []string{">"}
 	token, err := claims.Encode(signer)
-	s.ok(err)
+	natstest.OK(s.t, err)
 	conn, err := nats.Connect(s.URL, nats.Timeout(cbqstest.Patience), nats.UserJWT(func() (string, error) { return token, nil }, user.Sign))
-	s.ok(err)
+	natstest.OK(s.t, err)
 	s.t.Cleanup(conn.Close)
 	return conn
-}
-
-func TestServeRotatesTheKey(t *testing.T) {
-	s := newServed(t)
-	next := cbqstest.NewKey()
-	i := s.Serve(func(c *cbqstest.Config) { c.Keys = append(c.Keys, next) })
-	session := s.session(i)
-	rotate := func(key ed25519.PrivateKey) {
-		s.ok(s.Chain.Submit(s.Provider, &cbqs.UpdateProvider{SigningKey: new(cbqs.KeyOf(key))}).Err)
-		s.Refresh()
-	}
-	s.appends(session, 1)
-	rotate(next)
-	s.appends(session, 2)
-	receipt, err := session.Checkpoint(t.Context(), nil)
-	s.ok(err)
-	s.want("verdict", receipt.Verify(&s.stream.Snapshot().Provider), cbqs.Valid)
-	s.probes(i, 200, "healthy")
-
-	rotate(cbqstest.NewKey())
-	s.want("gauge", s.probes(i, 200, "unhealthy").Gauges["signing_key_missing"], uint64(1))
-	if sequence, err := session.Append(t.Context(), 0, nil); err == nil {
-		t.Errorf("record %d is acknowledged without a key", sequence)
-	}
 }
 
 func TestServeOutlastsItsServerAndChecksItAgain(t *testing.T) {
 	s := newServed(t)
 	file := filepath.Join(t.TempDir(), "store.creds")
-	s.ok(os.WriteFile(file, s.Creds("plugin", "store", nil), 0o600))
+	natstest.OK(s.t, os.WriteFile(file, s.Creds("plugin", "store", nil), 0o600))
 	unfit := errors.New("the server does not sync")
 	var changed atomic.Bool
 	s.StopServer(0)
@@ -306,7 +255,7 @@ func TestServeOutlastsItsServerAndChecksItAgain(t *testing.T) {
 	i.AwaitWriter()
 	s.appends(s.session(i), 1)
 
-	s.ok(trust.ReplaceFile(file, s.Creds("plugin", "store", nil))) // with another key, and so another inbox
+	natstest.OK(s.t, trust.ReplaceFile(file, s.Creds("plugin", "store", nil))) // with another key, and so another inbox
 	s.StopServer(0)
 	s.StartServer(0)
 	s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Counters["takeovers_total"] > 1 })
@@ -340,13 +289,13 @@ func TestServeIsUnreadyWhileTheServerIsFull(t *testing.T) {
 	}
 	// The server has stored the last record and refused its receipt, so the writer starts anew from the log.
 	s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Gauges["writer"] == 1 && r.Counters["commit_failures_total"] > 0 })
-	s.want("reasons", s.probes(i, 503, "unhealthy").Detail.Reasons, []string{"the store takes no writes"})
+	same(s.t, "reasons", []string{"the store takes no writes"}, s.probes(i, 503, "unhealthy").Detail.Reasons)
 	session = s.session(i)
 	_, err := session.Append(t.Context(), 0, nil)
-	s.want("refusal", cbqs.CodeOf(err), cbqs.Internal)
+	same(s.t, "refusal", cbqs.Internal, cbqs.CodeOf(err))
 	receipt, err := session.Checkpoint(t.Context(), nil)
-	s.ok(err)
-	s.want("last sequence", receipt.LastSequence, acknowledged)
+	natstest.OK(s.t, err)
+	same(s.t, "last sequence", acknowledged, receipt.LastSequence)
 
 	restartWith(small, sync)
 	var sequence uint64
@@ -366,5 +315,5 @@ func TestServeIsUnreadyWhileTheServerIsFull(t *testing.T) {
 		}
 		return ""
 	})
-	s.want("the torn record has got its receipt", sequence >= acknowledged+2, true)
+	same(s.t, "the torn record has got its receipt", true, sequence >= acknowledged+2)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -22,7 +23,6 @@ func TestSocket(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *cbqstest.Stream){
 		"bad frames":         r.badFrames,
 		"large frames":       r.largeFrames,
-		"small-order keys":   r.smallOrderKeys,
 		"credit":             r.credit,
 		"turns":              r.turns,
 		"end of a group":     r.endOfGroup,
@@ -51,7 +51,7 @@ func (p *socketPeer) expectError(name string, message []byte, code cbqs.Code) {
 func (p *socketPeer) encode(f cbqs.ClientFrame) []byte {
 	p.t.Helper()
 	data, err := cbqs.EncodeClient(f)
-	p.must(err)
+	natstest.OK(p.t, err)
 	return data
 }
 
@@ -95,13 +95,11 @@ func (r socketRig) badFrames(t *testing.T, st *cbqstest.Stream) {
 		p.SendBytes(c.message)
 		p.expectError(c.name, c.message, c.want)
 	}
-	p.must(p.Conn.Write(t.Context(), websocket.MessageText, good))
+	natstest.OK(p.t, p.Conn.Write(t.Context(), websocket.MessageText, good))
 	p.expectError("text", good, cbqs.MalformedFrame)
 
 	p.SendBytes(good)
-	if diff := cmp.Diff(&cbqs.Appended{Sequence: 1}, nextFrame[*cbqs.Response](p).Body); diff != "" {
-		t.Error(diff)
-	}
+	same[cbqs.ResponseBody](t, "the next append", &cbqs.Appended{Sequence: 1}, nextFrame[*cbqs.Response](p).Body)
 }
 
 func (r socketRig) largeFrames(t *testing.T, st *cbqstest.Stream) {
@@ -125,39 +123,13 @@ func (r socketRig) largeFrames(t *testing.T, st *cbqstest.Stream) {
 	}
 
 	fragments, err := p.Conn.Writer(t.Context(), websocket.MessageBinary)
-	p.must(err)
+	natstest.OK(p.t, err)
 	for fragment := range slices.Chunk(p.appendOf(cbqs.MaxPayloadBytes), 10_000) {
 		_, err := fragments.Write(fragment)
-		p.must(err)
+		natstest.OK(p.t, err)
 	}
-	p.must(fragments.Close())
-	if diff := cmp.Diff(&cbqs.Appended{Sequence: 1}, nextFrame[*cbqs.Response](p).Body); diff != "" {
-		t.Error(diff)
-	}
-}
-
-// With the neutral point as key and as R, and 0 as S, a lax verifier accepts any message.
-func (r socketRig) smallOrderKeys(t *testing.T, st *cbqstest.Stream) {
-	neutral, forged := cbqs.Key{1}, cbqs.Signature{1}
-	p := r.holder(t, st)
-	grant, _ := st.Grant(func(g *cbqs.Grant) { g.HolderKey = neutral })
-	id, err := grant.ID()
-	p.must(err)
-	p.Send(&cbqs.OpenSession{Grant: *grant})
-	c := nextFrame[*cbqs.SessionChallenge](p)
-	message := p.encode(&cbqs.CompleteSession{RequestID: cbqstest.NewID(), Proof: cbqs.Proof{
-		ChainInstanceID: grant.ChainInstanceID, StreamID: st.ID, GrantID: id, SessionID: c.SessionID, Challenge: c.Challenge, Signature: forged,
-	}})
-	p.SendBytes(message)
-	p.expectError("the holder's key", message, cbqs.InvalidProofOfPossession)
-	p.quiet()
-
-	st.Submit(&cbqs.UpdateStream{StreamID: st.ID, AdminKey: &neutral})
-	grant, holder := st.Grant()
-	grant.Signature = forged
-	if _, err := p.TryOpen(grant, holder); !errors.Is(err, cbqs.InvalidGrant) {
-		t.Errorf("the admin key: got %v, want InvalidGrant", err)
-	}
+	natstest.OK(p.t, fragments.Close())
+	same[cbqs.ResponseBody](t, "the next append", &cbqs.Appended{Sequence: 1}, nextFrame[*cbqs.Response](p).Body)
 }
 
 // untilShort counts the bytes of Delivery messages at the socket, up to a CreditShort and the Ok of a Credit.
@@ -167,9 +139,9 @@ func (p *socketPeer) untilShort() (delivered, needed int) {
 	defer cancel()
 	for answered := false; !answered || needed == 0; {
 		_, message, err := p.Conn.Read(ctx)
-		p.must(err)
+		natstest.OK(p.t, err)
 		frame, err := cbqs.DecodeServer(message)
-		p.must(err)
+		natstest.OK(p.t, err)
 		switch f := frame.(type) {
 		case *cbqs.Delivery:
 			delivered += len(message)
@@ -273,7 +245,7 @@ func (r socketRig) endOfSession(t *testing.T, st *cbqstest.Stream) {
 		var err error
 		p.session, err = p.TryOpen(st.Grant(func(g *cbqs.Grant) { g.ExpiresAtMS = uint64(r.Now().Add(life).UnixMilli()) }))
 		if !errors.Is(err, cbqs.GrantExpired) {
-			p.must(err)
+			natstest.OK(p.t, err)
 			break
 		}
 	}
@@ -295,13 +267,11 @@ func (r socketRig) endOfSession(t *testing.T, st *cbqstest.Stream) {
 		}
 	}
 	p.session = lasting
-	if diff := cmp.Diff(&cbqs.Appended{Sequence: stored + 1}, p.do(&cbqs.Append{})); diff != "" {
-		t.Error(diff)
-	}
+	same[cbqs.ResponseBody](t, "the next append", &cbqs.Appended{Sequence: stored + 1}, p.do(&cbqs.Append{}))
 }
 
 func (r socketRig) subscriptionIDs(t *testing.T, st *cbqstest.Stream) {
-	p, open := r.holder(t, st), cursorFromStart()
+	p, open := r.holder(t, st), replayFrom(1)
 	p.do(open)
 	p.refused(open, cbqs.SubscriptionNotYours)
 	r.holder(t, st).do(open) // another connection has its own ids

@@ -16,20 +16,12 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/socket"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
 func socketLimits(l socket.Limits) func(*cbqstest.Config) {
 	return func(c *cbqstest.Config) { c.Limits = l }
-}
-
-func socketEventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for began := time.Now(); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Since(began) > cbqstest.Patience {
-			t.Fatalf("it did not happen: %s", what)
-		}
-	}
 }
 
 // The timeout is lowered only after the handshakes, so that a busy machine has time for them.
@@ -78,7 +70,7 @@ func TestSocketSlowConsumer(t *testing.T) {
 	id, opener := slow.replay()
 	r.SetParam("cbqs.slow_consumer_timeout_ms", 200)
 	slow.post(&cbqs.Credit{SubscriptionID: id, Bytes: math.MaxUint32})
-	socketEventually(t, "the broker ends the subscription", func() bool { return r.broker.Sockets().SlowConsumers == 1 })
+	eventually(t, "the broker ends the subscription", func() bool { return r.broker.Sockets().SlowConsumers == 1 })
 	r.SetParam("cbqs.slow_consumer_timeout_ms", 60_000)
 	for {
 		if f, ok := slow.Next().(*cbqs.ErrorFrame); ok {
@@ -106,7 +98,7 @@ func TestSocketClosesAPeerThatDoesNotRead(t *testing.T) {
 	p, other := r.holder(t, st), r.holder(t, st)
 	requests := p.maskedRequests(1000)
 	for sent := 0; ; sent += len(requests) {
-		p.must(p.tls.SetWriteDeadline(time.Now().Add(300 * time.Millisecond)))
+		natstest.OK(p.t, p.tls.SetWriteDeadline(time.Now().Add(300*time.Millisecond)))
 		if _, err := p.tls.Write(requests); errors.Is(err, os.ErrDeadlineExceeded) {
 			break
 		} else if err != nil || sent > 128<<20 {
@@ -116,7 +108,7 @@ func TestSocketClosesAPeerThatDoesNotRead(t *testing.T) {
 	other.quiet()
 	other.Conn.CloseNow()
 	r.SetParam("cbqs.slow_consumer_timeout_ms", 100)
-	socketEventually(t, "the broker closes the connection", func() bool {
+	eventually(t, "the broker closes the connection", func() bool {
 		s := r.broker.Sockets()
 		return s.Connections+s.Sessions == 0
 	})
@@ -141,7 +133,7 @@ func TestSocketWindow(t *testing.T) {
 		_, err := p.tls.Write(data)
 		sent <- err
 	}()
-	socketEventually(t, "the window is full", func() bool { return r.broker.Sockets().Frames-before > window })
+	eventually(t, "the window is full", func() bool { return r.broker.Sockets().Frames-before > window })
 	elsewhere.quiet()
 	if got := r.broker.Sockets().Frames - before; got > window+10 {
 		t.Errorf("the broker has read %d frames, want about %d", got, window)
@@ -152,7 +144,7 @@ func TestSocketWindow(t *testing.T) {
 			answers++
 		}
 	}
-	p.must(<-sent)
+	natstest.OK(p.t, <-sent)
 }
 
 // maskedRequests returns n WebSocket messages, each with a small request.
@@ -165,9 +157,9 @@ func TestSocketFindsSilentPeers(t *testing.T) {
 	t.Parallel()
 	r := newSocketRig(t, socketLimits(socket.Limits{Ping: 100 * time.Millisecond}))
 	r.stranger(t)
-	socketEventually(t, "the broker closes a peer that answers no ping", func() bool { return r.broker.Sockets().Connections == 0 })
+	eventually(t, "the broker closes a peer that answers no ping", func() bool { return r.broker.Sockets().Connections == 0 })
 	// A busy machine may keep a live peer from answering in time, but not every time.
-	socketEventually(t, "a peer that answers outlives three pings", func() bool {
+	eventually(t, "a peer that answers outlives three pings", func() bool {
 		p := r.stranger(t)
 		defer p.Conn.CloseNow()
 		for p.pings < 6 {
@@ -228,7 +220,7 @@ func TestSocketDeliveredRate(t *testing.T) {
 	if _, err := p.TryOpen(st.Grant(early)); !errors.Is(err, cbqs.SessionLimitExceeded) {
 		t.Fatalf("got %v, want SessionLimitExceeded", err)
 	}
-	socketEventually(t, "the ends are sent", func() bool {
+	eventually(t, "the ends are sent", func() bool {
 		now.Add(int64(10 * time.Millisecond))
 		return r.broker.Sockets().Sessions == 0
 	})
@@ -254,16 +246,16 @@ func TestSocketLimitsAndStop(t *testing.T) {
 			t.Errorf("got %v, want SessionLimitExceeded of %s", err, limit)
 		}
 	}
-	a.do(cursorFromStart())
-	a.do(cursorFromStart())
-	a.refused(cursorFromStart(), cbqs.SubscriptionLimitExceeded)
-	b.do(cursorFromStart())
-	b.refused(cursorFromStart(), cbqs.SubscriptionLimitExceeded)
+	a.do(replayFrom(1))
+	a.do(replayFrom(1))
+	a.refused(replayFrom(1), cbqs.SubscriptionLimitExceeded)
+	b.do(replayFrom(1))
+	b.refused(replayFrom(1), cbqs.SubscriptionLimitExceeded)
 
 	revoked.Revoke() // frees the slots of b
 	b.closed(websocket.StatusNormalClosure, "the last session has ended")
 	c.session = c.Open(grant, holder)
-	c.do(cursorFromStart())
+	c.do(replayFrom(1))
 
 	r.SetParam("cbqs.commit_batch_max_ms", 100)
 	running := c.post(&cbqs.Append{})
@@ -274,15 +266,13 @@ func TestSocketLimitsAndStop(t *testing.T) {
 	}
 	r.broker.Stop()
 	_, err := c.Await(running)
-	c.must(err)
+	natstest.OK(c.t, err)
 	c.closed(websocket.StatusGoingAway, "the broker stops")
-	socketEventually(t, "the socket's goroutines return", func() bool { return !socketRuns(t) })
+	eventually(t, "the socket's goroutines return", func() bool { return !socketRuns(t) })
 }
 
 func socketRuns(t *testing.T) bool {
 	var stacks strings.Builder
-	if err := pprof.Lookup("goroutine").WriteTo(&stacks, 1); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, pprof.Lookup("goroutine").WriteTo(&stacks, 1))
 	return strings.Contains(stacks.String(), "broker/cbqs/socket.")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -52,7 +53,7 @@ func (r socketRig) stranger(t *testing.T) *socketPeer {
 		HTTPClient:     &http.Client{Transport: web},
 		OnPingReceived: func(context.Context, []byte) bool { p.pings++; return true },
 	})
-	p.must(err)
+	natstest.OK(p.t, err)
 	p.Raw = cbqstest.NewRaw(t, conn)
 	t.Cleanup(func() { p.tls.(*tls.Conn).NetConn().Close() }) // TLS would wait for a broker that does not read
 	return p
@@ -66,17 +67,10 @@ func (r socketRig) holder(t *testing.T, st *cbqstest.Stream) *socketPeer {
 	return p
 }
 
-func (p *socketPeer) must(err error) {
-	p.t.Helper()
-	if err != nil {
-		p.t.Fatal(err)
-	}
-}
-
 func (p *socketPeer) do(body cbqs.RequestBody) cbqs.ResponseBody {
 	p.t.Helper()
 	response, err := p.Do(p.session, body)
-	p.must(err)
+	natstest.OK(p.t, err)
 	return response
 }
 
@@ -108,15 +102,11 @@ func (p *socketPeer) fill(records, payloadBytes int) {
 // replay opens a cursor at the first record, and takes its Ok and its CreditShort, which must come in that order.
 func (p *socketPeer) replay() (subscription, request cbqs.ID) {
 	p.t.Helper()
-	open := cursorFromStart()
+	open := replayFrom(1)
 	request = p.post(open)
 	nextFrame[*cbqs.Response](p)
 	nextFrame[*cbqs.DeliveryState](p)
 	return open.SubscriptionID, request
-}
-
-func cursorFromStart() *cbqs.OpenSubscription {
-	return &cbqs.OpenSubscription{SubscriptionID: cbqstest.NewID(), Cursor: &cbqs.CursorSource{Lanes: cbqs.AnyScope(), Start: cbqs.At(1)}}
 }
 
 func nextFrame[F cbqs.ServerFrame](p *socketPeer) F {
@@ -154,5 +144,5 @@ func (p *socketPeer) closed(status websocket.StatusCode, reason string) {
 func (p *socketPeer) writeBelow(data ...byte) {
 	p.t.Helper()
 	_, err := p.tls.Write(data)
-	p.must(err)
+	natstest.OK(p.t, err)
 }

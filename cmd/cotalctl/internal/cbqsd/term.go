@@ -56,7 +56,7 @@ func (i *Instance) run(life context.Context) error {
 			warned = time.Now()
 			i.log.Warn("waiting for the servers", "error", err)
 		}
-		if !pause(life, retryWait) {
+		if store.Sleep(life, retryWait) != nil {
 			return nil
 		}
 	}
@@ -197,7 +197,7 @@ func (i *Instance) checkServers(t *term, conn *nats.Conn) error {
 
 // recheckServers asks again after each reconnect, because a server may have been started with other settings.
 func (i *Instance) recheckServers(t *term, conn *nats.Conn, reconnects uint64, due bool) {
-	for wait := time.Second; pause(t.ctx, wait); {
+	for wait := time.Second; store.Sleep(t.ctx, wait) == nil; {
 		now := conn.Stats().Reconnects
 		if wait = time.Second; !due && now == reconnects || !conn.IsConnected() {
 			continue
@@ -209,16 +209,6 @@ func (i *Instance) recheckServers(t *term, conn *nats.Conn, reconnects uint64, d
 			i.log.Warn("cannot ask the servers whether they sync every write", "error", err)
 			wait = time.Minute
 		}
-	}
-}
-
-// pause reports false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }
 
