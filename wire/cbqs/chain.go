@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Provider is a ProviderRecordV2 (§4.1). In JSON the chain instance stands in the snapshot.
+// Provider is a ProviderRecordV2 (§4.1). Its JSON omits the chain instance, which the snapshot contains.
 type Provider struct {
 	ChainInstanceID         ID       `json:"-"`
 	Provider                Address  `json:"provider"`
@@ -66,7 +66,7 @@ func CheckEndpoints(uris []string, limit uint64) error {
 	return nil
 }
 
-// CheckEndpoint applies rules 2 and 3 of §4.1, as the chain does. Whether a client may connect is for the package dial to say.
+// CheckEndpoint applies rules 2 and 3 of §4.1, as the chain does. Package dial decides whether a client may connect.
 func CheckEndpoint(uri string) error {
 	switch {
 	case len(uri) > MaxEndpointBytes:
@@ -118,7 +118,7 @@ func (s *Status) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Stream is a StreamRecordV2 (§4.2). In JSON the chain instance stands in the snapshot.
+// Stream is a StreamRecordV2 (§4.2). Its JSON omits the chain instance, which the snapshot contains.
 type Stream struct {
 	ChainInstanceID         ID      `json:"-"`
 	StreamID                ID      `json:"stream_id"`

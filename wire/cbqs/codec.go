@@ -30,9 +30,9 @@ func decode(data []byte, code func(*coder)) error {
 	return c.err
 }
 
-// coder reads or writes, so that each structure lists its fields once. While it writes, it changes no field. The first error stays.
+// coder either encodes or decodes, so that each structure lists its fields only once. Encoding changes no field. The first error is kept.
 type coder struct {
-	buf     []byte // what is written, or what is left to read
+	buf     []byte // the output so far, or the remaining input
 	reading bool
 	err     error
 }
@@ -75,7 +75,7 @@ func (c *coder) amount(v *Amount) {
 	c.u64(&v.Lo)
 }
 
-// tag codes one byte between low and high: it writes v, or returns what it read.
+// tag writes v or reads one byte, and returns the value. It fails unless the value is between low and high.
 func (c *coder) tag(what string, v, low, high uint8) uint8 {
 	if number(c, &v, 1); v < low || v > high {
 		c.fail(MalformedFrame, "unknown %s %d", what, v)
@@ -83,7 +83,7 @@ func (c *coder) tag(what string, v, low, high uint8) uint8 {
 	return v
 }
 
-// either codes the tag first for false and the next one for true.
+// either codes a bool as a tag: first for false, first+1 for true.
 func (c *coder) either(what string, v *bool, first uint8) {
 	tag := first
 	if *v {
@@ -112,11 +112,11 @@ func (c *coder) key(k *Key) {
 type bound struct {
 	what     string
 	max      int
-	itemSize int  // the least that one item takes
-	over     Code // the answer to more than max items
+	itemSize int  // minimum encoded size of an item
+	over     Code // error code for more than max items
 }
 
-// length codes a count. Before anything is allocated, it holds the count to its bound and to the bytes that are left.
+// length codes a count. It checks the count against its bound and the remaining input before anything is allocated.
 func (c *coder) length(n int, b bound) int {
 	count := uint64(n)
 	number(c, &count, 4)
@@ -132,7 +132,7 @@ func (c *coder) length(n int, b bound) int {
 	return int(count)
 }
 
-// resize gives a slice that is read its n items; without any it is nil.
+// resize allocates n items when decoding. An empty slice is nil.
 func resize[T any](c *coder, v *[]T, n int) {
 	if c.reading {
 		*v = slices.Grow([]T(nil), n)[:n]

@@ -19,7 +19,7 @@ type u16 = uint16
 type u32 = uint32
 type u64 = uint64
 
-// sample is a value and its bytes, laid out from the text without the codec.
+// sample is a value and its bytes, written out from CIP-39 without using the codec.
 type sample struct {
 	value any
 	bytes []byte
@@ -108,7 +108,7 @@ func encode(v any) ([]byte, error) {
 	return cbqs.Encode(v.(cbqs.Structure))
 }
 
-// decode reads b as what like is: a frame of the same side, or the same structure.
+// decode decodes b as the same kind of value as like: a client frame, a server frame or a structure.
 func decode(like any, b []byte) (any, error) {
 	switch like.(type) {
 	case cbqs.ClientFrame:
@@ -126,7 +126,7 @@ func TestLayout(t *testing.T) {
 		same(t, name, s.bytes, must(encode(s.value)))
 		input := slices.Clone(s.bytes)
 		got := must(decode(s.value, input))
-		clear(input) // the value must not share it
+		clear(input) // the decoded value must not alias the input
 		same(t, name, s.value, got)
 		for n := range len(s.bytes) {
 			_, err := decode(s.value, s.bytes[:n])
@@ -141,7 +141,7 @@ func TestLayout(t *testing.T) {
 	}
 }
 
-// canonical fails if b decodes to a value that has other bytes.
+// canonical fails the test if b decodes to a value that encodes differently.
 func canonical(t testing.TB, like any, b []byte) {
 	v, err := decode(like, b)
 	if err != nil {

@@ -42,7 +42,7 @@ func same[T any](t testing.TB, what string, want, got T) {
 	}
 }
 
-// hasCode wants 0 for no error.
+// hasCode checks the code of err. A want of 0 means no error.
 func hasCode(t testing.TB, what string, want cbqs.Code, err error) {
 	t.Helper()
 	if cbqs.CodeOf(err) != want {
@@ -65,7 +65,7 @@ func lay(fields ...any) (b []byte) {
 	return b
 }
 
-// snapshot has the provider's current key from height 500, and the previous one from 100.
+// snapshot returns a valid snapshot. The provider's current key signs from height 500, its previous key from 100.
 func snapshot() *cbqs.Snapshot {
 	return &cbqs.Snapshot{
 		Height: 1000, ChainInstanceID: id(0x11), Params: cbqs.DefaultParams(),

@@ -1,5 +1,5 @@
 // Package cbqs is the wire format of the Cowboy Queue System, version 2 (CIP-39): the canonical codec, errors, parameters, signatures,
-// grants, snapshots of the chain, and checkpoint receipts with their verifier.
+// grants, snapshots of the chain, and checkpoint receipts with their verifier. Start in frame.go; tags.go lists all messages.
 //
 // It is pure: time, keys, nonces and snapshots are arguments. Section numbers are those of CIP-39.
 package cbqs

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// Code is the number of a typed error (§14). It is an error itself, so errors.Is(err, VerbDenied) asks for the code of an *Error.
+// Code is the number of a typed error (§14). It implements error, so errors.Is(err, VerbDenied) tests the code of an *Error.
 type Code uint16
 
 // The codes. A broker sends no other number.
@@ -73,8 +73,8 @@ var codes = map[Code]struct {
 	VerbDenied:                   {"VerbDenied", 4},
 	GroupScopeDenied:             {"GroupScopeDenied", 5},
 	LaneScopeDenied:              {"LaneScopeDenied", 5},
-	LaneScopeTooNarrow:           {"LaneScopeTooNarrow", 5},  // open: the text does not rank it
-	GroupScopeTooNarrow:          {"GroupScopeTooNarrow", 5}, // open, too
+	LaneScopeTooNarrow:           {"LaneScopeTooNarrow", 5},  // our choice: CIP-39 does not rank it
+	GroupScopeTooNarrow:          {"GroupScopeTooNarrow", 5}, // our choice, as above
 	LeaseNotYours:                {"LeaseNotYours", 6},
 	LeaseStale:                   {"LeaseStale", 7},
 	DeliveryTerminal:             {"DeliveryTerminal", 8},
@@ -127,7 +127,7 @@ func (c Code) Error() string {
 // Error is a refusal as an Error frame carries it.
 type Error struct {
 	Code    Code
-	Message string // for people; it may hold any bytes if a broker sent it
+	Message string // human-readable; may contain any bytes if it came from a broker
 	Details []byte // CursorTooOld: the floor as a u64; GroupConfigInvalid and SettingsInvalid: the name of the field
 }
 
@@ -176,9 +176,8 @@ func CodeOf(err error) Code {
 	return code
 }
 
-// Answer picks the error that answers a request among the results of its checks, or nil if all are nil.
-// It follows the precedence of §14. Codes that the text does not order come last, so a holder without access learns nothing
-// about capacity. Among equals the first argument wins.
+// Answer returns the error to report among the results of a request's checks, or nil if all are nil. It follows the precedence of §14.
+// Unranked codes come last, so that a holder without access learns nothing about capacity. On a tie the first argument wins.
 func Answer(checks ...error) error {
 	var answer error
 	best := math.MaxInt

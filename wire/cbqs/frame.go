@@ -35,7 +35,8 @@ func decodeFrame[F any](message []byte, code func(*coder, *F)) (F, error) {
 	return f, nil
 }
 
-// RequestIDOf returns the request id of a client's message, even of one that does not decode. It is nil below 34 bytes (§14).
+// RequestIDOf returns the request id of a client's message, even if the message does not decode. It returns nil for fewer than 34 bytes
+// (§14).
 func RequestIDOf(message []byte) *ID {
 	const header = 2 // version and tag
 	if len(message) < header+len(ID{}) {
@@ -152,7 +153,7 @@ func (f *DeliveryState) codeServer(c *coder) {
 	c.u32(&f.NeededBytes)
 }
 
-// ErrorFrame is the frame Error. A code that is not Known is read, so that a client can report it, but never written.
+// ErrorFrame is the Error frame. An unknown code can be decoded, so that a client can report it, but not encoded.
 type ErrorFrame struct {
 	RequestID *ID
 	Err       Error
@@ -167,7 +168,7 @@ func (f *ErrorFrame) codeServer(c *coder) {
 	c.bytes(&f.Err.Details, bound{"error details", MaxErrorMessageBytes, 1, MalformedFrame})
 }
 
-// Refuse returns the frame for an error. One without a known code becomes Internal, which tells the client nothing more.
+// Refuse returns the frame for an error. An error without a known code becomes Internal, without a message.
 func Refuse(requestID *ID, err error) *ErrorFrame {
 	f := &ErrorFrame{requestID, Error{Code: CodeOf(err)}}
 	if !f.Err.Code.Known() || f.Err.Code == Internal {

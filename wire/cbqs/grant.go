@@ -72,8 +72,8 @@ func (g *Grant) Sign(admin ed25519.PrivateKey) error {
 	return err
 }
 
-// Check makes all seven checks of §7 for one request, and returns the first failure. A broker makes them in parts:
-// Verify once for a session, then Authorize and CheckSize for each request.
+// Check makes all seven checks of §7 for one request and returns the first failure. A broker splits them: it calls Verify once per session,
+// then Authorize and CheckSize per request.
 func (g *Grant) Check(s *Snapshot, nowMS uint64, settings StreamSettings, request RequestBody) error {
 	if err := g.Verify(s, nowMS); err != nil {
 		return err
@@ -81,8 +81,8 @@ func (g *Grant) Check(s *Snapshot, nowMS uint64, settings StreamSettings, reques
 	return cmp.Or(g.Authorize(request), g.CheckSize(settings, request))
 }
 
-// Verify makes the checks that need no request, in order: 1 to 5, and the verb bits of check 6. Then it refuses a closed stream:
-// §7 lists what a peer may learn without the admin key's signature, and the status is not among it.
+// Verify makes the checks that need no request, in order: 1 to 5, and the verb bits of check 6. It refuses a closed stream last, because §7
+// does not let a peer learn the status without a signed grant.
 func (g *Grant) Verify(s *Snapshot, nowMS uint64) error {
 	if err := g.checkContext(s); err != nil {
 		return err
@@ -93,7 +93,7 @@ func (g *Grant) Verify(s *Snapshot, nowMS uint64) error {
 	return g.checkTerms(s, nowMS)
 }
 
-// checkTerms makes checks 4 and 5, and that of the verb bits.
+// checkTerms makes checks 4 and 5, then checks the verb bits and the stream's status.
 func (g *Grant) checkTerms(s *Snapshot, nowMS uint64) error {
 	switch {
 	case g.NotBeforeMS > nowMS && g.NotBeforeMS-nowMS > s.Params.MaxClockSkewMS:
@@ -129,8 +129,8 @@ func (g *Grant) checkContext(s *Snapshot) error {
 	return nil
 }
 
-// Authorize makes check 6 for a verified grant: the verb, then the lanes, then the group. The request for a lease action names no
-// lane and no group, so the broker also calls CheckGroup with those of the lease.
+// Authorize makes check 6 for a verified grant: the verb, then the lanes, then the group. A lease action names no lane or group, so the
+// broker must check the lease's lane and group separately.
 func (g *Grant) Authorize(request RequestBody) error {
 	method, ok := MethodOf(request)
 	if !ok {

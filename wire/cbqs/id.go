@@ -61,7 +61,7 @@ func (a Address) MarshalText() ([]byte, error) { return []byte(a.String()), nil 
 // UnmarshalText reads the text form.
 func (a *Address) UnmarshalText(text []byte) error { return readHex(a[:], text, "0x") }
 
-// readHex does not quote the text in its error, because a private key could stand there by mistake.
+// readHex decodes prefixed hex digits. Its error does not quote the text, which could be a private key passed by mistake.
 func readHex(to, text []byte, prefix string) error {
 	if digits, ok := bytes.CutPrefix(text, []byte(prefix)); ok && len(digits) == 2*len(to) {
 		if b, err := hex.AppendDecode(nil, digits); err == nil {

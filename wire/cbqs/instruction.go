@@ -8,7 +8,8 @@ func EncodeInstruction(in Instruction) ([]byte, error) {
 	return encode(func(c *coder) { c.instruction(&in) })
 }
 
-// DecodeInstruction reads all of a payload. It holds endpoints to the maximum of their parameters, not to the deployed value (§15).
+// DecodeInstruction decodes a whole payload. It limits endpoints by the maximum of their parameters, not by the chain's current values
+// (§15).
 func DecodeInstruction(payload []byte) (Instruction, error) {
 	return decodeFrame(payload, (*coder).instruction)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// The bytes are written out from §4 and §5, because the gas vectors pin only lengths.
+// The expected bytes are written out from §4 and §5, because the gas vectors check only lengths.
 func TestInstructionBytes(t *testing.T) {
 	key, id := "01aa"+strings.Repeat("00", 31), "bb"+strings.Repeat("00", 31)
 	o, p, seven := "c1"+strings.Repeat("00", 19), "b2"+strings.Repeat("00", 19), "0000000000000007"

@@ -26,7 +26,7 @@ func TestWeakKeys(t *testing.T) {
 		for _, sign := range []byte{0, 0x80} {
 			k := cbqs.Key(must(hex.DecodeString(text)))
 			k[31] ^= sign
-			must(new(edwards25519.Point).SetBytes(k[:])) // it is on the curve
+			must(new(edwards25519.Point).SetBytes(k[:])) // confirm that the point is on the curve
 			same(t, k.String(), false, k.Valid())
 		}
 	}
@@ -42,7 +42,7 @@ func TestStrictSignatures(t *testing.T) {
 	s := must(edwards25519.NewScalar().SetUniformBytes(h[:]))
 	s.Multiply(s, must(edwards25519.NewScalar().SetBytesWithClamping(seed[:32])))
 
-	// S + L is the same scalar in other bytes.
+	// S + L is a non-canonical encoding of the same scalar.
 	order, _ := new(big.Int).SetString("1000000000000000000000000000000014def9dea2f79cd65812631a5cf5d3ed", 16)
 	high := slices.Clone(good[32:])
 	slices.Reverse(high)

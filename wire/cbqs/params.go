@@ -134,7 +134,7 @@ func (p *Params) Set(name string, value uint64) error {
 	return nil
 }
 
-// admit returns the row of a name if it may have the value.
+// admit returns the row of a parameter, or an error if the name is unknown or the value is not allowed.
 func (p *Params) admit(name string, value uint64) (paramRow, error) {
 	for _, r := range p.rows() {
 		switch {

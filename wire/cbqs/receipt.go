@@ -48,7 +48,7 @@ func (r *Receipt) ID() ID { return Hash(r.SigningBytes()) }
 // Sign sets the signature.
 func (r *Receipt) Sign(provider ed25519.PrivateKey) { r.Signature = Sign(provider, r.ID()) }
 
-// Verdict is what a provider's keys say about a signature (§10).
+// Verdict is the result of checking a signature against a provider's keys (§10).
 type Verdict string
 
 // The three verdicts.
@@ -58,7 +58,7 @@ const (
 	Unverifiable Verdict = "unverifiable" // the chain no longer has the key of that height
 )
 
-// Verify judges the receipt alone, by the key of its snapshot height. The receipt of another provider or chain is Invalid.
+// Verify checks one receipt against the key for its snapshot height. A receipt of another provider or chain is Invalid.
 func (r *Receipt) Verify(p *Provider) Verdict {
 	if r.Provider != p.Provider || r.ChainInstanceID != p.ChainInstanceID {
 		return Invalid
@@ -76,7 +76,7 @@ func (r *Receipt) Verify(p *Provider) Verdict {
 // Genesis returns what the first receipt of a stream names as its previous checkpoint.
 func Genesis(chain, stream ID) ID { return Hash([]byte(DomainGenesis), chain[:], stream[:]) }
 
-// RecordDigest returns the digest of one record. Its sequence is not in it: the place in a batch gives that.
+// RecordDigest returns the digest of one record. It omits the sequence, which follows from the record's position in its batch.
 func RecordDigest(h RecordHeader, payload []byte) ID {
 	header, _ := Encode(&h) // every RecordHeader has an encoding
 	digest := Hash(payload)

@@ -167,7 +167,7 @@ func (r *OpenSubscription) codeRequest(c *coder) {
 	}
 }
 
-// verbs returns the verbs of which the source needs one.
+// verbs returns the verbs that permit this subscription. The grant needs at least one of them.
 func (r *OpenSubscription) verbs() Verbs {
 	switch {
 	case r.Group != nil:

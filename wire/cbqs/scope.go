@@ -67,7 +67,7 @@ func (s Scope) canonical() bool {
 	return s.Kind != Set || len(s.IDs) >= 2
 }
 
-// scope codes the forms up to last. It admits a Set in any order, because a grant's check 5 answers that.
+// scope codes a Scope whose kind is at most last. It accepts an unsorted Set, because check 5 of a grant must report that.
 func (c *coder) scope(s *Scope, last ScopeKind) {
 	kind := ScopeKind(c.tag("scope", uint8(s.Kind), uint8(Any), uint8(last)))
 	if c.reading {

@@ -64,7 +64,7 @@ func NewHandshake(open *OpenSession, s *Snapshot, nowMS uint64, sessionID, chall
 	}, nil
 }
 
-// Complete checks a proof, and that the grant and the account still hold. The first proof, good or bad, uses the handshake up.
+// Complete checks a proof, and that the grant and the account are still valid. A handshake accepts only one attempt, good or bad.
 func (h *Handshake) Complete(p *Proof, s *Snapshot, nowMS uint64) (*Session, error) {
 	session := h.session
 	if h.session = nil; session == nil {
@@ -93,7 +93,7 @@ type Session struct {
 	ID    ID
 	Grant Grant
 
-	adminKey Key // that signed the grant
+	adminKey Key // the key that signed the grant
 }
 
 // TrustedSession opens a session without a handshake, for a transport that has already verified the grant's signature and the holder's
@@ -105,8 +105,8 @@ func TrustedSession(g *Grant, s *Snapshot, nowMS uint64) (*Session, error) {
 	return &Session{Grant: *g, adminKey: s.Stream.AdminKey}, nil
 }
 
-// Check returns why the session must end: a closed stream, a new generation, a new admin key, or the grant's expiry.
-// It verifies no signature and ignores the snapshot's age, so a broker can call it for every request, also while the chain is silent.
+// Check returns an error if the session must end: the stream is closed, its generation or admin key has changed, or the grant has expired.
+// It verifies no signature and ignores the snapshot's age, so a broker can call it for every request, even during a chain outage.
 func (s *Session) Check(latest *Snapshot, nowMS uint64) error {
 	if err := cmp.Or(s.Grant.checkContext(latest), latest.checkActive()); err != nil {
 		return err

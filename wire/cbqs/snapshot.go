@@ -22,8 +22,8 @@ type Snapshot struct {
 	Params          Params   `json:"params"`
 }
 
-// ParseSnapshot reads the JSON of a snapshot. It ignores unknown members, and refuses missing or doubled ones and records that
-// do not belong together. Any JSON library writes the form.
+// ParseSnapshot parses the JSON of a snapshot. It ignores unknown members. It refuses missing or duplicate members, and records that do not
+// belong together.
 func ParseSnapshot(data []byte) (*Snapshot, error) {
 	s := new(Snapshot)
 	if err := s.UnmarshalJSON(data); err != nil {

@@ -9,8 +9,8 @@ import (
 type variant struct {
 	tag    uint8
 	typ    reflect.Type // a pointer
-	verbs  Verbs        // of a request: it needs one of them, if there are any
-	answer reflect.Type // of a request
+	verbs  Verbs        // for a request: the grant needs one of these, unless 0
+	answer reflect.Type // for a request: the type of its response
 }
 
 func is[T any](tag uint8) variant { return variant{tag: tag, typ: reflect.TypeFor[*T]()} }
@@ -19,7 +19,7 @@ func method[Q, A any](tag uint8, verbs Verbs) variant {
 	return variant{tag, reflect.TypeFor[*Q](), verbs, reflect.TypeFor[*A]()}
 }
 
-// The tags of §11.1. They stand nowhere else.
+// The tags of §11.1. They are defined only here.
 var (
 	clientFrames = []variant{is[OpenSession](1), is[CompleteSession](2), is[Request](3)}
 	serverFrames = []variant{
@@ -48,7 +48,7 @@ var (
 		method[GetStreamSettings, Settings](16, VerbConsume|VerbReplay|VerbGroupAdmin|VerbLaneAdmin|VerbStreamAdmin),
 		method[GetCheckpoint, Checkpoint](17, VerbConsume|VerbReplay),
 		method[GetGroup, Group](18, VerbConsume|VerbGroupAdmin),
-		method[GetCursorProgress, CursorProgress](19, VerbConsume|VerbReplay), // open: no text gives its tag or verbs
+		method[GetCursorProgress, CursorProgress](19, VerbConsume|VerbReplay), // our choice: CIP-39 gives no tag or verbs
 	}
 )
 
@@ -62,8 +62,8 @@ var instructions = []variant{
 type Method struct {
 	Tag      uint8
 	Name     string
-	Verbs    Verbs  // the grant needs one of them, if there are any; the source of a subscription narrows them
-	Response string // the name of the type that answers
+	Verbs    Verbs  // the grant needs one of these, unless 0; a subscription's source narrows them
+	Response string // name of the response type
 }
 
 func (v variant) method() Method {

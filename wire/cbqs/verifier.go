@@ -11,12 +11,12 @@ type Blame string
 
 // Who can be to blame.
 const (
-	BlameProvider Blame = "provider" // its own signatures prove the fault
-	BlameSource   Blame = "source"   // whoever supplied the data changed it, reordered it or left some out
-	BlameUnknown  Blame = "unknown"  // the snapshot lacks the key that would tell
+	BlameProvider Blame = "provider" // the provider's own signatures prove the fault
+	BlameSource   Blame = "source"   // the supplier of the data changed, reordered or omitted some of it
+	BlameUnknown  Blame = "unknown"  // the snapshot lacks the key needed to decide
 )
 
-// Fault is the first place where a chain of receipts is not whole.
+// Fault describes the first defect in a chain of receipts.
 type Fault struct {
 	Blame      Blame
 	Checkpoint ID     // the id of the receipt; zero if there is none
@@ -47,14 +47,14 @@ type Report struct {
 	End          Anchor // the last receipt; a later run may start there if the verdict is Valid
 }
 
-// Verifier checks a chain of receipts, oldest first, in constant memory. Each receipt is followed by all of its records or by none.
-// Every error is a *Fault, and the first one stays. It cannot tell that receipts are missing at the end: compare Report.End.
+// Verifier checks a chain of receipts, oldest first, in constant memory. Follow each receipt with all of its records or with none. Every
+// error is a *Fault, and the first one is kept. Receipts missing at the end go undetected: compare Report.End with the expected end.
 type Verifier struct {
 	snapshot *Snapshot
 	report   Report
 	last     Receipt   // the latest receipt; before the first, the anchor's sequence
 	signed   bool      // last is Valid, or the anchor
-	batch    hash.Hash // of the records of last
+	batch    hash.Hash // running digest of the records of last
 	seen     uint64    // records in batch
 	fault    error
 }
@@ -97,7 +97,7 @@ func (r *Receipt) fault(blame Blame, format string, args ...any) error {
 	return &Fault{blame, r.ID(), r.FirstSequence, fmt.Sprintf(format, args...)}
 }
 
-// ifSigned returns blame if the signatures that it rests on are valid.
+// ifSigned returns blame if signed is true, and BlameUnknown otherwise.
 func ifSigned(signed bool, blame Blame) Blame {
 	if signed {
 		return blame
@@ -122,8 +122,8 @@ func (v *Verifier) checkAlone(r *Receipt, verdict Verdict) error {
 	return nil
 }
 
-// checkLink holds r to the receipt before it. If r names that receipt, r's signature alone proves a contradiction.
-// If it does not, the proof needs both signatures.
+// checkLink checks r against the previous receipt. If r names that receipt, r's signature alone proves a contradiction. Otherwise the proof
+// needs both signatures.
 func (v *Verifier) checkLink(r *Receipt, signed bool) error {
 	end := v.report.End
 	follows := r.FirstSequence-1 == end.LastSequence
@@ -152,7 +152,7 @@ func (v *Verifier) checkLink(r *Receipt, signed bool) error {
 	return nil
 }
 
-// Record takes the next record of the latest receipt. Records are only known to be right when the last of their batch is taken.
+// Record adds the next record of the latest receipt. The records of a batch are verified only when its last record is added.
 func (v *Verifier) Record(sequence uint64, h RecordHeader, payload []byte) error {
 	r := &v.last
 	switch {
@@ -189,7 +189,7 @@ func (v *Verifier) endBatch() error {
 	return v.fault
 }
 
-// Close ends the chain. An empty one is a Fault. An Unverifiable one is no error, and no proof either: read the verdict.
+// Close ends the chain and returns the report. An empty chain is a Fault. An Unverifiable chain is not an error, so check the verdict too.
 func (v *Verifier) Close() (Report, error) {
 	if v.endBatch() == nil && v.report.Receipts == 0 {
 		v.fault = &Fault{Blame: BlameSource, Sequence: v.report.End.LastSequence + 1, Reason: "there is no receipt"}

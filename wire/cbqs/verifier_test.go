@@ -45,7 +45,7 @@ func chain(heights ...u64) (batches []batch) {
 	return batches
 }
 
-// verify ignores the errors on the way: the first must stay until Close.
+// verify runs a Verifier over the batches. It ignores intermediate errors, to test that Close returns the first one.
 func verify(after *cbqs.Anchor, batches []batch) (cbqs.Report, error) {
 	v := cbqs.NewVerifier(snapshot(), after)
 	for _, b := range batches {

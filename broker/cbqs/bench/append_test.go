@@ -21,7 +21,7 @@ func TestTimingAppend(t *testing.T) {
 	timing.Measuring(t)
 	payload := make([]byte, 128)
 
-	// The baseline writes to the log of a space that nobody serves, so both have the same settings.
+	// The baseline publishes to the log stream of a second space without an instance, so both streams have the same settings.
 	js, err := jetstream.New(cbqstest.New(t, cbqstest.Options{}).Dial("plugin", "store", nil))
 	natstest.OK(t, err)
 	publish := func() error {

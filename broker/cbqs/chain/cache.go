@@ -16,26 +16,26 @@ import (
 
 const (
 	maxStreams   = 65_536
-	maxFetches   = 32 // refreshes that run at one time
+	maxFetches   = 32 // concurrent refreshes
 	fetchTimeout = 5 * time.Second
 
-	// Any peer can name a stream before it has proved anything, so the look-ups of unknown streams share one budget.
+	// An unauthenticated client can name any stream, so lookups of unknown streams share one rate limit.
 	lookupsPerSecond = 100
 	lookupBurst      = 200
 	lookupWait       = time.Second
 )
 
-// Config is what a Cache needs. Source is required, and Provider or Keys.
+// Config configures a Cache. Source and Provider are required.
 type Config struct {
 	Source Source
-	// Provider is the address whose streams are served. If it is zero, the first provider that has one of Keys on the chain is pinned.
+	// Provider is the address of the provider whose streams are served.
 	Provider cbqs.Address
 	Keys     []cbqs.Key // the broker's signing keys
 	// ChainInstance is the chain's id. If it is zero, that of the first accepted snapshot is pinned.
 	ChainInstance cbqs.ID
-	Keeper        Keeper        // nil keeps nothing across a restart
+	Keeper        Keeper        // if nil, snapshots do not survive a restart
 	Stored        []cbqs.ID     // streams that the broker has served before: their first use is not rate limited
-	BlockTime     time.Duration // 0 measures it
+	BlockTime     time.Duration // measured if 0
 	Now           func() time.Time
 	Log           *slog.Logger
 }
@@ -46,7 +46,7 @@ type Cache struct {
 	ctx     context.Context
 	stop    context.CancelFunc
 	stopped chan struct{}
-	wake    chan struct{} // the refresh interval has changed
+	wake    chan struct{} // signals that the refresh interval has changed
 
 	stored  map[cbqs.ID]bool
 	lookups *rate.Limiter
@@ -58,7 +58,7 @@ type Cache struct {
 	defaults cbqs.Params
 
 	attempts, failures atomic.Uint64
-	attempted          atomic.Pointer[time.Time] // by the real clock
+	attempted          atomic.Pointer[time.Time] // time of the last refresh attempt, by the real clock
 
 	mu         sync.Mutex
 	count      int
@@ -67,15 +67,15 @@ type Cache struct {
 	chain      estimator
 }
 
-// entry is one stream.
+// entry is the cached state of one stream.
 type entry struct {
 	id      cbqs.ID
 	view    atomic.Pointer[view]
-	busy    atomic.Bool // the loop is refreshing it
+	busy    atomic.Bool // true while loop refreshes the stream
 	failing atomic.Bool
 
 	keeping sync.Mutex
-	kept    *cbqs.Snapshot // what the Keeper has
+	kept    *cbqs.Snapshot // the snapshot that the Keeper last saved
 }
 
 // view is a snapshot and the time when its height was first seen. The Keeper stores its JSON.
@@ -128,7 +128,7 @@ func (c *Cache) Get(ctx context.Context, stream cbqs.ID) (*cbqs.Snapshot, error)
 	}
 }
 
-// lookUp reads a stream for the first time. Its errors go to peers, so they say nothing about the source.
+// lookUp reads a stream for the first time. Clients see its errors, so they reveal nothing about the source.
 func (c *Cache) lookUp(stream cbqs.ID) error {
 	if !c.stored[stream] {
 		ctx, cancel := context.WithTimeout(c.ctx, lookupWait)
@@ -140,7 +140,7 @@ func (c *Cache) lookUp(stream cbqs.ID) error {
 	if c.Latest(stream) != nil {
 		return nil
 	}
-	// The kept snapshot is read first, so that a node that lags cannot undo a revocation.
+	// Read the saved snapshot first, so that a lagging node cannot undo a revocation.
 	kept, err := c.load(stream)
 	if err != nil {
 		c.complain("cannot read the kept snapshot", stream, err)
@@ -160,7 +160,7 @@ func (c *Cache) lookUp(stream cbqs.ID) error {
 	return cbqs.Errorf(cbqs.StreamUnknownToBroker, "the broker has no snapshot of the stream, and cannot get one now")
 }
 
-// add makes the entry of a stream from the kept view and the result of a fetch. Either view may be nil.
+// add creates a stream's entry from its saved view and the result of a fetch. Either view may be nil.
 func (c *Cache) add(stream cbqs.ID, kept, fresh *view, err error) error {
 	e := &entry{id: stream}
 	if kept != nil {
@@ -233,7 +233,7 @@ func (c *Cache) ChainInstance() (cbqs.ID, bool) {
 	return c.origin.ChainInstance, c.origin.ChainInstance != cbqs.ID{}
 }
 
-// complain writes at most one line a minute, because peers and an outage can repeat the cause without end.
+// warnThrottled logs at most one line a minute, because a client or an outage can repeat the error endlessly.
 func (c *Cache) complain(message string, stream cbqs.ID, err error) {
 	if c.ctx.Err() == nil {
 		c.warn.Do(func() { c.cfg.Log.Warn(message, "stream", stream, "error", err) })

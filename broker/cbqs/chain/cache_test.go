@@ -40,12 +40,12 @@ func otherChain(s *cbqs.Snapshot)    { s.ChainInstanceID[0]++ }
 func otherKey(s *cbqs.Snapshot)      { s.Provider.SigningKey[0]++ }
 func otherProvider(s *cbqs.Snapshot) { s.Provider.Provider[0]++ }
 
-// world is a source and a keeper in memory.
+// fakeChain is an in-memory Source and Keeper.
 type world struct {
 	mu             sync.Mutex
 	answers        map[cbqs.ID]*cbqs.Snapshot
 	err            error
-	hangs          map[cbqs.ID]chan struct{} // heeds no context
+	hangs          map[cbqs.ID]chan struct{} // a fetch blocks on this channel and ignores its context
 	kept           map[string][]byte
 	fetches, saves int
 }
@@ -254,7 +254,7 @@ func TestEstimator(t *testing.T) {
 	at := func(height uint64, d time.Duration) sighting { return sighting{height, began.Add(d)} }
 	for name, c := range map[string]struct {
 		seen []sighting
-		want uint64 // ten seconds after the last
+		want uint64 // estimated height, ten seconds after the last sighting
 	}{
 		"nothing":                    {nil, 0},
 		"a burst is no measurement":  {[]sighting{at(0, 0), at(500, time.Second)}, 510},

@@ -1,8 +1,8 @@
-// Package chain gives a broker its view of the chain: the last snapshot of every stream that it serves (CIP-39 §3).
+// Package chain caches the latest snapshot of every stream that a broker serves (CIP-39 §3). Start in cache.go.
 //
-// A Source reads one snapshot from a node, a file or a folder. A Cache refreshes the snapshots in the background, so that no request
-// waits for the chain after a stream's first use. It refuses a snapshot of another stream, chain instance or provider, and ignores
-// one of a lower height. While the chain is silent or repeats one height, the Cache estimates how far the chain has gone.
+// A Source reads one snapshot from a node, a file or a folder. A Cache refreshes snapshots in the background, so only the first use of a
+// stream waits for the chain. It rejects a snapshot of another stream, chain instance or provider, and ignores an older one. While the
+// chain is unreachable or stuck at one height, the Cache estimates the current height.
 //
-// A snapshot carries no proof. Whoever controls the source decides who may use every stream.
+// Snapshots carry no proof, so control of the source means control of access to every stream.
 package chain

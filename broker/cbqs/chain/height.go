@@ -7,7 +7,7 @@ import (
 
 const (
 	defaultBlockTime = time.Second
-	minBlockTime     = 50 * time.Millisecond // a node that catches up is faster than its chain
+	minBlockTime     = 50 * time.Millisecond // a node that is catching up reports blocks faster than the chain makes them
 	blockTimeSpan    = time.Minute           // how long one measurement of the block time takes
 	maxBlockGap      = 2 * time.Minute       // a longer pause is an outage, not a slow block
 )
@@ -18,7 +18,7 @@ type sighting struct {
 	at     time.Time
 }
 
-// estimator guesses the chain's height. A node that repeats one height counts as silent: it may be cut off from its chain.
+// estimator estimates the chain's height. A node that repeats one height counts as unreachable, because it may be cut off from the chain.
 type estimator struct {
 	tip, base sighting
 	blockTime time.Duration // 0 until it is measured

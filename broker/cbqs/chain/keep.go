@@ -21,8 +21,8 @@ type Keeper interface {
 
 const originName = "origin"
 
-// Restore reads the chain instance and provider that the Keeper has pinned. It fails if the Config names others, because a store
-// holds the streams of one provider on one chain. Call it before the first Get.
+// Restore reads the chain instance and provider that the Keeper has saved. It fails if they differ from the Config, because a store
+// contains the streams of one provider on one chain. Call it before the first Get.
 func (c *Cache) Restore(ctx context.Context) error {
 	var kept origin
 	data, err := c.read(ctx, originName)
@@ -44,7 +44,7 @@ func (c *Cache) Restore(ctx context.Context) error {
 // ErrOtherOrigin is the error of Restore for a store that another provider or chain has used.
 var ErrOtherOrigin = errors.New("the store belongs to another provider or chain")
 
-// load returns nil if nothing usable is kept.
+// load returns the saved view of a stream, or nil if it is missing or damaged.
 func (c *Cache) load(stream cbqs.ID) (*view, error) {
 	v := new(view)
 	data, err := c.read(c.ctx, hex.EncodeToString(stream[:]))
@@ -55,15 +55,15 @@ func (c *Cache) load(stream cbqs.ID) (*view, error) {
 		c.complain("the kept snapshot is damaged; the chain's will replace it", stream, err)
 		return nil, nil
 	}
-	// The clock of the broker that kept it may have been ahead.
+	// The instance that saved the view may have had a fast clock.
 	if now := c.cfg.Now(); v.Seen.After(now) {
 		v.Seen = now
 	}
 	return v, nil
 }
 
-// keep saves a stream's snapshot if a restart would decide otherwise with the kept one, or if that has used a quarter of its
-// allowed age. In an outage it saves the last one, since no newer one will come.
+// keep saves a stream's snapshot if the saved one would lead to other decisions after a restart, or has reached a quarter of its maximum
+// age. During an outage it always saves, since no newer snapshot will come.
 func (c *Cache) keep(ctx context.Context, e *entry, outage bool) error {
 	e.keeping.Lock()
 	defer e.keeping.Unlock()
@@ -85,7 +85,7 @@ func (c *Cache) keep(ctx context.Context, e *entry, outage bool) error {
 	return nil
 }
 
-// decidesAlike leaves out what changes with every block, settlement or new stream.
+// decidesAlike compares two snapshots, ignoring the fields that change with every block, settlement or new stream.
 func decidesAlike(a, b cbqs.Snapshot) bool {
 	served := (a.CheckAccount() == nil) == (b.CheckAccount() == nil)
 	a.Height, a.Account, a.Provider.AssignedStreams = b.Height, b.Account, b.Provider.AssignedStreams

@@ -15,7 +15,7 @@ import (
 
 var errForeign = errors.New("the stream is not this broker's")
 
-// origin is what all snapshots of a broker have in common. A zero field is not known yet.
+// origin is the chain and provider that all snapshots must name. ChainInstance is zero until it is known.
 type origin struct {
 	ChainInstance cbqs.ID      `json:"chain_instance_id"`
 	Provider      cbqs.Address `json:"provider"`
@@ -25,7 +25,7 @@ func (c *Cache) interval() time.Duration {
 	return time.Duration(max(c.Params().SnapshotRefreshMS, 1)) * time.Millisecond
 }
 
-// loop starts a refresh of every stream in each interval. It does not wait for one, so that a slow stream delays no other.
+// loop starts a refresh of every stream once per interval. It does not wait for the results, so a slow stream delays no other.
 func (c *Cache) loop() {
 	defer close(c.stopped)
 	var running errgroup.Group
@@ -68,7 +68,7 @@ func (c *Cache) active(yield func(*entry) bool) {
 	}
 }
 
-// Refresh reads every stream anew, and returns when each attempt has ended. Stats tells how they ended.
+// Refresh fetches every stream again and waits for all attempts. Stats reports the results.
 func (c *Cache) Refresh(ctx context.Context) {
 	var running errgroup.Group
 	running.SetLimit(maxFetches)
@@ -99,7 +99,7 @@ func (c *Cache) fetch(ctx context.Context, stream cbqs.ID) (*view, error) {
 	return &view{Snapshot: s, Seen: c.cfg.Now()}, nil
 }
 
-// settle records how an attempt ended.
+// record counts and logs the result of a refresh, and saves the snapshot if needed.
 func (c *Cache) settle(ctx context.Context, e *entry, err error) {
 	if ctx.Err() != nil {
 		return
@@ -114,7 +114,7 @@ func (c *Cache) settle(ctx context.Context, e *entry, err error) {
 	}
 }
 
-// take makes v the stream's view if it is newer. A little older is no failure: the nodes behind one URL may differ by a block.
+// accept makes v the stream's view if it is newer. A slightly older view is not an error: the nodes behind one URL may differ by a block.
 func (c *Cache) take(e *entry, v *view) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,7 +129,7 @@ func (c *Cache) take(e *entry, v *view) error {
 		c.count++
 	case s.Height == old.Snapshot.Height && !reflect.DeepEqual(s, old.Snapshot):
 		return fmt.Errorf("the chain gave two different snapshots of height %d; a change needs a new height", s.Height)
-	case s.CheckAge(old.Snapshot.Height) != nil: // else revocations would be ignored without a word
+	case s.CheckAge(old.Snapshot.Height) != nil: // without this error, revocations would be ignored silently
 		return fmt.Errorf("the chain has gone back from height %d to %d; nothing counts until it passes the first", old.Snapshot.Height, s.Height)
 	case s.Height <= old.Snapshot.Height:
 		return nil

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// ErrUnknown is the answer of a source that works and does not have the stream.
+// ErrUnknown means that the source is reachable and has no such stream.
 var ErrUnknown = errors.New("the chain does not know the stream")
 
 // Source reads the snapshot of one stream at the last finalized height. It is safe for concurrent use.
@@ -72,7 +72,7 @@ func (n node) Snapshot(ctx context.Context, stream cbqs.ID) (*cbqs.Snapshot, err
 	}
 	response, err := n.client.Do(request)
 	if failed, ok := errors.AsType[*url.Error](err); ok {
-		// Its text has the whole URL, and the path or query of that may hold a token.
+		// The text of a url.Error contains the whole URL, whose path or query may contain a token.
 		return nil, fmt.Errorf("chain at %s: %w", n.url.Host, failed.Err)
 	} else if err != nil {
 		return nil, err

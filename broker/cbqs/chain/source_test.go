@@ -42,7 +42,7 @@ func TestSources(t *testing.T) {
 	for _, c := range []struct {
 		location string
 		stream   cbqs.ID
-		want     string // in the error
+		want     string // part of the error text
 		unknown  bool
 	}{
 		{node, streamA, "", false},

@@ -10,8 +10,8 @@ type Stats struct {
 	Streams    int
 	Failing    int           // streams whose last refresh failed
 	Stale      int           // streams that get no new session
-	Height     uint64        // of the newest snapshot
-	AgeBlocks  uint64        // of the oldest snapshot, by the estimated height
+	Height     uint64        // height of the newest snapshot
+	AgeBlocks  uint64        // age of the oldest snapshot, by the estimated height
 	Age        time.Duration // since the oldest snapshot's height was first seen
 	KeyMissing bool          // none of Config.Keys is the provider's signing key
 

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// A Call is a request that is on its way. Wait for it once.
+// A Call is a request in flight. Call Wait only once.
 type Call struct {
 	conn    *Conn
 	id      cbqs.ID
@@ -26,7 +26,7 @@ func (c *Call) once(f cbqs.ServerFrame) bool {
 	return false
 }
 
-// lasting is the handler of a request that opens something: a later error with its id ends that.
+// lasting returns the handler for a request that opens a session or subscription. A later error with the same request id calls end.
 func (c *Call) lasting(end func(error)) handler {
 	answered := false
 	return func(f cbqs.ServerFrame) bool {
@@ -42,7 +42,7 @@ func (c *Call) lasting(end func(error)) handler {
 	}
 }
 
-// Wait returns the response, which has the type that belongs to the request.
+// Wait returns the response. Its type matches the request.
 func (c *Call) Wait(ctx context.Context) (cbqs.ResponseBody, error) {
 	response, err := await[*cbqs.Response](ctx, c)
 	if err != nil {
@@ -67,7 +67,7 @@ func await[F cbqs.ServerFrame](ctx context.Context, c *Call) (want F, err error)
 	if err != nil {
 		c.conn.forget(c.id)
 		select {
-		case frame = <-c.answer: // it came before the end
+		case frame = <-c.answer: // the answer arrived just before the failure
 		default:
 			return want, err
 		}
@@ -81,7 +81,7 @@ func await[F cbqs.ServerFrame](ctx context.Context, c *Call) (want F, err error)
 	return want, c.misanswered(reflect.TypeOf(frame).Elem().Name())
 }
 
-// unanswered hides the code of an error that ended the connection: it did not refuse this request.
+// unanswered wraps the error that ended the connection. It hides the error code, because the broker did not refuse this request.
 func unanswered(cause error) error {
 	if refusal, ok := cause.(*cbqs.Error); ok {
 		cause = lost(refusal)

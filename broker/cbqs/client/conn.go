@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// The errors that are no refusals.
+// Errors that are not refusals by the broker.
 var (
 	ErrUnanswered = errors.New("no answer, so the request may or may not have taken effect")
 	ErrClosed     = errors.New("closed by the caller")
@@ -33,7 +33,7 @@ type Conn struct {
 	ws        *websocket.Conn
 	tcp       *gatherer
 	out       chan []byte
-	prefix    cbqs.ID // of all request ids; their last bytes count
+	prefix    cbqs.ID // shared by all request ids; the last 8 bytes are a counter
 	requests  atomic.Uint64
 	heard     atomic.Bool // a frame came since the last ping
 	throttled atomic.Uint64
@@ -45,7 +45,7 @@ type Conn struct {
 	subscriptions map[subscriptionKey]*Subscription
 }
 
-// A handler takes the frames of one request id, under Conn.mu, as long as it returns true.
+// A handler receives the frames for one request id until it returns false. It runs under Conn.mu.
 type handler func(cbqs.ServerFrame) (more bool)
 
 func newConn(ws *websocket.Conn, tcp *gatherer, silence time.Duration) *Conn {
@@ -76,7 +76,7 @@ func (c *Conn) Throttled() uint64 { return c.throttled.Load() }
 
 func (c *Conn) fail(err error) {
 	c.end(err)
-	_ = c.tcp.Close() // first, since TLS would wait for a peer that does not read
+	_ = c.tcp.Close() // close TCP first: closing TLS would block if the peer does not read
 	_ = c.ws.CloseNow()
 }
 
@@ -93,7 +93,7 @@ func (c *Conn) newID() cbqs.ID {
 	return id
 }
 
-// send queues a frame, and gives the answers to its id to h. After an error nothing was sent.
+// send queues a frame and registers h for its answers. If it fails, nothing was sent.
 func (c *Conn) send(ctx context.Context, id cbqs.ID, f cbqs.ClientFrame, h handler) error {
 	message, err := cbqs.EncodeClient(f)
 	if err != nil {
@@ -129,14 +129,14 @@ func (c *Conn) write() error {
 		case <-c.Done():
 			return nil
 		case message := <-c.out:
-			runtime.Gosched() // a send runs this goroutine next, before the other callers that one batch of answers has woken
+			runtime.Gosched() // let the other callers queue their requests first, so that they share one write
 			c.tcp.hold()
 			err := c.ws.Write(context.Background(), websocket.MessageBinary, message)
 			for n := len(c.out); n > 0 && err == nil; n-- {
 				err = c.ws.Write(context.Background(), websocket.MessageBinary, <-c.out)
 			}
 			if err := errors.Join(err, c.tcp.release()); err != nil {
-				// The broker's last frames may say why, so the reader gets time for them.
+				// Give the reader time for the broker's last frames, which may explain the failure.
 				select {
 				case <-c.Done():
 				case <-time.After(time.Second):
@@ -147,7 +147,7 @@ func (c *Conn) write() error {
 	}
 }
 
-// watch ends a connection whose broker neither sends nor answers a ping, as a frozen process does.
+// watch ends the connection if the broker sends nothing and answers no ping, as when its process is frozen.
 func (c *Conn) watch(silence time.Duration) error {
 	for {
 		select {
@@ -183,7 +183,7 @@ func (c *Conn) read() error {
 		}
 		frame, err := cbqs.DecodeServer(message.Bytes())
 		if err != nil {
-			return fmt.Errorf("%w: %v", ErrProtocol, err) // its code is no refusal
+			return fmt.Errorf("%w: %v", ErrProtocol, err) // %v, so that callers do not take the decoder's code for a refusal
 		}
 		c.heard.Store(true)
 		if err := c.route(frame, message.Len()); err != nil {
@@ -192,7 +192,7 @@ func (c *Conn) read() error {
 	}
 }
 
-// route drops what nobody waits for: its caller may have given up.
+// route passes a frame to its subscription or handler. It drops a frame that has neither, since the caller may have given up.
 func (c *Conn) route(frame cbqs.ServerFrame, size int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -226,8 +226,8 @@ func (c *Conn) route(frame cbqs.ServerFrame, size int) error {
 	return nil
 }
 
-// unaddressed takes an error without a request id. Any but §13's notice may have ended
-// any session or subscription, so it ends them all: none waits for ever.
+// unaddressed handles an error without a request id. RateLimited is only a notice (§13). Any other error may have ended any session or
+// subscription, so the connection fails and no caller waits forever.
 func (c *Conn) unaddressed(err *cbqs.Error) error {
 	if err.Code != cbqs.RateLimited {
 		return err

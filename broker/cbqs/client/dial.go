@@ -1,9 +1,8 @@
-// Package client speaks CBQS (CIP-39 §11) to any broker, and trusts none: what a
-// broker sends cannot make it grow, and an error keeps its code, known or not.
+// Package client is a CBQS client (CIP-39 §11). Start with Dial, then Conn.Open in session.go. It does not trust the broker: its memory use
+// is bounded whatever the broker sends. Errors keep their code, even an unknown one.
 //
-// A request ends in one of three ways. It has a response. It is refused, and the
-// error is a *cbqs.Error. Or the error has ErrUnanswered, and nobody knows whether
-// it took effect. The client repeats nothing: a repeated Append stores a second record.
+// A request ends with a response, with a refusal (a *cbqs.Error), or with ErrUnanswered, in which case it may or may not have taken effect.
+// The client never retries, because a repeated Append stores a second record.
 package client
 
 import (
@@ -23,13 +22,13 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs/dial"
 )
 
-// ErrUnavailable is in the error for an endpoint that answers 503, as a standby does.
+// ErrUnavailable is wrapped in the error for an endpoint that answers 503, as a standby does.
 var ErrUnavailable = errors.New("the endpoint does not serve now (HTTP 503)")
 
-// Options says how to connect. The zero value follows the text.
+// Options configures Dial. The zero value follows the dialling policy of §11.4.
 type Options struct {
 	Policy dial.Policy
-	// Timeout bounds the dial of one endpoint, and the silence of a broker that is pinged. 0 is 15 s.
+	// Timeout limits each dial, and how long the broker may take to answer a ping. The default is 15 s.
 	Timeout time.Duration
 }
 
@@ -65,7 +64,7 @@ func Dial(ctx context.Context, endpoint string, o Options) (*Conn, error) {
 		if response != nil && response.StatusCode == http.StatusServiceUnavailable {
 			err = ErrUnavailable
 		} else if request, ok := errors.AsType[*url.Error](err); ok {
-			err = request.Err // without three more mentions of the endpoint
+			err = request.Err // unwrap, or the message would repeat the endpoint three times
 		}
 		return nil, fmt.Errorf("%s: %w", endpoint, err)
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs/dial"
 )
 
-// counted is a broker that counts its visitors.
+// counted starts a broker that counts its connections.
 func counted(t *testing.T) (*clienttest.Server, *atomic.Int32) {
 	visits := new(atomic.Int32)
 	return clienttest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -24,7 +24,7 @@ func counted(t *testing.T) (*clienttest.Server, *atomic.Int32) {
 	})), visits
 }
 
-// The hook Dial connects to nothing here, so no address is reached, whatever the policy does.
+// The fake Dial connects to nothing, so this test reaches no address even if the policy is broken.
 func TestRefusalComesBeforeAnyConnection(t *testing.T) {
 	t.Parallel()
 	admitted := errors.New("admitted")

@@ -6,11 +6,11 @@ import (
 	"sync"
 )
 
-// gatherBytes is the most that a gatherer holds back.
+// batchBytes is the size of a batchWriter's buffer.
 const gatherBytes = 64 << 10
 
-// A gatherer joins the writes between hold and release. The WebSocket library
-// flushes every message, and a system call for each costs more than all else.
+// A batchWriter buffers the writes between hold and release. The WebSocket library flushes every message, and one system call per message
+// would dominate the cost.
 type gatherer struct {
 	net.Conn
 	mu      sync.Mutex

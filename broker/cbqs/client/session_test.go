@@ -22,7 +22,7 @@ func session(t testing.TB, script clienttest.Script) *client.Session {
 	return clienttest.Serve(t, script).Session(t)
 }
 
-// echo gives an append its lane as the sequence.
+// echo answers an append, using its lane id as the sequence.
 func echo(p *peer, r *cbqs.Request) {
 	p.Reply(r, &cbqs.Appended{Sequence: r.Body.(*cbqs.Append).LaneID})
 }
@@ -89,7 +89,7 @@ func TestExhaustedBudgetRefusesNothing(t *testing.T) {
 	t.Parallel()
 	s := session(t, func(p *peer, r *cbqs.Request) {
 		p.Send(cbqs.Refuse(nil, cbqs.RateLimited))
-		p.Reply(&cbqs.Request{}, &cbqs.OK{}) // answers nobody
+		p.Reply(&cbqs.Request{}, &cbqs.OK{}) // a response to no request
 		echo(p, r)
 	})
 	if got, err := s.Append(t.Context(), 5, nil); got != 5 || err != nil || s.Conn().Throttled() != 1 {
@@ -166,7 +166,7 @@ func TestFrozenBrokerIsNoticed(t *testing.T) {
 	}
 	t.Parallel()
 	server := clienttest.Serve(t, clienttest.Script(func(*peer, *cbqs.Request) { <-t.Context().Done() }))
-	for { // a busy machine may miss the short timeout before the broker freezes
+	for { // retry: on a busy machine the dial itself may time out
 		conn, err := client.Dial(t.Context(), server.Endpoint, client.Options{Policy: server.Policy, Timeout: 300 * time.Millisecond})
 		if errors.Is(err, context.DeadlineExceeded) {
 			continue
@@ -184,7 +184,7 @@ func TestFrozenBrokerIsNoticed(t *testing.T) {
 	}
 }
 
-// BenchmarkAppend has 1,024 callers on one connection. The peer's work is in the figure.
+// BenchmarkAppend runs 1,024 callers on one connection. The result includes the work of the fake broker.
 func BenchmarkAppend(b *testing.B) {
 	s := session(b, echo)
 	payload := make([]byte, 256)

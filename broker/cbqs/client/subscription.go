@@ -19,8 +19,8 @@ type delivery struct {
 	size int
 }
 
-// A Subscription receives records, and renews its credit as Next takes them. It holds
-// at most its window, or one frame if that is larger. One goroutine calls Next.
+// A Subscription receives records and renews its credit as Next returns them. It buffers at most its window, or one frame if that is
+// larger. Only one goroutine may call Next.
 type Subscription struct {
 	session *Session
 	id      cbqs.ID
@@ -34,12 +34,12 @@ type Subscription struct {
 	// Conn.mu guards the rest.
 	queue   []delivery
 	queued  int64   // bytes in queue
-	credit  int64   // given and not used; the broker may have capped it
-	needed  int64   // what the broker waits for, or 0
+	credit  int64   // granted and not yet used; the broker may have capped it
+	needed  int64   // credit that the broker needs for its next frame, or 0
 	renewal cbqs.ID // the id of the last Credit
 }
 
-// Subscribe opens a subscription with the default window. It draws the id if that is zero.
+// Subscribe opens a subscription with the default window. A zero SubscriptionID is replaced by a random one.
 func (s *Session) Subscribe(ctx context.Context, open cbqs.OpenSubscription) (*Subscription, error) {
 	return s.SubscribeWindow(ctx, open, DefaultWindow)
 }
@@ -74,7 +74,8 @@ func (s *Session) SubscribeWindow(ctx context.Context, open cbqs.OpenSubscriptio
 	return sub, nil
 }
 
-// register comes before the request, since a DeliveryState may overtake the response.
+// register adds the subscription to its connection. Call it before sending the request, since a DeliveryState may arrive before the
+// response.
 func (s *Subscription) register() error {
 	c, key := s.session.conn, subscriptionKey{s.session.id, s.id}
 	c.mu.Lock()
@@ -97,8 +98,8 @@ func (s *Subscription) register() error {
 // ID returns the subscription's id.
 func (s *Subscription) ID() cbqs.ID { return s.id }
 
-// Next returns the next record. When the subscription has ended, it returns the
-// records that came before, and then the reason. A cancelled context loses no record.
+// Next returns the next record. After the subscription ends, it returns the buffered records and then the cause. Cancelling ctx loses no
+// record.
 func (s *Subscription) Next(ctx context.Context) (*cbqs.Delivery, error) {
 	for {
 		ended := context.Cause(s.life)
@@ -123,15 +124,14 @@ func (s *Subscription) Next(ctx context.Context) (*cbqs.Delivery, error) {
 	}
 }
 
-// Buffered returns how many records Next has at hand.
+// Buffered returns how many records Next can return without waiting.
 func (s *Subscription) Buffered() int {
 	s.session.conn.mu.Lock()
 	defer s.session.conn.mu.Unlock()
 	return len(s.queue)
 }
 
-// Close ends the subscription, and waits up to 5 s for the broker to say so.
-// Its leases stay until they are answered or run out.
+// Close ends the subscription and waits up to 5 s for the broker to confirm. Its leases remain until they are acknowledged or expire.
 func (s *Subscription) Close() {
 	open := s.life.Err() == nil
 	s.end(ErrClosed)
@@ -139,7 +139,7 @@ func (s *Subscription) Close() {
 	if open {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
-		_, _ = s.session.Do(ctx, &cbqs.CloseSubscription{SubscriptionID: s.id}) // at worst it runs out of credit
+		_, _ = s.session.Do(ctx, &cbqs.CloseSubscription{SubscriptionID: s.id}) // if this fails, deliveries stop when the credit is used up
 	}
 }
 
@@ -155,7 +155,7 @@ func (s *Subscription) take() *cbqs.Delivery {
 	return d.Delivery
 }
 
-// renew fills the window when half of it is free, or when both sides wait for each other.
+// renew sends more credit when half of the window is free, or when the queue is empty and the broker needs credit.
 func (s *Subscription) renew() {
 	c := s.session.conn
 	c.mu.Lock()
@@ -170,7 +170,7 @@ func (s *Subscription) renew() {
 		return
 	}
 	id := c.newID()
-	delete(c.handlers, s.renewal) // or a broker that answers no Credit would make them pile up
+	delete(c.handlers, s.renewal) // otherwise handlers would pile up if the broker never answers a Credit
 	s.credit, s.renewal = s.credit+more, id
 	c.mu.Unlock()
 	err := s.session.send(s.life, id, &cbqs.Credit{SubscriptionID: s.id, Bytes: uint32(more)}, func(f cbqs.ServerFrame) bool {

@@ -19,7 +19,7 @@ func deliveryFor(open *cbqs.Request, sequence, size int) *cbqs.Delivery {
 	}
 }
 
-// feeder delivers records of some sizes by the rules of §11.2, and then ends the subscription.
+// feeder delivers records of the given sizes under the credit rules of §11.2, then ends the subscription.
 func feeder(sizes []int, maxCredit int, sent *atomic.Int32) clienttest.Script {
 	var open *cbqs.Request
 	var credit int
@@ -69,7 +69,7 @@ func TestCreditIsRenewed(t *testing.T) {
 					t.Fatalf("record %d: got %v, %v", i+1, d, err)
 				}
 				if c.window == 0 {
-					s.Do(t.Context(), &cbqs.Ack{}) // after it, the peer has seen all credit
+					s.Do(t.Context(), &cbqs.Ack{}) // a round trip, so that the broker has seen all earlier credit
 					if int(sent.Load()) != i+1 {
 						t.Fatalf("%d records are sent, and %d taken", sent.Load(), i+1)
 					}

@@ -10,13 +10,13 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// Options says what to fetch and what to hold it to.
+// Options configures Fetch and Check.
 type Options struct {
 	// Anchor is the Latest of an earlier run. The chain must pass through it, and Fetch begins after it.
 	Anchor *Receipt
-	// All makes Fetch take all that is retained, also before the anchor.
+	// All makes Fetch include the retained data before the anchor.
 	All bool
-	// ReceiptsOnly makes Fetch take no records, and Check miss none.
+	// ReceiptsOnly makes Fetch skip the records, and Check accept their absence.
 	ReceiptsOnly bool
 	// Patience is how long Fetch waits for one receipt or record. 0 is 30 s.
 	Patience time.Duration
@@ -27,19 +27,19 @@ type checker struct {
 	Options
 	snapshot *cbqs.Snapshot
 	header   header
-	anchors  []*Receipt // the caller's, and the file's
+	anchors  []*Receipt // from Options and from the file
 	result   Result
 
 	verifier    *cbqs.Verifier // nil before the first receipt
-	unfilled    cbqs.Verifier  // as it was before the records of last
+	unfilled    cbqs.Verifier  // a copy of verifier from before the records of last
 	last        *Receipt
-	records     uint64 // of last
+	records     uint64 // number of records read for last
 	floor       uint64
 	withoutData bool // a batch above the floor has no records
 }
 
-// Check judges an evidence file by a snapshot, which must come from the chain and should be
-// newer than the file. It returns an error only if it cannot judge: a finding is in the Result.
+// Check verifies an evidence file against a snapshot, which must come from the chain and should be newer than the file. Faults in the
+// evidence are reported in the Result. An error means that the check could not run.
 func Check(file io.Reader, s *cbqs.Snapshot, o Options) (*Result, error) {
 	lines, h, err := readHeader(file)
 	if err != nil {
@@ -151,7 +151,8 @@ func (c *checker) receipt(r *Receipt) error {
 	return nil
 }
 
-// begin starts the verifier at genesis, at an anchor, which it returns, or at whatever the first receipt names.
+// begin creates the verifier. It starts at genesis, at an anchor, or at the predecessor that the first receipt names. It returns the anchor
+// if it used one.
 func (c *checker) begin(first *Receipt) *Receipt {
 	for _, a := range c.anchors {
 		if first.PreviousCheckpoint == a.ID() || first.FirstSequence == a.LastSequence+1 && c.signed(a) {
@@ -171,7 +172,7 @@ func (c *checker) begin(first *Receipt) *Receipt {
 
 func (c *checker) signed(r *Receipt) bool { return r.Verify(&c.snapshot.Provider) == cbqs.Valid }
 
-// compare holds a receipt to an anchor that it overlaps or follows.
+// compare checks a receipt against an anchor that it overlaps or directly follows.
 func (c *checker) compare(anchor, r *Receipt) error {
 	var same bool
 	switch {
@@ -196,7 +197,7 @@ func (c *checker) compare(anchor, r *Receipt) error {
 	return c.prove(fault, anchor, r)
 }
 
-// prove keeps the receipts by which a fault convicts the provider.
+// prove adds the receipts to Result.Proof if the fault is the provider's.
 func (c *checker) prove(err error, before, r *Receipt) error {
 	var fault *cbqs.Fault
 	if errors.As(err, &fault) && fault.Blame == cbqs.BlameProvider {
@@ -208,7 +209,7 @@ func (c *checker) prove(err error, before, r *Receipt) error {
 	return err
 }
 
-// explainStart accounts for the sequences before the first receipt.
+// explainStart records the sequences before the first receipt as gaps. It fails if their receipts should be present.
 func (c *checker) explainStart(first uint64) error {
 	from := uint64(1)
 	if a := c.header.Anchor; a != nil && c.header.From > 1 {
@@ -222,7 +223,7 @@ func (c *checker) explainStart(first uint64) error {
 	return nil
 }
 
-// endBatch accounts for a receipt that came without records.
+// endBatch records a gap if the last receipt came without records.
 func (c *checker) endBatch() {
 	switch r := c.last; {
 	case r == nil || c.records > 0:
@@ -237,7 +238,7 @@ func (c *checker) endBatch() {
 	}
 }
 
-// end finds a chain that stops before an anchor. Without any receipt, only a known floor shows that.
+// end fails if the chain stops before an anchor. For a file without receipts it can tell only if the floor is known.
 func (c *checker) end() error {
 	c.endBatch()
 	next := c.floor
@@ -259,7 +260,7 @@ func (c *checker) conclude(fault *cbqs.Fault) {
 	r := &c.result
 	var report cbqs.Report
 	if r.First > 0 {
-		report, _ = c.verifier.Close() // its fault came by take
+		report, _ = c.verifier.Close() // take has already returned any fault
 		r.Last, r.Receipts, r.Records, r.Unchecked = report.End.LastSequence, report.Receipts, report.Records, report.Unchecked
 	}
 	r.Verdict = cbqs.Unverifiable

@@ -59,7 +59,8 @@ func text(r *evidence.Receipt) []byte {
 	return data
 }
 
-// file writes the format without the package. In the plan, R2 is the second receipt, 5 the fifth record, and F5 a floor.
+// file builds an evidence file without using the package's writer. In the plan, R2 is the second receipt, 5 the fifth record, and F5 a
+// floor.
 func (h history) file(header, plan string) string {
 	out := fmt.Sprintf(`{"schema":"cotalctl/cbqs-evidence/v1","stream":"%s",%s}`+"\n", stream, header)
 	for word := range strings.FieldsSeq(plan) {
@@ -221,7 +222,7 @@ func TestCannotJudge(t *testing.T) {
 	}
 }
 
-// FuzzCheck holds that no edit of an honest provider's evidence convicts it, or adds to what it signed.
+// FuzzCheck checks that edited evidence never blames an honest provider, and never validates records that the provider did not sign.
 func FuzzCheck(f *testing.F) {
 	h := signed(provider, "ab cde fg")
 	f.Add(h.file(floor(1), whole))

@@ -18,8 +18,8 @@ const maxReceipts = 1 << 24
 // ReadsAll reports whether a grant may read whole batches, without which no record can be checked (§10).
 func ReadsAll(g *cbqs.Grant) bool { return g.Verbs&cbqs.VerbReplay != 0 && g.Lanes.Kind == cbqs.Any }
 
-// Fetch writes what the broker gives, up to its latest receipt, and judges nothing.
-// It writes records only if the session's grant ReadsAll.
+// Fetch writes the broker's data up to its latest receipt, without verifying it. It includes records only if ReadsAll is true for the
+// session's grant.
 func Fetch(ctx context.Context, to io.Writer, session *client.Session, o Options) error {
 	if o.Patience <= 0 {
 		o.Patience = 30 * time.Second
@@ -39,7 +39,7 @@ func Fetch(ctx context.Context, to io.Writer, session *client.Session, o Options
 	if err := f.walk(ctx, h.From, receipts); err != nil {
 		return err
 	}
-	// After the walk, so that a receipt which retention took meanwhile is below the floor.
+	// Ask after the walk, so that any receipt that retention removed meanwhile is below the floor.
 	if err := f.askFloor(ctx); err != nil {
 		return err
 	}
@@ -62,11 +62,11 @@ type fetcher struct {
 	w       *bufio.Writer
 	floor   uint64
 	latest  uint64 // the last sequence of the latest receipt
-	broken  bool   // the receipts are no chain, so their ranges mean nothing
+	broken  bool   // the receipts do not form a chain, so their ranges cannot be trusted
 	cursor  *cursor
 }
 
-// walk follows the receipts back to the sequence from. It stops after one that does not fit, which Check will find.
+// walk follows the receipts backwards to the sequence from. It stops after a receipt that breaks the chain; Check reports that fault.
 func (f *fetcher) walk(ctx context.Context, from uint64, receipts *stack) error {
 	var later *cbqs.Receipt
 	var id *cbqs.ID
@@ -114,7 +114,7 @@ func (f *fetcher) checkpoint(ctx context.Context, id *cbqs.ID) (*cbqs.Receipt, e
 	}
 }
 
-// askFloor learns the floor the only way there is: from the refusal of a cursor.
+// askFloor opens a cursor at sequence 1. Its refusal is the only way to learn the floor.
 func (f *fetcher) askFloor(ctx context.Context) error {
 	g := f.session.Grant()
 	if g.Verbs&cbqs.VerbReplay == 0 {

@@ -12,13 +12,13 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// A broker serves a history, in ways that ours does not.
+// broker is a fake that serves a history. It can misbehave in ways that the real broker does not.
 type broker struct {
 	history
 	floor   uint64
-	order   []uint64 // of deliveries; nil is ascending
-	evictAt uint64   // the floor passes this record just before its turn
-	repeats bool     // it gives the latest receipt, whichever is asked for
+	order   []uint64 // delivery order; nil means ascending
+	evictAt uint64   // retention removes this record just before its delivery
+	repeats bool     // always answer with the latest receipt
 
 	open *cbqs.Request
 }

@@ -1,8 +1,8 @@
-// Package evidence fetches a stream's receipts and records into a file, and judges
-// such a file offline (CIP-39 §10): valid, invalid or unverifiable, and who is to blame.
+// Package evidence fetches a stream's receipts and records into a file (fetch.go) and verifies the file offline (check.go, CIP-39 §10). The
+// result is valid, invalid or unverifiable, and names who is to blame.
 //
-// Only the provider's signatures count. The keys come from a snapshot of the chain,
-// never from the file. Memory does not grow with the stream.
+// Only the provider's signatures are trusted. The keys come from a snapshot of the chain, never from the file. Memory use does not grow
+// with the stream.
 package evidence
 
 import (
@@ -25,7 +25,7 @@ const Schema = "cotalctl/cbqs-evidence/v1"
 // maxLineBytes has room for the largest payload in base64.
 const maxLineBytes = 2 * cbqs.MaxPayloadBytes
 
-// ErrFormat is in the error for a file that does not begin as evidence does.
+// ErrFormat is wrapped in the error for a file without a valid header line.
 var ErrFormat = errors.New("not an evidence file")
 
 // A Receipt has a text form: its canonical bytes in hex.
@@ -44,21 +44,21 @@ func (r *Receipt) UnmarshalText(text []byte) error {
 		err = cbqs.Decode(data, &r.Receipt)
 	}
 	if err != nil {
-		return fmt.Errorf("not a receipt: %v", err) // the decoder's code is no broker's refusal
+		return fmt.Errorf("not a receipt: %v", err) // %v, so that callers do not take the decoder's code for a refusal
 	}
 	return nil
 }
 
-// header is the first line. Nothing in it is signed but the anchor.
+// header is the first line of the file. Only its anchor is signed.
 type header struct {
 	Schema string   `json:"schema"`
 	Stream cbqs.ID  `json:"stream"`
 	From   uint64   `json:"from,string"`           // the first sequence that was asked for
-	Floor  uint64   `json:"floor,string,omitzero"` // the first that the provider said it retains; 0 if the grant cannot ask
-	Anchor *Receipt `json:"anchor,omitzero"`       // so that one file proves a fork
+	Floor  uint64   `json:"floor,string,omitzero"` // the first retained sequence, as the provider reports it; 0 if the grant may not ask
+	Anchor *Receipt `json:"anchor,omitzero"`       // included so that the file alone can prove a fork
 }
 
-// line is any later line. It has one member.
+// line is any line after the header. Exactly one field is set.
 type line struct {
 	Receipt *Receipt `json:"receipt,omitzero"`
 	Record  *record  `json:"record,omitzero"`
@@ -80,7 +80,7 @@ func writeLine(w *bufio.Writer, v any) error {
 }
 
 func readHeader(r io.Reader) (*bufio.Scanner, header, error) {
-	lines := bufio.NewScanner(transform.NewReader(r, unicode.BOMOverride(transform.Nop))) // as Windows saves text
+	lines := bufio.NewScanner(transform.NewReader(r, unicode.BOMOverride(transform.Nop))) // accept the UTF-16 and BOM that Windows tools write
 	lines.Buffer(nil, maxLineBytes)
 	lines.Scan()
 	var h header

@@ -12,7 +12,7 @@ import (
 // A stack reverses receipts, which come newest first, in a temporary file.
 type stack struct {
 	file  *os.File
-	size  int64 // of each receipt
+	size  int64 // size of one encoded receipt
 	count int64
 }
 
@@ -46,15 +46,15 @@ func (s *stack) close() {
 	os.Remove(s.file.Name())
 }
 
-// maxEarlyBytes bounds the records that a cursor keeps because they came before their turn.
+// maxEarlyBytes limits the out-of-order records that a cursor buffers.
 const maxEarlyBytes = 64 << 20
 
-// A cursor gives records by sequence. A broker need only keep the order within each lane (§11.3).
+// A cursor returns records in sequence order. A broker guarantees order only within each lane (§11.3).
 type cursor struct {
 	sub   *client.Subscription
 	last  uint64 // later records have no receipt in this fetch
 	early map[uint64]*cbqs.Delivery
-	bytes int // in early
+	bytes int // total weight of early
 }
 
 func weight(d *cbqs.Delivery) int { return len(d.Payload) + 256 }

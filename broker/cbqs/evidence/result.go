@@ -2,31 +2,31 @@ package evidence
 
 import "github.com/cotalctl/cotalctl/wire/cbqs"
 
-// maxGaps bounds Result.Gaps. The counts stay whole.
+// maxGaps limits Result.Gaps. The counts in a Result stay exact.
 const maxGaps = 32
 
 // A Result is the judgement of one evidence file.
 type Result struct {
 	Verdict cbqs.Verdict `json:"verdict"`
 	Stream  cbqs.ID      `json:"stream"`
-	Height  uint64       `json:"snapshot_height"` // of the snapshot that gave the keys
+	Height  uint64       `json:"snapshot_height"` // height of the snapshot that supplied the keys
 
-	// Reason says why the verdict is not valid. An invalid one has Blame, and mostly the Sequence where the fault is.
+	// Reason explains a verdict other than valid. An invalid verdict also sets Blame, and usually the Sequence of the fault.
 	Reason   string     `json:"reason,omitzero"`
 	Blame    cbqs.Blame `json:"blame,omitzero"`
 	Sequence uint64     `json:"sequence,omitzero"`
-	Proof    []Receipt  `json:"proof,omitzero"` // the signed receipts that convict the provider
+	Proof    []Receipt  `json:"proof,omitzero"` // signed receipts that prove the provider's fault
 
-	// What was taken, up to a fault.
+	// The range and counts that were read before any fault.
 	First     uint64 `json:"first_sequence"`
 	Last      uint64 `json:"last_sequence"`
 	Receipts  uint64 `json:"receipts"`
-	Records   uint64 `json:"records"`           // that match their receipt
+	Records   uint64 `json:"records"`           // records that match their receipt
 	Unchecked uint64 `json:"unchecked_records"` // between First and Last
 	Gaps      []Gap  `json:"not_checked"`
 
 	Anchored bool     `json:"anchored"`        // the chain passes through Options.Anchor
-	Latest   *Receipt `json:"latest,omitzero"` // of a valid chain: the anchor for the next run
+	Latest   *Receipt `json:"latest,omitzero"` // last receipt of a valid chain; the anchor for the next run
 }
 
 // A Gap is a range of records that were not checked.

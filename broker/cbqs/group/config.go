@@ -27,7 +27,8 @@ func (g *Group) CheckUpdate(c cbqs.GroupConfig, ceilings cbqs.GroupCeilings, ret
 		checkMutable(c, ceilings, retentionMS))
 }
 
-// checkMutable checks a bound before the field that it bounds, so that the answer names the cause.
+// checkMutable checks the fields that an update may change. Each limit comes before the field that it limits, so that the error names the
+// cause.
 func checkMutable(c cbqs.GroupConfig, ceilings cbqs.GroupCeilings, retentionMS uint64) error {
 	return cbqs.Answer(
 		within("max_visibility_ms", c.MaxVisibilityMS, ceilings.MaxVisibilityMS),

@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// phase is where a cycle stands that is not terminal. The numbers are stored.
+// phase is the state of a cycle that has not ended. The numbers are stored in the journal.
 type phase uint8
 
 const (
@@ -20,8 +20,8 @@ const (
 type state struct {
 	Record
 	phase   phase
-	attempt uint16 // the leases so far
-	dueMS   uint64 // when the lease or the rest ends; 0 if ready
+	attempt uint16 // number of leases so far
+	dueMS   uint64 // when the lease or the wait after a Nack ends; 0 if ready
 
 	// Only a leased cycle has these.
 	holder    cbqs.Key
@@ -32,7 +32,7 @@ type state struct {
 type cycle struct {
 	state
 	element *list.Element // in Group.order
-	index   int           // in its heap
+	index   int           // position in its heap
 }
 
 // cycleHeap orders cycles by time, then by sequence.

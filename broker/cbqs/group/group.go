@@ -1,8 +1,8 @@
-// Package group is the delivery state of one consumer group of CBQS (§9.2), as a pure state machine.
+// Package group is the delivery state of one CBQS consumer group (§9.2), as a pure state machine. Start in lease.go.
 //
-// A group has a frontier, and tracks the cycles below it that are leased or wait for another attempt. Every other cycle below the
-// frontier is terminal. Time and the retention floor are arguments, and each decision first applies what they imply.
-// Nothing here is safe for concurrent use.
+// A cycle is the delivery of one record, over all its attempts. The frontier is the first record that the group has not seen. A group
+// tracks the cycles below the frontier that are leased or wait for a retry; all others are terminal. Each decision first applies the time
+// and retention floor that it is passed. Nothing here is safe for concurrent use.
 package group
 
 import (
@@ -15,10 +15,10 @@ import (
 // Moment is the time and the stream's first retained sequence. The time may step back; the floor may not.
 type Moment struct{ NowMS, Floor uint64 }
 
-// Record is what a group knows of a record. CommittedAtMS does not decrease with the sequence.
+// Record describes a record to a group. CommittedAtMS never decreases as Sequence grows.
 type Record struct {
 	Sequence      uint64
-	Stored        uint64 // where the store finds it; the group only keeps it
+	Stored        uint64 // position in the store; opaque to the group
 	CommittedAtMS uint64
 }
 
@@ -32,7 +32,7 @@ type Counts struct {
 type Group struct {
 	config   cbqs.GroupConfig
 	frontier Record // the first sequence that was never leased or skipped
-	lapsed   Record // records below this sequence and not after this time missed an earlier, shorter deadline
+	lapsed   Record // records below this sequence and up to this time expired under an earlier, shorter deadline
 
 	cycles  map[uint64]*cycle
 	order   list.List // all cycles by sequence, which is also the order of their deadlines
@@ -43,7 +43,7 @@ type Group struct {
 	expired uint64
 
 	changes []byte
-	sweptMS uint64 // when time last changed a cycle, if no change has recorded that yet
+	sweptMS uint64 // time of the last sweep that changed a cycle; 0 once it is in changes
 }
 
 // New returns a group with a valid configuration whose start is resolved. Stored is the store's hint for that start.
@@ -59,16 +59,16 @@ func (g *Group) Config() cbqs.GroupConfig { return g.config }
 // Counts returns the counts of the last sweep.
 func (g *Group) Counts() Counts { return Counts{Leased: g.leased, Tracked: len(g.cycles)} }
 
-// TakeExpired returns how many cycles were seen to end without an Ack since the last call.
+// TakeExpired returns how many cycles have ended without an Ack since the last call.
 func (g *Group) TakeExpired() (n uint64) {
 	n, g.expired = g.expired, 0
 	return n
 }
 
-// Frontier returns where the records begin that the group has not seen. It may be below the floor.
+// Frontier returns the position of the first record that the group has not seen. It may be below the floor.
 func (g *Group) Frontier() (sequence, stored uint64) { return g.frontier.Sequence, g.frontier.Stored }
 
-// Sweep applies the floor, the record deadline and the expiry of leases. Its cost is that of the cycles that it changes.
+// Sweep applies the floor, the record deadline and the expiry of leases. It takes time proportional to the cycles that it changes.
 func (g *Group) Sweep(at Moment) {
 	for c := g.oldest(); c != nil && c.Sequence < at.Floor; c = g.oldest() {
 		g.expire(c)
@@ -100,7 +100,7 @@ func (g *Group) Due() (ms uint64, ok bool) {
 	return ms, true
 }
 
-// Update takes a configuration that CheckUpdate accepts. Head is the stream's next sequence. No terminal cycle comes back.
+// Update applies a configuration that CheckUpdate has accepted. Head is the stream's next sequence. Terminal cycles stay terminal.
 func (g *Group) Update(at Moment, config cbqs.GroupConfig, head uint64) {
 	g.Sweep(at)
 	if old := g.config.RecordDeadlineMS; config.RecordDeadlineMS > old && at.NowMS > g.lapsed.CommittedAtMS+old {
@@ -110,7 +110,7 @@ func (g *Group) Update(at Moment, config cbqs.GroupConfig, head uint64) {
 	g.changes = g.appendConfig(g.nextChange())
 }
 
-// configure sets the configuration, and ends the waiting cycles for which it leaves no attempt.
+// configure sets the configuration and ends the waiting cycles that now have no attempt left.
 func (g *Group) configure(config cbqs.GroupConfig) {
 	fewer := config.MaxAttempts < g.config.MaxAttempts
 	if g.config = config; !fewer {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// Secret keys the handles of one stream. It must be random.
+// Secret is the key for the lease handles of one stream. It must be random.
 type Secret [64]byte
 
 // Handles turns leases into the 32 bytes that a holder sees, and back:
@@ -24,13 +24,13 @@ type Secret [64]byte
 type Handles struct {
 	block cipher.Block
 	mac   hash.Hash
-	input [aes.BlockSize + len(cbqs.Key{})]byte // these two save allocations
+	input [aes.BlockSize + len(cbqs.Key{})]byte // input and sum are reused to avoid allocations
 	sum   [sha256.Size]byte
 }
 
 // NewHandles returns the handles of a secret.
 func NewHandles(secret Secret) *Handles {
-	block, _ := aes.NewCipher(secret[:32]) // it refuses only other lengths
+	block, _ := aes.NewCipher(secret[:32]) // fails only for a wrong key length
 	return &Handles{block: block, mac: hmac.New(sha256.New, secret[32:])}
 }
 
@@ -44,8 +44,8 @@ func (h *Handles) Seal(l Lease) (handle cbqs.ID) {
 	return handle
 }
 
-// Open returns the lease that a holder names. The error is LeaseStale if no such handle was issued. With LeaseNotYours the lease
-// still has its group, because a refusal by scope goes first (§14).
+// Open decodes a holder's handle. It returns LeaseStale if the handle was never issued. With LeaseNotYours it still returns the group,
+// because a scope error takes precedence (§14).
 func (h *Handles) Open(handle cbqs.ID, holder cbqs.Key) (Lease, error) {
 	if !hmac.Equal(handle[24:], h.tag(handle[:24], nil)) {
 		return Lease{}, ErrStale
@@ -59,7 +59,7 @@ func (h *Handles) Open(handle cbqs.ID, holder cbqs.Key) (Lease, error) {
 	return Lease{Group: first >> 16, Attempt: uint16(first), Sequence: binary.BigEndian.Uint64(handle[8:]), Holder: holder}, nil
 }
 
-// tag is valid until the next call. The two uses differ in the length of their input.
+// tag returns a MAC that is valid until the next call. Its two uses cannot collide, since their inputs differ in length.
 func (h *Handles) tag(start, holder []byte) []byte {
 	h.mac.Reset()
 	h.mac.Write(append(append(h.input[:0], start...), holder...))

@@ -25,10 +25,10 @@ const (
 // partBytes is the size at which State begins another part.
 const partBytes = 64 << 10
 
-// ErrChanges says that Apply was given bytes that no group wrote.
+// ErrChanges is the error of Apply for malformed input.
 var ErrChanges = errors.New("the stored changes of a group are malformed")
 
-// Changes returns what happened since the last call, for Apply. A sweep alone is no change.
+// Changes returns the encoded changes since the last call, for Apply. A sweep alone produces none.
 func (g *Group) Changes() []byte {
 	changes := g.changes
 	g.changes = nil
@@ -47,8 +47,8 @@ func (g *Group) State() (parts [][]byte) {
 	return append(parts, part)
 }
 
-// nextChange returns the buffer for a change. It first records what time did before, which a replay could not know
-// once the clock has stepped back or the configuration has changed.
+// nextChange returns the buffer to append a change to. It first records any pending sweep, which a replay could not infer after the clock
+// steps back or the configuration changes.
 func (g *Group) nextChange() []byte {
 	if g.sweptMS != 0 {
 		g.changes, g.sweptMS = appendChange(g.changes, tagSweep, g.sweptMS), 0
@@ -66,7 +66,7 @@ func (g *Group) end(c *cycle) {
 	g.drop(c)
 }
 
-// pass moves the frontier behind a record.
+// pass moves the frontier past a record.
 func (g *Group) pass(r Record) {
 	g.frontier = Record{Sequence: r.Sequence + 1, Stored: r.Stored}
 	g.changes = g.appendFrontier(g.nextChange())
@@ -131,7 +131,7 @@ func (g *Group) Apply(changes []byte) error {
 	return nil
 }
 
-// reader returns zeros once it is bad.
+// reader decodes changes. After an error it sets bad and returns zeros.
 type reader struct {
 	rest []byte
 	bad  bool

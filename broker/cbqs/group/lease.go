@@ -10,7 +10,7 @@ type Lease struct {
 	Holder   cbqs.Key
 }
 
-// The refusals do not vary, so that they tell nothing beyond their code.
+// These errors have fixed texts, so that they reveal nothing beyond their code.
 var (
 	errBackpressure = cbqs.Errorf(cbqs.Backpressure, "the group has max_in_flight leases")
 	errHolderLimit  = cbqs.Errorf(cbqs.HolderInFlightLimitExceeded, "the holder has max_in_flight_per_holder leases")
@@ -21,7 +21,7 @@ var (
 	ErrStale error = cbqs.Errorf(cbqs.LeaseStale, "the lease is unknown or has ended")
 )
 
-// Room returns why the holder may not have another lease now.
+// Room returns an error if the group or the holder has reached its limit of leases.
 func (g *Group) Room(at Moment, holder cbqs.Key) error {
 	g.Sweep(at)
 	switch {
@@ -33,7 +33,7 @@ func (g *Group) Room(at Moment, holder cbqs.Key) error {
 	return nil
 }
 
-// Retry returns the lowest record that is ready for another attempt. It goes before all records at the frontier.
+// Retry returns the lowest record that is ready for another attempt. Retries come before new records.
 func (g *Group) Retry(at Moment) (Record, bool) {
 	if g.Sweep(at); len(g.ready) == 0 {
 		return Record{}, false
@@ -41,8 +41,8 @@ func (g *Group) Retry(at Moment) (Record, bool) {
 	return g.ready[0].Record, true
 }
 
-// Skip takes the lane's next record at the frontier. If the floor or the deadline has passed it, Skip moves the frontier past it
-// and reports true.
+// Skip checks r, the lane's next record at the frontier. If r is below the floor or past its deadline, Skip moves the frontier past it and
+// reports true.
 func (g *Group) Skip(at Moment, r Record) bool {
 	lapsed := r.Sequence < g.lapsed.Sequence && r.CommittedAtMS <= g.lapsed.CommittedAtMS
 	if r.Sequence >= at.Floor && !lapsed && !g.pastDeadline(at.NowMS, r) {
@@ -53,7 +53,8 @@ func (g *Group) Skip(at Moment, r Record) bool {
 	return true
 }
 
-// Lease gives a holder that has Room the record of Retry, or else the record that Skip did not skip, all at one moment.
+// Lease leases r to a holder. At the same Moment, Room must have returned nil, and r must come from Retry or be a record that Skip did not
+// skip.
 func (g *Group) Lease(at Moment, r Record, holder cbqs.Key) Lease {
 	expiry := at.NowMS + g.config.VisibilityTimeoutMS
 	s := state{Record: r, phase: leased, attempt: 1, dueMS: expiry, holder: holder, issuedMS: at.NowMS, visibleMS: expiry}
@@ -66,7 +67,7 @@ func (g *Group) Lease(at Moment, r Record, holder cbqs.Key) Lease {
 	return Lease{Group: g.config.GroupID, Sequence: r.Sequence, Attempt: s.attempt, Holder: holder}
 }
 
-// Check returns why a lease that was issued once is not current: LeaseStale or DeliveryTerminal.
+// Check returns LeaseStale or DeliveryTerminal if a lease is no longer current.
 func (g *Group) Check(at Moment, l Lease) error {
 	_, err := g.current(at, l)
 	return err

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// model reads §9.2 naively: one cycle for each record, and a walk over all of them for each decision.
+// model is a naive implementation of §9.2: it keeps one cycle per record and scans all of them for each decision.
 type model struct {
 	config cbqs.GroupConfig
 	cycles []*modelCycle
@@ -106,7 +106,7 @@ func (m *model) update(at group.Moment, config cbqs.GroupConfig) {
 type step struct {
 	Action string
 	N      uint64
-	Config cbqs.GroupConfig // of an update
+	Config cbqs.GroupConfig // for "update" only
 }
 
 var configs = rapid.Custom(func(t *rapid.T) cbqs.GroupConfig {
@@ -128,7 +128,7 @@ var runs = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
 	return s
 }), 120, 200)
 
-// trial runs a group beside the model. A fault makes it treat the group wrongly, to show that the comparison notices.
+// comparison runs a group beside the model. Setting fault misuses the group on purpose, to show that the comparison detects it.
 type trial struct {
 	fault                 string
 	model                 model
@@ -152,7 +152,7 @@ func run(steps []step, fault string, seen map[string]int) error {
 			tr.journal, tr.unwrittenMS = append(tr.journal, changes), 0
 		}
 		tr.unwrittenMS = max(tr.unwrittenMS, tr.at.NowMS)
-		if err == nil && (s.N%4 != 0 || s.Action == "restart") { // some decisions must find their own sweep
+		if err == nil && (s.N%4 != 0 || s.Action == "restart") { // comparing sweeps, so skip it at times to test that each decision sweeps by itself
 			err = tr.compareCounts()
 		}
 		if err != nil {
@@ -199,7 +199,7 @@ func (tr *trial) do(s step) error {
 	return nil
 }
 
-// restart replays the journal. An expiry has no write of its own, so it comes at the latest time since the last write.
+// restart replays the journal. Expiries are not journalled, so it first advances to the latest time seen since the last write.
 func (tr *trial) restart() error {
 	replayed := new(group.Group)
 	for _, changes := range tr.journal {

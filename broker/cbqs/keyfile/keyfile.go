@@ -55,7 +55,7 @@ func ReadGrant(path string) (*cbqs.Grant, error) {
 	}
 	g := new(cbqs.Grant)
 	if err := cbqs.Decode(data, g); err != nil {
-		return nil, fmt.Errorf("%s holds no grant, or a damaged one", path) // the digits could be a private key
+		return nil, fmt.Errorf("%s holds no grant, or a damaged one", path) // do not quote the digits: they could be a private key
 	}
 	return g, nil
 }

@@ -13,19 +13,20 @@ import (
 )
 
 const (
-	// inboxes is followed by the key of a holder.
+	// inboxes is the prefix of all holders' inboxes. The holder's key follows it.
 	inboxes = "_INBOX_holder."
-	// chainBytes of the chain instance stand in a subject. The stream id is a hash over all of it.
+	// chainBytes is how many bytes of the chain instance a subject contains. A prefix is enough, because the stream id hashes the whole
+	// instance.
 	chainBytes = 8
-	// maxTermsBytes is the bound of the contract's grammar.
+	// maxTermsBytes is the longest terms token that the contract's grammar allows.
 	maxTermsBytes = 512
 )
 
-// Prefixes are what a holder needs to know beside its credential.
+// Prefixes are the subject prefixes that a holder uses with its credential.
 type Prefixes struct {
-	Do    string // of requests
-	Live  string // of feeds
-	Inbox string // of answers
+	Do    string // for requests
+	Live  string // for feeds
+	Inbox string // for answers
 }
 
 // PrefixesOf returns the prefixes of a grant in a space.
@@ -35,7 +36,7 @@ func PrefixesOf(space string, g *cbqs.Grant) Prefixes {
 	return Prefixes{Do: "cbqs." + space + ".do." + access, Live: "cbqs." + space + ".live." + access, Inbox: inboxes + holder}
 }
 
-// termsOf spells what a grant says beside its stream, generation and holder.
+// termsOf encodes a grant as one subject token, except for its stream, generation and holder.
 func termsOf(g *cbqs.Grant) string {
 	return fmt.Sprintf("%x-%d-%d-%d-%d-%d-%s-%s", g.ChainInstanceID[:chainBytes], uint16(g.Verbs), g.NotBeforeMS, g.ExpiresAtMS,
 		g.MaxMessageBytes, g.MaxAppendBytesPerSec, scopeText(g.Groups), scopeText(g.Lanes))
@@ -52,7 +53,7 @@ func scopeText(s cbqs.Scope) string {
 	return strings.Join(ids, "_")
 }
 
-// splitSubject cuts the subject of a request behind its terms.
+// splitSubject splits the subject of a request after the terms token.
 func splitSubject(subject string) (prefix, method string) {
 	const prefixTokens = 7
 	tokens := strings.SplitN(subject, ".", prefixTokens+1)
@@ -72,7 +73,7 @@ var prefixForm = sync.OnceValue(func() *regexp.Regexp {
 func ParseSubject(subject string) (space string, g *cbqs.Grant, err error) {
 	prefix, _ := splitSubject(subject)
 	if m := prefixForm().FindStringSubmatch(prefix); m != nil {
-		// Errors need no check: a field that is not read as it stands gives another prefix below.
+		// Parse errors can be ignored: a field that does not round-trip fails the comparison below.
 		g = &cbqs.Grant{AuthorizationGeneration: number(m[3]), Verbs: cbqs.Verbs(number(m[6])), NotBeforeMS: number(m[7]), ExpiresAtMS: number(m[8]),
 			MaxMessageBytes: uint32(number(m[9])), MaxAppendBytesPerSec: number(m[10]), Groups: scope(m[11]), Lanes: scope(m[12])}
 		_, _ = hex.Decode(g.StreamID[:], []byte(m[2]))
@@ -85,7 +86,7 @@ func ParseSubject(subject string) (space string, g *cbqs.Grant, err error) {
 	return "", nil, cbqs.Errorf(cbqs.InvalidGrant, "the subject does not spell a grant")
 }
 
-// number returns 0 for a text that is no number.
+// number parses a decimal number. It returns 0 for a text that is not a number.
 func number(text string) uint64 {
 	n, _ := strconv.ParseUint(text, 10, 64)
 	return n

@@ -13,9 +13,9 @@ import (
 
 // The headers of answers and feeds. Those of an error are the ones that NATS services use.
 const (
-	HeaderSequence  = "Cbqs-Sequence"  // only records have it
-	HeaderLane      = "Cbqs-Lane"      // of a record
-	HeaderLease     = "Cbqs-Lease"     // of a leased record
+	HeaderSequence  = "Cbqs-Sequence"  // set only on records
+	HeaderLane      = "Cbqs-Lane"      // set only on records
+	HeaderLease     = "Cbqs-Lease"     // set only on leased records
 	HeaderRemaining = "Cbqs-Remaining" // how many records of this answer follow; absent for none
 	HeaderErrorCode = "Nats-Service-Error-Code"
 	HeaderError     = "Nats-Service-Error"
@@ -81,12 +81,12 @@ func recordMessage(d *cbqs.Delivery, remaining int) *nats.Msg {
 	return &nats.Msg{Header: h, Data: d.Payload}
 }
 
-// frameBytes is what the same answer costs the delivered rate over the WebSocket.
+// frameBytes returns the size of the same answer as a WebSocket frame, which is what the delivered rate charges.
 func frameBytes(body cbqs.ResponseBody, err error) int {
 	var frame cbqs.ServerFrame = &cbqs.Response{Body: body}
 	if err != nil {
 		frame = cbqs.Refuse(&cbqs.ID{}, err)
 	}
-	encoded, _ := cbqs.EncodeServer(frame) // the queue answers only what has an encoding
+	encoded, _ := cbqs.EncodeServer(frame) // every answer of the queue can be encoded
 	return len(encoded)
 }

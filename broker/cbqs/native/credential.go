@@ -13,7 +13,7 @@ import (
 // Profile is the profile of the contract cbqs-v2 that a grant compiles to.
 const Profile = "holder"
 
-// maxBodyBytes holds the body of any request but an append.
+// maxBodyBytes limits the body of every request except an append.
 const maxBodyBytes = 1024
 
 // Why a valid grant gets no credential.
@@ -21,19 +21,20 @@ var (
 	ErrTooLarge = errors.New("the grant names too many lanes for a NATS credential")
 	ErrTooShort = errors.New("the grant ends too soon for a NATS credential, which counts in seconds")
 	ErrNoVerbs  = errors.New("the grant has no verb")
-	// ErrAdminKey protects the owner: a NATS client signs any text that a server sends, and that could be the id of a grant.
+	// ErrAdminKey protects the owner. A NATS client signs any nonce that a server sends, and a malicious server could send the id of a
+	// grant.
 	ErrAdminKey = errors.New("the grant's holder key is the stream's admin key, which must not sign for a NATS server")
 )
 
-// Order is a grant in the terms of a NATS credential.
+// Order describes the NATS credential to mint for a grant.
 type Order struct {
 	User               string         // the holder's key
-	Params             map[string]any // of the profile
+	Params             map[string]any // parameters of the profile
 	NotBefore, Expires time.Time
 	MaxPayload         int64
 }
 
-// Compile verifies a grant and returns what to mint for it. A grant that begins later is verified for its beginning.
+// Compile verifies a grant and returns the credential to mint. A grant that starts in the future is verified as of its start time.
 func Compile(g *cbqs.Grant, s *cbqs.Snapshot, now time.Time) (*Order, error) {
 	nowMS := uint64(now.UnixMilli())
 	if err := g.Verify(s, max(nowMS, min(g.NotBeforeMS, nowMS+s.Params.MaxGrantTTLMS))); err != nil {
@@ -48,7 +49,7 @@ func Compile(g *cbqs.Grant, s *cbqs.Snapshot, now time.Time) (*Order, error) {
 	}
 	verbs, terms := verbNames(g.Verbs), termsOf(g)
 	switch {
-	case !g.HolderKey.Valid(): // a NATS server accepts anybody's signature for a key of small order
+	case !g.HolderKey.Valid(): // for a small-order key, a NATS server would accept a forged signature
 		return nil, cbqs.Errorf(cbqs.InvalidProofOfPossession, "the grant's holder key cannot prove possession")
 	case g.HolderKey == s.Stream.AdminKey:
 		return nil, ErrAdminKey
@@ -70,7 +71,7 @@ func Compile(g *cbqs.Grant, s *cbqs.Snapshot, now time.Time) (*Order, error) {
 	return o, nil
 }
 
-// maxPayload is the one limit that a JWT has for all requests. The Service holds an append to the exact bound.
+// maxPayload returns the payload limit for the JWT, which applies to all requests. The Service enforces the exact limit for appends.
 func maxPayload(g *cbqs.Grant) int64 {
 	n := int64(1) // 0 is no limit
 	if g.Verbs&cbqs.VerbAppend != 0 {

@@ -71,7 +71,7 @@ func groupConfigOf(c cbqs.GroupConfig) groupConfig {
 	return out
 }
 
-// where names the member at which a body is wrong.
+// where returns ", at" and the JSON pointer of the invalid member, or "" if it is unknown.
 func where(err error) string {
 	if e, ok := errors.AsType[*json.SemanticError](err); ok && e.JSONPointer != "" {
 		return ", at " + string(e.JSONPointer)

@@ -30,7 +30,7 @@ func (se *session) withSource(open *cbqs.OpenSubscription, use func(*queue.Sourc
 	return nil
 }
 
-// take waits for records. It returns none to a grant that has ended meanwhile.
+// take waits for records. It returns an error instead if the grant has ended meanwhile.
 func (se *session) take(ctx context.Context, source *queue.Source, maxBytes uint64) ([]cbqs.Delivery, error) {
 	records, err := source.Take(ctx, maxBytes)
 	if _, ended := se.check(); ended != nil {
@@ -39,7 +39,7 @@ func (se *session) take(ctx context.Context, source *queue.Source, maxBytes uint
 	return records, err
 }
 
-// pull answers a read or a lease: with records, or after its wait without.
+// pull answers a read or a lease with records, or with an empty result when its wait is over.
 func (se *session) pull(c *call, r request, open *cbqs.OpenSubscription) {
 	err := se.withSource(open, func(source *queue.Source) {
 		ctx, cancel := context.WithTimeout(se.ctx, r.wait)
@@ -71,7 +71,7 @@ type feed struct {
 	timer *time.Timer
 }
 
-// watch starts a feed, or prolongs the one that runs.
+// watch starts a feed, or extends a running one.
 func (se *session) watch(r request, open *cbqs.OpenSubscription) error {
 	maps.DeleteFunc(se.feeds, func(_ string, f *feed) bool { return f.ctx.Err() != nil })
 	if f := se.feeds[r.feed]; f != nil {
@@ -79,7 +79,7 @@ func (se *session) watch(r request, open *cbqs.OpenSubscription) error {
 			f.timer.Reset(r.wait)
 			return nil
 		}
-		f.stop() // before the next one opens, so that no record comes twice
+		f.stop() // stop the old feed first, so that no record is published twice
 	}
 	ctx, stop := context.WithCancel(se.ctx)
 	f := &feed{ctx, stop, time.AfterFunc(r.wait, stop)}

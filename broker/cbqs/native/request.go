@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	allLanes = "all" // in place of a lane: the grant's lane scope
+	allLanes = "all" // a lane token that means all lanes of the grant
 
 	defaultWait, maxWait   = time.Second, 30 * time.Second
 	defaultWatch, maxWatch = time.Minute, 10 * time.Minute
@@ -22,19 +22,19 @@ const (
 // request is a decoded request. The body of a read, a lease or a watch is an *OpenSubscription.
 type request struct {
 	body     cbqs.RequestBody
-	wait     time.Duration // of a read or a lease; of a watch, how long the feed lasts
-	maxBytes uint64        // of a read or a lease; 0 asks for one record
-	feed     string        // of a watch: the last token of the feed's subject
+	wait     time.Duration // timeout of a read or a lease, or duration of a watch
+	maxBytes uint64        // limit for a read or a lease; 0 asks for one record
+	feed     string        // for a watch, the last token of the feed's subject
 }
 
-// decoder keeps the first error.
+// decoder parses one request and remembers the first error.
 type decoder struct {
-	tokens []string // of the subject, behind the method
+	tokens []string // subject tokens after the method
 	data   []byte
 	err    error
 }
 
-// decode reads a request from the tokens behind its prefix and from its body. lanes is the grant's scope.
+// decode parses a request from its body and the subject tokens after the prefix. lanes is the grant's scope.
 func decode(method string, data []byte, lanes cbqs.Scope) (r request, err error) {
 	tokens := strings.SplitN(method, ".", 4)
 	d := &decoder{tokens: tokens[1:], data: data}
@@ -68,11 +68,11 @@ func decode(method string, data []byte, lanes cbqs.Scope) (r request, err error)
 	if len(d.tokens) > 0 {
 		d.fail("the subject has too many tokens")
 	}
-	d.json(&struct{}{}) // a method that has read no body takes none
+	d.json(&struct{}{}) // a method without parameters accepts only an empty body or {}
 	return r, d.err
 }
 
-// body reads the requests that have one answer, but an append. It returns nil for an unknown method.
+// body parses every request except append, read, lease and watch. It returns nil for an unknown method.
 func (d *decoder) body(method string) cbqs.RequestBody {
 	switch method {
 	case "ack":
@@ -111,7 +111,7 @@ func (d *decoder) fail(format string, args ...any) {
 	d.err = cmp.Or[error](d.err, cbqs.Errorf(cbqs.MalformedFrame, format, args...))
 }
 
-// id takes the next token. A number has one spelling, so that the server's check of the token is a check of the number.
+// id parses the next token. It accepts only one spelling of each number, so that the server's permission on the token covers the number.
 func (d *decoder) id() uint64 {
 	if len(d.tokens) == 0 {
 		d.fail("the subject lacks a lane or a group")
@@ -133,7 +133,7 @@ func (d *decoder) lanes(all cbqs.Scope) cbqs.Scope {
 	return cbqs.ScopeOf(d.id())
 }
 
-// json takes the body. An empty one leaves the defaults.
+// json parses the body. An empty body keeps the defaults.
 func (d *decoder) json(into any) {
 	if len(d.data) > maxBodyBytes {
 		d.fail("got a body of %d bytes, want at most %d", len(d.data), maxBodyBytes)
@@ -152,7 +152,8 @@ func parsed[T any](d *decoder, defaults T) T {
 
 func (d *decoder) lease() cbqs.ID { return parsed(d, leaseAction{}).Lease }
 
-// group reads a configuration. Its body may repeat the ids of the subject, as get-group answers them, but not replace them.
+// group parses a group configuration. The body may repeat the subject's ids, as the answer to get-group does, but must not differ from
+// them.
 func (d *decoder) group(lane, group uint64) cbqs.GroupConfig {
 	in := parsed(d, groupConfig{LaneID: lane, GroupID: group})
 	if in.LaneID != lane || in.GroupID != group {

@@ -21,28 +21,30 @@ const (
 	maxSessions = 4096 // grants in use; each has two goroutines
 
 	maxPending      = 1024      // unanswered requests of one grant
-	maxPendingBytes = 8 << 20   // and their bytes
-	maxTotalBytes   = 128 << 20 // of all grants
-	callBytes       = 512       // what a request costs beside its text
+	maxPendingBytes = 8 << 20   // bytes of those requests
+	maxTotalBytes   = 128 << 20 // bytes of the unanswered requests of all grants
+	callBytes       = 512       // fixed overhead counted for each request
 
 	maxSources      = 256 // waiting reads, leases and feeds of one grant; each has a goroutine
 	maxTotalSources = 4096
 
-	// maxReplyBytes also keeps the line of an answer below max_control_line, at which the server would close our connection.
+	// maxReplyBytes limits a reply subject. It keeps an answer's protocol line below max_control_line, above which the server would close
+	// the connection.
 	maxReplyBytes = 256
 
-	maxUnread, maxUnreadBytes = 8192, 64 << 20 // messages that the NATS client holds for receive
+	maxUnread, maxUnreadBytes = 8192, 64 << 20 // limits of the NATS client's buffer for requests
 
-	serverTime = 2 * time.Second // that Start and Close wait at each step
+	serverTime = 2 * time.Second // timeout of each step in Start and Close
 )
 
 // Config is what a Service needs.
 type Config struct {
-	Conn   *nats.Conn // of the profile plugin, in the account front
+	Conn   *nats.Conn // with the profile plugin, in the account front
 	Space  string
 	Queues *queue.Queues
 	Chain  *chain.Cache
-	// Fenced closes when this instance is no longer the writer. Its successor hears the same requests, so it then answers none.
+	// Fenced closes when this instance is no longer the writer. The Service then stops answering, because the new writer receives the same
+	// requests.
 	Fenced <-chan struct{}
 	Now    func() time.Time // nil is time.Now
 	Log    *slog.Logger     // nil discards
@@ -62,7 +64,7 @@ type Service struct {
 	sub *nats.Subscription
 	wg  sync.WaitGroup
 
-	// Close ends open first, and with it all waits and feeds. It ends ctx when the answers are out.
+	// Close cancels open first, which ends all waits and feeds. It cancels ctx once the answers are sent.
 	open, ctx    context.Context
 	stop, cancel context.CancelFunc
 
@@ -111,7 +113,7 @@ func (s *Service) Close() {
 	}
 	s.cancel()
 	s.wg.Wait()
-	_ = s.cfg.Conn.FlushTimeout(serverTime) // a server that is away loses the answers in any case
+	_ = s.cfg.Conn.FlushTimeout(serverTime) // if the server is unreachable, the answers are lost anyway
 }
 
 // Stats returns the counters.
@@ -121,7 +123,7 @@ func (s *Service) Stats() Stats {
 	return Stats{len(s.sessions), s.sources, s.requests.Load(), s.dropped.Load()}
 }
 
-// call is one request on its way.
+// call is a request in flight.
 type call struct {
 	method, reply string
 	data          []byte
@@ -131,7 +133,7 @@ type call struct {
 	err  error
 }
 
-// receive hands a request to the session of its grant. It never waits, so that one holder cannot hold up the others.
+// receive passes a request to the session of its grant. It never blocks, so one holder cannot delay the others.
 func (s *Service) receive(m *nats.Msg) {
 	s.requests.Add(1)
 	prefix, method := splitSubject(m.Subject)
@@ -145,7 +147,8 @@ func (s *Service) receive(m *nats.Msg) {
 	}
 }
 
-// mayAnswer reports whether a reply is a literal subject below the inbox of the holder who asks. NATS does not confine replies.
+// mayAnswer reports whether reply is a literal subject below the requesting holder's inbox. NATS permissions do not restrict reply
+// subjects.
 func mayAnswer(prefix, reply string) bool {
 	const holderToken = 5
 	tokens := strings.Split(prefix, ".")
@@ -180,7 +183,7 @@ func (s *Service) enqueue(prefix string, c *call) error {
 	return nil
 }
 
-// release gives back what enqueue has counted.
+// release subtracts a call from the counts that enqueue raised.
 func (s *Service) release(se *session, c *call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	idleTime    = 10 * time.Minute // after which a session is forgotten; the next request opens a new one
+	idleTime    = 10 * time.Minute // an idle session is then dropped; the next request opens a new one
 	openTimeout = 10 * time.Second
 )
 
@@ -22,7 +22,7 @@ type session struct {
 	grant          *cbqs.Grant
 	calls, answers chan *call // each has room for all pending calls
 
-	ctx context.Context // of reads, leases and feeds; it ends with the grant
+	ctx context.Context // for reads, leases and feeds; cancelled when the grant ends
 	end context.CancelFunc
 
 	// Only run writes these. admitted and queue are set once, before any other goroutine starts.
@@ -45,7 +45,7 @@ func (se *session) run() {
 	idle := time.NewTimer(idleTime)
 	defer idle.Stop()
 	for ; ; idle.Reset(idleTime) {
-		// Answers go first: while the delivered rate holds one back, the grant starts nothing new.
+		// Answers have priority: while one waits for the delivered rate, no new request starts.
 		calls := se.calls
 		if len(se.answers) > 0 {
 			calls = nil
@@ -82,7 +82,7 @@ func (se *session) serve(c *call) {
 	}
 }
 
-// open returns the snapshot for a request. Until the session is admitted, each request tries that anew.
+// open returns the snapshot for a request. If the session is not admitted yet, it tries to admit it.
 func (se *session) open() (*cbqs.Snapshot, error) {
 	if se.admitted != nil {
 		return se.check()
@@ -109,13 +109,13 @@ func (se *session) open() (*cbqs.Snapshot, error) {
 	return se.check()
 }
 
-// check returns the latest snapshot, and why the grant no longer holds.
+// check returns the latest snapshot, and an error if the grant is no longer valid.
 func (se *session) check() (*cbqs.Snapshot, error) {
 	s := se.service.cfg.Chain.Latest(se.grant.StreamID)
 	return s, se.admitted.Check(s, se.service.nowMS())
 }
 
-// guard ends waiting requests and feeds with the grant, so that they take no further lease and cost the stream nothing.
+// guard cancels waiting requests and feeds when the grant ends, so that they take no more leases and use none of the stream's rate.
 func (se *session) guard() {
 	for se.ctx.Err() == nil {
 		changed, now := se.service.cfg.Chain.Changed(se.grant.StreamID), se.service.nowMS()
@@ -146,7 +146,7 @@ func (se *session) answer(c *call) {
 	}
 }
 
-// spend waits for the delivered rate. A grant that does not hold is not charged: it could use up the budget of those that do.
+// spend waits until the delivered rate allows an answer. An invalid grant is not charged, or it could use up the budget of valid ones.
 func (se *session) spend(frameBytes int) {
 	for se.admitted != nil && se.ctx.Err() == nil {
 		if _, err := se.check(); err != nil {

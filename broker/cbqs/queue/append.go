@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// appendOverhead is what an encoded AppendRequestV2 has beside its payload.
+// appendOverhead is the size of an encoded AppendRequestV2 without its payload.
 const appendOverhead = 12
 
 var (
@@ -15,14 +15,14 @@ var (
 	errHolderRate = cbqs.Errorf(cbqs.RateLimited, "the holder is over the max_append_bytes_per_sec of its grant")
 )
 
-// hold keeps appends back, in their order, until a write that they depend on is durable.
+// hold queues appends, in order, until a write that they depend on is durable.
 type hold struct{ appends []func(error) }
 
-// traffic is what waits on one lane.
+// traffic tracks the pending appends and waiting feeds of one lane.
 type traffic struct {
 	appends int                // accepted, and not answered yet
-	drained []func()           // run when there are none
-	feeds   map[*feed]struct{} // wake at the next record
+	drained []func()           // called when appends drops to 0
+	feeds   map[*feed]struct{} // woken by the next record
 }
 
 // append is the hot path. It uses the journal only while a lane or the settings are being written.
@@ -51,7 +51,7 @@ type solvency struct {
 	err      error
 }
 
-// checkAccount remembers its last result, because the test computes with big numbers.
+// checkAccount caches s.CheckAccount for the last snapshot, because big.Int arithmetic is too slow for every append.
 func (q *Queue) checkAccount(s *cbqs.Snapshot) error {
 	last := q.solvency.Load()
 	if last == nil || last.snapshot != s {
@@ -61,7 +61,7 @@ func (q *Queue) checkAccount(s *cbqs.Snapshot) error {
 	return last.err
 }
 
-// admit decides an append in the order of §14, and charges it either way (§13).
+// admit checks an append in the order of §14. The append is charged to the rates even if it is refused (§13).
 func (q *Queue) admit(g *cbqs.Grant, s *cbqs.Snapshot, r *cbqs.Append, denied error) error {
 	settings := settingsOr(q.book.settings, s)
 	nowMS, bytes := q.qs.nowMS(), uint64(appendOverhead+len(r.Payload))
@@ -75,7 +75,7 @@ func (q *Queue) admit(g *cbqs.Grant, s *cbqs.Snapshot, r *cbqs.Append, denied er
 		unless(q.appended.admits(nowMS, settings.MaxAppendBytesPerSec, bytes), errStreamRate),
 		unless(holder.admits(nowMS, holderRate, bytes), errHolderRate))
 	if err == nil && q.book.handles == nil {
-		err = q.prepare() // retention finds a stream by its journal
+		err = q.prepare() // create the journal: retention finds only streams that have one
 	}
 	q.appended.charge(settings.MaxAppendBytesPerSec, bytes, err == nil)
 	holder.charge(holderRate, bytes, err == nil)
@@ -89,7 +89,7 @@ func unless(ok bool, err error) error {
 	return err
 }
 
-// commit answers a refused append, and stores an accepted one. Failure is that of the write that it was held for.
+// commit answers a refused append or stores an accepted one. failure is the error of the write that the append waited for, if any.
 func (q *Queue) commit(lane uint64, payload []byte, refusal, failure error, done func(cbqs.ResponseBody, error)) {
 	if refusal != nil {
 		done(nil, cmp.Or(failure, refusal))
@@ -113,7 +113,7 @@ func (q *Queue) commit(lane uint64, payload []byte, refusal, failure error, done
 	}
 }
 
-// endAppend wakes the lane's feeds, and returns what waited for its last append.
+// endAppend wakes the lane's feeds. After the lane's last pending append, it returns the callbacks of whenDrained.
 func (q *Queue) endAppend(lane uint64) (drained []func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -147,8 +147,8 @@ func (q *Queue) whenDrained(lane uint64, f func()) {
 	f()
 }
 
-// holdAppends keeps later appends back until what is written now is durable. Otherwise a record could outlive the creation
-// of its lane, or a refusal its reason.
+// holdAppends delays later appends until the current write is durable. Otherwise a crash could leave a record in a lane that was never
+// created, or undo the reason for a refusal.
 func (q *Queue) holdAppends() {
 	h := new(hold)
 	q.unsettled = h

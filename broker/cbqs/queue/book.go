@@ -26,20 +26,20 @@ const (
 	entryHeaderBytes = 9
 )
 
-// The cycles that are leased or wait for another attempt are bounded, so that the whole state fits one Replace.
+// These limits on tracked cycles ensure that the whole state fits into one Journal.Replace.
 const (
 	maxGroupCycles  = 1 << 17
 	maxStreamCycles = 1 << 18
-	assuredCycles   = 4 // a group may track so many whatever the others do
+	assuredCycles   = 4 // each group may track this many, even if the stream is at its limit
 
-	maxObjects   = 1 << 16 // lanes, and groups: the maxima of §15
+	maxObjects   = 1 << 16 // the most lanes, and the most groups, that §15 allows
 	storedHeader = entryHeaderBytes + 4
 	maxBookBytes = maxObjects*(2*storedHeader+group.MaxGroupBytes) + (maxStreamCycles+maxObjects*assuredCycles)*(group.MaxCycleBytes+1)
 
 	_ = uint(store.MaxStateBytes - maxBookBytes) // does not compile if the bounds are too high
 )
 
-// book is the state of a stream beside its records.
+// streamState is all the state of a stream except its records.
 type book struct {
 	secret    group.Secret
 	handles   *group.Handles       // nil until the stream's first write
@@ -47,11 +47,11 @@ type book struct {
 	floor     uint64
 	lastLane  uint64
 	lastGroup uint64
-	lanes     map[uint64]struct{} // the active ones; every other up to lastLane is closed
+	lanes     map[uint64]struct{} // active lanes; any other id up to lastLane is closed
 	groups    map[uint64]*group.Group
 
-	// These follow from the groups.
-	busy            map[*group.Group]group.Counts // those with cycles, as they were last counted
+	// Derived from groups.
+	busy            map[*group.Group]group.Counts // the groups that track cycles, with their last counts
 	leased, tracked int
 }
 
@@ -68,7 +68,7 @@ func readBook(entries [][]byte) (*book, error) {
 		}
 	}
 	for _, g := range b.groups {
-		g.TakeExpired() // an earlier process has counted them
+		g.TakeExpired() // discard: an earlier process has already counted these
 		b.count(g)
 	}
 	return b, nil
@@ -135,7 +135,7 @@ func settingsEntry(s cbqs.StreamSettings) []byte {
 	return entry(tagSettings, 0, body)
 }
 
-// count brings the totals up to date with a group.
+// count updates the totals after a group has changed.
 func (b *book) count(g *group.Group) {
 	b.uncount(g)
 	if c := g.Counts(); c.Tracked > 0 {

@@ -10,11 +10,11 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// reader goes through the records of some lanes.
+// reader reads the records of a set of lanes in order.
 type reader struct {
 	lanes cbqs.Scope
-	ahead []store.Record // read, and not used yet
-	from  store.Place    // of the next read
+	ahead []store.Record // read but not yet consumed
+	from  store.Place    // where the next read starts
 }
 
 func (r *reader) read(ctx context.Context, log *store.Log) error {
@@ -43,14 +43,14 @@ func (r *reader) sequence() uint64 {
 type cursor struct {
 	q *Queue
 	reader
-	pending atomic.Uint64 // the reader's sequence before its last batch, for other goroutines
+	pending atomic.Uint64 // the reader's sequence before its last batch; read by Source.Progress
 }
 
 func (q *Queue) openCursor(ctx context.Context, source *cbqs.CursorSource) (*cursor, error) {
 	c := &cursor{q: q, reader: reader{lanes: source.Lanes}}
 	err := q.await(ctx, func() (err error) {
 		if ids := source.Lanes.IDs; len(ids) > 0 && ids[0] > q.book.lastLane {
-			return errNoLane // a set may name future lanes beside one that exists
+			return errNoLane // a set may name future lanes, but at least one lane must exist
 		}
 		c.from, err = q.resolve(source.Start)
 		c.pending.Store(c.from.Sequence)
@@ -83,7 +83,7 @@ func (c *cursor) next(ctx context.Context, credit uint64) ([]cbqs.Delivery, uint
 	}
 }
 
-// fill waits until the next record is read. The floor also overtakes a record that is in memory.
+// fill waits until the next record is buffered. It fails if the floor has passed that record, even if it is already buffered.
 func (c *cursor) fill(ctx context.Context) error {
 	for ctx.Err() == nil {
 		c.pending.Store(c.sequence())
@@ -109,7 +109,7 @@ func (c *cursor) fill(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// take returns the records that the credit and the delivered rate allow, and how long the rate allows no more.
+// take returns the records that fit the credit and the delivered rate. If the rate stopped it, it also returns how long to wait.
 func (c *cursor) take(credit uint64) (deliveries []cbqs.Delivery, wait time.Duration) {
 	now, rate := c.q.qs.config.Now(), c.q.durableSettings().MaxDeliveredBytesPerSec
 	for ; len(c.ahead) > 0; c.pop() {

@@ -12,7 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// feed leases the records of one group to its subscriptions in turn. It has one goroutine, and exists only while they do.
+// feed leases the records of one group to its subscriptions, round-robin. It runs one goroutine and exists only while the group has
+// subscriptions.
 type feed struct {
 	q        *Queue
 	id, lane uint64
@@ -22,20 +23,20 @@ type feed struct {
 
 	// Under the queue's lock.
 	members int
-	waiting []*pull // the longest first
+	waiting []*pull // oldest first
 
 	// Only the goroutine uses these.
-	group  *group.Group // that the readers belong to; a reload makes a new one
-	fresh  reader       // at the frontier
-	again  reader       // at the records for another attempt
-	sought uint64       // the record that it was last sent to, until that is found
+	group  *group.Group // the group that the readers were positioned for; a reload replaces it
+	fresh  reader       // reads new records at the frontier
+	again  reader       // reads records to retry
+	sought uint64       // the sequence that again is seeking, or 0
 }
 
 // plan is what a feed needs before it can lease more. The zero value waits until the feed is woken.
 type plan struct {
 	read  *reader
 	sleep time.Duration
-	chain bool // a new snapshot
+	chain bool // wait for a new snapshot
 }
 
 func (q *Queue) startFeed(source *cbqs.GroupSource) *feed {
@@ -68,7 +69,7 @@ func (f *feed) stop() {
 	}
 }
 
-// wake makes the feed look again. A group without subscriptions has a nil feed.
+// wake makes the feed run another step. It accepts a nil feed, for a group without subscriptions.
 func (f *feed) wake() {
 	if f != nil {
 		select {
@@ -78,7 +79,7 @@ func (f *feed) wake() {
 	}
 }
 
-// withdraw reports whether the member was waiting.
+// withdraw removes a member's pull and reports whether it had one.
 func (f *feed) withdraw(m *member) bool {
 	before := len(f.waiting)
 	f.waiting = slices.DeleteFunc(f.waiting, func(p *pull) bool { return p.member == m })
@@ -117,7 +118,7 @@ func (f *feed) step() error {
 	return nil
 }
 
-// serve leases what it can, and hands it over once that is durable. It runs under the lock.
+// serve leases as many records as it can and passes them to the members once the leases are durable. It runs under the lock.
 func (f *feed) serve() (plan, error) {
 	q, g := f.q, f.q.book.groups[f.id]
 	switch s := q.snapshot(); {
@@ -158,7 +159,8 @@ func (f *feed) serve() (plan, error) {
 	return p, err
 }
 
-// deal gives each waiting member one record, round after round. The two readers bound what it adds to the journal.
+// deal leases one record to each waiting member, round-robin. It uses only buffered records, which limits how much one call adds to the
+// journal.
 func (f *feed) deal(at group.Moment) (plan, error) {
 	q, g := f.q, f.group
 	now, rate := q.qs.config.Now(), q.durableSettings().MaxDeliveredBytesPerSec
@@ -192,7 +194,7 @@ func (f *feed) deal(at group.Moment) (plan, error) {
 	return plan{}, nil
 }
 
-// nextReader returns the reader that has the group's next record first, or else what is needed for that.
+// nextReader returns the reader whose first buffered record is the group's next. If there is none, it returns a plan to get that record.
 func (f *feed) nextReader(at group.Moment) (*reader, plan, error) {
 	if retry, ok := f.group.Retry(at); ok {
 		return f.seekAgain(retry)
@@ -212,7 +214,7 @@ func (f *feed) nextReader(at group.Moment) (*reader, plan, error) {
 	if head, _ := f.q.log.Head(); f.fresh.from.Sequence < head.Sequence {
 		return nil, plan{read: &f.fresh}, nil
 	}
-	if f.life.Err() == nil { // or stop has already run
+	if f.life.Err() == nil { // do not register after stop has run
 		t := f.q.trafficOf(f.lane)
 		if t.feeds == nil {
 			t.feeds = map[*feed]struct{}{}
@@ -222,7 +224,7 @@ func (f *feed) nextReader(at group.Moment) (*reader, plan, error) {
 	return nil, plan{}, nil
 }
 
-// seekAgain brings the second reader to a record. One read often has the next ones too.
+// seekAgain moves f.again to a record that needs a retry. One read often buffers the following retries too.
 func (f *feed) seekAgain(want group.Record) (*reader, plan, error) {
 	r := &f.again
 	for len(r.ahead) > 0 && r.ahead[0].Sequence < want.Sequence {

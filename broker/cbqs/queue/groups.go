@@ -90,14 +90,14 @@ func (q *Queue) getGroup(r *cbqs.GetGroup) (cbqs.ResponseBody, error) {
 	return &cbqs.Group{Config: g.Config()}, nil
 }
 
-// onLease makes the checks of a lease action in the order of §14, and then acts.
+// onLease checks a lease action in the order of §14, then calls act.
 func (q *Queue) onLease(grant *cbqs.Grant, handle cbqs.ID, suspended error, act func(*group.Group, group.Moment, group.Lease) error) error {
 	if q.book.handles == nil {
 		return group.ErrStale
 	}
 	lease, err := q.book.handles.Open(handle, grant.HolderKey)
 	g := q.book.groups[lease.Group]
-	switch { // the messages name no lane and no group, which the grant may not see
+	switch { // the messages omit the lane and group ids, which are outside the grant
 	case g != nil && !grant.Lanes.Has(g.Config().LaneID):
 		return cbqs.Errorf(cbqs.LaneScopeDenied, "check 6: the lane of the lease is outside the grant")
 	case lease.Group != 0 && !grant.Groups.Has(lease.Group):

@@ -16,15 +16,15 @@ type member struct {
 
 	// Only Next uses these.
 	anySize bool            // the first record of a pull needs no credit
-	asked   bool            // a pull is not received yet
+	asked   bool            // a pull is outstanding
 	held    []cbqs.Delivery // leased, and not returned yet
 }
 
-// pull is a member's wish for records. The feed fills it under the queue's lock.
+// pull is a member's request for records. The feed fills it under the queue's lock.
 type pull struct {
 	*member
-	credit     uint64 // what is left of it
-	first      bool   // one record is due whatever the credit
+	credit     uint64 // remaining credit
+	first      bool   // deliver the first record even if it exceeds the credit
 	deliveries []cbqs.Delivery
 	needed     uint32
 }

@@ -18,24 +18,24 @@ type Queue struct {
 	id  cbqs.ID
 	log *store.Log
 
-	// Retention and the delivered rate go by durable settings only: a write that fails must not have evicted anything.
+	// Retention and the delivered rate use only durable settings, so that a failed write cannot evict records.
 	durable   atomic.Pointer[cbqs.StreamSettings]
 	delivered bucket
 	solvency  atomic.Pointer[solvency]
-	purged    uint64 // only the upkeep uses it
+	purged    uint64 // used only by upkeep
 
-	// mu is never held over a read of the store, nor over a caller's function.
+	// mu is never held during a store read or a caller's callback.
 	mu        sync.Mutex
 	book      *book
 	journal   *store.Journal
-	written   uint64 // entries so far, but those of the floor
-	unsettled *hold  // of the last write that appends depend on, until it is durable
-	purgeable uint64 // the floor up to which records may leave the disk
+	written   uint64 // number of journal entries added, excluding tagFloor
+	unsettled *hold  // appends that wait for the last write that they depend on, or nil
+	purgeable uint64 // records below this sequence may be deleted
 
-	failure   error // of the last journal that failed
+	failure   error // the last error of the journal
 	failedAt  time.Time
-	reloading chan struct{} // not nil while the book is ahead of a failed journal; closes after each attempt to load it
-	unloaded  error         // of the last such attempt
+	reloading chan struct{} // not nil while state must be reloaded after a journal failure; closed after each attempt
+	unloaded  error         // error of the last reload attempt
 
 	appended            window
 	holders             map[cbqs.Key]*window
@@ -54,7 +54,7 @@ func open(qs *Queues, id cbqs.ID) (*Queue, error) {
 	return q, err
 }
 
-// load builds the book from what the store holds.
+// load rebuilds the state from the journal.
 func (q *Queue) load() error {
 	journal, entries, err := q.qs.config.Store.Journal(q.qs.life, q.id)
 	var b *book
@@ -89,7 +89,7 @@ func (q *Queue) durableSettings() cbqs.StreamSettings {
 
 func (q *Queue) moment() group.Moment { return group.Moment{NowMS: q.qs.nowMS(), Floor: q.log.Floor()} }
 
-// enter takes the lock, unless it fails. It waits for a book that is being loaded again.
+// enter locks q.mu, waiting for a reload in progress. If it returns an error, the lock is not held.
 func (q *Queue) enter(ctx context.Context) error {
 	for q.qs.life.Err() == nil {
 		q.mu.Lock()
@@ -111,7 +111,8 @@ func (q *Queue) enter(ctx context.Context) error {
 	return context.Cause(q.qs.life)
 }
 
-// paused returns the journal's failure for a while after it. Without a pause, a full store would cause one reload after another.
+// paused returns the journal's last error for one Upkeep interval after it occurred. Without this pause, a full store would cause constant
+// reloads.
 func (q *Queue) paused() error {
 	if q.failure != nil && (q.reloading != nil || time.Since(q.failedAt) < q.qs.config.Upkeep) {
 		return q.failure
@@ -119,7 +120,7 @@ func (q *Queue) paused() error {
 	return nil
 }
 
-// prepare must succeed before the book changes. It gives a new stream its first entry.
+// prepare must succeed before the state changes. For a new stream it writes the first entry.
 func (q *Queue) prepare() error {
 	err := q.paused()
 	if err == nil && q.book.handles == nil {
@@ -131,13 +132,13 @@ func (q *Queue) prepare() error {
 	return err
 }
 
-// write applies an entry to the book and adds it to the journal. The caller then calls after.
+// write applies an entry to the state and adds it to the journal. The caller must then call q.after.
 func (q *Queue) write(e []byte) {
 	q.book.apply(e)
 	q.add(e)
 }
 
-// add adds an entry that the book already reflects.
+// add journals an entry that is already applied to the state.
 func (q *Queue) add(e []byte) {
 	if e[0] != tagFloor {
 		q.written++
@@ -147,7 +148,7 @@ func (q *Queue) add(e []byte) {
 	}
 }
 
-// settle adds what a group has changed to the journal, and counts its cycles.
+// settle journals a group's changes and updates the cycle counts.
 func (q *Queue) settle(g *group.Group) {
 	q.book.count(g)
 	q.qs.expired.Add(g.TakeExpired())
@@ -167,7 +168,7 @@ func (q *Queue) after(f func(error)) {
 	})
 }
 
-// fail gives up a book that is ahead of its journal, and loads it again.
+// fail starts a reload of the state, which contains changes that the journal could not store.
 func (q *Queue) fail(journal *store.Journal, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -185,8 +186,8 @@ func (q *Queue) fail(journal *store.Journal, err error) {
 	})
 }
 
-// decide runs f under the lock, and gives its result to done when all that it saw is durable.
-// If the journal fails and f wrote nothing, f runs again on what the store holds.
+// decide runs f under the lock and passes its result to done once the state that f saw is durable. If the journal fails and f wrote
+// nothing, f runs again on the reloaded state.
 func (q *Queue) decide(ctx context.Context, f func() (cbqs.ResponseBody, error), done func(cbqs.ResponseBody, error)) {
 	if err := q.enter(ctx); err != nil {
 		done(nil, err)
@@ -211,7 +212,7 @@ func (q *Queue) decide(ctx context.Context, f func() (cbqs.ResponseBody, error),
 	})
 }
 
-// await is decide for a caller that can wait.
+// await is the blocking form of decide.
 func (q *Queue) await(ctx context.Context, f func() error) error {
 	result := make(chan error, 1)
 	q.decide(ctx, func() (cbqs.ResponseBody, error) { return nil, f() }, func(_ cbqs.ResponseBody, err error) { result <- err })

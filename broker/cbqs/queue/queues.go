@@ -1,8 +1,9 @@
-// Package queue serves the requests and subscriptions of CBQS streams: lanes, groups, settings, rates and retention.
+// Package queue serves the requests and subscriptions of CBQS streams: lanes, groups, settings, rates and retention. Start in request.go,
+// or in source.go for subscriptions. Section numbers are those of CIP-39.
 //
-// It knows no transport. Callers verify the grant and keep its session valid; this package makes checks 6 and 7 of §7 and the test
-// of §6.2, and answers by the precedence of §14. State changes in memory under one lock and is added to the stream's journal.
-// Whatever depends on it is answered or delivered only when the journal is durable. Section numbers are those of CIP-39.
+// It is independent of the transport. Callers verify the grant and the session; this package makes checks 6 and 7 of §7 and the test of
+// §6.2, and orders errors by §14. State changes in memory under one lock and is added to the stream's journal. Answers and deliveries wait
+// until the journal is durable.
 package queue
 
 import (
@@ -22,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// Chain gives the snapshots of streams. A *chain.Cache is one.
+// Chain supplies the snapshots of streams. *chain.Cache implements it.
 type Chain interface {
 	Get(ctx context.Context, stream cbqs.ID) (*cbqs.Snapshot, error)
 	Latest(stream cbqs.ID) *cbqs.Snapshot
@@ -57,13 +58,13 @@ type Queues struct {
 
 // Stats counts what the queues hold, and what they did since New.
 type Stats struct {
-	Streams    int    // loaded
-	Unwritable int    // streams that write no state now, because their journal failed
-	Lanes      int    // active ones
-	Groups     int    // of all streams
+	Streams    int // loaded streams
+	Unwritable int // streams that write no state now, because their journal failed
+	Lanes      int // active lanes
+	Groups     int
 	InFlight   int    // leases
-	Deliveries uint64 // of cursors and groups
-	Expired    uint64 // delivery cycles that were seen to end without an Ack
+	Deliveries uint64 // records delivered by cursors and groups
+	Expired    uint64 // delivery cycles that ended without an Ack
 }
 
 // New returns the queues of a store. It loads the stored streams in the background, so that their retention runs.
@@ -163,7 +164,7 @@ func (qs *Queues) Stats() Stats {
 
 func (qs *Queues) nowMS() uint64 { return uint64(max(qs.config.Now().UnixMilli(), 0)) }
 
-// warn logs a failure, unless the end of the queues explains it.
+// warn logs a failure, unless the queues or the store have already ended.
 func (qs *Queues) warn(message string, stream cbqs.ID, err error) {
 	if qs.life.Err() == nil && qs.config.Store.Err() == nil {
 		qs.config.Log.Warn(message, "stream", stream, "error", err)

@@ -11,16 +11,16 @@ const (
 	minuteMS = 60 * secondMS
 )
 
-// window meters appends in windows of one second. A refused append uses up the window that it falls in, and no later one:
-// a producer that never slows down still gets its rate.
+// window limits appends in windows of one second. A refused append is charged to its own window only, so a producer that never slows down
+// still gets its rate.
 type window struct {
 	startMS           uint64
-	rate              uint64 // of the last accepted append; a lower rate that comes later does not prolong its debt
+	rate              uint64 // rate at the last accepted append; a later, lower rate does not prolong the debt
 	accepted, refused uint64 // bytes; accepted ones beyond the rate carry over
 }
 
-// admits reports whether an append fits. One that is larger than what is left may still pass early in a window,
-// or a message above the rate never would.
+// admits reports whether an append fits the rate. An oversized append passes if at most a quarter of the window is used; otherwise a
+// message larger than the rate could never pass.
 func (w *window) admits(nowMS, rate, bytes uint64) bool {
 	w.roll(nowMS, max(w.rate, rate))
 	spent := w.accepted + w.refused
@@ -52,10 +52,10 @@ func (w *window) idle(nowMS uint64) bool {
 	return w.accepted+w.refused == 0
 }
 
-// bucket meters the delivered rate. It holds one second of it, and a frame that is larger than its level leaves a debt.
+// bucket is a token bucket for the delivered rate, with a capacity of one second. A large frame can leave it in debt.
 type bucket struct {
 	mu    sync.Mutex
-	spent float64 // what the bucket lacks to be full
+	spent float64 // bytes missing from a full bucket
 	rate  float64
 	at    time.Time
 }
@@ -67,11 +67,11 @@ func (b *bucket) take(now time.Time, rate, need uint64, bytes int) (wait time.Du
 	perSecond := float64(rate)
 	b.spent = max(0, b.spent-max(0, now.Sub(b.at).Seconds())*b.rate)
 	if perSecond < b.rate {
-		b.spent *= perSecond / b.rate // what the old rate allowed is no debt under the new one
+		b.spent *= perSecond / b.rate // rescale, so that traffic allowed by the old rate does not become debt
 	}
 	b.rate, b.at = perSecond, now
 	if lack := min(float64(need), perSecond/2) - (perSecond - b.spent); lack > 0 {
-		// Waiters do not wake for every frame, and they notice a new setting.
+		// Wait at least 5 ms to avoid a wake-up per frame, and at most 1 s to notice a new setting.
 		return time.Duration(min(max(lack/perSecond, 0.005), 1) * float64(time.Second))
 	}
 	b.spent += float64(bytes)
@@ -84,8 +84,8 @@ func (q *Queue) Spend(frameBytes int) (wait time.Duration) {
 	return q.delivered.take(q.qs.config.Now(), q.durableSettings().MaxDeliveredBytesPerSec, uint64(frameBytes), frameBytes)
 }
 
-// spendOnDelivery leaves half of the bucket to answers, so that a replay does not hold up the acknowledgements of the stream.
-// All deliveries wait for the same level, so small ones cannot starve a large one.
+// spendOnDelivery charges a delivery. It reserves half of the bucket for answers, so that a replay does not delay acknowledgements. All
+// deliveries wait for the same level, so small ones cannot starve a large one.
 func (q *Queue) spendOnDelivery(now time.Time, rate uint64, frameBytes int) (wait time.Duration) {
 	return q.delivered.take(now, rate, rate, frameBytes)
 }

@@ -34,7 +34,7 @@ func TestWindow(t *testing.T) {
 }
 
 func TestBucket(t *testing.T) {
-	const delivery = 1 << 40 // needs what a delivery needs
+	const delivery = 1 << 40 // more than any rate, so the bucket must be half full, as for a delivery
 	type try struct {
 		atMS, rate, need uint64
 		bytes, waitMS    int

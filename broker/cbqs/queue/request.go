@@ -8,8 +8,9 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// Do serves any request but the four about subscriptions. Requests take effect in the order of the calls, and Do waits for no commit.
-// Done runs once, maybe inside Do, when what it says is durable. It must not block. The request and the snapshot must not change.
+// Do serves every request except the four that concern subscriptions. Requests take effect in call order, and Do does not wait for a
+// commit. done is called once, possibly before Do returns, when the result is durable; it must not block. The caller must not modify the
+// request or the snapshot.
 func (q *Queue) Do(ctx context.Context, g *cbqs.Grant, s *cbqs.Snapshot, request cbqs.RequestBody, done func(cbqs.ResponseBody, error)) {
 	if r, ok := request.(*cbqs.Append); ok {
 		q.append(ctx, g, s, r, done)
@@ -31,7 +32,7 @@ func (q *Queue) do(ctx context.Context, g *cbqs.Grant, s *cbqs.Snapshot, request
 		} else {
 			q.decide(ctx, func() (cbqs.ResponseBody, error) { return nil, err }, done)
 		}
-	case *cbqs.CloseLane: // after its Ok the lane gets no further record
+	case *cbqs.CloseLane: // answer only after the lane's pending appends, so that no record follows the Ok
 		q.decide(ctx, serve, func(response cbqs.ResponseBody, err error) {
 			if err != nil {
 				done(nil, err)
@@ -86,7 +87,7 @@ func okOr(err error) (cbqs.ResponseBody, error) {
 	return &cbqs.OK{}, nil
 }
 
-// allow returns the refusal that §14 puts first. If there is none, it prepares a write.
+// allow returns the failed check that §14 ranks first. If all passed, it prepares a write.
 func (q *Queue) allow(checks ...error) error {
 	if err := cbqs.Answer(checks...); err != nil {
 		return err
@@ -98,7 +99,7 @@ func (q *Queue) setSettings(s *cbqs.Snapshot, settings cbqs.StreamSettings) erro
 	if err := q.allow(s.CheckAccount(), settings.Check(s.Params)); err != nil {
 		return err
 	}
-	q.writeFloor() // a longer retention brings nothing back
+	q.writeFloor() // persist the floor first, so that a longer retention restores no records
 	q.write(settingsEntry(settings))
 	q.after(func(err error) {
 		if err == nil {

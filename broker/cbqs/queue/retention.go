@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// trim moves the floor as far as §12 asks now. It may read the store, so the lock must not be held.
+// trim advances the floor as §12 requires. It may read the store, so the lock must not be held.
 func (q *Queue) trim(ctx context.Context) (floor uint64, err error) {
 	return q.log.Trim(ctx, q.durableSettings())
 }
@@ -22,7 +22,7 @@ func showsFloor(refusal error) bool {
 	return errors.Is(refusal, cbqs.CursorTooOld) || errors.Is(refusal, cbqs.LeaseStale) || errors.Is(refusal, cbqs.CheckpointNotFound)
 }
 
-// writeFloor adds the floor to the journal if it has moved. A full store cannot take it, and must be purged all the same.
+// writeFloor journals the floor if it has moved. If the store is too full for that entry, purging is allowed anyway.
 func (q *Queue) writeFloor() {
 	floor := q.log.Floor()
 	if floor <= q.book.floor {
@@ -46,7 +46,7 @@ func (q *Queue) allowPurge(floor uint64, written error) {
 	}
 }
 
-// keepUp does for all streams what no request asks for.
+// upkeep periodically applies retention and lease expiry to all streams.
 func (qs *Queues) keepUp() {
 	for store.Sleep(qs.life, qs.config.Upkeep) == nil {
 		for _, q := range qs.all() {
@@ -57,7 +57,8 @@ func (qs *Queues) keepUp() {
 	}
 }
 
-// keepUp waits for no commit: it purges up to the floor that an earlier call has written.
+// upkeep applies retention and lease expiry once. It does not wait for a commit, so it purges only up to the floor that an earlier call
+// wrote.
 func (q *Queue) keepUp() error {
 	ctx, cancel := context.WithTimeout(q.qs.life, time.Minute)
 	defer cancel()

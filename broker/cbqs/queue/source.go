@@ -11,19 +11,20 @@ import (
 )
 
 const (
-	readBytes = 128 << 10 // a source reads ahead this much and one record, and delivers no more at once
+	readBytes = 128 << 10 // limits read-ahead and one batch of deliveries; one record may exceed it
 
-	// What an encoded Delivery has beside its payload.
+	// The size of an encoded Delivery without its payload.
 	cursorOverhead = 120
 	leaseOverhead  = cursorOverhead + len(cbqs.ID{})
 
-	// No wait for a time is longer, so that a step of the clock is noticed.
+	// longestSleep caps every timed wait, so that a clock jump is noticed.
 	longestSleep = 200 * time.Millisecond
 )
 
 var errSourceClosed = errors.New("the subscription is closed")
 
-// Source is the records of one subscription. One goroutine at a time may call Next; the other methods are safe beside it.
+// Source supplies the records of one subscription. Only one goroutine at a time may call Next; the other methods may run concurrently with
+// it.
 type Source struct {
 	q     *Queue
 	id    cbqs.ID
@@ -58,9 +59,9 @@ func (q *Queue) Subscribe(ctx context.Context, g *cbqs.Grant, open *cbqs.OpenSub
 	return s, nil
 }
 
-// Next waits for records and returns as many as fit the credit, in encoded frame bytes. Their leases are durable, and the delivered
-// rate is charged. If the next one does not fit, it returns the size of its frame instead. The caller sets SessionID and
-// SubscriptionID. The end of ctx loses nothing; every other error ends the source.
+// Next waits for records and returns as many as fit the credit, counted in encoded frame bytes. Their leases are durable and the delivered
+// rate is charged. If the first record does not fit, Next returns its frame size as needed. The caller sets SessionID and SubscriptionID.
+// Cancelling ctx loses no record; any other error ends the source.
 func (s *Source) Next(ctx context.Context, credit uint64) (deliveries []cbqs.Delivery, needed uint32, err error) {
 	if s.life.Err() != nil {
 		return nil, 0, context.Cause(s.life)
@@ -84,8 +85,8 @@ func (s *Source) Next(ctx context.Context, credit uint64) (deliveries []cbqs.Del
 	return nil, 0, context.Cause(s.life)
 }
 
-// Take is Next for a caller that has no credit and may not ask again. It returns the first record whatever its size, and more while
-// they fit maxBytes. If ctx ends while their leases become durable, it waits for them, so that they lose no attempt.
+// Take is like Next, for a one-off request without credit. It returns the first record whatever its size, and more while they fit maxBytes.
+// If ctx ends while their leases are being stored, it still waits for them, so that no attempt is wasted.
 func (s *Source) Take(ctx context.Context, maxBytes uint64) ([]cbqs.Delivery, error) {
 	m := s.member
 	if m != nil {
@@ -111,8 +112,8 @@ func (s *Source) Take(ctx context.Context, maxBytes uint64) ([]cbqs.Delivery, er
 	}
 }
 
-// Progress says through which sequence Next has returned every record of a cursor; for a group that is 0. A batch counts from
-// the following call of Next, when the caller has sent it. The lane is that of the source, or 0 if it has several.
+// Progress returns the sequence up to which a cursor has returned every record, or 0 for a group. A batch counts only from the next call of
+// Next, when the caller has sent it. LaneID is the source's lane, or 0 if it has several.
 func (s *Source) Progress() cbqs.CursorProgress {
 	p := cbqs.CursorProgress{SubscriptionID: s.id}
 	if s.member != nil {
@@ -147,7 +148,7 @@ func (q *Queue) delivery(r store.Record, lease *cbqs.ID) cbqs.Delivery {
 	return cbqs.Delivery{Lease: lease, Header: cbqs.RecordHeader{StreamID: q.id, LaneID: r.Lane}, Sequence: r.Sequence, Payload: r.Payload}
 }
 
-// outlast waits a little after a failed read of the store. It returns an error only if another attempt is useless.
+// waitToRetry pauses after a failed store read. It returns an error only if a retry is pointless.
 func (q *Queue) outlast(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return err

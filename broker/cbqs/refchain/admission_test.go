@@ -14,14 +14,15 @@ type attempt struct {
 	in     cbqs.Instruction
 }
 
-// Each row is a rejection and a control that differs from it as little as possible. A control's zero fields are the rejection's.
+// Each row has a rejected attempt and an accepted control that differs as little as possible. Zero fields of the control are copied from
+// the rejected attempt.
 func TestRejections(t *testing.T) {
 	endpoints := func(n int) []string { return slices.Repeat([]string{uri}, n) }
 	limit := func(n uint64) *cbqs.UpdateProvider { return &cbqs.UpdateProvider{MaxStreams: &n} }
 	gift := func(to cbqs.Address) *cbqs.TopUpAccount {
 		return &cbqs.TopUpAccount{Owner: to, Provider: provider, Amount: Nano(MinTopUp)}
 	}
-	// leaving(n) lets the next block find n blocks of rent in the account.
+	// leaving(n) waits until, at the next block, the account has n blocks of rent left.
 	leaving := func(n uint64) step { return all(active, wait(MinTopUp/rate-1-n)) }
 	closeIt, elsewhere := &cbqs.CloseStream{StreamID: id(0)}, cbqs.Address{7}
 	for name, c := range map[string]struct {

@@ -18,7 +18,7 @@ const (
 var (
 	Burn     = cbqs.Address{}         // receives the two charges
 	Registry = cbqs.Address{19: 0x17} // holds the balances of all accounts, and emits the events
-	Platform = cbqs.Address{19: 0x18} // receives the rent that the provider does not
+	Platform = cbqs.Address{19: 0x18} // receives the rest of the rent after the provider's share
 )
 
 // reserved reports whether a is one of the addresses 0x00 to 0xff (§4).
@@ -78,7 +78,7 @@ func (e *execution) settle(a *cbqs.Account) {
 	e.transfer(Registry, Platform, e.subtract(paid, share, ErrOverflow))
 }
 
-// finalize revives, stores or deletes the account. It runs after the handler's effects, because it must see them (§6.1).
+// finalize resumes, stores or deletes the account. It must run after the handler's other changes (§6.1).
 func (e *execution) finalize(a *cbqs.Account) {
 	if a.Suspended && e.coversBlock(a) { // any balance covers zero streams
 		a.Suspended = false

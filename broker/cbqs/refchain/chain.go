@@ -113,7 +113,7 @@ func (c *Chain) Block(transactions ...Transaction) []Result {
 	return results
 }
 
-// change undoes a change that cannot be saved: after a restart the chain would contradict what it had shown.
+// change runs edit and saves the state. If saving fails it undoes the edit, so that a restart cannot contradict what callers have seen.
 func (c *Chain) change(edit func()) error {
 	if c.save == nil {
 		edit()
@@ -149,7 +149,7 @@ func (c *Chain) apply(t Transaction) Result {
 func (c *Chain) Advance(blocks uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_ = c.change(func() { c.advance(blocks) }) // a chain that cannot save stands still
+	_ = c.change(func() { c.advance(blocks) }) // if saving fails, the height stays
 }
 
 func (c *Chain) advance(blocks uint64) { c.state.Height += min(blocks, math.MaxUint64-c.state.Height) }

@@ -8,7 +8,7 @@ var ErrMalformed = errors.New("the instruction does not decode")
 // ErrNotSaved is the error of a block that a served chain could not write to its file. The block has no effect.
 var ErrNotSaved = errors.New("the state cannot be saved")
 
-// The rejections of §4 to §6. The text gives them no numbers.
+// The rejections of §4 to §6. CIP-39 assigns them no numbers.
 var (
 	ErrNotActivated    = errors.New("the registry's singleton is absent or malformed")
 	ErrRecord          = errors.New("a stored record is invalid")

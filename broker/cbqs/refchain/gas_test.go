@@ -18,7 +18,7 @@ func readJSON(t *testing.T, name string, v any) {
 	same(t, nil, json.Unmarshal(data, v))
 }
 
-// path takes an instruction along the path that a vector names. The states of the account prove that it went there.
+// path sets up the code path that a gas vector names. The account's state before and after confirms that the path was taken.
 type path struct {
 	given         step
 	caller        cbqs.Address

@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// kind is what the text fixes for one instruction: its reservation (§15.1) and the topic of its event (§16).
+// kind is the gas reservation (§15.1) and the event topic (§16) of an instruction.
 type kind struct {
 	reads, writes uint64
 	topic         string
@@ -85,7 +85,7 @@ func (e *execution) createStream(in *cbqs.CreateStream) {
 	e.require(a.ActiveStreams < e.param(&e.state.Params.MaxStreamsPerAccount), ErrAccountFull)
 
 	e.settle(a)
-	// The first stream fixes the rate, and the guard must see that rate (§4.3).
+	// The first stream sets the account's rate. The funding check below must use that rate (§4.3).
 	if rate := e.param(&e.state.Params.StreamRatePerBlock); a.ActiveStreams == 0 {
 		a.RatePerBlock = Nano(rate)
 	}
@@ -109,7 +109,7 @@ func (e *execution) updateStream(in *cbqs.UpdateStream) {
 	e.require(s.Status == cbqs.Active, ErrStreamClosed)
 	e.require(s.AuthorizationGeneration < math.MaxUint64, ErrOverflow)
 	update(&s.AdminKey, in.AdminKey)
-	s.AuthorizationGeneration++ // by one, also for a key and a bump together (§5)
+	s.AuthorizationGeneration++ // by one, even if the update has both a key and a bump (§5)
 	e.store(streamKey(in.StreamID), s)
 	e.subject = in.StreamID[:]
 }
@@ -189,10 +189,11 @@ func (e *execution) stream(id cbqs.ID) *cbqs.Stream {
 	return s
 }
 
-// checkEndpoints reads both parameters even if there is no list, so that all branches meter alike (§15.1).
+// checkEndpoints validates a provider's endpoints. It reads both parameters even if uris is nil, so that every branch costs the same gas
+// (§15.1).
 func (e *execution) checkEndpoints(uris *[]string) {
 	limit := e.param(&e.state.Params.MaxProviderEndpoints)
-	e.param(&e.state.Params.MaxProviderEndpointURIBytes) // always the bound that Decode has applied
+	e.param(&e.state.Params.MaxProviderEndpointURIBytes) // read only for gas; Decode has already enforced this limit
 	if uris == nil {
 		return
 	}

@@ -45,15 +45,15 @@ type outcome struct {
 	Error string `json:"error,omitempty"`
 }
 
-// Handler serves GET /cbqs/snapshot/{id}, GET /refchain, and POST /refchain/instruction. It believes the caller that a POST names,
-// so it answers only programs on this machine, and no web page.
+// Handler serves GET /cbqs/snapshot/{id}, GET /refchain and POST /refchain/instruction. It trusts the caller that a POST names, so it
+// refuses other machines and web pages.
 func (c *Chain) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /cbqs/snapshot/{id}", c.serveSnapshot)
 	mux.HandleFunc("GET "+infoPath, func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, c.Info()) })
 	mux.HandleFunc("POST "+submitPath, c.serveSubmission)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// The Host stops a page whose own name resolves to loopback. A browser sends an Origin with every POST.
+		// Checking Host prevents DNS rebinding. Browsers send Origin with every POST.
 		if !loopback(r.RemoteAddr) || !loopback(r.Host) || r.Header["Origin"] != nil {
 			refuse(w, http.StatusForbidden, errors.New("the reference chain answers only programs on its own machine"))
 			return
@@ -100,7 +100,7 @@ func (c *Chain) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 }
 
 func (c *Chain) serveSubmission(w http.ResponseWriter, r *http.Request) {
-	if media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media != "application/json" { // no form can send this type
+	if media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media != "application/json" { // an HTML form cannot send this type
 		refuse(w, http.StatusUnsupportedMediaType, errors.New("want the Content-Type application/json"))
 		return
 	}
@@ -143,5 +143,5 @@ func answer(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // the client has left
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// audit checks what must hold after every block of a chain from start.
+// audit checks the invariants that hold after every block of a chain created by start.
 func audit(t *testing.T, s State) {
 	t.Helper()
 	var supply, custody, burned big.Int
-	counts := map[string]uint64{} // by the key of a provider or an account: its counter, less its active streams
+	counts := map[string]uint64{} // for each provider and account: its stream counter minus its active streams
 	for key, data := range s.Records {
 		switch kind, _, _ := strings.Cut(key, "/"); kind {
 		case "provider":
@@ -53,7 +53,7 @@ func audit(t *testing.T, s State) {
 	}
 }
 
-// checked runs one transaction in its own block, and checks what holds for any payload.
+// checked runs one transaction in its own block and checks the invariants that hold for any payload.
 func (r rig) checked(tx Transaction) Result {
 	before := r.State()
 	got := r.Block(tx)[0]
@@ -110,6 +110,6 @@ func TestRandomModel(t *testing.T) {
 		}
 		same(t, r.State(), twin.State())
 	}
-	same(t, 8+4, len(seen)) // every instruction was admitted, and the account had each standing
+	same(t, 8+4, len(seen)) // all 8 instructions were admitted, and the account reached all 4 states
 	t.Log(seen)
 }

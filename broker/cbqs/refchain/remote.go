@@ -22,13 +22,13 @@ var (
 	ErrRejected   = errors.New("the chain rejected the instruction")
 )
 
-// Remote is a served reference chain, as its callers see it.
+// Remote is a client of a reference chain that is served over HTTP.
 type Remote struct {
 	Info // at the time of Dial
 	url  string
 }
 
-// Dial asks whether a location is a reference chain. It returns ErrOtherChain if not, and asks no host but this machine.
+// Dial connects to the reference chain at location. It returns ErrOtherChain for any other location, and contacts only loopback addresses.
 func Dial(ctx context.Context, location string) (*Remote, error) {
 	u, err := url.Parse(location)
 	if err != nil || u.Scheme != "http" || !loopback(u.Host) {
@@ -46,7 +46,8 @@ func Dial(ctx context.Context, location string) (*Remote, error) {
 	return r, nil
 }
 
-// Submit returns nil once an encoded instruction is in force, and an ErrRejected if it had no effect. After another error either may hold.
+// Submit sends a transaction. It returns nil if the transaction took effect and ErrRejected if it did not. After any other error the
+// outcome is unknown.
 func (r *Remote) Submit(ctx context.Context, t Transaction) error {
 	request, err := json.Marshal(submission{&t.Caller, fmt.Sprintf("0x%x", t.Payload)})
 	if err != nil {

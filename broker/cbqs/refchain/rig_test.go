@@ -102,7 +102,7 @@ var (
 	twoLapsed  = all(active, do(owner, create(1)), wait(10_000))            // in arrears, not yet settled
 )
 
-// expect submits an instruction. A rejected one must leave all but the height as it was.
+// expect submits an instruction and checks its error. A rejected instruction must change only the height.
 func (r rig) expect(caller cbqs.Address, in cbqs.Instruction, want error) Result {
 	r.t.Helper()
 	before := r.State()

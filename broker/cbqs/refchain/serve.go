@@ -25,9 +25,9 @@ const maxStateBytes = 64 << 20
 
 // Config says how a chain is served.
 type Config struct {
-	File      string        // holds the state; a missing file begins a new chain. One process at a time may use it
+	File      string        // stores the state; a missing file starts a new chain. Only one process may use it at a time
 	Listen    string        // a loopback address; "" is a free port of 127.0.0.1
-	BlockTime time.Duration // between empty blocks; 0 makes none
+	BlockTime time.Duration // interval between empty blocks; 0 disables them
 }
 
 // Server is a chain that is served over HTTP.
@@ -54,7 +54,7 @@ func Serve(config Config) (*Server, error) {
 	web := &http.Server{Handler: c.Handler(), ReadTimeout: timeout, WriteTimeout: timeout, IdleTimeout: time.Minute}
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { _ = web.Serve(listener) }) // it ends with Close
+	running.Go(func() { _ = web.Serve(listener) }) // returns on Close
 	running.Go(func() { c.makeBlocks(ctx, config.BlockTime) })
 	return &Server{c, "http://" + listener.Addr().String(), func() {
 		stop()
@@ -62,7 +62,7 @@ func Serve(config Config) (*Server, error) {
 		running.Wait()
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.save = func(State) error { return net.ErrClosed } // for a request that was still running
+		c.save = func(State) error { return net.ErrClosed } // keep a request that is still running from writing the file
 	}}, nil
 }
 
@@ -112,7 +112,7 @@ func load(file string) (*Chain, error) {
 	return Restore(s), nil
 }
 
-// AddressOf makes up an address for the holder of a key. Only a chain that believes its callers can use it.
+// AddressOf derives an address from a key. It is valid only on the reference chain, which does not authenticate callers.
 func AddressOf(key cbqs.Key) cbqs.Address {
 	digest := cbqs.Hash(key[:])
 	return cbqs.Address(digest[12:])
@@ -131,7 +131,7 @@ func (c *Chain) Provide(provider cbqs.Address, key cbqs.Key, endpoints ...string
 		return err
 	case p.SigningKey != key:
 		return c.Submit(provider, &cbqs.UpdateProvider{SigningKey: &key, Endpoints: &endpoints}).Err
-	case !slices.Equal(p.Endpoints, endpoints): // to name the same key again would push out the previous one
+	case !slices.Equal(p.Endpoints, endpoints): // omit the unchanged key: setting it again would overwrite the previous key
 		return c.Submit(provider, &cbqs.UpdateProvider{Endpoints: &endpoints}).Err
 	}
 	return nil

@@ -36,8 +36,8 @@ func (s State) clone() State {
 	return c
 }
 
-// execution is one instruction at work. It counts the slots that it touches, and holds its writes back until commit.
-// The first error stays, so a handler is a plain list of checks and effects, and a rejected one has no effect.
+// execution is one running instruction. It counts the slots that it touches and buffers its writes until commit. It keeps the first error,
+// so a handler can be a plain list of checks and changes, and a rejected instruction has no effect.
 type execution struct {
 	state    *State
 	caller   cbqs.Address
@@ -102,7 +102,7 @@ func (e *execution) balance(a cbqs.Address) cbqs.Amount {
 	return e.state.Native[a]
 }
 
-// transfer moves native money. It writes both balances for a zero amount too, so that all branches meter alike (§15.1).
+// transfer moves native funds. It writes both balances even for a zero amount, so that every branch costs the same gas (§15.1).
 func (e *execution) transfer(from, to cbqs.Address, amount cbqs.Amount) {
 	e.native[from] = e.subtract(e.balance(from), amount, ErrFunds)
 	e.native[to] = e.add(e.balance(to), amount)

@@ -6,15 +6,15 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// retryWait is the longest time between two attempts at a held frame, since the stream's rate may be raised.
+// retryWait caps the wait before retrying a held frame, since the stream's rate may be raised meanwhile.
 const retryWait = 100 * time.Millisecond
 
-// budget is a connection's part in the delivered rate (§13). An answer that the rate does not admit is held, never dropped:
-// its request may have taken effect.
+// budget holds a connection's answers that exceed the delivered rate (§13). They are delayed, never dropped, because their requests may
+// have taken effect.
 type budget struct {
 	held  map[*session][]item // in order
 	retry time.Time
-	until time.Time // when the exhaustion that was reported counts as over, by Config.Now
+	until time.Time // no new RateLimited is sent before this time, by Config.Now
 }
 
 func (c *conn) writeOrHold(it item) error {
@@ -25,7 +25,7 @@ func (c *conn) writeOrHold(it item) error {
 	return err
 }
 
-// writeHeld sends of each session what the rate admits by now.
+// writeHeld sends the held frames that the rate now allows.
 func (c *conn) writeHeld() error {
 	if len(c.budget.held) == 0 || time.Now().Before(c.budget.retry) {
 		return nil
@@ -48,8 +48,8 @@ func (c *conn) writeHeld() error {
 	return nil
 }
 
-// exhausted sends the one RateLimited of an exhaustion. It has no request id, because it refuses no request.
-// An exhaustion lasts until the budget has had a second to refill, so a stream that stays at its rate gets one frame.
+// exhausted tells the client that the delivered rate is used up. The RateLimited frame has no request id, because it refuses no request. It
+// is not repeated until the budget has had a second to refill, so a stream that stays at its limit gets one frame.
 func (c *conn) exhausted(wait time.Duration) error {
 	b, now := &c.budget, c.config.Now()
 	wait = min(wait, retryWait)

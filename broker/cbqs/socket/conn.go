@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	drainWait = time.Second            // for the answers of running requests when the broker stops, after their window
-	closeWait = 500 * time.Millisecond // for the peer to read the close frame
-	recheck   = time.Second            // the longest sleep of whatever depends on a clock or a parameter that may change
+	drainWait = time.Second            // on shutdown, how long running requests may take beyond the batch window
+	closeWait = 500 * time.Millisecond // how long the peer has to read the close frame
+	recheck   = time.Second            // longest sleep before a clock or parameter is read again
 )
 
-// ending is why a connection ends, as its close frame says it.
+// ending is the status and reason of a close frame.
 type ending struct {
 	status websocket.StatusCode
 	reason string
@@ -48,23 +48,23 @@ type conn struct {
 	ctx       context.Context
 	end       context.CancelCauseFunc // takes an *ending
 	workers   sync.WaitGroup
-	window    *semaphore.Weighted // the weights of frames whose answers are not written yet
-	wake      chan struct{}       // of the writer
-	reading   atomic.Bool         // the reader waits for the peer, not for the broker
+	window    *semaphore.Weighted // limits the total weight of requests whose answers are not written yet
+	wake      chan struct{}       // wakes the writer
+	reading   atomic.Bool         // true while the reader waits for the peer rather than for the broker
 	pingDue   atomic.Bool
 	pongDue   atomic.Pointer[[]byte]
-	failed    sync.Once // logs the first Internal
+	failed    sync.Once // logs only the first Internal error
 
 	unproven transport.Moment // since the upgrade, until the first session
 	unused   transport.Moment // since the last session ended
 
-	// Of the reader alone.
+	// Used only by the reader.
 	buffer    bytes.Buffer
 	inMessage bool
 
-	budget budget // of the writer alone
+	budget budget // used only by the writer
 
-	// mu also guards sessions and subscriptions. Callbacks of a queue take it, so no queue is called under it.
+	// mu also guards the fields of sessions and subscriptions. Queue callbacks lock it, so never call a queue while holding it.
 	mu         sync.Mutex
 	outbox     []item
 	challenges map[cbqs.ID]*challenge
@@ -79,10 +79,10 @@ func newConn(h *Handler) *conn {
 	}
 }
 
-// serve returns when the connection is closed and holds nothing.
+// serve runs the connection until it is closed and its resources are released.
 func (c *conn) serve() {
 	c.ctx, c.end = context.WithCancelCause(context.Background())
-	c.ws.SetReadLimit(-1) // the library would close the connection without an answer
+	c.ws.SetReadLimit(-1) // with a limit, the library would close the connection before FrameTooLarge is sent
 	c.unproven.Set()
 	c.workers.Go(c.read)
 	c.workers.Go(c.write)
@@ -103,7 +103,7 @@ func (c *conn) serve() {
 	c.transport.Linger()
 }
 
-// watch keeps the connection's deadlines, and returns when it ends.
+// watch enforces the deadlines and schedules pings until the connection ends.
 func (c *conn) watch() {
 	timer, ping := time.NewTimer(0), time.NewTicker(c.config.Ping)
 	for {
@@ -123,11 +123,11 @@ func (c *conn) watch() {
 	}
 }
 
-// checkDeadlines ends the connection if one has passed, and returns the time until the next.
+// checkDeadlines ends the connection if a deadline has passed, and returns the time until the next one.
 func (c *conn) checkDeadlines() time.Duration {
 	params := c.config.Chain.Params()
 	handshake, blocked := milliseconds(params.SessionHandshakeTimeoutMS), c.transport.Writing.Age()
-	if blocked > 0 || !c.reading.Load() { // no ping gets out, or no pong in
+	if blocked > 0 || !c.reading.Load() { // the broker cannot send a ping or read a pong now, so do not count the peer as silent
 		c.transport.Heard.Set()
 	}
 	next := recheck
@@ -149,7 +149,7 @@ func (c *conn) checkDeadlines() time.Duration {
 	return next
 }
 
-// drain takes the whole window: the reader starts nothing new, and what it has started gets its answer.
+// drain acquires the whole window. That stops the reader and waits until running requests are answered.
 func (c *conn) drain() {
 	ctx, cancel := context.WithTimeout(c.ctx, milliseconds(c.config.Chain.Params().CommitBatchMaxMS)+drainWait)
 	defer cancel()
@@ -170,7 +170,7 @@ func (c *conn) release() {
 	}
 }
 
-// refusal returns the frame for an error. Internal tells the peer nothing, so the log has the first cause of each connection.
+// refusal returns the frame for an error. An Internal frame carries no details, so the first such cause on each connection is logged.
 func (c *conn) refusal(requestID *cbqs.ID, err error) *cbqs.ErrorFrame {
 	f := cbqs.Refuse(requestID, err)
 	if f.Err.Code == cbqs.Internal && c.ctx.Err() == nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// turnBytes is the most that a subscription sends before the others of its connection, unless one frame is larger.
+// turnBytes is how much a subscription may send before the others on its connection get a turn. A single frame may exceed it.
 const turnBytes = 256 << 10
 
 // deliver is the goroutine of a subscription. It begins when the Ok that opens the subscription is written.
@@ -50,7 +50,8 @@ func (sub *subscription) awaitWritten() {
 	}
 }
 
-// awaitCredit also returns after a while: the group may be deleted meanwhile, or the record go to another holder or expire.
+// awaitCredit waits for more credit, or for recheck to pass: meanwhile the group may be deleted, or the record may expire or go to another
+// holder.
 func (sub *subscription) awaitCredit() {
 	select {
 	case <-sub.credited:
@@ -69,7 +70,8 @@ func (c *conn) reportShort(sub *subscription, needed uint32) {
 	sub.awaitWritten()
 }
 
-// takeTurn queues a batch and waits until it is written. It ends a subscription whose socket takes none of its frames in time (§11.2).
+// takeTurn queues a batch and waits until it is written. If no frame is written within the timeout, it ends the subscription with
+// SlowConsumer (§11.2).
 func (c *conn) takeTurn(sub *subscription, batch []cbqs.Delivery) {
 	c.mu.Lock()
 	if !sub.ended {
@@ -98,7 +100,8 @@ func (c *conn) takeTurn(sub *subscription, batch []cbqs.Delivery) {
 	}
 }
 
-// writeTurn sends a subscription's batch, as long as the subscription and its session hold. The source has charged the delivered rate.
+// writeTurn sends a subscription's batch, stopping if the subscription or its session ends. The source has already charged the delivered
+// rate.
 func (c *conn) writeTurn(sub *subscription) error {
 	for {
 		c.mu.Lock()
@@ -114,7 +117,7 @@ func (c *conn) writeTurn(sub *subscription) error {
 	}
 }
 
-// nextDelivery takes a frame from the batch and its size from the credit. It needs c.mu.
+// nextDelivery removes and encodes the first frame of the batch, and subtracts its size from the credit. It needs c.mu.
 func (c *conn) nextDelivery(sub *subscription) ([]byte, error) {
 	if len(sub.batch) == 0 || c.check(sub.session) == nil {
 		sub.batch = nil

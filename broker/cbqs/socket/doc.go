@@ -1,7 +1,7 @@
-// Package socket is the WebSocket of a CBQS broker: handshakes and sessions (CIP-39 §7), frames and their deadlines (§11.1),
-// subscriptions and credit (§11.2), and the delivered rate of answers (§13). Package queue serves all other requests.
+// Package socket is the WebSocket binding of a CBQS broker: sessions (CIP-39 §7), frames and their deadlines (§11.1), subscriptions and
+// credit (§11.2), and the delivered rate of answers (§13). Package queue serves all other requests. Start in handler.go.
 //
-// A connection has one goroutine that reads and one that writes, and one for each session and subscription; a request has none.
-// All frames leave through one queue, in which a subscription has at most one turn. The reader stops while too many requests
-// lack an answer that was written, so a peer that does not read holds a bounded amount of memory.
+// A connection has one reader goroutine, one writer, and one goroutine per session and subscription. All frames leave through one queue, in
+// which a subscription has at most one turn. The reader pauses while too many answers are unwritten, which bounds the memory used by a peer
+// that does not read.
 package socket

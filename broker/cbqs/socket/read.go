@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	// headBytes holds every valid frame but an Append: the largest is an OpenSession with 4,096 lanes.
+	// headBytes is large enough for every valid frame except an Append. The largest is an OpenSession with 4,096 lanes.
 	headBytes = 34 << 10
 	// appendBytes is the size of an Append frame without its payload. It ends with the payload's length.
 	appendBytes = 79
 
 	windowBytes = 8 << 20
-	minWeight   = 2 << 10  // of any frame with its answer, so a window holds 4,096
-	pageWeight  = 64 << 10 // of ListLanes, whose answer is far larger than the request
+	minWeight   = 2 << 10  // least weight of a frame, so a window holds at most 4,096 frames
+	pageWeight  = 64 << 10 // weight of a ListLanes, whose answer is far larger than the request
 )
 
-// message is a WebSocket message. Of a large one that cannot be served, only the head is kept.
+// message is a received WebSocket message. For a large message that will be refused, kept contains only the head.
 type message struct {
 	kept []byte
 	size int64 // at most MaxFrameBytes + 1
@@ -52,7 +52,7 @@ func (c *conn) read() {
 		if c.handle(m) != nil {
 			return
 		}
-		if tooLarge { // the answer does not wait for the rest, and the message's deadline still runs
+		if tooLarge { // discard the rest after answering; the message's deadline still applies
 			if _, err := io.Copy(io.Discard, r); err != nil {
 				return
 			}
@@ -80,7 +80,8 @@ func (c *conn) receive(kind websocket.MessageType, r io.Reader) (message, error)
 	return message{kept: c.buffer.Bytes(), size: size, text: kind != websocket.MessageBinary}, err
 }
 
-// appendHead returns the Append that data begins with, without its payload, and the length that it announces. Else it returns nil.
+// appendHead decodes the start of an Append. It returns the request without its payload and the announced payload length, or nil if data is
+// not an Append.
 func appendHead(data []byte) (request *cbqs.Request, payloadBytes int64) {
 	if len(data) < appendBytes {
 		return nil, 0
@@ -107,7 +108,7 @@ func (m message) decode() (cbqs.ClientFrame, error) {
 		return cbqs.DecodeClient(m.kept)
 	}
 	switch request, payload := appendHead(m.kept); {
-	case request == nil: // no other frame is this long, so the head fails as the whole would
+	case request == nil: // only an Append can be this long, so the head gives the same error as the whole message
 		return cbqs.DecodeClient(m.kept)
 	case payload > cbqs.MaxPayloadBytes && appendBytes+payload <= m.size:
 		return nil, cbqs.Errorf(cbqs.MessageTooLarge, "got a payload of %d bytes, want at most %d", payload, cbqs.MaxPayloadBytes)
@@ -148,7 +149,7 @@ func (c *conn) handle(m message) error {
 	return nil
 }
 
-// namedSession returns the session whose id stands where a Request has it, so that its stream pays for a malformed one too.
+// namedSession looks up the session id at its offset in a Request, so that even a malformed request is charged to its stream.
 func (c *conn) namedSession(data []byte) *session {
 	const at = 2 + len(cbqs.ID{})
 	if len(data) < at+len(cbqs.ID{}) {
@@ -165,7 +166,7 @@ func (c *conn) onPing(ctx context.Context, payload []byte) bool {
 	return false
 }
 
-// onPong keeps a control frame between two messages from counting as the first byte of the second.
+// onPong marks a message boundary, so that a control frame between two messages does not start the deadline of the second.
 func (c *conn) onPong(context.Context, []byte) {
 	if !c.inMessage {
 		c.transport.Boundary()

@@ -20,7 +20,7 @@ func encoded(t testing.TB, f cbqs.ClientFrame) []byte {
 	return data
 }
 
-// checkReceive holds the reader, which keeps only the head of most large messages, to the codec, which sees all.
+// checkReceive checks that receive and decode, which may keep only the head of a message, agree with DecodeClient on the whole message.
 func checkReceive(t *testing.T, data []byte) {
 	t.Helper()
 	c := &conn{bySession: map[cbqs.ID]*session{openID: {}}}
@@ -48,7 +48,7 @@ func checkReceive(t *testing.T, data []byte) {
 	}
 }
 
-// announcing returns an Append whose payload has one length and announces another.
+// announcing returns an Append whose length field may differ from the real size of its payload.
 func announcing(t testing.TB, session cbqs.ID, announced, payload int) []byte {
 	data := encoded(t, &cbqs.Request{SessionID: session, Body: &cbqs.Append{}})
 	data = append(data[:len(data)-4], byte(announced>>24), byte(announced>>16), byte(announced>>8), byte(announced))

@@ -6,7 +6,7 @@ import "github.com/cotalctl/cotalctl/wire/cbqs"
 type call struct {
 	conn     *conn
 	session  *session
-	snapshot *cbqs.Snapshot // every decision about it uses this one (§3)
+	snapshot *cbqs.Snapshot // used for every decision about this request (§3)
 	id       cbqs.ID
 	weight   int64
 	written  chan<- struct{}

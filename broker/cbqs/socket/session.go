@@ -17,7 +17,8 @@ type challenge struct {
 	stream cbqs.ID
 }
 
-// session is an open session, or one whose end is not written yet. That keeps its slot, so frames that the rate holds cannot pile up.
+// session is an open session, or an ended one whose final frame is not written yet. An ended session keeps its slot until then, which
+// limits the frames that wait for the delivered rate.
 type session struct {
 	*cbqs.Session
 	opener cbqs.ID // the request id of its CompleteSession
@@ -27,7 +28,7 @@ type session struct {
 
 	ended   bool
 	running int    // requests without an answer
-	last    []item // its end and later refusals. They follow those answers, so that no client takes a stored record for a refused one.
+	last    []item // the final frame and later refusals; sent after all running requests are answered, so that a stored record never looks refused
 }
 
 func randomID() (id cbqs.ID) {
@@ -35,7 +36,7 @@ func randomID() (id cbqs.ID) {
 	return id
 }
 
-// openSession sends a challenge, or returns the refusal. The checks that cost nothing come before the signature.
+// openSession sends a challenge or returns the refusal. It makes the cheap checks before verifying the signature.
 func (c *conn) openSession(f *cbqs.OpenSession, weight int64) error {
 	if chain, known := c.config.Chain.ChainInstance(); known && chain != f.Grant.ChainInstanceID {
 		return cbqs.Errorf(cbqs.ChainInstanceMismatch, "check 1: the grant is for the chain %s, want %s", f.Grant.ChainInstanceID, chain)
@@ -114,7 +115,7 @@ func (c *conn) prove(open *challenge, f *cbqs.CompleteSession, snapshot *cbqs.Sn
 	if err := c.config.Chain.CheckAge(snapshot); err != nil {
 		return nil, err
 	}
-	c.unproven.Clear() // the time to load the stream is the broker's
+	c.unproven.Clear() // loading the stream does not count against the client's deadline
 	c.unused.Clear()
 	q, err := c.config.Queues.Get(c.ctx, open.stream)
 	if err != nil {
@@ -145,7 +146,7 @@ func (c *conn) watchSession(s *session) {
 	}
 }
 
-// check returns the snapshot by which the session still holds, or ends it and returns nil. It needs c.mu.
+// check returns the latest snapshot if the session is still valid. Otherwise it ends the session and returns nil. It needs c.mu.
 func (c *conn) check(s *session) *cbqs.Snapshot {
 	snapshot := c.config.Chain.Latest(s.Grant.StreamID)
 	if err := s.Check(snapshot, c.nowMS()); err != nil {
@@ -188,7 +189,7 @@ func (c *conn) dropSession(s *session) {
 	c.noteUnused()
 }
 
-// noteUnused starts the time of a connection without a session. It needs c.mu.
+// noteUnused starts the idle timer if the connection has no session. It needs c.mu.
 func (c *conn) noteUnused() {
 	if len(c.bySession) == 0 {
 		c.unused.Set()

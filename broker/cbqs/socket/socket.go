@@ -28,11 +28,11 @@ type Config struct {
 // Limits are the bounds that the chain's parameters leave to the provider. A zero field has the default in parentheses.
 type Limits struct {
 	Connections   int           // (4,096)
-	Sessions      int           // of all connections, with their open challenges (65,536)
-	Subscriptions int           // of all connections (16,384)
-	Ping          time.Duration // between pings; a peer that is silent for three of them is closed (30s)
-	Stall         time.Duration // for which a peer may read nothing, beyond slow_consumer_timeout_ms (1m)
-	Idle          time.Duration // for which a connection stays after its last session (5m)
+	Sessions      int           // total over all connections, including open challenges (65,536)
+	Subscriptions int           // total over all connections (16,384)
+	Ping          time.Duration // ping interval; a peer that is silent for three intervals is disconnected (30s)
+	Stall         time.Duration // how long a peer may stop reading, beyond slow_consumer_timeout_ms (1m)
+	Idle          time.Duration // how long a connection stays open after its last session (5m)
 }
 
 func (l Limits) withDefaults() Limits {
@@ -45,7 +45,7 @@ func (l Limits) withDefaults() Limits {
 // Stats counts what is open, and what happened since New.
 type Stats struct {
 	Connections   int
-	Sessions      int // with open challenges
+	Sessions      int // including open challenges
 	Subscriptions int
 
 	Frames        uint64 // received
@@ -66,7 +66,7 @@ type Handler struct {
 	frames, errors, slowConsumers, turnedAway atomic.Uint64
 }
 
-// slots counts what is open, up to its capacity.
+// slots is a counting semaphore.
 type slots chan struct{}
 
 func (s slots) take() bool {
@@ -93,7 +93,8 @@ func New(c Config) *Handler {
 	return h
 }
 
-// Close gives running requests a second for their answers, ends all connections, and waits for them. An http.Server does not.
+// Close gives running requests a second to finish, then closes all connections and waits for them. http.Server does not do this for
+// WebSockets.
 func (h *Handler) Close() {
 	h.mu.Lock()
 	h.stop()
@@ -109,7 +110,7 @@ func (h *Handler) Stats() Stats {
 	}
 }
 
-// ServeHTTP returns after the upgrade, so that a connection keeps nothing of its request.
+// ServeHTTP upgrades the connection and returns at once, so that the HTTP request can be freed.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if refusal := h.admit(); refusal != "" {
 		w.Header().Set("Retry-After", "1")

@@ -20,12 +20,12 @@ type subscription struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 	credited chan struct{}
-	written  chan struct{}    // a frame that its goroutine waits for
+	written  chan struct{}    // signals that the frame or batch that deliver waits for is written
 	accepted transport.Moment // when the socket last took a frame of the batch, or the batch was queued
 
 	ended  bool
 	credit uint64
-	batch  []cbqs.Delivery // that wait for their turn
+	batch  []cbqs.Delivery // deliveries that wait to be written
 	sent   uint64          // the sequence of the last delivery
 }
 
@@ -86,7 +86,7 @@ func (c *conn) endSubscription(sub *subscription, why error) {
 	}
 }
 
-// withOwn runs f under c.mu if the subscription is one of the call's session (§11.1).
+// withOwn runs f under c.mu if the subscription belongs to the call's session (§11.1).
 func (c *conn) withOwn(call *call, id cbqs.ID, f func(*subscription)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -104,13 +104,14 @@ func (c *conn) unsubscribe(call *call, r *cbqs.CloseSubscription) error {
 
 func (c *conn) credit(call *call, r *cbqs.Credit) error {
 	return c.withOwn(call, r.SubscriptionID, func(sub *subscription) {
-		// A lowered ceiling takes nothing back: the waiting batch counts on the balance.
+		// A lowered ceiling must not reduce the credit: a queued batch may rely on it.
 		sub.credit = max(sub.credit, min(sub.credit+uint64(r.Bytes), call.snapshot.Params.MaxSubscriptionCreditBytes))
 		signal(sub.credited)
 	})
 }
 
-// progress never passes a record that was not sent. The source counts a batch only from the next call of Next, which follows its turn.
+// progress answers GetCursorProgress. The result never includes an unsent record, because the source counts a batch only after it is
+// written.
 func (c *conn) progress(call *call, r *cbqs.GetCursorProgress) (cbqs.ResponseBody, error) {
 	if err := call.session.Grant.Authorize(r); err != nil {
 		return nil, err

@@ -13,9 +13,9 @@ import (
 type item struct {
 	frame   cbqs.ServerFrame
 	turn    *subscription
-	payer   *session        // whose stream pays for the frame (§13), or nil
-	ends    bool            // the frame ends the payer
-	weight  int64           // of the frame that it answers; it leaves the window with the answer
+	payer   *session        // the session whose stream is charged for the frame (§13), or nil
+	ends    bool            // this is the final frame of payer
+	weight  int64           // window weight of the request, released when this answer is written
 	written chan<- struct{} // gets a value when the item is written; it must have room
 }
 
@@ -36,7 +36,7 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// write sends what is queued until the connection ends. What arrives during one write shares the next.
+// write sends queued items until the connection ends. Items that arrive during one write are batched into the next.
 func (c *conn) write() {
 	var items []item
 	var refilled <-chan time.Time
@@ -123,7 +123,8 @@ func (c *conn) encode(frame cbqs.ServerFrame) ([]byte, error) {
 	return data, err
 }
 
-// writeMessage has no deadline, because a frame that is cut off ends the connection. checkDeadlines watches it.
+// writeMessage writes without a deadline, because a partly written frame would break the connection. checkDeadlines detects a stalled
+// write.
 func (c *conn) writeMessage(data []byte) error {
 	return c.ws.Write(context.Background(), websocket.MessageBinary, data)
 }

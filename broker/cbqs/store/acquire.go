@@ -17,7 +17,7 @@ const watchEvery = time.Second
 
 var errReplaced = fmt.Errorf("%w: another instance has taken over", ErrFenced)
 
-// Acquire waits until no other writer lives, and then makes every earlier one's next write fail. It also waits for a server that is away.
+// Acquire waits until the servers are reachable and no other writer is alive. It then fences all earlier writers: their next write fails.
 func Acquire(ctx context.Context, c Config) (*Store, error) {
 	c.Takeover = cmp.Or(c.Takeover, 3*time.Second)
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
@@ -37,13 +37,13 @@ func Acquire(ctx context.Context, c Config) (*Store, error) {
 			return s, nil
 		}
 		s.end(ErrClosed)
-		if err = cmp.Or(context.Cause(ctx), err); !errors.Is(err, ErrFenced) { // else another standby was quicker
+		if err = cmp.Or(context.Cause(ctx), err); !errors.Is(err, ErrFenced) { // ErrFenced means that another standby took over first, so wait again
 			return nil, err
 		}
 	}
 }
 
-// standBy returns when nobody has answered a ping or written for the time of a takeover, or if nobody listens at the first look.
+// standBy waits until no writer has answered a ping or written for c.Takeover. It returns at once if the first ping has no responders.
 func (s *Store) standBy(ctx context.Context, c Config) error {
 	var alive, warned time.Time
 	for {
@@ -106,7 +106,7 @@ func (s *Store) checkFormat(ctx context.Context, space string) error {
 	return nil
 }
 
-// lastMessage asks the leader how the stream ends. Of an empty stream it gives only the last sequence.
+// lastMessage asks the leader for the stream's last message. For an empty stream, only the sequence is set.
 func (s *Store) lastMessage(ctx context.Context) (message, error) {
 	m, err := s.get(ctx, getRequest{LastFor: ">"})
 	if err != nil {
@@ -122,7 +122,8 @@ func (s *Store) lastMessage(ctx context.Context) (message, error) {
 	return message{stored: info.State.LastSeq}, nil
 }
 
-// takeOver answers pings before it writes, so that no standby sees its write and nobody behind it.
+// takeOver makes this store the writer. It subscribes to pings before writing its claim, so a standby that sees the claim also gets an
+// answer.
 func (s *Store) takeOver(ctx context.Context) error {
 	pings, err := s.conn.Subscribe(s.prefix+"ping", func(m *nats.Msg) {
 		if s.Err() == nil {
@@ -135,7 +136,7 @@ func (s *Store) takeOver(ctx context.Context) error {
 	context.AfterFunc(s.life, func() { _ = pings.Unsubscribe() })
 	go s.commitAll()
 	err = s.writeClaim()
-	if errors.Is(err, ErrFull) { // serve all the same: reads work, and retention makes room
+	if errors.Is(err, ErrFull) { // serve anyway: reads work, and retention frees space
 		err = s.retry(ctx, func(ctx context.Context) (err error) {
 			s.claim, err = s.lastClaim(ctx)
 			return err
@@ -166,7 +167,8 @@ func (s *Store) lastClaim(ctx context.Context) (uint64, error) {
 	return m.stored, nil
 }
 
-// checkClaim ends the store if another writer has taken over. Writes do not depend on it: the server refuses them.
+// checkClaim ends the store if another writer has taken over. Fencing does not depend on it: the server refuses the writes of a replaced
+// writer.
 func (s *Store) checkClaim(ctx context.Context) error {
 	s.claiming.Lock()
 	defer s.claiming.Unlock()
@@ -177,7 +179,7 @@ func (s *Store) checkClaim(ctx context.Context) error {
 	return cmp.Or(s.Err(), err)
 }
 
-// watch lets an idle writer learn that it was replaced, that the server is away, or that the store has room again.
+// watch polls the server, so that an idle writer notices a takeover, an outage, or newly freed space.
 func (s *Store) watch() {
 	for Sleep(s.life, watchEvery) == nil {
 		if err := s.checkClaim(s.life); err != nil {

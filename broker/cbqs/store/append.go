@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	maxRunBytes     = 64 << 10 // a search reads whole runs
-	maxBatchBytes   = 8 << 20  // closes a batch before its window ends, as the number of runs does
+	maxRunBytes     = 64 << 10 // kept small, because a search reads whole runs
+	maxBatchBytes   = 8 << 20  // a batch of this size closes before its window ends
 	maxPendingBytes = 32 << 20
-	pendingOverhead = 128 // of memory, for a record
+	pendingOverhead = 128 // memory counted for each pending record, beyond its payload
 )
 
 // pending is a record that waits for its batch.
@@ -26,9 +26,9 @@ type pending struct {
 	done    func(uint64, error)
 }
 
-// Append puts a record into the next batch (§10), and never blocks. Records get their sequences in the order of the calls.
-// done runs once, when the record and its receipt are durable, and must not block. After an error the record is not stored,
-// unless the store has ended: then nobody knows.
+// Append adds a record to the next batch (§10) without blocking. Sequences are assigned in call order. done is called once, when the record
+// and its receipt are durable, and must not block. An error means that the record was not stored, unless the store has ended; then the
+// outcome is unknown.
 func (l *Log) Append(lane uint64, payload []byte, done func(sequence uint64, err error)) {
 	err := l.store.stalled()
 	if err == nil {
@@ -68,7 +68,7 @@ func (l *Log) isWhole(records uint64) bool {
 	return uint64(len(l.pending)) >= records || l.pendingBytes >= maxBatchBytes
 }
 
-// awaitBatch waits until the batch is whole or its first record has waited for the window. It reports false if no record waits.
+// awaitBatch waits until the batch is full or its window has ended. It reports false if no record is pending.
 func (l *Log) awaitBatch() bool {
 	for {
 		params := &l.config.Snapshot().Params
@@ -136,7 +136,7 @@ func (l *Log) commitBatch() {
 	clear(batch)
 }
 
-// runsOf numbers as many records as fit one commit.
+// runsOf assigns sequences to as many records as fit one commit, and groups them into runs.
 func runsOf(records []pending, at mark) (runs []run) {
 	var inRun, inBatch int
 	for _, p := range records {
@@ -197,7 +197,8 @@ func (l *Log) sign(runs []run) (checkpoint, error) {
 		FirstSequence: runs[0].Sequence, LastSequence: at.Sequence - 1, RecordsDigest: cbqs.RecordsDigest(digests),
 		PreviousCheckpoint: cbqs.Genesis(snapshot.ChainInstanceID, l.config.Stream), CommittedAtMS: at.atMS, SnapshotHeight: snapshot.Height}
 	if previous := l.tail.receipt; previous != nil {
-		// After a restart the snapshot may be older than the last receipt. That one's height holds, unless the key has changed between.
+		// After a restart, the snapshot may be older than the last receipt. Reuse that receipt's height, unless the signing key changed in
+		// between.
 		if previous.SnapshotHeight > snapshot.Height && previous.Verify(&snapshot.Provider) != cbqs.Valid {
 			return checkpoint{}, fmt.Errorf("the chain is at height %d, and the last receipt at %d", snapshot.Height, previous.SnapshotHeight)
 		}

@@ -14,24 +14,24 @@ import (
 )
 
 const (
-	maxCommitMessages = 1000    // what a server takes in one atomic batch
-	maxCommitBytes    = 8 << 20 // more writes do not join a commit
+	maxCommitMessages = 1000    // the server's limit for one atomic batch
+	maxCommitBytes    = 8 << 20 // no further write joins a commit of this size
 	commitHeader      = "Cbqs-Commit"
-	maxRefusals       = 3 // a change of the leader refuses a batch once
+	maxRefusals       = 3 // a commit fails after this many; a leader change causes one
 )
 
-// diskHint goes with every refusal: a server with a full disk says only that a batch is incomplete. One that starts on a full disk
-// takes what was free then as its limit.
+// diskHint is logged with a refused commit. A server with a full disk reports only an incomplete batch, and a server that starts on a full
+// disk keeps the space that was free then as its limit.
 const diskHint = "see the NATS server's log; if its disk is or was full, free space and then restart that server"
 
-// write is messages that must be stored together.
+// write is a set of messages that must be stored atomically.
 type write struct {
 	messages []message
-	first    uint64 // where the first is stored
+	first    uint64 // JetStream sequence of the first message
 	done     chan error
 }
 
-// write returns where the first message is stored, once all are durable. It waits while the server is away.
+// write stores messages atomically and returns the JetStream sequence of the first. It blocks while the server is unreachable.
 func (s *Store) write(messages ...message) (uint64, error) {
 	w := &write{messages: messages, done: make(chan error, 1)}
 	select {
@@ -43,7 +43,7 @@ func (s *Store) write(messages ...message) (uint64, error) {
 	}
 }
 
-// commitAll puts the writes that arrive during one commit into the next.
+// commitAll commits writes until the store ends. Writes that arrive during one commit are batched into the next.
 func (s *Store) commitAll() {
 	var next *write
 	for {
@@ -92,7 +92,7 @@ func (s *Store) account(messages []message, err error) {
 	}
 }
 
-// commit may send the messages several times. Each time names the same last sequence, so at most one is stored.
+// commit stores messages, with retries. Every attempt expects the same last sequence, so at most one succeeds.
 func (s *Store) commit(messages []message) error {
 	id, refusals := rand.Text(), 0
 	for s.Err() == nil {
@@ -117,7 +117,8 @@ func (s *Store) commit(messages []message) error {
 	return s.Err()
 }
 
-// isStored asks the leader, for as long as it takes, how the stream ends: as before the commit, with it, or otherwise (ErrFenced).
+// isStored reports whether the commit is stored, asking the leader until it answers. It returns ErrFenced if the stream ends neither before
+// the commit nor with it.
 func (s *Store) isStored(count int, id string) (bool, error) {
 	m, err := s.lastMessage(s.life)
 	for ; err != nil; m, err = s.lastMessage(s.life) {
@@ -163,7 +164,7 @@ func (s *Store) send(messages []message, id string) error {
 		if err := s.conn.PublishMsg(&nats.Msg{Subject: m.subject, Reply: answers.Subject, Header: header, Data: m.body}); err != nil {
 			return err
 		}
-		if unanswered += len(m.body); !last && unanswered < maxCommitBytes { // the server drops what does not fit its queue
+		if unanswered += len(m.body); !last && unanswered < maxCommitBytes { // past maxCommitBytes, wait for answers: the server drops messages that overflow its queue
 			continue
 		}
 		for unanswered = 0; answered <= i; answered++ {
@@ -176,7 +177,7 @@ func (s *Store) send(messages []message, id string) error {
 	return errors.New("the server has not acknowledged the commit")
 }
 
-// nextAnswer returns 0 for a message that the server has staged.
+// nextAnswer returns the sequence in the server's next acknowledgement, or 0 if the message is only staged.
 func (s *Store) nextAnswer(answers inbox) (stored uint64, err error) {
 	ctx, cancel := context.WithTimeout(s.life, requestWait)
 	defer cancel()

@@ -13,8 +13,8 @@ func (l *Log) Floor() uint64 {
 	return l.floor.Sequence
 }
 
-// Trim moves the floor past the records that are too old or too many (§12), and returns it. It reads the store only if it moves.
-// It removes nothing: make the floor durable, then call Purge.
+// Trim moves the floor past the records that exceed the age or size limit (§12), and returns it. It reads the store only if the floor
+// moves. It deletes nothing: make the floor durable, then call Purge.
 func (l *Log) Trim(ctx context.Context, settings cbqs.StreamSettings) (uint64, error) {
 	if floor, _, keeps := l.retention(settings); keeps(floor) {
 		return floor.Sequence, nil
@@ -38,7 +38,7 @@ func (l *Log) Trim(ctx context.Context, settings cbqs.StreamSettings) (uint64, e
 			return found.Sequence, nil
 		}
 		l.mu.Unlock()
-		// Nothing was left, and a batch has come since: the floor needs the time of its first record.
+		// All records had expired, but a new batch has arrived. Find its first record, because the floor needs that record's time.
 		if found, err = l.search(ctx, found.Stored, now, 1, func(mark) bool { return true }); err != nil {
 			return floor.Sequence, err
 		}
@@ -46,7 +46,7 @@ func (l *Log) Trim(ctx context.Context, settings cbqs.StreamSettings) (uint64, e
 	}
 }
 
-// retention returns the test that a retained record passes now.
+// retention returns the floor, the tail, and a function that reports whether a record is still retained.
 func (l *Log) retention(settings cbqs.StreamSettings) (floor mark, tail checkpoint, keeps func(mark) bool) {
 	now := l.nowMS()
 	l.mu.Lock()
@@ -77,7 +77,7 @@ func (l *Log) Purge(ctx context.Context, floor uint64) error {
 	if floor <= 1 || before <= l.purged {
 		return nil
 	}
-	if err := l.store.checkClaim(ctx); err != nil { // a full store may have refused the floor, and so not have tested the fence
+	if err := l.store.checkClaim(ctx); err != nil { // on a full store, the write of the floor may have failed without detecting a takeover
 		return err
 	}
 	if err := l.store.purge(ctx, l.prefix+">", before); err != nil {

@@ -17,7 +17,7 @@ const (
 	receiptBytes = 245
 )
 
-// mark is a point in a CBQS stream, before a record. Each message of a Log starts with one, and no field ever decreases.
+// mark is the position just before a record in a CBQS stream. Every message of a Log starts with a mark, and its fields never decrease.
 type mark struct {
 	Place
 	atMS   uint64 // when its batch was committed
@@ -42,7 +42,7 @@ func decodeMark(m message) (_ mark, rest []byte, ok bool) {
 	return mark{Place{field(0), m.stored}, field(1), field(2)}, m.body[markBytes:], true
 }
 
-// past returns the mark behind a record.
+// past returns the mark after a record.
 func (m mark) past(payload []byte) mark {
 	m.Sequence++
 	m.offset += headerBytes + uint64(len(payload))
@@ -68,7 +68,8 @@ func decodeRun(m message) (run, error) {
 	return run{at, lane, payloads}, nil
 }
 
-// checkpoint closes a batch. Its message is the mark behind the receipt, where the previous one is stored, and the canonical receipt.
+// checkpoint ends a batch. Its message contains the mark after the receipt, the JetStream sequence of the previous checkpoint, and the
+// encoded receipt.
 type checkpoint struct {
 	mark
 	previous uint64
@@ -89,7 +90,7 @@ func decodeCheckpoint(m message) (checkpoint, error) {
 	return checkpoint{at, binary.BigEndian.Uint64(rest), &receipt}, nil
 }
 
-// appendItem adds to a list, in which each item follows its length as a u32.
+// appendItem appends an item to a list, prefixed by its length as a u32.
 func appendItem(list, item []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(list, uint32(len(item))), item...)
 }

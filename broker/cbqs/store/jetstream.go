@@ -16,7 +16,7 @@ import (
 const (
 	requestWait  = 2 * time.Second
 	retryEvery   = 50 * time.Millisecond
-	patience     = 30 * time.Second // of a read, while the server is away
+	patience     = 30 * time.Second // how long a read is retried while the server is unreachable
 	maxReads     = 8
 	maxReadBytes = 1 << 20
 )
@@ -43,7 +43,7 @@ type message struct {
 	subject string
 	body    []byte
 	header  nats.Header
-	stored  uint64 // its sequence there
+	stored  uint64 // JetStream sequence
 }
 
 type getRequest struct {
@@ -54,8 +54,8 @@ type getRequest struct {
 	MaxBytes int    `json:"max_bytes,omitempty"`
 }
 
-// scan returns the next messages of a filter, from a sequence on: one if maxBytes is 0. It returns none only at the end.
-// A replica may be behind. What it has is right, but only the leader can say that there is no more.
+// scan returns the next messages that match filter, starting at from; only one if maxBytes is 0. An empty result means the end of the
+// stream. It reads from any replica, but confirms an empty result with the leader, because a replica may lag.
 func (s *Store) scan(ctx context.Context, filter string, from uint64, maxBytes int) (found []message, err error) {
 	one := getRequest{From: max(from, 1), NextFor: filter}
 	err = s.retry(ctx, func(ctx context.Context) error {
@@ -75,7 +75,7 @@ func (s *Store) scan(ctx context.Context, filter string, from uint64, maxBytes i
 	return found, err
 }
 
-// getDirect asks any replica, and returns what came before the first failure.
+// getDirect reads from any replica. It returns the messages received before the first error.
 func (s *Store) getDirect(ctx context.Context, request getRequest) (found []message) {
 	ctx, cancel := context.WithTimeout(ctx, requestWait)
 	defer cancel()
@@ -95,7 +95,7 @@ func (s *Store) getDirect(ctx context.Context, request getRequest) (found []mess
 		}
 		previous = m.Header.Get(jetstream.SequenceHeader)
 		stored, err := strconv.ParseUint(previous, 10, 64)
-		if err != nil { // a status
+		if err != nil { // a status message, such as the end of the batch
 			break
 		}
 		found = append(found, message{subject: m.Header.Get(jetstream.SubjectHeader), body: m.Data, stored: stored})
@@ -103,7 +103,7 @@ func (s *Store) getDirect(ctx context.Context, request getRequest) (found []mess
 	return found
 }
 
-// inbox takes the answers to one exchange. SubscribeSync would allocate half a megabyte for each.
+// inbox receives the answers to one request. SubscribeSync would allocate half a megabyte each time.
 type inbox struct {
 	*nats.Subscription
 	answers chan *nats.Msg
@@ -158,7 +158,7 @@ func (s *Store) purge(ctx context.Context, filter string, before uint64) error {
 	return s.ask(ctx, "PURGE."+s.name, jetstream.StreamPurgeRequest{Subject: filter, Sequence: before}, &struct{}{})
 }
 
-// purgeSoon removes what a durable message has replaced. If it fails, the next such message does it.
+// purgeSoon purges superseded messages in the background. If it fails, the next purge of the same filter removes them.
 func (s *Store) purgeSoon(filter string, before uint64) {
 	s.work(func() { _ = s.purge(s.life, filter, before) })
 }
@@ -195,7 +195,7 @@ func (s *Store) info(ctx context.Context, options ...jetstream.StreamInfoOpt) (*
 	return stream.Info(ctx, options...)
 }
 
-// retry repeats a read while the server is away.
+// retry repeats a failed read until patience has passed.
 func (s *Store) retry(ctx context.Context, read func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

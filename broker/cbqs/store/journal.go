@@ -24,7 +24,8 @@ const (
 
 const messageOverhead = 200 // subject, headers and framing, roughly
 
-// Journal holds the state of one stream beside its records, as entries that it does not read. It is safe for concurrent use.
+// Journal stores all state of one stream except its records, as opaque entries. It is safe for concurrent use. After its first failure it
+// writes nothing more: open it again and rebuild the state.
 type Journal struct {
 	store   *Store
 	subject string
@@ -62,7 +63,7 @@ func (s *Store) Journal(ctx context.Context, stream cbqs.ID) (*Journal, [][]byte
 				continue
 			}
 			if flags&firstPart != 0 {
-				parts = nil // of a Replace that a power cut has cut short
+				parts = nil // drop the parts of a Replace that a power cut interrupted
 			}
 			if parts = append(parts, items...); flags&lastPart != 0 {
 				entries, parts, j.base, j.since = parts, nil, lengthOf(parts), 0
@@ -87,7 +88,7 @@ func (j *Journal) Replace(entries [][]byte) {
 	j.start()
 }
 
-// Due reports whether so much was added that a Replace pays.
+// Due reports whether the journal has grown enough to be worth compacting with Replace.
 func (j *Journal) Due() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()

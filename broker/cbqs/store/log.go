@@ -14,7 +14,7 @@ import (
 // Place names a record.
 type Place struct {
 	Sequence uint64
-	Stored   uint64 // the record is not stored before this sequence of JetStream; 0 if that is unknown, which costs a search
+	Stored   uint64 // a lower bound for the record's JetStream sequence; 0 if unknown, which costs a search
 }
 
 // Record is a committed record.
@@ -28,9 +28,9 @@ type Record struct {
 // LogConfig describes the log of one stream.
 type LogConfig struct {
 	Stream   cbqs.ID
-	Floor    uint64                // the last that was made durable
-	Snapshot func() *cbqs.Snapshot // the latest; never nil
-	Keys     []ed25519.PrivateKey  // the provider's; the snapshot says which one signs
+	Floor    uint64                // the last durable floor
+	Snapshot func() *cbqs.Snapshot // returns the latest snapshot, never nil
+	Keys     []ed25519.PrivateKey  // the provider's keys; the snapshot selects the signing key
 	Now      func() time.Time      // time.Now if nil
 }
 
@@ -41,17 +41,17 @@ type Log struct {
 	prefix string
 
 	mu           sync.Mutex
-	tail         checkpoint // the last one; without a receipt before the first batch
-	floor        mark       // of the first retained record, or the tail's
+	tail         checkpoint // the last checkpoint; its receipt is nil before the first batch
+	floor        mark       // mark of the first retained record, or of the tail if none is retained
 	grown        chan struct{}
 	pending      []pending
 	pendingBytes int
 	batching     bool
-	filled       chan struct{} // pending has become a whole batch
+	filled       chan struct{} // signals that pending holds a full batch
 	recent       recent
-	hints        map[cbqs.ID]uint64 // where the predecessors of the receipts that were last asked for are stored
+	hints        map[cbqs.ID]uint64 // JetStream sequences of the predecessors of recently requested receipts
 
-	torn bool // records without a receipt follow the tail; only the goroutine that commits has it
+	torn bool // records without a receipt follow the tail; used only by the committing goroutine
 
 	trimming sync.Mutex
 	purged   uint64 // nothing is stored before this sequence of JetStream
@@ -74,7 +74,8 @@ func (s *Store) Log(ctx context.Context, c LogConfig) (*Log, error) {
 		l.tail, err = decodeCheckpoint(*last)
 	}
 	if err == nil {
-		// A server that reaches max_file_store tears the batch too. Reads and retention must not wait for room.
+		// A full server (max_file_store) also leaves partial batches. Open the log anyway: reads and retention must work without free
+		// space.
 		if err = l.closeTornBatch(ctx); errors.Is(err, ErrFull) {
 			l.torn, err = true, nil
 		}
@@ -88,7 +89,8 @@ func (s *Store) Log(ctx context.Context, c LogConfig) (*Log, error) {
 	return l, nil
 }
 
-// closeTornBatch gives a receipt to records that have none. A power cut or a full server can leave them; nobody was told of them.
+// closeTornBatch signs a receipt for stored records that lack one. A power cut or a full server can leave such records; they were never
+// acknowledged.
 func (l *Log) closeTornBatch(ctx context.Context) error {
 	var runs []run
 	for next := (Place{l.tail.Sequence, l.tail.Stored + 1}); ; {

@@ -11,8 +11,8 @@ import (
 
 const maxHints = 256
 
-// Read returns committed records of some lanes from a place on, about maxBytes of them, and the place to go on from.
-// It does not wait for records, and may return none before the head. Below the floor it fails with CursorTooOld.
+// Read returns about maxBytes of committed records in the given lanes, starting at from, and the place to continue. It does not wait for
+// new records, and may return none before it reaches the head. It fails with CursorTooOld if from is below the floor.
 func (l *Log) Read(ctx context.Context, lanes cbqs.Scope, from Place, maxBytes int) ([]Record, Place, error) {
 	l.mu.Lock()
 	floor, tail, runs := l.floor, l.tail, l.recent.runs
@@ -49,7 +49,8 @@ func (l *Log) Read(ctx context.Context, lanes cbqs.Scope, from Place, maxBytes i
 	return records, next, nil
 }
 
-// readStored returns the runs from a place up to next, or those of them that are of the one lane.
+// readStored reads runs from JetStream, starting at from, and returns the place to continue. For a scope of one lane it reads only that
+// lane.
 func (l *Log) readStored(ctx context.Context, lanes cbqs.Scope, from Place, floor mark, tail checkpoint, maxBytes int) (
 	runs []run, next Place, err error) {
 	if from.Stored == 0 && from.Sequence > floor.Sequence {
@@ -101,8 +102,9 @@ func (l *Log) seek(ctx context.Context, from uint64, tail checkpoint, sequence u
 	return l.search(ctx, from, tail, math.MaxUint32, func(m mark) bool { return m.Sequence >= sequence })
 }
 
-// search returns the first record that is stored from a sequence of JetStream on and passes a test, or the mark after the tail.
-// All later records must pass too. It halves the range, but looks no further ahead than a step that doubles: 1 suits a near record.
+// search returns the mark of the first record that satisfies passes, starting at the JetStream sequence from, or the mark after the tail.
+// All later records must satisfy it too. It is a binary search whose look-ahead starts at step and doubles; pass 1 if the record is likely
+// to be near.
 func (l *Log) search(ctx context.Context, from uint64, tail checkpoint, step uint64, passes func(mark) bool) (mark, error) {
 	found := tail.next()
 	for upTo := tail.Stored; from < upTo; step = min(2*step, math.MaxUint32) {
@@ -149,7 +151,7 @@ func (l *Log) Checkpoint(ctx context.Context, id *cbqs.ID) (*cbqs.Receipt, error
 	if len(l.hints) >= maxHints {
 		clear(l.hints)
 	}
-	l.hints[c.receipt.PreviousCheckpoint] = c.previous // a verifier walks back
+	l.hints[c.receipt.PreviousCheckpoint] = c.previous // a verifier asks for the previous receipt next
 	return new(*c.receipt), nil
 }
 

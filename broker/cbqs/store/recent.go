@@ -10,13 +10,14 @@ const (
 	recentMS    = 2000
 )
 
-// recent holds the last runs of a log, so that readers who keep up need no server. Readers share the slice, so it is never changed.
+// recent caches the last runs of a log, so that readers near the head need no server request. Readers share the slice, so it is never
+// modified.
 type recent struct {
 	runs   []run
 	forget *time.Timer
 }
 
-// remember runs under the lock, after the tail has moved.
+// remember caches a batch and evicts old runs. Call it under the lock, after moving the tail.
 func (l *Log) remember(batch []run) {
 	kept := l.recent.runs
 	for len(kept) > 0 && (l.tail.offset-kept[0].offset > recentBytes || l.tail.atMS-kept[0].atMS > recentMS) {

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// rig is the streams of a space on a real server. The tests of cbqsd run the store with the contract's credentials.
+// rig creates the JetStream streams of a space on a real server. The tests of cbqsd cover the store with the contract's credentials.
 type rig struct {
 	*testing.T
 	conn     *nats.Conn
@@ -105,7 +105,7 @@ func (r *rig) readAll(l *Log, lanes cbqs.Scope, from Place, maxBytes int) (all [
 	return all
 }
 
-// receipts returns those that are retained, oldest first.
+// receipts returns the retained receipts, oldest first.
 func (r *rig) receipts(l *Log) (all []*cbqs.Receipt) {
 	for id := (*cbqs.ID)(nil); ; id = &all[0].PreviousCheckpoint {
 		receipt, err := l.Checkpoint(r.Context(), id)

@@ -1,8 +1,8 @@
-// Package store keeps the CBQS streams of one provider in one JetStream stream: their records with the signed receipts (Log), and their
-// other state (Journal).
+// Package store keeps the CBQS streams of one provider in one JetStream stream: their records and signed receipts (log.go), and their other
+// state (journal.go).
 //
-// A space has one writer. Every commit names the sequence that the stream must end with, so the first write of another process ends
-// this one's. ADR 92 has the layout and the reasons. Section numbers are those of CIP-39.
+// A space has one writer (acquire.go). Every commit names the stream's expected last sequence, so the first write of another process fences
+// the current writer. ADR 92 has the layout and the reasons. Section numbers are those of CIP-39.
 package store
 
 import (
@@ -40,19 +40,19 @@ const (
 
 // Config says where the store is.
 type Config struct {
-	Conn     *nats.Conn // of the profile plugin, in the account store
+	Conn     *nats.Conn // with the profile plugin, in the account store
 	Space    string
 	Takeover time.Duration // how long a writer may be silent before a standby takes over; 3 s if 0
 	Log      *slog.Logger  // may be nil
 	Standby  func()        // called once, if another writer lives; may be nil
 }
 
-// Store is the right to write, until Done closes.
+// Store is the only writer of a space, until Done closes.
 type Store struct {
 	conn   *nats.Conn
 	log    *slog.Logger
-	name   string // of the JetStream stream
-	prefix string // of its subjects, with the last dot
+	name   string // name of the JetStream stream
+	prefix string // prefix of its subjects, including the last dot
 
 	life    context.Context
 	end     context.CancelCauseFunc
@@ -61,8 +61,8 @@ type Store struct {
 	busy    atomic.Int64 // logs and journals that have something to write
 
 	writes chan *write
-	reads  chan struct{} // bounds the answers that are under way
-	last   uint64        // the stream's last sequence; only the committing goroutine has it
+	reads  chan struct{} // limits concurrent reads
+	last   uint64        // the stream's last sequence; used only by the committing goroutine
 
 	claiming sync.Mutex
 	claim    uint64 // where the last message of the subject "writer" is stored
@@ -76,7 +76,7 @@ type Store struct {
 type Stats struct {
 	Commits  int64 // durable writes
 	Failures int64 // commits that the server refused
-	Bytes    int64 // in the commits
+	Bytes    int64 // total size of the commits
 	Records  int64
 	Receipts int64
 	Waiting  int64 // records that wait for their commit now

@@ -59,7 +59,7 @@ func TestReplacedWriterWritesNothing(t *testing.T) {
 	}
 }
 
-// TestCommitSentTwice is a commit whose acknowledgement was lost.
+// TestCommitSentTwice resends a commit, as happens when its acknowledgement is lost.
 func TestCommitSentTwice(t *testing.T) {
 	r := newRig(t)
 	s := r.acquire()

@@ -53,15 +53,15 @@ type Space struct {
 	Provider        cbqs.Address
 	ProviderKey     ed25519.PrivateKey
 	ProviderKeyFile string
-	CertFile        string // of every instance, for 127.0.0.1 and localhost; it is its own authority
+	CertFile        string // self-signed certificate of every instance, for 127.0.0.1 and localhost
 	KeyFile         string
 	Policy          dial.Policy  // admits loopback and trusts the certificate
 	HTTP            *http.Client // for the probes
 
 	t     testing.TB
-	shift atomic.Int64 // of the clock
+	shift atomic.Int64 // offset of the clock
 
-	chainMu   sync.Mutex // a change of these two and its block are one step
+	chainMu   sync.Mutex // makes a change of silent or suspended atomic with its block
 	silent    bool
 	suspended map[cbqs.ID]bool
 
@@ -75,7 +75,7 @@ type Instance struct {
 	space *Space
 }
 
-// Config is what the edits of Serve change. Tests outside cmd/cotalctl cannot import its package.
+// Config is an alias of cbqsd.Config for tests outside cmd/cotalctl, which cannot import that package.
 type Config = cbqsd.Config
 
 // NewKey returns a new key.

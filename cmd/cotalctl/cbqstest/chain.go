@@ -22,7 +22,8 @@ func NewID() (id cbqs.ID) {
 	return id
 }
 
-// startChain makes a block only every minute, so that a test knows the height and a long one still gets sessions.
+// startChain starts the chain. It adds only one block a minute: rarely enough that tests can predict the height, but often enough that
+// snapshots do not go stale.
 func (s *Space) startChain() {
 	var err error
 	s.Chain, err = refchain.New(refchain.Genesis{ChainInstanceID: NewID()})
@@ -76,7 +77,7 @@ func (s *Space) step(change func()) {
 	s.Refresh()
 }
 
-// Silence has the chain answer 503, or answer again. Every instance has noticed when it returns.
+// Silence makes the chain answer 503, or normally again. When it returns, every instance has tried a refresh.
 func (s *Space) Silence(silent bool) { s.step(func() { s.silent = silent }) }
 
 // Now is the clock of the instances and of new grants.
@@ -133,8 +134,8 @@ func (st *Stream) Snapshot() *cbqs.Snapshot {
 	return snapshot
 }
 
-// Suspend marks the account as suspended in the snapshots of ChainURL and of Snapshot. Space.Chain does not know of it: to drain an
-// account there takes so many blocks that every other stream would be touched.
+// Suspend marks the account as suspended in the snapshots from ChainURL and Snapshot. Space.Chain is unchanged, because really draining an
+// account would take so many blocks that other streams would be affected.
 func (st *Stream) Suspend() { st.space.step(func() { st.space.suspended[st.ID] = true }) }
 
 // Revive undoes Suspend.

@@ -36,7 +36,7 @@ type Raw struct {
 	Conn *websocket.Conn
 
 	t       testing.TB
-	skipped []cbqs.ServerFrame // by Await; Next returns them first
+	skipped []cbqs.ServerFrame // frames that Await skipped; Next returns them first
 }
 
 // Raw connects a bare WebSocket. It closes when the test ends.

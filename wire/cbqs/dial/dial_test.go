@@ -45,7 +45,7 @@ func lastOf(p netip.Prefix) netip.Addr {
 	return addr
 }
 
-// TestRanges asks about both ends of every range, and about their neighbours.
+// TestRanges checks the first and last address of every range, and their neighbours.
 func TestRanges(t *testing.T) {
 	var file struct {
 		IPv4 []string `json:"ipv4_reject"`
@@ -115,7 +115,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// fake returns a policy that only notes its calls. Its resolver gives the addresses, and every dial fails.
+// fake returns a policy that records its calls. Its resolver returns addrs, and every dial fails.
 func fake(calls *[]string, addrs ...string) dial.Policy {
 	return dial.Policy{
 		Resolve: func(_ context.Context, host string) (found []netip.Addr, _ error) {

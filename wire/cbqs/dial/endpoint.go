@@ -17,8 +17,8 @@ type Endpoint struct {
 	Target string // the path and the query
 }
 
-// Parse reads an endpoint. Beyond the chain's rules it refuses what parsers read in different ways: user information, a fragment,
-// a backslash, an escape or a zone in the host, and numbers for an address such as 2130706433 or 127.1.
+// Parse parses an endpoint. Beyond the chain's rules, it refuses forms on which URL parsers disagree: user information, a fragment, a
+// backslash, an escape or a zone in the host, and numeric hosts such as 2130706433 or 127.1.
 func Parse(uri string) (Endpoint, error) {
 	if err := cbqs.CheckEndpoint(uri); err != nil {
 		return Endpoint{}, fmt.Errorf("%w: %w", ErrRefused, err)
@@ -45,7 +45,7 @@ func Parse(uri string) (Endpoint, error) {
 	return e, nil
 }
 
-// literal returns the address that host spells, or the zero Addr if it is a plain DNS name.
+// literal parses host as an IP address. It returns the zero Addr for a valid DNS name.
 func literal(host string) (netip.Addr, error) {
 	if addr, err := netip.ParseAddr(host); err == nil && addr.Zone() == "" {
 		return addr, nil

@@ -1,5 +1,6 @@
-// Package dial is the dialling policy of CBQS (CIP-39 §11.4). Anyone can register an endpoint on the chain, so a client must not let
-// one lead it into its own network: it resolves a name once, checks every address, connects only to those, and follows no redirect.
+// Package dial is the dialling policy of CBQS (CIP-39 §11.4). Anyone can register an endpoint on the chain, so an attacker could point a
+// client at the client's own network. The Policy resolves a name once, checks every address, connects only to those addresses and follows
+// no redirect.
 package dial
 
 import (
@@ -16,7 +17,7 @@ import (
 	"time"
 )
 
-// ErrRefused is in every error for an endpoint, an address or a redirect that the policy forbids.
+// ErrRefused is wrapped in every error for an endpoint, address or redirect that the policy forbids.
 var ErrRefused = errors.New("refused by the dialling policy")
 
 const (
@@ -24,7 +25,7 @@ const (
 	attemptTimeout = 10 * time.Second // for one address, and for the TLS handshake
 )
 
-// refused are the ranges of §11.4. The first three of IPv6 are all that lies outside 2000::/3.
+// refused returns the forbidden ranges of §11.4. The first three IPv6 ranges cover everything outside 2000::/3.
 var refused = sync.OnceValue(func() (ranges []netip.Prefix) {
 	for _, text := range []string{
 		"0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16", "172.16.0.0/12", "192.0.0.0/24", "192.0.2.0/24",
@@ -36,7 +37,7 @@ var refused = sync.OnceValue(func() (ranges []netip.Prefix) {
 	return ranges
 })
 
-// Policy connects to providers. The zero value is the policy of the text, with the system's resolver and roots.
+// Policy connects to providers. The zero value follows §11.4 and uses the system's resolver and root certificates.
 type Policy struct {
 	AllowLoopback bool // admits 127.0.0.0/8 and ::1, for a provider on this machine
 
@@ -45,7 +46,7 @@ type Policy struct {
 	TLS     *tls.Config                                                    // nil for the defaults
 }
 
-// Check decides about one address. It does no I/O.
+// Check returns an error if the policy forbids an address. It does no I/O.
 func (p Policy) Check(addr netip.Addr) error {
 	if !addr.IsValid() || addr.Zone() != "" {
 		return fmt.Errorf("%w: %q is not a plain address", ErrRefused, addr)
@@ -59,7 +60,7 @@ func (p Policy) Check(addr netip.Addr) error {
 	return nil
 }
 
-// Addresses returns the addresses of a host, from at most one lookup. One refused address refuses them all.
+// Addresses resolves a host with at most one lookup. It fails if any of the addresses is forbidden.
 func (p Policy) Addresses(ctx context.Context, host string) ([]netip.Addr, error) {
 	addr, err := literal(host)
 	if err != nil {
@@ -134,7 +135,7 @@ func (p Policy) dialContext(ctx context.Context, _, address string) (net.Conn, e
 
 type onlyTLS struct{ *http.Transport }
 
-// RoundTrip holds the request's URL to the rules of Parse.
+// RoundTrip refuses a request whose URL fails Parse.
 func (t onlyTLS) RoundTrip(r *http.Request) (*http.Response, error) {
 	u := *r.URL
 	if u.Scheme == "https" {

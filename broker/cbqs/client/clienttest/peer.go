@@ -1,5 +1,4 @@
-// Package clienttest is a scripted peer on loopback, for what no honest broker does:
-// it lies, stalls or breaks off when a test tells it to.
+// Package clienttest is a scripted CBQS broker on loopback. Tests use it to send wrong answers, stall or disconnect.
 package clienttest
 
 import (
@@ -19,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs/dial"
 )
 
-// A Server has an endpoint, and a grant that it does not check.
+// A Server is a test endpoint, with a grant that it accepts unchecked.
 type Server struct {
 	*httptest.Server
 	Endpoint string
@@ -69,7 +68,7 @@ type Peer struct {
 	Complete cbqs.ID // the request id of the last CompleteSession
 }
 
-// ServeHTTP speaks the protocol.
+// ServeHTTP accepts a WebSocket, admits every session and passes each request to the script.
 func (s Script) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ws, err := websocket.Accept(w, r, nil)
 	if err != nil {
@@ -98,7 +97,7 @@ func (s Script) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Encode returns the message of a frame, and panics if it has none.
+// Encode encodes a frame, and panics on an error.
 func Encode(f cbqs.ServerFrame) []byte {
 	message, err := cbqs.EncodeServer(f)
 	if err != nil {
@@ -107,7 +106,7 @@ func Encode(f cbqs.ServerFrame) []byte {
 	return message
 }
 
-// SendBytes sends any message. The client may be gone.
+// SendBytes sends a binary message. It ignores errors, since the client may have disconnected.
 func (p *Peer) SendBytes(message []byte) {
 	_ = p.Write(context.Background(), websocket.MessageBinary, message)
 }

@@ -1,5 +1,5 @@
-// Package cbqsd is the process of cotalctl cbqs serve. It is the writer of a space or a standby, and serves the WebSocket and the
-// probes on one listener. Section numbers are those of CIP-39.
+// Package cbqsd is the process of cotalctl cbqs serve. An instance is the writer of a space or a standby, and serves the WebSocket and the
+// probes on one listener. Start in instance.go; term.go connects the parts. Section numbers are those of CIP-39.
 package cbqsd
 
 import (
@@ -35,12 +35,12 @@ type Config struct {
 
 	Chain         chain.Source
 	Keys          []ed25519.PrivateKey // the provider's signing keys
-	Provider      cbqs.Address         // (the first that has one of Keys on the chain)
+	Provider      cbqs.Address         // required
 	ChainInstance cbqs.ID              // (the first that is seen)
 	BlockTime     time.Duration        // (measured)
 
 	Listen string      // HOST:PORT (127.0.0.1:0)
-	TLS    *tls.Config // of the listener (none)
+	TLS    *tls.Config // for the listener (none)
 	Limits socket.Limits
 
 	// Became is called when the instance has become the writer or a standby. An error ends the instance.
@@ -64,8 +64,8 @@ const (
 
 // Instance is one running broker.
 type Instance struct {
-	URL      string // of the probes
-	Endpoint string // of the WebSocket
+	URL      string // base URL of the probes
+	Endpoint string // URL of the WebSocket
 
 	config  Config
 	log     *slog.Logger
@@ -78,7 +78,7 @@ type Instance struct {
 	done    chan struct{}
 	err     error // why done has closed; nil after Stop
 
-	connected, checked bool // the servers, at least once; only run uses them
+	connected, checked bool // whether the servers were ever reached, and ever checked; used only by run
 }
 
 // Start listens and returns. The instance then waits for the servers, becomes the writer or a standby, and serves until Stop.
@@ -151,7 +151,7 @@ func (i *Instance) Chain() *chain.Cache {
 	return nil
 }
 
-// Ready returns why the instance cannot take records now. A chain that fails is no reason (§17).
+// Ready returns an error if the instance cannot store records now. A chain outage does not make it unready (§17).
 func (i *Instance) Ready() error {
 	t := i.term.Load()
 	if t == nil {

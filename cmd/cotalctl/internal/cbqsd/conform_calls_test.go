@@ -12,7 +12,7 @@ import (
 type specSession struct {
 	*specConn
 	id     cbqs.ID
-	height uint64 // of SessionOpened
+	height uint64 // from SessionOpened
 	grant  *cbqs.Grant
 	key    ed25519.PrivateKey
 }
@@ -47,7 +47,7 @@ func (s *specSession) refused(want cbqs.Code, body cbqs.RequestBody) *cbqs.Error
 	return &f.(*cbqs.ErrorFrame).Err
 }
 
-// put appends at once, and returns the last sequence.
+// put pipelines the appends and returns the last sequence.
 func (s *specSession) put(lane uint64, payloads ...string) (sequence uint64) {
 	s.t.Helper()
 	var requests []cbqs.ID
@@ -124,8 +124,8 @@ func (s *specSession) lease(subscription cbqs.ID, sequence uint64) cbqs.ID {
 	return *d.Lease
 }
 
-// quiet fails if a subscription of this connection has a delivery. No event says that none will come, so it gives the broker
-// a moment. A slow machine can only make it miss a fault.
+// quiet fails if the subscription has a delivery. No event signals that none will come, so it waits briefly. A slow machine can hide a
+// fault but cannot cause a false failure.
 func (s *specSession) quiet(subscription cbqs.ID) {
 	s.t.Helper()
 	time.Sleep(100 * time.Millisecond)

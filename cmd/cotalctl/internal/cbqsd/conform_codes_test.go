@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// specUnseen are the codes that TestConformCodes does not see, and why.
+// specUnseen lists the codes that TestConformCodes does not provoke, with the reason.
 var specUnseen = map[cbqs.Code]string{
 	cbqs.Backpressure:                "no frame asks for a lease, so a subscription waits; TestNative gets the code",
 	cbqs.HolderInFlightLimitExceeded: "as Backpressure",

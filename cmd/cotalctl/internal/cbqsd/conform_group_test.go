@@ -86,10 +86,10 @@ func specAttempts(st *specStream, nack bool) {
 		st.ok(&cbqs.Nack{Lease: first})
 		st.refusedLease(cbqs.LeaseStale, first)
 	}
-	mark() // Nack does not release the record early,
+	mark() // Nack must not release the record early
 	st.broker.Advance(specVisibility / 2)
 	last := st.put(0, "mark")
-	second := st.lease(sub, 1) // nor late
+	second := st.lease(sub, 1) // the record must come back on time
 	st.ok(&cbqs.Ack{Lease: st.lease(sub, last)})
 	st.refusedLease(cbqs.LeaseStale, first)
 	if nack {
@@ -99,7 +99,7 @@ func specAttempts(st *specStream, nack bool) {
 	st.broker.Advance(specVisibility)
 	mark()
 	st.refusedLease(cbqs.DeliveryTerminal, second)
-	// §14 ranks a superseded lease first, and §9.2 says that a cycle answers as terminal while it is kept.
+	// Either code is allowed: §14 ranks a superseded lease first, and §9.2 reports a retained cycle as terminal.
 	specOneOf(st.t, "the first lease", st.code(&cbqs.Ack{Lease: first}), cbqs.LeaseStale, cbqs.DeliveryTerminal)
 }
 
@@ -130,7 +130,7 @@ func specInFlight(_ *testing.T, st *specStream) {
 	one, two := st.lease(sub, 1), st.lease(sub, 2)
 	twin := st.again()
 	twins := twin.subscribe(specJoin(c))
-	st.quiet(twins) // the bound is the holder's, over all its grants
+	st.quiet(twins) // the limit applies per holder, across all its grants
 	twin.ok(&cbqs.CloseSubscription{SubscriptionID: twins})
 
 	other := st.stranger()
@@ -141,7 +141,7 @@ func specInFlight(_ *testing.T, st *specStream) {
 	st.ok(&cbqs.Nack{Lease: one})
 	four := st.lease(sub, 4) // the slot is free at once
 
-	c.MaxInFlight = 1 // below the holder's bound, which it lowers too
+	c.MaxInFlight = 1 // below the per-holder limit, so it lowers that too
 	st.ok(&cbqs.UpdateGroup{Config: c})
 	other.ok(&cbqs.Ack{Lease: three})
 	st.ok(&cbqs.Reject{Lease: two})
@@ -202,7 +202,7 @@ func specGroupUpdates(t *testing.T, st *specStream) {
 		st.invalid(cbqs.GroupConfigInvalid, &cbqs.UpdateGroup{Config: changed}, row.field)
 	}
 	st.refused(cbqs.GroupNotFound, &cbqs.GetGroup{LaneID: lane, GroupID: c.GroupID})
-	st.keep(1) // the start is now below the floor, which only a creation minds
+	st.keep(1) // the start is now below the floor, which only CreateGroup refuses
 	c.VisibilityTimeoutMS, c.MaxVisibilityMS, c.MaxInFlight, c.MaxAttempts, c.RecordDeadlineMS = 1, 2, 3, 4, 5
 	st.ok(&cbqs.UpdateGroup{Config: c})
 	same(t, "the five mutable fields", c, st.stored(c))

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// §13. The text fixes no window, so each case asks for many times a rate at once, and a control stays under it.
+// §13. CIP-39 defines no rate window, so each case sends a burst far above the rate, and a control stays below it.
 func TestConformRates(t *testing.T) {
 	b := newSpecBroker(t, nil)
 	const rate = 1200
@@ -117,7 +117,7 @@ func specDeliveredRate(t *testing.T, st *specStream) {
 	st.put(0, "the session lives on")
 }
 
-// The limits of §15 that a broker reads, and when it reads them.
+// TestConformLimits checks the limits of §15 that a broker enforces, and when a change takes effect.
 func TestConformLimits(t *testing.T) {
 	b := newSpecBroker(t, map[string]uint64{"max_lanes_per_stream": 2, "max_groups_per_stream": 2, "max_lane_creates_per_min": 3,
 		"max_group_creates_per_min": 3, "max_sessions_per_connection": 2, "max_subscriptions_per_connection": 2,

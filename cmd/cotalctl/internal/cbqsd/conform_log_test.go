@@ -117,7 +117,7 @@ func TestConformStalledCommit(t *testing.T) {
 	b.StopServer(0)
 	defer b.StartServer(0)
 	st.send(&cbqs.Append{Payload: []byte("waiting")})
-	// The probe does not say why, and the lost connection alone would fail it.
+	// Check Ready directly: the probe gives no reason, and the lost connection alone would make it fail.
 	eventually(t, "the commit counts as stalled", func() bool { return strings.Contains(fmt.Sprint(b.server.Ready()), "commit") })
 	specProbe(t, b, "/readyz", http.StatusServiceUnavailable, "")
 	st.ok(&cbqs.Credit{SubscriptionID: cursor})
@@ -159,7 +159,7 @@ func TestConformKeyRotation(t *testing.T) {
 
 	specProbe(t, b, "/statusz", http.StatusOK, `"status":"healthy"`)
 
-	// A broker that lacks the key of its height can sign nothing valid, so it acknowledges nothing.
+	// Without the current key, the broker cannot sign a valid receipt, so it acknowledges nothing.
 	st.rotate(cbqstest.NewKey())
 	same(t, "the message of Internal", "", st.refused(cbqs.Internal, &cbqs.Append{}).Message)
 	same(t, "the last sequence", 3, st.receipt(nil).LastSequence)
@@ -176,7 +176,7 @@ func TestConformRetention(t *testing.T) {
 	b.run(t, "bytes", func(t *testing.T, st *specStream) {
 		st.put(0, batch...)
 		st.put(0, batch...)
-		receipts := st.receipts() // two, unless the machine stood still for a whole window
+		receipts := st.receipts() // two, unless the machine stalled for a whole batch window
 		for floor := uint64(1); floor <= 6; floor++ {
 			kept := slices.DeleteFunc(slices.Clone(receipts), func(r *cbqs.Receipt) bool { return r.LastSequence < floor })
 			size := (7-floor)*record + uint64(len(kept))*receipt

@@ -10,14 +10,14 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// specRanks is the denial precedence of §14, written here again so that the broker's table is not its own oracle.
+// specRanks is the denial precedence of §14. It is written out again so that the test does not depend on the broker's table.
 var specRanks = map[cbqs.Code]int{
 	cbqs.UnknownMethod: 1, cbqs.MalformedFrame: 2, cbqs.SessionNotOpen: 3, cbqs.VerbDenied: 4, cbqs.LaneScopeDenied: 5, cbqs.GroupScopeDenied: 5,
 	cbqs.LeaseNotYours: 6, cbqs.LeaseStale: 7, cbqs.DeliveryTerminal: 8, cbqs.AccountSuspended: 9,
 	cbqs.LaneNotFound: 10, cbqs.GroupNotFound: 10, cbqs.CheckpointNotFound: 10,
 }
 
-// specFaults are the checks that a request is to fail, each named by its code.
+// specFaults are the checks that a request should fail, each named by its code.
 type specFaults []cbqs.Code
 
 func (f specFaults) has(codes ...cbqs.Code) bool {
@@ -48,9 +48,9 @@ func specPick[T any](f specFaults, code cbqs.Code, bad, good T) T {
 type specScene struct {
 	*specStream
 	config   cbqs.GroupConfig
-	leases   map[[2]bool]cbqs.ID      // by stale and terminal
-	sessions map[[4]bool]*specSession // by no verb, another lane, another group and another holder
-	foreign  cbqs.ID                  // a subscription of none of them
+	leases   map[[2]bool]cbqs.ID      // key: stale, terminal
+	sessions map[[4]bool]*specSession // key: no verb, another lane, another group, another holder
+	foreign  cbqs.ID                  // a subscription that belongs to none of these sessions
 }
 
 func newSpecScene(st *specStream) *specScene {
@@ -89,7 +89,7 @@ func newSpecScene(st *specStream) *specScene {
 
 type specMethod struct {
 	name   string
-	faults specFaults // beside those of the frame and the session
+	faults specFaults // in addition to the frame and session faults of every method
 	body   func(specFaults) cbqs.RequestBody
 }
 
@@ -149,7 +149,7 @@ func (s *specScene) methods() []specMethod {
 	}
 }
 
-// ask sends a request with the faults, but for AccountSuspended, which is the stream's state.
+// ask sends a request that has the given faults. For AccountSuspended the caller must suspend the stream.
 func (s *specScene) ask(m specMethod, f specFaults) cbqs.Code {
 	session := s.sessions[[4]bool{f.has(cbqs.VerbDenied), f.has(cbqs.LaneScopeDenied, cbqs.LaneScopeTooNarrow),
 		f.has(cbqs.GroupScopeDenied, cbqs.GroupScopeTooNarrow), f.has(cbqs.LeaseNotYours)}]

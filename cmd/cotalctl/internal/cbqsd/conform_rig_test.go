@@ -1,6 +1,7 @@
 package cbqsd_test
 
-// The files conform_*_test.go hold the broker to the text of CIP-39 as a stranger's client would: they see frames, probes and the chain.
+// The conform_*_test.go files check the broker against CIP-39 from outside, as a third-party client would: they see frames, probes and the
+// chain.
 
 import (
 	"crypto/ed25519"
@@ -14,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// specVisibility is the visibility of a lease. Only the test's clock reaches it, however slow the machine is.
+// specVisibility is the visibility timeout of a lease. It is so long that only advancing the test's clock expires a lease.
 const specVisibility = 5 * time.Minute
 
 type specBroker struct {
@@ -92,7 +93,7 @@ func (c *specConn) wait(wanted func(cbqs.ServerFrame) bool) cbqs.ServerFrame {
 	}
 }
 
-// checkError holds every error to §14: an assigned number, and details only where the text defines them.
+// checkError checks an error against §14: it has a known code, and details only where CIP-39 defines them.
 func (c *specConn) checkError(e cbqs.Error) {
 	c.t.Helper()
 	detailed := slices.Contains([]cbqs.Code{cbqs.CursorTooOld, cbqs.GroupConfigInvalid, cbqs.SettingsInvalid}, e.Code)

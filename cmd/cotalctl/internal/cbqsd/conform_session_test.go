@@ -48,7 +48,7 @@ func TestConformSevenChecks(t *testing.T) {
 			if got == 0 {
 				got = c.open(g, key).code(&cbqs.Append{Payload: []byte("ab")})
 			}
-			if got != first.code && (second.check != 1 || got != second.code) { // the text does not order the halves of check 1
+			if got != first.code && (second.check != 1 || got != second.code) { // CIP-39 does not order the two parts of check 1
 				t.Errorf("checks %d and %d fail (rows %d, %d): got %v, want %v", first.check, second.check, i, i+j, got, first.code)
 			}
 		}
@@ -239,7 +239,7 @@ func TestConformSilentChain(t *testing.T) {
 	same(t, "sequence", 3, st.stranger().put(0, "three"))
 }
 
-// specProbe waits until a probe answers with a status and a text, blanks aside.
+// specProbe waits until a probe returns the status and a body that contains want, ignoring spaces.
 func specProbe(t *testing.T, b *specBroker, path string, status int, want string) {
 	t.Helper()
 	natstest.Await(t, func() string {

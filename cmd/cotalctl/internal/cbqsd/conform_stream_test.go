@@ -9,13 +9,13 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// invalid wants a refusal whose details name one of the fields.
+// invalid expects a refusal whose details name the field.
 func (s *specSession) invalid(want cbqs.Code, body cbqs.RequestBody, field string) {
 	s.t.Helper()
 	same(s.t, fmt.Sprintf("the details for %+v", body), field, string(s.refused(want, body).Details))
 }
 
-// §8, §9.2, §11 and §13, as far as no time has to pass.
+// TestConformRequests checks the rules of §8, §9.2, §11 and §13 that do not depend on time.
 func TestConformRequests(t *testing.T) {
 	b := newSpecBroker(t, nil)
 	for name, f := range map[string]func(*testing.T, *specStream){
@@ -114,7 +114,7 @@ func specProgress(t *testing.T, st *specStream) {
 	same(t, "without credit", 0, progress(waiting.SubscriptionID).ScannedThrough)
 }
 
-// §11.1: a refusal reads the same whether or not a thing exists that the session may not see.
+// §11.1: a refusal must not reveal whether a lane or group outside the grant exists.
 func specMessages(t *testing.T, st *specStream) {
 	c := specConfig(func(c *cbqs.GroupConfig) { c.LaneID, c.GroupID = 1, 1 })
 	moved := c
@@ -191,7 +191,7 @@ func specSizes(_ *testing.T, st *specStream) {
 	}
 }
 
-// §6.2, and its converse.
+// §6.2: what a suspended account may and may not do.
 func TestConformSuspension(t *testing.T) {
 	b := newSpecBroker(t, nil)
 	b.run(t, "in a session", specSuspended)

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// Retention drops records while they are fetched. That may leave a run without proof, but never accuses an honest broker.
+// Retention drops records while they are being fetched. The result may be unverifiable, but must never blame an honest broker.
 func TestEvidenceWhileTheFloorMoves(t *testing.T) {
 	t.Parallel()
 	space := cbqstest.New(t, cbqstest.Options{})
@@ -42,7 +42,7 @@ func TestEvidenceWhileTheFloorMoves(t *testing.T) {
 	o := evidence.Options{All: true, Patience: cbqstest.Patience}
 	for last := false; !last; {
 		if last = producing.Err() != nil; last {
-			o.Anchor = nil // it may be out of reach
+			o.Anchor = nil // retention may have removed the receipts after the anchor
 		}
 		var file bytes.Buffer
 		natstest.OK(t, evidence.Fetch(t.Context(), &file, auditor, o))

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// keeper keeps the last snapshots in a bucket, under snapshot.<name>.
+// keeper is a chain.Keeper that stores snapshots in a KV bucket, under snapshot.<name>.
 type keeper struct {
 	conn   *nats.Conn
 	bucket string
@@ -16,7 +16,7 @@ type keeper struct {
 
 func (k keeper) subject(name string) string { return "$KV." + k.bucket + ".snapshot." + name }
 
-// Load asks the leader. A replica, which the library's Get may ask, could miss the snapshot with a revocation.
+// Load reads from the stream's leader. The library's Get may read from a lagging replica, which could miss a revocation.
 func (k keeper) Load(ctx context.Context, name string) ([]byte, error) {
 	request, err := json.Marshal(map[string]string{"last_by_subj": k.subject(name)})
 	if err != nil {

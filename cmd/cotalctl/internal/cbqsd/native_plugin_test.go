@@ -9,14 +9,15 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// nativeWay is a way past a grant that no subject and no JWT can close. try makes its own control, and returns the refusal.
+// nativeWay is a violation of a grant that only the plug-in can refuse, not the server. try first runs a control that succeeds, then
+// returns the refusal.
 type nativeWay struct {
 	name, why string
 	want      cbqs.Code
 	try       func(c *nativeCase) nativeAnswer
 }
 
-// nativeAfter asks before and after a change.
+// nativeAfter appends before and after a change, and returns the second answer.
 func nativeAfter(change func(*nativeCase)) func(*nativeCase) nativeAnswer {
 	return func(c *nativeCase) nativeAnswer {
 		c.admin.must("append.0", "x")
@@ -25,7 +26,7 @@ func nativeAfter(change func(*nativeCase)) func(*nativeCase) nativeAnswer {
 	}
 }
 
-// nativeWaitDuring lets a lease wait during a change, and shows that it took no record afterwards.
+// nativeWaitDuring makes a change while a lease request waits, and checks that the request takes no record afterwards.
 func nativeWaitDuring(change func(*nativeCase)) func(*nativeCase) nativeAnswer {
 	return func(c *nativeCase) nativeAnswer {
 		c.admin.must("create-group.0", nativeGroupJSON)
@@ -39,7 +40,7 @@ func nativeWaitDuring(change func(*nativeCase)) func(*nativeCase) nativeAnswer {
 	}
 }
 
-// nativeDay is a window that holds by the server's clock and by the plug-in's.
+// nativeDay makes a grant valid for 23 hours, so that it survives advances of the plug-in's clock.
 func nativeDay(g *cbqs.Grant) {
 	g.NotBeforeMS, g.ExpiresAtMS = uint64(time.Now().UnixMilli()), uint64(time.Now().Add(23*time.Hour).UnixMilli())
 }
@@ -53,7 +54,7 @@ func nativeAckWith(narrow func(*cbqs.Grant)) func(*nativeCase) nativeAnswer {
 	}
 }
 
-// nativeNewHolderAfter shows that a change lets an open session read on, and returns what a new one gets.
+// nativeNewHolderAfter checks that an open session can still read after a change, and returns the answer that a new session gets.
 func nativeNewHolderAfter(change func(*nativeCase)) func(*nativeCase) nativeAnswer {
 	return func(c *nativeCase) nativeAnswer {
 		late := c.holder(nativeDay)

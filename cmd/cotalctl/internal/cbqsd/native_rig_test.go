@@ -32,7 +32,7 @@ type nativeHolder struct {
 	grant *cbqs.Grant
 	key   ed25519.PrivateKey
 	jwt   string
-	conn  *nats.Conn // from its first use
+	conn  *nats.Conn // opened on first use
 }
 
 func newNativeHolder(t *testing.T, s *cbqstest.Space, st *cbqstest.Stream, edit ...func(*cbqs.Grant)) *nativeHolder {
@@ -110,7 +110,7 @@ func (h *nativeHolder) ask(method, body string) nativeAnswer {
 	return in.next()
 }
 
-// must asks for what has to succeed.
+// must sends a request and fails the test if it is refused.
 func (h *nativeHolder) must(method, body string) nativeAnswer {
 	h.t.Helper()
 	a := h.ask(method, body)
@@ -120,7 +120,7 @@ func (h *nativeHolder) must(method, body string) nativeAnswer {
 	return a
 }
 
-// waiting sends a request, and returns when the plug-in has taken it: the requests of a grant start in their order.
+// waiting sends a request and returns once the plug-in has started it. It relies on a grant's requests starting in order.
 func (h *nativeHolder) waiting(method, body string) nativeInbox {
 	h.t.Helper()
 	in := h.send(method, body)

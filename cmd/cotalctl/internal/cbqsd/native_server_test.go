@@ -180,7 +180,7 @@ func TestNativeServerRefuses(t *testing.T) {
 	}
 	refused("multiply a feed", "maximum subscriptions exceeded", subs(65), subs(64))
 
-	// A credential that was minted for a window, an hour ago.
+	// window returns a holder whose credential was minted an hour ago for the given validity period.
 	window := func(from, to time.Duration) *nativeHolder {
 		g, key := st.Grant(func(g *cbqs.Grant) {
 			g.NotBeforeMS, g.ExpiresAtMS = uint64(time.Now().Add(from).UnixMilli()), uint64(time.Now().Add(to).UnixMilli())
@@ -217,7 +217,7 @@ func TestNativeServerRefuses(t *testing.T) {
 	t.Run("as the WebSocket", func(t *testing.T) { nativeDecidesAlike(t, s, st) })
 }
 
-// nativeDecidesAlike holds the server's verdict on each method against Grant.Authorize, which decides for the WebSocket.
+// nativeDecidesAlike checks that the server allows exactly the methods that Grant.Authorize allows over the WebSocket.
 func nativeDecidesAlike(t *testing.T, s *cbqstest.Space, st *cbqstest.Stream) {
 	methods := map[string]cbqs.RequestBody{
 		"ack": &cbqs.Ack{}, "nack": &cbqs.Nack{}, "extend": &cbqs.Extend{}, "reject": &cbqs.Reject{}, "create-lane": &cbqs.CreateLane{},

@@ -145,7 +145,7 @@ func nativeLeases(c *nativeCase) {
 	same(t, "a holder at its bound", cbqs.HolderInFlightLimitExceeded, h.ask("lease.0.2", `{"wait_ms":100}`).Code)
 }
 
-// A wait that ends while the lease is being stored must not hide that lease: the record has only one attempt here.
+// If a wait times out while the lease is being stored, the lease must still be returned: each record has only one attempt here.
 func nativeShortWaits(c *nativeCase) {
 	h := c.admin
 	h.must("create-group.0", strings.Replace(nativeGroupJSON, `"max_attempts":3`, `"max_attempts":1`, 1))
@@ -179,7 +179,7 @@ func nativeFeed(c *nativeCase) {
 	// A feed that has run out is silent, and can start again.
 	h.must("watch.1", `{"for_ms":1}`)
 	h.must("get-checkpoint", "")
-	time.Sleep(50 * time.Millisecond) // its end is no event
+	time.Sleep(50 * time.Millisecond) // no event signals that the feed has ended
 	c.admin.must("append.1", "unseen")
 	h.must("watch.1", "")
 	c.admin.must("append.1", "c")
@@ -220,7 +220,7 @@ func nativeBesideSocket(c *nativeCase) {
 	natstest.OK(t, err)
 }
 
-// NATS does not confine a reply, so only the plug-in can keep an answer from another holder's inbox.
+// NATS permissions do not restrict reply subjects, so the plug-in must refuse to answer into another holder's inbox.
 func nativeReplies(c *nativeCase) {
 	t, h, victim := c.t, c.holder(), c.admin
 	heard := victim.subscribe(victim.Inbox + ".x")
@@ -261,7 +261,7 @@ func nativeLimits(c *nativeCase) {
 		same(t, "the others", "1", answers.next().Sequence)
 	}
 
-	// Answers that the delivered rate holds back fill the room for requests.
+	// Answers that wait for the delivered rate count against the limit of pending requests.
 	c.admin.setting("max_delivered_bytes_per_sec", 100)
 	for range 1100 {
 		natstest.OK(t, h.conn.PublishRequest(h.Do+".get-settings", answers.sub.Subject, nil))

@@ -26,7 +26,7 @@ type Status struct {
 	Detail        Detail            `json:"detail"`
 }
 
-// Detail is the part of a Status that CIP-42 leaves to the daemon. Anyone may read it, so it quotes no error.
+// Detail is the daemon-specific part of a Status. It is public, so it contains no error text.
 type Detail struct {
 	Role     Role     `json:"role"`
 	Degraded bool     `json:"degraded"` // the flag of §17: a snapshot is too old, or cannot be refreshed
@@ -44,7 +44,7 @@ func (i *Instance) newProbes() http.Handler {
 		status := i.status()
 		status.UptimeSeconds, status.BootID = uint64(time.Since(began).Seconds()), boot
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(status) // the client has left
+		_ = json.NewEncoder(w).Encode(status) // fails only if the client has disconnected
 	})
 	return mux
 }

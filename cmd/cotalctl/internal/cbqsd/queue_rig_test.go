@@ -22,7 +22,7 @@ type queueSpace struct {
 	*cbqstest.Space
 	store  *store.Store
 	log    jetstream.Stream
-	asking sync.Mutex // log keeps its last answer
+	asking sync.Mutex // guards log, whose Info method caches its result
 }
 
 func newQueueSpace(t testing.TB) *queueSpace {
@@ -40,7 +40,7 @@ func newQueueSpace(t testing.TB) *queueSpace {
 	return s
 }
 
-// queueRig serves one stream with a clock and snapshots of its own, so that tests share a store. Its clock stands still.
+// queueRig serves one stream with its own clock and snapshots, so that tests can share a store. The clock moves only when a test moves it.
 type queueRig struct {
 	testing.TB
 	*queue.Queue
@@ -139,7 +139,7 @@ func (r *queueRig) send(requests ...cbqs.RequestBody) []queueAnswer {
 	return answers
 }
 
-// must returns the last response.
+// must sends the requests, fails the test on any error, and returns the last response.
 func (r *queueRig) must(requests ...cbqs.RequestBody) (last cbqs.ResponseBody) {
 	r.Helper()
 	for i, a := range r.send(requests...) {
@@ -188,7 +188,7 @@ func (r *queueRig) join(lane, group uint64) *queue.Source {
 	return r.subscribe(&cbqs.OpenSubscription{Group: &cbqs.GroupSource{LaneID: lane, GroupID: group}})
 }
 
-// floor asks by a cursor that starts before all records.
+// floor returns the first retained sequence, taken from the refusal of a cursor at sequence 0.
 func (r *queueRig) floor() uint64 {
 	r.Helper()
 	_, err := r.Subscribe(r.Context(), r.grant, replayFrom(0))

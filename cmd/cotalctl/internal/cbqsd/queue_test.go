@@ -87,7 +87,7 @@ func queueFloorInBatch(r *queueRig) {
 	r.edit(func(s *cbqs.Snapshot) { s.Params.CommitBatchMaxMS, s.Params.CommitBatchMaxRecords = 60_000, 5 })
 	r.must(append(queueAppends(0, 5, 59), queueGroup(0, cbqs.At(1)))...)
 	leases, cursor := r.receive(r.join(0, 1), 1, 2, 3, 4, 5), r.subscribe(replayFrom(1))
-	if _, needed, err := r.next(cursor, 0); needed == 0 { // it has read the records now
+	if _, needed, err := r.next(cursor, 0); needed == 0 { // the cursor has now buffered the records
 		r.Fatal(err)
 	}
 	const receipt, record = 245, 41 + 59
@@ -151,7 +151,7 @@ func queueCloseLane(r *queueRig) {
 	r.receive(r.subscribe(replayFrom(1)), 1)
 }
 
-// queueTurns has one slot for three subscriptions. Each that waits gets a record before any gets another.
+// queueTurns checks that three subscriptions share one in-flight slot fairly.
 func queueTurns(r *queueRig) {
 	create := queueGroup(0, cbqs.At(1))
 	create.Config.MaxInFlight, create.Config.MaxInFlightPerHolder = 1, 1

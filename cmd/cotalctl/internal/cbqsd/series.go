@@ -11,8 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cbqs/store"
 )
 
-// series is one number of /metrics and /statusz. A name that ends in _total is a counter. No series has a label, so no peer can
-// make more of them.
+// series is one metric of /metrics and /statusz. A name that ends in _total is a counter. No series has labels, so clients cannot add
+// series.
 type series struct {
 	name, help string
 	value      uint64
@@ -87,7 +87,7 @@ func number(yes bool) uint64 {
 	return 0
 }
 
-// counts has the counters of the terms that have ended, so that none decreases while the process lives.
+// counts sums the counters of ended terms, so that a counter never decreases while the process runs.
 type counts struct {
 	mu      sync.Mutex
 	earlier map[string]uint64

@@ -27,7 +27,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// served is one space with one stream, as an operator sees it.
+// served is a space with one stream, for tests of an instance's life cycle and probes.
 type served struct {
 	*cbqstest.Space
 	t      *testing.T
@@ -40,7 +40,7 @@ func newServed(t *testing.T) *served {
 	return &served{s, t, s.Stream(t)}
 }
 
-// probes wants the code of /readyz and the status of /statusz. /healthz and /statusz always answer 200.
+// probes checks the HTTP code of /readyz and the status in /statusz. /healthz and /statusz must answer 200.
 func (s *served) probes(i *cbqstest.Instance, ready int, status string) (report cbqsd.Status) {
 	s.t.Helper()
 	health, _ := get(s.t, s.HTTP, i.URL+"/healthz")
@@ -70,7 +70,7 @@ func (s *served) refusesSession(i *cbqstest.Instance, st *cbqstest.Stream, code 
 	same(s.t, "refusal", code, cbqs.CodeOf(err))
 }
 
-// ends wants an instance to end by itself with the exit code 3.
+// ends expects an instance to stop by itself with exit code 3.
 func (s *served) ends(i *cbqstest.Instance, cause error) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), cbqstest.Patience)
@@ -148,7 +148,7 @@ func TestServeFencedWriterDropsAllAndStartsAnew(t *testing.T) {
 	session := s.session(i)
 	s.appends(session, 1)
 
-	// Another writer's first write, and its answers to pings.
+	// Simulate another writer: answer pings and write a claim.
 	other := s.Dial("plugin", "store", nil)
 	pings, err := other.Subscribe("cbqs.main.ping", func(m *nats.Msg) { _ = m.Respond(nil) })
 	natstest.OK(s.t, err)

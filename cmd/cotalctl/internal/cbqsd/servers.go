@@ -24,14 +24,14 @@ const (
 	dialWait      = 5 * time.Second
 )
 
-// Servers is how an instance reaches the NATS servers of its space.
+// Servers describes how an instance connects to the NATS servers of its space.
 type Servers struct {
 	Space string
-	// Native says that Dial has a credential for the account front, in which holders ask over NATS.
+	// Native is true if Dial has a credential for the account front, where holders send requests over NATS.
 	Native bool
 	// Dial connects as the plug-in, in the account "store" or "front". The connection reconnects without end.
 	Dial func(ctx context.Context, account string) (*nats.Conn, error)
-	// Check refuses servers that do not sync every write, or take too small messages. Nil asks nothing.
+	// Check refuses servers that do not sync every write or whose message size limit is too low. If nil, nothing is checked.
 	Check func(ctx context.Context) error
 }
 
@@ -73,7 +73,7 @@ func FromFiles(f Files) Servers {
 	}
 }
 
-// checkAccount finds a credential of another space or account. The server would only leave its requests unanswered.
+// checkAccount refuses a credential for another space or account. Without this check, its requests would just go unanswered.
 func (f Files) checkAccount(account string) error {
 	text, err := source.ReadFile(f.Plugin[account])
 	if err != nil {
@@ -100,7 +100,7 @@ func (f Files) dial(ctx context.Context, file string) (*nats.Conn, error) {
 	if err := errors.Join(nats.UserCredentials(file)(&first), connect.AllowedInbox(&first)); err != nil {
 		return nil, unusable(file, err)
 	}
-	// The inbox follows from the user's key. A file with another key needs a new connection, which the next term makes.
+	// The inbox prefix depends on the user's key. If the file now has another key, close the connection; the next term opens a new one.
 	closeIfRekeyed := func(conn *nats.Conn) {
 		var next nats.Options
 		if nats.UserCredentials(file)(&next) == nil && connect.AllowedInbox(&next) == nil && next.InboxPrefix != first.InboxPrefix {

@@ -36,7 +36,7 @@ func TestSocket(t *testing.T) {
 	}
 }
 
-// expectError takes the next frame, which must be an error with the request id that §14 gives the message.
+// expectError checks that the next frame is an error with the code, and with the request id that §14 derives from the message.
 func (p *socketPeer) expectError(name string, message []byte, code cbqs.Code) {
 	p.t.Helper()
 	var id *cbqs.ID
@@ -132,7 +132,7 @@ func (r socketRig) largeFrames(t *testing.T, st *cbqstest.Stream) {
 	same[cbqs.ResponseBody](t, "the next append", &cbqs.Appended{Sequence: 1}, nextFrame[*cbqs.Response](p).Body)
 }
 
-// untilShort counts the bytes of Delivery messages at the socket, up to a CreditShort and the Ok of a Credit.
+// untilShort reads until it has seen both a response and a CreditShort. It returns the bytes of the deliveries and the credit needed.
 func (p *socketPeer) untilShort() (delivered, needed int) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), cbqstest.Patience)
@@ -192,7 +192,7 @@ func (r socketRig) credit(t *testing.T, st *cbqstest.Stream) {
 	p.refused(&cbqs.Credit{SubscriptionID: id, Bytes: 1}, cbqs.SubscriptionNotYours)
 }
 
-// The first subscription has far more than the socket's buffers hold.
+// turns checks that a subscription with a backlog larger than the socket's buffers does not starve a second one.
 func (r socketRig) turns(t *testing.T, st *cbqstest.Stream) {
 	const records, payload = 48, 256 << 10
 	p := r.holder(t, st)

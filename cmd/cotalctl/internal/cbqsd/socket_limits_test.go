@@ -82,7 +82,7 @@ func TestSocketSlowConsumer(t *testing.T) {
 	}
 	slow.quiet()
 
-	// Who lacks credit is not slow. Credit saturates, here at two frames and a half.
+	// A consumer without credit does not count as slow. Credit is capped, here at two and a half frames.
 	const frame = 120 + cbqs.MaxPayloadBytes
 	r.SetParam("cbqs.max_subscription_credit_bytes", frame*5/2)
 	short.post(&cbqs.Credit{SubscriptionID: waiting, Bytes: math.MaxUint32})
@@ -203,7 +203,7 @@ func TestSocketDeliveredRate(t *testing.T) {
 		if f := nextFrame[*cbqs.ErrorFrame](p); f.Err.Code != cbqs.RateLimited || f.RequestID != nil {
 			t.Fatalf("got %v for %v, want RateLimited without a request id", &f.Err, f.RequestID)
 		}
-		p.SendBytes(nil) // of no session, so its answer passes those that wait
+		p.SendBytes(nil) // belongs to no session, so its answer overtakes the held ones
 		p.expectError("the next frame", nil, cbqs.MalformedFrame)
 		now.Add(int64(time.Second))
 		for range perSecond {
@@ -211,7 +211,7 @@ func TestSocketDeliveredRate(t *testing.T) {
 		}
 	}
 
-	// A session whose end has to wait keeps its slot.
+	// An ended session keeps its slot while its final frame waits for the rate.
 	r.SetParam("cbqs.max_sessions_per_connection", 2)
 	st.Revoke()
 	for _, p.session = range sessions {
@@ -259,7 +259,7 @@ func TestSocketLimitsAndStop(t *testing.T) {
 
 	r.SetParam("cbqs.commit_batch_max_ms", 100)
 	running := c.post(&cbqs.Append{})
-	c.do(&cbqs.GetStreamSettings{}) // so the append was read
+	c.do(&cbqs.GetStreamSettings{}) // a round trip, so the broker has read the append
 	a.writeBelow(0x82)
 	if !socketRuns(t) {
 		t.Fatal("the test does not see the socket's goroutines")

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// socketRig is a broker whose rates stand in no test's way.
+// socketRig is a broker with rate limits so high that tests do not reach them.
 type socketRig struct {
 	*cbqstest.Space
 	broker *cbqstest.Instance
@@ -30,7 +30,7 @@ func newSocketRig(t *testing.T, edit ...func(*cbqstest.Config)) socketRig {
 	return socketRig{s, s.Serve(edit...)}
 }
 
-// socketPeer is a client that can also write below the WebSocket. Its receive buffer is small, so it is full soon.
+// socketPeer is a client that can also write raw bytes beneath the WebSocket. Its receive buffer is small, so that it fills quickly.
 type socketPeer struct {
 	*cbqstest.Raw
 	t       *testing.T

@@ -21,7 +21,7 @@ import (
 
 const retryWait = 250 * time.Millisecond
 
-// term is one time as the writer. Nothing in it outlasts its store, because another writer may have changed everything.
+// term is one period as the writer. All of its state is dropped when it ends, because another writer may then change the store.
 type term struct {
 	ctx     context.Context // ends with the term; its cause says why
 	end     context.CancelCauseFunc
@@ -33,7 +33,7 @@ type term struct {
 	closers []func()
 }
 
-// onEnd has the end of the term call f, in the reverse order of the calls.
+// onEnd registers f to run when the term ends. The functions run in reverse order.
 func (t *term) onEnd(f func()) { t.closers = append(t.closers, f) }
 
 // fatal marks an error that another attempt would only repeat.
@@ -62,7 +62,7 @@ func (i *Instance) run(life context.Context) error {
 	}
 }
 
-// runTerm waits as a standby, serves as the writer, and returns why that has ended.
+// runTerm waits as a standby, then serves as the writer. It returns the reason why the term ended.
 func (i *Instance) runTerm(life context.Context) error {
 	t := &term{}
 	t.ctx, t.end = context.WithCancelCause(life)
@@ -75,7 +75,7 @@ func (i *Instance) runTerm(life context.Context) error {
 		}
 	}()
 	if err := i.open(t); err != nil {
-		t.end(explain(err)) // an earlier cause stays
+		t.end(explain(err)) // no effect if the term has already ended
 		return context.Cause(t.ctx)
 	}
 	i.term.Store(t)
@@ -159,7 +159,7 @@ func (i *Instance) openChain(t *term, conn *nats.Conn) error {
 func (i *Instance) dial(t *term, account string) (*nats.Conn, error) {
 	conn, err := i.config.Servers.Dial(t.ctx, account)
 	if err != nil {
-		// At the start a wrong credential or certificate ends the process. Later it may be mended while the process waits.
+		// A wrong credential or certificate is fatal at startup. Later the process waits, so that the operator can fix it.
 		if !i.connected && !transient(err) && t.ctx.Err() == nil {
 			return nil, fatal{err}
 		}
@@ -176,8 +176,8 @@ func transient(err error) bool {
 	return network || connect.Unreachable(err) || errors.Is(err, nats.ErrTimeout)
 }
 
-// checkServers refuses servers that would acknowledge before they sync. Only the first check must get an answer: later a credential
-// that has expired must not keep a standby from taking over.
+// checkServers refuses servers that acknowledge writes before syncing them. Only the first check must succeed; later an expired credential
+// must not keep a standby from taking over.
 func (i *Instance) checkServers(t *term, conn *nats.Conn) error {
 	if i.config.Servers.Check == nil {
 		return nil
@@ -212,7 +212,7 @@ func (i *Instance) recheckServers(t *term, conn *nats.Conn, reconnects uint64, d
 	}
 }
 
-// explain makes the refusals fatal, and gives them a hint.
+// explain marks the errors that a retry cannot fix as fatal, and adds a hint.
 func explain(err error) error {
 	switch refusal, _ := errors.AsType[*exit.Error](err); {
 	case errors.Is(err, store.ErrFormat):
