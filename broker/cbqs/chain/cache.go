@@ -143,7 +143,7 @@ func (c *Cache) lookUp(stream cbqs.ID) error {
 	// Read the saved snapshot first, so that a lagging node cannot undo a revocation.
 	kept, err := c.load(stream)
 	if err != nil {
-		c.complain("cannot read the kept snapshot", stream, err)
+		c.warnThrottled("cannot read the kept snapshot", stream, err)
 		return cbqs.Errorf(cbqs.StreamUnknownToBroker, "the broker cannot read its store; try again")
 	}
 	fresh, err := c.fetch(c.ctx, stream)
@@ -153,7 +153,7 @@ func (c *Cache) lookUp(stream cbqs.ID) error {
 	if errors.Is(err, ErrUnknown) {
 		return cbqs.Errorf(cbqs.StreamUnknownToBroker, "the chain has no such stream")
 	}
-	c.complain("a stream is not served", stream, err)
+	c.warnThrottled("a stream is not served", stream, err)
 	if errors.Is(err, errForeign) {
 		return cbqs.Errorf(cbqs.StreamUnknownToBroker, "the stream is of another provider or chain")
 	}
@@ -164,17 +164,17 @@ func (c *Cache) lookUp(stream cbqs.ID) error {
 func (c *Cache) add(stream cbqs.ID, kept, fresh *view, err error) error {
 	e := &entry{id: stream}
 	if kept != nil {
-		if refused := c.take(e, kept); refused != nil {
+		if refused := c.accept(e, kept); refused != nil {
 			return refused
 		}
 		e.kept = kept.Snapshot
 	}
 	if fresh != nil {
-		err = c.take(e, fresh)
+		err = c.accept(e, fresh)
 	}
 	if e.view.Load() != nil {
 		c.entries.Store(stream, e)
-		c.settle(c.ctx, e, err)
+		c.record(c.ctx, e, err)
 	}
 	return err
 }
@@ -234,7 +234,7 @@ func (c *Cache) ChainInstance() (cbqs.ID, bool) {
 }
 
 // warnThrottled logs at most one line a minute, because a client or an outage can repeat the error endlessly.
-func (c *Cache) complain(message string, stream cbqs.ID, err error) {
+func (c *Cache) warnThrottled(message string, stream cbqs.ID, err error) {
 	if c.ctx.Err() == nil {
 		c.warn.Do(func() { c.cfg.Log.Warn(message, "stream", stream, "error", err) })
 	}

@@ -41,7 +41,7 @@ func otherKey(s *cbqs.Snapshot)      { s.Provider.SigningKey[0]++ }
 func otherProvider(s *cbqs.Snapshot) { s.Provider.Provider[0]++ }
 
 // fakeChain is an in-memory Source and Keeper.
-type world struct {
+type fakeChain struct {
 	mu             sync.Mutex
 	answers        map[cbqs.ID]*cbqs.Snapshot
 	err            error
@@ -50,29 +50,31 @@ type world struct {
 	fetches, saves int
 }
 
-func newWorld(snapshots ...*cbqs.Snapshot) *world {
-	w := &world{answers: map[cbqs.ID]*cbqs.Snapshot{}, kept: map[string][]byte{}, hangs: map[cbqs.ID]chan struct{}{}}
+func newFakeChain(snapshots ...*cbqs.Snapshot) *fakeChain {
+	w := &fakeChain{answers: map[cbqs.ID]*cbqs.Snapshot{}, kept: map[string][]byte{}, hangs: map[cbqs.ID]chan struct{}{}}
 	for _, s := range snapshots {
 		w.set(s)
 	}
 	return w
 }
 
-func (w *world) do(f func()) {
+func (w *fakeChain) do(f func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	f()
 }
 
-func (w *world) set(s *cbqs.Snapshot) { w.do(func() { w.answers[s.Stream.StreamID], w.err = s, nil }) }
-func (w *world) silence()             { w.do(func() { w.err = errSilent }) }
+func (w *fakeChain) set(s *cbqs.Snapshot) {
+	w.do(func() { w.answers[s.Stream.StreamID], w.err = s, nil })
+}
+func (w *fakeChain) silence() { w.do(func() { w.err = errSilent }) }
 
-func (w *world) counts() (fetches, saves int) {
+func (w *fakeChain) counts() (fetches, saves int) {
 	w.do(func() { fetches, saves = w.fetches, w.saves })
 	return fetches, saves
 }
 
-func (w *world) Snapshot(_ context.Context, stream cbqs.ID) (s *cbqs.Snapshot, err error) {
+func (w *fakeChain) Snapshot(_ context.Context, stream cbqs.ID) (s *cbqs.Snapshot, err error) {
 	var hang chan struct{}
 	w.do(func() { w.fetches, s, err, hang = w.fetches+1, w.answers[stream], w.err, w.hangs[stream] })
 	if hang != nil {
@@ -84,17 +86,17 @@ func (w *world) Snapshot(_ context.Context, stream cbqs.ID) (s *cbqs.Snapshot, e
 	return s, err
 }
 
-func (w *world) Load(_ context.Context, name string) (data []byte, _ error) {
+func (w *fakeChain) Load(_ context.Context, name string) (data []byte, _ error) {
 	w.do(func() { data = w.kept[name] })
 	return data, nil
 }
 
-func (w *world) Save(_ context.Context, name string, data []byte) error {
+func (w *fakeChain) Save(_ context.Context, name string, data []byte) error {
 	w.do(func() { w.kept[name], w.saves = data, w.saves+1 })
 	return nil
 }
 
-func (w *world) start(t *testing.T, edit ...func(*Config)) *Cache {
+func (w *fakeChain) start(t *testing.T, edit ...func(*Config)) *Cache {
 	config := Config{Source: w, Keeper: w, Provider: cbqs.Address{2}, Keys: []cbqs.Key{ourKey}}
 	for _, e := range edit {
 		e(&config)
@@ -151,7 +153,7 @@ func TestRefreshTakesOnlyNewerSnapshotsOfItsOwn(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(snapshotOf(streamA, 10))
+				w := newFakeChain(snapshotOf(streamA, 10))
 				cache := w.start(t)
 				first, changed := get(t, cache, streamA), cache.Changed(streamA)
 				w.do(func() { w.answers[streamA] = c.next })
@@ -166,7 +168,7 @@ func TestRefreshTakesOnlyNewerSnapshotsOfItsOwn(t *testing.T) {
 
 func TestAChainThatGoesFarBackIsAFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(snapshotOf(streamA, 1000))
+		w := newFakeChain(snapshotOf(streamA, 1000))
 		cache := w.start(t)
 		first := get(t, cache, streamA)
 		for failing, height := range []uint64{1000 - first.Params.MaxSnapshotAgeBlocks, 999 - first.Params.MaxSnapshotAgeBlocks} {
@@ -189,14 +191,14 @@ func TestFirstUse(t *testing.T) {
 		"the configured chain":        {func(c *Config) { c.ChainInstance = cbqs.ID{7} }, revoked, 0},
 		"another than the configured": {func(c *Config) { c.ChainInstance = cbqs.ID{7} }, otherChain, cbqs.StreamUnknownToBroker},
 	} {
-		_, err := newWorld(snapshotOf(streamA, 10, c.edit)).start(t, c.config).Get(t.Context(), streamA)
+		_, err := newFakeChain(snapshotOf(streamA, 10, c.edit)).start(t, c.config).Get(t.Context(), streamA)
 		want(t, name, cbqs.CodeOf(err), c.want)
 	}
 }
 
 func TestAMissingKeyIsLoggedOnce(t *testing.T) {
 	var log strings.Builder
-	w := newWorld(snapshotOf(streamA, 10))
+	w := newFakeChain(snapshotOf(streamA, 10))
 	c := w.start(t, func(c *Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
 	get(t, c, streamA)
 	want(t, "missing at first", c.Stats().KeyMissing, false)
@@ -211,7 +213,7 @@ func TestAMissingKeyIsLoggedOnce(t *testing.T) {
 
 func TestTheIntervalIsTheChains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(snapshotOf(streamA, 10, func(s *cbqs.Snapshot) { s.Params.SnapshotRefreshMS = 100 }))
+		w := newFakeChain(snapshotOf(streamA, 10, func(s *cbqs.Snapshot) { s.Params.SnapshotRefreshMS = 100 }))
 		c := w.start(t)
 		want(t, "defaults", c.Params(), cbqs.DefaultParams())
 		get(t, c, streamA)
@@ -222,11 +224,11 @@ func TestTheIntervalIsTheChains(t *testing.T) {
 }
 
 func TestAge(t *testing.T) {
-	for name, outage := range map[string]func(*world){"silent": (*world).silence, "stuck": func(*world) {}} {
+	for name, outage := range map[string]func(*fakeChain){"silent": (*fakeChain).silence, "stuck": func(*fakeChain) {}} {
 		for blockTime, lasts := range map[time.Duration]time.Duration{0: 300 * time.Second, 4 * time.Second: 1200 * time.Second} {
 			t.Run(name, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					w := newWorld(snapshotOf(streamA, 10))
+					w := newFakeChain(snapshotOf(streamA, 10))
 					c := w.start(t)
 					get(t, c, streamA)
 					for n := uint64(1); blockTime > 0 && n <= 40; n++ {
@@ -273,7 +275,7 @@ func TestEstimator(t *testing.T) {
 
 func TestARestartKnowsTheLastSnapshotAndItsAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(snapshotOf(streamA, 10))
+		w := newFakeChain(snapshotOf(streamA, 10))
 		first := w.start(t)
 		get(t, first, streamA)
 		for height := range uint64(60) {
@@ -300,7 +302,7 @@ func TestARestartKnowsTheLastSnapshotAndItsAge(t *testing.T) {
 }
 
 func TestTheOriginStaysPinned(t *testing.T) {
-	w := newWorld(snapshotOf(streamA, 10), snapshotOf(streamB, 10, otherChain))
+	w := newFakeChain(snapshotOf(streamA, 10), snapshotOf(streamB, 10, otherChain))
 	get(t, w.start(t), streamA)
 	again := w.start(t)
 	want(t, "restore", again.Restore(t.Context()), nil)
@@ -311,7 +313,7 @@ func TestTheOriginStaysPinned(t *testing.T) {
 }
 
 func TestADamagedCopyIsReplaced(t *testing.T) {
-	w := newWorld(snapshotOf(streamA, 10))
+	w := newFakeChain(snapshotOf(streamA, 10))
 	get(t, w.start(t), streamA)
 	good := maps.Clone(w.kept)
 	name := streamA.String()[2:]
@@ -323,7 +325,7 @@ func TestADamagedCopyIsReplaced(t *testing.T) {
 
 func TestUnknownStreamsShareABudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(snapshotOf(streamA, 10))
+		w := newFakeChain(snapshotOf(streamA, 10))
 		c := w.start(t, func(c *Config) { c.Stored = []cbqs.ID{streamA} })
 		var peers sync.WaitGroup
 		for n := range 2000 {
@@ -343,7 +345,7 @@ func TestUnknownStreamsShareABudget(t *testing.T) {
 
 func TestOnlyRefreshesThatStopMakeItUnready(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, release := newWorld(snapshotOf(streamA, 10), snapshotOf(streamB, 10)), make(chan struct{})
+		w, release := newFakeChain(snapshotOf(streamA, 10), snapshotOf(streamB, 10)), make(chan struct{})
 		defer close(release)
 		c := w.start(t)
 		get(t, c, streamA)
@@ -363,7 +365,7 @@ func TestOnlyRefreshesThatStopMakeItUnready(t *testing.T) {
 
 func TestAClosedStreamIsLeftAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(snapshotOf(streamA, 10, func(s *cbqs.Snapshot) { s.Stream.Status = cbqs.Closed }))
+		w := newFakeChain(snapshotOf(streamA, 10, func(s *cbqs.Snapshot) { s.Stream.Status = cbqs.Closed }))
 		c := w.start(t)
 		get(t, c, streamA)
 		pass(10 * time.Minute)

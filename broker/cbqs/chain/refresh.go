@@ -84,9 +84,9 @@ func (c *Cache) Refresh(ctx context.Context) {
 func (c *Cache) refresh(ctx context.Context, e *entry) {
 	v, err := c.fetch(ctx, e.id)
 	if err == nil {
-		err = c.take(e, v)
+		err = c.accept(e, v)
 	}
-	c.settle(ctx, e, err)
+	c.record(ctx, e, err)
 }
 
 func (c *Cache) fetch(ctx context.Context, stream cbqs.ID) (*view, error) {
@@ -100,22 +100,22 @@ func (c *Cache) fetch(ctx context.Context, stream cbqs.ID) (*view, error) {
 }
 
 // record counts and logs the result of a refresh, and saves the snapshot if needed.
-func (c *Cache) settle(ctx context.Context, e *entry, err error) {
+func (c *Cache) record(ctx context.Context, e *entry, err error) {
 	if ctx.Err() != nil {
 		return
 	}
 	c.attempts.Add(1)
 	if e.failing.Store(err != nil); err != nil {
 		c.failures.Add(1)
-		c.complain("cannot refresh a snapshot; the last one stays in use", e.id, err)
+		c.warnThrottled("cannot refresh a snapshot; the last one stays in use", e.id, err)
 	}
 	if err := c.keep(ctx, e, err != nil); err != nil {
-		c.complain("cannot keep a snapshot for a restart", e.id, err)
+		c.warnThrottled("cannot keep a snapshot for a restart", e.id, err)
 	}
 }
 
 // accept makes v the stream's view if it is newer. A slightly older view is not an error: the nodes behind one URL may differ by a block.
-func (c *Cache) take(e *entry, v *view) error {
+func (c *Cache) accept(e *entry, v *view) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s, old := v.Snapshot, e.view.Load()

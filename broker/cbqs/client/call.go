@@ -50,7 +50,7 @@ func (c *Call) Wait(ctx context.Context) (cbqs.ResponseBody, error) {
 	}
 	method, _ := cbqs.MethodOf(c.request)
 	if got := reflect.TypeOf(response.Body).Elem().Name(); got != method.Response {
-		return nil, c.misanswered(got)
+		return nil, c.wrongAnswer(got)
 	}
 	return response.Body, nil
 }
@@ -78,7 +78,7 @@ func await[F cbqs.ServerFrame](ctx context.Context, c *Call) (want F, err error)
 	case *cbqs.ErrorFrame:
 		return want, &f.Err
 	}
-	return want, c.misanswered(reflect.TypeOf(frame).Elem().Name())
+	return want, c.wrongAnswer(reflect.TypeOf(frame).Elem().Name())
 }
 
 // unanswered wraps the error that ended the connection. It hides the error code, because the broker did not refuse this request.
@@ -89,7 +89,7 @@ func unanswered(cause error) error {
 	return fmt.Errorf("%w: %w", ErrUnanswered, cause)
 }
 
-func (c *Call) misanswered(got string) error {
+func (c *Call) wrongAnswer(got string) error {
 	err := fmt.Errorf("%w: %s does not answer the request", ErrProtocol, got)
 	c.conn.fail(err)
 	return unanswered(err)

@@ -31,7 +31,7 @@ const queuedFrames = 256
 // A Conn is one WebSocket, with any number of sessions. It is safe for concurrent use.
 type Conn struct {
 	ws        *websocket.Conn
-	tcp       *gatherer
+	tcp       *batchWriter
 	out       chan []byte
 	prefix    cbqs.ID // shared by all request ids; the last 8 bytes are a counter
 	requests  atomic.Uint64
@@ -48,7 +48,7 @@ type Conn struct {
 // A handler receives the frames for one request id until it returns false. It runs under Conn.mu.
 type handler func(cbqs.ServerFrame) (more bool)
 
-func newConn(ws *websocket.Conn, tcp *gatherer, silence time.Duration) *Conn {
+func newConn(ws *websocket.Conn, tcp *batchWriter, silence time.Duration) *Conn {
 	c := &Conn{
 		ws: ws, tcp: tcp, out: make(chan []byte, queuedFrames), prefix: randomID(),
 		handlers: map[cbqs.ID]handler{}, subscriptions: map[subscriptionKey]*Subscription{},

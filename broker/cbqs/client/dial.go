@@ -43,7 +43,7 @@ func Dial(ctx context.Context, endpoint string, o Options) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 
-	var tcp atomic.Pointer[gatherer]
+	var tcp atomic.Pointer[batchWriter]
 	connect := o.Policy.Dial
 	if connect == nil {
 		connect = dialTCP
@@ -53,7 +53,7 @@ func Dial(ctx context.Context, endpoint string, o Options) (*Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		g := &gatherer{Conn: conn, buffer: bufio.NewWriterSize(conn, gatherBytes)}
+		g := &batchWriter{Conn: conn, buffer: bufio.NewWriterSize(conn, batchBytes)}
 		tcp.Store(g)
 		return g, nil
 	}

@@ -39,7 +39,7 @@ func (c *Conn) Open(ctx context.Context, g *cbqs.Grant, holder ed25519.PrivateKe
 		opened, err = await[*cbqs.SessionOpened](ctx, complete)
 	}
 	if err == nil && opened.SessionID != challenge.SessionID {
-		err = complete.misanswered("another session")
+		err = complete.wrongAnswer("another session")
 	}
 	if err != nil {
 		end(err)

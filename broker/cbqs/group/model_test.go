@@ -129,7 +129,7 @@ var runs = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
 }), 120, 200)
 
 // comparison runs a group beside the model. Setting fault misuses the group on purpose, to show that the comparison detects it.
-type trial struct {
+type comparison struct {
 	fault                 string
 	model                 model
 	group                 *group.Group
@@ -143,7 +143,7 @@ type trial struct {
 
 func run(steps []step, fault string, seen map[string]int) error {
 	config := configs.Example(int(steps[0].N))
-	tr := &trial{fault: fault, model: model{config: config}, group: group.New(config, 0), at: group.Moment{NowMS: 100_000, Floor: 1},
+	tr := &comparison{fault: fault, model: model{config: config}, group: group.New(config, 0), at: group.Moment{NowMS: 100_000, Floor: 1},
 		head: 1, seen: seen}
 	tr.journal = [][]byte{tr.group.Changes()}
 	for i, s := range steps {
@@ -162,7 +162,7 @@ func run(steps []step, fault string, seen map[string]int) error {
 	return nil
 }
 
-func (tr *trial) compareCounts() error {
+func (tr *comparison) compareCounts() error {
 	tr.group.Sweep(tr.at)
 	if want, got := tr.model.sweep(tr.at), tr.group.Counts(); got != want {
 		return fmt.Errorf("got the counts %+v, want %+v", got, want)
@@ -170,7 +170,7 @@ func (tr *trial) compareCounts() error {
 	return nil
 }
 
-func (tr *trial) do(s step) error {
+func (tr *comparison) do(s step) error {
 	tr.latestMS = max(tr.latestMS, tr.at.NowMS)
 	switch s.Action {
 	case "append":
@@ -200,7 +200,7 @@ func (tr *trial) do(s step) error {
 }
 
 // restart replays the journal. Expiries are not journalled, so it first advances to the latest time seen since the last write.
-func (tr *trial) restart() error {
+func (tr *comparison) restart() error {
 	replayed := new(group.Group)
 	for _, changes := range tr.journal {
 		if err := replayed.Apply(changes); err != nil {
@@ -217,7 +217,7 @@ func (tr *trial) restart() error {
 	return nil
 }
 
-func (tr *trial) lease(holder cbqs.Key) error {
+func (tr *comparison) lease(holder cbqs.Key) error {
 	want, wantErr := tr.model.lease(tr.at, holder)
 	got, err := tr.leaseOfGroup(holder)
 	if cbqs.CodeOf(err) != cbqs.CodeOf(wantErr) || (want == nil) != (got == nil) || want != nil && *want != *got {
@@ -237,7 +237,7 @@ func (tr *trial) lease(holder cbqs.Key) error {
 	return nil
 }
 
-func (tr *trial) leaseOfGroup(holder cbqs.Key) (*group.Lease, error) {
+func (tr *comparison) leaseOfGroup(holder cbqs.Key) (*group.Lease, error) {
 	g := tr.group
 	if err := g.Room(tr.at, holder); err != nil && tr.fault != "ignores the limits" {
 		return nil, err
@@ -253,7 +253,7 @@ func (tr *trial) leaseOfGroup(holder cbqs.Key) (*group.Lease, error) {
 	return nil, nil
 }
 
-func (tr *trial) act(s step) (err error) {
+func (tr *comparison) act(s step) (err error) {
 	if len(tr.issued) == 0 {
 		return nil
 	}
@@ -282,7 +282,7 @@ func (tr *trial) act(s step) (err error) {
 	return nil
 }
 
-func (tr *trial) see(action string, err error) {
+func (tr *comparison) see(action string, err error) {
 	if err != nil {
 		action = cbqs.CodeOf(err).Error()
 	}

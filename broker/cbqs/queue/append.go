@@ -63,7 +63,7 @@ func (q *Queue) checkAccount(s *cbqs.Snapshot) error {
 
 // admit checks an append in the order of §14. The append is charged to the rates even if it is refused (§13).
 func (q *Queue) admit(g *cbqs.Grant, s *cbqs.Snapshot, r *cbqs.Append, denied error) error {
-	settings := settingsOr(q.book.settings, s)
+	settings := settingsOr(q.state.settings, s)
 	nowMS, bytes := q.qs.nowMS(), uint64(appendOverhead+len(r.Payload))
 	holder := q.holders[g.HolderKey]
 	if holder == nil {
@@ -71,10 +71,10 @@ func (q *Queue) admit(g *cbqs.Grant, s *cbqs.Snapshot, r *cbqs.Append, denied er
 		q.holders[g.HolderKey] = holder
 	}
 	_, holderRate := g.Limits(settings)
-	err := cmp.Or(denied, q.book.checkOpen(r.LaneID), g.CheckSize(settings, r),
+	err := cmp.Or(denied, q.state.checkOpen(r.LaneID), g.CheckSize(settings, r),
 		unless(q.appended.admits(nowMS, settings.MaxAppendBytesPerSec, bytes), errStreamRate),
 		unless(holder.admits(nowMS, holderRate, bytes), errHolderRate))
-	if err == nil && q.book.handles == nil {
+	if err == nil && q.state.handles == nil {
 		err = q.prepare() // create the journal: retention finds only streams that have one
 	}
 	q.appended.charge(settings.MaxAppendBytesPerSec, bytes, err == nil)

@@ -49,7 +49,7 @@ type cursor struct {
 func (q *Queue) openCursor(ctx context.Context, source *cbqs.CursorSource) (*cursor, error) {
 	c := &cursor{q: q, reader: reader{lanes: source.Lanes}}
 	err := q.await(ctx, func() (err error) {
-		if ids := source.Lanes.IDs; len(ids) > 0 && ids[0] > q.book.lastLane {
+		if ids := source.Lanes.IDs; len(ids) > 0 && ids[0] > q.state.lastLane {
 			return errNoLane // a set may name future lanes, but at least one lane must exist
 		}
 		c.from, err = q.resolve(source.Start)
@@ -65,7 +65,7 @@ func (c *cursor) next(ctx context.Context, credit uint64) ([]cbqs.Delivery, uint
 		case errors.Is(err, cbqs.CursorTooOld):
 			return nil, 0, c.q.await(ctx, func() error { return err })
 		case err != nil:
-			if err := c.q.outlast(ctx, err); err != nil {
+			if err := c.q.waitToRetry(ctx, err); err != nil {
 				return nil, 0, err
 			}
 			continue

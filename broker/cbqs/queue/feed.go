@@ -48,7 +48,7 @@ func (q *Queue) startFeed(source *cbqs.GroupSource) *feed {
 	q.qs.spawn(func() {
 		for f.life.Err() == nil {
 			if err := f.step(); err != nil && !errors.Is(err, cbqs.CursorTooOld) { // the next step starts at the floor
-				if err := q.outlast(f.life, err); err != nil {
+				if err := q.waitToRetry(f.life, err); err != nil {
 					f.end(err)
 				}
 			}
@@ -120,7 +120,7 @@ func (f *feed) step() error {
 
 // serve leases as many records as it can and passes them to the members once the leases are durable. It runs under the lock.
 func (f *feed) serve() (plan, error) {
-	q, g := f.q, f.q.book.groups[f.id]
+	q, g := f.q, f.q.state.groups[f.id]
 	switch s := q.snapshot(); {
 	case g == nil || len(f.waiting) == 0:
 		return plan{}, nil
@@ -186,7 +186,7 @@ func (f *feed) deal(at group.Moment) (plan, error) {
 		if wait := q.spendOnDelivery(now, rate, size); wait > 0 {
 			return plan{sleep: wait}, nil
 		}
-		handle := q.book.handles.Seal(g.Lease(at, cycleOf(record), p.holder))
+		handle := q.state.handles.Seal(g.Lease(at, cycleOf(record), p.holder))
 		p.deliveries, p.credit = append(p.deliveries, q.delivery(record, &handle)), p.credit-uint64(size)
 		r.pop()
 		turns = append(turns, p)
@@ -203,7 +203,7 @@ func (f *feed) nextReader(at group.Moment) (*reader, plan, error) {
 	for len(f.fresh.ahead) > 0 && f.group.Skip(at, cycleOf(f.fresh.ahead[0])) {
 		f.fresh.pop()
 	}
-	if !f.q.book.mayTrack(f.group) {
+	if !f.q.state.mayTrack(f.group) {
 		return nil, plan{sleep: longestSleep}, nil
 	} else if len(f.fresh.ahead) > 0 {
 		return &f.fresh, plan{}, nil

@@ -12,7 +12,7 @@ var (
 	errGroupRate  = cbqs.Errorf(cbqs.RateLimited, "the stream is over cbqs.max_group_creates_per_min")
 )
 
-func (b *book) group(lane, id uint64) (*group.Group, error) {
+func (b *streamState) group(lane, id uint64) (*group.Group, error) {
 	if g := b.groups[id]; g != nil && g.Config().LaneID == lane {
 		return g, nil
 	}
@@ -32,7 +32,7 @@ func (q *Queue) resolve(start cbqs.Start) (store.Place, error) {
 }
 
 func (q *Queue) createGroup(s *cbqs.Snapshot, config cbqs.GroupConfig) (cbqs.ResponseBody, error) {
-	b, nowMS := q.book, q.qs.nowMS()
+	b, nowMS := q.state, q.qs.nowMS()
 	start, tooOld := q.resolve(config.Start)
 	if err := q.allow(s.CheckAccount(), b.checkLane(config.LaneID),
 		group.CheckNew(config, group.Ceilings(&s.Params), settingsOr(b.settings, s).RetentionMS), tooOld,
@@ -48,7 +48,7 @@ func (q *Queue) createGroup(s *cbqs.Snapshot, config cbqs.GroupConfig) (cbqs.Res
 
 // updateGroup finds the group by its id alone, so that another lane_id is refused as a change of an immutable field (§9.2).
 func (q *Queue) updateGroup(grant *cbqs.Grant, s *cbqs.Snapshot, config cbqs.GroupConfig) error {
-	g := q.book.groups[config.GroupID]
+	g := q.state.groups[config.GroupID]
 	if g == nil || !grant.Lanes.Has(g.Config().LaneID) {
 		return errNoGroup
 	}
@@ -56,7 +56,7 @@ func (q *Queue) updateGroup(grant *cbqs.Grant, s *cbqs.Snapshot, config cbqs.Gro
 	if config.RecordDeadlineMS > g.Config().RecordDeadlineMS {
 		suspended = s.CheckAccount()
 	}
-	if err := q.allow(suspended, g.CheckUpdate(config, group.Ceilings(&s.Params), settingsOr(q.book.settings, s).RetentionMS)); err != nil {
+	if err := q.allow(suspended, g.CheckUpdate(config, group.Ceilings(&s.Params), settingsOr(q.state.settings, s).RetentionMS)); err != nil {
 		return err
 	}
 	head, _ := q.log.Head()
@@ -67,7 +67,7 @@ func (q *Queue) updateGroup(grant *cbqs.Grant, s *cbqs.Snapshot, config cbqs.Gro
 }
 
 func (q *Queue) deleteGroup(r *cbqs.DeleteGroup) error {
-	_, err := q.book.group(r.LaneID, r.GroupID)
+	_, err := q.state.group(r.LaneID, r.GroupID)
 	if err := q.allow(err); err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (q *Queue) deleteGroup(r *cbqs.DeleteGroup) error {
 }
 
 func (q *Queue) getGroup(r *cbqs.GetGroup) (cbqs.ResponseBody, error) {
-	g, err := q.book.group(r.LaneID, r.GroupID)
+	g, err := q.state.group(r.LaneID, r.GroupID)
 	if err != nil {
 		return nil, err
 	}
@@ -92,11 +92,11 @@ func (q *Queue) getGroup(r *cbqs.GetGroup) (cbqs.ResponseBody, error) {
 
 // onLease checks a lease action in the order of §14, then calls act.
 func (q *Queue) onLease(grant *cbqs.Grant, handle cbqs.ID, suspended error, act func(*group.Group, group.Moment, group.Lease) error) error {
-	if q.book.handles == nil {
+	if q.state.handles == nil {
 		return group.ErrStale
 	}
-	lease, err := q.book.handles.Open(handle, grant.HolderKey)
-	g := q.book.groups[lease.Group]
+	lease, err := q.state.handles.Open(handle, grant.HolderKey)
+	g := q.state.groups[lease.Group]
 	switch { // the messages omit the lane and group ids, which are outside the grant
 	case g != nil && !grant.Lanes.Has(g.Config().LaneID):
 		return cbqs.Errorf(cbqs.LaneScopeDenied, "check 6: the lane of the lease is outside the grant")

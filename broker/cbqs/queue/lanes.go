@@ -14,14 +14,14 @@ var (
 	errLaneRate    = cbqs.Errorf(cbqs.RateLimited, "the stream is over cbqs.max_lane_creates_per_min")
 )
 
-func (b *book) checkLane(lane uint64) error { return unless(lane <= b.lastLane, errNoLane) }
+func (b *streamState) checkLane(lane uint64) error { return unless(lane <= b.lastLane, errNoLane) }
 
-func (b *book) isActive(lane uint64) bool {
+func (b *streamState) isActive(lane uint64) bool {
 	_, active := b.lanes[lane]
 	return active || lane == 0
 }
 
-func (b *book) checkOpen(lane uint64) error {
+func (b *streamState) checkOpen(lane uint64) error {
 	if err := b.checkLane(lane); err != nil {
 		return err
 	}
@@ -31,18 +31,18 @@ func (b *book) checkOpen(lane uint64) error {
 func (q *Queue) createLane(s *cbqs.Snapshot) (cbqs.ResponseBody, error) {
 	nowMS := q.qs.nowMS()
 	if err := q.allow(s.CheckAccount(),
-		unless(uint64(len(q.book.lanes)) < s.Params.MaxLanesPerStream, errLaneLimit),
+		unless(uint64(len(q.state.lanes)) < s.Params.MaxLanesPerStream, errLaneLimit),
 		unless(q.newLanes.admits(nowMS, s.Params.MaxLaneCreatesPerMin), errLaneRate)); err != nil {
 		return nil, err
 	}
 	q.newLanes = append(q.newLanes, nowMS)
-	q.write(entry(tagLane, q.book.lastLane+1, nil))
+	q.write(entry(tagLane, q.state.lastLane+1, nil))
 	q.holdAppends()
-	return &cbqs.LaneCreated{LaneID: q.book.lastLane}, nil
+	return &cbqs.LaneCreated{LaneID: q.state.lastLane}, nil
 }
 
 func (q *Queue) closeLane(lane uint64) error {
-	if err := q.book.checkLane(lane); err != nil || !q.book.isActive(lane) {
+	if err := q.state.checkLane(lane); err != nil || !q.state.isActive(lane) {
 		return err
 	}
 	if err := q.allow(unless(lane != 0, errDefaultLane)); err != nil {
@@ -62,13 +62,13 @@ func (q *Queue) listLanes(g *cbqs.Grant, s *cbqs.Snapshot, r *cbqs.ListLanes) (c
 		after = *r.AfterLaneID
 	}
 	page := new(cbqs.Lanes)
-	for id := range lanesIn(g.Lanes, after, q.book.lastLane) {
+	for id := range lanesIn(g.Lanes, after, q.state.lastLane) {
 		if n := len(page.Lanes); n == int(r.Limit) {
 			page.NextAfterLaneID = new(page.Lanes[n-1].LaneID)
 			break
 		}
 		lane := cbqs.Lane{StreamID: q.id, LaneID: id, Status: cbqs.Closed}
-		if q.book.isActive(id) {
+		if q.state.isActive(id) {
 			lane.Status = cbqs.Active
 		}
 		page.Lanes = append(page.Lanes, lane)

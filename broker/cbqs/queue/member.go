@@ -31,7 +31,7 @@ type pull struct {
 
 func (q *Queue) join(ctx context.Context, source *cbqs.GroupSource, holder cbqs.Key) (*member, error) {
 	exists := func() error {
-		_, err := q.book.group(source.LaneID, source.GroupID)
+		_, err := q.state.group(source.LaneID, source.GroupID)
 		return err
 	}
 	if err := q.await(ctx, exists); err != nil {
@@ -116,7 +116,7 @@ func (m *member) blocked() error {
 	q := m.feed.q
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	g := q.book.groups[m.feed.id]
+	g := q.state.groups[m.feed.id]
 	if g == nil {
 		return nil
 	}

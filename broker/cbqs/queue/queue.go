@@ -26,7 +26,7 @@ type Queue struct {
 
 	// mu is never held during a store read or a caller's callback.
 	mu        sync.Mutex
-	book      *book
+	state     *streamState
 	journal   *store.Journal
 	written   uint64 // number of journal entries added, excluding tagFloor
 	unsettled *hold  // appends that wait for the last write that they depend on, or nil
@@ -49,7 +49,7 @@ func open(qs *Queues, id cbqs.ID) (*Queue, error) {
 	err := q.load()
 	if err == nil {
 		q.log, err = qs.config.Store.Log(qs.life, store.LogConfig{
-			Stream: id, Floor: q.book.floor, Snapshot: q.snapshot, Keys: qs.config.Keys, Now: qs.config.Now})
+			Stream: id, Floor: q.state.floor, Snapshot: q.snapshot, Keys: qs.config.Keys, Now: qs.config.Now})
 	}
 	return q, err
 }
@@ -57,9 +57,9 @@ func open(qs *Queues, id cbqs.ID) (*Queue, error) {
 // load rebuilds the state from the journal.
 func (q *Queue) load() error {
 	journal, entries, err := q.qs.config.Store.Journal(q.qs.life, q.id)
-	var b *book
+	var b *streamState
 	if err == nil {
-		b, err = readBook(entries)
+		b, err = readState(entries)
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -70,7 +70,7 @@ func (q *Queue) load() error {
 		q.reloading = make(chan struct{})
 		return err
 	}
-	q.book, q.journal, q.reloading, q.purgeable = b, journal, nil, max(q.purgeable, b.floor)
+	q.state, q.journal, q.reloading, q.purgeable = b, journal, nil, max(q.purgeable, b.floor)
 	q.durable.Store(b.settings)
 	for id, f := range q.feeds {
 		if b.groups[id] == nil {
@@ -123,7 +123,7 @@ func (q *Queue) paused() error {
 // prepare must succeed before the state changes. For a new stream it writes the first entry.
 func (q *Queue) prepare() error {
 	err := q.paused()
-	if err == nil && q.book.handles == nil {
+	if err == nil && q.state.handles == nil {
 		var secret group.Secret
 		rand.Read(secret[:])
 		q.write(entry(tagSecret, 0, secret[:]))
@@ -134,7 +134,7 @@ func (q *Queue) prepare() error {
 
 // write applies an entry to the state and adds it to the journal. The caller must then call q.after.
 func (q *Queue) write(e []byte) {
-	q.book.apply(e)
+	q.state.apply(e)
 	q.add(e)
 }
 
@@ -144,13 +144,13 @@ func (q *Queue) add(e []byte) {
 		q.written++
 	}
 	if q.journal.Add(e); q.journal.Due() {
-		q.journal.Replace(q.book.entries())
+		q.journal.Replace(q.state.entries())
 	}
 }
 
 // settle journals a group's changes and updates the cycle counts.
 func (q *Queue) settle(g *group.Group) {
-	q.book.count(g)
+	q.state.count(g)
 	q.qs.expired.Add(g.TakeExpired())
 	if changes := g.Changes(); changes != nil {
 		q.add(entry(tagGroup, g.Config().GroupID, changes))

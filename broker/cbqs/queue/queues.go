@@ -84,7 +84,7 @@ func New(config Config) *Queues {
 		}
 	})
 	qs.spawn(qs.loadStored)
-	qs.spawn(qs.keepUp)
+	qs.spawn(qs.upkeep)
 	return qs
 }
 
@@ -153,7 +153,7 @@ func (qs *Queues) Stats() Stats {
 	s := Stats{Deliveries: qs.deliveries.Load(), Expired: qs.expired.Load()}
 	for _, q := range qs.all() {
 		q.mu.Lock()
-		s.Streams, s.Lanes, s.Groups, s.InFlight = s.Streams+1, s.Lanes+len(q.book.lanes), s.Groups+len(q.book.groups), s.InFlight+q.book.leased
+		s.Streams, s.Lanes, s.Groups, s.InFlight = s.Streams+1, s.Lanes+len(q.state.lanes), s.Groups+len(q.state.groups), s.InFlight+q.state.leased
 		if q.paused() != nil {
 			s.Unwritable++
 		}

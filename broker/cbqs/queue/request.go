@@ -75,7 +75,7 @@ func (q *Queue) serve(g *cbqs.Grant, s *cbqs.Snapshot, request cbqs.RequestBody)
 	case *cbqs.SetStreamSettings:
 		return okOr(q.setSettings(s, r.Settings))
 	case *cbqs.GetStreamSettings:
-		return &cbqs.Settings{Settings: settingsOr(q.book.settings, s), GroupCeilings: group.Ceilings(&s.Params)}, nil
+		return &cbqs.Settings{Settings: settingsOr(q.state.settings, s), GroupCeilings: group.Ceilings(&s.Params)}, nil
 	}
 	return nil, fmt.Errorf("a %T is for the transport to serve", request)
 }

@@ -25,7 +25,7 @@ func showsFloor(refusal error) bool {
 // writeFloor journals the floor if it has moved. If the store is too full for that entry, purging is allowed anyway.
 func (q *Queue) writeFloor() {
 	floor := q.log.Floor()
-	if floor <= q.book.floor {
+	if floor <= q.state.floor {
 		return
 	}
 	if err := q.prepare(); err != nil {
@@ -47,10 +47,10 @@ func (q *Queue) allowPurge(floor uint64, written error) {
 }
 
 // upkeep periodically applies retention and lease expiry to all streams.
-func (qs *Queues) keepUp() {
+func (qs *Queues) upkeep() {
 	for store.Sleep(qs.life, qs.config.Upkeep) == nil {
 		for _, q := range qs.all() {
-			if err := q.keepUp(); err != nil {
+			if err := q.upkeep(); err != nil {
 				qs.warn("cannot apply the retention of a stream", q.id, err)
 			}
 		}
@@ -59,7 +59,7 @@ func (qs *Queues) keepUp() {
 
 // upkeep applies retention and lease expiry once. It does not wait for a commit, so it purges only up to the floor that an earlier call
 // wrote.
-func (q *Queue) keepUp() error {
+func (q *Queue) upkeep() error {
 	ctx, cancel := context.WithTimeout(q.qs.life, time.Minute)
 	defer cancel()
 	if _, err := q.trim(ctx); err != nil {
@@ -70,7 +70,7 @@ func (q *Queue) keepUp() error {
 	}
 	q.writeFloor()
 	at, purgeable := q.moment(), q.purgeable
-	for _, g := range slices.Collect(maps.Keys(q.book.busy)) {
+	for _, g := range slices.Collect(maps.Keys(q.state.busy)) {
 		g.Sweep(at)
 		q.settle(g)
 	}

@@ -149,7 +149,7 @@ func (q *Queue) delivery(r store.Record, lease *cbqs.ID) cbqs.Delivery {
 }
 
 // waitToRetry pauses after a failed store read. It returns an error only if a retry is pointless.
-func (q *Queue) outlast(ctx context.Context, err error) error {
+func (q *Queue) waitToRetry(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return err
 	}

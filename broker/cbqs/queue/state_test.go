@@ -19,10 +19,10 @@ func groupEntry(id uint64) []byte {
 
 func TestBookKeepsItsMarks(t *testing.T) {
 	settings := cbqs.DefaultParams().Settings()
-	b, err := readBook([][]byte{secretEntry, entry(tagLane, 1, nil), entry(tagLane, 2, nil), entry(tagLaneClosed, 2, nil),
+	b, err := readState([][]byte{secretEntry, entry(tagLane, 1, nil), entry(tagLane, 2, nil), entry(tagLaneClosed, 2, nil),
 		groupEntry(1), groupEntry(2), entry(tagGroupDeleted, 2, nil), entry(tagFloor, 9, nil), settingsEntry(settings)})
 	if err == nil {
-		b, err = readBook(b.entries())
+		b, err = readState(b.entries())
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +33,7 @@ func TestBookKeepsItsMarks(t *testing.T) {
 	}
 }
 
-func TestBookRefusesDamage(t *testing.T) {
+func TestStateRefusesDamage(t *testing.T) {
 	for name, entries := range map[string][][]byte{
 		"no secret":           {entry(tagLane, 1, nil)},
 		"two secrets":         {secretEntry, secretEntry},
@@ -45,14 +45,14 @@ func TestBookRefusesDamage(t *testing.T) {
 		"a group of no bytes": {secretEntry, entry(tagGroup, 1, nil)},
 		"another group's id":  {secretEntry, entry(tagGroup, 2, groupEntry(1)[entryHeaderBytes:])},
 	} {
-		if _, err := readBook(entries); !errors.Is(err, store.ErrDamaged) {
+		if _, err := readState(entries); !errors.Is(err, store.ErrDamaged) {
 			t.Errorf("%s: got %v, want ErrDamaged", name, err)
 		}
 	}
 }
 
 func TestEveryGroupMayTrackAFewCycles(t *testing.T) {
-	b, err := readBook([][]byte{secretEntry, groupEntry(1)})
+	b, err := readState([][]byte{secretEntry, groupEntry(1)})
 	if err != nil {
 		t.Fatal(err)
 	}

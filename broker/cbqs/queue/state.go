@@ -32,15 +32,15 @@ const (
 	maxStreamCycles = 1 << 18
 	assuredCycles   = 4 // each group may track this many, even if the stream is at its limit
 
-	maxObjects   = 1 << 16 // the most lanes, and the most groups, that §15 allows
-	storedHeader = entryHeaderBytes + 4
-	maxBookBytes = maxObjects*(2*storedHeader+group.MaxGroupBytes) + (maxStreamCycles+maxObjects*assuredCycles)*(group.MaxCycleBytes+1)
+	maxObjects    = 1 << 16 // the most lanes, and the most groups, that §15 allows
+	storedHeader  = entryHeaderBytes + 4
+	maxStateBytes = maxObjects*(2*storedHeader+group.MaxGroupBytes) + (maxStreamCycles+maxObjects*assuredCycles)*(group.MaxCycleBytes+1)
 
-	_ = uint(store.MaxStateBytes - maxBookBytes) // does not compile if the bounds are too high
+	_ = uint(store.MaxStateBytes - maxStateBytes) // does not compile if the bounds are too high
 )
 
 // streamState is all the state of a stream except its records.
-type book struct {
+type streamState struct {
 	secret    group.Secret
 	handles   *group.Handles       // nil until the stream's first write
 	settings  *cbqs.StreamSettings // nil if none were set
@@ -60,8 +60,8 @@ func entry(tag byte, n uint64, body []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(e, n), body...)
 }
 
-func readBook(entries [][]byte) (*book, error) {
-	b := &book{floor: 1, lanes: map[uint64]struct{}{}, groups: map[uint64]*group.Group{}, busy: map[*group.Group]group.Counts{}}
+func readState(entries [][]byte) (*streamState, error) {
+	b := &streamState{floor: 1, lanes: map[uint64]struct{}{}, groups: map[uint64]*group.Group{}, busy: map[*group.Group]group.Counts{}}
 	for i, e := range entries {
 		if !b.apply(e) {
 			return nil, fmt.Errorf("%w: entry %d of the journal", store.ErrDamaged, i)
@@ -75,7 +75,7 @@ func readBook(entries [][]byte) (*book, error) {
 }
 
 // apply reports false for an entry that it does not understand.
-func (b *book) apply(e []byte) bool {
+func (b *streamState) apply(e []byte) bool {
 	if len(e) < entryHeaderBytes || (e[0] == tagSecret) != (b.handles == nil) {
 		return false
 	}
@@ -113,7 +113,7 @@ func (b *book) apply(e []byte) bool {
 }
 
 // entries returns the whole state.
-func (b *book) entries() [][]byte {
+func (b *streamState) entries() [][]byte {
 	all := [][]byte{entry(tagSecret, 0, b.secret[:]), entry(tagFloor, b.floor, nil),
 		entry(tagLastLane, b.lastLane, nil), entry(tagLastGroup, b.lastGroup, nil)}
 	if b.settings != nil {
@@ -136,21 +136,21 @@ func settingsEntry(s cbqs.StreamSettings) []byte {
 }
 
 // count updates the totals after a group has changed.
-func (b *book) count(g *group.Group) {
+func (b *streamState) count(g *group.Group) {
 	b.uncount(g)
 	if c := g.Counts(); c.Tracked > 0 {
 		b.busy[g], b.leased, b.tracked = c, b.leased+c.Leased, b.tracked+c.Tracked
 	}
 }
 
-func (b *book) uncount(g *group.Group) {
+func (b *streamState) uncount(g *group.Group) {
 	c := b.busy[g]
 	b.leased, b.tracked = b.leased-c.Leased, b.tracked-c.Tracked
 	delete(b.busy, g)
 }
 
 // mayTrack reports whether a group may begin another cycle.
-func (b *book) mayTrack(g *group.Group) bool {
+func (b *streamState) mayTrack(g *group.Group) bool {
 	own := g.Counts().Tracked
 	return own < assuredCycles || own < maxGroupCycles && b.tracked-b.busy[g].Tracked+own < maxStreamCycles
 }

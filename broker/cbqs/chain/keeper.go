@@ -52,7 +52,7 @@ func (c *Cache) load(stream cbqs.ID) (*view, error) {
 		return nil, err
 	}
 	if err := json.Unmarshal(data, v); err != nil || v.Snapshot == nil || v.Seen.IsZero() {
-		c.complain("the kept snapshot is damaged; the chain's will replace it", stream, err)
+		c.warnThrottled("the kept snapshot is damaged; the chain's will replace it", stream, err)
 		return nil, nil
 	}
 	// The instance that saved the view may have had a fast clock.
