@@ -47,10 +47,10 @@ func (s *Snapshot) UnmarshalJSON(data []byte) error {
 	}
 	read.Stream.ChainInstanceID, read.Provider.ChainInstanceID = read.ChainInstanceID, read.ChainInstanceID
 	if read.Provider.Provider != read.Stream.Provider {
-		return errors.New("the provider record is not that of the stream's provider")
+		return errors.New("the provider record does not belong to the stream's provider")
 	}
 	if a := read.Account; a != nil && (a.Owner != read.Stream.Owner || a.Provider != read.Stream.Provider) {
-		return errors.New("the account is not that of the stream's owner and provider")
+		return errors.New("the account does not belong to the stream's owner and provider")
 	}
 	*s = Snapshot(read)
 	return CheckEndpoints(s.Provider.Endpoints, MaxEndpoints)

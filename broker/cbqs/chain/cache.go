@@ -143,7 +143,7 @@ func (c *Cache) lookUp(stream cbqs.ID) error {
 	// Read the saved snapshot first, so that a lagging node cannot undo a revocation.
 	kept, err := c.load(stream)
 	if err != nil {
-		c.warnThrottled("cannot read the kept snapshot", stream, err)
+		c.warnThrottled("cannot read the saved snapshot", stream, err)
 		return cbqs.Errorf(cbqs.StreamUnknownToBroker, "the broker cannot read its store; try again")
 	}
 	fresh, err := c.fetch(c.ctx, stream)

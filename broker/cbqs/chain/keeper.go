@@ -30,7 +30,7 @@ func (c *Cache) Restore(ctx context.Context) error {
 		return err
 	}
 	if json.Unmarshal(data, &kept) != nil {
-		return fmt.Errorf("%w: its note of them is damaged", ErrOtherOrigin)
+		return fmt.Errorf("%w: the saved record of its provider and chain is damaged", ErrOtherOrigin)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -52,7 +52,7 @@ func (c *Cache) load(stream cbqs.ID) (*view, error) {
 		return nil, err
 	}
 	if err := json.Unmarshal(data, v); err != nil || v.Snapshot == nil || v.Seen.IsZero() {
-		c.warnThrottled("the kept snapshot is damaged; the chain's will replace it", stream, err)
+		c.warnThrottled("the saved snapshot is damaged; it will be fetched from the chain again", stream, err)
 		return nil, nil
 	}
 	// The instance that saved the view may have had a fast clock.

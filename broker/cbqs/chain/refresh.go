@@ -110,7 +110,7 @@ func (c *Cache) record(ctx context.Context, e *entry, err error) {
 		c.warnThrottled("cannot refresh a snapshot; the last one stays in use", e.id, err)
 	}
 	if err := c.keep(ctx, e, err != nil); err != nil {
-		c.warnThrottled("cannot keep a snapshot for a restart", e.id, err)
+		c.warnThrottled("cannot save a snapshot for use after a restart", e.id, err)
 	}
 }
 
@@ -130,7 +130,7 @@ func (c *Cache) accept(e *entry, v *view) error {
 	case s.Height == old.Snapshot.Height && !reflect.DeepEqual(s, old.Snapshot):
 		return fmt.Errorf("the chain gave two different snapshots of height %d; a change needs a new height", s.Height)
 	case s.CheckAge(old.Snapshot.Height) != nil: // without this error, revocations would be ignored silently
-		return fmt.Errorf("the chain has gone back from height %d to %d; nothing counts until it passes the first", old.Snapshot.Height, s.Height)
+		return fmt.Errorf("the chain has gone back from height %d to %d; its snapshots are ignored until it is past the former height", old.Snapshot.Height, s.Height)
 	case s.Height <= old.Snapshot.Height:
 		return nil
 	default:

@@ -191,7 +191,7 @@ func (s *Subscription) deliver(d *cbqs.Delivery, size int) error {
 	case d.Header.StreamID != s.session.grant.StreamID:
 		return fmt.Errorf("%w: a record of another stream", ErrProtocol)
 	case s.leased != (d.Lease != nil):
-		return fmt.Errorf("%w: a group's record has a lease, and a cursor's has none", ErrProtocol)
+		return fmt.Errorf("%w: a group delivery without a lease, or a cursor delivery with one", ErrProtocol)
 	}
 	s.queue = append(s.queue, delivery{d, size})
 	s.credit -= int64(size)
@@ -203,7 +203,7 @@ func (s *Subscription) deliver(d *cbqs.Delivery, size int) error {
 
 func (s *Subscription) short(needed uint32) error {
 	if needed > cbqs.MaxFrameBytes {
-		return fmt.Errorf("%w: it asks credit for a frame of %d bytes", ErrProtocol, needed)
+		return fmt.Errorf("%w: it asks for credit for a frame of %d bytes, above the frame limit", ErrProtocol, needed)
 	}
 	s.needed = int64(needed)
 	s.wake()

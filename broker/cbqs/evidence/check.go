@@ -51,7 +51,7 @@ func Check(file io.Reader, s *cbqs.Snapshot, o Options) (*Result, error) {
 	c := &checker{Options: o, snapshot: s, header: h, floor: h.Floor, result: Result{Stream: h.Stream, Height: s.Height, Gaps: []Gap{}}}
 	if o.Anchor != nil {
 		if !c.genuine(o.Anchor) {
-			return nil, errors.New("the anchor is no receipt that the provider signed for this stream")
+			return nil, errors.New("the anchor is not a receipt that the provider signed for this stream")
 		}
 		c.anchors = append(c.anchors, o.Anchor)
 	}
@@ -75,7 +75,7 @@ func sourceFault(sequence uint64, format string, args ...any) error {
 func (c *checker) read(lines *bufio.Scanner) error {
 	if a := c.header.Anchor; a != nil {
 		if !c.genuine(a) {
-			return sourceFault(0, "the anchor in the file is no receipt that the provider signed for this stream")
+			return sourceFault(0, "the anchor in the file is not a receipt that the provider signed for this stream")
 		}
 		c.anchors = append(c.anchors, a)
 	}
@@ -275,9 +275,9 @@ func (c *checker) conclude(fault *cbqs.Fault) {
 		r.Reason = fmt.Sprintf("nothing links the anchor to these receipts: those for the sequences %d to %d are not there",
 			c.Anchor.LastSequence+1, r.First-1)
 	case !c.ReceiptsOnly && c.withoutData:
-		r.Reason = "the receipts are whole, but records are not there to compare with them"
+		r.Reason = "the receipts are valid, but some of their records are missing from the file"
 	case !c.ReceiptsOnly && r.Records == 0:
-		r.Reason = "the receipts are whole, but no batch is retained in full"
+		r.Reason = "the receipts are valid, but no batch is retained in full"
 	default:
 		r.Verdict, r.Latest = cbqs.Valid, c.last
 	}

@@ -88,7 +88,7 @@ func readHeader(r io.Reader) (*bufio.Scanner, header, error) {
 		return nil, h, err
 	}
 	if json.Unmarshal(lines.Bytes(), &h, json.RejectUnknownMembers(true)) != nil || h.Schema != Schema {
-		return nil, h, fmt.Errorf("%w: its first line is no header of %s", ErrFormat, Schema)
+		return nil, h, fmt.Errorf("%w: its first line is not a header of %s", ErrFormat, Schema)
 	}
 	return lines, h, nil
 }

@@ -77,5 +77,5 @@ func (c *cursor) get(ctx context.Context, sequence uint64) (*cbqs.Delivery, erro
 			c.bytes += weight(d)
 		}
 	}
-	return nil, errors.New("the broker sent 64 MiB of later records without it")
+	return nil, errors.New("the broker sent 64 MiB of later records, but not this one")
 }

@@ -93,7 +93,7 @@ func Start(cfg Config) (_ *Service, err error) {
 		return nil, fmt.Errorf("subscribe to native requests: %w", err)
 	}
 	if err := cfg.Conn.FlushTimeout(serverTime); err != nil {
-		cfg.Log.Warn("native access begins when the server answers", "error", err)
+		cfg.Log.Warn("the server has not confirmed the subscription; access over NATS starts once it does", "error", err)
 	}
 	return s, nil
 }
@@ -160,7 +160,7 @@ func (s *Service) enqueue(prefix string, c *call) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.open.Err() != nil {
-		return cbqs.Errorf(cbqs.SessionNotOpen, "the broker stops, and has not taken the request")
+		return cbqs.Errorf(cbqs.SessionNotOpen, "the broker is shutting down and did not accept the request")
 	}
 	se := s.sessions[prefix]
 	if se == nil {
@@ -198,7 +198,7 @@ func (s *Service) countSource(se *session, n int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if se.sources+n > maxSources || s.sources+n > maxTotalSources {
-		return cbqs.Errorf(cbqs.SubscriptionLimitExceeded, "too many reads, leases and feeds wait")
+		return cbqs.Errorf(cbqs.SubscriptionLimitExceeded, "too many reads, leases and feeds are waiting")
 	}
 	se.sources, s.sources = se.sources+n, s.sources+n
 	return nil
@@ -221,7 +221,7 @@ func (s *Service) publish(subject string, m *nats.Msg) {
 	default:
 		m.Subject = subject
 		if err := s.cfg.Conn.PublishMsg(m); err != nil {
-			s.cfg.Log.Debug("a native answer is lost", "error", err)
+			s.cfg.Log.Debug("cannot publish an answer over NATS", "error", err)
 		}
 	}
 }

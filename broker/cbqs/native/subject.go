@@ -83,7 +83,7 @@ func ParseSubject(subject string) (space string, g *cbqs.Grant, err error) {
 			return m[1], g, nil
 		}
 	}
-	return "", nil, cbqs.Errorf(cbqs.InvalidGrant, "the subject does not spell a grant")
+	return "", nil, cbqs.Errorf(cbqs.InvalidGrant, "the subject does not encode a valid grant")
 }
 
 // number parses a decimal number. It returns 0 for a text that is not a number.

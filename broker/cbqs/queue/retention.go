@@ -94,7 +94,7 @@ func (qs *Queues) loadStored() {
 		for _, stream := range streams {
 			if _, failure := qs.Get(qs.life, stream); failure != nil {
 				err = failure
-				qs.warn("the retention of a stored stream does not run yet", stream, err)
+				qs.warn("cannot load a stored stream; its retention waits until it is loaded", stream, err)
 			}
 		}
 		if err == nil || store.Sleep(qs.life, pause) != nil {

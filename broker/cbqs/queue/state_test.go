@@ -17,7 +17,7 @@ func groupEntry(id uint64) []byte {
 	return entry(tagGroup, id, group.New(cbqs.GroupConfig{GroupID: id, Start: cbqs.At(1), VisibilityTimeoutMS: 1}, 0).Changes())
 }
 
-func TestBookKeepsItsMarks(t *testing.T) {
+func TestStateKeepsItsMarks(t *testing.T) {
 	settings := cbqs.DefaultParams().Settings()
 	b, err := readState([][]byte{secretEntry, entry(tagLane, 1, nil), entry(tagLane, 2, nil), entry(tagLaneClosed, 2, nil),
 		groupEntry(1), groupEntry(2), entry(tagGroupDeleted, 2, nil), entry(tagFloor, 9, nil), settingsEntry(settings)})

@@ -129,7 +129,7 @@ func readSubmission(body io.Reader) (Transaction, error) {
 	}
 	var s submission
 	if json.Unmarshal(data, &s) != nil || s.Caller == nil {
-		return Transaction{}, errors.New("want a JSON object with the address caller and the hex digits payload")
+		return Transaction{}, errors.New("want a JSON object with caller (an address) and payload (hex digits)")
 	}
 	payload, err := hex.DecodeString(strings.TrimPrefix(s.Payload, "0x"))
 	return Transaction{*s.Caller, payload}, err

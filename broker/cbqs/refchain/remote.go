@@ -18,7 +18,7 @@ const timeout = 10 * time.Second
 
 // The errors of a Remote.
 var (
-	ErrOtherChain = errors.New("it is no reference chain")
+	ErrOtherChain = errors.New("the location is not a reference chain")
 	ErrRejected   = errors.New("the chain rejected the instruction")
 )
 

@@ -41,7 +41,7 @@ type Server struct {
 func Serve(config Config) (*Server, error) {
 	listen := cmp.Or(config.Listen, "127.0.0.1:0")
 	if !loopback(listen) {
-		return nil, fmt.Errorf("reference chain: got the address %s, want a loopback address: it believes its callers", listen)
+		return nil, fmt.Errorf("reference chain: got the address %s, want a loopback address: the chain does not authenticate callers", listen)
 	}
 	c, err := open(config.File)
 	if err != nil {

@@ -30,7 +30,7 @@ var (
 	ErrFenced  = errors.New("the log does not end where this writer left it")
 	ErrClosed  = errors.New("the store is closed")
 	ErrFormat  = errors.New("the store lacks the marker cbqs/store-format = 2")
-	ErrDamaged = errors.New("the store holds a message that no writer of this version has made")
+	ErrDamaged = errors.New("the store contains a message that is damaged or from another version")
 )
 
 const (

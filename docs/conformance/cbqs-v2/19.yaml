@@ -152,7 +152,7 @@ sentences:
     words: "no lane id or group id is used twice"
     answers:
       - {client: "stores both high-water marks", of: service}
-      - {test: broker/cbqs/queue.TestBookKeepsItsMarks}
+      - {test: broker/cbqs/queue.TestStateKeepsItsMarks}
       - {test: cbqsd.TestConformCheckpoints}
   - id: "19-016"
     digest: "cce17a79a45c"

@@ -86,7 +86,7 @@ func (f Files) checkAccount(account string) error {
 	pub := creds.Claims.Pub
 	may, _ := subject.Read(subject.Texts{Allow: pub.Allow, Deny: pub.Deny}, subject.Texts{})
 	if len(pub.Allow) > 0 && may.CanPublish("cbqs."+f.Space+".writer").Allowed != (account == "store") {
-		return fmt.Errorf("it is not that of the profile %s in the account %s of space %s", pluginProfile, account, f.Space)
+		return fmt.Errorf("it is not a credential of the profile %s in the account %s of space %s", pluginProfile, account, f.Space)
 	}
 	return nil
 }
