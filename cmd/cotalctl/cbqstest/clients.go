@@ -35,8 +35,7 @@ func (i *Instance) Session(t testing.TB, g *cbqs.Grant, holder ed25519.PrivateKe
 type Raw struct {
 	Conn *websocket.Conn
 
-	t       testing.TB
-	skipped []cbqs.ServerFrame // frames that Await skipped; Next returns them first
+	t testing.TB
 }
 
 // Raw connects a bare WebSocket. It closes when the test ends.
@@ -79,11 +78,7 @@ func (r *Raw) Next() cbqs.ServerFrame {
 }
 
 // Read returns the next frame, or why the connection has ended.
-func (r *Raw) Read() (frame cbqs.ServerFrame, err error) {
-	if len(r.skipped) > 0 {
-		frame, r.skipped = r.skipped[0], r.skipped[1:]
-		return frame, nil
-	}
+func (r *Raw) Read() (cbqs.ServerFrame, error) {
 	ctx, cancel := context.WithTimeout(r.t.Context(), Patience)
 	defer cancel()
 	_, message, err := r.Conn.Read(ctx)
@@ -91,76 +86,4 @@ func (r *Raw) Read() (frame cbqs.ServerFrame, err error) {
 		return nil, err
 	}
 	return cbqs.DecodeServer(message)
-}
-
-// Await returns the frame that answers a request, or its refusal as a *cbqs.Error. Other frames stay for Next.
-func (r *Raw) Await(request cbqs.ID) (cbqs.ServerFrame, error) {
-	r.t.Helper()
-	var others []cbqs.ServerFrame
-	defer func() { r.skipped = append(others, r.skipped...) }()
-	for {
-		frame := r.Next()
-		if id := RequestOf(frame); id == nil || *id != request {
-			others = append(others, frame)
-		} else if refusal, refused := frame.(*cbqs.ErrorFrame); refused {
-			return nil, &refusal.Err
-		} else {
-			return frame, nil
-		}
-	}
-}
-
-// RequestOf returns the id of the request that a frame answers, or nil.
-func RequestOf(frame cbqs.ServerFrame) *cbqs.ID {
-	switch f := frame.(type) {
-	case *cbqs.SessionChallenge:
-		return &f.RequestID
-	case *cbqs.SessionOpened:
-		return &f.RequestID
-	case *cbqs.Response:
-		return &f.RequestID
-	case *cbqs.ErrorFrame:
-		return f.RequestID
-	}
-	return nil
-}
-
-// Open opens a session, and returns its id.
-func (r *Raw) Open(g *cbqs.Grant, holder ed25519.PrivateKey) cbqs.ID {
-	r.t.Helper()
-	session, err := r.TryOpen(g, holder)
-	natstest.OK(r.t, err)
-	return session
-}
-
-// TryOpen is Open for a handshake that may be refused.
-func (r *Raw) TryOpen(g *cbqs.Grant, holder ed25519.PrivateKey) (cbqs.ID, error) {
-	r.t.Helper()
-	open := &cbqs.OpenSession{RequestID: NewID(), Grant: *g}
-	r.Send(open)
-	challenge, err := r.Await(open.RequestID)
-	if err != nil {
-		return cbqs.ID{}, err
-	}
-	proof, err := g.Prove(holder, challenge.(*cbqs.SessionChallenge))
-	natstest.OK(r.t, err)
-	complete := &cbqs.CompleteSession{RequestID: NewID(), Proof: proof}
-	r.Send(complete)
-	opened, err := r.Await(complete.RequestID)
-	if err != nil {
-		return cbqs.ID{}, err
-	}
-	return opened.(*cbqs.SessionOpened).SessionID, nil
-}
-
-// Do sends a request and waits for its answer, as Await does.
-func (r *Raw) Do(session cbqs.ID, body cbqs.RequestBody) (cbqs.ResponseBody, error) {
-	r.t.Helper()
-	request := &cbqs.Request{RequestID: NewID(), SessionID: session, Body: body}
-	r.Send(request)
-	response, err := r.Await(request.RequestID)
-	if err != nil {
-		return nil, err
-	}
-	return response.(*cbqs.Response).Body, nil
 }

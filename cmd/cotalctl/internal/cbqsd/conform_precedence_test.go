@@ -154,8 +154,7 @@ func (s *specScene) ask(m specMethod, f specFaults) cbqs.Code {
 	session := s.sessions[[4]bool{f.has(cbqs.VerbDenied), f.has(cbqs.LaneScopeDenied, cbqs.LaneScopeTooNarrow),
 		f.has(cbqs.GroupScopeDenied, cbqs.GroupScopeTooNarrow), f.has(cbqs.LeaseNotYours)}]
 	request := &cbqs.Request{RequestID: cbqstest.NewID(), SessionID: specPick(f, cbqs.SessionNotOpen, cbqs.ID{}, session.id), Body: m.body(f)}
-	frame, err := cbqs.EncodeClient(request)
-	natstest.OK(s.t, err)
+	frame := natstest.Must(cbqs.EncodeClient(request))(s.t)
 	frame[0] = specPick(f, cbqs.UnsupportedVersion, 1, frame[0])
 	frame[66] = specPick(f, cbqs.UnknownMethod, 200, frame[66])
 	if f.has(cbqs.MalformedFrame) {

@@ -106,8 +106,17 @@ func (c *specConn) checkError(e cbqs.Error) {
 func (c *specConn) answer(request cbqs.ID) cbqs.ServerFrame {
 	c.t.Helper()
 	return c.wait(func(f cbqs.ServerFrame) bool {
-		id := cbqstest.RequestOf(f)
-		return id != nil && *id == request
+		switch f := f.(type) {
+		case *cbqs.SessionChallenge:
+			return f.RequestID == request
+		case *cbqs.SessionOpened:
+			return f.RequestID == request
+		case *cbqs.Response:
+			return f.RequestID == request
+		case *cbqs.ErrorFrame:
+			return f.RequestID != nil && *f.RequestID == request
+		}
+		return false
 	})
 }
 
@@ -127,8 +136,7 @@ func (c *specConn) present(g *cbqs.Grant) cbqs.ServerFrame {
 // prove presents a good grant and returns the proof, not yet sent.
 func (c *specConn) prove(g *cbqs.Grant, key ed25519.PrivateKey) cbqs.Proof {
 	c.t.Helper()
-	p, err := g.Prove(key, specAs[*cbqs.SessionChallenge](c.t, c.present(g)))
-	natstest.OK(c.t, err)
+	p := natstest.Must(g.Prove(key, specAs[*cbqs.SessionChallenge](c.t, c.present(g))))(c.t)
 	return p
 }
 

@@ -44,8 +44,7 @@ func newNativeHolder(t *testing.T, s *cbqstest.Space, st *cbqstest.Stream, edit 
 func mintNativeHolder(t *testing.T, s *cbqstest.Space, g *cbqs.Grant, key ed25519.PrivateKey, snapshot *cbqs.Snapshot, now time.Time) *nativeHolder {
 	t.Helper()
 	env := &space.Env{Context: t.Context(), Now: func() time.Time { return now }, Rand: rand.Reader, Notes: io.Discard}
-	minted, err := cbqsd.MintGrant(env, space.MintRequest{Dir: s.Dir}, g, snapshot)
-	natstest.OK(t, err)
+	minted := natstest.Must(cbqsd.MintGrant(env, space.MintRequest{Dir: s.Dir}, g, snapshot))(t)
 	h := &nativeHolder{Prefixes: native.PrefixesOf(cbqstest.Name, g), t: t, space: s, grant: g, key: key, jwt: minted.JWT}
 	same(t, "inbox", h.Inbox, minted.Inbox)
 	return h
@@ -81,15 +80,13 @@ type nativeInbox struct {
 
 func (h *nativeHolder) subscribe(subject string) nativeInbox {
 	h.t.Helper()
-	sub, err := h.nats().SubscribeSync(subject)
-	natstest.OK(h.t, err)
+	sub := natstest.Must(h.nats().SubscribeSync(subject))(h.t)
 	return nativeInbox{h.t, sub}
 }
 
 func (in nativeInbox) next() nativeAnswer {
 	in.t.Helper()
-	m, err := in.sub.NextMsg(cbqstest.Patience)
-	natstest.OK(in.t, err)
+	m := natstest.Must(in.sub.NextMsg(cbqstest.Patience))(in.t)
 	code, _ := strconv.Atoi(m.Header.Get(native.HeaderErrorCode))
 	return nativeAnswer{cbqs.Code(code), m.Header.Get(native.HeaderSequence), m.Header.Get(native.HeaderLane),
 		m.Header.Get(native.HeaderRemaining), string(m.Data), m.Header.Get(native.HeaderLease)}

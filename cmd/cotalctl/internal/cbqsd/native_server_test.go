@@ -22,8 +22,7 @@ func (h *nativeHolder) login(t *testing.T) (*raw.Conn, error) {
 	socket, err := net.Dial("tcp", strings.TrimPrefix(h.space.URL, "nats://"))
 	natstest.OK(t, err)
 	t.Cleanup(func() { socket.Close() })
-	conn, err := raw.Open(socket, cbqstest.Patience)
-	natstest.OK(t, err)
+	conn := natstest.Must(raw.Open(socket, cbqstest.Patience))(t)
 	return conn, conn.Login(raw.Login{JWT: h.jwt, Sign: h.sign})
 }
 
@@ -247,8 +246,7 @@ func nativeDecidesAlike(t *testing.T, s *cbqstest.Space, st *cbqstest.Stream) {
 			conn, err := h.login(t)
 			natstest.OK(t, err)
 			for method, request := range methods {
-				reply, err := conn.One(h.pub(method))
-				natstest.OK(t, err)
+				reply := natstest.Must(conn.One(h.pub(method)))(t)
 				allowed := h.grant.Authorize(request) == nil
 				verdicts[allowed]++
 				what := fmt.Sprintf("%s with bit %d, lanes %v, groups %v", method, bit, h.grant.Lanes.IDs, h.grant.Groups.IDs)

@@ -177,8 +177,7 @@ func queueGroup(lane uint64, start cbqs.Start) *cbqs.CreateGroup {
 
 func (r *queueRig) subscribe(open *cbqs.OpenSubscription) *queue.Source {
 	r.Helper()
-	source, err := r.Subscribe(r.Context(), r.grant, open)
-	natstest.OK(r, err)
+	source := natstest.Must(r.Subscribe(r.Context(), r.grant, open))(r)
 	r.Cleanup(source.Close)
 	return source
 }
@@ -233,8 +232,7 @@ func (r *queueRig) stored(kind string) (messages uint64) {
 	}
 	r.space.asking.Lock()
 	defer r.space.asking.Unlock()
-	info, err := r.space.log.Info(r.Context(), jetstream.WithSubjectFilter(subject))
-	natstest.OK(r, err)
+	info := natstest.Must(r.space.log.Info(r.Context(), jetstream.WithSubjectFilter(subject)))(r)
 	for _, n := range info.State.Subjects {
 		messages += n
 	}

@@ -41,8 +41,8 @@ func queueRestart(r *queueRig) {
 	r.restart()
 	same(r, "counts", queue.Stats{Streams: 1, Lanes: 1, Groups: 1, InFlight: 3}, r.queues.Stats())
 	same(r, "settings", settings.Settings, r.must(&cbqs.GetStreamSettings{}).(*cbqs.Settings).Settings)
-	same(r, "lane", &cbqs.LaneCreated{LaneID: 3}, r.must(&cbqs.CreateLane{}))
-	same(r, "group", &cbqs.GroupCreated{GroupID: 3}, r.must(queueGroup(0, cbqs.Start{})))
+	same[cbqs.ResponseBody](r, "lane", &cbqs.LaneCreated{LaneID: 3}, r.must(&cbqs.CreateLane{}))
+	same[cbqs.ResponseBody](r, "group", &cbqs.GroupCreated{GroupID: 3}, r.must(queueGroup(0, cbqs.Start{})))
 	r.refused(cbqs.LaneClosed, &cbqs.Append{LaneID: 2})
 	r.refused(cbqs.DeliveryTerminal, &cbqs.Ack{Lease: leases[0]})
 	r.refused(cbqs.DeliveryTerminal, &cbqs.Ack{Lease: leases[1]})
@@ -268,8 +268,8 @@ func TestQueueOnAFullStore(t *testing.T) {
 	same(r, "floor", uint64(1), r.floor())
 	r.nowMS.Add(1) // retention frees the large record, and the group's lease has long expired
 	r.receive(source, 2, 3)
-	same(r, "lane", &cbqs.LaneCreated{LaneID: 1}, r.must(&cbqs.CreateLane{}))
-	same(r, "sequence", &cbqs.Appended{Sequence: 4}, r.must(&cbqs.Append{}))
+	same[cbqs.ResponseBody](r, "lane", &cbqs.LaneCreated{LaneID: 1}, r.must(&cbqs.CreateLane{}))
+	same[cbqs.ResponseBody](r, "sequence", &cbqs.Appended{Sequence: 4}, r.must(&cbqs.Append{}))
 	r.restart()
 	same(r, "floor", uint64(2), r.floor())
 }

@@ -59,15 +59,13 @@ func (s *served) session(i *cbqstest.Instance) *client.Session {
 
 func (s *served) appends(session *client.Session, sequence uint64) {
 	s.t.Helper()
-	got, err := session.Append(s.t.Context(), 0, []byte("record"))
-	natstest.OK(s.t, err)
+	got := natstest.Must(session.Append(s.t.Context(), 0, []byte("record")))(s.t)
 	same(s.t, "sequence", sequence, got)
 }
 
 func (s *served) refusesSession(i *cbqstest.Instance, st *cbqstest.Stream, code cbqs.Code) {
 	s.t.Helper()
-	_, err := i.Raw(s.t).TryOpen(st.Grant())
-	same(s.t, "refusal", code, cbqs.CodeOf(err))
+	same(s.t, "refusal", code, (&specConn{t: s.t, raw: i.Raw(s.t)}).try(st.Grant()))
 }
 
 // ends expects an instance to stop by itself with exit code 3.
@@ -137,8 +135,7 @@ func TestServeStandbyTakesOverDuringAnOutage(t *testing.T) {
 	standby := s.Standby(soonTakeover, func(c *cbqstest.Config) { c.Chain, _ = chain.Open(t.TempDir()) })
 	writer.Stop()
 	standby.AwaitWriter()
-	_, err = standby.Raw(t).TryOpen(old, oldKey)
-	same(s.t, "the revoked grant", cbqs.AuthorizationGenerationStale, cbqs.CodeOf(err))
+	same(t, "the revoked grant", cbqs.AuthorizationGenerationStale, (&specConn{t: t, raw: standby.Raw(t)}).try(old, oldKey))
 	s.appends(s.session(standby), 3)
 }
 
@@ -193,8 +190,7 @@ func TestServeStopAnswersWhatIsInTheWindow(t *testing.T) {
 	s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Gauges["records_waiting"]+r.Counters["records_total"] == 50 })
 	i.Stop()
 	for n, call := range calls {
-		answer, err := call.Wait(t.Context())
-		natstest.OK(s.t, err)
+		answer := natstest.Must(call.Wait(t.Context()))(s.t)
 		same(s.t, "sequence", uint64(n+1), answer.(*cbqs.Appended).Sequence)
 	}
 }
@@ -205,8 +201,7 @@ func TestServeRefusesAStoreWithoutTheMarker(t *testing.T) {
 	// The profile plugin cannot write the marker, so the test signs a user without limits in its own account.
 	admin := s.unlimited("store")
 	put := func(key, value string, header nats.Header) {
-		_, err := admin.RequestMsg(&nats.Msg{Subject: "$KV.meta_main." + key, Data: []byte(value), Header: header}, cbqstest.Patience)
-		natstest.OK(s.t, err)
+		natstest.Must(admin.RequestMsg(&nats.Msg{Subject: "$KV.meta_main." + key, Data: []byte(value), Header: header}, cbqstest.Patience))(s.t)
 	}
 	put("cbqs/store-format", "", nats.Header{"KV-Operation": {"DEL"}})
 	s.ends(s.Start(), store.ErrFormat)
@@ -233,8 +228,7 @@ func (s *served) unlimited(account string) *nats.Conn {
 	claims.IssuerAccount, claims.Pub.Allow, claims.Sub.Allow = signed.Public, []string{">"}, []string{">"}
 	token, err := claims.Encode(signer)
 	natstest.OK(s.t, err)
-	conn, err := nats.Connect(s.URL, nats.Timeout(cbqstest.Patience), nats.UserJWT(func() (string, error) { return token, nil }, user.Sign))
-	natstest.OK(s.t, err)
+	conn := natstest.Must(nats.Connect(s.URL, nats.Timeout(cbqstest.Patience), nats.UserJWT(func() (string, error) { return token, nil }, user.Sign)))(s.t)
 	s.t.Cleanup(conn.Close)
 	return conn
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -50,14 +49,13 @@ func (p *socketPeer) expectError(name string, message []byte, code cbqs.Code) {
 
 func (p *socketPeer) encode(f cbqs.ClientFrame) []byte {
 	p.t.Helper()
-	data, err := cbqs.EncodeClient(f)
-	natstest.OK(p.t, err)
+	data := natstest.Must(cbqs.EncodeClient(f))(p.t)
 	return data
 }
 
 // appendOf returns an Append with a payload of any size, which the codec would not write.
 func (p *socketPeer) appendOf(payloadBytes int) []byte {
-	data := p.encode(&cbqs.Request{RequestID: cbqstest.NewID(), SessionID: p.session, Body: &cbqs.Append{}})
+	data := p.encode(&cbqs.Request{RequestID: cbqstest.NewID(), SessionID: p.id, Body: &cbqs.Append{}})
 	return append(binary.BigEndian.AppendUint32(data[:len(data)-4], uint32(payloadBytes)), make([]byte, payloadBytes)...)
 }
 
@@ -92,13 +90,13 @@ func (r socketRig) badFrames(t *testing.T, st *cbqstest.Stream) {
 		{"another session, short", foreign[:len(foreign)-1], cbqs.MalformedFrame},
 		{"another session, method 20", with(foreign, 66, 20), cbqs.UnknownMethod},
 	} {
-		p.SendBytes(c.message)
+		p.raw.SendBytes(c.message)
 		p.expectError(c.name, c.message, c.want)
 	}
-	natstest.OK(p.t, p.Conn.Write(t.Context(), websocket.MessageText, good))
+	natstest.OK(p.t, p.raw.Conn.Write(t.Context(), websocket.MessageText, good))
 	p.expectError("text", good, cbqs.MalformedFrame)
 
-	p.SendBytes(good)
+	p.raw.SendBytes(good)
 	same[cbqs.ResponseBody](t, "the next append", &cbqs.Appended{Sequence: 1}, nextFrame[*cbqs.Response](p).Body)
 }
 
@@ -118,15 +116,14 @@ func (r socketRig) largeFrames(t *testing.T, st *cbqstest.Stream) {
 		{"6 MiB", p, 6 << 20, cbqs.FrameTooLarge},
 	} {
 		message := p.appendOf(c.payloadBytes)
-		c.peer.SendBytes(message)
+		c.peer.raw.SendBytes(message)
 		c.peer.expectError(c.name, message, c.want)
 	}
 
-	fragments, err := p.Conn.Writer(t.Context(), websocket.MessageBinary)
+	fragments, err := p.raw.Conn.Writer(t.Context(), websocket.MessageBinary)
 	natstest.OK(p.t, err)
 	for fragment := range slices.Chunk(p.appendOf(cbqs.MaxPayloadBytes), 10_000) {
-		_, err := fragments.Write(fragment)
-		natstest.OK(p.t, err)
+		natstest.Must(fragments.Write(fragment))(p.t)
 	}
 	natstest.OK(p.t, fragments.Close())
 	same[cbqs.ResponseBody](t, "the next append", &cbqs.Appended{Sequence: 1}, nextFrame[*cbqs.Response](p).Body)
@@ -138,10 +135,9 @@ func (p *socketPeer) untilShort() (delivered, needed int) {
 	ctx, cancel := context.WithTimeout(p.t.Context(), cbqstest.Patience)
 	defer cancel()
 	for answered := false; !answered || needed == 0; {
-		_, message, err := p.Conn.Read(ctx)
+		_, message, err := p.raw.Conn.Read(ctx)
 		natstest.OK(p.t, err)
-		frame, err := cbqs.DecodeServer(message)
-		natstest.OK(p.t, err)
+		frame := natstest.Must(cbqs.DecodeServer(message))(p.t)
 		switch f := frame.(type) {
 		case *cbqs.Delivery:
 			delivered += len(message)
@@ -165,31 +161,31 @@ func (r socketRig) credit(t *testing.T, st *cbqstest.Stream) {
 	id, _ := p.replay()
 	progress := func(want uint64) {
 		t.Helper()
-		if got := p.do(&cbqs.GetCursorProgress{SubscriptionID: id}).(*cbqs.CursorProgress); got.ScannedThrough != want || got.SubscriptionID != id {
+		if got := p.ok(&cbqs.GetCursorProgress{SubscriptionID: id}).(*cbqs.CursorProgress); got.ScannedThrough != want || got.SubscriptionID != id {
 			t.Errorf("got the progress %+v, want %d", got, want)
 		}
 	}
-	p.do(&cbqs.Credit{SubscriptionID: id, Bytes: frame - 1})
+	p.ok(&cbqs.Credit{SubscriptionID: id, Bytes: frame - 1})
 	p.quiet() // neither a delivery nor a second CreditShort
 	progress(0)
 
 	for _, c := range []struct{ credit, frames, through int }{{1, 1, 1}, {10*frame + frame - 1, 10, 11}, {1, 1, 12}} {
-		p.post(&cbqs.Credit{SubscriptionID: id, Bytes: uint32(c.credit)})
+		p.send(&cbqs.Credit{SubscriptionID: id, Bytes: uint32(c.credit)})
 		if delivered, needed := p.untilShort(); delivered != c.frames*frame || needed != frame {
 			t.Fatalf("credit %d: got %d bytes and a need of %d, want %d and %d", c.credit, delivered, needed, c.frames*frame, frame)
 		}
 		progress(uint64(c.through))
 	}
 
-	p.post(&cbqs.Credit{SubscriptionID: id, Bytes: 1 << 20})
-	closing := p.post(&cbqs.CloseSubscription{SubscriptionID: id})
+	p.send(&cbqs.Credit{SubscriptionID: id, Bytes: 1 << 20})
+	closing := p.send(&cbqs.CloseSubscription{SubscriptionID: id})
 	for {
-		if f, ok := p.Next().(*cbqs.Response); ok && f.RequestID == closing {
+		if f, ok := p.next().(*cbqs.Response); ok && f.RequestID == closing {
 			break
 		}
 	}
 	p.quiet()
-	p.refused(&cbqs.Credit{SubscriptionID: id, Bytes: 1}, cbqs.SubscriptionNotYours)
+	p.refused(cbqs.SubscriptionNotYours, &cbqs.Credit{SubscriptionID: id, Bytes: 1})
 }
 
 // turns checks that a subscription with a backlog larger than the socket's buffers does not starve a second one.
@@ -199,18 +195,18 @@ func (r socketRig) turns(t *testing.T, st *cbqstest.Stream) {
 	p.fill(records, payload)
 	first, _ := p.replay()
 	second, _ := p.replay()
-	p.post(&cbqs.Credit{SubscriptionID: first, Bytes: 64 << 20})
-	p.post(&cbqs.Credit{SubscriptionID: second, Bytes: 120 + payload})
+	p.send(&cbqs.Credit{SubscriptionID: first, Bytes: 64 << 20})
+	p.send(&cbqs.Credit{SubscriptionID: second, Bytes: 120 + payload})
 	var sent uint64
 	for served := false; sent < records; {
-		switch f := p.Next().(type) {
+		switch f := p.next().(type) {
 		case *cbqs.Delivery:
 			if f.SubscriptionID == second {
 				served = true
 			} else if sent++; f.Sequence != sent || sent == records && !served {
 				t.Fatalf("got the sequence %d, want %d; the second subscription was served: %t", f.Sequence, sent, served)
 			}
-			p.post(&cbqs.GetCursorProgress{SubscriptionID: first})
+			p.send(&cbqs.GetCursorProgress{SubscriptionID: first})
 		case *cbqs.Response:
 			if progress, ok := f.Body.(*cbqs.CursorProgress); ok && progress.ScannedThrough > sent {
 				t.Fatalf("the progress is %d after %d deliveries", progress.ScannedThrough, sent)
@@ -222,39 +218,39 @@ func (r socketRig) turns(t *testing.T, st *cbqstest.Stream) {
 func (r socketRig) endOfGroup(t *testing.T, st *cbqstest.Stream) {
 	p := r.holder(t, st)
 	p.fill(1, 10)
-	group := p.do(&cbqs.CreateGroup{Config: cbqs.GroupConfig{Start: cbqs.At(1), VisibilityTimeoutMS: 30_000, MaxVisibilityMS: 30_000,
-		MaxInFlight: 1, MaxInFlightPerHolder: 1, MaxAttempts: 1, RecordDeadlineMS: 600_000}}).(*cbqs.GroupCreated).GroupID
-	open := &cbqs.OpenSubscription{SubscriptionID: cbqstest.NewID(), Group: &cbqs.GroupSource{GroupID: group}}
-	opener := p.post(open)
+	group := p.group(func(c *cbqs.GroupConfig) { c.VisibilityTimeoutMS, c.MaxVisibilityMS = 30_000, 30_000 })
+	open := specJoin(group)
+	opener := p.send(open)
 	if delivered, needed := p.untilShort(); delivered != 0 || needed != 152+10 {
 		t.Errorf("got %d bytes and a need of %d, want 0 and 162", delivered, needed)
 	}
-	p.refused(&cbqs.GetCursorProgress{SubscriptionID: open.SubscriptionID}, cbqs.SubscriptionNotYours)
-	p.do(&cbqs.DeleteGroup{GroupID: group})
-	if _, err := p.Await(opener); !errors.Is(err, cbqs.GroupNotFound) {
-		t.Errorf("a subscription without credit: got %v, want GroupNotFound", err)
-	}
+	p.refused(cbqs.SubscriptionNotYours, &cbqs.GetCursorProgress{SubscriptionID: open.SubscriptionID})
+	p.ok(&cbqs.DeleteGroup{GroupID: group.GroupID})
+	same(t, "a subscription without credit", cbqs.GroupNotFound, specCode(p.answer(opener)))
 	p.quiet()
 }
 
 // Appends run across the grant's expiry: each is stored and answered before the end, or refused after it.
 func (r socketRig) endOfSession(t *testing.T, st *cbqstest.Stream) {
 	p := r.holder(t, st)
-	lasting := p.session
+	lasting := p.id
 	for life := 200 * time.Millisecond; ; life *= 2 { // a busy machine may need longer for the handshake
-		var err error
-		p.session, err = p.TryOpen(st.Grant(func(g *cbqs.Grant) { g.ExpiresAtMS = uint64(r.Now().Add(life).UnixMilli()) }))
-		if !errors.Is(err, cbqs.GrantExpired) {
-			natstest.OK(p.t, err)
+		g, key := st.Grant(func(g *cbqs.Grant) { g.ExpiresAtMS = uint64(r.Now().Add(life).UnixMilli()) })
+		f := p.present(g)
+		if challenge, ok := f.(*cbqs.SessionChallenge); ok {
+			f = p.complete(natstest.Must(g.Prove(key, challenge))(t))
+		}
+		if specCode(f) != cbqs.GrantExpired {
+			p.id = specAs[*cbqs.SessionOpened](t, f).SessionID
 			break
 		}
 	}
 	stored, pending := uint64(0), 0
 	for ended := false; !ended || pending > 0; {
 		for ; !ended && pending < 50; pending++ {
-			p.post(&cbqs.Append{})
+			p.send(&cbqs.Append{})
 		}
-		frame := p.Next()
+		frame := p.next()
 		switch f, refused := frame.(*cbqs.ErrorFrame); {
 		case !ended && !refused:
 			stored, pending = stored+1, pending-1
@@ -266,15 +262,15 @@ func (r socketRig) endOfSession(t *testing.T, st *cbqstest.Stream) {
 			t.Fatalf("got %+v; the session has ended: %t", frame, ended)
 		}
 	}
-	p.session = lasting
-	same[cbqs.ResponseBody](t, "the next append", &cbqs.Appended{Sequence: stored + 1}, p.do(&cbqs.Append{}))
+	p.id = lasting
+	same[cbqs.ResponseBody](t, "the next append", &cbqs.Appended{Sequence: stored + 1}, p.ok(&cbqs.Append{}))
 }
 
 func (r socketRig) subscriptionIDs(t *testing.T, st *cbqstest.Stream) {
 	p, open := r.holder(t, st), replayFrom(1)
-	p.do(open)
-	p.refused(open, cbqs.SubscriptionNotYours)
-	r.holder(t, st).do(open) // another connection has its own ids
-	p.do(&cbqs.CloseSubscription{SubscriptionID: open.SubscriptionID})
-	p.do(open)
+	p.ok(open)
+	p.refused(cbqs.SubscriptionNotYours, open)
+	r.holder(t, st).ok(open) // another connection has its own ids
+	p.ok(&cbqs.CloseSubscription{SubscriptionID: open.SubscriptionID})
+	p.ok(open)
 }

@@ -46,8 +46,7 @@ func TestSocketDeadlines(t *testing.T) {
 	whole.writeBelow(0x89, 0x80, 0, 0, 0, 0) // a ping begins no message
 	mute, unproven := r.stranger(t), r.stranger(t)
 	grant, _ := st.Grant()
-	unproven.Send(&cbqs.OpenSession{Grant: *grant})
-	nextFrame[*cbqs.SessionChallenge](unproven)
+	specAs[*cbqs.SessionChallenge](t, unproven.present(grant))
 
 	r.SetParam("cbqs.session_handshake_timeout_ms", 500)
 	for _, p := range partial {
@@ -69,11 +68,11 @@ func TestSocketSlowConsumer(t *testing.T) {
 	waiting, _ := short.replay()
 	id, opener := slow.replay()
 	r.SetParam("cbqs.slow_consumer_timeout_ms", 200)
-	slow.post(&cbqs.Credit{SubscriptionID: id, Bytes: math.MaxUint32})
+	slow.send(&cbqs.Credit{SubscriptionID: id, Bytes: math.MaxUint32})
 	eventually(t, "the broker ends the subscription", func() bool { return r.broker.Sockets().SlowConsumers == 1 })
 	r.SetParam("cbqs.slow_consumer_timeout_ms", 60_000)
 	for {
-		if f, ok := slow.Next().(*cbqs.ErrorFrame); ok {
+		if f, ok := slow.next().(*cbqs.ErrorFrame); ok {
 			if f.Err.Code != cbqs.SlowConsumer || *f.RequestID != opener {
 				t.Errorf("got %v for %v, want SlowConsumer for %v", &f.Err, f.RequestID, opener)
 			}
@@ -85,7 +84,7 @@ func TestSocketSlowConsumer(t *testing.T) {
 	// A consumer without credit does not count as slow. Credit is capped, here at two and a half frames.
 	const frame = 120 + cbqs.MaxPayloadBytes
 	r.SetParam("cbqs.max_subscription_credit_bytes", frame*5/2)
-	short.post(&cbqs.Credit{SubscriptionID: waiting, Bytes: math.MaxUint32})
+	short.send(&cbqs.Credit{SubscriptionID: waiting, Bytes: math.MaxUint32})
 	if delivered, _ := short.untilShort(); delivered != 2*frame {
 		t.Errorf("got %d bytes, want %d", delivered, 2*frame)
 	}
@@ -106,7 +105,7 @@ func TestSocketClosesAPeerThatDoesNotRead(t *testing.T) {
 		}
 	}
 	other.quiet()
-	other.Conn.CloseNow()
+	other.raw.Conn.CloseNow()
 	r.SetParam("cbqs.slow_consumer_timeout_ms", 100)
 	eventually(t, "the broker closes the connection", func() bool {
 		s := r.broker.Sockets()
@@ -125,7 +124,7 @@ func TestSocketWindow(t *testing.T) {
 	fast := st.Snapshot().Params.Settings()
 	slow := fast
 	slow.MaxDeliveredBytesPerSec = 1
-	admin.do(&cbqs.SetStreamSettings{Settings: slow})
+	admin.ok(&cbqs.SetStreamSettings{Settings: slow})
 	before := r.broker.Sockets().Frames
 	sent := make(chan error, 1)
 	data := p.maskedRequests(requests)
@@ -138,9 +137,9 @@ func TestSocketWindow(t *testing.T) {
 	if got := r.broker.Sockets().Frames - before; got > window+10 {
 		t.Errorf("the broker has read %d frames, want about %d", got, window)
 	}
-	admin.do(&cbqs.SetStreamSettings{Settings: fast})
+	admin.ok(&cbqs.SetStreamSettings{Settings: fast})
 	for answers := 0; answers < requests; {
-		if _, ok := p.Next().(*cbqs.Response); ok {
+		if _, ok := p.next().(*cbqs.Response); ok {
 			answers++
 		}
 	}
@@ -149,7 +148,7 @@ func TestSocketWindow(t *testing.T) {
 
 // maskedRequests returns n WebSocket messages, each with a small request.
 func (p *socketPeer) maskedRequests(n int) []byte {
-	request := p.encode(&cbqs.Request{SessionID: p.session, Body: &cbqs.GetStreamSettings{}})
+	request := p.encode(&cbqs.Request{SessionID: p.id, Body: &cbqs.GetStreamSettings{}})
 	return bytes.Repeat(append([]byte{0x82, 0x80 | byte(len(request)), 0, 0, 0, 0}, request...), n)
 }
 
@@ -161,13 +160,13 @@ func TestSocketFindsSilentPeers(t *testing.T) {
 	// A busy machine may keep a live peer from answering in time, but not every time.
 	eventually(t, "a peer that answers outlives three pings", func() bool {
 		p := r.stranger(t)
-		defer p.Conn.CloseNow()
+		defer p.raw.Conn.CloseNow()
 		for p.pings < 6 {
 			time.Sleep(20 * time.Millisecond)
-			if p.Conn.Write(t.Context(), websocket.MessageBinary, nil) != nil {
+			if p.raw.Conn.Write(t.Context(), websocket.MessageBinary, nil) != nil {
 				return false
 			}
-			if _, err := p.Read(); err != nil {
+			if _, err := p.raw.Read(); err != nil {
 				return false
 			}
 		}
@@ -184,18 +183,18 @@ func TestSocketDeliveredRate(t *testing.T) {
 	st := r.Stream(t)
 	p := r.stranger(t)
 	early := func(g *cbqs.Grant) { g.NotBeforeMS -= 600_000 }
-	sessions := []cbqs.ID{p.Open(st.Grant(early)), p.Open(st.Grant(early))}
+	sessions := []cbqs.ID{p.open(st.Grant(early)).id, p.open(st.Grant(early)).id}
 	const appended, perSecond = 43, 10
 	settings := st.Snapshot().Params.Settings()
 	settings.MaxDeliveredBytesPerSec = perSecond * appended
-	p.session = sessions[0]
-	p.do(&cbqs.SetStreamSettings{Settings: settings})
+	p.id = sessions[0]
+	p.ok(&cbqs.SetStreamSettings{Settings: settings})
 
 	for range 2 {
 		now.Add(int64(2 * time.Second))
 		for i := range 2 * perSecond {
-			p.session = sessions[i%2]
-			p.post(&cbqs.Append{})
+			p.id = sessions[i%2]
+			p.send(&cbqs.Append{})
 		}
 		for range perSecond {
 			nextFrame[*cbqs.Response](p)
@@ -203,7 +202,7 @@ func TestSocketDeliveredRate(t *testing.T) {
 		if f := nextFrame[*cbqs.ErrorFrame](p); f.Err.Code != cbqs.RateLimited || f.RequestID != nil {
 			t.Fatalf("got %v for %v, want RateLimited without a request id", &f.Err, f.RequestID)
 		}
-		p.SendBytes(nil) // belongs to no session, so its answer overtakes the held ones
+		p.raw.SendBytes(nil) // belongs to no session, so its answer overtakes the held ones
 		p.expectError("the next frame", nil, cbqs.MalformedFrame)
 		now.Add(int64(time.Second))
 		for range perSecond {
@@ -214,17 +213,15 @@ func TestSocketDeliveredRate(t *testing.T) {
 	// An ended session keeps its slot while its final frame waits for the rate.
 	r.SetParam("cbqs.max_sessions_per_connection", 2)
 	st.Revoke()
-	for _, p.session = range sessions {
-		p.post(&cbqs.Append{})
+	for _, p.id = range sessions {
+		p.send(&cbqs.Append{})
 	}
-	if _, err := p.TryOpen(st.Grant(early)); !errors.Is(err, cbqs.SessionLimitExceeded) {
-		t.Fatalf("got %v, want SessionLimitExceeded", err)
-	}
+	same(t, "a third session", cbqs.SessionLimitExceeded, p.try(st.Grant(early)))
 	eventually(t, "the ends are sent", func() bool {
 		now.Add(int64(10 * time.Millisecond))
 		return r.broker.Sockets().Sessions == 0
 	})
-	p.Open(st.Grant(early))
+	p.open(st.Grant(early))
 }
 
 // It is not parallel, because it counts the goroutines of the process.
@@ -239,34 +236,32 @@ func TestSocketLimitsAndStop(t *testing.T) {
 		t.Fatalf("a fourth connection: got %v, want 503", answer)
 	}
 	grant, holder := st.Grant()
-	a.Send(&cbqs.OpenSession{Grant: *grant})
-	nextFrame[*cbqs.SessionChallenge](a)
+	specAs[*cbqs.SessionChallenge](t, a.present(grant))
 	for p, limit := range map[*socketPeer]string{a: "a connection", c: "the broker"} {
-		if _, err := p.TryOpen(grant, holder); !errors.Is(err, cbqs.SessionLimitExceeded) || !strings.Contains(err.Error(), limit) {
+		if err := &specAs[*cbqs.ErrorFrame](t, p.present(grant)).Err; !errors.Is(err, cbqs.SessionLimitExceeded) || !strings.Contains(err.Error(), limit) {
 			t.Errorf("got %v, want SessionLimitExceeded of %s", err, limit)
 		}
 	}
-	a.do(replayFrom(1))
-	a.do(replayFrom(1))
-	a.refused(replayFrom(1), cbqs.SubscriptionLimitExceeded)
-	b.do(replayFrom(1))
-	b.refused(replayFrom(1), cbqs.SubscriptionLimitExceeded)
+	a.ok(replayFrom(1))
+	a.ok(replayFrom(1))
+	a.refused(cbqs.SubscriptionLimitExceeded, replayFrom(1))
+	b.ok(replayFrom(1))
+	b.refused(cbqs.SubscriptionLimitExceeded, replayFrom(1))
 
 	revoked.Revoke() // frees the slots of b
 	b.closed(websocket.StatusNormalClosure, "the last session has ended")
-	c.session = c.Open(grant, holder)
-	c.do(replayFrom(1))
+	c.id = c.open(grant, holder).id
+	c.ok(replayFrom(1))
 
 	r.SetParam("cbqs.commit_batch_max_ms", 100)
-	running := c.post(&cbqs.Append{})
-	c.do(&cbqs.GetStreamSettings{}) // a round trip, so the broker has read the append
+	running := c.send(&cbqs.Append{})
+	c.ok(&cbqs.GetStreamSettings{}) // a round trip, so the broker has read the append
 	a.writeBelow(0x82)
 	if !socketRuns(t) {
 		t.Fatal("the test does not see the socket's goroutines")
 	}
 	r.broker.Stop()
-	_, err := c.Await(running)
-	natstest.OK(c.t, err)
+	specAs[*cbqs.Response](t, c.answer(running))
 	c.closed(websocket.StatusGoingAway, "the broker stops")
 	eventually(t, "the socket's goroutines return", func() bool { return !socketRuns(t) })
 }

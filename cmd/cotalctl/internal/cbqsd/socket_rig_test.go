@@ -32,17 +32,15 @@ func newSocketRig(t *testing.T, edit ...func(*cbqstest.Config)) socketRig {
 
 // socketPeer is a client that can also write raw bytes beneath the WebSocket. Its receive buffer is small, so that it fills quickly.
 type socketPeer struct {
-	*cbqstest.Raw
-	t       *testing.T
-	tls     net.Conn
-	session cbqs.ID
-	pings   int
+	*specSession
+	tls   net.Conn
+	pings int
 }
 
 // stranger connects, and opens no session.
 func (r socketRig) stranger(t *testing.T) *socketPeer {
 	t.Helper()
-	p := &socketPeer{t: t}
+	p := new(socketPeer)
 	web := &http.Transport{DialTLSContext: func(ctx context.Context, network, address string) (_ net.Conn, err error) {
 		if p.tls, err = (&tls.Dialer{Config: r.Policy.TLS}).DialContext(ctx, network, address); err == nil {
 			err = p.tls.(*tls.Conn).NetConn().(*net.TCPConn).SetReadBuffer(128 << 10)
@@ -53,8 +51,8 @@ func (r socketRig) stranger(t *testing.T) *socketPeer {
 		HTTPClient:     &http.Client{Transport: web},
 		OnPingReceived: func(context.Context, []byte) bool { p.pings++; return true },
 	})
-	natstest.OK(p.t, err)
-	p.Raw = cbqstest.NewRaw(t, conn)
+	natstest.OK(t, err)
+	p.specSession = &specSession{specConn: &specConn{t: t, raw: cbqstest.NewRaw(t, conn)}}
 	t.Cleanup(func() { p.tls.(*tls.Conn).NetConn().Close() }) // TLS would wait for a broker that does not read
 	return p
 }
@@ -63,36 +61,14 @@ func (r socketRig) stranger(t *testing.T) *socketPeer {
 func (r socketRig) holder(t *testing.T, st *cbqstest.Stream) *socketPeer {
 	t.Helper()
 	p := r.stranger(t)
-	p.session = p.Open(st.Grant())
+	p.specSession = p.open(st.Grant())
 	return p
-}
-
-func (p *socketPeer) do(body cbqs.RequestBody) cbqs.ResponseBody {
-	p.t.Helper()
-	response, err := p.Do(p.session, body)
-	natstest.OK(p.t, err)
-	return response
-}
-
-func (p *socketPeer) refused(body cbqs.RequestBody, want cbqs.Code) {
-	p.t.Helper()
-	if _, err := p.Do(p.session, body); !errors.Is(err, want) {
-		p.t.Fatalf("%T: got %v, want %v", body, err, want)
-	}
-}
-
-// post sends a request and returns its id.
-func (p *socketPeer) post(body cbqs.RequestBody) cbqs.ID {
-	p.t.Helper()
-	id := cbqstest.NewID()
-	p.Send(&cbqs.Request{RequestID: id, SessionID: p.session, Body: body})
-	return id
 }
 
 func (p *socketPeer) fill(records, payloadBytes int) {
 	p.t.Helper()
 	for range records {
-		p.post(&cbqs.Append{Payload: make([]byte, payloadBytes)})
+		p.send(&cbqs.Append{Payload: make([]byte, payloadBytes)})
 	}
 	for range records {
 		nextFrame[*cbqs.Response](p)
@@ -103,15 +79,21 @@ func (p *socketPeer) fill(records, payloadBytes int) {
 func (p *socketPeer) replay() (subscription, request cbqs.ID) {
 	p.t.Helper()
 	open := replayFrom(1)
-	request = p.post(open)
+	request = p.send(open)
 	nextFrame[*cbqs.Response](p)
 	nextFrame[*cbqs.DeliveryState](p)
 	return open.SubscriptionID, request
 }
 
+// next returns the oldest frame that the test has not taken yet.
+func (p *socketPeer) next() cbqs.ServerFrame {
+	p.t.Helper()
+	return p.wait(func(cbqs.ServerFrame) bool { return true })
+}
+
 func nextFrame[F cbqs.ServerFrame](p *socketPeer) F {
 	p.t.Helper()
-	frame := p.Next()
+	frame := p.next()
 	f, ok := frame.(F)
 	if !ok {
 		p.t.Fatalf("got %T %.200v, want %T", frame, frame, f)
@@ -122,7 +104,7 @@ func nextFrame[F cbqs.ServerFrame](p *socketPeer) F {
 // quiet fails if a frame comes before the answer to an append, which takes a commit.
 func (p *socketPeer) quiet() {
 	p.t.Helper()
-	id := p.post(&cbqs.Append{})
+	id := p.send(&cbqs.Append{})
 	if got := nextFrame[*cbqs.Response](p); got.RequestID != id {
 		p.t.Fatalf("got the answer to another request: %+v", got)
 	}
@@ -132,7 +114,7 @@ func (p *socketPeer) quiet() {
 func (p *socketPeer) closed(status websocket.StatusCode, reason string) {
 	p.t.Helper()
 	for {
-		if _, err := p.Read(); err != nil {
+		if _, err := p.raw.Read(); err != nil {
 			if got, _ := errors.AsType[websocket.CloseError](err); got != (websocket.CloseError{Code: status, Reason: reason}) {
 				p.t.Fatalf("got %v, want the close %d, %q", err, status, reason)
 			}
