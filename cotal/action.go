@@ -24,7 +24,7 @@ func (s *Service) Emit(ctx context.Context, event string, payload any) error {
 	return s.publish(ctx, "ev."+topics[0], payload, s.Contract.Events[topics[0]].Payload, rail.CorrelationOf(ctx))
 }
 
-// Progress tells the goal's caller how far it is.
+// Progress reports the goal's progress to its caller.
 func (r *Request) Progress(ctx context.Context, payload any) error {
 	if r.run == nil || r.GoalID == "" {
 		return r.onlyFor("an action")
@@ -32,7 +32,8 @@ func (r *Request) Progress(ctx context.Context, payload any) error {
 	return r.service.publish(ctx, ep.Join("goal", r.Caller.Tokens(), r.GoalID, "progress"), payload, nil, r.Correlation)
 }
 
-// onlyFor is a handler's mistake. The handler may have had effects before it.
+// onlyFor returns the error for a method that this kind of command cannot use. Its outcome is unknown, because the handler may already have
+// had effects.
 func (r *Request) onlyFor(what string) error {
 	return ep.Errorf(ep.FailedPrecondition, ep.Unknown, "%s is not %s", r.Op.Command, what)
 }
@@ -49,8 +50,8 @@ func (s *Service) publish(ctx context.Context, topic string, payload any, schema
 	return err
 }
 
-// Once marks the start of an effect that must not start twice. It returns nil in one run of the submission at most. If an
-// earlier run has got there and died, the handler returns this error, and a goal ends as uncertain.
+// Once marks the start of an effect that must not start twice. It returns nil in at most one run of the submission. If an earlier run
+// called Once and then died, Once returns an error. The handler should return that error; a goal then ends as uncertain.
 func (r *Request) Once(ctx context.Context) error {
 	if r.run == nil || r.run.pooled() {
 		return r.onlyFor("a journal command without a pool")
@@ -72,7 +73,8 @@ func (r *Request) Once(ctx context.Context) error {
 	return ep.Errorf(ep.Internal, ep.Unknown, "an earlier run has started the effect, and has not reported its end")
 }
 
-// ClaimName takes a name of the endpoint for this submission, beyond its end. If another has it, that is already-exists.
+// ClaimName reserves a name for this submission, unique within the endpoint. The name stays reserved after the submission ends. If another
+// submission has the name, the error has the code already-exists.
 func (r *Request) ClaimName(ctx context.Context, name string) error {
 	if r.run == nil {
 		return r.onlyFor("a journal command")
@@ -81,13 +83,13 @@ func (r *Request) ClaimName(ctx context.Context, name string) error {
 	return err
 }
 
-// ReleaseName frees a name, if the submission of that caller and id has it.
+// ReleaseName frees a name if the submission with the given caller and id has claimed it.
 func (s *Service) ReleaseName(ctx context.Context, name string, caller ep.Caller, id string) error {
 	_, err := s.settle(ctx, ep.Settle{Step: ep.StepUnname, Caller: caller, ID: id, Name: name})
 	return err
 }
 
-// serve returns what answers an ephemeral command. The reserved commands of actions and pools take no handler of the author's.
+// serve returns the function that answers an ephemeral command. This package implements the reserved commands of actions and pools itself.
 func (j *journal) serve(command string) rail.Handler {
 	own := map[string]rail.Handler{ep.CancelGoal: j.cancel, ep.Resume: j.resume, ep.LeaseWork: j.lease, ep.CommitWork: j.commit}[command]
 	if command == ep.Describe {
@@ -102,7 +104,7 @@ func (j *journal) serve(command string) rail.Handler {
 	return func(ctx context.Context, in *rail.Request) (any, error) {
 		result, err := own(ctx, in)
 		if failure, ok := err.(*Error); ok {
-			failure.Received = false // the outcome of the step is that of the command
+			failure.Received = false // report the step's outcome as the command's own
 		}
 		return result, err
 	}
@@ -115,7 +117,7 @@ func closedArgs(in *rail.Request, args any) error {
 	return nil
 }
 
-// cancel looks for the goal among those of the caller that the broker has authenticated, so no other can cancel it.
+// cancel looks the goal up under the authenticated caller, so a caller can cancel only its own goals.
 func (j *journal) cancel(ctx context.Context, in *rail.Request) (any, error) {
 	step := ep.Settle{Step: ep.StepCancel, Caller: in.Address.Caller, ID: in.ID}
 	if err := closedArgs(in, &step.Cancel); err != nil {

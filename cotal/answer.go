@@ -8,14 +8,15 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Check decides whether the caller may act on the target. It must read durable state afresh, and return nil only if that says yes.
+// Check decides whether the caller may act on the target. It must read durable state on every call, and return nil only if that state
+// allows the request.
 type Check func(ctx context.Context, r *Request) error
 
-// Authorize sets the check of the mode child or ledger. A grant of those modes only lets a caller ask (§13.2), so without a
+// Authorize sets the check for the mode child or ledger. A grant in those modes only lets a caller send the request (§13.2), so without a
 // check every such call is refused. Call it before [Service.Run].
 func (s *Service) Authorize(mode ep.Mode, check Check) { s.checks[mode] = check }
 
-// answer runs a call.
+// answer checks the authorization mode of a call and executes the call.
 func (s *Service) answer(ctx context.Context, in *rail.Request) (any, error) {
 	a := in.Address
 	if in.Command.Name == ep.Describe {
@@ -33,7 +34,8 @@ func (s *Service) answer(ctx context.Context, in *rail.Request) (any, error) {
 	return s.execute(ctx, r)
 }
 
-// describe shows a private endpoint only as far as the ledger's grants of the caller reach, and never from a weaker source (§13.7).
+// describe answers the command describe. A private endpoint lists only the commands that the ledger grants to the caller, and fails if
+// those grants cannot be read (§13.7).
 func (s *Service) describe(ctx context.Context, caller ep.Caller) (any, error) {
 	d := ep.Descriptor{Endpoint: s.Endpoint, Owner: s.spec.Owner, ClusterDigests: s.spec.ClusterDigests, Protocol: s.spec.Protocol,
 		Public: !s.spec.Private, Commands: s.Contract.Names()}

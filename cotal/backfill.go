@@ -12,14 +12,14 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// backfill is a stretch of a channel's history that a join has to yield. It is read as fast as the reader takes it.
+// backfill is a range of a channel's history that a join must deliver. Pages are read only as fast as the reader consumes them.
 type backfill struct {
 	of           *Membership
 	after, until uint64
 	historical   bool
 
 	page    []ep.Stored
-	configs map[string]ep.ChannelState // of the channels in the page
+	configs map[string]ep.ChannelState // by channel, for the messages in page
 }
 
 func (r *receiver) add(b *backfill) {
@@ -86,11 +86,11 @@ func (b *backfill) read(ctx context.Context) error {
 	return nil
 }
 
-// pop returns the next message, or nil if it is not to be yielded.
+// pop returns the next message, or nil if that message must be skipped.
 func (b *backfill) pop(r *receiver) *Message {
 	item := b.page[0]
 	b.page = b.page[1:]
-	if b.historical && b.of.isPattern() { // each channel below a pattern has its own replay, and here only the sender's time is at hand
+	if b.historical && b.of.isPattern() { // each matching channel has its own replay window, and only the sender's timestamp is available here
 		m, err := r.conn.open(item)
 		if err != nil || !b.configs[m.Channel].Replay || m.TS < float64(horizon(b.configs[m.Channel])) {
 			return nil

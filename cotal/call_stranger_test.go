@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// stranger calls an instance that another library serves, with its real credential and with answers that package cotal never gives.
+// stranger calls an instance that imitates another library. It uses a real credential, and sends answers that package cotal never would.
 func (r *callRig) stranger(t *testing.T) {
 	def := diceAt("com.acme.stranger")
 	file := r.Endpoint(def)

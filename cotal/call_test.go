@@ -53,7 +53,7 @@ func runDice(t *testing.T, c *cotal.Conn, h cotal.Handler, edit ...func(*cotal.S
 
 func granting(grants ...any) map[string]any { return map[string]any{"capabilities": grants} }
 
-// ends compares the code and the outcome of an error, or "ok".
+// ends checks an error's code and outcome against want, which is "ok" for nil.
 func ends(t *testing.T, what string, err error, want string) {
 	t.Helper()
 	got := fmt.Sprint(err)
@@ -128,7 +128,7 @@ func (r *callRig) outcomes(t *testing.T) {
 		"ok":                     rolled,
 		"not-found not-executed": func(context.Context, *cotal.Request) (any, error) { return nil, ep.Refuse(ep.NotFound, "no die") },
 		"conflict executed":      func(context.Context, *cotal.Request) (any, error) { return nil, &cotal.Error{Code: ep.Conflict} },
-		"internal executed":      func(context.Context, *cotal.Request) (any, error) { return 4, nil }, // against the output schema
+		"internal executed":      func(context.Context, *cotal.Request) (any, error) { return 4, nil }, // violates the output schema
 		"internal unknown":       func(context.Context, *cotal.Request) (any, error) { panic("dropped") },
 		"resource-exhausted executed": func(context.Context, *cotal.Request) (any, error) {
 			return strings.Repeat("4", 2<<20), nil

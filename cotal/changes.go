@@ -9,13 +9,14 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// changeListeners are the runs that a cancel or a resume may concern. Either can reach another instance than theirs.
+// changeListeners tracks the runs that wait for a cancel or a resume. Those requests may arrive at a different instance.
 type changeListeners struct {
 	mu    sync.Mutex
 	names map[chan struct{}]string
 }
 
-// listen returns a channel that has a value when the goal of a fingerprint, or the checkpoint of a token, may have changed.
+// listen returns a channel that is signalled when a goal or a checkpoint may have changed. name is the goal's fingerprint or the
+// checkpoint's token.
 func (l *changeListeners) listen(name string) (changed chan struct{}, stop func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -27,7 +28,7 @@ func (l *changeListeners) listen(name string) (changed chan struct{}, stop func(
 	return changed, func() { l.mu.Lock(); delete(l.names, changed); l.mu.Unlock() }
 }
 
-// tell passes on an answer of the step changes, and reports whether anyone listens.
+// tell wakes the listeners that an answer to [ep.StepChanges] names, and reports whether any listener exists.
 func (l *changeListeners) tell(news ep.Settled) bool {
 	named := map[string]bool{}
 	for _, name := range news.Changed {
@@ -46,7 +47,7 @@ func (l *changeListeners) tell(news ep.Settled) bool {
 	return len(l.names) > 0
 }
 
-// followChanges waits at the commit service, with one call for all runs, and only while there are any.
+// followChanges long-polls the commit service while listeners exist, with one call for all of them.
 func (j *journal) followChanges() {
 	const pause, wait = 50 * time.Millisecond, 3 * time.Second
 	var news ep.Settled
@@ -54,7 +55,7 @@ func (j *journal) followChanges() {
 		if !j.changes.tell(ep.Settled{}) {
 			continue
 		}
-		_ = j.conn.insist(j.work, wait, func(ctx context.Context) error { // each run also asks by itself, now and then
+		_ = j.conn.insist(j.work, wait, func(ctx context.Context) error { // errors are ignored: each run also polls on its own
 			got, err := j.settleOnce(ctx, ep.Settle{Step: ep.StepChanges, Cursor: news.Cursor, ForMs: milliseconds(wait)})
 			if err == nil {
 				news = got

@@ -17,24 +17,24 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// chat is what a connection keeps for messages and presence. A connection that only calls endpoints never fills it.
+// chat is a connection's state for messages and presence. It stays empty if the connection only calls endpoints.
 type chat struct {
 	once     sync.Once
 	history  *backlog.History          // nil if the reads are mediated
-	queues   map[string]*backlog.Queue // as well
+	queues   map[string]*backlog.Queue // nil if the reads are mediated
 	receiver *receiver
 
-	joining sync.Mutex // held through a join or a leave
+	joining sync.Mutex // locked during a join or a leave
 	joined  map[string]*Membership
 
 	mu   sync.Mutex
 	role string
 
 	beating  sync.Mutex
-	presence wire.Presence // it has a status once the broker has stored one
+	presence wire.Presence // Status is empty until the broker has stored one
 }
 
-// messaging finds out from the credential whether the principal reads for itself.
+// messaging returns the chat state. The first call works out from the credential whether reads are direct or mediated.
 func (c *Conn) messaging() *chat {
 	ch := &c.chat
 	ch.once.Do(func() {
@@ -53,7 +53,7 @@ func (c *Conn) messaging() *chat {
 	return ch
 }
 
-// listsGrants is false for a login, and for the user of a scoped key: their JWTs do not say what they may do.
+// listsGrants reports whether the JWT lists its permissions. That of a login, or of a user of a scoped key, does not.
 func (c *Conn) listsGrants() bool { return len(c.agent.Publish) > 0 }
 
 // mayBind asks the broker whether the principal reads its direct messages itself.
@@ -89,7 +89,7 @@ func (c *Conn) Channels(ctx context.Context) (read, post []string, err error) {
 	return acl.AllowSubscribe, acl.AllowPublish, err
 }
 
-// role is advice for peers. Only a JWT with direct reads names it, so without the services it may stay unknown.
+// role returns the role to show to peers. Only a JWT with direct reads names the role, so it may stay unknown while the services are down.
 func (c *Conn) role(ctx context.Context) string {
 	ch, acl := c.messaging(), ep.ACL{}
 	if !ch.direct() || !c.listsGrants() {
@@ -126,7 +126,7 @@ func (c *Conn) readMessages(ctx context.Context, q ep.Query) (page ep.Page, err 
 	return page, brokerError(err, ep.NotExecuted)
 }
 
-// unlessRefused runs a request that publishes on a subject, and ends it at once if the broker refuses that.
+// unlessRefused runs a request that publishes on subject, and cancels it as soon as the broker denies that publish.
 func (c *Conn) unlessRefused(ctx context.Context, subject, what string, request func(context.Context) error) error {
 	if !c.nc.IsConnected() {
 		return declined(ep.Unavailable, "not connected to the broker")
@@ -142,7 +142,7 @@ func (c *Conn) unlessRefused(ctx context.Context, subject, what string, request 
 	return err
 }
 
-// brokerError gives the error of a request to JetStream its code. outcome is that of a request without an answer.
+// brokerError converts the error of a JetStream request to an [*Error]. outcome is used if the request got no answer.
 func brokerError(err error, outcome ep.Outcome) error {
 	switch _, coded := errors.AsType[*Error](err); {
 	case err == nil || coded:

@@ -21,11 +21,11 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// room is one case of a shared space: its own channels and role, a sender, and the file of a reader.
+// room is the setup of one test case in a shared space: its own channels and role, a sender, and a reader's credential file.
 type room struct {
 	*testing.T
 	space *cotaltest.Space
-	name  string // of its channel and its role; its other channels are below it
+	name  string // names the channel and the role, and is the prefix of further channels
 	alice *cotal.Conn
 	bob   []byte
 	reads string
@@ -63,7 +63,7 @@ func (r *room) next(c *cotal.Conn) (*cotal.Message, error) {
 	return nil, errors.New("the messages have ended without an error")
 }
 
-// hear acknowledges as many messages as it wants, and compares their texts in any order. A historical one begins with ^.
+// hear receives and acknowledges len(want) messages, and compares their texts in any order. In want, ^ marks a historical message.
 func (r *room) hear(c *cotal.Conn, want ...string) {
 	r.Helper()
 	var got []string
@@ -77,7 +77,7 @@ func (r *room) hear(c *cotal.Conn, want ...string) {
 	}
 }
 
-// member joins the room's channel on a connection that it closes.
+// member makes a principal a durable member of a channel, and then disconnects it.
 func (r *room) member(creds []byte, channel string) {
 	r.Helper()
 	c := r.space.Connect(creds)
@@ -128,7 +128,7 @@ func TestChat(t *testing.T) {
 			{"leave", chatLeave}, {"refusals", chatRefusals}, {"history", chatHistory}, {"replay", chatReplay}, {"mentions", chatMentions},
 			{"roster", chatRoster}, {"largest", chatLargest}, {"junk", chatJunk}, {"slow reader", chatSlow}, {"successor", chatSuccessor},
 		} {
-			if c.name == "history" && testing.Short() { // from here on they send much, or wait
+			if c.name == "history" && testing.Short() { // the remaining cases are slow
 				break
 			}
 			t.Run(reads+"/"+c.name, func(t *testing.T) { c.run(newRoom(t, s, fmt.Sprint(reads, i), reads)) })
@@ -142,10 +142,10 @@ func chatOnce(r *room) {
 	r.member(r.bob, r.name+".far")
 	r.join(bob, r.name)
 	r.send(cotal.Channel(r.name), "one", "two")
-	r.send(cotal.Channel(r.name+".far"), "last") // only by its copy, which follows those of the others
+	r.send(cotal.Channel(r.name+".far"), "last") // arrives only as a durable copy, after the copies of the others
 	r.hear(bob, "^before", "one", "two", "last")
 	bob.Close()
-	r.send(cotal.Channel(r.name), "again") // the copies of what came live were acknowledged
+	r.send(cotal.Channel(r.name), "again") // only this arrives: the copies of the live messages were acknowledged
 	r.hear(r.space.Connect(r.bob), "again")
 }
 
@@ -202,7 +202,7 @@ func chatTasks(r *room) {
 	bob, carol := r.space.Connect(r.bob), r.space.Connect(r.reader("c"))
 	r.send(cotal.Role(r.name), "first", "second")
 	cotaltest.Must(r.next(bob))(r)
-	r.hear(carol, "second") // a busy holder takes no more
+	r.hear(carol, "second") // bob gets no second task while his first is unacknowledged
 	bob.Close()
 	r.hear(carol, "first")
 }
@@ -314,7 +314,7 @@ func chatRoster(r *room) {
 	cotaltest.Await(r, "the goodbye", func() bool { return entry().Status == wire.StatusOffline })
 }
 
-// chatLargest sends the largest message that the broker takes: no copy and no page has room for it.
+// chatLargest sends the largest message that the broker accepts. It fits in neither a durable copy nor a page.
 func chatLargest(r *room) {
 	r.member(r.bob, r.name)
 	var texts []string
@@ -333,7 +333,7 @@ func chatLargest(r *room) {
 	}
 }
 
-// chatJunk puts what is no message into every store that the reader and the services read.
+// chatJunk writes invalid messages into every store that the reader and the services read.
 func chatJunk(r *room) {
 	bob, owner := r.space.Connect(r.bob), r.alice.Self().Principal().Owner
 	r.join(bob, r.name)
@@ -380,7 +380,7 @@ func chatSlow(r *room) {
 		texts[i] += strings.Repeat("x", 100_000)
 	}
 	r.send(cotal.Channel(r.name), texts...)
-	r.join(bob, r.name+".x") // its round trips follow the live messages
+	r.join(bob, r.name+".x") // waits until the live messages have arrived, because the join's replies come after them
 	got, dropped := map[string]int{}, false
 	for len(got) < len(texts) {
 		m, err := r.next(bob)

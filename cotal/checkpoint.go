@@ -18,14 +18,14 @@ type Checkpoint struct {
 	Token string
 
 	run  *run
-	step ep.Settle // that reads it
+	step ep.Settle // the step that reads this checkpoint
 
 	mu     sync.Mutex
 	status ep.CheckpointStatus
 }
 
-// Checkpoint makes the goal's checkpoint of that name, which the goal's caller holds. After a restart the handler runs from its
-// start, and gets the same checkpoint as it stands: with its first deadline, and perhaps resumed.
+// Checkpoint creates the goal's checkpoint with the given name. Only the goal's caller may resume it. After a restart the handler runs
+// again from the top and gets the existing checkpoint, which keeps its first deadline and may already be resumed.
 func (r *Request) Checkpoint(ctx context.Context, name string, within time.Duration) (*Checkpoint, error) {
 	return r.CheckpointFor(ctx, r.Caller, name, within)
 }
@@ -45,7 +45,8 @@ func (r *Request) CheckpointFor(ctx context.Context, holder ep.Caller, name stri
 	return c, nil
 }
 
-// update takes a step. For a timer that this run has not seen, it asks for the schedule and reports that the goal waits.
+// update sends a step to the commit service and stores the checkpoint's status. If the timer is new to this run, update schedules it and
+// reports the goal as waiting.
 func (c *Checkpoint) update(ctx context.Context, step ep.Settle) (ep.CheckpointStatus, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -57,7 +58,7 @@ func (c *Checkpoint) update(ctx context.Context, step ep.Settle) (ep.CheckpointS
 	if c.status = *answer.Checkpoint; c.status.State != ep.CheckpointWaiting {
 		return c.status, nil
 	}
-	// This is the reconciler: a request that was lost, or armed for an earlier epoch, is made again. A second one does no harm.
+	// Repeat a schedule request that was lost or was made for an earlier epoch. A duplicate is harmless.
 	if timer != old || time.Now().UnixMilli() > timer.Deadline {
 		_, _ = c.run.send(ctx, "EPT_REQ", c.run.subject("ept", timer.ID, "schedule"), timer)
 	}
@@ -67,7 +68,7 @@ func (c *Checkpoint) update(ctx context.Context, step ep.Settle) (ep.CheckpointS
 	return c.status, nil
 }
 
-// Extend moves the deadline to that long from now. It may be called while [Checkpoint.Wait] runs.
+// Extend sets the deadline to now plus within. It may be called while [Checkpoint.Wait] runs.
 func (c *Checkpoint) Extend(ctx context.Context, within time.Duration) error {
 	c.mu.Lock()
 	next := ep.Timer{ID: c.Token, Generation: c.status.Timer.Generation + 1, Deadline: time.Now().Add(within).UnixMilli()}
@@ -76,8 +77,8 @@ func (c *Checkpoint) Extend(ctx context.Context, within time.Duration) error {
 	return err
 }
 
-// Wait returns when the checkpoint is resumed, with the answer that the holder has named. If it has expired, the error has the code
-// expired. Return any error from the handler. A handler that waits does not count towards [Service.Concurrency].
+// Wait blocks until the checkpoint is resumed, and returns the answer id that the holder passed. If the checkpoint expires, the error has
+// the code expired. The handler should return any error of Wait. A waiting handler does not count towards [Service.Concurrency].
 func (c *Checkpoint) Wait(ctx context.Context) (answerID string, err error) {
 	r := c.run
 	if err := r.request.reauthorize(ctx); err != nil {
@@ -123,7 +124,7 @@ func (s *Service) hasTimers() bool {
 	return slices.Contains(s.user.Publish, s.subject("ept", "*.schedule"))
 }
 
-// consumeFires pulls the instance's fires, because the broker delivers them to no subscriber.
+// consumeFires pulls the instance's fired timers from the stream, because the broker does not deliver them to subscribers.
 func (j *journal) consumeFires() {
 	name := ep.Token(j.Endpoint)
 	fires := &store.Durable{Conn: j.authority, Stream: j.conn.space.Stream("EPT"), Name: "fire_" + j.Self.Instance + "-" + name,
@@ -132,7 +133,8 @@ func (j *journal) consumeFires() {
 	}
 }
 
-// handleFires drops a fire that it cannot use: a goal that waits beyond its deadline asks for another.
+// handleFires passes fired timers to the commit service. It may drop one, because a goal that is past its deadline schedules its timer
+// again.
 func (j *journal) handleFires(ctx context.Context, batch []*store.Delivery) error {
 	for _, m := range batch {
 		if timer, ok := j.genuine(m); ok {
@@ -145,8 +147,8 @@ func (j *journal) handleFires(ctx context.Context, batch []*store.Delivery) erro
 	return nil
 }
 
-// genuine reads a fire of this epoch that the broker's scheduler has made from its own sibling (§13.12). The commit service
-// compares generation and deadline with the record.
+// genuine parses a fired timer. It reports whether the timer is for this epoch and the broker's scheduler published it from the matching
+// "armed" subject (§13.12). The commit service checks the generation and the deadline.
 func (j *journal) genuine(m *store.Delivery) (timer ep.Timer, ok bool) {
 	err := ep.UnmarshalClosed(m.Data, &timer)
 	return timer, err == nil && m.Subject == j.subject("ept", timer.ID, "fire") &&

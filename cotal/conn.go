@@ -21,7 +21,8 @@ import (
 // Error is a refusal or a failure, with a code of the catalog and an outcome.
 type Error = ep.Error
 
-// declined is [ep.Refuse] for what this process has asked for. A handler that returns it has run all the same.
+// declined is [ep.Refuse] for a request that this process makes. If a handler returns the error, its caller is not told that the handler
+// did not run.
 func declined(code ep.Code, format string, args ...any) *Error {
 	failure := ep.Refuse(code, format, args...)
 	failure.Received = true
@@ -36,7 +37,7 @@ type options struct {
 	nats []nats.Option
 
 	plane exchange.Client
-	login *login // in place of file
+	login *login // set instead of file
 }
 
 // CredentialsFile names the file that "principal activate" or "endpoint add" has written.
@@ -86,7 +87,7 @@ type Conn struct {
 	mu      sync.Mutex
 	closers []func()
 
-	sessions sync.RWMutex // read-locked by each, until it has told its other side that life has ended
+	sessions sync.RWMutex // each session holds a read lock until it has told its peer that life has ended
 }
 
 // Connect connects as the credential's principal. If url is empty, it is the one that the file names, else nats.DefaultURL.
@@ -123,14 +124,14 @@ func Connect(url string, opts ...Option) (*Conn, error) {
 	return c, nil
 }
 
-// onClose adds to what Close does. The last addition runs first.
+// onClose registers a function for Close to run. The functions run in reverse order.
 func (c *Conn) onClose(closer func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closers = append(c.closers, closer)
 }
 
-// Close ends all that runs on the connection.
+// Close closes the connection and stops everything that uses it.
 func (c *Conn) Close() {
 	c.end(nats.ErrConnectionClosed)
 	c.sessions.Lock()

@@ -22,7 +22,8 @@ func TestConnect(t *testing.T) {
 	}
 }
 
-// A handler may return the error of anything that it has asked for, and that must not say that the handler has not run.
+// Client-side methods must not use ep.Refuse. A handler may return their errors, and its caller would then believe that the handler did not
+// run.
 func TestOnlyTheServingSideRefuses(t *testing.T) {
 	asking := regexp.MustCompile(`^\(\w+ \*?(Conn|Endpoint|Submission|Lease|Issuer|Redeemed|Offer|Membership|Message|party|login)\)`)
 	for _, file := range cotaltest.Must(filepath.Glob("*.go"))(t) {

@@ -10,13 +10,13 @@ import (
 
 const maxContracts = 256 // §13.7
 
-// contracts keeps verified contracts, the most recently used last. Their digests name them, so none goes stale.
+// contracts is an LRU cache of verified contracts, most recent last. The key is the digests, so an entry never goes stale.
 type contracts struct {
 	mu   sync.Mutex
 	kept []*ep.Contract
 }
 
-// use returns the contract with those digests. If none is kept, it keeps and returns fresh, which may be nil.
+// use returns the cached contract with the given digests. On a miss it caches and returns fresh, which may be nil.
 func (k *contracts) use(digests []string, fresh *ep.Contract) *ep.Contract {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -35,7 +35,7 @@ func (c *Conn) Read(ctx context.Context, q ep.Query) (page ep.Page, err error) {
 	return page, err
 }
 
-// readParts completes an item that has come as bytes: one that is no I-JSON, or too large for one answer.
+// readParts fetches the remaining parts of an item that was returned as raw bytes, because it is not I-JSON or is too large for one answer.
 func (c *Conn) readParts(ctx context.Context, q ep.Query, item *ep.Stored) error {
 	for item.Data = item.Part; len(item.Data) < item.Size; {
 		var page ep.Page

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// A client never tries for ever (§13.12). Options of nats.go can change the last two.
+// A client must not retry forever (§13.12). nats.go options can override reconnectWait and maxReconnects.
 const (
 	connectAttempts = 3
 	reconnectWait   = 500 * time.Millisecond
@@ -47,9 +47,9 @@ func (c *Conn) dial(u creds.User) (nc *nats.Conn, err error) {
 	return nc, checkFloor(nc)
 }
 
-// endWith ends c with the connection, and ends the connection if it comes back to a server below the floor.
+// endWith ends c when nc closes. It also closes nc if it reconnects to a server that [checkFloor] refuses.
 func (c *Conn) endWith(nc *nats.Conn, u creds.User) {
-	var admitted uint64 // the count of reconnects at the last that succeeded; nats.go runs its handlers in turn
+	var admitted uint64 // the reconnect count at the last successful reconnect; nats.go runs its handlers one at a time
 	reconnected, closed := nc.ReconnectHandler(), nc.ClosedHandler()
 	nc.SetReconnectHandler(func(nc *nats.Conn) {
 		admitted = nc.Stats().Reconnects
@@ -63,7 +63,7 @@ func (c *Conn) endWith(nc *nats.Conn, u creds.User) {
 	nc.SetClosedHandler(func(nc *nats.Conn) {
 		err := cmp.Or(nc.LastError(), nats.ErrConnectionClosed)
 		if errors.Is(err, nats.ErrNoServers) && nc.Stats().Reconnects >= admitted+connectAttempts {
-			err = io.EOF // servers were there, and none has let it in
+			err = io.EOF // servers were reachable, but each dropped the connection
 		}
 		if c.end(fmt.Errorf("the connection has ended: %w", explain(u, err))); closed != nil {
 			closed(nc)
@@ -94,13 +94,14 @@ func explain(u creds.User, err error) error {
 	return declined(ep.Unauthenticated, "the broker refuses the credential: it is revoked, superseded, or for another space")
 }
 
-// checkFloor refuses a server without message schedules (§13.12). Both figures are those of its INFO.
+// checkFloor refuses a server that is too old for message schedules (§13.12). It reads the version and the API level from the server's
+// INFO.
 func checkFloor(nc *nats.Conn) error {
-	const schedulesLevel = 2 // of the JetStream API
+	const schedulesLevel = 2 // JetStream API level
 	version := nc.ConnectedServerVersion()
 	jetStream, level := nc.ConnectedServerJetStream()
 	var major, minor int
-	_, _ = fmt.Sscanf(version, "%d.%d", &major, &minor) // what does not parse is below the floor
+	_, _ = fmt.Sscanf(version, "%d.%d", &major, &minor) // an unparsable version counts as too old
 	switch {
 	case !nc.IsConnected(): // the next reconnect is checked
 	case slices.Compare([]int{major, minor}, []int{2, 12}) < 0:

@@ -15,7 +15,7 @@ type Endpoint struct {
 	Name       string
 	Contract   *ep.Contract
 	Descriptor ep.Descriptor
-	By         ep.Incarnation // that has described it; empty if no instance was running
+	By         ep.Incarnation // the instance that answered describe; empty if none was running
 	conn       *Conn
 }
 
@@ -129,7 +129,7 @@ func (e *Endpoint) Call(ctx context.Context, command string, args, out any, opts
 	return decodeResult(c, answer.Data, out)
 }
 
-// decodeResult holds a result to the output schema: a stranger's endpoint may not have done that.
+// decodeResult validates a result against the output schema and decodes it. An endpoint built on another library may skip that validation.
 func decodeResult(c *ep.Command, data []byte, out any) error {
 	err := c.Output.Validate(data)
 	if err == nil && out != nil && data != nil {
@@ -141,7 +141,8 @@ func decodeResult(c *ep.Command, data []byte, out any) error {
 	return nil
 }
 
-// Cast sends an ephemeral command that gets no answer. It runs at most once, and nil does not say that it has arrived.
+// Cast sends an ephemeral command without waiting for an answer. The command runs at most once, and a nil error does not prove that it
+// arrived.
 func (e *Endpoint) Cast(ctx context.Context, command string, args any, opts ...CallOption) error {
 	call, _, err := e.prepareCall(command, args, opts)
 	if err != nil {

@@ -20,9 +20,9 @@ type Event struct {
 	ep.Event
 	Endpoint string
 	By       ep.Incarnation // authenticated by the broker
-	Stale    bool           // that incarnation has been superseded
+	Stale    bool           // the incarnation By has been superseded
 	Missed   bool           // events before this one may be lost: the reader was too slow, or the connection was broken
-	Seq      uint64         // in the stream, of a stored event
+	Seq      uint64         // stream sequence; set only for a stored event
 }
 
 // eventReader checks an endpoint's events against their subjects, the contract and the registry.
@@ -36,7 +36,7 @@ type knownEpoch struct {
 	read  time.Time
 }
 
-// parse returns false for a message that is no event of the endpoint.
+// parse returns false if the message is not a valid event of the endpoint.
 func (r *eventReader) parse(ctx context.Context, subject string, data []byte) (event Event, ok bool) {
 	o, ok := ep.ParseOrigin(r.conn.space, "epe", subject)
 	if !ok || o.Endpoint != r.Name || ep.Unmarshal(data, &event.Event) != nil || event.V != 1 || event.Topic != ep.Join(o.Rest...) {
@@ -51,7 +51,7 @@ func (r *eventReader) parse(ctx context.Context, subject string, data []byte) (e
 	return event, true
 }
 
-// current is the instance's latest epoch, by the registry and by its events. Without the services, the events alone count.
+// current returns the instance's latest epoch seen in the registry or in its events. If the services are down, only the events count.
 func (r *eventReader) current(ctx context.Context, by ep.Incarnation) uint64 {
 	known := r.epochs[by.Instance]
 	var status ep.ServiceStatus
@@ -89,7 +89,8 @@ func (e *Endpoint) subscribe(topic string) *feed {
 	})
 	full, reconnects := false, c.nc.Stats().Reconnects
 	sub, err := c.nc.Subscribe(subject, func(msg *nats.Msg) {
-		// JetStream can be made to send stored messages to any subscription. Those keep their own subject, or name their stream.
+		// A client can make JetStream send stored messages to any subscription. Such messages keep their original subject or have a stream
+		// header.
 		if !ep.Covers(subject, msg.Subject) || msg.Header.Get(nats.JSStream) != "" {
 			return
 		}
@@ -111,7 +112,7 @@ func (e *Endpoint) subscribe(topic string) *feed {
 	return f
 }
 
-// events yields what has arrived and what arrives, until ctx or the feed ends.
+// events yields buffered and new events until ctx or the feed ends.
 func (f *feed) events(ctx context.Context, yield func(Event, error) bool) {
 	for {
 		select {
@@ -136,8 +137,8 @@ func (f *feed) events(ctx context.Context, yield func(Event, error) bool) {
 	}
 }
 
-// Events listens for an endpoint's events from now on: the loop may start later. topic is <cluster>.<event> as the caller's
-// capability has it, and may have wildcards. The loop ends with an error, and the subscription with the loop or with ctx.
+// Events subscribes to an endpoint's events at once, so the loop may start later. topic is <cluster>.<event> as in the caller's capability,
+// and may have wildcards. The last value is always an error. The subscription ends with the loop or with ctx.
 func (e *Endpoint) Events(ctx context.Context, topic string) iter.Seq2[Event, error] {
 	f := e.subscribe("ev." + topic)
 	_ = e.conn.nc.FlushTimeout(time.Second) // without a broker, the first event is marked as Missed
@@ -158,13 +159,13 @@ func (c *Conn) StoredEvents(ctx context.Context) iter.Seq2[Event, error] {
 		defer func() {
 			ctx, cancel := context.WithTimeout(c.life, time.Second)
 			defer cancel()
-			_, _ = c.Read(ctx, ep.Query{Of: ep.OfEvents, Ack: q.Ack, Release: true}) // if that fails, these come again
+			_, _ = c.Read(ctx, ep.Query{Of: ep.OfEvents, Ack: q.Ack, Release: true}) // on failure the events are redelivered
 		}()
 		for {
 			var page ep.Page
 			err := c.insist(ctx, wait, func(ctx context.Context) (err error) {
 				page, err = c.Read(ctx, q)
-				if q.Release = err != nil; err == nil { // what a lost answer has held must come before later events
+				if q.Release = err != nil; err == nil { // after an error, release: events in a lost answer must be redelivered before later ones
 					q.Ack = nil
 				}
 				return err

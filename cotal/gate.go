@@ -33,7 +33,7 @@ func (s *Service) checkGate() error {
 	return nil
 }
 
-// trust is for one verification. It reads each record afresh.
+// trust returns a verifier for one verification. Records are not cached between verifications.
 func (c *Conn) trust(ctx context.Context) *ep.Trust {
 	return &ep.Trust{Space: c.space, Now: time.Now(), Read: func(key string) ([]byte, error) {
 		if principal, ok := strings.CutPrefix(key, ep.MappingKey("")); ok {
@@ -43,7 +43,7 @@ func (c *Conn) trust(ctx context.Context) *ep.Trust {
 	}}
 }
 
-// readData is nil if there is no such item.
+// readData returns the data of one item, or nil if the item does not exist.
 func (c *Conn) readData(ctx context.Context, of, name string) ([]byte, error) {
 	page, err := c.Read(ctx, ep.Query{Of: of, Name: name})
 	if err != nil || len(page.Items) == 0 {
@@ -52,7 +52,7 @@ func (c *Conn) readData(ctx context.Context, of, name string) ([]byte, error) {
 	return page.Items[0].Data, nil
 }
 
-// signer has the key of the instance's trust anchor.
+// signer returns a signer with the key of the instance's trust anchor.
 func (s *Service) signer() (ep.Signer, error) {
 	key, err := nkeys.FromSeed([]byte(s.user.Seed))
 	return ep.Signer{Space: s.conn.space, KeyID: s.user.Key, Key: key}, err
@@ -69,18 +69,18 @@ func (s *Service) governed(ctx context.Context, r *Request, handle Handler) (any
 	defer r.narrow(nil)
 	result, err := handle(ctx, r)
 	if narrowed, ok := errors.AsType[*Error](context.Cause(ctx)); ok && narrowed.Code == ep.PermissionDenied {
-		return nil, narrowed // whatever the handler has made of it
+		return nil, narrowed // overrides the handler's result
 	}
 	return result, err
 }
 
-// admit is the pre-effect seam (§13.9). It gives each refusal its outcome.
+// admit runs the checks that must come before any effect (§13.9), and sets the outcome of a refusal.
 func (s *Service) admit(ctx context.Context, r *Request) *Error {
 	err := s.pass(ctx, r)
 	if err == nil {
 		return nil
 	}
-	refusal := ep.Refuse(ep.Cancelled, "%v", err) // only the end of ctx is no *Error
+	refusal := ep.Refuse(ep.Cancelled, "%v", err) // any error that is not an *Error means that ctx has ended
 	if failure, ok := errors.AsType[*Error](err); ok {
 		refusal = ep.Refuse(failure.Code, "%s", failure.Message)
 	}
@@ -90,7 +90,7 @@ func (s *Service) admit(ctx context.Context, r *Request) *Error {
 	return refusal
 }
 
-// pass checks first what changes nothing, then asks the guard, and uses a payment up last.
+// pass runs the checks without side effects first, then asks the guard, and spends the payment last.
 func (s *Service) pass(ctx context.Context, r *Request) error {
 	if err := s.conn.trust(ctx).Governed(s.Endpoint, r.Command, s.spec.Attachments, s.definition(ctx)); err != nil {
 		return err
@@ -112,7 +112,7 @@ func (s *Service) pass(ctx context.Context, r *Request) error {
 			return err
 		}
 	}
-	if err := s.checkTarget(ctx, r); err != nil || payment == "" { // a guard or a verifier may have taken long
+	if err := s.checkTarget(ctx, r); err != nil || payment == "" { // check the target again: the guard or the verifier may have been slow
 		return err
 	}
 	return spend(ctx, r, payment)
@@ -134,7 +134,8 @@ func (s *Service) definition(ctx context.Context) ep.Fetch {
 	}
 }
 
-// attenuate holds a request to the handle that it presents. A goal is held to it once: a later run goes on, as the first would (§13.6).
+// attenuate checks that the presented handle covers the request. A goal is checked only once, so a later run continues as the first would
+// have (§13.6).
 func (s *Service) attenuate(ctx context.Context, r *Request, chain ep.Chain) error {
 	if chain == nil {
 		return nil
@@ -189,7 +190,7 @@ func (r *Request) reauthorize(ctx context.Context) error {
 
 func (r *Request) authorized(ctx context.Context) error {
 	s := r.service
-	if slot, _ := ep.ParseSlot(r.Auth); slot.Handles != nil { // the gate has read it
+	if slot, _ := ep.ParseSlot(r.Auth); slot.Handles != nil { // pass has already validated the slot
 		return s.verifyHandle(ctx, r, slot.Handles)
 	}
 	var caller ep.Mapping
@@ -209,7 +210,7 @@ func (r *Request) authorized(ctx context.Context) error {
 // admitItem runs the gate for an item that a worker has just leased, and reports whether the worker may have it. Otherwise it ends
 // the lease in the worker's name: with the refusal as the item's result, or for another attempt.
 func (j *journal) admitItem(m *store.Delivery, item *ep.Item, tuple ep.LeaseTuple, worker ep.Caller) bool {
-	ctx, cancel := rail.Bounded(j.work) // not the worker's context: its haste must not turn into a guard's timeout
+	ctx, cancel := rail.Bounded(j.work) // not the worker's context: a short deadline there must not time out the guard
 	defer cancel()
 	r := j.newRun(item.Request, item.Caller, item.Fingerprint, item.SourceSeq).request
 	r.Attempt, r.leased = tuple.FencingToken, true

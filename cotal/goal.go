@@ -22,11 +22,11 @@ func (s *Submission) terminal() ep.Query {
 	return ep.Query{Of: ep.OfResults, Name: e.conn.factName(subject)}
 }
 
-// Wait returns how the work has ended. The end of pool work and of a plain journal command comes in the form of a goal's.
-// An error is about the wait, never about the work.
+// Wait waits for the work to end and returns its result. Pool work and plain journal commands report theirs in the same form as goals. An
+// error means that the wait failed, never that the work failed.
 func (s *Submission) Wait(ctx context.Context) (ep.Result, error) {
 	page, err := s.endpoint.conn.awaitPage(ctx, s.terminal())
-	if ep.CodeOf(err) == ep.DeadlineExceeded { // the last read was still waiting, which is no fault of the services
+	if ep.CodeOf(err) == ep.DeadlineExceeded { // the last read was still waiting, so do not blame the services
 		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s is accepted, and has no result within the timeout", s.ID)
 	} else if err != nil {
 		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s is accepted, and has no result yet: %v", s.ID, err)
@@ -35,7 +35,7 @@ func (s *Submission) Wait(ctx context.Context) (ep.Result, error) {
 	return s.readEnd(ctx, page.Items[0].Data)
 }
 
-// readEnd is parseEnd, and for a plain journal command it reads how the handler has ended: the fact says only that it has.
+// readEnd calls parseEnd. For a plain journal command it also reads the handler's outcome, which the terminal fact does not contain.
 func (s *Submission) readEnd(ctx context.Context, data []byte) (ep.Result, error) {
 	end, err := s.parseEnd(data)
 	if err != nil || end.State != ep.GoalSucceeded || s.GoalID != "" || s.Decision.Pool() != "" {
@@ -73,12 +73,12 @@ func (s *Submission) Result(ctx context.Context, out any) error {
 
 // withOutcome attaches a terminal fact to an error.
 func withOutcome(failure *Error, fact any) *Error {
-	data, _ := ep.Marshal(fact) // it has been read from JSON
+	data, _ := ep.Marshal(fact) // cannot fail: fact was decoded from JSON
 	failure.Details = append([]ep.Detail{{Kind: ep.CachedOutcome, Data: data}}, failure.Details...)
 	return failure
 }
 
-// parseEnd reads the terminal fact closed, and compares it with the acceptance.
+// parseEnd parses the terminal fact strictly, and checks it against the acceptance.
 func (s *Submission) parseEnd(data []byte) (end ep.Result, err error) {
 	switch {
 	case s.Decision.Pool() != "":
@@ -136,7 +136,8 @@ func (s *Submission) Status(ctx context.Context) (ep.GoalStatus, error) {
 	return status, err
 }
 
-// Progress yields what the goal reports from its submission or pick-up on, and ends with the goal. One loop may run at a time.
+// Progress yields the progress that the goal reports after the Submission was created, and ends with the goal. Only one loop may run at a
+// time.
 func (s *Submission) Progress(ctx context.Context) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		if s.progress == nil {
@@ -192,8 +193,8 @@ func (s *Submission) Resume(ctx context.Context, token, answerID string) error {
 	return s.endpoint.Resume(ctx, token, answerID)
 }
 
-// Resume lets the goal at a checkpoint go on. Only its holder may, and once: a second resume is conflict, unless it repeats the
-// first one's [ID]. answerID may be "". It names an answer and does not hold one.
+// Resume continues the goal that waits at a checkpoint. Only the checkpoint's holder may call it, and only once: a second call fails with
+// conflict unless it repeats the first call's [ID]. answerID refers to an answer stored elsewhere, and may be "".
 func (e *Endpoint) Resume(ctx context.Context, token, answerID string, opts ...CallOption) error {
 	return e.Call(ctx, ep.Resume, ep.ResumeArgs{Token: token, AnswerID: answerID}, nil, opts...)
 }

@@ -19,7 +19,8 @@ const (
 // Obey applies one attenuation of a guard before the handler runs. It may refuse the request, or narrow r.Args.
 type Obey func(ctx context.Context, r *Request, value json.RawMessage) error
 
-// Obey says how the service applies the attenuations of a kind. One of any other kind refuses the request. Call it before [Service.Run].
+// Obey sets the function that applies attenuations of a kind. A request with an attenuation of any other kind is refused. Call it before
+// [Service.Run].
 func (s *Service) Obey(kind string, apply Obey) {
 	if s.gate.obeyed == nil {
 		s.gate.obeyed = map[string]Obey{}
@@ -27,7 +28,7 @@ func (s *Service) Obey(kind string, apply Obey) {
 	s.gate.obeyed[kind] = apply
 }
 
-// guard returns nil only after the answer allow (§13.6). After a hold it asks again, so that the guard has the last word.
+// guard returns nil only if the command's guard answers allow (§13.6). After a hold is resumed, it asks the guard again.
 func (s *Service) guard(ctx context.Context, r *Request) error {
 	q := ep.GuardQuestion{Request: ep.GuardedRequest{Endpoint: s.Endpoint, Command: r.Command.Name, Caller: r.Caller, RequestID: r.ID,
 		GoalID: r.GoalID, Target: r.Target, Args: r.Args}}
@@ -55,11 +56,11 @@ func (s *Service) guard(ctx context.Context, r *Request) error {
 	}
 }
 
-// askGuard also verifies the obligations of the answer, and adds them to the request.
+// askGuard calls the guard, verifies the obligations in its answer, and adds them to the request.
 func (s *Service) askGuard(ctx context.Context, r *Request, q ep.GuardQuestion) (answer ep.GuardAnswer, err error) {
 	name, wait := r.Command.Guard, guardWait
 	if deadline, ok := ctx.Deadline(); ok {
-		wait = min(wait, time.Until(deadline)/2) // the caller must still hear of the denial
+		wait = min(wait, time.Until(deadline)/2) // leave time to send the denial to the caller
 	}
 	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
@@ -69,7 +70,7 @@ func (s *Service) askGuard(ctx context.Context, r *Request, q ep.GuardQuestion) 
 		err = guard.Call(asking, ep.GuardCommand, q, &data)
 	}
 	if err == nil {
-		err = ep.UnmarshalClosed(data, &answer) // an unknown member could be a limit
+		err = ep.UnmarshalClosed(data, &answer) // an unknown field could be a restriction
 	}
 	if ctx.Err() != nil {
 		return answer, context.Cause(ctx)
@@ -111,7 +112,7 @@ type Verdict struct {
 	Holder ep.Caller     // who may resume a hold: this instance if it is empty
 	For    time.Duration // how long a hold lasts
 
-	Obligations []ep.Attenuation // which the guarded endpoint must apply
+	Obligations []ep.Attenuation // limits that the guarded endpoint must apply
 }
 
 // Guard makes the service a guard. Its definition must have [ep.GuardDefinition]. An error of decide denies the request.

@@ -23,13 +23,13 @@ type Issuer struct {
 	Key   nkeys.KeyPair
 }
 
-// Terms are what a handle says.
+// Terms are the contents of a handle.
 type Terms struct {
-	ID     string // drawn if empty
+	ID     string // random if empty
 	Holder ep.Caller
 	Grants []wire.HandleGrant
-	For    time.Duration // a child ends with its parent at the latest
-	Epoch  uint64        // the holder's, for a live handle; with 0 it is sturdy, and needs [Conn.RegisterHandle]
+	For    time.Duration // lifetime; a child never outlives its parent
+	Epoch  uint64        // the holder's epoch, for a live handle; 0 makes a sturdy handle, which needs [Conn.RegisterHandle]
 }
 
 // Issue signs a handle that has no parent.
@@ -86,7 +86,7 @@ type chainBody struct {
 	Seconds uint32   `json:"ttlSeconds,omitempty"`
 }
 
-// RegisterHandle puts the last handle of a chain in force, if that is sturdy. Its key must belong to this principal.
+// RegisterHandle activates the last handle of a chain, if that handle is sturdy. Its signing key must belong to this principal.
 func (c *Conn) RegisterHandle(ctx context.Context, chain ep.Chain) error {
 	return c.askPlane(ctx, "/v1/handle/register", chainBody{Chain: chain}, nil)
 }
@@ -103,14 +103,14 @@ func (c *Conn) RevokeHandle(ctx context.Context, chain ep.Chain) error {
 
 // Redeemed is a second connection of a handle's holder, with exactly the handle's grants.
 type Redeemed struct {
-	Expires time.Time // then the broker ends it
+	Expires time.Time // when the broker closes the connection
 
 	conn, holder *Conn
 	chain        ep.Chain
 }
 
-// Redeem has the plane verify a chain, and connects with what it confers. That lasts for ttl: 5 minutes if 0, an hour at most,
-// and no longer than the handle or c.
+// Redeem asks the plane to verify a chain, and connects with the permissions that the chain confers. The connection lasts for ttl (5
+// minutes if 0, at most an hour), and never outlives the handle or c.
 func (c *Conn) Redeem(ctx context.Context, chain ep.Chain, ttl time.Duration) (*Redeemed, error) {
 	if ttl < 0 || ttl > time.Hour {
 		return nil, declined(ep.BadRequest, "ttl, got %s, want at most an hour", ttl)
@@ -160,7 +160,7 @@ func (r *Redeemed) Done() <-chan struct{} { return r.conn.Done() }
 // Close ends the connection. The holder's own goes on.
 func (r *Redeemed) Close() { r.conn.Close(); r.conn.nc.Close() }
 
-// root is the connection that asks the services and the plane. A handle grants neither.
+// root returns the connection to use for the services and the plane. A redeemed handle has access to neither.
 func (c *Conn) root() *Conn {
 	if c.redeemed != nil {
 		return c.redeemed.holder
@@ -168,7 +168,8 @@ func (c *Conn) root() *Conn {
 	return c
 }
 
-// present adds the handle to a goal that is reauthorized: the endpoint knows of no other grant. r may be nil.
+// present attaches the handle to a command that is reauthorized, because the endpoint cannot see the caller's grant otherwise. r may be
+// nil.
 func (r *Redeemed) present(c *ep.Command, call *rail.Call) {
 	if r != nil && c.Reauthorize {
 		WithHandle(r.chain)(call)

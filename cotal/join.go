@@ -17,10 +17,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// stepWait bounds what a join asks of the services: without them it still joins live.
+// stepWait bounds each request of a join to the services. If they are down, the join still subscribes.
 const stepWait = 5 * time.Second
 
-// ErrNoBackstop is wrapped by the shortfall of a channel that is joined live, and whose durable membership is not established (§7).
+// ErrNoBackstop means that a channel is subscribed, but its durable membership is not established (§7).
 var ErrNoBackstop = errors.New("durable backstop unavailable")
 
 // Membership is a channel, or a pattern of channels, that a connection has joined.
@@ -28,7 +28,7 @@ type Membership struct {
 	Channel string
 
 	conn     *Conn
-	life     context.Context // ends when it is left, or the broker takes the subscription away
+	life     context.Context // ends on Leave, or when the broker removes the subscription
 	end      context.CancelCauseFunc
 	retrying sync.WaitGroup
 	noReplay bool
@@ -52,8 +52,8 @@ func (m *Membership) Durable() bool {
 	return m.durable && m.life.Err() == nil
 }
 
-// Err is nil while the channel is joined as its class demands. It wraps [ErrNoBackstop] while it is only joined live. After
-// the membership has ended it says why.
+// Err returns nil while the channel is joined as its delivery class requires. The error wraps [ErrNoBackstop] while a durable channel is
+// only subscribed. After the membership has ended, Err returns the reason.
 func (m *Membership) Err() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -153,7 +153,8 @@ func (m *Membership) subscribe(ctx context.Context) error {
 	return declined(ep.Unavailable, "not connected to the broker")
 }
 
-// refusedLate removes the durable membership too (§7). If that fails, the trusted reader still hands on nothing outside the ACL.
+// refusedLate removes the durable membership after the broker has revoked the subscription (§7). If that fails, the services still deliver
+// nothing outside the ACL.
 func (m *Membership) refusedLate(denial error) {
 	if context.Cause(m.life) == denial {
 		m.retrying.Wait()
@@ -170,7 +171,8 @@ func (m *Membership) replay() {
 
 func (m *Membership) isPattern() bool { return strings.ContainsAny(m.Channel, "*>") }
 
-// enrol asks for the durable membership. A pattern always does: any channel below it may be durable.
+// enrol requests the durable membership, unless the channel is live. A pattern always needs one, because any matching channel may be
+// durable.
 func (m *Membership) enrol(ctx context.Context) error {
 	if m.state.DeliveryClass == wire.ClassLive && !m.isPattern() {
 		return nil
@@ -181,7 +183,7 @@ func (m *Membership) enrol(ctx context.Context) error {
 	if err := m.conn.askServices(ctx, ep.JoinCommand, ep.ChannelArgs{Channel: m.Channel, Cursor: &m.state.Frontier}, &granted); err != nil {
 		return err
 	}
-	// The fan-out may have passed the watermark. What lies between has no durable copy.
+	// The fan-out may be past the watermark. Messages in between have no durable copy, so read them from the history.
 	m.conn.messaging().receiver.add(&backfill{of: m, after: m.state.Frontier, until: granted.JoinCursor})
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -210,8 +212,8 @@ func (m *Membership) retry(err error) {
 	}
 }
 
-// Leave ends the subscription and the durable membership, also one from an earlier connection. Durable copies of earlier
-// messages still arrive. With an error the subscription has ended, and the membership may stand.
+// Leave ends the subscription and the durable membership, even a membership from an earlier connection. Durable copies of earlier messages
+// still arrive. After an error the subscription has ended, but the membership may remain.
 func (c *Conn) Leave(ctx context.Context, channel string) error {
 	ch := c.messaging()
 	ch.joining.Lock()

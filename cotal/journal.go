@@ -15,14 +15,14 @@ import (
 const (
 	defaultConcurrency = 32
 	pullWait           = 2 * time.Second
-	progressInterval   = 10 * time.Second // at which the broker hears that a delivery is being worked on
-	handInWait         = 2 * time.Second  // for the last hand-ins of a service that stops
+	progressInterval   = 10 * time.Second // how often the broker is told that a delivery is still in progress
+	handInWait         = 2 * time.Second  // how long a stopping service may take to report its last outcomes
 )
 
 // journal is the part of a [Service] that runs accepted submissions.
 type journal struct {
 	*Service
-	// They end in this order when the service stops: taking work, the handlers, handing in.
+	// When the service stops, these end in order: intake (taking work), work (the handlers), life (reporting outcomes).
 	intake, work, life          context.Context
 	endIntake, endWork, endLife context.CancelFunc
 
@@ -43,7 +43,7 @@ func newJournal(s *Service) *journal {
 	return j
 }
 
-// start proves the instance's durables, and begins to work them off.
+// start checks the configuration of the instance's durables, and starts consuming them.
 func (j *journal) start(ctx context.Context) error {
 	if !j.Contract.Journaled() {
 		return nil
@@ -61,7 +61,7 @@ func (j *journal) start(ctx context.Context) error {
 		}
 	}
 	for d := range sources {
-		// All that is pending comes again, whoever has it. The commit service then leaves live work where it is.
+		// This redelivers all pending messages, even those of other instances. The commit service keeps running work from being taken over.
 		if err := d.GiveBack(ctx); err != nil {
 			return err
 		}
@@ -77,7 +77,7 @@ func (j *journal) start(ctx context.Context) error {
 	return nil
 }
 
-// stop takes no more work, lets the handlers finish while patience lasts, and gives the rest back.
+// stop takes no more work, lets the handlers finish until patience ends, and gives the remaining deliveries back.
 func (j *journal) stop(patience context.Context) {
 	j.endIntake()
 	for {
@@ -93,11 +93,11 @@ func (j *journal) stop(patience context.Context) {
 	j.loops.Wait()
 	j.runs.Wait()
 	if j.authority != nil {
-		_ = j.authority.FlushTimeout(handInWait) // what is not given back comes again after ack_wait
+		_ = j.authority.FlushTimeout(handInWait) // on failure the deliveries return after ack_wait
 	}
 }
 
-// pull hands deliveries to take, but no more than handlers are free: the rest is for other instances.
+// pull passes deliveries to take. It fetches no more than there are free handlers, and leaves the rest to other instances.
 func (j *journal) pull(d *store.Durable, take func(*store.Delivery)) {
 	defer d.Close()
 	for reconnects := d.Conn.Stats().Reconnects; j.acquire(j.intake) == nil; {
@@ -117,7 +117,7 @@ func (j *journal) pull(d *store.Durable, take func(*store.Delivery)) {
 	}
 }
 
-// outlast waits after a failure of a durable, and reports whether to go on. One that is gone or edited ends the service.
+// outlast backs off after a durable has failed, and reports whether to retry. A deleted or reconfigured durable ends the service.
 func (j *journal) outlast(err error) bool {
 	if errors.Is(err, store.ErrEdited) || store.CodeOf(err) == store.CodeNoConsumer {
 		j.fail(err)
@@ -138,7 +138,7 @@ func (j *journal) acquire(ctx context.Context) error {
 	}
 }
 
-// hold notes that a run has the delivery. It returns false if one has it already.
+// hold records that a run is working on the delivery. It returns false if another run already is.
 func (j *journal) hold(m *store.Delivery) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -161,25 +161,25 @@ func (j *journal) reportProgress() {
 	for store.Sleep(j.work, progressInterval) == nil {
 		j.mu.Lock()
 		for _, m := range j.held {
-			_ = j.authority.Publish(m.Reply, []byte(store.InProgress)) // if it is lost, the claim still keeps others off
+			_ = j.authority.Publish(m.Reply, []byte(store.InProgress)) // if this is lost, the claim still excludes other instances
 		}
 		j.mu.Unlock()
 	}
 }
 
-// later has a delivery come again after a time. If that is lost, it comes after ack_wait.
+// later asks for a redelivery after a delay. If the request is lost, the message is redelivered after ack_wait.
 func (j *journal) later(ackSubject string, after time.Duration) {
 	_ = j.authority.Publish(ackSubject, fmt.Appendf(nil, `%s {"delay":%d}`, store.Nak, max(after, time.Millisecond)))
 }
 
-// acknowledge is for work that has its terminal fact. If it is lost, the delivery comes again and finds that fact.
+// acknowledge acknowledges work that has its terminal fact. If the ack is lost, the redelivery finds that fact.
 func (j *journal) acknowledge(ackSubject string) {
 	ctx, cancel := context.WithTimeout(j.life, progressInterval)
 	defer cancel()
 	_ = store.Reply(ctx, j.authority, ackSubject, store.Ack)
 }
 
-// settleOnce takes one step at the commit service. An answer that the instance is superseded ends [Service.Run].
+// settleOnce sends one step to the commit service. If the answer says that the instance is superseded, [Service.Run] ends.
 func (s *Service) settleOnce(ctx context.Context, step ep.Settle) (answer ep.Settled, err error) {
 	step.Endpoint, step.Incarnation = s.Endpoint, s.Self
 	err = s.conn.askServices(ctx, ep.SettleCommand, step, &answer)
@@ -193,13 +193,13 @@ func (s *Service) settleOnce(ctx context.Context, step ep.Settle) (answer ep.Set
 	return answer, err
 }
 
-// settle hands a step in again and again while the services are away.
+// settle is settleOnce with retries while the services are unavailable.
 func (s *Service) settle(ctx context.Context, step ep.Settle) (answer ep.Settled, err error) {
 	err = s.conn.insist(ctx, 0, func(ctx context.Context) (err error) { answer, err = s.settleOnce(ctx, step); return err })
 	return answer, err
 }
 
-// activity says since when an instance has had nothing to do.
+// activity tracks how long an instance has been idle.
 type activity struct {
 	mu    sync.Mutex
 	busy  int

@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Login takes the place of a credential file, together with [Plane]. identity returns an agent's secret or a person's OIDC
-// token, which the plane exchanges for a bearer. It is asked again whenever the bearer runs out.
+// Login replaces a credential file, and needs the option [Plane]. identity returns an agent's secret or a person's OIDC token, which the
+// plane exchanges for a bearer. identity is called again whenever the bearer expires.
 func Login(space string, identity func() (string, error)) Option {
 	return func(o *options) error {
 		o.login = &login{space: space, identity: identity, id: rand.Text()}
@@ -27,14 +27,14 @@ func Login(space string, identity func() (string, error)) Option {
 type login struct {
 	space    string
 	identity func() (string, error)
-	id       string // of the connection, which keys its inbox
+	id       string // connection id; determines the inbox prefix
 	plane    exchange.Client
 
 	mu     sync.Mutex
 	bearer exchange.Bearer
 }
 
-// user returns the sentinel, with what an agent's JWT would say.
+// user returns the sentinel user, with the tags that an agent's JWT would have.
 func (l *login) user(plane exchange.Client) (creds.User, error) {
 	l.plane = plane
 	b, err := l.fresh()
@@ -49,7 +49,7 @@ func (l *login) user(plane exchange.Client) (creds.User, error) {
 		Tags: []string{"profile:agent", "space:" + l.space, "principal:" + b.Principal, "uid:" + b.UID}}, nil
 }
 
-// fresh returns the last bearer beside an error.
+// fresh returns a current bearer. On an error it also returns the previous one.
 func (l *login) fresh() (exchange.Bearer, error) {
 	const margin = 10 * time.Second
 	l.mu.Lock()
@@ -73,7 +73,7 @@ func (l *login) fresh() (exchange.Bearer, error) {
 	return next, nil
 }
 
-// Authorize is that of [exchange.Identity].
+// Authorize implements [exchange.Identity].
 func (l *login) Authorize(route string, body []byte) (string, error) {
 	b, err := l.fresh()
 	if err != nil {
@@ -84,7 +84,7 @@ func (l *login) Authorize(route string, body []byte) (string, error) {
 
 func (l *login) option() nats.Option {
 	return nats.UserInfoHandler(func() (string, string) {
-		b, _ := l.fresh() // the broker refuses the old one, and that ends the connection
+		b, _ := l.fresh() // on an error the broker refuses the old bearer, which ends the connection
 		return l.id, b.Token
 	})
 }

@@ -34,14 +34,14 @@ func (m *Message) Text() string {
 	return strings.Join(texts, "\n")
 }
 
-// Time is when its sender says that it was sent.
+// Time returns the sender's timestamp, which is not verified.
 func (m *Message) Time() time.Time { return time.UnixMilli(int64(m.TS)) }
 
-// Ack says that the message has been handled. Without it, a durable message comes again after a minute, or on the next
-// connection. Call it for every message of [Conn.Messages]: one that came live can have a durable copy.
+// Ack marks the message as handled. Without it, a durable message is redelivered after a minute or on the next connection. Call it for
+// every message of [Conn.Messages], because a live message can have a durable copy.
 func (m *Message) Ack() error { return m.answer(store.Ack) }
 
-// Nak has a durable message delivered again at once: that of a role, to any of its holders.
+// Nak asks for immediate redelivery of a durable message. A role's task may then go to any holder of the role.
 func (m *Message) Nak() error { return m.answer(store.Nak) }
 
 func (m *Message) answer(answer string) error {
@@ -51,7 +51,8 @@ func (m *Message) answer(answer string) error {
 	return m.receiver.answer(m.state, answer)
 }
 
-// open is the surfacing boundary (§3 to §5). An error is a permanent anomaly.
+// open validates a stored message before a reader sees it (§3 to §5). An error is permanent. It refuses the owner "local" as sender or
+// recipient, because only open mode allows that owner (§2).
 func (c *Conn) open(item ep.Stored) (*Message, error) {
 	d, err := wire.Receive(item.Subject, item.Data)
 	if err != nil {

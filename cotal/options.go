@@ -21,7 +21,7 @@ func OnSelf() CallOption { return func(c *rail.Call) { c.Mode, c.Target = ep.Sel
 // ID sets the request's id, its idempotency key. By default each request gets a new one.
 func ID(id string) CallOption { return func(c *rail.Call) { c.ID = id } }
 
-// Auth fills the request's authorization slot as it is. [WithHandle], [WithPayment] and [WithReceipt] write the form of [ep.Slot].
+// Auth sets the request's authorization slot verbatim. [WithHandle], [WithPayment] and [WithReceipt] fill it in the form of [ep.Slot].
 func Auth(slot string) CallOption { return func(c *rail.Call) { c.Auth = slot } }
 
 // OnInstance sends a call to that instance, whatever its epoch. It needs a grant of its own, and is faster than the class rail.

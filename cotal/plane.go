@@ -41,7 +41,7 @@ func (c *Conn) dialBearer(b exchange.Bearer) (*nats.Conn, error) {
 	_, login := b.Login()
 	nc, err := nats.Connect(c.url, slices.Concat([]nats.Option{nats.Name("cotal bearer"), nats.ReconnectBufSize(-1),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats, login,
-		[]nats.Option{nats.ClosedHandler(nil)})...) // the user's handler is about c
+		[]nats.Option{nats.ClosedHandler(nil)})...) // the user's ClosedHandler is meant for c, not for this connection
 	if err != nil {
 		return nil, ep.Errorf(ep.Unavailable, ep.Unknown, "login with the plane's bearer: %v", err)
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// An owner keeps nothing about a leased item. The broker delivers it again when the lease ends, and the lease's record says how
-// to acknowledge it. So a commit may reach any instance.
+// The instance that owns a pool keeps no state for a leased item. The broker redelivers the item when the lease ends, and the lease record
+// says how to acknowledge it. So a commit may go to any instance.
 
 const (
 	defaultLeaseMs = 30_000
@@ -26,7 +26,8 @@ func (j *journal) pool(pool string) *store.Durable {
 		Filter: j.conn.space.Subject("epw", name, pool, ">")}
 }
 
-// worksPool reports whether the instance has handlers for a pool's commands. It cannot choose among the items.
+// worksPool reports whether the instance has handlers for a pool's commands. It needs all of them, because it cannot choose which items it
+// gets.
 func (j *journal) worksPool(pool string) (bool, error) {
 	var with, without string
 	for _, name := range j.Contract.Names() {
@@ -42,7 +43,7 @@ func (j *journal) worksPool(pool string) (bool, error) {
 	return with != "", nil
 }
 
-// item reads a delivery of a pool, and returns the lease to ask for. A damaged item is nil, and stays pending.
+// item parses a delivery from a pool, and returns the lease to request. A corrupt item is returned as nil and stays pending.
 func (j *journal) item(pool string, m *store.Delivery, worker ep.Caller) (*ep.Item, ep.Lease) {
 	var item ep.Item
 	if ep.UnmarshalClosed(m.Data, &item) != nil || item.Request == nil || item.Request.ID != item.ID ||
@@ -52,7 +53,7 @@ func (j *journal) item(pool string, m *store.Delivery, worker ep.Caller) (*ep.It
 	return &item, ep.Lease{Worker: worker, Attempt: m.Attempt, Delivery: ep.Position{Stream: m.Seq, Consumer: m.ConsumerSeq}}
 }
 
-// takeItem has the instance work on an item itself, under a lease like any worker's.
+// takeItem runs an item in this instance, under a lease like any other worker's.
 func (j *journal) takeItem(pool string, m *store.Delivery) {
 	if item, lease := j.item(pool, m, j.conn.self); item != nil {
 		r := j.newRun(item.Request, item.Caller, item.Fingerprint, item.SourceSeq)
@@ -78,7 +79,7 @@ func (j *journal) lease(ctx context.Context, in *rail.Request) (any, error) {
 	deadline, _ := ctx.Deadline()
 	until := time.Now().Add(min(time.Duration(min(args.WaitMs, milliseconds(maxLeaseWait)))*time.Millisecond, time.Until(deadline)/2))
 	for j.intake.Err() == nil {
-		// Short pulls let a service that stops answer soon.
+		// Pulls are short so that a stopping service answers promptly.
 		batch, err := items.Fetch(ctx, 1, min(max(time.Until(until), 0), pullWait/2))
 		if len(batch) > 0 {
 			if leased, err := j.assign(ctx, args.Pool, batch[0], step); leased.Item != nil || err != nil {
@@ -93,7 +94,7 @@ func (j *journal) lease(ctx context.Context, in *rail.Request) (any, error) {
 	return ep.Leased{}, nil
 }
 
-// assign leases a delivered item to the step's worker. Its answer is empty if the item is settled, or is another's.
+// assign leases a delivered item to the step's worker. The answer is empty if the item is settled or leased to another worker.
 func (j *journal) assign(ctx context.Context, pool string, m *store.Delivery, step ep.Settle) (ep.Leased, error) {
 	item, asked := j.item(pool, m, step.Lease.Worker)
 	if item == nil {
@@ -120,7 +121,7 @@ func (j *journal) assign(ctx context.Context, pool string, m *store.Delivery, st
 	return ep.Leased{}, nil
 }
 
-// leased has the item come again at the end of its lease.
+// leased schedules the item's redelivery for the end of its lease.
 func (j *journal) leased(tuple ep.LeaseTuple, l *ep.Lease) ep.Leased {
 	deadline := time.UnixMilli(l.LeaseDeadline)
 	j.later(j.pool(tuple.Pool).AckSubject(l.Delivery.Stream, l.Delivery.Consumer), time.Until(deadline))

@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// What a principal can say that it is doing. It is offline after [Conn.Close].
+// Statuses for [Conn.SetStatus]. After [Conn.Close] a principal is offline.
 const (
 	Idle    = wire.StatusIdle
 	Waiting = wire.StatusWaiting
@@ -33,7 +33,7 @@ func (c *Conn) SetStatus(ctx context.Context, status wire.PresenceStatus, activi
 	if len(c.file.Users) > 1 {
 		p.Card.Kind = wire.CardEndpoint
 	}
-	body, _ := ep.Marshal(p) // without a body the next check fails
+	body, _ := ep.Marshal(p) // on an error body is empty, and the next check fails
 	if _, ok := backlog.ParsePresence(c.self.ID, body); !ok || status == wire.StatusOffline {
 		return declined(ep.BadRequest, "want the status idle, waiting or working, and an activity of at most 15,000 bytes of UTF-8")
 	}
@@ -66,7 +66,7 @@ func (c *Conn) keepBeating() {
 	}
 }
 
-// beat waits for no answer: the next one follows soon, and peers take silence for offline.
+// beat sends heartbeats without waiting for acknowledgements. A lost one is soon followed by the next, and peers treat silence as offline.
 func (c *Conn) beat() {
 	ch := c.messaging()
 	ch.beating.Lock()
@@ -74,12 +74,12 @@ func (c *Conn) beat() {
 	if ch.presence.TS = float64(time.Now().UnixMilli()); c.life.Err() != nil {
 		ch.presence.Status, ch.presence.Activity = wire.StatusOffline, ""
 	}
-	body, _ := ep.Marshal(ch.presence) // SetStatus has written the same
+	body, _ := ep.Marshal(ch.presence) // cannot fail: SetStatus marshalled the same value
 	_ = c.nc.Publish(c.presenceSubject(c.self.ID), body)
 }
 
-// Roster returns the principals that have sent a heartbeat in the last 6 s, by id. One that has said goodbye, or whose
-// heartbeat has an older time, is offline. All of an entry but its id is the peer's own claim.
+// Roster returns the principals that have sent a heartbeat in the last 6 s, sorted by id. A principal is shown as offline if it has
+// disconnected cleanly or its heartbeat has an older timestamp. Only the id of an entry is authenticated.
 func (c *Conn) Roster(ctx context.Context) ([]wire.Presence, error) {
 	ctx, cancel := rail.Bounded(ctx)
 	defer cancel()
@@ -113,7 +113,7 @@ func (c *Conn) pagePresence(ctx context.Context, add func(key string, data []byt
 	}
 }
 
-// watchPresence reads the bucket in the only way that an agent may: by a consumer that pushes, and then ends by itself.
+// watchPresence reads the bucket through a push consumer that expires by itself. An agent has no other way to read it.
 func (c *Conn) watchPresence(ctx context.Context, add func(key string, data []byte)) error {
 	sub, err := c.nc.SubscribeSync(c.nc.NewInbox())
 	if err != nil {
@@ -131,7 +131,7 @@ func (c *Conn) watchPresence(ctx context.Context, add func(key string, data []by
 		if read, _ := sub.Delivered(); info.NumPending == 0 && read >= int64(info.Delivered.Consumer) || c.readPushed(ctx, sub, add) {
 			return nil
 		}
-		request = &nats.Msg{Subject: "$JS.API.CONSUMER.INFO." + stream + "." + name} // what was pending may have expired
+		request = &nats.Msg{Subject: "$JS.API.CONSUMER.INFO." + stream + "." + name} // the pending entries may have expired
 	}
 }
 

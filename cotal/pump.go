@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	pollWait  = 10 * time.Second // of one read of the durables; below the default deadline
+	pollWait  = 10 * time.Second // duration of one long poll; below the default deadline
 	pollBatch = 64
 	closeWait = 2 * time.Second
 )
 
-// answer is for one item of a durable. Without a receipt there is nothing to send.
+// answer is the verdict on one item of a durable. If receipt is empty, nothing is sent.
 type answer struct{ of, receipt, verdict string }
 
 // start runs the goroutines that read the durables, until the connection ends.
@@ -28,12 +28,12 @@ func (r *receiver) start() {
 	r.running.Go(func() { r.pump(ep.OfTasks, 1, answered) })
 }
 
-// pump reads one kind of durables. It begins by taking back what an earlier connection has left unanswered, and ends by
-// giving back its own, so that neither waits for ack_wait.
+// pump reads the durables of one kind. It first releases the messages that an earlier connection left unacknowledged, and releases its own
+// when it ends, so that neither wait for ack_wait.
 func (r *receiver) pump(of string, limit int, answered <-chan struct{}) {
 	life, release := r.conn.life, true
 	for failures := 0; life.Err() == nil; {
-		if of == ep.OfTasks && !release { // a task that waits here is kept from the other holders of the role
+		if of == ep.OfTasks && !release { // fetch a task only on demand: a buffered task is unavailable to the role's other holders
 			select {
 			case <-r.demand:
 			case <-life.Done():
@@ -49,12 +49,12 @@ func (r *receiver) pump(of string, limit int, answered <-chan struct{}) {
 		case err == nil:
 			failures, release = 0, false
 			continue
-		case of == ep.OfTasks && ep.CodeOf(err) == ep.PermissionDenied: // it has no role
+		case of == ep.OfTasks && ep.CodeOf(err) == ep.PermissionDenied: // the principal has no role
 			return
-		case of == ep.OfDirect && failures == 1 && life.Err() == nil: // a single failure is a takeover, or a reconnect
+		case of == ep.OfDirect && failures == 1 && life.Err() == nil: // a single failure is normal during a takeover or a reconnect
 			r.notify(fmt.Errorf("direct messages and durable copies wait: %w", err))
 		}
-		failures, release = failures+1, release || of == ep.OfDirect // an answer may have been lost with its items
+		failures, release = failures+1, release || of == ep.OfDirect // a lost answer may have contained items
 		_ = store.Sleep(life, backoff(failures-1))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
@@ -80,7 +80,7 @@ func (r *receiver) forward(ctx context.Context, q ep.Query) error {
 	return err
 }
 
-// resolve reads the message that a copy only refers to. If the channel no longer keeps it, the item stays junk.
+// resolve fetches the message that a durable copy refers to. If the channel has dropped that message, the item is treated as junk.
 func (r *receiver) resolve(ctx context.Context, item *ep.Stored) error {
 	origin, _ := wire.ParseSubject(item.Subject)
 	if len(item.Data) > 0 || origin.Kind != wire.KindChat {
@@ -95,7 +95,7 @@ func (r *receiver) resolve(ctx context.Context, item *ep.Stored) error {
 	return err
 }
 
-// answerLater is for duplicates and junk.
+// answerLater queues the verdict on a duplicate or on junk.
 func (r *receiver) answerLater(a answer) {
 	if a.receipt != "" {
 		select {
@@ -105,7 +105,7 @@ func (r *receiver) answerLater(a answer) {
 	}
 }
 
-// sendLater sends those answers in batches, and the last ones when the connection ends.
+// sendLater sends queued verdicts in batches, and flushes the rest when the connection ends.
 func (r *receiver) sendLater() {
 	for {
 		var first answer
@@ -114,7 +114,7 @@ func (r *receiver) sendLater() {
 		case <-r.conn.Done():
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), closeWait)
-		_ = r.send(ctx, append(r.waitingAnswers(), first)...) // what is lost here is delivered and answered again
+		_ = r.send(ctx, append(r.waitingAnswers(), first)...) // on failure the messages are redelivered and answered again
 		if cancel(); first.receipt == "" {
 			return
 		}
@@ -128,7 +128,7 @@ func (r *receiver) waitingAnswers() (all []answer) {
 	return all
 }
 
-// send returns when the broker has the answers.
+// send sends verdicts, and returns once the broker has them.
 func (r *receiver) send(ctx context.Context, answers ...answer) error {
 	for _, of := range []string{ep.OfDirect, ep.OfTasks} {
 		q := ep.Query{Of: of}

@@ -7,9 +7,9 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// PaymentVerifier checks a proof of payment for a request, and returns what identifies the payment, however its proof is spelled.
-// It must not use the payment up, because each run of a request asks again. An [*Error] with the code unavailable has the request
-// run later; any other error refuses it.
+// PaymentVerifier checks a proof of payment for a request, and returns an id of the payment that does not depend on the proof's encoding.
+// It must not spend the payment, because each run of a request calls it again. An [*Error] with the code unavailable retries the request
+// later; any other error refuses it.
 type PaymentVerifier func(ctx context.Context, r *Request, proof string) (payment string, err error)
 
 // VerifyPayments sets the verifier of all priced commands. Without one, [Service.Run] refuses to serve them.
@@ -41,7 +41,7 @@ func (s *Service) verifyPayment(ctx context.Context, r *Request, proof string) (
 	return payment, nil
 }
 
-// spend binds a payment to the request's id, for all instances and for good.
+// spend binds a payment to the request's id, permanently and for all instances.
 func spend(ctx context.Context, r *Request, payment string) error {
 	err := r.ClaimName(ctx, reservedName("payment", payment))
 	if ep.CodeOf(err) == ep.AlreadyExists {
@@ -50,7 +50,7 @@ func spend(ctx context.Context, r *Request, payment string) error {
 	return err
 }
 
-// signReceipt hands in the receipt that the commit service has derived. Until that succeeds the work is not acknowledged.
+// signReceipt signs the receipt that the commit service derived, and sends it back. The work is not acknowledged until that succeeds.
 func (s *Service) signReceipt(ctx context.Context, receipt ep.Receipt) error {
 	var signed json.RawMessage
 	signer, err := s.signer()
@@ -128,8 +128,8 @@ func (c *Conn) verifyReceipt(ctx context.Context, signed []byte) (*Receipt, erro
 	return &Receipt{*r, signed}, nil
 }
 
-// VerifyReceipt checks a receipt of any caller against the space's anchors, and against the arguments and the result that it is said
-// to be about. nil is an absent value. The receipt then says who has asked what, and how that ended.
+// VerifyReceipt checks any caller's receipt against the space's trust anchors, and against the given arguments and result. nil means an
+// absent value. A verified receipt proves who made the request and how it ended.
 func (c *Conn) VerifyReceipt(ctx context.Context, signed []byte, args, result any) (*Receipt, error) {
 	r, err := c.verifyReceipt(ctx, signed)
 	if err != nil {
@@ -140,7 +140,7 @@ func (c *Conn) VerifyReceipt(ctx context.Context, signed []byte, args, result an
 	return r, nil
 }
 
-// hasDigest lets nil stand for null too, which is what a handler without a result returns.
+// hasDigest reports whether value has the digest. nil also matches null, which a handler without a result returns.
 func hasDigest(value any, digest string) bool {
 	own, err := ep.DigestOf(value)
 	return err == nil && own == digest || value == nil && digest == ""

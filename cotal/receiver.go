@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	maxLive, maxLiveBytes = 1024, 8 << 20 // that wait for the reader
-	maxSeen               = 16_384        // ids that are remembered at least, and half of the most
+	maxLive, maxLiveBytes = 1024, 8 << 20 // bounds on live messages buffered for the reader
+	maxSeen               = 16_384        // between maxSeen and twice as many message ids are remembered
 	maxNotices            = 64
 )
 
@@ -29,11 +29,11 @@ type receiver struct {
 	live      chan liveMessage
 	liveBytes atomic.Int64
 	dropped   atomic.Int64
-	durable   chan durableItem // has no buffer: a slow reader leaves the messages in the broker
-	demand    chan struct{}    // is served only while a reader waits
+	durable   chan durableItem // unbuffered: a slow reader leaves the messages in the broker
+	demand    chan struct{}    // ready only while a reader waits
 	notices   chan error
-	wake      chan struct{} // there is a new backfill
-	later     chan answer   // that no reader waits for
+	wake      chan struct{} // signals a new backfill
+	later     chan answer   // verdicts to send in the background
 
 	mu           sync.Mutex
 	backfills    []*backfill
@@ -52,8 +52,8 @@ type durableItem struct {
 
 // seen is the state of a message that has been yielded. The receiver's mutex guards it.
 type seen struct {
-	answer      string // that the reader has given
-	of, receipt string // of its durable copy, once that is here
+	answer      string // the reader's verdict
+	of, receipt string // identify the durable copy, once it has arrived
 }
 
 func newReceiver(c *Conn) *receiver {
@@ -61,12 +61,12 @@ func newReceiver(c *Conn) *receiver {
 		notices: make(chan error, maxNotices), wake: make(chan struct{}, 1), later: make(chan answer, store.MaxBatch), recent: map[[16]byte]*seen{}}
 }
 
-// Messages yields the messages of joined channels, direct messages, and the tasks of the principal's role, each id once. It also
-// yields the durable copies of channels that the principal has joined on an earlier connection and not left.
+// Messages yields the messages of joined channels, direct messages, and the tasks of the principal's role, each id once. It also yields the
+// durable copies of channels that the principal joined on an earlier connection and has not left.
 //
-// An error reports a shortfall, and the loop may go on: live messages that were dropped for a slow reader
-// ([ep.ResourceExhausted]), durables that cannot be read, a channel without its backstop. The sequence ends with ctx or with
-// the connection, and the last error says which. Several loops share the messages.
+// The loop may continue after an error, which reports dropped live messages ([ep.ResourceExhausted]), an unreadable durable, or
+// [ErrNoBackstop]. The sequence ends with ctx or with the connection, and the last error says which. Concurrent loops each get a share of
+// the messages.
 func (c *Conn) Messages(ctx context.Context) iter.Seq2[*Message, error] {
 	return func(yield func(*Message, error) bool) {
 		r := c.messaging().receiver
@@ -114,7 +114,7 @@ func (r *receiver) next(ctx context.Context) (*Message, error) {
 	return nil, nil
 }
 
-// hear takes a live message. It never blocks the connection.
+// hear buffers a live message. It never blocks the connection.
 func (r *receiver) hear(m liveMessage) {
 	m.Header = nil // only the payload is counted
 	if size := int64(len(m.Data)); r.liveBytes.Add(size) <= maxLiveBytes+size {
@@ -131,19 +131,19 @@ func (r *receiver) hear(m liveMessage) {
 func (r *receiver) notify(err error) {
 	select {
 	case r.notices <- err:
-	default: // the reader has not seen the earlier ones yet
+	default: // the reader has not yet seen the earlier errors
 	}
 }
 
-// admit returns the message, or nil if it is junk or has been yielded. The reader's answer goes to the durable copy, whichever
-// of the two comes first (§4).
+// admit returns the message, or nil for junk and duplicates. The reader's verdict is sent to the durable copy, whether the copy or the live
+// message arrives first (§4).
 func (r *receiver) admit(item durableItem) *Message {
 	m, err := r.conn.open(item.Stored)
 	if err != nil {
 		r.answerLater(answer{item.of, item.Receipt, store.Term})
 		return nil
 	}
-	sum := sha256.Sum256([]byte(item.Subject + " " + m.ID)) // with the subject, so that no sender can use up another's id
+	sum := sha256.Sum256([]byte(item.Subject + " " + m.ID)) // include the subject, so that a sender cannot suppress another's message by reusing its id
 	r.mu.Lock()
 	state, known := r.lookUp([16]byte(sum[:]))
 	again := state.answer == store.Nak && item.Receipt != "" ||
@@ -179,7 +179,7 @@ func (r *receiver) lookUp(id [16]byte) (state *seen, known bool) {
 	return state, known
 }
 
-// answer notes the reader's answer, and sends it if the durable copy is here. After a failure it can be sent again.
+// answer records the reader's verdict, and sends it if the durable copy has arrived. It can be called again after a failure.
 func (r *receiver) answer(state *seen, verdict string) error {
 	r.mu.Lock()
 	a := answer{state.of, state.receipt, verdict}

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Record is both halves of a record. A half that does not exist is nil, with the revision 0.
+// Record is the spec and the status stored under one key. A missing half is nil and has revision 0.
 type Record struct {
 	Spec, Status                 json.RawMessage
 	SpecRevision, StatusRevision uint64
@@ -36,8 +36,8 @@ func (c *Conn) Record(ctx context.Context, key string) (Record, error) {
 	return Record{}, declined(ep.Conflict, "the status of %s is ahead of its spec", key)
 }
 
-// WatchRecord yields a record as soon as it exists, and again after each change. Both halves are read anew each time, so a slow
-// loop skips values and is never wrong. It waits for services that are away. The loop ends with an error.
+// WatchRecord yields a record as soon as it exists, and again after each change. It rereads both halves each time, so a slow loop skips
+// values but never gets a stale one. It retries while the services are down. The last value is always an error.
 func (c *Conn) WatchRecord(ctx context.Context, key string) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		for after := uint64(0); ; {

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// instance is what the registry says of one.
+// instance is the registry's entry for one instance.
 type instance struct {
 	revision, epoch uint64
 	live            bool
@@ -50,7 +50,7 @@ func (e *Endpoint) InstanceID(ctx context.Context, name string) (found string, e
 	return found, nil
 }
 
-// registered returns what the newest registration of an instance says, and false if none can be read.
+// registered builds a descriptor from the newest registration of an instance. It returns false if none can be read.
 func (e *Endpoint) registered(ctx context.Context) (d ep.Descriptor, found bool) {
 	err := eachServiceRecord(ctx, e, "spec", func(_ string, _ uint64, spec ep.ServiceSpec) {
 		if !spec.Removed {

@@ -10,14 +10,14 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// passing reports whether an error says only that there is no answer now.
+// passing reports whether an error is transient.
 func passing(err error) bool {
 	code := ep.CodeOf(err)
 	return code == ep.Unavailable || code == ep.DeadlineExceeded || code == ep.ResourceExhausted
 }
 
-// insist repeats a request that is safe to repeat, until it is answered or ctx or the connection ends. A request that a dying
-// service has taken is never answered, so each attempt has its own time: wait, and more after each silence.
+// insist retries an idempotent request until it is answered, or ctx or the connection ends. A dying service may never answer, so each
+// attempt has its own timeout: wait plus a margin that doubles after each timeout.
 func (c *Conn) insist(ctx context.Context, wait time.Duration, attempt func(context.Context) error) error {
 	const firstMargin, lastMargin = time.Second, 16 * time.Second
 	ctx, cancel := context.WithCancel(ctx)

@@ -22,20 +22,20 @@ var (
 )
 
 const (
-	bounce = time.Second // after which work comes again that cannot run here now
-	// A run asks whether it may go on after firstKeep, and then less and less often.
+	bounce = time.Second // redelivery delay for work that this instance cannot run now
+	// A run first renews its claim after firstKeep, and then at growing intervals up to lastKeep.
 	firstKeep, lastKeep = 500 * time.Millisecond, 10 * time.Second
 )
 
-// run is one attempt at an acceptance, on either route.
+// run is one attempt to execute an accepted submission, as an effect or as a pool item.
 type run struct {
 	*journal
 	request  *Request
 	template ep.Settle // names the acceptance, and the claim or the lease
-	due      time.Time // of an action's readiness, or of an item's expiry
+	due      time.Time // an action's readiness deadline, or an item's expiry
 
-	cancelled atomic.Bool // the caller has asked for it
-	dropped   bool        // the handler was stopped for a reason that is not its failure
+	cancelled atomic.Bool // the caller asked to cancel
+	dropped   bool        // the handler was stopped from outside, and did not fail
 	uncertain atomic.Bool // an earlier run had launched the effect
 	parked    atomic.Bool // the handler has been told to leave the work to another run
 
@@ -52,7 +52,7 @@ func (j *journal) effects() *store.Durable {
 func (j *journal) takeEffect(m *store.Delivery) {
 	d, err := ep.ParseDecision(j.conn.space, j.Endpoint, m.Subject, m.Data)
 	if err != nil {
-		return // it stays pending, where an operator sees it
+		return // leave it pending, so that an operator notices
 	} else if d.Decision != ep.Accepted || d.Route != ep.Effects {
 		_ = j.authority.Publish(m.Reply, []byte(store.Ack)) // if it is lost, the decision is skipped again
 		return
@@ -69,7 +69,7 @@ func (j *journal) newRun(accepted *ep.Request, caller ep.Caller, fingerprint str
 	r.request = &Request{Request: *accepted, Command: j.Contract.Commands[accepted.Op.Command], Caller: caller, Key: fingerprint,
 		SourceSeq: sourceSeq, service: j.Service, run: r}
 	if t := accepted.Target; t != nil {
-		r.request.Target = new(t.Caller().Target()) // without the revision, which has had its say at the acceptance
+		r.request.Target = new(t.Caller().Target()) // without the mapping revision, which was checked at acceptance
 	} else if c := r.request.Command; c != nil && c.Targeted {
 		r.request.Target = new(caller.Target())
 	}
@@ -78,7 +78,7 @@ func (j *journal) newRun(accepted *ep.Request, caller ep.Caller, fingerprint str
 
 func (r *run) pooled() bool { return r.template.Run == "" }
 
-// step is the request for a step of the effects route, or for the one that does the same in a pool.
+// step builds the request for a step of the effects route, or for the equivalent step of a pool.
 func (r *run) step(name string) ep.Settle {
 	step := r.template
 	if step.Step = name; r.pooled() {
@@ -91,7 +91,7 @@ func (r *run) step(name string) ep.Settle {
 	return step
 }
 
-// has reports whether the answer leaves the work to this run.
+// has reports whether this run still owns the work, according to the answer.
 func (r *run) has(answer ep.Settled) bool {
 	if l := answer.Lease; l != nil {
 		return l.Settled == nil && l.Worker == r.conn.self && l.Attempt == r.template.Lease.Attempt && !answer.Retiring
@@ -99,7 +99,7 @@ func (r *run) has(answer ep.Settled) bool {
 	return answer.Claim != nil && answer.Claim.Run == r.template.Run
 }
 
-// start runs the delivery to its end: acknowledged after the terminal fact, or given back.
+// start runs the delivery to its end. The delivery is acknowledged after the terminal fact, or else given back.
 func (r *run) start(m *store.Delivery) {
 	if !r.hold(m) {
 		return
@@ -126,7 +126,7 @@ func (r *run) start(m *store.Delivery) {
 		} else if err != nil {
 			pause = rail.Backoff(int(m.Attempt))
 		}
-		r.drop(m) // first, so that the next delivery finds no run
+		r.drop(m) // drop first, so that the redelivery finds no active run
 		r.later(m.Reply, pause)
 	})
 }
@@ -150,7 +150,7 @@ func (r *run) freeSlot() {
 	}
 }
 
-// supervise runs the handler, and meanwhile keeps the claim and hears of a cancel, a deadline or a retirement.
+// supervise runs the handler. Meanwhile it renews the claim, and watches for a cancel, a deadline or a retirement.
 func (r *run) supervise(granted ep.Settled) (ep.Settled, error) {
 	var changed chan struct{}
 	if l := granted.Lease; l != nil {
@@ -200,7 +200,7 @@ func (r *run) keep(handler context.Context, interrupt context.CancelCauseFunc) (
 	return answer, err
 }
 
-// handle runs the handler, and returns the step that hands its outcome in.
+// handle runs the handler, and returns the step that reports its outcome.
 func (r *run) handle(ctx context.Context) ep.Settle {
 	defer r.freeSlot()
 	step, c := r.step(ep.StepFinish), r.request.Command
@@ -213,7 +213,7 @@ func (r *run) handle(ctx context.Context) ep.Settle {
 	return step
 }
 
-// report asks the record writer for a goal's status. That is only a projection, so a failure does not stop the goal.
+// report asks the record writer to store a goal's status. The status is informational, so a failure does not stop the goal.
 func (r *run) report(ctx context.Context, status ep.GoalStatus) {
 	if r.request.GoalID != "" {
 		ctx, cancel := context.WithTimeout(ctx, lastKeep)
@@ -223,7 +223,7 @@ func (r *run) report(ctx context.Context, status ep.GoalStatus) {
 	}
 }
 
-// abandon gives the handler of a service that stops a last moment, and then leaves the work to another run.
+// abandon waits briefly for the handler of a stopping service, and then yields the work to another run.
 func (r *run) abandon(outcome chan ep.Settle) (ep.Settled, error) {
 	select {
 	case step := <-outcome:
@@ -236,14 +236,14 @@ func (r *run) abandon(outcome chan ep.Settle) (ep.Settled, error) {
 func (r *run) yield(why error) (ep.Settled, error) {
 	ctx, cancel := context.WithTimeout(r.life, handInWait)
 	defer cancel()
-	answer, err := r.settleOnce(ctx, r.step(ep.StepYield)) // if that fails, the claim runs out
+	answer, err := r.settleOnce(ctx, r.step(ep.StepYield)) // if this fails, the claim expires
 	if answer.Done() {
 		return answer, err
 	}
 	return answer, why
 }
 
-// finish hands the outcome in, unless the handler has only been unable to run.
+// finish reports the outcome, unless the handler could not run and the work must be retried.
 func (r *run) finish(step ep.Settle) (ep.Settled, error) {
 	failure, plain := step.Error, r.request.GoalID == "" && !r.pooled()
 	switch {
@@ -254,13 +254,13 @@ func (r *run) finish(step ep.Settle) (ep.Settled, error) {
 		return r.yield(failure)
 	}
 	if plain {
-		step.Data = nil // its fact says only that it has run
+		step.Data = nil // an effect's terminal fact has no result
 	} else if body, _ := ep.Marshal(step); int64(len(body)) > r.conn.nc.MaxPayload()-ep.FactRoom {
 		step.Data, step.Error = nil, ep.Errorf(ep.ResourceExhausted, ep.Executed, "the result has %d bytes, more than a fact holds", len(body))
 	}
 	step.State = r.state(step.Error)
 	answer, err := r.settle(r.life, step)
-	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == ep.BadRequest { // such as a number that no double holds
+	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == ep.BadRequest { // for example, a number that overflows a double
 		step.Data, step.Error = nil, ep.Errorf(ep.Internal, ep.Executed, "the result cannot be recorded: %s", refusal.Message)
 		step.State = r.state(step.Error)
 		return r.settle(r.life, step)

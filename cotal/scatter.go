@@ -29,9 +29,9 @@ type Gathered struct {
 	Missing []ep.Incarnation `json:"missing"` // no answer in time
 	Churned []ep.Incarnation `json:"churned"` // restarted or registered anew meanwhile: it may never have seen the request
 
-	Unexpected []Answer `json:"unexpected"` // of an instance that was not ready when the registry was read
-	Duplicate  []Answer `json:"duplicate"`  // after an incarnation's first
-	Late       []Answer `json:"late"`       // of a missing instance, heard while the registry was read again
+	Unexpected []Answer `json:"unexpected"` // from instances that were not ready when the registry was read
+	Duplicate  []Answer `json:"duplicate"`  // further answers from an incarnation that has already answered
+	Late       []Answer `json:"late"`       // from missing instances, received while the registry was read again
 }
 
 // Complete reports whether every expected instance has answered. An answer may still be an error.
@@ -67,8 +67,8 @@ type scatter struct {
 	frozen  map[string]instance
 	answers map[string]Answer
 	churned map[string]bool
-	heard   map[ep.Incarnation]bool // of the expected ones
-	closed  bool                    // further first answers are late
+	heard   map[ep.Incarnation]bool // expected incarnations that have answered
+	closed  bool                    // once set, first answers count as late
 }
 
 func (s *scatter) run(ctx context.Context, e *Endpoint, call rail.Call) (*Gathered, error) {
@@ -145,7 +145,7 @@ func (s *scatter) add(a Answer) {
 	}
 }
 
-// result compares the frozen set with the registry as it is now.
+// result compares the instances expected at the start with the current registry.
 func (s *scatter) result(now map[string]instance, unreadable error) (*Gathered, error) {
 	for _, id := range slices.Sorted(maps.Keys(s.frozen)) {
 		was, is := s.frozen[id], now[id]

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// TestScatterClasses has the orders of events that a broker cannot be made to produce at will.
+// TestScatterClasses covers orders of events that a real broker cannot be forced to produce.
 func TestScatterClasses(t *testing.T) {
 	at := func(id string, epoch uint64) ep.Incarnation { return ep.Incarnation{Instance: id, Epoch: epoch} }
 	says := func(id string, epoch uint64, n int) Answer {

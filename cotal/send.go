@@ -21,7 +21,7 @@ type Destination struct {
 	name string
 }
 
-// Channel is everybody who listens on a channel.
+// Channel addresses all subscribers of a channel.
 func Channel(name string) Destination { return Destination{wire.KindChat, name} }
 
 // Peer is one principal: owner.actor, or the bare name that an agent was activated by.
@@ -33,7 +33,7 @@ func Role(name string) Destination { return Destination{wire.KindSvc, name} }
 // SendOption adds to a message.
 type SendOption func(*wire.CotalMessage)
 
-// Mention wakes peers by their names. On a live channel, each that may read it gets a durable copy.
+// Mention notifies peers by name. On a live channel, each mentioned peer that may read the channel gets a durable copy.
 func Mention(names ...string) SendOption {
 	return func(m *wire.CotalMessage) {
 		for _, name := range names {
@@ -53,7 +53,7 @@ func Parts(parts ...wire.Part) SendOption {
 	return func(m *wire.CotalMessage) { m.Parts = append(m.Parts, parts...) }
 }
 
-// Send returns when the broker has stored the message. That does not say that a peer or a holder of the role exists.
+// Send sends a message, and returns once the broker has stored it. Success does not prove that the recipient exists.
 func (c *Conn) Send(ctx context.Context, to Destination, text string, opts ...SendOption) error {
 	_, err := c.Post(ctx, to, text, opts...)
 	return err

@@ -31,20 +31,20 @@ type Request struct {
 	ep.Request
 	Command *ep.Command
 	Caller  ep.Caller  // authenticated by the broker
-	Mode    ep.Mode    // of a call
+	Mode    ep.Mode    // set for a call
 	Target  *ep.Target // nil if the command is untargeted
 	Key     string     // for idempotency: the same if this request is run again
 
-	// Of an accepted submission:
+	// Set for an accepted submission:
 	SourceSeq uint64
 	Attempt   uint64 // 1 in its first run
 
-	Obligations []ep.Attenuation // of the command's guard: verified, and applied by [Service.Obey]
+	Obligations []ep.Attenuation // set by the command's guard; verified, and applied through [Service.Obey]
 
 	service *Service
 	run     *run                    // nil for a call
-	leased  bool                    // a worker runs it, and no handler
-	narrow  context.CancelCauseFunc // ends the handler of a goal that is reauthorized
+	leased  bool                    // a pool worker runs the request, not a handler
+	narrow  context.CancelCauseFunc // cancels the handler if reauthorization fails
 }
 
 // Decode reads the arguments into v. Its error can be returned from the handler.
@@ -61,18 +61,18 @@ func (r *Request) Decode(v any) error {
 type Service struct {
 	Endpoint string
 	Self     ep.Incarnation
-	Contract *ep.Contract // as it is registered
+	Contract *ep.Contract // the registered contract
 
 	// Concurrency is how many handlers of journal commands run at a time: 32 if it is 0. Set it before [Service.Run].
 	Concurrency int
 
 	conn      *Conn
-	user      creds.User // of nc
-	nc        *nats.Conn // hears calls, and publishes replies, events and requests for records and timers
-	authority *nats.Conn // binds decisions, pools and fires; nil if the endpoint has none
+	user      creds.User // the user of nc
+	nc        *nats.Conn // receives calls, and publishes replies, events and requests for records and timers
+	authority *nats.Conn // consumes decisions, pools and timers; nil if the endpoint has none
 	spec      ep.ServiceSpec
-	revision  uint64 // of spec
-	readySeq  uint64 // of its request to be recorded as ready
+	revision  uint64 // revision of spec
+	readySeq  uint64 // stream sequence of the request that set the status to ready
 	handlers  map[string]Handler
 	checks    map[ep.Mode]Check
 	gate      gate
@@ -105,7 +105,7 @@ func (c *Conn) Serve(ctx context.Context, want *ep.Definition) (*Service, error)
 	return s, err
 }
 
-// connect opens the connections of the file's serve users. The one that may reply also names the epoch.
+// connect dials the file's endpoint-serve users. It takes the epoch from the reply permission of the user that has one.
 func (s *Service) connect() (err error) {
 	for _, u := range s.conn.file.Users {
 		if u.Tag("profile") != "endpoint-serve" {
@@ -198,7 +198,7 @@ func (s *Service) start(ctx, work context.Context, server *rail.Server, j *journ
 	return s.nc.Flush()
 }
 
-// register returns when the record writer has stored that the instance is ready, or says why it never will.
+// register records the instance as ready, and waits until the record writer has stored that.
 func (s *Service) register(ctx context.Context) error {
 	seq, err := s.writeStatus(ctx, ep.Ready)
 	if err != nil {
@@ -240,7 +240,7 @@ func (s *Service) deregister(ctx context.Context) {
 	}
 }
 
-// execute is the one way to a handler, for calls and for accepted submissions. What may refuse an effect runs here.
+// execute is the only path to a handler, for calls and for accepted submissions. It runs every check that may refuse an effect.
 func (s *Service) execute(ctx context.Context, r *Request) (any, error) {
 	handle := s.handlers[r.Command.Name]
 	if handle == nil {
@@ -266,7 +266,7 @@ func (s *Service) checkTarget(ctx context.Context, r *Request) error {
 	return nil
 }
 
-// subject is one of the instance's own, on a plane such as "epe".
+// subject returns the instance's own subject on a plane such as "epe".
 func (s *Service) subject(plane string, tokens ...string) string {
 	return s.conn.space.Subject(plane, ep.Token(s.Endpoint), s.Self.Instance, strconv.FormatUint(s.Self.Epoch, 10), ep.Join(tokens...))
 }

@@ -15,7 +15,7 @@ import (
 
 // Offer is a session that the caller may open, once.
 type Offer struct {
-	Grant   session.Grant // the answer of the handler, or a part of it
+	Grant   session.Grant // the handler returns this as its result, or as a part of it
 	service *Service
 }
 
@@ -40,13 +40,13 @@ func (r *Request) OfferSession(ctx context.Context, limits session.Limits) (*Off
 	return &Offer{grant, s}, nil
 }
 
-// Accept returns the serving side once the caller has opened the session. It waits for 30 s at most. The handler's context
-// ends with its answer, so ctx must be another.
+// Accept returns the serving side once the caller has opened the session. It waits at most 30 s. Do not pass the handler's context, which
+// ends when the handler returns.
 func (o *Offer) Accept(ctx context.Context) (*session.Session, error) {
 	return party{o.service.conn, o.Grant, &o.service.user}.open(ctx)
 }
 
-// OpenSession uses a grant up, and returns when the serving side is there. A second use is a conflict, even after a failure.
+// OpenSession redeems a grant, and returns once the serving side has connected. A second use fails with conflict, even if the first failed.
 func (c *Conn) OpenSession(ctx context.Context, grant session.Grant) (*session.Session, error) {
 	return party{c, grant, nil}.open(ctx)
 }

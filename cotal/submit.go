@@ -18,8 +18,8 @@ import (
 // GoalID sets the goal of an action. By default it is the request's id.
 func GoalID(id string) CallOption { return func(c *rail.Call) { c.GoalID = id } }
 
-// Submit hands in a journal command, and returns when it is accepted. A rejection is an [*Error] with the outcome not-executed.
-// After the outcome unknown, submit again with the same [ID] and arguments: that joins the first decision.
+// Submit submits a journal command, and returns once it is accepted. A rejection is an [*Error] with the outcome not-executed. After the
+// outcome unknown, submit again with the same [ID] and arguments to get the first decision.
 func (e *Endpoint) Submit(ctx context.Context, command string, args any, opts ...CallOption) (*Submission, error) {
 	ctx, cancel := rail.Bounded(ctx)
 	defer cancel()
@@ -47,7 +47,7 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 	if err != nil {
 		return nil, err
 	}
-	s := e.follow(call.ID, call.GoalID) // before the goal can start
+	s := e.follow(call.ID, call.GoalID) // subscribe before the goal can start
 	if err = e.conn.appendSubmission(ctx, a, body); err == nil {
 		err = s.awaitDecision(ctx, fingerprint)
 	}
@@ -58,7 +58,8 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 	return s, nil
 }
 
-// admissible returns the fingerprint. It refuses what the canonicalizer would quarantine, because no caller can read that fact.
+// admissible returns the submission's fingerprint. It refuses a submission that the canonicalizer would quarantine, because callers cannot
+// read quarantine facts.
 func admissible(a ep.Address, c *ep.Command, goalID string, body []byte) (string, error) {
 	switch size, err := ep.Measure(body); {
 	case err != nil:
@@ -118,7 +119,7 @@ func (s *Submission) Close() {
 	}
 }
 
-// own is the caller's own work of that id.
+// own identifies the caller's own work with the given id.
 func (e *Endpoint) own(id string) ep.Work {
 	return ep.Work{Space: e.conn.space, Endpoint: e.Name, Caller: e.conn.self, ID: id}
 }
@@ -146,7 +147,7 @@ func waitCode(ctx context.Context, err error) ep.Code {
 	return ep.CodeOf(err)
 }
 
-// accepted reads a decision, and refuses all but the acceptance of that fingerprint. "" is any.
+// accepted parses a decision, and fails unless it accepts the given fingerprint. "" matches any fingerprint.
 func (e *Endpoint) accepted(id string, data []byte, fingerprint string) (*ep.Decision, error) {
 	d, err := ep.ParseDecision(e.conn.space, e.Name, e.own(id).Fact("dec"), data)
 	switch {

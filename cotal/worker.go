@@ -59,8 +59,8 @@ func (l *Lease) Renew(ctx context.Context) error {
 	return err
 }
 
-// Commit ends the item as a [Handler] would: with a result, or with the failure if that is not nil. It is safe to repeat, and
-// the first result stays. A lease that has run out is expired, and one that another has followed is conflict.
+// Commit ends the item with a result, or with the failure if that is not nil. It is safe to repeat, and the first result wins. It fails
+// with expired if the lease has run out, and with conflict if a newer lease exists.
 func (l *Lease) Commit(ctx context.Context, result any, failure error) error {
 	c := l.endpoint.Contract.Commands[l.Item.Request.Op.Command]
 	if c == nil {

@@ -1,5 +1,6 @@
-// Package backlog reads what a space holds for one lifecycle: the history of channels, and what waits in its durables. An
-// agent with direct reads uses it on its own connection. For the others the read service does, so both get the same.
+// Package backlog reads the messages that a space stores for one lifecycle: channel history (history.go) and the contents of its durables
+// (queue.go). An agent with direct reads uses this package on its own connection. The read service uses it for all other agents, so both
+// get the same results.
 package backlog
 
 import (
@@ -24,8 +25,8 @@ func Frontier(ctx context.Context, nc *nats.Conn, space ep.Space) (uint64, error
 	return info.State.Last, err
 }
 
-// Config resolves a channel's configuration, for every path that needs it (§7). A pattern has the space's defaults. An entry
-// that is no configuration counts as absent: any agent can redirect an answer of the broker onto it.
+// Config returns a channel's effective configuration (§7). A pattern gets the space's defaults. An invalid entry counts as absent, because
+// any agent can redirect a broker reply onto the key.
 func Config(ctx context.Context, nc *nats.Conn, space ep.Space, channel string) (wire.Effective, error) {
 	registry := store.Bucket(nc, space.Bucket("channels"))
 	defaults, err := entry[wire.ChannelDefaults](ctx, registry, wire.DefaultsKey)
@@ -51,7 +52,7 @@ func entry[T interface{ Validate() error }](ctx context.Context, registry store.
 	return &value, nil
 }
 
-// State is [Config] and [Frontier].
+// State returns the results of [Config] and [Frontier] together.
 func State(ctx context.Context, nc *nats.Conn, space ep.Space, channel string) (ep.ChannelState, error) {
 	config, err := Config(ctx, nc, space, channel)
 	if err != nil {

@@ -11,19 +11,19 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// durable is one of a queue's.
+// durable is one of the consumers that a [Queue] reads.
 type durable struct {
 	store.Durable
-	shared bool                                    // with the other holders of a role
-	open   func(*store.Delivery) (ep.Stored, bool) // refuses what has no place in it
-	pull   *pull                                   // that is under way
+	shared bool                                    // shared by all holders of a role
+	open   func(*store.Delivery) (ep.Stored, bool) // returns false for a message that does not belong in this durable
+	pull   *pull                                   // the pull in progress
 }
 
 func asStored(m *store.Delivery) (ep.Stored, bool) {
 	return ep.Stored{Subject: m.Subject, Seq: m.Seq, Data: m.Data}, true
 }
 
-// durablesOf names the durables that a read without a name takes from (§8, §13.9).
+// durablesOf returns the durables that serve a query without a name (§8, §13.9).
 func durablesOf(nc *nats.Conn, space ep.Space, who ep.Caller, acl *ep.ACL, of string) (all []*durable) {
 	add := func(stream, name string, open func(*store.Delivery) (ep.Stored, bool)) {
 		all = append(all, &durable{Durable: store.Durable{Conn: nc, Stream: stream, Name: name, BatchBytes: 1}, open: open, shared: of == ep.OfTasks})
@@ -67,7 +67,8 @@ func OpenCopy(space ep.Space, msg *nats.Msg) (ep.Stored, bool) {
 		err == nil && seq > 0 && unparsed == nil && origin.Kind == wire.KindChat && origin.Space == string(space) && origin.Validate() == nil
 }
 
-// receipt is durable.streamSequence.consumerSequence. It holds all that an answer needs, so any copy of the services takes it.
+// receipt returns durable.streamSequence.consumerSequence. That is enough to acknowledge the message, so any process of the services
+// accepts it.
 func receipt(d *durable, m *store.Delivery) string {
 	return d.Name + "." + strconv.FormatUint(m.Seq, 10) + "." + strconv.FormatUint(m.ConsumerSeq, 10)
 }
@@ -75,7 +76,7 @@ func receipt(d *durable, m *store.Delivery) string {
 // Entry is the part of a receipt that stays the same when the item is delivered again.
 func Entry(receipt string) string { return receipt[:max(strings.LastIndexByte(receipt, '.'), 0)] }
 
-// ackSubject refuses the receipt of another queue.
+// ackSubject returns the acknowledgement subject for a receipt. It refuses a receipt from another queue.
 func (q *Queue) ackSubject(receipt string) (string, error) {
 	if parts := strings.Split(receipt, "."); len(parts) == 3 {
 		seq, errSeq := strconv.ParseUint(parts[1], 10, 63)

@@ -15,26 +15,26 @@ import (
 
 const (
 	codeConsumerExists = 10148
-	// abandonedAfter is how long another process of the lifecycle may hold the consumer. It needs it for one page.
+	// abandonedAfter is how long another process of the same lifecycle may keep the consumer. A process needs it for one page only.
 	abandonedAfter = 2 * time.Second
 )
 
 var errShared = errors.New("another process has taken the consumer")
 
-// History reads pages of channels. A lifecycle has one name for the consumer, so its reads take turns.
+// History reads channel history page by page. A lifecycle may use only one consumer name, so its reads run one at a time.
 type History struct {
 	space    ep.Space
 	consumer *store.Durable
 	turn     chan struct{}
 }
 
-// NewHistory asks nothing of the broker.
+// NewHistory returns a History. It does not contact the broker.
 func NewHistory(nc *nats.Conn, space ep.Space, who ep.Caller) *History {
 	return &History{space, &store.Durable{Conn: nc, Stream: space.Stream("CHAT"), Name: "chathist_" + who.Dash(), BatchBytes: 1},
 		make(chan struct{}, 1)}
 }
 
-// CreateSubject is the request that the broker refuses for a channel outside the read ACL.
+// CreateSubject returns the subject that creates the consumer for a channel. The broker denies it for a channel outside the read ACL.
 func (h *History) CreateSubject(channel string) string {
 	return h.api("CREATE") + "." + h.space.Subject("chat.*.*", channel)
 }
@@ -43,7 +43,7 @@ func (h *History) api(verb string) string {
 	return "$JS.API.CONSUMER." + verb + "." + h.consumer.Stream + "." + h.consumer.Name
 }
 
-// Page reads a query of [ep.OfChannel]. The items are as they were stored: junk is among them.
+// Page answers an [ep.OfChannel] query. The items are not validated, and may include junk.
 func (h *History) Page(ctx context.Context, q ep.Query) (ep.Page, error) {
 	select {
 	case h.turn <- struct{}{}:
@@ -64,9 +64,9 @@ func (h *History) Page(ctx context.Context, q ep.Query) (ep.Page, error) {
 	}
 }
 
-// create returns how many messages the consumer has.
+// create creates the consumer and returns its number of pending messages.
 func (h *History) create(ctx context.Context, q ep.Query) (uint64, error) {
-	// The description makes the broker refuse a second reader, with whom the messages would be shared.
+	// The description makes the broker refuse a second reader, which would otherwise take some of the messages.
 	config := nats.ConsumerConfig{Name: h.consumer.Name, Description: rand.Text(), FilterSubject: h.space.Subject("chat.*.*", q.Name),
 		DeliverPolicy: nats.DeliverByStartSequencePolicy, OptStartSeq: q.After + 1, AckPolicy: nats.AckNonePolicy, MaxDeliver: -1,
 		InactiveThreshold: time.Minute, MemoryStorage: true, Replicas: 1}

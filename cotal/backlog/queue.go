@@ -14,12 +14,13 @@ import (
 )
 
 const (
-	maxPull    = 10 * time.Second // a pull is lost with its connection, and this is how long that goes unnoticed
+	maxPull    = 10 * time.Second // also bounds how long a pull that was lost with its connection goes unnoticed
 	ackWait    = time.Minute
-	maxAnswers = 1024 // of one query
+	maxAnswers = 1024 // per query
 )
 
-// Queue takes from the durables of one kind of read as from one. The broker does the waiting. It is safe for concurrent use.
+// Queue reads all durables of one kind as if they were one. A read waits in a pull request at the broker. A Queue is safe for concurrent
+// use.
 type Queue struct {
 	conn     *nats.Conn
 	durables []*durable
@@ -52,7 +53,7 @@ func NewQueue(nc *nats.Conn, space ep.Space, who ep.Caller, acl *ep.ACL, of stri
 	return &Queue{conn: nc, durables: durables, lent: map[string]loan{}, changed: make(chan struct{})}
 }
 
-// Read sends the query's answers, and then takes items. It waits for a first one until that time.
+// Read sends the query's acknowledgements and then returns items. If none is ready, it waits for one until the given time.
 func (q *Queue) Read(ctx context.Context, query ep.Query, until time.Time) ([]ep.Stored, error) {
 	err := q.answer(ctx, map[string][]string{store.Ack: query.Ack, store.Nak: query.Nak, store.Term: query.Term})
 	if err == nil && query.Release {
@@ -64,7 +65,7 @@ func (q *Queue) Read(ctx context.Context, query ep.Query, until time.Time) ([]ep
 	return q.take(ctx, query.Limit(), until)
 }
 
-// PutBack makes items that were taken the next to be taken.
+// PutBack returns items to the front of the queue.
 func (q *Queue) PutBack(items []ep.Stored) {
 	if len(items) > 0 {
 		q.mu.Lock()
@@ -113,7 +114,7 @@ func (q *Queue) take(ctx context.Context, limit int, until time.Time) (items []e
 	return nil, ctx.Err()
 }
 
-// start pulls from one durable. The pull can outlast the read that started it: what it brings is held for the next.
+// start begins a pull from one durable. The pull can outlast the read that started it; its messages are then kept for the next read.
 func (q *Queue) start(d *durable, limit int, until time.Time) {
 	ctx, cancel := context.WithCancel(context.Background())
 	p, wait := &pull{until, cancel, make(chan struct{})}, max(time.Until(until), 0)
@@ -145,7 +146,7 @@ func (q *Queue) hold(d *durable, batch []*store.Delivery) {
 	for _, m := range batch {
 		item, ok := d.open(m)
 		if !ok {
-			_ = q.conn.Publish(m.Reply, []byte(store.Term)) // if it is lost, the junk comes again
+			_ = q.conn.Publish(m.Reply, []byte(store.Term)) // if this is lost, the junk is redelivered
 			continue
 		}
 		item.Receipt = receipt(d, m)
@@ -153,7 +154,7 @@ func (q *Queue) hold(d *durable, batch []*store.Delivery) {
 	}
 }
 
-// answer returns when the broker has all the answers.
+// answer sends a verdict for each receipt, and returns once the broker has them all.
 func (q *Queue) answer(ctx context.Context, receipts map[string][]string) error {
 	var answers []*nats.Msg
 	answered := map[string]bool{}
@@ -175,8 +176,8 @@ func (q *Queue) answer(ctx context.Context, receipts map[string][]string) error 
 	return store.Each(ctx, answers, func(ctx context.Context, msg *nats.Msg) error { return store.Request(ctx, q.conn, msg, nil) })
 }
 
-// release has the broker deliver again what has no answer: all of the lifecycle's own durables, whoever took it, and of a role's
-// what this queue took.
+// release makes the broker redeliver unacknowledged messages: all of those in the lifecycle's own durables, and from a role's durable only
+// those that this queue took.
 func (q *Queue) release(ctx context.Context) error {
 	q.stop()
 	q.mu.Lock()
@@ -185,7 +186,7 @@ func (q *Queue) release(ctx context.Context) error {
 	q.mu.Unlock()
 	var receipts []string
 	for _, l := range lent {
-		if time.Since(l.at) < ackWait && len(receipts) < maxAnswers { // after that, another holder of the role may have it
+		if time.Since(l.at) < ackWait && len(receipts) < maxAnswers { // after ack_wait, another holder of the role may have the message
 			receipts = append(receipts, l.receipt)
 		}
 	}
@@ -195,7 +196,7 @@ func (q *Queue) release(ctx context.Context) error {
 	return store.Each(ctx, q.durables, func(ctx context.Context, d *durable) error { return d.GiveBack(ctx) })
 }
 
-// stop ends the reads that wait, and the pulls.
+// stop ends all waiting reads and pulls.
 func (q *Queue) stop() {
 	q.mu.Lock()
 	var pulls []*pull
@@ -219,8 +220,8 @@ func (q *Queue) Close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, item := range q.held {
-		subject, _ := q.ackSubject(item.Receipt)       // it is this queue's
-		_ = q.conn.Publish(subject, []byte(store.Nak)) // if it is lost, the item returns after ack_wait
+		subject, _ := q.ackSubject(item.Receipt)       // cannot fail: this queue made the receipt
+		_ = q.conn.Publish(subject, []byte(store.Nak)) // if this is lost, the item is redelivered after ack_wait
 	}
 	q.held = nil
 }

@@ -41,7 +41,7 @@ func callWays(t testing.TB) (plain, class, instance, fresh func() error) {
 		return thrown{in.Sides}, err
 	})
 	var serving sync.WaitGroup
-	serving.Go(func() { _ = service.Run(t.Context()) }) // a failure shows in the calls
+	serving.Go(func() { _ = service.Run(t.Context()) }) // if Run fails, the calls fail
 	t.Cleanup(serving.Wait)
 	<-service.Ready()
 	alice := s.Agent("alice", map[string]any{"capabilities": []any{cotaltest.GrantInstance(def, service.Self.Instance)}})
@@ -61,7 +61,7 @@ func plainRequest(t testing.TB) func() error {
 	asking, answering := server.Connect(t, user), server.Connect(t, user)
 	cotaltest.Must(answering.QueueSubscribe("dice.roll", "dice", func(msg *nats.Msg) {
 		var in throw
-		_ = json.Unmarshal(msg.Data, &in) // none of these can fail unseen: the caller reads the answer
+		_ = json.Unmarshal(msg.Data, &in) // errors are ignored here because the caller checks the answer
 		out, _ := json.Marshal(thrown{in.Sides})
 		_ = msg.Respond(out)
 	}))(t)
@@ -91,7 +91,7 @@ func TestTimingCalls(t *testing.T) {
 		timing.Figure{What: "class rail with a new nonce for each call, 16 callers, calls/s", Got: rates[3], Beside: rates[0]})
 }
 
-// BenchmarkCalls is for profiles.
+// BenchmarkCalls exists for CPU and memory profiling.
 func BenchmarkCalls(b *testing.B) {
 	plain, class, instance, _ := callWays(b)
 	for name, op := range map[string]func() error{"plain": plain, "class": class, "instance": instance} {

@@ -165,7 +165,7 @@ func diskMB(t *testing.T, pattern string) (mb float64) {
 	const block = 4096
 	for _, root := range cotaltest.Must(filepath.Glob(pattern))(t) {
 		cotaltest.OK(t, filepath.Walk(root, func(_ string, info fs.FileInfo, err error) error {
-			if errors.Is(err, fs.ErrNotExist) { // the server runs
+			if errors.Is(err, fs.ErrNotExist) { // the running server has removed the file
 				return nil
 			} else if err == nil {
 				mb += float64((info.Size()+block-1)/block*block) / 1e6
@@ -177,7 +177,7 @@ func diskMB(t *testing.T, pattern string) (mb float64) {
 }
 
 func (g *growing) send(s *size) {
-	ok := g.t.Run("direct messages", func(t *testing.T) { // its end closes the connections and the empty broker
+	ok := g.t.Run("direct messages", func(t *testing.T) { // a subtest, so that its cleanup closes the connections and the empty broker
 		empty := cotaltest.NewBroker(t, s.servers)
 		empty.Grow(1, 2)
 		got := timing.Medians(timing.P50(t, 50, directMessage(t, g.Broker)), timing.P50(t, 50, directMessage(t, empty)))
@@ -188,7 +188,7 @@ func (g *growing) send(s *size) {
 	}
 }
 
-// directMessage returns what sends a message from one agent of the first space, and waits until another has it.
+// directMessage returns a function that sends a message between two agents of the first space and waits for its arrival.
 func directMessage(t *testing.T, b *cotaltest.Broker) func() error {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
@@ -215,7 +215,7 @@ func directMessage(t *testing.T, b *cotaltest.Broker) func() error {
 	}
 }
 
-// each does something to all servers at once.
+// each calls do for all servers concurrently.
 func (g *growing) each(do func(*natstest.Process)) {
 	var all sync.WaitGroup
 	for _, p := range g.Processes {

@@ -32,7 +32,7 @@ func newDecider(t *testing.T, servers int) *decider {
 	return &decider{Journal: j, space: s, alice: s.Submitter("alice", j.Definition), done: make(chan struct{}, decisionsPerRound)}
 }
 
-// round publishes a batch of submissions at once, has work started on them, and gives the decisions in a second.
+// round returns a function that publishes a batch of submissions, calls work for each, and returns decisions per second.
 func (d *decider) round(t *testing.T, command string, work func(*cotaltest.Submission)) func() float64 {
 	return func() float64 {
 		batch := make([]*cotaltest.Submission, decisionsPerRound)

@@ -32,13 +32,13 @@ type File struct {
 type User struct {
 	JWT, Seed string
 
-	Key                string // public
+	Key                string // the public key
 	Expires            time.Time
 	Tags               []string
-	Publish, Subscribe []string // what is allowed; none for a user of a scoped key
+	Publish, Subscribe []string // allowed subjects; empty for a user of a scoped key
 }
 
-// String and GoString keep the secrets out of logs.
+// String returns the public key only, to keep the secrets out of logs.
 func (u User) String() string { return "user " + u.Key }
 
 // GoString is String.
@@ -68,7 +68,7 @@ var (
 	comments = regexp.MustCompile(`(?m)^# (server|plane): *(\S+)`)
 )
 
-// Parse reads a file. No error quotes it.
+// Parse parses a credential file. Its errors never quote the file.
 func Parse(text []byte) (File, error) {
 	var f File
 	if len(text) > MaxBytes {
@@ -79,7 +79,7 @@ func Parse(text []byte) (File, error) {
 		*map[string]*string{"server": &f.Server, "plane": &f.Plane}[string(line[1])] = string(line[2])
 	}
 	found := blocks.FindAllSubmatch(text, -1)
-	if begun := len(begins.FindAllIndex(text, -1)); begun > len(found) || len(found)%2 != 0 { // its first users alone could do only a part
+	if begun := len(begins.FindAllIndex(text, -1)); begun > len(found) || len(found)%2 != 0 { // a truncated file would connect with only some of its users
 		return f, errors.New("the file is cut off or damaged, want each user JWT followed by its seed")
 	} else if begun == 0 {
 		return f, errors.New("want a credential file: each user JWT followed by its seed")
@@ -94,7 +94,7 @@ func Parse(text []byte) (File, error) {
 	return f, nil
 }
 
-// NewUser reads a JWT, and checks that the seed is its user's.
+// NewUser parses a JWT, and checks that the seed belongs to its user.
 func NewUser(jwt, seed string) (User, error) {
 	var claims struct {
 		Sub  string

@@ -1,5 +1,5 @@
-// Package exchange is how a holder asks the authority plane: JSON over HTTPS, with a bearer or with the proof of a credential
-// file. Package cotal and the manager are built on it.
+// Package exchange is the client of the authority plane: JSON over HTTPS, authenticated by a bearer or by a proof signed with a
+// credential's seed (proof.go). Package cotal and the manager use it.
 package exchange
 
 import (
@@ -47,7 +47,7 @@ func (b Bearer) Login() (inbox string, options []nats.Option) {
 // Authorize presents the bearer.
 func (b Bearer) Authorize(string, []byte) (string, error) { return "Bearer " + b.Token, nil }
 
-// Identity makes the header Authorization of a request. It is a [Bearer] or a [Prover].
+// Identity produces the Authorization header of a request. It is a [Bearer] or a [Prover].
 type Identity interface {
 	Authorize(route string, body []byte) (string, error)
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// ProofScheme stands before a proof in the header Authorization.
+// ProofScheme is the scheme of a proof in the Authorization header.
 const ProofScheme = "Cotal-Proof"
 
-// ProofAge is how far the time of a proof may be from the plane's.
+// ProofAge is how far a proof's timestamp may differ from the plane's clock.
 const ProofAge = 30 * time.Second
 
 // Proof shows that the sender of one request has the seed of a user. The other fields say where the user's row is in the ledger.
@@ -56,10 +56,10 @@ func (p Prover) Authorize(route string, body []byte) (string, error) {
 	return ProofScheme + " " + base64.RawURLEncoding.EncodeToString(text), err
 }
 
-// Verify reads what follows [ProofScheme], and checks its signature and its time. Whether the user is in force, and has that
-// principal, is for the ledger to say.
+// Verify parses the text after [ProofScheme], and checks its signature and timestamp. The caller must check in the ledger that the user is
+// active and belongs to that principal.
 func Verify(encoded, space, route string, body []byte, now time.Time) (Proof, *ep.Error) {
-	const keyLength = 56 // nkeys does not check it
+	const keyLength = 56 // nkeys does not check the length
 	var p Proof
 	text, err := base64.RawURLEncoding.DecodeString(encoded)
 	if err != nil || ep.UnmarshalClosed(text, &p) != nil || len(p.User) != keyLength {

@@ -27,9 +27,9 @@ type Record struct {
 	N    uint64 // its ordinal, from 0
 	At   int64
 
-	Entry json.RawMessage // of a step
+	Entry json.RawMessage // set for a step
 
-	// Of an activation.
+	// Set for an activation.
 	Holder              string
 	FencingToken, Epoch uint64
 	ReplayedTo          uint64 // the stream sequence of the record before it, or 0
@@ -56,7 +56,7 @@ type step struct {
 	Entry json.RawMessage `json:"entry"`
 }
 
-// ParseRecord reads a record. It refuses an unknown kind, and a field too many or too few.
+// ParseRecord parses a record. It refuses an unknown kind, an unknown field and a missing field.
 func ParseRecord(data []byte) (Record, error) {
 	var head struct {
 		Kind string `json:"kind"`
@@ -75,7 +75,7 @@ func ParseRecord(data []byte) (Record, error) {
 	return Record{}, fmt.Errorf("the kind %.40q is unknown", head.Kind)
 }
 
-// encodeStep puts the entry in by hand, since an encoder would rewrite its spaces and escapes.
+// encodeStep inserts the entry verbatim, because an encoder would rewrite its whitespace and escapes.
 func encodeStep(run string, n uint64, entry json.RawMessage) ([]byte, error) {
 	data := fmt.Appendf(nil, `{"v":1,"kind":"step","run":%q,"n":%d,"at":%d,"entry":%s}`, run, n, now(), []byte(entry))
 	if _, err := decode[step](data); err != nil {
@@ -84,7 +84,7 @@ func encodeStep(run string, n uint64, entry json.RawMessage) ([]byte, error) {
 	return data, nil
 }
 
-// encode writes nothing that decode would refuse.
+// encode marshals v, and fails if decode would refuse the result.
 func encode[T any](v T) ([]byte, error) {
 	data, err := ep.Marshal(v)
 	if err == nil {
@@ -93,7 +93,7 @@ func encode[T any](v T) ([]byte, error) {
 	return data, err
 }
 
-// decode reads a closed shape of version 1, whose first field is V.
+// decode parses version 1 of a struct whose first field is V. It refuses unknown fields.
 func decode[T any](data []byte) (v T, err error) {
 	if err := ep.UnmarshalClosed(data, &v); err != nil {
 		return v, err
@@ -105,8 +105,8 @@ func decode[T any](data []byte) (v T, err error) {
 	return v, complete(data, value)
 }
 
-// complete requires every field that is not tagged omitzero, and integers that all JSON readers hold. A decoder would take a
-// missing ordinal or token for 0.
+// complete checks that every field without the omitzero tag is present, and that integers are safe for all JSON readers. A decoder would
+// read a missing ordinal or token as 0.
 func complete(data []byte, v reflect.Value) error {
 	var members map[string]json.RawMessage
 	if err := ep.Unmarshal(data, &members); err != nil {
@@ -147,7 +147,7 @@ func get[T any](ctx context.Context, s *Records, key string) (v T, revision uint
 	return v, e.Seq, err
 }
 
-// create stores v unless the key has a value, and returns the one that stands.
+// create stores v unless the key has a value, and returns the stored value.
 func create[T any](ctx context.Context, s *Records, key string, v T) (T, error) {
 	data, err := encode(v)
 	if err != nil {

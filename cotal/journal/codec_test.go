@@ -26,7 +26,7 @@ func TestParseRecord(t *testing.T) {
 	}
 }
 
-// What the reader accepts has exactly the fields of its kind for another decoder too.
+// FuzzParseRecord checks that encoding/json finds exactly the fields of its kind in every accepted record.
 func FuzzParseRecord(f *testing.F) {
 	f.Add([]byte(anActivation))
 	f.Add([]byte(stepOf("r", 1)))

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/journal"
 )
 
-// drive performs those of two effects that the journal has not settled, and releases the run.
+// drive performs the effects a and b, skipping any that the journal has settled, and then releases the run.
 func drive(ctx context.Context, r *journal.Run, nc *nats.Conn, lease journal.Lease, effect func(name string)) error {
 	seen := map[string]bool{}
 	d, err := r.Activate(ctx, nc, lease, func(record journal.Record) error { seen[string(record.Entry)] = true; return nil })

@@ -17,7 +17,7 @@ import (
 // ackWait is how long an append waits for its acknowledgement.
 const ackWait = 20 * time.Second
 
-// Lease is what a driver holds a run under. Whoever grants it also mints the takeover's id and credential.
+// Lease is a driver's right to a run. The service that grants it also mints the takeover id and the credential.
 type Lease struct {
 	Holder              string
 	Epoch, FencingToken uint64
@@ -36,10 +36,10 @@ type Driver struct {
 	conn  *nats.Conn
 	lease Lease
 
-	turn     chan struct{} // whoever has filled it owns the fields below
+	turn     chan struct{} // a lock for the fields below: send to acquire
 	next     uint64        // ordinal
 	head     uint64        // stream sequence
-	revision uint64        // of the status
+	revision uint64        // revision of the status record
 	stopped  error
 }
 
@@ -59,7 +59,7 @@ func (r *Run) Activate(ctx context.Context, nc *nats.Conn, lease Lease, each fun
 	if err := r.replay(ctx, nc, lease.TakeoverID, status, each, func(p *replay) error { return d.activate(ctx, p) }); err != nil {
 		return nil, err
 	}
-	// Ordinals order the activations, also those under one token.
+	// Ordinals order the activations, even those with the same fencing token.
 	if err := d.setStatus(ctx, Running, func(old Status, revision uint64) bool { return revision == 0 || old.JournalHigh < d.next-1 }); err != nil {
 		return nil, err
 	}
@@ -103,8 +103,8 @@ func (d *Driver) setStatus(ctx context.Context, state State, replaces func(old S
 	return nil
 }
 
-// publish appends at the head, and returns moved if the subject is elsewhere. It does not use store.Update, which sends again
-// after a lost answer: the second copy would be refused, and the driver would take its own record for a successor's.
+// publish appends at the expected head, and returns moved if the subject has a different last sequence. It avoids store.Update, which
+// retries after a lost answer: the retry would be refused, and the driver would mistake its own record for a successor's.
 func (d *Driver) publish(ctx context.Context, data []byte, moved error) error {
 	const wrongSequence, undecided = 10071, 10164
 	ctx, cancel := context.WithTimeout(ctx, ackWait)
@@ -132,7 +132,7 @@ func (d *Driver) publish(ctx context.Context, data []byte, moved error) error {
 		case ack.Error.Code != undecided:
 			return fmt.Errorf("record %d: %w", d.next, ack.Error)
 		}
-		// A cluster does not compare the sequence while it applies a write to the subject, which can be our own last one.
+		// A cluster refuses to compare sequences while it is still applying a write to the subject, possibly this driver's last.
 		if err := store.Sleep(ctx, pause); err != nil {
 			return err
 		}
@@ -160,8 +160,8 @@ func (d *Driver) stop(cause error) error {
 	return d.stopped
 }
 
-// Append stores one entry. An entry that is not sent fails alone. Once it is sent, anything but an acknowledgement stops the
-// driver, and the entry may or may not be stored. The error is then also [ErrSuperseded] if the journal has moved.
+// Append stores one entry. If it fails before sending, the driver stays usable. After sending, anything but an acknowledgement stops the
+// driver, and the entry may or may not be stored. The error also wraps [ErrSuperseded] if another driver has appended.
 func (d *Driver) Append(ctx context.Context, entry json.RawMessage) error {
 	return d.inTurn(ctx, func() error { return d.append(ctx, entry) })
 }
@@ -187,7 +187,7 @@ func (d *Driver) Perform(ctx context.Context, pending json.RawMessage, effect fu
 	ctx = context.WithoutCancel(ctx)
 	return d.inTurn(ctx, func() error {
 		if err := d.append(ctx, settled); err != nil && d.stopped == nil {
-			return d.stop(err) // the effect has run, and the journal cannot say so
+			return d.stop(err) // the effect has run, but the journal cannot record that
 		}
 		return d.stopped
 	})
@@ -202,7 +202,7 @@ func (d *Driver) Finish(ctx context.Context, state State) error {
 		if err := d.setStatus(ctx, state, func(_ Status, revision uint64) bool { return revision == d.revision }); err != nil {
 			return d.stop(err)
 		}
-		_ = d.stop(fmt.Errorf("the run is %s", state)) // for later calls
+		_ = d.stop(fmt.Errorf("the run is %s", state)) // later calls return this error
 		return nil
 	})
 }

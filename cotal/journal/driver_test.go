@@ -68,7 +68,7 @@ func TestBarrier(t *testing.T) {
 	})
 }
 
-// deaf loses what the server sends while it is set.
+// deaf is a dialer whose connections discard incoming data while its flag is set.
 type deaf struct {
 	*cotaltest.Breaker
 	atomic.Bool

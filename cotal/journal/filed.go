@@ -20,7 +20,7 @@ type Answer struct {
 	ID       string          `json:"answerId"`
 	Value    json.RawMessage `json:"value,omitzero"`
 	Artifact string          `json:"artifact,omitzero"`
-	By       string          `json:"by"` // who has answered, not the driver that presents the token
+	By       string          `json:"by"` // who answered, which may differ from the driver that presents the token
 	At       int64           `json:"at"`
 }
 
@@ -48,7 +48,7 @@ func (s *Records) FileAnswer(ctx context.Context, a Answer) (id string, err erro
 	return a.ID, stands.is(a.Token, a.ID)
 }
 
-// Answer reads the answer that a resumed settlement names. It refuses one that names none.
+// Answer reads the answer that a resumed checkpoint refers to. An empty id is an error.
 func (s *Records) Answer(ctx context.Context, token, answerID string) (Answer, error) {
 	if !ep.ValidID(token) || !ep.ValidID(answerID) {
 		return Answer{}, errors.New("the settlement of a run's checkpoint must name its token and its answer")
@@ -73,7 +73,7 @@ type Notice struct {
 	Fact            json.RawMessage
 	At              int64
 
-	key      string // without its half
+	key      string // without the suffix "spec" or "status"
 	revision uint64
 }
 
@@ -146,7 +146,7 @@ func same(a, b any) bool {
 	return errA == nil && errB == nil && x == y
 }
 
-// Unconsumed lists the notices that no turn of the addressee has carried, oldest first. An error is the last.
+// Unconsumed yields the addressee's notices that no turn has consumed, oldest first. It stops after an error.
 func (r *Run) Unconsumed(ctx context.Context, addressee string) iter.Seq2[Notice, error] {
 	return func(yield func(Notice, error) bool) {
 		pattern, err := r.noticeKey(addressee, "*")
@@ -180,7 +180,8 @@ func (r *Run) notice(ctx context.Context, e store.Entry, addressee string) (n No
 	return n, err == nil, err
 }
 
-// Consume records that the turn named by has carried a notice of [Run.Unconsumed]. It returns [ErrConflict] if another has.
+// Consume records that the turn named by has consumed a notice from [Run.Unconsumed]. It returns [ErrConflict] if another turn did so
+// first.
 func (r *Run) Consume(ctx context.Context, n Notice, by string) error {
 	if by == "" || !strings.HasPrefix(n.key, r.key("notice")+".") {
 		return errors.New("a consumption needs a turn, and a notice that this run has listed")

@@ -13,24 +13,24 @@ import (
 
 const (
 	pause       = 50 * time.Millisecond
-	lagPauses   = 20 // how long a short journal may be a replica that lags
+	lagPauses   = 20 // retries while the journal is shorter than expected, because a replica may lag
 	fetchWait   = 2 * time.Second
 	cleanupWait = 10 * time.Second
 )
 
-// replay is one reading of a journal from its top.
+// replay is one pass over a journal from its first record.
 type replay struct {
 	run     *Run
 	durable *store.Durable
 	each    func(Record) error
 
-	count uint64 // of the records so far
-	head  uint64 // the stream sequence of the last
+	count uint64 // records read so far
+	head  uint64 // stream sequence of the last record
 	held  Record // the last activation
 }
 
-// Replay hands each record of the journal to each, in order, and appends nothing. nc is of the profile run-driver for this run
-// and takeover. The records are to be trusted only once Replay has returned nil.
+// Replay calls each for every record of the journal, in order, and appends nothing. nc must have the profile run-driver for this run and
+// takeover. Trust the records only after Replay has returned nil.
 func (r *Run) Replay(ctx context.Context, nc *nats.Conn, takeoverID string, each func(Record) error) error {
 	status, err := r.Status(ctx)
 	if err != nil {
@@ -39,14 +39,14 @@ func (r *Run) Replay(ctx context.Context, nc *nats.Conn, takeoverID string, each
 	return r.replay(ctx, nc, takeoverID, status, each, func(*replay) error { return nil })
 }
 
-// replay calls then before it deletes the durable, which gives a live predecessor less time to append. The status must be read
-// first: a later one could be ahead of an intact replay.
+// replay calls the function then before it deletes the durable, so that a live predecessor has less time to append. The caller must read
+// the status first: a status read later could be ahead of a complete replay.
 func (r *Run) replay(ctx context.Context, nc *nats.Conn, takeoverID string, status Status, each func(Record) error, then func(*replay) error) error {
 	if !idForm.MatchString(takeoverID) {
 		return fmt.Errorf("%.80q is not a takeover id", takeoverID)
 	}
 	p := &replay{run: r, each: each, durable: &store.Durable{Conn: nc, Stream: r.stream(), Name: "wfj_" + r.ID() + "_" + takeoverID, Filter: r.subject()}}
-	if err := p.remove(ctx); err != nil { // one that an earlier attempt has left would not start at the top
+	if err := p.remove(ctx); err != nil { // a durable left by an earlier attempt would not start at the first record
 		return err
 	}
 	err := p.read(ctx, status)
@@ -103,7 +103,7 @@ func (p *replay) fetch(ctx context.Context, info *nats.ConsumerInfo) error {
 	} else if len(batch) == 0 && underWay > 0 {
 		return ErrStale
 	}
-	for _, m := range batch { // first, so that a slow caller causes no second delivery
+	for _, m := range batch { // acknowledge first, so that a slow caller causes no redelivery
 		if err := p.durable.Conn.Publish(m.Reply, []byte(store.Ack)); err != nil {
 			return err
 		}
@@ -117,7 +117,7 @@ func (p *replay) fetch(ctx context.Context, info *nats.ConsumerInfo) error {
 }
 
 func (p *replay) take(m *store.Delivery) error {
-	if m.ConsumerSeq != p.count+1 || m.Seq <= p.head { // a delivery was lost or repeated, which says nothing of the journal
+	if m.ConsumerSeq != p.count+1 || m.Seq <= p.head { // a delivery was lost or duplicated; the journal itself may be intact
 		return ErrStale
 	}
 	record, err := ParseRecord(m.Data)

@@ -41,7 +41,7 @@ var (
 	endpointForm = regexp.MustCompile(`^[a-z0-9-]+(\.[a-z0-9-]+)*$`)
 )
 
-// NewTakeoverID returns the id of one takeover, for whoever hands a driver its lease and its credential.
+// NewTakeoverID returns a new takeover id, for the service that issues a driver's lease and credential.
 func NewTakeoverID() string { return rand.Text() }
 
 func now() int64 { return time.Now().UnixMilli() }
@@ -49,11 +49,11 @@ func now() int64 { return time.Now().UnixMilli() }
 // Records are the records of one endpoint's runs.
 type Records struct {
 	space    ep.Space
-	endpoint string // as a token
+	endpoint string // in the form of [ep.Token]
 	bucket   store.Store
 }
 
-// Open takes a connection of the profile run-records for that endpoint. It asks nothing of the broker.
+// Open returns the records of an endpoint. nc must have the profile run-records for that endpoint. Open does not contact the broker.
 func Open(nc *nats.Conn, space ep.Space, endpoint string) (*Records, error) {
 	if !endpointForm.MatchString(endpoint) {
 		return nil, fmt.Errorf("%.80q is not the name of an endpoint", endpoint)
@@ -92,7 +92,7 @@ type runSpec struct {
 type Run struct {
 	records  *Records
 	spec     runSpec
-	revision uint64 // of the spec
+	revision uint64 // revision of the spec record
 }
 
 // ID returns the id that [Records.Start] has minted.

@@ -75,7 +75,7 @@ func TestReplay(t *testing.T) {
 	w.sub("entries come back verbatim, and the durable goes", func(w world) {
 		r := w.start()
 		d, want := w.activate(r, 1), []string{"A"}
-		for i := range 1200 { // more than may be unacknowledged
+		for i := range 1200 { // more than the limit of unacknowledged messages
 			want = append(want, fmt.Sprintf(`{ "z": %d.0, "kind": "\u0041<" }`, i))
 			ok(w, d.Append(w.ctx, raw(want[i+1])))
 		}
@@ -83,7 +83,7 @@ func TestReplay(t *testing.T) {
 		nc, lease := w.takeover(r, 2)
 		left := &store.Durable{Conn: nc, Stream: "WFJ_main", Name: "wfj_" + r.ID() + "_" + lease.TakeoverID, Filter: "cotal.main.wfj." + r.ID()}
 		ok(w, left.Ensure(w.ctx))
-		cotaltest.Must(left.Fetch(w.ctx, 5, 0))(w) // as a killed attempt leaves it
+		cotaltest.Must(left.Fetch(w.ctx, 5, 0))(w) // leaves the durable as a killed attempt would
 		ok(w, errOf(r.Activate(w.ctx, nc, lease, nil)))
 		w.equal(store.CodeOf(errOf(left.Info(w.ctx))), store.CodeNoConsumer)
 	})

@@ -16,23 +16,23 @@ import (
 )
 
 const (
-	restartWait = 250 * time.Millisecond // the least time between two starts of a program that takes lines
-	maxProgress = 16                     // reports of one request that wait to be published; further ones are dropped
+	restartWait = 250 * time.Millisecond // minimum time between two starts of a program in line mode
+	maxProgress = 16                     // progress reports queued per request; further ones are dropped
 )
 
-// process is a running program that takes lines.
+// process is a running program in line mode.
 type process struct {
 	config  *Config
 	stdin   io.WriteCloser
 	kill    func()
 	started time.Time
-	turn    chan struct{} // to write a line
-	done    chan struct{} // it has ended, and its output is read
+	turn    chan struct{} // a lock for writing one line
+	done    chan struct{} // closed when the process has ended and its output is read
 
 	mu      sync.Mutex
 	lastID  uint64
 	waiting map[uint64]chan answer
-	heard   time.Time // its last answer
+	heard   time.Time // time of the last answer
 	hanging *time.Timer
 }
 
@@ -42,7 +42,7 @@ type answer struct {
 	Result json.RawMessage `json:"result"`
 	Error  *ep.Error       `json:"error"`
 
-	Progress json.RawMessage `json:"progress"` // in place of both: the answer is still to come
+	Progress json.RawMessage `json:"progress"` // set instead of a result or an error; the final answer follows
 }
 
 // process returns the running process, or starts one.
@@ -76,7 +76,7 @@ func (r *Runner) process(ctx context.Context) (*process, error) {
 
 func (p *process) start(life context.Context) (wait func(), err error) {
 	cmd := p.config.Command(life)
-	stdout, writeEnd, err := os.Pipe() // not that of the command, whose Wait would close it before the last answers are read
+	stdout, writeEnd, err := os.Pipe() // not cmd.StdoutPipe: Wait would close that before the last answers are read
 	if err != nil {
 		return nil, err
 	}
@@ -91,10 +91,10 @@ func (p *process) start(life context.Context) (wait func(), err error) {
 	}
 	return func() {
 		var reading sync.WaitGroup
-		reading.Go(func() { p.read(stdout); time.AfterFunc(pipeWait, p.kill) }) // without an output it can answer nothing
+		reading.Go(func() { p.read(stdout); time.AfterFunc(pipeWait, p.kill) }) // a process that closed its output can no longer answer
 		_ = cmd.Wait()
 		_ = Kill(cmd)
-		held := time.AfterFunc(pipeWait, func() { stdout.Close() }) // by a child that has left the group
+		held := time.AfterFunc(pipeWait, func() { stdout.Close() }) // a child that left the process group may keep the pipe open
 		reading.Wait()
 		held.Stop()
 		stdout.Close()
@@ -145,7 +145,7 @@ func (r *Runner) ask(ctx context.Context, in request, progress func(json.RawMess
 	}
 }
 
-// write does not wait for the program to read: a line is written whole even if its request has given up.
+// write sends a line without waiting for the program to read it. The whole line is written even if its request is cancelled.
 func (p *process) write(ctx context.Context, in request) *ep.Error {
 	line, err := ep.Marshal(in)
 	if err != nil {
@@ -177,8 +177,8 @@ func (p *process) forget(id uint64) {
 	delete(p.waiting, id)
 }
 
-// suspect kills a process that has let a request run out, and answers nothing at all for Patience. Without that time a caller
-// could end it with a short deadline. It may also be busy with an earlier request; then that one's deadline decides.
+// suspect kills a process that let a request time out and then answers nothing for Patience. The delay keeps a caller from killing the
+// process with a short deadline. If the process is busy with an earlier request, that request's deadline decides.
 func (p *process) suspect(id uint64, asked time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -220,7 +220,7 @@ func (p *process) deliver(line []byte) {
 	var a answer
 	err := ep.Unmarshal(line, &a)
 	if err == nil && a.Result == nil && a.Error == nil && a.Progress == nil {
-		err = ep.UnmarshalClosed(line, &a) // a result or an error under a wrong name must not pass for null
+		err = ep.UnmarshalClosed(line, &a) // a misspelled "result" or "error" must not be read as a null result
 	}
 	if err == nil && a.ID == 0 {
 		err = errors.New("it has no id")
@@ -257,11 +257,11 @@ func (p *process) answer(a answer) {
 
 var leadingID = regexp.MustCompile(`^\s*\{\s*["']id["']\s*:\s*(\d{1,18})\b`)
 
-// fail gives the failure to the request that a bad line begins with, else to the only one that waits.
+// fail fails the request whose id starts the bad line. Without such an id it fails the waiting request, if there is only one.
 func (p *process) fail(line []byte, failure *ep.Error) {
 	var id uint64
 	if found := leadingID.FindSubmatch(line[:min(len(line), 64)]); found != nil {
-		id, _ = strconv.ParseUint(string(found[1]), 10, 64) // 18 digits fit
+		id, _ = strconv.ParseUint(string(found[1]), 10, 64) // cannot fail: 18 digits fit in a uint64
 	} else {
 		failure.Outcome = ep.Unknown
 		p.mu.Lock()

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// maxOutput is how much of too large an answer is discarded, so that the program can end by itself and its outcome is known.
+// maxOutput is how much of an oversized answer is read and discarded, so that the program can exit by itself and its outcome is known.
 const maxOutput = 16 << 20
 
 // run starts a process for one request.
@@ -35,7 +35,7 @@ func (r *Runner) run(ctx context.Context, in request) (json.RawMessage, *ep.Erro
 	} else if err != nil {
 		return nil, r.notStarted(err)
 	}
-	_ = cmd.Wait() // the state has all that matters
+	_ = cmd.Wait() // cmd.ProcessState has the outcome
 	_ = Kill(cmd)
 	return out.result(ctx, cmd)
 }
@@ -58,7 +58,7 @@ type output struct {
 	kill    func()
 }
 
-// Write is that of io.Writer.
+// Write implements io.Writer.
 func (o *output) Write(p []byte) (int, error) {
 	if o.written += len(p); o.written <= MaxAnswer {
 		o.data = append(o.data, p...)

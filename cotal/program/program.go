@@ -27,21 +27,21 @@ const (
 	// DefaultMax is how many requests a program gets at once.
 	DefaultMax = 64
 
-	pipeWait  = time.Second     // for a child of the program that keeps its output open
-	placeWait = 5 * time.Second // of a call, for one of the places
+	pipeWait  = time.Second     // how long to wait for a child that keeps the program's output open
+	placeWait = 5 * time.Second // how long a call waits for a free slot
 )
 
 // Config describes a program.
 type Config struct {
-	Args   []string // its name, and arguments that come before the command
-	Dir    string   // the current one if empty
-	Env    []string // beside this process's own, as NAME=VALUE
+	Args   []string // the program and its first arguments; the command is appended
+	Dir    string   // working directory; the current one if empty
+	Env    []string // added to this process's environment, as NAME=VALUE
 	Lines  bool     // one process takes all requests, a JSON object on each line
 	Max    int      // requests at once; DefaultMax if 0
 	Stderr io.Writer
-	Log    *slog.Logger // of requests that fail and processes that end; may be nil
+	Log    *slog.Logger // logs failed requests and process exits; may be nil
 
-	// Patience is how long a process with Lines may be silent before a late request ends it. If 0: 5 s.
+	// Patience is how long a process with Lines may stay silent before a timed-out request kills it. The default is 5 s.
 	Patience time.Duration
 }
 
@@ -61,10 +61,10 @@ type Runner struct {
 	places  chan struct{}
 	life    context.Context
 	end     context.CancelFunc
-	running sync.WaitGroup // processes
+	running sync.WaitGroup // counts the running processes
 
 	mu      sync.Mutex
-	current *process // with Lines
+	current *process // used with Lines
 }
 
 // Start checks that the program can be run, and starts it if it takes lines. Call [Runner.Close] at the end.
@@ -78,7 +78,7 @@ func Start(c Config) (*Runner, error) {
 	var err error
 	if c.Lines {
 		_, err = r.process(r.life)
-	} else if c.Dir == "" { // else a relative name means another file
+	} else if c.Dir == "" { // with Dir set, a relative name would resolve to a different file
 		_, err = exec.LookPath(c.Args[0])
 	}
 	if err != nil {
@@ -129,7 +129,7 @@ func (r *Runner) handle(ctx context.Context, req *cotal.Request) (json.RawMessag
 	if req.Target != nil {
 		in.Target = req.Target.Caller().ID
 	}
-	var full <-chan time.Time // accepted work waits for its turn; a call is refused while its caller still listens
+	var full <-chan time.Time // accepted work waits without limit; a call is refused before its caller gives up
 	if deadline, ok := ctx.Deadline(); ok {
 		if in.Deadline = deadline.UnixMilli(); req.Command.Class == wire.ClassEphemeral {
 			full = time.After(min(time.Until(deadline)/2, placeWait))
@@ -140,7 +140,7 @@ func (r *Runner) handle(ctx context.Context, req *cotal.Request) (json.RawMessag
 	}
 	defer func() { <-r.places }()
 	if r.config.Lines {
-		return r.ask(ctx, in, func(report json.RawMessage) { _ = req.Progress(ctx, report) }) // only an action has any
+		return r.ask(ctx, in, func(report json.RawMessage) { _ = req.Progress(ctx, report) }) // only actions report progress
 	}
 	return r.run(ctx, in)
 }
@@ -161,7 +161,7 @@ func (r *Runner) enter(ctx context.Context, full <-chan time.Time) *ep.Error {
 	}
 }
 
-// request is what a program is told: as a line, or in its arguments, input and environment.
+// request is what a program receives: as one line, or through its arguments, input and environment.
 type request struct {
 	ID       uint64          `json:"id"`
 	Command  string          `json:"command"`
@@ -172,7 +172,7 @@ type request struct {
 	Deadline int64           `json:"deadline,omitzero"`
 }
 
-// stated completes an error that the program has written. Unless it says otherwise, it has run.
+// stated fills in the defaults of an error that the program wrote. The default outcome is executed.
 func stated(e *ep.Error) *ep.Error {
 	code, outcome, message := e.Code, e.Outcome, cmp.Or(e.Message, "the program has failed")
 	if !code.Valid() {
@@ -201,7 +201,7 @@ func tooLarge(outcome ep.Outcome) *ep.Error {
 	return ep.Errorf(ep.ResourceExhausted, outcome, "the program has written more than %d bytes", MaxAnswer)
 }
 
-// notStarted keeps paths of this machine from the caller. The log has them.
+// notStarted logs err and returns a generic error, so that the caller does not see local paths.
 func (r *Runner) notStarted(err error) *ep.Error {
 	r.config.Log.Error("not started", "error", err)
 	return ep.Refuse(ep.Unavailable, "the program cannot be started")

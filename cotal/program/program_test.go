@@ -108,7 +108,7 @@ func TestBoundedProcesses(t *testing.T) {
 	hung, awaitEnd := hang(t.Context(), t, r)
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if got := call(ctx, r, "quiet", ""); got != "deadline-exceeded not-executed" { // on a busy machine both times can be over at once
+	if got := call(ctx, r, "quiet", ""); got != "deadline-exceeded not-executed" { // on a busy machine both timeouts can expire together
 		want(t, "no place", got, "resource-exhausted not-executed")
 	}
 	r.Close()

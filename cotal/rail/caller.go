@@ -1,5 +1,5 @@
-// Package rail carries calls between callers and endpoints over a NATS connection (§13.2, §13.3). Package cotal and the
-// services of a space are both built on it.
+// Package rail carries calls between callers and endpoints over a NATS connection (§13.2, §13.3). Package cotal and the services of a space
+// use it. Start at [Caller.Call] in caller.go and at [Server.Listen] in server.go.
 package rail
 
 import (
@@ -26,7 +26,7 @@ type Caller struct {
 	Self     ep.Caller
 	Refusals *Refusals
 
-	inbox   string   // with the nonce, the transport's reply subject of a call: only the broker's "no responders" arrives there
+	inbox   string   // inbox plus the nonce is the NATS reply subject of a call; only the broker's "no responders" arrives there
 	pending sync.Map // nonce → chan *nats.Msg
 	idle    idleLines
 }
@@ -49,7 +49,7 @@ func NewCaller(nc *nats.Conn, space ep.Space, self ep.Caller) (*Caller, error) {
 	return c, err
 }
 
-// What ends a call without an answer: the broker's two proofs that nothing has received it, and the end of the connection.
+// Sentinel messages that end a call without an answer. The first two prove that no instance received the call.
 var noResponders, refused, closed = new(nats.Msg), new(nats.Msg), new(nats.Msg)
 
 func (c *Caller) signal(nonce string, proof *nats.Msg) {
@@ -64,23 +64,23 @@ func (c *Caller) signal(nonce string, proof *nats.Msg) {
 // Call is one request.
 type Call struct {
 	Rail     ep.Rail // ep.One if empty
-	Instance string  // on the rail ep.Inst
+	Instance string  // set if Rail is ep.Inst
 	Op       ep.Op
 	Mode     ep.Mode
 	Target   *ep.Target
 	Args     any // nil for none
 
-	ID          string // drawn if empty
-	GoalID      string // of a submission
+	ID          string // random if empty
+	GoalID      string // set for a submission
 	Bind        *ep.Incarnation
 	Auth        string
-	Correlation ep.Correlation // if empty, that of the context
+	Correlation ep.Correlation // taken from the context if empty
 
-	Repeat bool // send it again after a passing failure, where that is safe
+	Repeat bool // retry after a transient failure, where that is safe
 	Read   bool // the command is safe to run twice
 }
 
-// Answer is a reply, and who has given it according to the broker.
+// Answer is a reply with its sender, whom the broker has authenticated.
 type Answer struct {
 	ep.Reply
 	By ep.Incarnation

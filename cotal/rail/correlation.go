@@ -16,7 +16,7 @@ func WithCorrelation(ctx context.Context, c ep.Correlation) context.Context {
 	return context.WithValue(ctx, correlationKey{}, c)
 }
 
-// CorrelationOf returns what [WithCorrelation] has set.
+// CorrelationOf returns the trace context that [WithCorrelation] stored in ctx.
 func CorrelationOf(ctx context.Context) ep.Correlation {
 	c, _ := ctx.Value(correlationKey{}).(ep.Correlation)
 	return c

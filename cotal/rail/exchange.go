@@ -10,14 +10,14 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// exchange is a request on its way.
+// exchange is a request in flight.
 type exchange struct {
 	*line
 	id   string
 	bind *ep.Incarnation
 }
 
-// errNotConnected refuses what would wait in a buffer, and run long after its caller has given up.
+// errNotConnected refuses a request during a disconnect. If buffered, the request could run long after its caller has given up.
 func errNotConnected() error { return ep.Refuse(ep.Unavailable, "not connected to the broker") }
 
 // send subscribes to the call's own nonce, and then publishes (§13.2). ctx has a deadline.
@@ -50,7 +50,7 @@ func (c *Caller) send(ctx context.Context, call Call, backlog int) (exchange, er
 	return x, nil
 }
 
-// next waits for an answer. Answer.By is empty if none can come any more.
+// next waits for an answer. Answer.By is empty if no more can arrive.
 func (x exchange) next(ctx context.Context) (Answer, error) {
 	for a := &x.address; ; {
 		select {
@@ -70,13 +70,13 @@ func (x exchange) next(ctx context.Context) (Answer, error) {
 				continue
 			}
 			if answer, err := read(msg.Data, x.id, by, x.bind); x.earlier == 0 || answer.ID == x.id {
-				return answer, err // else it comes from the recipient of an earlier call
+				return answer, err // other messages come from the recipient of an earlier call, and are skipped
 			}
 		}
 	}
 }
 
-// how names what a grant needs beside the command.
+// how describes the rail and mode that a grant for the request must have.
 func how(a *ep.Address) (text string) {
 	if a.Mode != ep.Untargeted {
 		text = " in the mode " + string(a.Mode)
@@ -91,7 +91,7 @@ func ended(ctx context.Context, outcome ep.Outcome, a ep.Address) error {
 	return ep.Errorf(ep.DeadlineExceeded, outcome, "%s has not answered %s in time", a.Endpoint, a.Command)
 }
 
-// read holds an answer to the call's bind. What it refuses keeps the outcome that the responder has stated (§13.3).
+// read parses an answer and checks its sender against the call's bind. A mismatch keeps the outcome that the responder stated (§13.3).
 func read(data []byte, id string, by ep.Incarnation, bind *ep.Incarnation) (Answer, error) {
 	reply, err := ep.ParseReply(data, id)
 	answer := Answer{reply, by}

@@ -17,8 +17,8 @@ type line struct {
 	events            chan *nats.Msg
 	close             func()
 
-	earlier   int  // calls that it has carried
-	over      bool // it takes no further call; guarded by idleLines.mu
+	earlier   int  // number of earlier calls on this line
+	over      bool // true once the line must not be reused; guarded by idleLines.mu
 	lastReply string
 	lastBy    ep.Incarnation
 }
@@ -60,14 +60,14 @@ const (
 	lineLife     = time.Second
 	maxIdleLines = 64
 
-	// Each process that serves with one file answers on the instance rail, and a slow one's answers can come all at once. The
-	// backlog has room for those of eight processes, so that they cannot push out the answer that is waited for.
+	// All processes that share a credential file answer on the instance rail, and a slow process can send all its answers at once. The
+	// backlog has room for the answers of eight processes, so that they cannot crowd out the awaited one.
 	lineCalls   = 32
 	lineBacklog = 8 * lineCalls
 )
 
-// idleLines keeps lines whose call is answered. A new subject misses each of the server's caches, and a new subscription with
-// wildcards makes it walk one of them twice.
+// idleLines is a pool of lines for reuse. Reuse is faster: a new subject misses all of the server's caches, and a new wildcard subscription
+// makes the server scan one cache twice.
 type idleLines struct {
 	mu    sync.Mutex
 	lines []*line
@@ -79,7 +79,7 @@ func (idle *idleLines) take(a ep.Address) *line {
 	defer idle.mu.Unlock()
 	for i, l := range slices.Backward(idle.lines) {
 		if a.Nonce = l.address.Nonce; a == l.address {
-			for len(l.events) > 0 { // further answers to the last call
+			for len(l.events) > 0 { // discard late answers to the previous call
 				<-l.events
 			}
 			idle.lines, l.earlier = slices.Delete(idle.lines, i, i+1), l.earlier+1
@@ -89,7 +89,7 @@ func (idle *idleLines) take(a ep.Address) *line {
 	return nil
 }
 
-// keep reports whether it has taken the line. If not, the caller closes it.
+// keep adds the line to the pool, and reports whether it did. If not, the caller closes the line.
 func (idle *idleLines) keep(l *line) bool {
 	idle.mu.Lock()
 	defer idle.mu.Unlock()

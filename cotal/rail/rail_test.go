@@ -90,7 +90,7 @@ func (r *rig) bodies(t *testing.T) {
 		{`"v":1`, `"v":2`, ep.UnsupportedVersion},
 		{`"v":1`, `"v":2,"v":1`, ep.BadRequest},
 		{`"from"`, `"deadlineMs":-1,"from"`, ep.BadRequest},
-		{`"from"`, `"replyTo":"` + inbox + `","reply":"` + inbox + `","epoch":9,"auth":"all","from"`, ""}, // no meaning, so no effect of theirs
+		{`"from"`, `"replyTo":"` + inbox + `","reply":"` + inbox + `","epoch":9,"auth":"all","from"`, ""}, // unknown fields are ignored
 	} {
 		send(a.Subject(), nil, tt.old, tt.new)
 		msg, reply := cotaltest.Must(replies.NextMsg(patience))(t), ep.Reply{Error: &ep.Error{}}
@@ -119,7 +119,7 @@ func (r *rig) nonces(t *testing.T) {
 	if _, second, _, _ := r.caller.Prepare(call, patience); first.ID == second.ID {
 		t.Errorf("two requests have the id %s", first.ID)
 	}
-	call.ID = "same" // an id of the caller's choice cannot tell answers apart
+	call.ID = "same" // a caller-chosen id must get a new nonce for each call
 	for i := range 20 {
 		if i == 10 {
 			call.Rail, call.Instance = ep.Inst, self.Instance
@@ -130,7 +130,7 @@ func (r *rig) nonces(t *testing.T) {
 		}
 		seen[string(answer.Data)] = true
 	}
-	if got := r.caller.Conn.NumSubscriptions(); got != before || r.runs.Load() != 20 { // no result is kept, so a known id runs again
+	if got := r.caller.Conn.NumSubscriptions(); got != before || r.runs.Load() != 20 { // results are not cached, so a repeated id runs again
 		t.Errorf("got %d subscriptions and %d runs, want %d and 20", got, r.runs.Load(), before)
 	}
 }

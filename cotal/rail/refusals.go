@@ -8,13 +8,13 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Refusals tells whoever publishes or subscribes that the broker has refused it. nats.go reports that only to the error handler.
+// Refusals routes permission violations to the code that published or subscribed. nats.go reports them only to the error handler.
 type Refusals struct {
 	mu      sync.Mutex
 	waiting map[string]map[*func()]bool // by subject
 }
 
-// WatchRefusals puts itself before the connection's error handler, which still gets the errors that no one waits for.
+// WatchRefusals wraps the connection's error handler. The original handler still gets the errors that have no listener.
 func WatchRefusals(nc *nats.Conn) *Refusals {
 	r, next := &Refusals{waiting: map[string]map[*func()]bool{}}, nc.ErrorHandler()
 	nc.SetErrorHandler(func(nc *nats.Conn, sub *nats.Subscription, err error) {

@@ -16,7 +16,8 @@ func Backoff(attempt int) time.Duration {
 	return mathrand.N(min(250*time.Millisecond<<min(attempt, 6), 15*time.Second))
 }
 
-// repeat calls until an answer stands or the deadline is near. The id stays the same, but that is not what makes it safe (§13.7).
+// repeat retries a call until it gets a final answer or the deadline is near. The id stays the same, but that alone does not make a retry
+// safe (§13.7).
 func (c *Caller) repeat(ctx context.Context, call Call) (Answer, error) {
 	ctx, cancel := Bounded(ctx)
 	defer cancel()

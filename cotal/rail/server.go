@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	maxBudget   = time.Hour // of a cast without a deadline, and of a call with a later one
-	maxBytes    = 64 << 20  // of all requests in flight
+	maxBudget   = time.Hour // time limit for a cast without a deadline, and for a call with a later deadline
+	maxBytes    = 64 << 20  // total size of all requests in flight
 	maxInFlight = 1024      // §13.8
 )
 
@@ -25,8 +25,8 @@ type Request struct {
 	Command *ep.Command
 }
 
-// Handler runs a command. Its context ends at the call's deadline. An [*ep.Error] is answered as it is, with the outcome
-// executed if it has none, and unknown if it is that of a call which the handler has made. Any other error is answered as internal.
+// Handler runs a command. Its context ends at the call's deadline. An [*ep.Error] is sent to the caller as it is. Its outcome defaults to
+// executed, and becomes unknown if the error came from a call that the handler made. Any other error is sent as internal.
 type Handler func(ctx context.Context, r *Request) (any, error)
 
 // Server answers the calls of one incarnation. Set its fields, then call [Server.Listen].
@@ -36,11 +36,11 @@ type Server struct {
 	Endpoint string
 	Self     ep.Incarnation
 
-	// A call beyond these gets resource-exhausted. If 0: 1,024, and no lower limit for one caller.
+	// A call beyond these limits gets resource-exhausted. MaxInFlight defaults to 1,024; MaxPerCaller to no separate limit.
 	MaxInFlight, MaxPerCaller int
-	// Observe, if set, is told of each request that has a sender, before its reply. failure is nil for a success.
+	// Observe, if set, is called for each request with a valid subject, before the reply is sent. failure is nil on success.
 	Observe func(a ep.Address, failure *ep.Error, took time.Duration)
-	// Ignored, if set, is told of each message that has no sender.
+	// Ignored, if set, is called for each message that is dropped because it has no authenticated sender.
 	Ignored func(command string)
 
 	mu       sync.Mutex
@@ -51,7 +51,7 @@ type Server struct {
 	stopped  bool
 	running  sync.WaitGroup
 	once     sync.Once
-	jobs     chan func() // to a goroutine that waits
+	jobs     chan func() // passes a job to an idle goroutine
 }
 
 // Listen subscribes to a command on the class rail and on further rails. Handlers get contexts below ctx.
@@ -119,7 +119,7 @@ func (s *Server) receive(ctx context.Context, c *ep.Command, handle Handler, msg
 	}
 	began, r := time.Now(), &Request{Address: a, Command: c}
 	if refusal := s.admit(a.Caller, len(msg.Data)); refusal != nil {
-		_ = ep.Unmarshal(msg.Data, &r.Request) // for the id
+		_ = ep.Unmarshal(msg.Data, &r.Request) // only to echo the id
 		s.answer(r, began, nil, refusal)
 		return
 	}
@@ -136,7 +136,7 @@ func (s *Server) receive(ctx context.Context, c *ep.Command, handle Handler, msg
 	}
 }
 
-// work stays for further jobs while they come quickly, because a new goroutine must grow its stack for each.
+// work runs a job and waits briefly for more, because a new goroutine would have to grow its stack again.
 func (s *Server) work(job func()) {
 	job()
 	tick := time.NewTicker(100 * time.Millisecond)
@@ -224,7 +224,7 @@ func failureOf(err error) *ep.Error {
 	case ok && failure.Code.Valid():
 		own := *failure
 		own.Outcome = cmp.Or(own.Outcome, ep.Executed)
-		if own.Received || failure != err && own.Outcome == ep.NotExecuted { // it is about a call that the handler has made
+		if own.Received || failure != err && own.Outcome == ep.NotExecuted { // the error comes from a call that the handler made
 			own.Outcome, own.Details, own.Received = ep.Unknown, nil, false
 		}
 		return &own
@@ -236,7 +236,7 @@ func failureOf(err error) *ep.Error {
 	return ep.Errorf(ep.Internal, ep.Executed, "%v", err)
 }
 
-// answer replies on the subject that follows from the request's, never on one that the transport or the body names (§13.2).
+// answer replies on the subject derived from the request's subject. It never uses a reply subject that the sender chose (§13.2).
 func (s *Server) answer(r *Request, began time.Time, data []byte, failure *ep.Error) {
 	var body []byte
 	if r.ReplyExpected == nil || *r.ReplyExpected {

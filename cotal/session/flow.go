@@ -2,13 +2,13 @@ package session
 
 import "fmt"
 
-// flowHeader is on every message, and holds a [flow]. The text leaves open how frames are numbered and confirmed (ADR 77).
+// flowHeader carries a [flow] on every message. The specification does not say how frames are numbered and confirmed (ADR 77).
 const flowHeader = "Cotal-Flow"
 
 // count is how much has been sent in one direction. Dropped bytes count too.
 type count struct{ frames, bytes uint64 }
 
-// flow is what the sender has sent, with this message, and how many frames of the other side it has taken.
+// flow is the sender's totals: what it has sent including this message, and how many of the peer's frames it has consumed.
 type flow struct {
 	sent  count
 	taken uint64
@@ -21,7 +21,7 @@ func parseFlow(text string) (f flow, ok bool) {
 	return f, err == nil
 }
 
-// inbox holds the frames that have arrived and are not taken: at most the window, with a drop frame between any two.
+// inbox buffers received frames: at most a window of them, plus a drop frame between any two.
 type inbox struct {
 	window uint64
 	got    count
@@ -33,7 +33,7 @@ type queued struct {
 	after uint64 // the number of frames before it
 }
 
-// taken is how many frames need no room any more.
+// taken returns how many frames no longer occupy the window.
 func (in *inbox) taken() uint64 {
 	if len(in.queue) == 0 {
 		return in.got.frames
@@ -41,8 +41,8 @@ func (in *inbox) taken() uint64 {
 	return in.queue[0].after
 }
 
-// add takes a message whose sender has reached sent. A header alone has no payload. What is missing, for whatever reason,
-// becomes a drop frame: the header says all that the sender's own drop frame does.
+// add buffers a message. sent is the sender's total, and payload is empty for a bare header. Any gap in the totals becomes a drop frame, so
+// the sender's own drop frames add no information.
 func (in *inbox) add(sent count, payload []byte) Frame {
 	f := parseFrame(payload)
 	if sent.frames <= in.got.frames || sent.bytes < in.got.bytes+uint64(len(f.Data)) {

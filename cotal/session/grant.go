@@ -15,7 +15,7 @@ import (
 const (
 	defaultWindow, maxWindow = 64, 1024
 	defaultTTL               = time.Hour
-	clockSlack               = 30 * time.Second // that the plane's clock may be behind the signer's
+	clockSlack               = 30 * time.Second // how far the plane's clock may lag behind the signer's
 )
 
 // Grant is a signed session grant. It is JSON in an answer, and shows nothing when it is printed or logged (§13.6).
@@ -52,13 +52,13 @@ type Limits struct {
 	TTL    time.Duration // an hour if 0, at most 23
 }
 
-// Terms are what a grant says.
+// Terms are the contents of a grant.
 type Terms struct {
 	Limits
 	Space    ep.Space
 	Endpoint string
 	Serving  ep.Incarnation
-	Holder   ep.Mapping // as it is now
+	Holder   ep.Mapping // the holder's current mapping
 	Target   *ep.Target // may be nil
 }
 

@@ -19,11 +19,11 @@ type Session struct {
 	side    Side
 	claims  *wire.SessionGrant
 	nc      *nats.Conn
-	subject string // that this side sends on
+	subject string // this side publishes here
 
 	heard    chan struct{} // closed by the first message of the other side
-	ended    chan struct{} // closed when there is a reason
-	released chan struct{} // closed when the connection is, and the plane has been asked
+	ended    chan struct{} // closed when the session has an end reason
+	released chan struct{} // closed after the connection is closed and the plane was told
 	closeErr error         // the plane's answer
 
 	mu        sync.Mutex
@@ -31,7 +31,7 @@ type Session struct {
 	in        inbox
 	sent      count
 	confirmed uint64 // frames that the other side has taken
-	told      uint64 // frames that it knows this side has taken
+	told      uint64 // frames taken by this side, as last reported to the peer
 	dropped   uint64 // bytes that a drop frame has yet to report
 	reason    string
 	endTaken  bool
@@ -97,7 +97,7 @@ func (s *Session) Receive(ctx context.Context) (Frame, error) {
 	}
 }
 
-// take returns what to wait for if there is no frame yet.
+// take returns the next frame or, if there is none, a channel to wait on.
 func (s *Session) take() (Frame, chan struct{}, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,7 +135,7 @@ func (s *Session) End(ctx context.Context, reason string) error {
 	}
 }
 
-// finish keeps the first reason. The last drop frame and the end frame need no room in the window.
+// finish ends the session; the first reason wins. The last drop frame and the end frame are sent even if the window is full.
 func (s *Session) finish(reason string, tell bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -150,7 +150,7 @@ func (s *Session) finish(reason string, tell bool) {
 	s.wake()
 }
 
-// arrive takes a message of the other side. One without a readable header is ignored.
+// arrive handles a message from the peer. It ignores a message without a valid flow header.
 func (s *Session) arrive(msg *nats.Msg) bool {
 	flow, ok := parseFlow(msg.Header.Get(flowHeader))
 	if !ok {
@@ -205,7 +205,7 @@ func (s *Session) confirm() {
 func (s *Session) publish(f Frame) {
 	var payload []byte
 	if f.Kind != "" {
-		payload, _ = ep.Marshal(f) // it is valid
+		payload, _ = ep.Marshal(f) // cannot fail: f is valid
 		s.sent = count{s.sent.frames + 1, s.sent.bytes + uint64(len(f.Data)) + f.Bytes}
 	}
 	s.told = s.in.taken()

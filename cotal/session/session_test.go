@@ -165,7 +165,7 @@ func TestSession(t *testing.T) {
 	equal(t, "the plane", caller.PlaneReason(ctx), wire.EndClosed)
 }
 
-// TestEndFrameIsAdvice sends the frame alone. The side that hears it has the plane revoke the session.
+// TestEndFrameIsAdvice sends only an end frame. The receiver must then ask the plane to revoke the session.
 func TestEndFrameIsAdvice(t *testing.T) {
 	r := newRig(t, newSpace(t), "ann")
 	for from := range 2 {
@@ -173,7 +173,7 @@ func TestEndFrameIsAdvice(t *testing.T) {
 		sides[0], sides[1] = r.open(r.grant("open", nil))
 		sides[from].SendRaw(`{"k":"end","reason":"closed"}`)
 		expect(t, sides[1-from], end(wire.EndClosed))
-		expect(t, sides[from], end(wire.EndClosed)) // it is evicted, and asks why
+		expect(t, sides[from], end(wire.EndClosed)) // the sender is evicted, and asks the plane why
 		equal(t, "the plane", sides[from].PlaneReason(t.Context()), wire.EndClosed)
 	}
 }

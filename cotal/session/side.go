@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	beat       = time.Second      // between headers, which repair a lost confirmation and show a lost frame
-	maxSilence = time.Minute      // of the other side; the session is then closed
-	meetWait   = 30 * time.Second // for the other side to come
+	beat       = time.Second      // interval of bare headers, which repair a lost confirmation and reveal a lost frame
+	maxSilence = time.Minute      // the session closes if the peer is silent this long
+	meetWait   = 30 * time.Second // how long to wait for the peer to connect
 	flushWait  = 500 * time.Millisecond
 )
 
-// Authority is the authority plane, as one side of a session asks it.
+// Authority is what one side of a session needs from the authority plane.
 type Authority interface {
 	// Redeem returns this side's bearer. The serving side asks again after not-found.
 	Redeem(ctx context.Context, id string) (exchange.Bearer, error)
-	// Dial connects with it.
+	// Dial connects with the bearer.
 	Dial(b exchange.Bearer) (*nats.Conn, error)
 	// Close returns when both sides are revoked.
 	Close(ctx context.Context, b exchange.Bearer, id string) error
@@ -38,7 +38,7 @@ type Side struct {
 	Serving   bool
 	Authority Authority
 
-	// When Life ends, the session does, and the other side closes it at the plane. Running is read-locked until that is told.
+	// The session ends when Life ends, and the peer then closes it at the plane. Running stays read-locked until the peer has been told.
 	Life    context.Context
 	Running *sync.RWMutex
 
@@ -63,7 +63,7 @@ func (side Side) Open(ctx context.Context) (*Session, error) {
 	s := &Session{side: side, claims: claims, in: inbox{window: uint64(claims.Window)},
 		heard: make(chan struct{}), ended: make(chan struct{}), released: make(chan struct{}), changed: make(chan struct{})}
 	if err := s.connect(); err != nil {
-		_ = s.closeAtPlane(ctx) // else it expires
+		_ = s.closeAtPlane(ctx) // on failure the session expires
 		return nil, err
 	}
 	select {
@@ -85,7 +85,7 @@ func (s *Session) connect() (err error) {
 		return err
 	}
 	s.subject = send
-	msgs := make(chan *nats.Msg, 2*s.in.window+16) // frames and confirmations; more is lost, and reported
+	msgs := make(chan *nats.Msg, 2*s.in.window+16) // room for frames and confirmations; any overflow is reported as dropped
 	if _, err := s.nc.ChanSubscribe(hear, msgs); err != nil {
 		s.nc.Close()
 		return ep.Errorf(ep.Unavailable, ep.Executed, "%v", err)
@@ -134,7 +134,7 @@ func (s *Session) watch(msgs chan *nats.Msg) {
 	}
 }
 
-// drain ends the session, if there is a reason, after the messages that came before. An end frame among them knows better.
+// drain handles the buffered messages, and then ends the session if there is a reason. The reason in a buffered end frame takes precedence.
 func (s *Session) drain(msgs chan *nats.Msg, reason string) {
 	for range len(msgs) {
 		s.arrive(<-msgs)

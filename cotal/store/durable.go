@@ -18,9 +18,9 @@ const (
 	// MaxBatch is the most messages that one pull returns.
 	MaxBatch      = 256
 	maxBatchBytes = 8 << 20
-	maxGiveBack   = 100_000 // sequences; what lies further back returns after ack_wait
+	maxGiveBack   = 100_000 // in sequences; older messages are redelivered after ack_wait
 
-	shortPull, longPull = 2 * time.Second, 30 * time.Second // of [Durable.Consume]: after work, and when there is none
+	shortPull, longPull = 2 * time.Second, 30 * time.Second // pull durations of [Durable.Consume]: after work, and when idle
 
 	// CodeNoConsumer is JetStream's number for a consumer that does not exist.
 	CodeNoConsumer = 10014
@@ -35,7 +35,7 @@ type Durable struct {
 	Stream, Name  string
 	Filter        string // "" accepts any
 	MaxAckPending int    // 0 accepts any
-	BatchBytes    int64  // of one pull: 8 MiB if 0, and at least twice the broker's max_payload
+	BatchBytes    int64  // per pull: 8 MiB if 0, and at least twice the broker's max_payload
 
 	inbox string
 	sub   *nats.Subscription
@@ -51,7 +51,7 @@ func (d *Durable) fail(err error) error {
 	return fmt.Errorf("durable %s of %s: %w", d.Name, d.Stream, err)
 }
 
-// Info reads the consumer's state and proves its configuration, which can be edited at any time. It is safe for concurrent use.
+// Info reads the consumer's state and checks its configuration, which can change at any time. It is safe for concurrent use.
 func (d *Durable) Info(ctx context.Context) (*nats.ConsumerInfo, error) {
 	var info nats.ConsumerInfo
 	if err := Request(ctx, d.Conn, &nats.Msg{Subject: d.api("INFO")}, &info); err != nil {
@@ -77,7 +77,8 @@ func (d *Durable) Info(ctx context.Context) (*nats.ConsumerInfo, error) {
 	return nil, d.fail(fmt.Errorf("%w: %s", ErrEdited, fault))
 }
 
-// Ensure creates the consumer if there is none, for the profiles that may, and proves it. It never updates one.
+// Ensure creates the consumer if it is missing, and checks its configuration. It never updates a consumer. Only some profiles may create
+// one.
 func (d *Durable) Ensure(ctx context.Context) error {
 	if _, err := d.Info(ctx); CodeOf(err) != CodeNoConsumer {
 		return err
@@ -92,8 +93,8 @@ func (d *Durable) Ensure(ctx context.Context) error {
 	return err
 }
 
-// GiveBack proves the consumer, and has all that is delivered and unacknowledged delivered again now and not after ack_wait.
-// Only its sole reader may call it, while it holds no message.
+// GiveBack checks the consumer, and makes the server redeliver all unacknowledged messages now instead of after ack_wait. Only the
+// consumer's sole reader may call it, and only while it holds no message.
 func (d *Durable) GiveBack(ctx context.Context) error {
 	info, err := d.Info(ctx)
 	if err != nil {
@@ -158,7 +159,7 @@ func (d *Durable) Fetch(ctx context.Context, limit int, wait time.Duration) (bat
 	return d.fetch(ctx, limit, wait, nil)
 }
 
-// fetch gives its pull up, with all that came of it, when the connection changes.
+// fetch makes one pull. If the connection changes, it discards the pull and its messages.
 func (d *Durable) fetch(ctx context.Context, limit int, wait time.Duration, changed <-chan nats.Status) (batch []*Delivery, err error) {
 	if d.sub == nil {
 		d.inbox, d.msgs = d.Conn.NewInbox()+".", make(chan *nats.Msg, 2*MaxBatch)
@@ -185,13 +186,13 @@ func (d *Durable) fetch(ctx context.Context, limit int, wait time.Duration, chan
 		case <-silence.C:
 			return batch, nil
 		case <-changed:
-			d.Close() // the server drops a pull that nobody listens to
+			d.Close() // the server drops a pull that has no subscriber
 			return nil, nil
 		case msg := <-d.msgs:
 			if m := d.delivery(msg); m != nil {
 				batch = append(batch, m)
 			} else if status := msg.Header.Get("Status"); msg.Subject == reply && status != "" {
-				// On a cluster a 409 overtakes the messages that it ends. It says how many of the batch were not sent.
+				// On a cluster, a 409 status can arrive before the batch's last messages. Its header says how many were not sent.
 				if unsent, err := strconv.Atoi(msg.Header.Get("Nats-Pending-Messages")); err == nil && status == "409" && len(batch) < limit-unsent {
 					limit -= unsent
 					continue
@@ -235,8 +236,8 @@ func (d *Durable) Close() {
 	}
 }
 
-// Consume hands batches in stream order to handle, which answers each message, until ctx ends or handle fails. It is for
-// the consumer's sole reader: at its start, and whenever nothing arrives, it gives back what is pending.
+// Consume passes batches to handle in stream order, until ctx ends or handle fails. handle must answer each message. The caller must be the
+// consumer's sole reader, because Consume gives back pending messages at its start and whenever it is idle.
 func (d *Durable) Consume(ctx context.Context, limit int, handle func(context.Context, []*Delivery) error) error {
 	defer d.Close()
 	changed := d.Conn.StatusChanged(nats.CONNECTED, nats.CLOSED)
@@ -248,7 +249,7 @@ func (d *Durable) Consume(ctx context.Context, limit int, handle func(context.Co
 		} else if err := d.giveBack(ctx, info); err != nil {
 			return err
 		}
-		// A cluster loses a pull with its leader, and says nothing. A single server loses it only with the connection.
+		// A cluster silently loses a pull when the leader changes. A single server loses one only with the connection.
 		if info.Cluster != nil || info.Config.MaxRequestExpires != 0 || info.NumAckPending > 0 || d.sub == nil {
 			wait = shortPull
 		}

@@ -13,15 +13,15 @@ const maxRefresh = 100_000
 // Mirror holds the keys of a bucket, for profiles that may not watch it. It is safe for concurrent use.
 type Mirror[T any] struct {
 	Store Store
-	Parse func(Entry) (T, bool) // an entry that it refuses counts as absent
-	Stale func(T) bool          // optional: what the bucket has dropped without a marker, by its age
+	Parse func(Entry) (T, bool) // an entry for which Parse returns false counts as absent
+	Stale func(T) bool          // optional: reports entries that the bucket has expired without a marker
 
 	mu   sync.Mutex
 	seen uint64
 	rows map[string]T
 }
 
-// Rows reads what has changed since the last call, and returns all that the leader had during this one.
+// Rows reads the changes since the last call, and returns all rows that the leader had during this call.
 func (m *Mirror[T]) Rows(ctx context.Context) (map[string]T, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -47,12 +47,12 @@ func (m *Mirror[T]) Rows(ctx context.Context) (map[string]T, error) {
 	return maps.Clone(m.rows), nil
 }
 
-// Cache holds the keys of a bucket that were asked for. One request, that of [Cache.Refresh], makes all of them as fresh as a
-// read from the leader. The bucket must remove keys only by markers. A cache is safe for concurrent use.
+// Cache caches the requested keys of a bucket. One [Cache.Refresh] makes all of them as fresh as a read from the leader. The bucket must
+// remove keys only through delete markers. A Cache is safe for concurrent use.
 type Cache[T any] struct {
 	Store   Store
-	Pattern string        // that matches every key
-	Parse   func(Entry) T // a key that is absent or deleted has no data; one that is absent has no sequence either
+	Pattern string        // must match every key
+	Parse   func(Entry) T // a deleted key has no data; an absent key has no sequence either
 
 	mu   sync.Mutex
 	seen uint64

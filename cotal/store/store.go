@@ -73,7 +73,7 @@ func Request(ctx context.Context, nc *nats.Conn, msg *nats.Msg, answer any) erro
 }
 
 func decode(data []byte, answer any) error {
-	if len(data) == 0 && answer == nil { // that of an acknowledgement
+	if len(data) == 0 && answer == nil { // the reply to an acknowledgement is empty
 		return nil
 	}
 	var failed struct{ Error *APIError }
@@ -85,10 +85,10 @@ func decode(data []byte, answer any) error {
 	return jsonv2.Unmarshal(data, answer, lenient)
 }
 
-// lenient reads as encoding/json does, in one pass and not two.
+// lenient decodes like encoding/json, but in one pass instead of two.
 var lenient = jsonv2.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
 
-// transient reports whether the error says nothing about the store: there is no connection, no leader, or no answer yet.
+// transient reports whether a retry may help: there is no connection, no leader, or no answer yet.
 func transient(err error) bool {
 	const unavailable, offline, consumerOffline, noLeader = 10008, 10118, 10119, 10009
 	switch CodeOf(err) {
@@ -113,8 +113,8 @@ func Sleep(ctx context.Context, d time.Duration) error {
 // Store is a stream, whose keys are subjects, or a bucket.
 type Store struct {
 	Conn   *nats.Conn
-	Name   string // of the stream
-	prefix string // of a bucket's subjects
+	Name   string // the stream's name
+	prefix string // subject prefix, for a bucket
 }
 
 // Stream returns the stream of that name. It asks nothing of the broker.
@@ -159,7 +159,7 @@ func (s Store) read(ctx context.Context, key string, query map[string]any) (Entr
 			Time       time.Time
 		}
 	}
-	body, _ := json.Marshal(query) // strings and numbers
+	body, _ := json.Marshal(query) // cannot fail: only strings and numbers
 	err := Request(ctx, s.Conn, &nats.Msg{Subject: "$JS.API.STREAM.MSG.GET." + s.Name, Data: body}, &answer)
 	m := answer.Message
 	switch {
@@ -199,8 +199,8 @@ func (s Store) Append(ctx context.Context, key string, data []byte, header nats.
 	return ack.Seq, nil
 }
 
-// Update stores a message if the key's last one still has that sequence; 0 is none. [ErrLost] can also mean that this very
-// write has landed and its answer was lost: read the key again.
+// Update stores a message if the key's last sequence is still the given one; 0 means that the key is absent. [ErrLost] can also mean that
+// this write succeeded and its answer was lost, so read the key again.
 func (s Store) Update(ctx context.Context, key string, data []byte, last uint64) (uint64, error) {
 	return s.UpdateWith(ctx, key, data, last, nats.Header{})
 }
@@ -216,7 +216,7 @@ func (s Store) UpdateWith(ctx context.Context, key string, data []byte, last uin
 	return seq, err
 }
 
-// Create stores a message unless the key has one, and returns the one that stands.
+// Create stores a message unless the key has one, and returns the stored message.
 func (s Store) Create(ctx context.Context, key string, data []byte) (Entry, error) {
 	for {
 		seq, err := s.Update(ctx, key, data, 0)
@@ -226,14 +226,14 @@ func (s Store) Create(ctx context.Context, key string, data []byte) (Entry, erro
 		if winner, err := s.Get(ctx, key); err != nil || winner.Seq != 0 {
 			return winner, err
 		}
-		if err := Sleep(ctx, pause); err != nil { // the winner is not committed yet, or has left a work queue
+		if err := Sleep(ctx, pause); err != nil { // the competing write is not committed yet, or was already consumed from a work queue
 			return Entry{}, s.fail(key, err)
 		}
 	}
 }
 
-// Edit reads a key and writes what change makes of it, until no other write comes between. change returns nil to write nothing.
-// It may be called again with its own earlier result. Edit returns the message that stands.
+// Edit reads a key, passes it to change, and writes the result with compare-and-set, retrying on a conflict. change returns nil to write
+// nothing, and may be called with its own earlier result. Edit returns the stored message.
 func (s Store) Edit(ctx context.Context, key string, change func(old Entry) ([]byte, error)) (Entry, error) {
 	for {
 		old, err := s.Get(ctx, key)
