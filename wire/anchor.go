@@ -20,7 +20,7 @@ var (
 		"an endpoint such as manager or com.acme.deploy, or a domain such as com.acme.>"}
 )
 
-// Anchor is a trust anchor (§13.10): a key, and what it may sign and when. What its scope does not name is closed.
+// Anchor is a trust anchor (§13.10): a key, what it may sign, and when. Anything outside its scope is denied.
 type Anchor struct {
 	KeyID     string
 	PublicKey string // a public user nkey
@@ -30,7 +30,7 @@ type Anchor struct {
 	OwnerLifecycleUID  string
 	Roles              []string
 	Ceiling            []HandleGrant       // scope.handles: the most that a handle signed by this key may grant
-	Attests            map[string][]string // the scope of each other role: endpoints, and domains such as "com.acme.>"
+	Attests            map[string][]string // the scope of every other role: endpoints, and domains such as "com.acme.>"
 	ValidFrom, ValidTo int64               // epoch milliseconds; ValidTo is the first instant outside
 	Revoked            bool                // from the record's status; ParseAnchor leaves it false
 }

@@ -9,7 +9,7 @@ const (
 	RoleObligations = "obligations"
 )
 
-// Attestation is what a signed artifact says of its own signature. The reader of its type takes it from the artifact.
+// Attestation is a signed artifact's claims about its own signature. The parser of each artifact type fills it in.
 type Attestation struct {
 	Space, KeyID string
 	Role         string

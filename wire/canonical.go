@@ -11,8 +11,8 @@ import (
 	"unicode/utf16"
 )
 
-// Canonical returns the RFC 8785 form of a JSON document. It refuses as [Faults] what has no such form: repeated names, lone
-// surrogates and numbers beyond IEEE 754 doubles. A document may nest 16 levels deep.
+// Canonical returns the RFC 8785 form of a JSON document. It returns [Faults] for duplicate names, lone surrogates, numbers that overflow a
+// double, and nesting deeper than 16 levels.
 func Canonical(document []byte) ([]byte, error) {
 	root, err := parseIJSON(document)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// childOf is a child of a handle, as text: the same but for one replacement, and linked.
+// childOf returns fullHandle with one replacement, linked to parent.
 func childOf(t *testing.T, parent *wire.Handle, old, new string) *wire.Handle {
 	t.Helper()
 	text := replaced(t, old, new)
@@ -30,7 +30,7 @@ func parse(t *testing.T, text string) *wire.Handle {
 	return h
 }
 
-// TestEnvelopeContainment: space, window, sturdiness, link and holder of a child against its parent; the narrower beside each.
+// TestEnvelopeContainment compares a child's space, validity, sturdiness and holder with its parent's.
 func TestEnvelopeContainment(t *testing.T) {
 	parent := parse(t, fullHandle)
 	sturdy := parse(t, strings.Replace(fullHandle, `"sturdy": false, "epoch": 7`, `"sturdy": true`, 1))
@@ -66,7 +66,7 @@ func TestEnvelopeContainment(t *testing.T) {
 	}
 }
 
-// TestLinks: a child names its parent by digest, whatever else it says.
+// TestLinks checks that a child must name its parent by digest.
 func TestLinks(t *testing.T) {
 	parent := parse(t, fullHandle)
 	foreign := parse(t, fullHandle) // its parentDigest is not that of the parent
@@ -81,7 +81,7 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// TestWideningsAreExplained: which rule a widening breaks, at which path, with the subject that shows it.
+// TestWideningsAreExplained checks the rule, the path and the example subject that each widening reports.
 func TestWideningsAreExplained(t *testing.T) {
 	parent := []wire.HandleGrant{
 		{Endpoint: "manager", Commands: []wire.HandleCommand{{Name: "list"}, {Name: "stop", TargetOwner: tOwner}}, Reads: []string{"ev.a", "svc.manager"}},

@@ -24,8 +24,8 @@ func ValidateRole(role string) error {
 	return nil
 }
 
-// ValidateChannel checks the name of one concrete channel: dotted, every segment sanitized, no wildcard. It is what a publish
-// target must be (§3).
+// ValidateChannel checks a concrete channel name: sanitized segments joined by dots, without wildcards. A publish target must have this
+// form (§3).
 func ValidateChannel(channel string) error {
 	for seg := range strings.SplitSeq(channel, ".") {
 		if !isRouting(seg) {
@@ -89,16 +89,16 @@ type ChannelDefaults struct {
 	DeliveryClass DeliveryClass `json:"deliveryClass,omitempty"`
 }
 
-// Effective is the one resolution of a channel's configuration that every path must share: live join, durable fan-out,
-// history read and membership (§7).
+// Effective is a channel's configuration with the defaults applied. Live joins, durable fan-out, history reads and membership must all use
+// it (§7).
 type Effective struct {
 	Replay        bool
 	ReplayWindow  string // "": unbounded
 	DeliveryClass DeliveryClass
 }
 
-// Resolve gives the effective configuration: the channel's own value, else the space's, else replay and durable (§7). Either
-// argument may be nil. A value that is no class or no window is an error, never a default.
+// Resolve returns the effective configuration: the channel's value, else the space's, else replay and durable (§7). Either argument may be
+// nil. An invalid class or window is an error.
 func Resolve(c *ChannelConfig, d *ChannelDefaults) (Effective, error) {
 	if c == nil {
 		c = &ChannelConfig{}
@@ -129,7 +129,7 @@ func Resolve(c *ChannelConfig, d *ChannelDefaults) (Effective, error) {
 	return e, nil
 }
 
-// Validate checks the closed values and the text limits of §7.
+// Validate checks the enumerated values and the text limits of §7.
 func (c ChannelConfig) Validate() error {
 	if n := len([]rune(c.Description)); n > maxDescription {
 		return fmt.Errorf("description of %d characters, want at most %d", n, maxDescription)
@@ -140,7 +140,7 @@ func (c ChannelConfig) Validate() error {
 	return ChannelDefaults{ReplayWindow: c.ReplayWindow, DeliveryClass: c.DeliveryClass}.Validate()
 }
 
-// Validate checks the closed values of §7.
+// Validate checks the enumerated values of §7.
 func (d ChannelDefaults) Validate() error {
 	if d.DeliveryClass != "" && !d.DeliveryClass.Valid() {
 		return fmt.Errorf("deliveryClass, got %q, want live or durable", d.DeliveryClass)

@@ -6,12 +6,11 @@ import (
 	"strings"
 )
 
-// EndpointCommand is what a handle's compile must know of a command's contract (§13.7): which plane it rides, which rails, and
-// which forms of target it has.
+// EndpointCommand is the part of a command's contract (§13.7) that compiling a handle needs: its class, rails and target forms.
 type EndpointCommand struct {
 	Class   string   // ClassEphemeral or ClassJournal
-	Rails   []string // of an ephemeral command: one, all, inst
-	Targets []string // untargeted, or the modes that it admits; nil where that is not known
+	Rails   []string // for an ephemeral command: one, all, inst
+	Targets []string // "untargeted" or the modes that it admits; nil if unknown
 	Action  bool     // §13.6: an action's caller follows its goals
 }
 
@@ -25,19 +24,19 @@ const (
 // Registry holds the registered commands of endpoints: by endpoint, by name.
 type Registry map[string]map[string]EndpointCommand
 
-// Conferral is a handle as the parameters of the profile that its redemption mints (§13.6 "normative compiler"). What these become
-// is for the contract's rows to say: they are the rows of every minted capability.
+// Conferral is a handle translated into parameters of the profile that is minted when the handle is redeemed (§13.6 "normative compiler").
+// The contract's rows turn them into permissions, as for any other capability.
 type Conferral struct {
 	Params map[string]any
-	Paths  map[string]string // by parameter path ("capabilities.0.endpoint"): where it stands in the handle
+	Paths  map[string]string // maps a parameter path ("capabilities.0.endpoint") to its path in the handle
 	Reads  []ConferredRead
 }
 
 // ConferredRead is a subtree of record keys. It has no subject: the read mediator re-authorizes every read against it (§13.9).
 type ConferredRead struct{ Endpoint, Subtree string }
 
-// Confer maps every grant entry to what an equal minted capability is given, never wider, and consumes every component of it.
-// A command that the registry does not know, and one whose contract has no place for what the entry asks, is refused as [Faults].
+// Confer translates every grant entry into the parameters of an equal minted capability. It widens nothing and ignores no component. It
+// returns [Faults] for an unregistered command, and for a target or rail that the command does not support.
 func (h *Handle) Confer(reg Registry) (*Conferral, error) {
 	c := &conferrer{h: h, reg: reg, out: &Conferral{Params: map[string]any{
 		"space": h.Space, "owner": h.Holder.Owner, "actor": h.Holder.Actor, "uid": h.Holder.LifecycleUID,
@@ -65,7 +64,7 @@ func (c *conferrer) fail(path, what, got, want, hint string) {
 	c.faults = append(c.faults, Fault{path, line, col, what, got, want, hint})
 }
 
-// from keeps where the parameter at a path came from.
+// from records the handle path that a parameter came from.
 func (c *conferrer) from(param, path string) { c.out.Paths[param] = path }
 
 func (c *conferrer) grant(g HandleGrant, at string) {
@@ -118,7 +117,7 @@ func (c *conferrer) places(param, path string, hc HandleCommand) {
 	c.from(target+".tUid", path+".targetLifecycleUid")
 }
 
-// command maps one command. An instance entry takes the rail inst alone, any other the rails of the class that the command has.
+// command translates one command. An instance entry gets only the rail inst; any other entry gets the command's class rails.
 func (c *conferrer) command(g HandleGrant, hc HandleCommand, ec EndpointCommand, at, path string) (map[string]any, bool) {
 	target, ok := c.target(hc, ec, path)
 	if !ok {
@@ -154,7 +153,7 @@ func (c *conferrer) command(g HandleGrant, hc HandleCommand, ec EndpointCommand,
 	return out, true
 }
 
-// target maps a target shape to its case: a mode is never rewritten into another.
+// target translates a target shape. It never turns one mode into another.
 func (c *conferrer) target(hc HandleCommand, ec EndpointCommand, path string) (any, bool) {
 	if ec.Targets == nil {
 		c.fail(path+".name", "the registry does not say which targets the command has", quoted(hc.Name), "",
@@ -185,8 +184,8 @@ func (c *conferrer) target(hc HandleCommand, ec EndpointCommand, path string) (a
 	return map[string]any{string(mode): fields}, true
 }
 
-// shapes says what a handle may write for the command: beside an authz the others that may stand there, if any, else all the target
-// shapes that it has.
+// shapes describes, for an error message, what a handle may write for the command: the other valid authz values if authz is set and there
+// are any, or else all valid target shapes.
 func (ec EndpointCommand) shapes(authz string) string {
 	var modes []string
 	for _, m := range []string{"owner", "child", "ledger"} {
@@ -210,8 +209,8 @@ func (ec EndpointCommand) shapes(authz string) string {
 	return strings.Join(out, ", or ")
 }
 
-// record keeps a subtree of record keys. The contract judges its kind by all that lies below it, which is within no kind that the
-// subtree itself is outside of.
+// record adds a subtree of record keys. The contract checks its kind against the pattern of all keys below it, which is never in a kind
+// that excludes the subtree itself.
 func (c *conferrer) record(endpoint, subtree, path string) {
 	c.out.Reads = append(c.out.Reads, ConferredRead{endpoint, subtree})
 	below := strings.TrimSuffix(subtree, ".>") + ".>"

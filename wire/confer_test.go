@@ -27,7 +27,7 @@ func testRegistry() wire.Registry {
 	}
 }
 
-// TestConferRefuses: what the command's contract has no place for.
+// TestConferRefuses covers handles that ask for something the command does not support.
 func TestConferRefuses(t *testing.T) {
 	for _, tt := range []struct {
 		name, old, new string
@@ -93,12 +93,12 @@ func TestConferPlaces(t *testing.T) {
 	}
 }
 
-// envelopeOnly are the components that no grant carries: who issued it, until when, in which chain. Verification consumes them.
+// envelopeOnly are the components that affect verification only, and no permission.
 var envelopeOnly = []string{"v", "id", "issuer", "issuer.keyId", "iat", "nbf", "exp", "parentDigest", "sturdy", "epoch", "sig"}
 
-// TestEveryComponentIsConsumed: "It MUST consume every present signed component." Each component of a handle in turn is deleted, and
-// altered in every way below: then it is refused, or it is another digest, and of a grant, holder or space another permission set or
-// mediated read.
+// TestEveryComponentIsConsumed checks "It MUST consume every present signed component." It deletes and alters each component of a handle in
+// turn. The result must be refused, or have a new digest. A change to a grant, the holder or the space must also change the permissions or
+// the mediated reads.
 func TestEveryComponentIsConsumed(t *testing.T) {
 	ct, err := matrix.Embedded("cotal-v0.5")
 	if err != nil {
@@ -134,7 +134,7 @@ func TestEveryComponentIsConsumed(t *testing.T) {
 	t.Logf("%d components: %d edits change the output, %d are refused", len(paths), altered, refused)
 }
 
-// outputOf compiles a handle with the contract's own rows: entries, space, and what the read mediator is told.
+// outputOf compiles a handle with the contract's rows, and returns its space, permissions and mediated reads as text.
 func outputOf(ct *contract.Contract, h *wire.Handle) (string, error) {
 	c, err := h.Confer(testRegistry())
 	if err != nil {
@@ -209,7 +209,7 @@ func keysOf(m map[string]any) func(func(string) bool) {
 	}
 }
 
-// others are values in place of one: of its own kind, and of another.
+// others returns replacements for v, of the same JSON type and of other types.
 func others(v any) []any {
 	switch x := v.(type) {
 	case string:

@@ -12,24 +12,23 @@ import (
 type Widening struct {
 	Path    string // in the child: "grants[0].commands[1].authz"
 	Rule    string // which rule of the order: link, space, window, sturdy, holder, endpoint, instanceId, command, mode, target, reads
-	What    string // in words
+	What    string // a description for people
 	Witness string // a subject, record key or instant that the child admits and the parent does not; "" where the rule has none
 }
 
-// Widenings holds a child handle against its parent, in the order of the child's text: the envelope, then every command and read
-// subtree of every grant entry. None means child ⊆ parent. Who issued the child, and whether either is signed, revoked or expired,
-// is for verification to say.
+// Widenings returns the places where a child handle exceeds its parent: first in the envelope, then in each command and read subtree. An
+// empty result means child ⊆ parent. It does not check issuers, signatures, revocation or expiry; [Verifier] does.
 func Widenings(parent, child *Handle) []Widening {
 	out := envelope(parent, child)
 	return append(out, GrantWidenings(child.Space, child.Holder, parent.Grants, child.Grants)...)
 }
 
-// GrantWidenings is the part of the order that concerns grant entries; it also decides whether an issuer's scope covers a handle
-// (§13.10). A ceiling may hold what no handle may: a domain pattern "com.acme.>" for its endpoint, and the authz "any".
+// GrantWidenings is [Widenings] for the grant entries alone. It also decides whether an issuer's scope covers a handle (§13.10). Unlike a
+// handle, a ceiling may name a domain such as "com.acme.>" as its endpoint, and the authz "any".
 //
-// The decision is that of the subject algebra. Every command of a child is one pattern: the subject that it compiles to, its caller
-// fixed. Every command of the ceiling is its downward closure: what it compiles to, and what the order counts below that although
-// the broker would route it elsewhere. The child is within the ceiling where the union of the closures covers each of its patterns.
+// The subject algebra decides. Each command of the child becomes the subject that it compiles to, with a fixed caller. Each command of the
+// ceiling becomes patterns for its own subject and for everything that §13.6 orders below it. The child is within the ceiling if these
+// patterns cover all of its subjects.
 func GrantWidenings(space string, holder Holder, ceiling, grants []HandleGrant) []Widening {
 	s := subjects{space, holder}
 	var out []Widening
@@ -48,14 +47,14 @@ func GrantWidenings(space string, holder Holder, ceiling, grants []HandleGrant) 
 	return out
 }
 
-// subjects writes the patterns of one space with one caller.
+// subjects builds subject patterns for one space and one caller.
 type subjects struct {
 	space  string
 	caller Holder
 }
 
-// request is the subject of a command. A command without target is shown in its self form: whether it is that or the untargeted one
-// is the same for parent and child, as it is the command's contract that says it.
+// request returns the subject of a command. A command without a target uses the self form. Its contract may make it untargeted instead, but
+// that is the same for parent and child.
 func (s subjects) request(g HandleGrant, c HandleCommand) subject.Pattern {
 	rail := "one." + endpointToken(g.Endpoint)
 	if g.Instance != "" {
@@ -146,7 +145,7 @@ func (s subjects) reads(ceiling []HandleGrant, g HandleGrant, at string) []Widen
 	return out
 }
 
-// recordPrefix stands before a record key, whose bucket is the contract's to name.
+// recordPrefix stands in for the bucket before a record key, because only the contract knows the bucket's name.
 const recordPrefix = "records."
 
 func (s subjects) readPatterns(endpoint, subtree string) []subject.Pattern {
@@ -162,8 +161,8 @@ func (s subjects) readPatterns(endpoint, subtree string) []subject.Pattern {
 	return out
 }
 
-// diagnose says which dimension of the order a command breaks: the first one in which no entry of the ceiling that holds in those
-// before it holds. It words the refusal; the algebra has decided it.
+// diagnose explains a widening that the subject algebra has found. It narrows the ceiling's entries one dimension at a time, and names the
+// first dimension that leaves none.
 func diagnose(ceiling []HandleGrant, g HandleGrant, c HandleCommand, at string, j int) Widening {
 	command := fmt.Sprintf("%s.commands[%d]", at, j)
 	entries := slices.DeleteFunc(slices.Clone(ceiling), func(p HandleGrant) bool { return !within(g.Endpoint, p.Endpoint) })
@@ -203,7 +202,7 @@ func diagnose(ceiling []HandleGrant, g HandleGrant, c HandleCommand, at string, 
 	return Widening{Path: path, Rule: "mode", What: fmt.Sprintf("mode %s of %s is not the parent's, %s", c.Mode(), c.Name, same[0].Mode())}
 }
 
-// envelope compares what surrounds the grants.
+// envelope compares all fields except the grants.
 func envelope(parent, child *Handle) []Widening {
 	var out []Widening
 	add := func(path, rule, witness, format string, args ...any) {

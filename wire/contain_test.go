@@ -13,7 +13,7 @@ import (
 
 var holder = wire.Holder{Principal: wire.Principal{Owner: hOwner, Actor: "bob"}, LifecycleUID: hUID}
 
-// The small universe: every shape, mode, two owners and lifecycles, on two commands of two endpoints, of the class or an instance.
+// The test universe: every shape and mode, two owners, two lifecycles, two commands and two endpoints, with and without an instance.
 var (
 	endpoints = []string{"manager", "com.acme.deploy"}
 	instances = []string{"", instA, "j1b2c3d4e5f6g7h8i9j0k1l2m3"}
@@ -62,9 +62,9 @@ func modeOf(c wire.HandleCommand) string {
 	return "self"
 }
 
-// within is the text, rule by rule, and nothing of the algebra: "endpoint within the parent's endpoint/domain pattern; instanceId
-// equal or newly pinned (never widened to absent); commands a name-subset with per-command mode never higher in self < owner < any
-// (child/ledger/handle are grantable only where the parent names the same mode); target components equal or newly pinned".
+// within implements the specification rule by rule, without the subject algebra: "endpoint within the parent's endpoint/domain pattern;
+// instanceId equal or newly pinned (never widened to absent); commands a name-subset with per-command mode never higher in self < owner <
+// any (child/ledger/handle are grantable only where the parent names the same mode); target components equal or newly pinned".
 func within(pg wire.HandleGrant, p wire.HandleCommand, cg wire.HandleGrant, c wire.HandleCommand) bool {
 	endpoint := pg.Endpoint == cg.Endpoint
 	if domain, ok := strings.CutSuffix(pg.Endpoint, ">"); ok {
@@ -108,7 +108,7 @@ func subjectOf(g wire.HandleGrant, c wire.HandleCommand) string {
 	return s + "." + hOwner + ".bob." + hUID + ".any"
 }
 
-// compare holds the algebra against the text for one pair, every command of it.
+// compare checks that GrantWidenings agrees with within for every command, and reports whether grants exceed the ceiling.
 func compare(t rapid.TB, ceiling, grants []wire.HandleGrant) (wide bool) {
 	t.Helper()
 	var want, got []string
@@ -199,7 +199,8 @@ func narrowed(t *rapid.T, from []wire.HandleGrant) []wire.HandleGrant {
 	return out
 }
 
-// TestContainmentIsAnOrder: reflexive, transitive, the same as the text for whole handles, and pinning only narrows.
+// TestContainmentIsAnOrder checks that containment is reflexive and transitive, that it agrees with the specification, and that pinning an
+// instance only narrows.
 func TestContainmentIsAnOrder(t *testing.T) {
 	checked, chains, wide := 0, 0, 0
 	rapid.Check(t, func(t *rapid.T) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// oneOf is nil when got is one of want, the closed values of a field.
+// oneOf returns an error unless got is one of want.
 func oneOf[T ~string](field string, got T, want ...T) error {
 	if slices.Contains(want, got) {
 		return nil

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// errUTF8 is why a payload that is not UTF-8 is no JSON: encoding/json would replace the bytes silently.
+// errUTF8 rejects a payload that is not UTF-8. encoding/json would silently replace the invalid bytes.
 var errUTF8 = errors.New("payload is not valid UTF-8")
 
 // decodeExact unmarshals a JSON object into a struct by exact key. encoding/json also accepts "From" for "from"; another reader

@@ -10,8 +10,8 @@ const maxDetail = 256
 // codeGrammar is an error code (§13.3): "one token of at most 64 bytes", of the catalog or under reverse-DNS.
 var codeGrammar = tokenGrammar{"an error code", expression(`^[a-z0-9]([a-z0-9._-]*[a-z0-9])?$`), 64, "one token of a-z 0-9 - and, of an extension, '.'; at most 64 bytes"}
 
-// CheckRejectionFact reads a RejectionFact closed (§13.4): "every field is bounded or fixed-size", so that a rejection always fits. What
-// is wrong comes as [Faults].
+// CheckRejectionFact validates a RejectionFact strictly (§13.4). "Every field is bounded or fixed-size", so a rejection always fits in a
+// message. The error is [Faults].
 func CheckRejectionFact(data []byte) error {
 	return checkFact(data, "rejected", func(r *handleReader, root *jsonNode) map[string]*jsonNode {
 		m := r.object(root, "v", "id", "decision", "fingerprint", "error", "caller", "authzDecision?", "sourceSeq", "ts")
@@ -27,7 +27,8 @@ func CheckRejectionFact(data []byte) error {
 	})
 }
 
-// CheckQuarantineFact reads a QuarantineFact closed (§13.4): it needs neither an id nor a fingerprint and never carries the poison.
+// CheckQuarantineFact validates a QuarantineFact strictly (§13.4). That fact needs no id or fingerprint, and never contains the bad
+// submission.
 func CheckQuarantineFact(data []byte) error {
 	return checkFact(data, "quarantined", func(r *handleReader, root *jsonNode) map[string]*jsonNode {
 		m := r.object(root, "v", "decision", "sourceSeq", "submissionDigest", "error", "caller?", "ts")
@@ -39,7 +40,7 @@ func CheckQuarantineFact(data []byte) error {
 	})
 }
 
-// checkFact reads what both facts have; own reads the rest.
+// checkFact validates the fields that both facts share, and calls own for the rest.
 func checkFact(data []byte, decision string, own func(*handleReader, *jsonNode) map[string]*jsonNode) error {
 	root, fault := parseJSON(data)
 	if fault != nil {

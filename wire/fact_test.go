@@ -28,8 +28,8 @@ func fixture(t *testing.T, name string) []byte {
 	return payload
 }
 
-// TestFactFixturesAreMaximal: the fixtures are read, and no leaf of them can be longer or greater, nor the object have a member more.
-// So no other fact is larger: of a detail's bytes each takes the six that JSON gives a byte at the most.
+// TestFactFixturesAreMaximal checks that the fixtures are valid, and become invalid if any value grows or a field is added. Each byte of
+// their detail takes the maximum of six bytes in JSON, so no valid fact is larger.
 func TestFactFixturesAreMaximal(t *testing.T) {
 	for name, check := range factChecks {
 		t.Run(name, func(t *testing.T) {
@@ -105,7 +105,7 @@ func decoded(t *testing.T, data []byte) map[string]any {
 	return doc
 }
 
-// TestFactsRefused changes one thing of a small fact that is read.
+// TestFactsRefused makes one change at a time to a small valid fact.
 func TestFactsRefused(t *testing.T) {
 	const digest = "sha256:0000000000000000000000000000000000000000000000000000000000000000"
 	good := map[string]string{

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// Fault is one thing that is wrong with an artifact: the JSON path and the place of the value, what, and what to do.
+// Fault is one problem in an artifact, with its JSON path and position.
 type Fault struct {
 	Path      string // "grants[0].commands[1].authz"; "" is the document
 	Line, Col int    // from 1; 0 where the artifact was not read from text
@@ -18,7 +18,7 @@ type Fault struct {
 	Hint      string // what to do next, or ""
 }
 
-// Message is the fault without its place: "path: what, got X, want Y".
+// Message returns the fault without its position: "path: what, got X, want Y".
 func (f Fault) Message() string {
 	var b strings.Builder
 	if f.Path != "" {
@@ -37,7 +37,7 @@ func (f Fault) Message() string {
 // Error is "line:col: path: what, got X, want Y".
 func (f Fault) Error() string { return fmt.Sprintf("%d:%d: %s", f.Line, f.Col, f.Message()) }
 
-// Faults are all that is wrong with one artifact, in the order of their places.
+// Faults are all problems of one artifact, sorted by position.
 type Faults []Fault
 
 // Error is one line per fault.
@@ -49,7 +49,7 @@ func (fs Faults) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// maxFaults bounds what one artifact reports: a hostile one must not become a flood.
+// maxFaults bounds the faults of one artifact, so that hostile input cannot flood the output.
 const maxFaults = 100
 
 // err sorts the faults and returns them as an error, or nil where there are none.

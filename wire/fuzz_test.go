@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// FuzzParseSubject: parsing never panics, format undoes it, and the boundary surfaces only what splits, under its own sender.
+// FuzzParseSubject checks that String undoes ParseSubject, and that Surfaceable accepts only parsable subjects with a matching sender.
 func FuzzParseSubject(f *testing.F) {
 	for _, v := range vectors {
 		f.Add(v.subject)
@@ -50,7 +50,7 @@ func surfaceable(s wire.Subject) bool {
 	return owners && s.Validate() == nil
 }
 
-// FuzzReceive: no payload panics, and what surfaces names the subject's sender.
+// FuzzReceive checks that no payload panics, and that an accepted message names the subject's sender.
 func FuzzReceive(f *testing.F) {
 	f.Add(vectors[0].subject, []byte(multicast))
 	f.Add(vectors[1].subject, []byte(unicast))

@@ -1,6 +1,6 @@
 package wire
 
-// Bounds of a handle. The text has none; a redeemed credential must stay below 16 KiB, so that nothing larger can be of use.
+// Bounds of a handle. The specification sets none, but a larger handle is useless: a redeemed credential must stay below 16 KiB.
 const (
 	MaxHandleBytes = 64 << 10
 	MaxChain       = 16 // links of an attenuation chain
@@ -21,8 +21,8 @@ const (
 	ModeHandle Mode = "handle" // the full triple
 )
 
-// Handle is a capability handle (§13.6), parsed closed. It confers nothing until a [Verifier] has checked its signature, issuer,
-// revocation and time.
+// Handle is a parsed capability handle (§13.6). It confers nothing until a [Verifier] has checked its signature, issuer, revocation and
+// time.
 type Handle struct {
 	ID           string
 	Space        string
@@ -34,8 +34,8 @@ type Handle struct {
 	Expires      int64 // exp
 	ParentDigest string
 	Sturdy       bool
-	Epoch        int64  // of a live handle: the process epoch that it binds
-	Digest       string // content digest of the artifact as it was read, sig included: what a child names as its parent
+	Epoch        int64  // for a live handle: the holder's process epoch
+	Digest       string // digest of the whole artifact, sig included; a child names its parent by it
 
 	places map[string]place
 	root   *jsonNode
@@ -54,13 +54,13 @@ type HandleGrant struct {
 	Endpoint string
 	Instance string // "" grants the class
 	Commands []HandleCommand
-	Reads    []string // literal record keys or event topics, each with all below it; a final ">" is all below alone
+	Reads    []string // literal record keys or event topics, each with everything below it; a final ">" excludes the key itself
 }
 
 // HandleCommand is one command of a grant entry with its target.
 type HandleCommand struct {
 	Name                            string
-	Authz                           string // "" is owner where TargetOwner stands alone
+	Authz                           string // with only TargetOwner set, "" means owner
 	TargetOwner                     string
 	TargetActor, TargetLifecycleUID string
 }
@@ -81,14 +81,14 @@ func (c HandleCommand) Mode() Mode {
 // Start is when the handle begins to be valid.
 func (h *Handle) Start() int64 { return max(h.IssuedAt, h.NotBefore) }
 
-// Place is where the value of a path stands in the artifact, from 1; 0 where there is none.
+// Place returns the line and column of the value at a path, counted from 1, or zeros if there is no such value.
 func (h *Handle) Place(path string) (line, col int) {
 	p := h.places[path]
 	return p.line, p.col
 }
 
-// ParseHandle reads a handle closed: every key known and given once, every value of its type and grammar, every target of one of
-// the three legal shapes. Everything else is contract-invalid (§13.6) and reported at once, as [Faults].
+// ParseHandle parses a handle strictly. Every key must be known and unique, every value must fit its type and grammar, and every target
+// must have one of the three legal shapes. Anything else is contract-invalid (§13.6); all problems are returned together as [Faults].
 func ParseHandle(data []byte) (*Handle, error) {
 	root, err := parseArtifact(data)
 	if err != nil {

@@ -72,7 +72,7 @@ func TestParseHandle(t *testing.T) {
 	}
 }
 
-// replaced is the full handle with one text replaced by another, which it must hold once.
+// replaced returns fullHandle with old replaced by new. old must occur exactly once.
 func replaced(t *testing.T, old, new string) string {
 	t.Helper()
 	if strings.Count(fullHandle, old) != 1 {
@@ -168,7 +168,7 @@ func TestParseHandleRefuses(t *testing.T) {
 	}
 }
 
-// TestParseHandleAccepts: the neighbours of what is refused.
+// TestParseHandleAccepts covers valid handles that are close to the refused ones.
 func TestParseHandleAccepts(t *testing.T) {
 	for _, tt := range []struct{ name, old, new string }{
 		{"as it is", `"v": 1,`, `"v": 1,`},
@@ -198,7 +198,7 @@ func TestParseHandleAccepts(t *testing.T) {
 	}
 }
 
-// TestParseHandleReportsAll: every fault at once, in the order of the text, and no more than a person reads.
+// TestParseHandleReportsAll checks that all faults are reported together, in order, and at most 100.
 func TestParseHandleReportsAll(t *testing.T) {
 	_, err := wire.ParseHandle([]byte(`{"v": 3, "id": "a b", "grants": [{"endpoint": "X", "commands": [{"name": "A", "authz": "any"}]}]}`))
 	var faults wire.Faults
@@ -219,7 +219,7 @@ func TestParseHandleReportsAll(t *testing.T) {
 	}
 }
 
-// TestHandleDigest: the digest is that of the RFC 8785 form, however the artifact is written, and sees every component.
+// TestHandleDigest checks that the digest is that of the RFC 8785 form, whatever the formatting, and that it covers the signature.
 func TestHandleDigest(t *testing.T) {
 	// From another implementation: python3 -c 'json.dumps(…, sort_keys=True, separators=(",", ":"))' | sha256sum
 	const small = `{"exp":1790000000002,"grants":[{"commands":[{"name":"a"}],"endpoint":"e"}],"holder":{"id":"local.a","lifecycleUid":"aaaaaaaaaaaaaaaaaaaaaaaaaa"},"iat":1790000000001,"id":"h","issuer":{"keyId":"k"},"sig":"AA","space":"s","sturdy":true,"v":1}`
@@ -239,7 +239,7 @@ func TestHandleDigest(t *testing.T) {
 	}
 }
 
-// TestHandleDigestOfReads: what JSON encoders like to escape stands in the canonical form as it is.
+// TestHandleDigestOfReads checks that the canonical form does not escape ">", as many JSON encoders do.
 func TestHandleDigestOfReads(t *testing.T) {
 	// From another implementation, as in TestHandleDigest.
 	const text = `{"exp":1700000100000,"grants":[{"commands":[{"name":"a"}],"endpoint":"e","reads":["ev.deploy.>","svc.e.>"]}],"holder":{"id":"local.a","lifecycleUid":"aaaaaaaaaaaaaaaaaaaaaaaaaa"},"iat":1700000000000,"id":"h","issuer":{"keyId":"k"},"sig":"AA","space":"s","sturdy":true,"v":1}`
@@ -253,7 +253,7 @@ func TestHandleDigestOfReads(t *testing.T) {
 	}
 }
 
-// TestHandleBounds: lists that no credential carries are refused before they are worked on, and hostile ones take no time.
+// TestHandleBounds checks the limits on the numbers of commands and reads.
 func TestHandleBounds(t *testing.T) {
 	list := func(n int, each string) string {
 		items := make([]string, n)
@@ -288,7 +288,8 @@ func TestHandleBounds(t *testing.T) {
 	}
 }
 
-// FuzzParseHandle: nothing panics, every fault has a place, and what parses confers only what stands in its text.
+// FuzzParseHandle checks that nothing panics, that every fault has a position, and that a parsed handle has only legal targets and can be
+// conferred.
 func FuzzParseHandle(f *testing.F) {
 	f.Add([]byte(fullHandle))
 	f.Add([]byte(`{"v":1}`))

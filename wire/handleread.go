@@ -16,15 +16,15 @@ const maxSafe = 1<<53 - 1
 type handleReader struct {
 	faults          Faults
 	places          map[string]place
-	noun            string // what is read: "" is a handle
+	noun            string // names the artifact in messages; "" means a handle
 	ceiling         bool   // grants are an anchor's scope: they may name a domain, and the mode any
 	commands, reads int    // in all entries so far
 }
 
-// Bounds of a handle's lists over all entries. A credential within the gate of 16 KiB carries fewer.
+// Bounds on the commands and reads of a handle, over all entries. A credential of 16 KiB has room for fewer.
 const maxCommands, maxReads = 512, 128
 
-// bounded reads a list of which a handle holds at most so many elements in all, and reports those that stand twice.
+// bounded reads a list that counts towards a limit for the whole handle, and reports duplicates.
 func (r *handleReader) bounded(n *jsonNode, empty bool, sofar *int, most int, each string) []*jsonNode {
 	items := r.list(n, empty)
 	if *sofar += len(items); *sofar > most {
@@ -35,7 +35,7 @@ func (r *handleReader) bounded(n *jsonNode, empty bool, sofar *int, most int, ea
 	return items
 }
 
-// once reports the elements of a list that stand there twice.
+// once reports duplicate elements of a list.
 func (r *handleReader) once(items []*jsonNode, each string) {
 	seen := make(map[string]bool, len(items))
 	for _, n := range items {
@@ -51,7 +51,7 @@ func (r *handleReader) fail(n *jsonNode, what, got, want, hint string) {
 	r.faults = append(r.faults, Fault{Path: n.path, Line: n.line, Col: n.col, What: what, Got: got, Want: want, Hint: hint})
 }
 
-// object reads a closed object; a key that ends in "?" is optional. It gives nil for what is no object.
+// object reads an object that may have only the given keys; a key that ends in "?" is optional. It returns nil if n is not an object.
 func (r *handleReader) object(n *jsonNode, keys ...string) map[string]*jsonNode {
 	if n == nil || !r.is(n, jsonObject) {
 		return nil
@@ -76,7 +76,7 @@ func (r *handleReader) object(n *jsonNode, keys ...string) map[string]*jsonNode 
 	return out
 }
 
-// is holds a value against a kind, and keeps its place.
+// is checks the kind of a value, and records its position.
 func (r *handleReader) is(n *jsonNode, kind jsonKind) bool {
 	if n == nil {
 		return false
@@ -99,7 +99,7 @@ func (r *handleReader) list(n *jsonNode, empty bool) []*jsonNode {
 	return n.items
 }
 
-// text reads a string of a grammar; "" is absent or reported.
+// text reads a string that must fit a grammar. It returns "" if the value is absent or invalid.
 func (r *handleReader) text(n *jsonNode, g tokenGrammar) string {
 	if !r.is(n, jsonString) {
 		return ""
@@ -124,10 +124,10 @@ func (r *handleReader) integer(n *jsonNode) (v int64, ok bool) {
 	return 0, false
 }
 
-// firstInstant is in March 1973, before any handle; what is below it was written in seconds, until the year 5138.
+// firstInstant is March 1973 in epoch milliseconds. A smaller timestamp was almost certainly written in seconds.
 const firstInstant = 100_000_000_000
 
-// instant reads a time. In seconds it would be read as one of January 1970: signed, and over before it began.
+// instant reads a time in epoch milliseconds. It refuses seconds, which would make a handle that expired in January 1970.
 func (r *handleReader) instant(n *jsonNode) (v int64, ok bool) {
 	if v, ok = r.integer(n); ok && v < firstInstant {
 		r.fail(n, "is no time in epoch milliseconds", decimal(v), "at least "+decimal(int64(firstInstant)), "seconds since 1970, times 1000")
@@ -174,7 +174,7 @@ func (r *handleReader) holder(m map[string]*jsonNode) (out Holder) {
 	return out
 }
 
-// window reads the times, and what binds a live handle.
+// window reads the validity times, and the epoch of a live handle.
 func (r *handleReader) window(h *Handle, m map[string]*jsonNode) {
 	var issued, expires bool
 	h.IssuedAt, issued = r.instant(m["iat"])

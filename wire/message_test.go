@@ -80,7 +80,7 @@ func sample() wire.CotalMessage {
 	}
 }
 
-// TestValidateMessage: one fault at a time, the unbroken sample beside them (§5).
+// TestValidateMessage makes one change at a time to a valid message (§5).
 func TestValidateMessage(t *testing.T) {
 	tests := []struct {
 		name string
@@ -118,7 +118,7 @@ func TestValidateMessage(t *testing.T) {
 	}
 }
 
-// TestParts: each core shape and an extension round-trip; the others are refused when written (§5, §11).
+// TestParts checks that core and extension parts round-trip, and that Validate refuses all others (§5, §11).
 func TestParts(t *testing.T) {
 	digest := "sha256:" + strings.Repeat("0a", 32)
 	for _, text := range []string{

@@ -105,7 +105,8 @@ type partShape struct {
 	Data json.RawMessage `json:"data"`
 }
 
-// UnmarshalJSON reads a part. An unknown kind is kept for [Part.Validate] to judge, so that one part cannot hide a message.
+// UnmarshalJSON reads a part. It accepts an unknown kind, so that one part cannot make the whole message unreadable; [Part.Validate]
+// reports it.
 func (p *Part) UnmarshalJSON(data []byte) error {
 	var kind struct {
 		Kind string `json:"kind"`

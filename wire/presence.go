@@ -20,7 +20,7 @@ const (
 	StatusIdle    PresenceStatus = "idle"
 	StatusWaiting PresenceStatus = "waiting"
 	StatusWorking PresenceStatus = "working"
-	StatusOffline PresenceStatus = "offline" // a live client never heartbeats it
+	StatusOffline PresenceStatus = "offline" // a running client never sends this in a heartbeat
 )
 
 // AttentionMode is an advisory receive-side preference of an instance (§6).
@@ -82,8 +82,8 @@ type Presence struct {
 	TS           float64                `json:"ts"`                     // epoch milliseconds of the last heartbeat
 }
 
-// Validate checks the entry of one key as a v0.4 participant writes it (§6): the key is the card's id and a principal's
-// dot-form, the required fields stand, and every enumerated value is known. All faults are reported.
+// Validate checks a presence entry as a v0.4 participant must write it (§6). The key must be the card's id and a principal in dot-form,
+// required fields must be set, and enumerated values must be known. All faults are reported.
 func (p Presence) Validate(key string) error {
 	var errs []error
 	if p.Card.ID != key {

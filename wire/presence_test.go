@@ -20,7 +20,7 @@ func present() wire.Presence {
 	}
 }
 
-// TestPresence: one fault at a time, the unbroken record beside them (§6).
+// TestPresence makes one change at a time to a valid record (§6).
 func TestPresence(t *testing.T) {
 	tests := []struct {
 		name string

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Sizes of the tokens in bytes. The owner's is the specification's (§2); the other is this project's bound on any identifier.
+// Token sizes in bytes. The specification fixes the owner's (§2); maxToken is this project's limit for any identifier.
 const (
 	ownerPrefix = "u_"
 	ownerDigits = 26
@@ -15,8 +15,7 @@ const (
 // OpenOwner is the literal owner of open development mode (§2). It is no principal owner in an authenticated deployment.
 const OpenOwner = "local"
 
-// Principal is the wire identity of an instance (§2): who owns it, and which of the owner's actors it is. The zero value is
-// nobody.
+// Principal is the wire identity of an instance (§2): an owner and one of its actors. The zero value is invalid.
 type Principal struct {
 	Owner string
 	Actor string
@@ -89,7 +88,7 @@ func ValidOwner(token string) bool {
 // mode is outside every security claim of §9.
 func ValidOpenOwner(token string) bool { return token == OpenOwner || ValidOwner(token) }
 
-// isWord reports whether c may stand in a principal token (§2).
+// isWord reports whether c is allowed in a principal token (§2).
 func isWord(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '_'
 }

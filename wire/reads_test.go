@@ -13,7 +13,7 @@ import (
 
 var subtrees = []string{"ev", "ev.>", "ev.a", "ev.a.>", "ev.a.b", "ev.b", "svc.a", "svc.a.>", "svc.a.b", "svc.>", "goal.a", "eva.a"}
 
-// keys are all texts of up to four tokens over the universe's: what a subtree may hold.
+// keys returns every key of up to four tokens from a small alphabet.
 func keys() []string {
 	level, out := []string{""}, []string{}
 	for range 4 {
@@ -30,7 +30,7 @@ func keys() []string {
 
 var allKeys = keys()
 
-// holds is "subject-prefix-contained", by the text of one key.
+// holds reports whether a subtree contains a key ("subject-prefix-contained"), by comparing strings.
 func holds(subtree, key string) bool {
 	if base, ok := strings.CutSuffix(subtree, ".>"); ok {
 		return strings.HasPrefix(key, base+".")
@@ -38,7 +38,7 @@ func holds(subtree, key string) bool {
 	return key == subtree && subtree != "ev" || strings.HasPrefix(key, subtree+".") // "ev" itself is no topic
 }
 
-// compareReads holds the reads of every entry against those that the parent reads of its endpoint, key by key.
+// compareReads checks the read widenings that GrantWidenings reports against a key-by-key comparison.
 func compareReads(t rapid.TB, ceiling, grants []wire.HandleGrant) {
 	t.Helper()
 	for i, g := range grants {

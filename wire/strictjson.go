@@ -23,8 +23,8 @@ const (
 	jsonNull   jsonKind = "null"
 )
 
-// jsonNode is a value with its place. encoding/json keeps the last of two equal names, replaces lone surrogates and forgets where
-// a value stood; a signed artifact must have one reading, and its faults a position.
+// jsonNode is a JSON value with its position. A signed artifact must have exactly one meaning, and its faults need positions. encoding/json
+// would keep the last of two equal names, replace lone surrogates and drop positions.
 type jsonNode struct {
 	kind      jsonKind
 	path      string // "grants[0].endpoint"; "" is the document
@@ -40,19 +40,19 @@ type jsonMember struct {
 	value *jsonNode
 }
 
-// jsonScanner reads RFC 8259 and nothing beside, and refuses what has no I-JSON form: repeated names and lone surrogates.
+// jsonScanner reads strict RFC 8259. It also refuses duplicate names and lone surrogates, which I-JSON forbids.
 type jsonScanner struct {
 	data      string
 	at        int
 	line, col int
-	fault     *Fault // the first one ends the walk
+	fault     *Fault // the first fault stops the scanner
 }
 
 // parseJSON reads one document.
 func parseJSON(data []byte) (*jsonNode, *Fault) {
 	s := &jsonScanner{data: string(data), line: 1, col: 1}
 	if !utf8.Valid(data) || strings.HasPrefix(s.data, "\uFEFF") {
-		for !utf8.Valid(data) { // up to the first byte that is not
+		for !utf8.Valid(data) { // find the first invalid byte
 			if r, n := utf8.DecodeRuneInString(s.data[s.at:]); r == utf8.RuneError && n == 1 {
 				break
 			}
@@ -82,7 +82,7 @@ func (s *jsonScanner) peek() byte {
 	return s.data[s.at]
 }
 
-// step moves behind the next rune.
+// step consumes the next rune.
 func (s *jsonScanner) step() rune {
 	r, n := utf8.DecodeRuneInString(s.data[s.at:])
 	s.at += n
@@ -99,7 +99,7 @@ func (s *jsonScanner) space() {
 	}
 }
 
-// found says what stands at the scanner's place.
+// found describes the input at the current position, for an error message.
 func (s *jsonScanner) found() string {
 	if s.at >= len(s.data) {
 		return "the end of the file"
@@ -219,7 +219,7 @@ func plainKey(name string) bool {
 	return name != "" && len(name) <= maxToken
 }
 
-// number moves over a number; what it may be is for its reader to say.
+// number consumes a number. The caller checks its range.
 func (s *jsonScanner) number() string {
 	from := s.at
 	if s.peek() == '-' {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestStrictJSON: what is refused that encoding/json takes, and where.
+// TestStrictJSON covers input that encoding/json accepts and parseJSON refuses, with the position of each fault.
 func TestStrictJSON(t *testing.T) {
 	for _, tt := range []struct{ name, in, want string }{
 		{"repeated name", "{\"a\": 1,\n \"a\": 2}", "2:2: a: duplicate key, first given in line 1"},
@@ -52,8 +52,8 @@ func TestJSONGrammar(t *testing.T) {
 	}
 }
 
-// FuzzStrictJSON: what the scanner takes, encoding/json takes with the same meaning; what it refuses is invalid, or one of the few
-// things that have two readings or no bound.
+// FuzzStrictJSON checks that encoding/json gives the same meaning to everything that the scanner accepts. The scanner may refuse valid JSON
+// only if it is ambiguous or nested too deep.
 func FuzzStrictJSON(f *testing.F) {
 	for _, text := range jsonTexts {
 		f.Add([]byte(text))

@@ -136,8 +136,8 @@ func wantShape(k Kind) string {
 	return "want kind chat, inst or svc"
 }
 
-// Validate checks what ParseSubject leaves open: every token is sanitized, both principals are well formed, and a channel is
-// concrete (§2, §3). It does not ask whether an owner is a principal owner.
+// Validate checks what ParseSubject does not: every token is sanitized, both principals are well formed, and a channel is concrete (§2,
+// §3). It does not check that an owner is a principal owner.
 func (s Subject) Validate() error {
 	if err := ValidateSpace(s.Space); err != nil {
 		return err

@@ -87,7 +87,7 @@ func TestParseVectors(t *testing.T) {
 	}
 }
 
-// TestNoSender holds the shapes around the vectors: wrong prefix, wrong arity per kind, other rails, empty tokens (§3).
+// TestNoSender covers subjects close to the vectors: a wrong prefix, a wrong number of tokens, other rails, empty tokens (§3).
 func TestNoSender(t *testing.T) {
 	a, b := alice.Dot(), bob.Dot()
 	subjects := []string{
@@ -104,13 +104,13 @@ func TestNoSender(t *testing.T) {
 			t.Errorf("%q: got %+v, %v, want ErrNoSender", s, got, err)
 		}
 	}
-	// The control beside them: the same tokens in a right shape.
+	// As a control, the same tokens parse in a valid shape.
 	if _, err := wire.ParseSubject("cotal.main.chat." + a + ".x"); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestSplitOnly shows that parsing judges no token, and that the boundary then does (§3, §9).
+// TestSplitOnly checks that ParseSubject accepts bad tokens, and that Surfaceable then refuses them (§3, §9).
 func TestSplitOnly(t *testing.T) {
 	tests := map[string]string{
 		"open owner":        "cotal.main.chat.local.alice.x",

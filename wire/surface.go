@@ -28,7 +28,8 @@ func (r *Rejection) Error() string { return string(r.Reason) + ": " + r.Err.Erro
 // Unwrap gives the detail.
 func (r *Rejection) Unwrap() error { return r.Err }
 
-// Boundary is the surfacing boundary of a reader (§3, §9, §12). The zero value is that of an authenticated deployment.
+// Boundary decides which received messages a reader may show, or "surface" (§3, §9, §12). The zero value is for an authenticated
+// deployment.
 type Boundary struct {
 	Open bool // open development mode: also admit the owner [OpenOwner]
 }
@@ -79,7 +80,7 @@ func (b Boundary) Receive(subject string, payload []byte) (Delivery, error) {
 	return Delivery{Subject: s, Kind: s.Kind.Delivery(), Message: m}, nil
 }
 
-// parse splits and then applies what ParseSubject must not: sanitized tokens, and principal owners on both ends.
+// parse splits a subject, and checks that its tokens are sanitized and that sender and recipient have principal owners.
 func (b Boundary) parse(subject string) (Subject, error) {
 	s, err := ParseSubject(subject)
 	if err != nil {

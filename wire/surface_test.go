@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// TestSurfaceable: every refusal of §5 beside the delivery that passes.
+// TestSurfaceable checks one accepted delivery and each refusal of §5.
 func TestSurfaceable(t *testing.T) {
 	subject := vectors[0].subject
 	if s, err := wire.Surfaceable(subject, alice.Dot()); err != nil || s.Sender != alice {
@@ -19,7 +19,7 @@ func TestSurfaceable(t *testing.T) {
 	wantReason(t, second(wire.Surfaceable(vectors[5].subject, nkey+".team")), wire.MalformedSubject)
 }
 
-// TestOpenMode: the literal owner surfaces in open development mode only, and opens nothing else (§2).
+// TestOpenMode checks that the owner "local" is accepted only in open mode, and that open mode relaxes nothing else (§2).
 func TestOpenMode(t *testing.T) {
 	open := wire.Boundary{Open: true}
 	local := "cotal.main.chat.local.alice.general"
@@ -31,7 +31,7 @@ func TestOpenMode(t *testing.T) {
 	wantReason(t, second(open.Surfaceable(local, "local.bob")), wire.SenderMismatch)
 }
 
-// TestReceive: the order subject, JSON, sender; the kind from the subject whatever the payload says (§4, §5, §12).
+// TestReceive checks the order of the checks: subject, JSON, sender (§4, §5, §12).
 func TestReceive(t *testing.T) {
 	from := `{"id":"` + alice.Dot() + `","name":"alice"}`
 	tests := []struct {
@@ -73,7 +73,7 @@ func TestReceive(t *testing.T) {
 	}
 }
 
-// TestKindFromSubject: a payload that claims a direct message is still what its subject says (§4).
+// TestKindFromSubject checks that the subject decides the kind, even if the payload claims a direct message (§4).
 func TestKindFromSubject(t *testing.T) {
 	d, err := wire.Receive(vectors[2].subject, []byte(unicast))
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 type tokenGrammar struct {
 	name string
 	re   func() *regexp.Regexp
-	most int // bytes; 0: as the expression bounds it
+	most int // maximum length in bytes; 0 if the expression bounds it
 	want string
 }
 
@@ -39,13 +39,13 @@ var (
 	spaceGrammar   = tokenGrammar{"space", expression(`^[A-Za-z0-9_-]{1,32}$`), 0, "1 to 32 of A-Z a-z 0-9 _ -"}
 	digestGrammar  = tokenGrammar{"digest", expression(`^sha256:[0-9a-f]{64}$`), 0, "sha256: and 64 of 0-9 a-f"}
 	sigGrammar     = tokenGrammar{"signature", expression(`^[A-Za-z0-9_-]{1,128}$`), 0, "base64url without padding"}
-	// A subtree is literal (§13.6 "exact"): one that began inside it, or had a hole, could not be compared by prefix.
+	// A subtree has no inner wildcards (§13.6 "exact"), so that subtrees can be compared by prefix.
 	subtreeGrammar = tokenGrammar{"subtree", expression(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*(\.>)?$`), maxSubtree,
 		"literal tokens of A-Z a-z 0-9 _ - joined by '.', and a final '>' for what is below alone; at most 512 bytes"}
 )
 
-// Bounds of a read subtree: what a subject of 16 tokens has room for, behind "cotal.<space>.epe.<endpoint>.*.*." or the prefix of a
-// record key, "$KV.<bucket>.".
+// Bounds on the depth of a read subtree. A subject has at most 16 tokens, including the prefix "cotal.<space>.epe.<endpoint>.*.*." or
+// "$KV.<bucket>.".
 const (
 	maxSubtree       = 512
 	maxSubtreeTokens = maxSubjectTokens - 2
@@ -53,7 +53,7 @@ const (
 	maxSubjectTokens = 16
 )
 
-// tooDeep returns how many tokens a subtree may have, and whether all below it has more.
+// tooDeep returns the token limit for a subtree, and whether the pattern for everything below it exceeds that limit.
 func tooDeep(subtree string) (most int, deep bool) {
 	patterns := subtreePatterns(subtree)
 	most = maxSubtreeTokens
@@ -66,7 +66,7 @@ func tooDeep(subtree string) (most int, deep bool) {
 // eventRoot is the first token of a cluster event's topic (§13.2 Reserved event topics); every other subtree is of record keys.
 const eventRoot = "ev"
 
-// eventTopic returns what of a subtree lies below "ev", and whether it is one of event topics.
+// eventTopic returns the part of a subtree after "ev", and whether the subtree names event topics.
 func eventTopic(subtree string) (below string, ok bool) {
 	if subtree == eventRoot {
 		return "", true
@@ -74,7 +74,7 @@ func eventTopic(subtree string) (below string, ok bool) {
 	return strings.CutPrefix(subtree, eventRoot+".")
 }
 
-// subtreePatterns returns the patterns that a subtree of §13.6 stands for: itself and all below, or all below alone.
+// subtreePatterns returns the patterns for a subtree of §13.6: the key and everything below it, or only the latter if it ends in ">".
 func subtreePatterns(subtree string) []string {
 	switch {
 	case subtree == "":

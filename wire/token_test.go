@@ -10,8 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// TestGrammarsAreTheContracts: a handle is read by the grammars that its compile applies, so that nothing parses and then has no
-// compile target, and nothing is refused that the contract has.
+// TestGrammarsAreTheContracts checks that the grammars of a handle accept exactly what the contract's grammars accept. Otherwise a handle
+// could parse and then fail to compile.
 func TestGrammarsAreTheContracts(t *testing.T) {
 	ct, err := matrix.Embedded("cotal-v0.5")
 	if err != nil {

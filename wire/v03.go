@@ -63,8 +63,8 @@ func (s SubjectV03) String() string {
 	return ""
 }
 
-// Validate checks that ids have the form of a user key, and that all other tokens are sanitized and concrete (§2, §3).
-// The opaque ids of open mode are refused: with them, a chat of v0.5 would pass as one sent by its owner token.
+// Validate checks that ids have the form of a user key, and that all other tokens are sanitized and concrete (§2, §3). It refuses the
+// opaque ids of open mode, because they would let a v0.5 chat subject pass with its owner token as the sender.
 func (s SubjectV03) Validate() error {
 	var rest error
 	switch s.Kind {

@@ -67,8 +67,8 @@ func (v Verifier) Chain(presenter Holder, artifacts [][]byte) ([]*Handle, error)
 	})
 }
 
-// Issued verifies a chain whose last handle is about to be registered. Unlike [Verifier.Chain] it does not ask who presents that
-// handle, whether its nbf has come, or what its own record says.
+// Issued verifies a chain whose last handle is about to be registered. Unlike [Verifier.Chain], it does not check that handle's presenter,
+// nbf or record.
 func (v Verifier) Issued(artifacts [][]byte) ([]*Handle, error) {
 	return v.chain(artifacts, func(leaf *Handle) *Denial {
 		return cmp.Or(v.during(0, leaf.Expires), v.holder(leaf), v.targets(leaf))
@@ -134,7 +134,7 @@ func exceeds(bound string, ws []Widening) *Denial {
 	return deny(codeDenied, "it exceeds %s: %s: %s", bound, cmp.Or(ws[0].Path, ws[0].Rule), ws[0].What)
 }
 
-// signer resolves the key of an artifact. The key must be valid now and at iat: its holder can write any iat.
+// signer looks up the key that signed an artifact. The key must be valid both now and at iat, because its holder can backdate iat.
 func (v Verifier) signer(artifact *jsonNode, space, keyID, role string, issued int64) (*Anchor, *Denial) {
 	if space != v.Space {
 		return nil, deny(codeDenied, "it is bound to space %s, and this is %s", space, v.Space)

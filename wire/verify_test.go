@@ -27,8 +27,8 @@ const (
 	sessionID = "s123456789012345678901"
 )
 
-// scene holds named texts: two anchors, a root for al, its child for bob, a session grant, and the state of the records.
-// Everything verifies until a test replaces a part of one text.
+// scene is a set of named texts: two anchors, a root handle for al, its child for bob, a session grant, and the records. Everything
+// verifies until a test edits one text.
 type scene map[string]string
 
 func newScene(t testing.TB, name, old, new string) scene {

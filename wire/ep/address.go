@@ -33,7 +33,7 @@ const (
 	Handle     Mode = "handle"
 )
 
-// pinned returns how many target tokens follow the mode in a subject, and false for a word that is no mode.
+// pinned returns how many target tokens follow the mode in a subject. It returns false for an unknown mode.
 func (m Mode) pinned() (int, bool) {
 	switch m {
 	case Self:
@@ -76,7 +76,7 @@ type Address struct {
 	Nonce    string // none on the rail Journal
 }
 
-// ErrNoSender is the error for a subject of no defined shape. Its message must not be handled.
+// ErrNoSender is the error for a malformed subject. The message must not be handled.
 var ErrNoSender = errors.New("the subject has no sender")
 
 // Subject writes the address.

@@ -15,7 +15,7 @@ const (
 	maxRefChain      = 32
 )
 
-// Fetch returns the stored bytes of an artifact. They need not be trusted.
+// Fetch returns the stored bytes of an artifact. The caller verifies them against the digest.
 type Fetch func(digest string) ([]byte, error)
 
 // Artifacts are documents in canonical form, by digest.
@@ -42,7 +42,7 @@ func (a Artifacts) Add(document []byte) (string, error) {
 	return Digest(canonical), nil
 }
 
-// Close stores a document with its manifest, and returns its closure digest. What it refers to must be stored already.
+// Close stores a document with its manifest, and returns its closure digest. The documents that it refers to must already be stored.
 func (a Artifacts) Close(document []byte) (string, error) {
 	root, err := a.Add(document)
 	if err != nil {
@@ -153,7 +153,7 @@ func gather(root string, fetch Fetch) (bundle, error) {
 	return b, nil
 }
 
-// references appends the digests that stand under "$ref", at any level and with any fragment.
+// references appends the digests of all "$ref" values, at any depth and without their fragments.
 func references(value any, found []string) []string {
 	const length = len("sha256:") + 64
 	switch v := value.(type) {

@@ -11,14 +11,14 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// The budgets of §13.7 count work, not time: a busy machine must not make a lasting decision that an idle one would not.
+// The budgets of §13.7 count work, not time, so that a permanent decision does not depend on the machine's load.
 const (
 	maxClusters     = 64
 	maxSchemaParts  = 4096    // objects and booleans in a closure
 	maxPatternBytes = 1024    // of one pattern
 	maxInstructions = 100_000 // of all patterns in a closure
 	maxSteps        = 500_000 // of one validation
-	bytesPerStep    = 128     // of a string; for a pattern, times its instructions
+	bytesPerStep    = 128     // string bytes per step; a pattern multiplies the steps by its instructions
 )
 
 var (
@@ -26,8 +26,8 @@ var (
 	errPatterns = fmt.Errorf("a pattern has at most %d bytes, and all together %d instructions", maxPatternBytes, maxInstructions)
 )
 
-// meter ends a validation that runs away, as references that double at each level make it. The library has no place for the
-// state of one validation, so those of one schema run in turn.
+// meter stops a validation that does too much work, for example through references that double at each level. The library has no
+// per-validation state, so the validations of one schema run one at a time.
 type meter struct {
 	mu   sync.Mutex
 	left int
@@ -35,7 +35,7 @@ type meter struct {
 	weights      map[*jsonschema.Schema]int // of each subschema: its keywords and their entries
 	patterns     map[string]*pattern
 	instructions int
-	exceeded     bool // by the patterns
+	exceeded     bool // the patterns have exceeded their budget
 	attached     bool
 }
 
@@ -63,10 +63,11 @@ func (m *meter) note(ctx *jsonschema.CompilerContext, keywords map[string]any) (
 	return nil, nil
 }
 
-// attach puts the meter in the place of "format", which only annotates. The library checks it before it descends.
+// attach installs the meter as each subschema's "format" check. That keyword is only an annotation, and the library checks it before it
+// descends.
 func (m *meter) attach() {
 	for s, weight := range m.weights {
-		if s.Enum != nil || s.Const != nil { // it checks these even earlier
+		if s.Enum != nil || s.Const != nil { // the library checks these before "format"
 			s.AllOf = append(s.AllOf, &jsonschema.Schema{DraftVersion: s.DraftVersion, Location: s.Location, Enum: s.Enum, Const: s.Const})
 			s.Enum, s.Const = nil, nil
 		}
@@ -82,7 +83,7 @@ func (m *meter) attach() {
 
 func (m *meter) spend(steps int) {
 	if m.left -= steps; m.left < 0 && m.attached {
-		panic(errBudget) // an error would only send the library on to the next branch
+		panic(errBudget) // after an ordinary error the library would try the next branch
 	}
 }
 
@@ -107,7 +108,7 @@ type pattern struct {
 	instructions int
 }
 
-// MatchString is that of [regexp.Regexp].
+// MatchString works like [regexp.Regexp.MatchString].
 func (p *pattern) MatchString(text string) bool {
 	p.meter.spend(1 + len(text)*p.instructions/bytesPerStep)
 	return p.Regexp.MatchString(text)

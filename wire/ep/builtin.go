@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// object is the schema of both sides of a built-in command. Whoever serves one reads its arguments closed.
+// object is the input and output schema of every built-in command. The implementation must reject unknown arguments itself.
 const object = `{"type":"object"}`
 
 var reservedNames = []string{Describe, CancelGoal, Resume, LeaseWork, CommitWork}
@@ -52,7 +52,7 @@ func DeliveryDefinition() Definition {
 	return d
 }
 
-// DeliveryContract is the contract of [Delivery]. Callers know it without describe, because they fetch artifacts through it.
+// DeliveryContract returns the contract of [Delivery]. It is built in, because callers need this endpoint to fetch any other contract.
 func DeliveryContract() *Contract { return deliveryContract() }
 
 var deliveryContract = sync.OnceValue(func() *Contract {
@@ -60,7 +60,7 @@ var deliveryContract = sync.OnceValue(func() *Contract {
 	return must(c, err)
 })
 
-// must is for constants of this package.
+// must panics on an error. Use it only on this package's constants.
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)

@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// GoalStatus is the record of what a goal is doing, under Key("goal", "status"). The [Result] decides; this only follows it.
+// GoalStatus is the record of a goal's current state, under Key("goal", "status"). It is informational; the [Result] is authoritative.
 type GoalStatus struct {
 	State      State  `json:"state"`
 	Checkpoint *Timer `json:"checkpoint,omitzero"` // with GoalWaiting
-	SourceSeq  uint64 `json:"sourceSeq,omitzero"`  // of the request that the record writer has applied
+	SourceSeq  uint64 `json:"sourceSeq,omitzero"`  // sequence of the last request that the record writer applied
 }
 
 // Timer is a checkpoint's deadline. It is the body of a schedule request, of the schedule and of its fire (§13.12).
@@ -51,13 +51,13 @@ const (
 	CheckpointExpired = "expired"
 )
 
-// CheckpointStatus is the record on which a resume, an extension and a fire contend.
+// CheckpointStatus is a checkpoint's state. A resume, an extension and an expiry all race to update this one record.
 type CheckpointStatus struct {
 	State                string `json:"state"`
 	Timer                Timer  `json:"timer"`
 	ObservedSpecRevision uint64 `json:"observedSpecRevision,omitzero"`
 	SourceSeq            uint64 `json:"sourceSeq,omitzero"` // as in [GoalStatus]
-	ResumeID             string `json:"resumeId,omitzero"`  // of the request that has resumed it
+	ResumeID             string `json:"resumeId,omitzero"`  // id of the request that resumed it
 	SettledAnswerID      string `json:"settledAnswerId,omitzero"`
 	SettledAt            int64  `json:"settledAt,omitzero"`
 }

@@ -47,15 +47,15 @@ type Declaration struct {
 	Name   string `json:"name"`
 	Class  string `json:"class,omitzero"`  // wire.ClassEphemeral or wire.ClassJournal
 	Effect string `json:"effect,omitzero"` // Read or Write
-	Modes  []Mode `json:"authz,omitempty"` // that a targeted command admits
+	Modes  []Mode `json:"authz,omitempty"` // the modes that a targeted command admits
 	Action bool   `json:"action,omitzero"` // a journal command with a goal
-	Pool   string `json:"pool,omitzero"`   // of a journal command that workers claim
+	Pool   string `json:"pool,omitzero"`   // for a journal command that workers lease
 	Guard  string `json:"guard,omitzero"`  // the endpoint that must allow each effect
 	Priced bool   `json:"priced,omitzero"` // it needs a proof of payment, and leaves a receipt
 
-	Reauthorize bool `json:"reauthorize,omitzero"` // an action fails at a checkpoint if its caller may no longer ask for it
+	Reauthorize bool `json:"reauthorize,omitzero"` // the action fails at a checkpoint if its caller has lost the grant
 
-	Ceiling             Size   `json:"admissionCeiling,omitzero"` // of a submission
+	Ceiling             Size   `json:"admissionCeiling,omitzero"` // the largest submission
 	ReadinessDeadlineMs uint64 `json:"readinessDeadlineMs,omitzero"`
 }
 
@@ -107,8 +107,8 @@ type Contract struct {
 	Events   map[string]*EventType // by topic below "ev": <cluster>.<event>, the cluster's URN as one token
 }
 
-// Resolve fetches the clusters and their schemas, and checks every digest. A fault of theirs is [ContractInvalid]. An error of
-// fetch is returned as it is.
+// Resolve fetches the clusters and their schemas, and checks every digest. An invalid document is [ContractInvalid]. An error of fetch is
+// returned unchanged.
 func Resolve(clusterDigests []string, fetch Fetch) (*Contract, error) {
 	if len(clusterDigests) > maxClusters {
 		return nil, Refuse(ContractInvalid, "an endpoint has %d clusters, want at most %d", len(clusterDigests), maxClusters)

@@ -17,7 +17,7 @@ type Definition struct {
 	Revision uint64              `json:"revision,omitzero"` // 1 if 0
 	Commands []CommandDefinition `json:"commands"`
 	Events   []EventDefinition   `json:"events,omitempty"`
-	Schemas  []json.RawMessage   `json:"schemas,omitempty"` // that others refer to by digest
+	Schemas  []json.RawMessage   `json:"schemas,omitempty"` // shared schemas, which others refer to by digest
 	Policy   Policy              `json:"policy,omitzero"`
 	Private  bool                `json:"private,omitzero"` // describe shows a caller only what it may call
 }

@@ -1,5 +1,5 @@
-// Package ep reads and writes the endpoint control surface of Cotal (§13): subjects, envelopes, contracts, facts and records.
-// It is pure: it has no connection and no clock. Times are epoch milliseconds.
+// Package ep reads and writes the wire formats of Cotal's endpoints (§13): subjects (address.go), envelopes (envelope.go), contracts
+// (contract.go), facts and records. It has no connection and no clock. Times are epoch milliseconds.
 //
-// Package cotal is the client that authors of agents and endpoints use. This package is for those who need the bytes.
+// Authors of agents and endpoints use package cotal, which is built on this one.
 package ep

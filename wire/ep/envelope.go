@@ -32,7 +32,7 @@ type Op struct {
 	OutputDigest string `json:"outputDigest,omitzero"`
 }
 
-// Sender is the claim of a request about its caller. Only the subject is believed.
+// Sender is the caller that a request claims to have. Only the subject is authenticated.
 type Sender struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
@@ -46,7 +46,7 @@ type Correlation struct {
 	Baggage     string `json:"baggage,omitzero"`
 }
 
-// Reply is the envelope of an answer. Who answers stands in its subject.
+// Reply is the envelope of an answer. Its subject names the responder.
 type Reply struct {
 	V       int             `json:"v"`
 	ID      string          `json:"id"`
@@ -65,8 +65,8 @@ type Event struct {
 	Correlation Correlation     `json:"correlation,omitzero"`
 }
 
-// Check compares a request with its subject and its command, and returns the first refusal. self is the incarnation that
-// has received it; a submission has none. Whether the target is current is for the caller of Check to find out.
+// Check checks a request against its subject and its command, and returns the first refusal. self is the receiving incarnation; a
+// submission has none. Check does not verify that the target is current.
 func (r *Request) Check(a Address, c *Command, self Incarnation) *Error {
 	if refusal := r.CheckSubject(a); refusal != nil {
 		return refusal

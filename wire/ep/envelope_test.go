@@ -72,7 +72,7 @@ func TestRequestCheck(t *testing.T) {
 		{old: `"args"`, new: bind(instance, "3")},
 		{old: `"args"`, new: bind(instance, "2"), want: Expired},
 		{old: `"args"`, new: bind(uid, "3"), want: FailedPrecondition},
-		{old: `"args":{"sides":6`, new: bind(uid, "3") + `:{"sides":1`, want: FailedPrecondition}, // before the arguments
+		{old: `"args":{"sides":6`, new: bind(uid, "3") + `:{"sides":1`, want: FailedPrecondition}, // the bind is checked before the arguments
 		{rail: Inst, old: `"args"`, new: bind(instance, "3")},
 		{rail: Inst, old: `"args"`, new: bind(uid, "3"), want: BadRequest},
 		{rail: All, old: `"args"`, new: bind(instance, "3"), want: BadRequest},

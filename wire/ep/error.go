@@ -69,7 +69,7 @@ type Error struct {
 	Details []Detail `json:"details,omitempty"`
 	Outcome Outcome  `json:"outcome,omitempty"`
 
-	// Received is set on the error of a call that this process has made. A handler that returns it says nothing of its own outcome.
+	// Received marks the error of a call that this process made. If a handler returns such an error, its own outcome is unknown.
 	Received bool `json:"-"`
 }
 
@@ -91,7 +91,7 @@ func (e *Error) Has(kind string) bool {
 	return false
 }
 
-// Errorf makes an error. Its message is cut to 1,024 bytes, because it may quote what a stranger has sent.
+// Errorf makes an error. The message is cut to 1,024 bytes, because it may quote untrusted input.
 func Errorf(code Code, outcome Outcome, format string, args ...any) *Error {
 	return &Error{Code: code, Outcome: outcome, Message: Cut(fmt.Sprintf(format, args...), 1024)}
 }
@@ -103,7 +103,7 @@ func Refuse(code Code, format string, args ...any) *Error {
 
 // AsReceived sets [Error.Received] if err is an [*Error], and returns err.
 func AsReceived(err error) error {
-	if e, ok := err.(*Error); ok && !e.Received { // one that is marked may be shared
+	if e, ok := err.(*Error); ok && !e.Received { // do not write to a marked error, which may be shared
 		e.Received = true
 	}
 	return err

@@ -66,7 +66,7 @@ type Decision struct {
 	SourceSeq   uint64 `json:"sourceSeq"`
 	TS          int64  `json:"ts"`
 
-	// Of an acceptance:
+	// Set for an acceptance:
 	Request             *Request `json:"request,omitzero"`
 	Target              *Target  `json:"target,omitzero"`
 	ContractDigests     Digests  `json:"contractDigests,omitzero"`
@@ -75,7 +75,7 @@ type Decision struct {
 	ReadinessDeadlineMs uint64   `json:"readinessDeadlineMs,omitzero"`
 	WorkExpiry          int64    `json:"workExpiry,omitzero"`
 
-	// Of a rejection or a quarantine:
+	// Set for a rejection or a quarantine:
 	Error            *Reason `json:"error,omitzero"`
 	SubmissionDigest string  `json:"submissionDigest,omitzero"`
 }
@@ -119,7 +119,7 @@ func (d *Decision) Goal(space Space, endpoint string) Work {
 	return Work{space, endpoint, d.Caller, d.Request.GoalID}
 }
 
-// ParseDecision reads an acceptance or a rejection closed, and checks it against the subject that it was stored on.
+// ParseDecision parses an acceptance or a rejection strictly, and checks it against the subject that it was stored on.
 func ParseDecision(space Space, endpoint, subject string, data []byte) (*Decision, error) {
 	d := new(Decision)
 	err := UnmarshalClosed(data, d)
@@ -202,7 +202,7 @@ type Retirement struct {
 	Target string `json:"target"`
 }
 
-// Effect is the terminal fact of an acceptance that is no action and in no pool, on Fact("eff") (§13.9).
+// Effect is the terminal fact of a journal command that is neither an action nor in a pool, on Fact("eff") (§13.9).
 type Effect struct {
 	V           int         `json:"v"`
 	ID          string      `json:"id"`

@@ -30,7 +30,7 @@ func Fingerprint(a Address, body []byte) (string, error) {
 		}
 	}
 	var target map[string]json.RawMessage
-	if Unmarshal(in.Target, &target) == nil && target != nil { // members that §13.4 does not list define no effect
+	if Unmarshal(in.Target, &target) == nil && target != nil { // drop the fields that §13.4 does not list
 		maps.DeleteFunc(target, func(name string, value json.RawMessage) bool {
 			return string(value) == "null" || !slices.Contains([]string{"owner", "actor", "lifecycleUid", "mappingRevision"}, name)
 		})

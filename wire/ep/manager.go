@@ -19,10 +19,10 @@ const (
 // Spawn asks for an agent that runs a program of the manager's list. Its owner is the caller's.
 type Spawn struct {
 	Program string `json:"program"`
-	Actor   string `json:"actor,omitzero"` // the program's name if empty
+	Actor   string `json:"actor,omitzero"` // defaults to the program's name
 }
 
-// Further states of a [ServiceStatus], which the manager writes.
+// More states of a [ServiceStatus], written by the manager.
 const (
 	Starting   = "starting"   // a process is started, and has not said that it is ready
 	Restarting = "restarting" // the process has ended, and the manager starts another
@@ -41,7 +41,7 @@ type Process struct {
 	Endpoint string `json:"endpoint,omitzero"` // of an instance
 	Epoch    uint64 `json:"epoch"`
 	State    string `json:"state"`
-	Restarts int    `json:"restarts"` // within the window of the last one
+	Restarts int    `json:"restarts"` // restarts in the window that ends with the latest one
 }
 
 // Processes is the answer to list.

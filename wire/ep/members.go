@@ -9,7 +9,7 @@ import (
 // ChannelArgs is the arguments of the commands join and leave.
 type ChannelArgs struct {
 	Channel string  `json:"channel"`         // or a pattern of channels
-	Cursor  *uint64 `json:"cursor,omitzero"` // of a join: the last sequence of CHAT that the caller saw before it subscribed
+	Cursor  *uint64 `json:"cursor,omitzero"` // for a join: the last CHAT sequence that the caller saw before it subscribed
 }
 
 // Membership is an interval of CHAT in which a lifecycle gets durable copies of a channel (§7). It is the answer to join.
@@ -46,12 +46,12 @@ type ChannelState struct {
 
 // The headers of a durable copy. Its payload is that of the message, or empty if both together exceed the broker's max_payload.
 const (
-	CopySubject = "Cotal-Subject"  // on which the broker took the message: it names sender and channel
-	CopySeq     = "Cotal-Sequence" // of the message in CHAT
+	CopySubject = "Cotal-Subject"  // the original subject, which names the sender and the channel
+	CopySeq     = "Cotal-Sequence" // the message's sequence in CHAT
 	CopyMention = "Cotal-Mention"  // set if the copy is for a mention, and not for a membership
 )
 
-// CheckChannel refuses what is neither a channel nor a pattern of channels.
+// CheckChannel returns an error unless its argument is a channel or a channel pattern.
 func CheckChannel(channel string) error {
 	const maxBytes = 512
 	if len(channel) > maxBytes || wire.ValidateChannelPattern(channel) != nil {

@@ -22,10 +22,10 @@ const (
 	BySelf = "self" // on the row itself
 )
 
-// NoTarget stands in the key of an obligation that binds no lifecycle.
+// NoTarget replaces the lifecycle UID in the key of an untargeted obligation.
 const NoTarget = "ep"
 
-// Obligation is the row on which an admission contends with a retirement or a new policy (§13.8). It is never deleted.
+// Obligation is the row that orders an admission against a concurrent retirement or policy change (§13.8). It is never deleted.
 type Obligation struct {
 	State           string `json:"state"`
 	Decision        string `json:"decision"`
@@ -52,7 +52,7 @@ type CommitValue struct {
 	Key   string `json:"key,omitzero"`
 }
 
-// Open reports whether the row can still move.
+// Open reports whether the row's state can still change.
 func (o Obligation) Open() bool { return o.State == Provisional || o.State == Accepted }
 
 // Pool returns the pool that the work is routed to, or "".

@@ -14,8 +14,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// plain is a schema with only the commonest keywords. It admits a payload in one pass, while the validator builds a tree
-// and compares each number as a fraction. It never refuses: whatever it is not sure of goes to the validator.
+// plain is a fast path for schemas with only the most common keywords. It accepts a payload in one pass, whereas the validator builds a
+// tree and compares numbers as fractions. It never rejects: doubtful payloads go to the validator.
 type plain struct {
 	kinds                string // first bytes of the tokens that it admits, 0 for a number
 	integer              bool
@@ -35,7 +35,7 @@ type property struct {
 
 var typeKinds = map[any]string{"null": "n", "boolean": "tf", "integer": "0", "number": "0", "string": `"`, "array": "[", "object": "{"}
 
-// plainOf reads a valid schema. A subschema with another keyword admits nothing, and nil admits all.
+// plainOf converts a valid schema. A subschema with an unsupported keyword accepts nothing, and nil accepts everything.
 func plainOf(schema any) *plain {
 	keywords, ok := schema.(map[string]any)
 	if schema == nil || schema == true {

@@ -29,14 +29,14 @@ type Query struct {
 	After  uint64 `json:"after,omitzero"`  // the Next of the page before
 	Max    int    `json:"max,omitzero"`    // items
 	WaitMs uint64 `json:"waitMs,omitzero"` // how long to wait for a first item
-	Offset int    `json:"offset,omitzero"` // of the next part of a first item that no answer holds whole
-	Since  int64  `json:"since,omitzero"`  // of a channel: epoch milliseconds before which nothing is returned
+	Offset int    `json:"offset,omitzero"` // where to continue an item that is too large for one answer
+	Since  int64  `json:"since,omitzero"`  // for a channel: skip messages before this time, in epoch milliseconds
 
 	// Answers to items of durables, by their receipts. A query that has answers or Release takes no items unless it sets Max.
 	Ack     []string `json:"ack,omitempty"`
 	Nak     []string `json:"nak,omitempty"`    // to be delivered again
 	Term    []string `json:"term,omitempty"`   // invalid, and never to be delivered again
-	Release bool     `json:"release,omitzero"` // end the reads that wait, and deliver again what has no answer
+	Release bool     `json:"release,omitzero"` // end the waiting reads, and redeliver all unacknowledged items
 }
 
 // OnlyAnswers reports whether the query takes no items.
@@ -50,7 +50,7 @@ func (q Query) Limit() int {
 	return min(cmp.Or(q.Max, usual), most)
 }
 
-// Page is the answer to read. What does not exist is a page without items.
+// Page is the answer to read. If nothing matches, it has no items.
 type Page struct {
 	Items []Stored `json:"items"`
 	Next  uint64   `json:"next,omitzero"` // if there may be more, the After of the next page
@@ -58,22 +58,22 @@ type Page struct {
 
 // Stored is a stored message, fact or record.
 type Stored struct {
-	Subject string          `json:"subject"` // of a record, its key
-	Seq     uint64          `json:"seq"`     // of a record, its revision
+	Subject string          `json:"subject"` // for a record, its key
+	Seq     uint64          `json:"seq"`     // for a record, its revision
 	Data    json.RawMessage `json:"data,omitzero"`
-	Receipt string          `json:"receipt,omitzero"` // of an item of a durable
+	Receipt string          `json:"receipt,omitzero"` // set for an item of a durable
 
-	// In place of Data, if that is no I-JSON or no answer holds it whole:
+	// Set instead of Data if the data is not I-JSON or is too large for one answer:
 	Size int    `json:"size,omitzero"`
 	Part []byte `json:"part,omitzero"` // from Query.Offset on
 }
 
 // Granted is the answer to a read of [OfGrants] with a name.
 type Granted struct {
-	Commands []string `json:"commands"`     // that the named caller may ask of the instance's endpoint
-	Any      bool     `json:"any,omitzero"` // its ACL row is older than the list of capabilities, or it holds the whole endpoint
+	Commands []string `json:"commands"`     // the commands that the named caller may send to the instance's endpoint
+	Any      bool     `json:"any,omitzero"` // the caller may use the whole endpoint, or its ACL row predates capability lists
 
-	Unlisted bool `json:"unlisted,omitzero"` // the first of these: nothing is known
+	Unlisted bool `json:"unlisted,omitzero"` // the ACL row predates capability lists, so the grants are unknown
 }
 
 // Covers reports whether every subject that name matches is also matched by pattern. Both may have wildcards.

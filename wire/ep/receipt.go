@@ -27,7 +27,7 @@ type Receipt struct {
 	TS            int64          `json:"ts"` // of the signature
 }
 
-// Emitter is the instance that has signed a receipt. After a crash that can be another than the one that ran the handler.
+// Emitter is the instance that signed a receipt. After a crash it may differ from the instance that ran the handler.
 type Emitter struct {
 	ID string `json:"id"` // its principal
 	Incarnation
@@ -83,8 +83,8 @@ func outcomeOf(failure *Error, code Code) ReceiptOutcome {
 	return ReceiptOutcome{code == "", code}
 }
 
-// ValueDigest is the digest of the canonical form of a value, or "" if the value is absent (§13.7). What has no canonical form
-// gets the digest of its bytes, which no receipt has.
+// ValueDigest returns the digest of a value's canonical form, or "" if the value is absent (§13.7). A value without a canonical form is
+// digested as it is, and so matches no receipt.
 func ValueDigest(value json.RawMessage) string {
 	if len(value) == 0 {
 		return ""
@@ -94,7 +94,7 @@ func ValueDigest(value json.RawMessage) string {
 	return Digest(value)
 }
 
-// Attests reports whether r says what derived says. derived is from [Decision.Receipt].
+// Attests reports whether r matches derived, which comes from [Decision.Receipt].
 func (r Receipt) Attests(derived Receipt) bool {
 	r.Signer, r.Sig, r.Instance, r.TS = Key{}, "", Emitter{}, 0
 	return r == derived

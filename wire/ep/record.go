@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Mapping is the head of an alias: which lifecycle has it now (§13.1). The authority plane writes it.
+// Mapping records which lifecycle currently has a principal's name (§13.1). The authority plane writes it.
 type Mapping struct {
 	Owner string `json:"owner"`
 	Actor string `json:"actor"`
@@ -13,7 +13,7 @@ type Mapping struct {
 	Epoch uint64 `json:"processEpoch"`
 	State string `json:"state"` // only "active" is current
 
-	Revision uint64 `json:"mappingRevision,omitzero"` // of the key; the stored value has none
+	Revision uint64 `json:"mappingRevision,omitzero"` // the key's revision; not part of the stored value
 }
 
 // MappingKey is the key of a principal's [Mapping].
@@ -35,9 +35,9 @@ type Protocol struct {
 // ServiceSpec is the registration of an instance (§13.7).
 type ServiceSpec struct {
 	Endpoint       string            `json:"endpoint"`
-	Name           string            `json:"name,omitzero"` // of the instance, as in endpoint add
+	Name           string            `json:"name,omitzero"` // the instance's name, as given to endpoint add
 	Owner          string            `json:"owner"`
-	Principal      string            `json:"principal"` // that the instance connects as; its mapping has the instance's epoch
+	Principal      string            `json:"principal"` // the instance connects as this principal, whose mapping has the instance's epoch
 	EndpointType   string            `json:"endpointType,omitzero"`
 	ClusterDigests []string          `json:"clusterDigests"`
 	Protocol       Protocol          `json:"protocol"`
@@ -59,7 +59,7 @@ type ServiceStatus struct {
 	Epoch                uint64 `json:"epoch"`
 	State                string `json:"state"`
 	ObservedSpecRevision uint64 `json:"observedSpecRevision"`
-	SourceSeq            uint64 `json:"sourceSeq,omitzero"` // of the request that the record writer has applied
+	SourceSeq            uint64 `json:"sourceSeq,omitzero"` // sequence of the last request that the record writer applied
 
 	// The manager's fields. The record writer carries them forward and takes none from an instance.
 	Restarts  []Restart `json:"restarts,omitempty"`
@@ -94,14 +94,14 @@ func PolicyKey(endpoint string, value []byte) string {
 	return Join("policy", Token(endpoint), strings.TrimPrefix(Digest(value), "sha256:"))
 }
 
-// Govern is the governance head of an endpoint (§13.7). Every registration contends on it.
+// Govern is an endpoint's governance record (§13.7). Every registration updates it with compare-and-set.
 type Govern struct {
 	Endpoint       string              `json:"endpoint"`
 	Owner          string              `json:"owner"`
 	ClusterDigests []string            `json:"clusterDigests"`     // that all instances serve; none until a registration has finished
 	Bindings       map[string][]string `json:"bindings,omitempty"` // the governed traits of each command; they only grow
 
-	Traits map[string]Governance `json:"traits,omitempty"` // those in force, with their values; only an operator's revision lowers them
+	Traits map[string]Governance `json:"traits,omitempty"` // the traits in force, with their values; only an operator's revision can weaken them
 
 	EnforcedPolicyKey      string `json:"enforcedPolicyKey,omitzero"` // an endpoint has a policy if it has a pool
 	EnforcedPolicyRevision uint64 `json:"enforcedPolicyRevision,omitzero"`
@@ -109,8 +109,8 @@ type Govern struct {
 	PendingPolicyRevision  uint64 `json:"pendingPolicyRevision,omitzero"`
 
 	Private   bool              `json:"private,omitzero"`    // as in the specs
-	Instances map[string]string `json:"instances,omitempty"` // the ids of those that are not removed, by name
-	Slot      json.RawMessage   `json:"slot,omitzero"`       // of the registration that is under way
+	Instances map[string]string `json:"instances,omitempty"` // instance ids by name, without the removed instances
+	Slot      json.RawMessage   `json:"slot,omitzero"`       // the registration in progress
 }
 
 // GovernKey is the key of an endpoint's [Govern].

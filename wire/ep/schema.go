@@ -65,7 +65,7 @@ func (s *Schema) Validate(payload []byte) error {
 		payload = []byte("null")
 	}
 	if string(s.Document) == "{}" || string(s.Document) == `{"type":"object"}` && payload[0] == '{' {
-		return nil // reading or writing the envelope has checked the syntax
+		return nil // the syntax was checked when the envelope was read or written
 	}
 	if s.plain.admits(payload) {
 		return nil
@@ -113,7 +113,7 @@ func deeper(value any, levels int) bool {
 	return false
 }
 
-// oneLine leaves out the place of a fault if that is the whole value.
+// oneLine formats an error, without its location if that is the whole value.
 func oneLine(err error) string {
 	return strings.TrimPrefix(strings.Join(strings.Fields(Cut(err.Error(), 800)), " "), "at '': ")
 }

@@ -26,13 +26,13 @@ const (
 // Superseded is the kind of [Detail] on a refusal of the instance itself. It must stop serving.
 const Superseded = "ai.cotal.ep.superseded"
 
-// CachedOutcome is the kind of [Detail] that has the terminal fact of the work that a command came too late for.
+// CachedOutcome is the kind of [Detail] that carries the terminal fact when a command arrives after the work has ended.
 const CachedOutcome = "ai.cotal.ep.cached-outcome"
 
 // FactRoom is how many bytes of the broker's max_payload a terminal fact keeps beside its data or error.
 const FactRoom = 4096
 
-// Settle is the arguments of the command settle, by which an instance hands in to the commit service. Every step may be sent again.
+// Settle is the arguments of the command settle, by which an instance reports to the commit service. Every step is idempotent.
 type Settle struct {
 	Step     string `json:"step"`
 	Endpoint string `json:"endpoint"`
@@ -40,7 +40,7 @@ type Settle struct {
 	Caller Caller `json:"caller,omitzero"` // with ID, the acceptance
 	ID     string `json:"id,omitzero"`
 
-	Run    string          `json:"run,omitzero"` // an id that the instance draws for each run of a handler
+	Run    string          `json:"run,omitzero"` // a random id for each run of a handler
 	State  State           `json:"state,omitzero"`
 	Data   json.RawMessage `json:"data,omitzero"`
 	Error  *Error          `json:"error,omitzero"`
@@ -50,20 +50,20 @@ type Settle struct {
 	Timer  Timer           `json:"timer,omitzero"`
 	Cancel CancelArgs      `json:"cancel,omitzero"`
 	Resume ResumeArgs      `json:"resume,omitzero"`
-	Pool   string          `json:"pool,omitzero"` // that a worker has named: the acceptance must be routed there
+	Pool   string          `json:"pool,omitzero"` // the pool that the worker named; the acceptance must be routed there
 	Lease  Lease           `json:"lease,omitzero"`
 	Cursor uint64          `json:"cursor,omitzero"`
 }
 
-// Settled is the answer to settle: what stands in the stores, whoever has written it.
+// Settled is the answer to settle: the stored state, which another instance may have written.
 type Settled struct {
 	Result     *Result           `json:"result,omitzero"` // the goal has ended
-	Effect     *Effect           `json:"effect,omitzero"` // the effect has
+	Effect     *Effect           `json:"effect,omitzero"` // the effect has ended
 	Claim      *Claim            `json:"claim,omitzero"`
 	Checkpoint *CheckpointStatus `json:"checkpoint,omitzero"`
 	Lease      *Lease            `json:"lease,omitzero"`
 	Retiring   bool              `json:"retiring,omitzero"` // the target is no longer active: its retirement ends the work
-	Unsigned   *Receipt          `json:"unsigned,omitzero"` // the work is done once the instance has signed this and handed it in
+	Unsigned   *Receipt          `json:"unsigned,omitzero"` // a receipt that the instance must sign and send back before the work is done
 
 	// Of StepChanges:
 	Cursor  uint64   `json:"cursor,omitzero"`
@@ -81,13 +81,13 @@ type Claim struct {
 	V        int    `json:"v"`
 	Instance string `json:"instanceId,omitzero"`
 	Run      string `json:"run,omitzero"`
-	Until    int64  `json:"until,omitzero"`    // then another instance may take it
+	Until    int64  `json:"until,omitzero"`    // after this time another instance may take the work
 	Attempt  uint64 `json:"attempt,omitzero"`  // how many runs have had it
 	Launched string `json:"launched,omitzero"` // the one run that has started the effect
 	Cancel   string `json:"cancel,omitzero"`   // the mode of a cancel
-	CancelID string `json:"cancelId,omitzero"` // of the last call that has asked for it
+	CancelID string `json:"cancelId,omitzero"` // id of the last cancel request
 
-	Ended ReceiptOutcome `json:"ended,omitzero"` // of an effect that gets a receipt; written before its fact
+	Ended ReceiptOutcome `json:"ended,omitzero"` // for an effect that gets a receipt; written before the terminal fact
 }
 
 // NameClaim is the record of which acceptance has a name, under epname.<endpoint>.<name>. A free name has only V.

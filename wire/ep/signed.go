@@ -53,7 +53,7 @@ type Trust struct {
 	seen map[string][]byte
 }
 
-// readSealed reads an artifact closed, so that one type cannot pass for another.
+// readSealed parses an artifact and refuses unknown fields, so that one type cannot pass for another.
 func readSealed(what string, data []byte, artifact any, seal *Seal) error {
 	if err := UnmarshalClosed(data, artifact); err != nil {
 		return Refuse(ContractInvalid, "%s: %v", what, err)
@@ -64,7 +64,7 @@ func readSealed(what string, data []byte, artifact any, seal *Seal) error {
 }
 
 func (t *Trust) verifier(now time.Time) wire.Verifier {
-	// The plane has held a sturdy handle to the space's longest validity when it registered it.
+	// The plane checked the space's maximum validity when it registered a sturdy handle.
 	return wire.Verifier{Space: string(t.Space), Now: now, MaxSturdy: 1<<63 - 1, Records: records{t}}
 }
 
@@ -100,7 +100,8 @@ func (r records) read(key string) (data []byte, err error) {
 	return data, nil
 }
 
-// halves reads a signer or a handle. The spec is nil until the status exists: alone it confers nothing.
+// halves reads the spec and the status of a signer or a handle. It returns a nil spec until the status exists, because a spec alone confers
+// nothing.
 func (r records) halves(record string) (spec []byte, revoked bool, err error) {
 	var status struct {
 		State string `json:"state"`

@@ -10,7 +10,7 @@ import (
 // Chain is a capability handle with its ancestors, root first (§13.6).
 type Chain []json.RawMessage
 
-// Slot is the content of a request's auth slot. The text leaves its form open (§13.3).
+// Slot is the content of a request's auth slot. The specification leaves its form open (§13.3).
 type Slot struct {
 	V       int    `json:"v"`
 	Handles Chain  `json:"handles,omitzero"`
@@ -18,7 +18,7 @@ type Slot struct {
 	Receipt bool   `json:"receipt,omitzero"` // asks for the receipt of a journal command that is not priced
 }
 
-// ParseSlot reads an auth slot closed. An empty one is the zero value.
+// ParseSlot parses an auth slot, and refuses unknown fields. An empty slot is the zero value.
 func ParseSlot(auth string) (s Slot, err error) {
 	if auth != "" && (UnmarshalClosed([]byte(auth), &s) != nil || s.V != 1) { // the error could quote a proof
 		return Slot{}, Refuse(BadRequest, `the auth slot cannot be verified: want {"v":1} with handles, payment or receipt`)
@@ -26,11 +26,11 @@ func ParseSlot(auth string) (s Slot, err error) {
 	return s, nil
 }
 
-// Use is a request as a handle must cover it.
+// Use describes a request that a handle must cover.
 type Use struct {
 	Caller   Caller
 	Endpoint string
-	Instance string // that a call has reached; "" for a submission
+	Instance string // the instance that received a call; "" for a submission
 	Command  string
 	Mode     Mode    // of a call
 	Target   *Target // as the envelope names it: nil in the mode self
@@ -69,7 +69,7 @@ func (u Use) coveredBy(c wire.HandleCommand) bool {
 		return u.Target.Caller() == Caller{c.TargetOwner + "." + c.TargetActor, c.TargetLifecycleUID}
 	case mode == wire.ModeOwner && u.Mode != Child && u.Mode != Ledger:
 		return u.Target.Owner == c.TargetOwner
-	default: // child and ledger have a check of their own, and stand for no other mode
+	default: // child and ledger have their own check, and cover no other mode
 		return u.Target.Owner == c.TargetOwner && u.Mode == Mode(mode)
 	}
 }

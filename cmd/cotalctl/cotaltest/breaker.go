@@ -65,7 +65,7 @@ func (b *Breaker) Writes() []string {
 	return slices.Clone(b.writes)
 }
 
-// Dial is for nats.go.
+// Dial implements nats.CustomDialer.
 func (b *Breaker) Dial(network, address string) (net.Conn, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -105,7 +105,7 @@ func (c *breakerConn) Write(data []byte) (int, error) {
 	return n + rest, err
 }
 
-// pass sends what comes before the chosen write.
+// pass forwards the data up to the chosen write.
 func (b *Breaker) pass(conn net.Conn, data []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

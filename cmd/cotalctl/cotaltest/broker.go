@@ -25,7 +25,7 @@ type Broker struct {
 	agents map[int]int // how many a space has
 }
 
-// NewBroker starts so many servers with one space, s0. Every stream has a replica on each server.
+// NewBroker starts the given number of servers with one space, s0. Every stream has a replica on each server.
 func NewBroker(t testing.TB, servers int) *Broker {
 	t.Helper()
 	s := testspace.New(t, testspace.Options{Name: "s0", Contract: "cotal-v0.5", Servers: servers, Processes: true})
@@ -35,8 +35,8 @@ func NewBroker(t testing.TB, servers int) *Broker {
 	return &Broker{URL: s.URL, Dir: s.Dir, Processes: s.Processes, Spaces: []*space.Resident{s.Resident}, t: t, first: s, agents: map[int]int{}}
 }
 
-// Grow provisions what is missing for so many spaces with so many agents each. An agent has its durables and its record, as after
-// provision principal; no ledger knows it.
+// Grow provisions spaces and agents until the given numbers exist. An agent gets its durables and its record, as with provision principal,
+// but no ledger entry.
 func (b *Broker) Grow(spaces, agents int) {
 	b.t.Helper()
 	for len(b.Spaces) < spaces {

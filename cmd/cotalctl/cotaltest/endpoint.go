@@ -33,7 +33,7 @@ func (s *Space) TakeoverInstance(endpoint, instance string) []byte {
 	s.t.Helper()
 	in := api.InstanceOperation{InstanceName: api.InstanceName{Endpoint: endpoint, Instance: instance}, Creds: true}
 	out, err := api.TakeoverInstance.Call(s.env.Context, s.operator, in)
-	for range 3 { // the short wait of a test's evictor can end before the second of the two barriers has revoked its credential
+	for range 3 { // the test evictor's short timeout can expire before the second barrier has revoked its credential
 		if failure, ok := errors.AsType[*api.Error](err); ok && failure.Code == string(ep.Unavailable) {
 			out, err = api.TakeoverInstance.Call(s.env.Context, s.operator, in)
 		}

@@ -84,7 +84,7 @@ func (s *Space) Submitter(name string, defs ...ep.Definition) Submitter {
 	return Submitter{c.Self(), <-connected}
 }
 
-// Submission is a valid submission that a test may spoil before it sends it.
+// Submission is a valid submission that a test may corrupt before sending it.
 type Submission struct {
 	ep.Request
 	Address ep.Address
@@ -94,7 +94,7 @@ type Submission struct {
 	by Submitter
 }
 
-// Submission makes one. An action gets the id as its goalId. A targeted command has the mode any, or self without a target.
+// Submission builds a submission. An action uses id as its goalId. A targeted command gets the mode any, or self if no target is given.
 func (j *Journal) Submission(by Submitter, command, id string, target ...ep.Caller) *Submission {
 	c, endpoint := j.Contract.Commands[command], j.Definition.Endpoint
 	s := &Submission{by: by, Address: ep.Address{Space: Name, Rail: ep.Journal, Endpoint: endpoint, Command: command, Caller: by.Caller},
@@ -117,11 +117,11 @@ func (s *Submission) Bytes() []byte {
 	if s.Body != nil {
 		return s.Body
 	}
-	data, _ := ep.Marshal(s.Request) // a test that spoils more than that sets Body
+	data, _ := ep.Marshal(s.Request) // a test that needs invalid JSON sets Body
 	return data
 }
 
-// Work is what the submission is about.
+// Work identifies the submission's work.
 func (s *Submission) Work() ep.Work {
 	return ep.Work{Space: Name, Endpoint: s.Address.Endpoint, Caller: s.Address.Caller, ID: s.ID}
 }
@@ -172,7 +172,7 @@ func (j *Journal) Rows(t testing.TB, pattern string) (rows []admission.Row) {
 
 var varying = regexp.MustCompile(`"(ts|workExpiry|opId|fingerprint|outcomeDigest|sourceSeq|mappingRevision)":("[^"]*"|\d+)`)
 
-// Stored returns by kind all that is stored for some work, without what differs between two runs of it.
+// Stored returns everything that is stored for some work, by kind. Values that differ between runs are masked.
 func (j *Journal) Stored(t testing.TB, w ep.Work) map[string]string {
 	t.Helper()
 	found := map[string]string{}

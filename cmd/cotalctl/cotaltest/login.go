@@ -13,7 +13,7 @@ func (s *Space) Secret(name string, params map[string]any) (secret, plane string
 	return Must(api.Activate.Call(s.env.Context, s.operator, in))(s.t).Secret, s.plane.URL()
 }
 
-// ActivateFor is [Space.Activate] with a credential that lasts so long.
+// ActivateFor is [Space.Activate] with a credential that expires after ttl.
 func (s *Space) ActivateFor(name string, ttl time.Duration) []byte {
 	s.t.Helper()
 	in := api.Activation{Operation: api.Operation{Who: api.Who{Name: name}, Creds: true, TTL: ttl}}

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Env is that of a copy of the services that needs no lease and no takeover. Its connections get the options.
+// Env returns an environment for running the services without a lease or a takeover. Its connections get the options.
 func (s *Space) Env(options ...nats.Option) duty.Env {
 	self := ep.Caller{ID: "local.manager", UID: "servicesofthetestspace00000"}
 	own := map[string]string{"owner": "local", "actor": "manager", "uid": self.UID, "instance": self.UID, "epoch": "1"}
@@ -55,7 +55,7 @@ func (s *Space) PlaneEnv(options ...nats.Option) duty.Env {
 	return servicesd.Env(s.Copy(options...), Must(api.JoinServices.Call(s.env.Context, s.operator, api.Done{}))(s.t), func(error) {})
 }
 
-// Copy configures a process of all services.
+// Copy returns the configuration of one process that runs all services.
 func (s *Space) Copy(options ...nats.Option) servicesd.Config {
 	return servicesd.Config{Plane: s.operator, Options: options, Services: services.All(), Log: Log(s.t)}
 }

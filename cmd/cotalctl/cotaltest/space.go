@@ -140,7 +140,7 @@ func (s *Space) startEvictor() {
 	evictor := Must(evictord.New(evictord.Config{Dir: s.Dir, AuthTimeout: time.Millisecond, Timeout: patience, Log: slog.New(slog.DiscardHandler)}))(s.t)
 	ctx, stop := context.WithCancel(s.env.Context)
 	var running sync.WaitGroup
-	running.Go(func() { _ = evictor.Run(ctx, s.URL) }) // a failure shows in what needs it
+	running.Go(func() { _ = evictor.Run(ctx, s.URL) }) // if Run fails, the tests that need the evictor fail
 	s.t.Cleanup(func() { stop(); running.Wait() })
 	Await(s.t, "the evictor", evictor.Ready)
 }

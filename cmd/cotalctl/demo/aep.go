@@ -36,10 +36,10 @@ type aepDemo struct {
 	logins string
 	tokens map[string]string
 	a, b   Instance
-	seq    int64 // of the agent's next event
+	seq    int64 // sequence of the agent's next event
 
 	reader *client.Client
-	next   func() (client.Item, error, bool) // of the reader's stream
+	next   func() (client.Item, error, bool) // reads the next item of the reader's stream
 }
 
 // RunAEP is [Run] for the Agent Event Protocol. With page it goes on until the context ends, unless a step has failed.
@@ -99,7 +99,7 @@ func (d *aepDemo) startBoth() (err error) {
 	return nil
 }
 
-// direct takes no proxy from the environment.
+// direct is an HTTP client that ignores the environment's proxy settings.
 var direct = &http.Client{Transport: &http.Transport{}}
 
 func (d *aepDemo) as(login string, at Instance) *client.Client {
@@ -108,14 +108,14 @@ func (d *aepDemo) as(login string, at Instance) *client.Client {
 
 const aepText = "Renaming the table orders"
 
-// events are the next n of the session of coder. Their text is content.
+// events returns the next n events of coder's session. Each has aepText as its content.
 func (d *aepDemo) events(n int) (events []*aep.Event) {
 	for range n {
 		e, err := aep.New(aep.Event{ID: fmt.Sprint("e", d.seq), Type: "progress.status", Time: d.env.Now().UTC().Format(time.RFC3339),
 			Source: "aep://laptop/agent/coder", Agent: "coder", Session: "s1", Seq: d.seq, Capture: aep.Redacted,
 			Data: fmt.Appendf(nil, `{"phase":"migrate","message":%q}`, aepText)})
 		if err != nil {
-			panic(err) // the event is a constant, but for its numbers
+			panic(err) // only the numbers vary, so this cannot fail
 		}
 		events, d.seq = append(events, e), d.seq+1
 	}
@@ -155,7 +155,7 @@ func (d *aepDemo) deliver(ctx context.Context) error {
 	d.line("refused", "dashboard, whose login sees metadata, asks for the text", fmt.Sprintf("%d events %s", len(cut), cmp.Or(cut...)),
 		len(cut) == len(events))
 	d.refusedWith(http.StatusForbidden, "deployer posts an event with coder's source", d.as("deployer", d.a).Post(ctx, d.events(1)))
-	d.seq-- // that event does not exist
+	d.seq-- // the refused event used no sequence number
 	return nil
 }
 
@@ -163,7 +163,7 @@ func (d *aepDemo) refusedWith(want int, tried string, err error) {
 	d.line("refused", tried, cmp.Or(err, errors.New("it was accepted")).Error(), status(err) == want)
 }
 
-// status is that of a refusal, or 0.
+// status returns the HTTP status of a refusal, or 0.
 func status(err error) int {
 	if refusal, ok := errors.AsType[*client.Refusal](err); ok {
 		return refusal.Status

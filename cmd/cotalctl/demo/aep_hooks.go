@@ -25,7 +25,7 @@ func call(ctx context.Context, c *client.Client, path string, in, out any) error
 	method, body := http.MethodGet, []byte(nil)
 	if in != nil {
 		method = http.MethodPost
-		body, _ = json.Marshal(in) // strings, in maps and structs
+		body, _ = json.Marshal(in) // cannot fail: only strings, maps and structs
 	}
 	request, err := http.NewRequestWithContext(ctx, method, c.URL+path, bytes.NewReader(body))
 	if err != nil {
@@ -140,7 +140,7 @@ func awaitRequest(ctx context.Context, c *client.Client, path string, closed boo
 	return r, err
 }
 
-// madeUpAgents begin with three alike commands, an ordinary one and a dangerous one.
+// madeUpAgents returns five agents. Their first commands are three similar ones, an ordinary one and a dangerous one.
 func madeUpAgents() []madeUpAgent {
 	const api = "~/shop/api"
 	return []madeUpAgent{
@@ -153,7 +153,7 @@ func madeUpAgents() []madeUpAgent {
 	}
 }
 
-// stay lets the agents ask at B until ctx ends. The page is that of A.
+// stay runs the agents against instance B until ctx ends. Instance A serves the page.
 func (d *aepDemo) stay(ctx context.Context) error {
 	fmt.Fprintf(d.text, "\nOpen the page as on-call. The token in the link is of this throw-away space, and ends with it:\n\n  %s/#token=%s\n\n"+
 		"The agents are made up, and execute nothing. Ctrl-C ends the demo.\n\n", d.a.URL, d.tokens["on-call"])

@@ -52,7 +52,7 @@ func (d *cbqsDemo) refusedBy(want cbqs.Code, tried string, err error) {
 	d.line("refused", tried, cmp.Or(err, errors.New("it was accepted")).Error(), errors.Is(err, want))
 }
 
-// stored takes the answer to an append, which must be the next sequence.
+// stored checks that an append got the next sequence.
 func (d *cbqsDemo) stored(sequence uint64, err error) error {
 	if d.last++; err == nil && sequence != d.last {
 		return fmt.Errorf("got the sequence %d, want %d", sequence, d.last)

@@ -25,7 +25,7 @@ type principal struct {
 
 	// Set by enroll.
 	id        string // the sender in subjects and messages
-	durableID string // ends the names of its consumers
+	durableID string // suffix of its consumer names
 	inbox     string
 	login     []nats.Option
 }
@@ -127,7 +127,7 @@ func (c *participant) denial(op, subject string) (string, error) {
 	}
 }
 
-// tryPublish publishes what must be denied.
+// tryPublish makes a publish that the broker must deny, and returns the denial.
 func (c *participant) tryPublish(subject string, data []byte) (string, error) {
 	if err := c.nc.PublishRequest(subject, c.inbox+".denied", data); err != nil {
 		return "", err
@@ -135,7 +135,7 @@ func (c *participant) tryPublish(subject string, data []byte) (string, error) {
 	return c.denial("Publish", subject)
 }
 
-// trySubscribe subscribes to what must be denied.
+// trySubscribe makes a subscription that the broker must deny, and returns the denial.
 func (c *participant) trySubscribe(subject string) (string, error) {
 	sub, err := c.nc.SubscribeSync(subject)
 	if err != nil {
@@ -177,7 +177,7 @@ func (c *participant) post(m wire.CotalMessage) (*jetstream.PubAck, error) {
 	return c.js.PublishMsg(ctx, &nats.Msg{Subject: subject, Data: data}, jetstream.WithMsgID(m.ID))
 }
 
-// receive takes the next message of a subscription as a delivery, rejected where it is none (§5).
+// receive reads the next message of a subscription, and validates it as a delivery (§5).
 func (c *participant) receive(sub *nats.Subscription) (delivery, error) {
 	msg, err := sub.NextMsg(answerWait)
 	if err != nil {

@@ -78,7 +78,7 @@ type demo struct {
 	work    *space.Space
 	trust   *trust.Dir
 	broker  *embedded.Server
-	cluster *embedded.Cluster // in place of broker
+	cluster *embedded.Cluster // set instead of broker
 	urls    []string
 	clients []*participant
 
@@ -115,7 +115,8 @@ func (d *demo) run() error {
 	return nil
 }
 
-// attempt runs steps until one cannot go on, which is a failed line. Only an interruption is an error.
+// attempt runs the steps in order. The first error is recorded as a failed line and ends the run. Only an interruption is returned as an
+// error.
 func (d *demo) attempt(ctx context.Context, steps ...func(context.Context) error) error {
 	for _, step := range steps {
 		if err := step(ctx); d.env.Context.Err() != nil {

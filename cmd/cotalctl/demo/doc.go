@@ -1,3 +1,3 @@
-// Package demo plays the interop scenario of Cotal (§12) with real clients on minted credentials, and beside each step the attempt that
-// the broker must refuse. Further scenarios do the same for the auth callout, the authority plane and AEP.
+// Package demo runs the scenarios of the demo commands with real clients. Each step also makes an attempt that must be refused. demo.go
+// records and prints the attempts. The scenarios are in files by prefix: cotal (the interop scenario of §12), login, plane, aep and cbqs.
 package demo

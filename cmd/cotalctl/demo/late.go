@@ -156,8 +156,8 @@ func (c *participant) pinned(name string) (string, error) {
 	return fmt.Sprintf("%s (%d)", answer.Error.Description, answer.Error.Code), nil
 }
 
-// residual shows what one account does not confine: the broker publishes an acknowledgement to whatever reply the publisher
-// names, with its own authority.
+// residual shows a gap that a single account leaves open: the broker publishes an acknowledgement, with its own authority, to any reply
+// subject that the publisher names.
 func (d *demo) residual() error {
 	d.step("Residual REDIRECT-ACK: what a single account does not confine")
 	ctx, cancel := context.WithTimeout(d.env.Context, answerWait)

@@ -31,7 +31,7 @@ type planeDemo struct {
 
 	proofs   map[string]string     // by actor: an OIDC token or a secret
 	bearers  map[string]api.Bearer // by actor: the latest
-	handle   api.Redemption        // that the first Bob holds
+	handle   api.Redemption        // held by the first Bob
 	redeemed api.Bearer
 }
 

@@ -80,7 +80,7 @@ func Warnings(t testing.TB) *slog.Logger {
 }
 
 func (s *Space) startServers(n int, processes bool, folder string) {
-	s.ok(s.provision(s.request)) // every server takes its trust, and what the contract asks of it, from the directory
+	s.ok(s.provision(s.request)) // first, because the servers read their operator and settings from the directory
 	var err error
 	s.dir, err = trust.Open(s.Dir)
 	s.ok(err)
