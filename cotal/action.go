@@ -89,27 +89,6 @@ func (s *Service) ReleaseName(ctx context.Context, name string, caller ep.Caller
 	return err
 }
 
-// serve returns the function that answers an ephemeral command. This package implements the reserved commands of actions and pools itself.
-func (j *journal) serve(command string) rail.Handler {
-	own := map[string]rail.Handler{ep.CancelGoal: j.cancel, ep.Resume: j.resume, ep.LeaseWork: j.lease, ep.CommitWork: j.commit}[command]
-	if command == ep.Describe {
-		return j.answer
-	} else if own == nil {
-		return func(ctx context.Context, in *rail.Request) (any, error) {
-			j.activity.begin()
-			defer j.activity.end()
-			return j.answer(ctx, in)
-		}
-	}
-	return func(ctx context.Context, in *rail.Request) (any, error) {
-		result, err := own(ctx, in)
-		if failure, ok := err.(*Error); ok {
-			failure.Received = false // report the step's outcome as the command's own
-		}
-		return result, err
-	}
-}
-
 func closedArgs(in *rail.Request, args any) error {
 	if err := ep.UnmarshalClosed(in.Args, args); err != nil {
 		return ep.Refuse(ep.BadRequest, "args: %v", err)

@@ -55,7 +55,7 @@ func (j *journal) followChanges() {
 		if !j.changes.tell(ep.Settled{}) {
 			continue
 		}
-		_ = j.conn.insist(j.work, wait, func(ctx context.Context) error { // errors are ignored: each run also polls on its own
+		_ = j.conn.retry(j.work, wait, func(ctx context.Context) error { // errors are ignored: each run also polls on its own
 			got, err := j.settleOnce(ctx, ep.Settle{Step: ep.StepChanges, Cursor: news.Cursor, ForMs: milliseconds(wait)})
 			if err == nil {
 				news = got

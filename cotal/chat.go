@@ -158,11 +158,3 @@ func brokerError(err error, outcome ep.Outcome) error {
 	}
 	return ep.AsReceived(ep.Errorf(ep.Unavailable, outcome, "%v", err))
 }
-
-// curable reports whether the same request can succeed later.
-func curable(err error) bool {
-	return slices.Contains([]ep.Code{ep.Unavailable, ep.DeadlineExceeded, ep.Cancelled, ep.ResourceExhausted, ep.Conflict}, ep.CodeOf(err))
-}
-
-// backoff is the pause before the nth attempt, from 0.
-func backoff(n int) time.Duration { return 125 * time.Millisecond << min(n, 4) }

@@ -91,7 +91,7 @@ func (c *Checkpoint) Wait(ctx context.Context) (answerID string, err error) {
 		if err != nil {
 			return "", err
 		} else if status.State != ep.CheckpointWaiting {
-			return status.SettledAnswerID, c.goOn(ctx, status)
+			return status.SettledAnswerID, c.afterWait(ctx, status)
 		}
 		r.freeSlot()
 		left := time.Until(time.UnixMilli(status.Timer.Deadline))
@@ -110,7 +110,7 @@ func (c *Checkpoint) Wait(ctx context.Context) (answerID string, err error) {
 	}
 }
 
-func (c *Checkpoint) goOn(ctx context.Context, status ep.CheckpointStatus) error {
+func (c *Checkpoint) afterWait(ctx context.Context, status ep.CheckpointStatus) error {
 	if err := c.run.takeSlot(ctx); err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (j *journal) consumeFires() {
 	name := ep.Token(j.Endpoint)
 	fires := &store.Durable{Conn: j.authority, Stream: j.conn.space.Stream("EPT"), Name: "fire_" + j.Self.Instance + "-" + name,
 		Filter: j.conn.space.Subject("ept", name, j.Self.Instance, "*.*.fire")}
-	for j.outlast(fires.Consume(j.intake, store.MaxBatch, j.handleFires)) {
+	for j.backOff(fires.Consume(j.intake, store.MaxBatch, j.handleFires)) {
 	}
 }
 
@@ -137,7 +137,7 @@ func (j *journal) consumeFires() {
 // again.
 func (j *journal) handleFires(ctx context.Context, batch []*store.Delivery) error {
 	for _, m := range batch {
-		if timer, ok := j.genuine(m); ok {
+		if timer, ok := j.parseFire(m); ok {
 			_, _ = j.settle(ctx, ep.Settle{Step: ep.StepFire, Timer: timer})
 		}
 		if err := m.Answer(ctx, store.Ack); err != nil {
@@ -147,9 +147,9 @@ func (j *journal) handleFires(ctx context.Context, batch []*store.Delivery) erro
 	return nil
 }
 
-// genuine parses a fired timer. It reports whether the timer is for this epoch and the broker's scheduler published it from the matching
+// parseFire parses a fired timer. It reports whether the timer is for this epoch and the broker's scheduler published it from the matching
 // "armed" subject (§13.12). The commit service checks the generation and the deadline.
-func (j *journal) genuine(m *store.Delivery) (timer ep.Timer, ok bool) {
+func (j *journal) parseFire(m *store.Delivery) (timer ep.Timer, ok bool) {
 	err := ep.UnmarshalClosed(m.Data, &timer)
 	return timer, err == nil && m.Subject == j.subject("ept", timer.ID, "fire") &&
 		m.Header.Get("Nats-Scheduler") == strings.TrimSuffix(m.Subject, "fire")+"armed"

@@ -6,4 +6,7 @@
 //	err = dice.Call(ctx, "roll", map[string]int{"sides": 6}, &out)
 //
 // A refusal or a failed call is an [*Error], which has a code and says whether the command has run.
+//
+// A call starts in call.go, crosses package rail, and reaches its handler through dispatch.go. A submission starts in submit.go,
+// and is run by intake.go and run.go. Messages leave through send.go and arrive through receiver.go.
 package cotal

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/cotal/rail"
-	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -88,68 +87,4 @@ func (e *Endpoint) Granted(command string) bool {
 		}
 		return false
 	})
-}
-
-// prepare makes the request for a command.
-func (e *Endpoint) prepare(command string, args any, opts []CallOption) (rail.Call, *ep.Command, error) {
-	c := e.Contract.Commands[command]
-	if c == nil && wire.ValidCommand(command) && !e.Granted(command) {
-		return rail.Call{}, nil, declined(ep.PermissionDenied, "%s may not call %s", e.conn.self.Principal().Actor, command)
-	} else if c == nil {
-		return rail.Call{}, nil, declined(ep.Unimplemented, "%s has no command %.40q", e.Name, command)
-	}
-	call := rail.Call{Op: c.Op(e.Name), Args: args, Read: e.Effect(command) == ep.Read}
-	e.conn.redeemed.present(c, &call)
-	for _, opt := range opts {
-		opt(&call)
-	}
-	return call, c, nil
-}
-
-// prepareCall is prepare for an ephemeral command.
-func (e *Endpoint) prepareCall(command string, args any, opts []CallOption) (rail.Call, *ep.Command, error) {
-	call, c, err := e.prepare(command, args, opts)
-	if err == nil && c.Class != wire.ClassEphemeral {
-		err = declined(ep.ClassMismatch, "%s is a journal command: submit it", command)
-	}
-	return call, c, err
-}
-
-// Call runs an ephemeral command on one instance, and reads its result into out, which may be nil. Without a deadline in ctx it
-// waits 15 s. It repeats the call only with [Repeat].
-func (e *Endpoint) Call(ctx context.Context, command string, args, out any, opts ...CallOption) error {
-	call, c, err := e.prepareCall(command, args, opts)
-	if err != nil {
-		return err
-	}
-	answer, err := e.conn.caller.Call(ctx, call)
-	if err != nil {
-		return err
-	}
-	return decodeResult(c, answer.Data, out)
-}
-
-// decodeResult validates a result against the output schema and decodes it. An endpoint built on another library may skip that validation.
-func decodeResult(c *ep.Command, data []byte, out any) error {
-	err := c.Output.Validate(data)
-	if err == nil && out != nil && data != nil {
-		err = ep.Unmarshal(data, out)
-	}
-	if err != nil {
-		return ep.AsReceived(ep.Errorf(ep.Internal, ep.Executed, "the result of %s: %v", c.Name, err))
-	}
-	return nil
-}
-
-// Cast sends an ephemeral command without waiting for an answer. The command runs at most once, and a nil error does not prove that it
-// arrived.
-func (e *Endpoint) Cast(ctx context.Context, command string, args any, opts ...CallOption) error {
-	call, _, err := e.prepareCall(command, args, opts)
-	if err != nil {
-		return err
-	} else if !e.Granted(command) {
-		return declined(ep.PermissionDenied, "%s may not call %s", e.conn.self.Principal().Actor, command)
-	}
-	call.Correlation = rail.CorrelationOf(ctx)
-	return e.conn.caller.Cast(call)
 }

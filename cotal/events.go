@@ -163,7 +163,7 @@ func (c *Conn) StoredEvents(ctx context.Context) iter.Seq2[Event, error] {
 		}()
 		for {
 			var page ep.Page
-			err := c.insist(ctx, wait, func(ctx context.Context) (err error) {
+			err := c.retry(ctx, wait, func(ctx context.Context) (err error) {
 				page, err = c.Read(ctx, q)
 				if q.Release = err != nil; err == nil { // after an error, release: events in a lost answer must be redelivered before later ones
 					q.Ack = nil

@@ -43,7 +43,7 @@ func (s *Submission) readEnd(ctx context.Context, data []byte) (ep.Result, error
 	}
 	var claim ep.Claim
 	c, key := s.endpoint.conn, s.endpoint.own(s.ID).Key("goaleff", strconv.FormatUint(s.Decision.SourceSeq, 10))
-	if err := c.insist(ctx, 0, func(ctx context.Context) error { _, err := c.readOne(ctx, ep.OfRecord, key, &claim); return err }); err != nil {
+	if err := c.retry(ctx, 0, func(ctx context.Context) error { _, err := c.readOne(ctx, ep.OfRecord, key, &claim); return err }); err != nil {
 		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s has ended, and it cannot be read how: %v", s.ID, err)
 	} else if code := claim.Ended.Code; code != "" {
 		end.State, end.Error = ep.GoalFailed, ep.Errorf(code, ep.Unknown, "%s has failed", s.Decision.Request.Op.Command)

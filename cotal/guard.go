@@ -82,7 +82,7 @@ func (s *Service) askGuard(ctx context.Context, r *Request, q ep.GuardQuestion) 
 	trust := s.conn.trust(ctx)
 	for _, signed := range answer.Obligations {
 		more, err := trust.Obligation(signed, name, q.Request)
-		if passing(err) {
+		if transient(err) {
 			return answer, err
 		} else if err != nil {
 			return answer, ep.Refuse(ep.PermissionDenied, "guard %s: %v", name, err)

@@ -85,7 +85,7 @@ func (c *Conn) Join(ctx context.Context, channel string, opts ...JoinOption) (*M
 		opt(m)
 	}
 	m.life, m.end = context.WithCancelCause(c.life)
-	err := m.look(ctx) // the watermark comes before the subscription
+	err := m.readState(ctx) // the watermark comes before the subscription
 	if refusal := m.subscribe(ctx); refusal != nil {
 		m.end(refusal)
 		return nil, refusal
@@ -101,8 +101,8 @@ func (c *Conn) Join(ctx context.Context, channel string, opts ...JoinOption) (*M
 	return m, nil
 }
 
-// look reads the channel's configuration and the watermark.
-func (m *Membership) look(ctx context.Context) error {
+// readState reads the channel's configuration and the watermark.
+func (m *Membership) readState(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stepWait)
 	defer cancel()
 	state, err := m.conn.channelState(ctx, m.Channel)
@@ -200,9 +200,9 @@ func (m *Membership) note(err error) {
 }
 
 func (m *Membership) retry(err error) {
-	for n := 0; curable(err) && store.Sleep(m.life, backoff(n)) == nil; n++ {
+	for n := 0; retryable(err) && store.Sleep(m.life, backoff(n)) == nil; n++ {
 		if m.state == nil {
-			if err = m.look(m.life); err != nil {
+			if err = m.readState(m.life); err != nil {
 				continue
 			}
 			m.replay()
@@ -224,7 +224,7 @@ func (c *Conn) Leave(ctx context.Context, channel string) error {
 		m.retrying.Wait()
 	}
 	err := c.askServices(ctx, ep.LeaveCommand, ep.ChannelArgs{Channel: channel}, nil)
-	if curable(err) && m != nil && m.state != nil && m.state.DeliveryClass == wire.ClassLive && !m.isPattern() {
+	if retryable(err) && m != nil && m.state != nil && m.state.DeliveryClass == wire.ClassLive && !m.isPattern() {
 		return nil // a live channel needs no service
 	}
 	return err

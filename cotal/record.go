@@ -44,7 +44,7 @@ func (c *Conn) WatchRecord(ctx context.Context, key string) iter.Seq2[Record, er
 			var r Record
 			page, err := c.awaitPage(ctx, ep.Query{Of: ep.OfRecord, Name: key + ".*", After: after, Max: 1})
 			if err == nil {
-				err = c.insist(ctx, 0, func(ctx context.Context) (err error) { r, err = c.Record(ctx, key); return err })
+				err = c.retry(ctx, 0, func(ctx context.Context) (err error) { r, err = c.Record(ctx, key); return err })
 			}
 			if err != nil {
 				yield(Record{}, err)

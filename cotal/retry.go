@@ -3,6 +3,7 @@ package cotal
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/cotalctl/cotalctl/cotal/rail"
@@ -10,15 +11,15 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// passing reports whether an error is transient.
-func passing(err error) bool {
+// transient reports whether an error is transient.
+func transient(err error) bool {
 	code := ep.CodeOf(err)
 	return code == ep.Unavailable || code == ep.DeadlineExceeded || code == ep.ResourceExhausted
 }
 
-// insist retries an idempotent request until it is answered, or ctx or the connection ends. A dying service may never answer, so each
+// retry retries an idempotent request until it is answered, or ctx or the connection ends. A dying service may never answer, so each
 // attempt has its own timeout: wait plus a margin that doubles after each timeout.
-func (c *Conn) insist(ctx context.Context, wait time.Duration, attempt func(context.Context) error) error {
+func (c *Conn) retry(ctx context.Context, wait time.Duration, attempt func(context.Context) error) error {
 	const firstMargin, lastMargin = time.Second, 16 * time.Second
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -29,7 +30,7 @@ func (c *Conn) insist(ctx context.Context, wait time.Duration, attempt func(cont
 		err := attempt(bounded)
 		done()
 		failure, ok := errors.AsType[*Error](err)
-		if !ok || !passing(err) {
+		if !ok || !transient(err) {
 			return err
 		} else if failure.Code == ep.DeadlineExceeded {
 			margin = min(2*margin, lastMargin)
@@ -49,7 +50,15 @@ func (c *Conn) awaitPage(ctx context.Context, q ep.Query) (page ep.Page, err err
 	const first, last = time.Second, 10 * time.Second
 	for wait := first; err == nil && len(page.Items) == 0; wait = min(2*wait, last) {
 		q.After, q.WaitMs = max(q.After, page.Next), uint64(wait.Milliseconds())
-		err = c.insist(ctx, wait, func(ctx context.Context) (err error) { page, err = c.Read(ctx, q); return err })
+		err = c.retry(ctx, wait, func(ctx context.Context) (err error) { page, err = c.Read(ctx, q); return err })
 	}
 	return page, err
 }
+
+// retryable reports whether the same request can succeed later.
+func retryable(err error) bool {
+	return slices.Contains([]ep.Code{ep.Unavailable, ep.DeadlineExceeded, ep.Cancelled, ep.ResourceExhausted, ep.Conflict}, ep.CodeOf(err))
+}
+
+// backoff is the pause before the nth attempt, from 0.
+func backoff(n int) time.Duration { return 125 * time.Millisecond << min(n, 4) }

@@ -176,7 +176,7 @@ func (r *run) supervise(granted ep.Settled) (ep.Settled, error) {
 		case <-changed:
 		case <-time.After(pause):
 		}
-		if answer, err := r.keep(ctx, interrupt); passing(err) {
+		if answer, err := r.keep(ctx, interrupt); transient(err) {
 			pause = firstKeep
 		} else if r.work.Err() == nil && !answer.Retiring && !r.has(answer) || answer.Done() {
 			return answer, err
@@ -250,7 +250,7 @@ func (r *run) finish(step ep.Settle) (ep.Settled, error) {
 	case failure == nil || r.cancelled.Load() || r.uncertain.Load():
 	case r.dropped || r.work.Err() != nil || r.parked.Load():
 		return r.yield(failure)
-	case failure.Outcome == ep.NotExecuted && (passing(failure) || plain && failure.Code == ep.Unimplemented):
+	case failure.Outcome == ep.NotExecuted && (transient(failure) || plain && failure.Code == ep.Unimplemented):
 		return r.yield(failure)
 	}
 	if plain {

@@ -208,7 +208,7 @@ func (s *Service) register(ctx context.Context) error {
 	for pause := time.Millisecond; ; pause = min(2*pause, time.Second/4) {
 		var status ep.ServiceStatus
 		var own ep.Mapping
-		err := s.conn.insist(ctx, 0, func(ctx context.Context) (err error) {
+		err := s.conn.retry(ctx, 0, func(ctx context.Context) (err error) {
 			if _, err = s.conn.readOne(ctx, ep.OfRecord, ep.ServiceKey(s.Endpoint, s.Self.Instance, "status"), &status); err == nil {
 				_, err = s.conn.readOne(ctx, ep.OfMapping, s.conn.self.ID, &own)
 			}
@@ -238,32 +238,6 @@ func (s *Service) deregister(ctx context.Context) {
 	if err != nil || status.State != ep.Ready || status.SourceSeq <= s.readySeq {
 		_, _ = s.writeStatus(ctx, ep.Stopped) // if it fails, a scatter reports the instance as missing
 	}
-}
-
-// execute is the only path to a handler, for calls and for accepted submissions. It runs every check that may refuse an effect.
-func (s *Service) execute(ctx context.Context, r *Request) (any, error) {
-	handle := s.handlers[r.Command.Name]
-	if handle == nil {
-		return nil, ep.Refuse(ep.Unimplemented, "this instance has no handler for %s", r.Command.Name)
-	} else if err := s.checkTarget(ctx, r); err != nil {
-		return nil, err
-	}
-	return s.governed(rail.WithCorrelation(ctx, r.Correlation), r, handle)
-}
-
-func (s *Service) checkTarget(ctx context.Context, r *Request) error {
-	if r.Target != nil {
-		var mapping ep.Mapping
-		revision, err := s.conn.readOne(ctx, ep.OfMapping, r.Target.Caller().ID, &mapping)
-		if err != nil {
-			return ep.Refuse(ep.Unavailable, "the target cannot be resolved: %v", err)
-		}
-		mapping.Revision = revision
-		if refusal := mapping.Current(*r.Target); refusal != nil {
-			return refusal
-		}
-	}
-	return nil
 }
 
 // subject returns the instance's own subject on a plane such as "epe".

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -14,20 +15,12 @@ func childOf(t *testing.T, parent *wire.Handle, old, new string) *wire.Handle {
 	t.Helper()
 	text := replaced(t, old, new)
 	start := strings.Index(text, "sha256:")
-	h, err := wire.ParseHandle([]byte(text[:start] + parent.Digest + text[start+len(parent.Digest):]))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return h
+	return parse(t, text[:start]+parent.Digest+text[start+len(parent.Digest):])
 }
 
 func parse(t *testing.T, text string) *wire.Handle {
 	t.Helper()
-	h, err := wire.ParseHandle([]byte(text))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return h
+	return natstest.Must(wire.ParseHandle([]byte(text)))(t)
 }
 
 // TestEnvelopeContainment compares a child's space, validity, sturdiness and holder with its parent's.

@@ -2,6 +2,8 @@ package wire
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 )
 
@@ -156,3 +158,13 @@ func isWindow(s string) bool {
 	digits, unit := s[:len(s)-1], s[len(s)-1]
 	return digits != "" && strings.Trim(digits, "0123456789") == "" && strings.IndexByte("smhd", unit) >= 0
 }
+
+// oneOf returns an error unless got is one of want.
+func oneOf[T ~string](field string, got T, want ...T) error {
+	if slices.Contains(want, got) {
+		return nil
+	}
+	return fmt.Errorf("%s, got %q, want one of %q", field, got, want)
+}
+
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

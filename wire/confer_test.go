@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -75,10 +77,7 @@ func TestConferRefuses(t *testing.T) {
 // TestConferPlaces: every parameter says where in the handle it came from.
 func TestConferPlaces(t *testing.T) {
 	h := parse(t, fullHandle)
-	c, err := h.Confer(testRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := natstest.Must(h.Confer(testRegistry()))(t)
 	for param, path := range map[string]string{"capabilities.0.endpoint": "grants[0].endpoint", "capabilities.0.commands.4.targets.0.tActor": "grants[0].commands[4].targetActor",
 		"capabilities.0.events.1": "grants[0].reads[0]", "reads.0": "grants[0].reads[1]", "capabilities.1.commands.0.name": "grants[1].commands[0].name", "uid": "holder.lifecycleUid"} {
 		if c.Paths[param] != path {
@@ -100,15 +99,9 @@ var envelopeOnly = []string{"v", "id", "issuer", "issuer.keyId", "iat", "nbf", "
 // turn. The result must be refused, or have a new digest. A change to a grant, the holder or the space must also change the permissions or
 // the mediated reads.
 func TestEveryComponentIsConsumed(t *testing.T) {
-	ct, err := matrix.Embedded("cotal-v0.5")
-	if err != nil {
-		t.Fatal(err)
-	}
+	ct := natstest.Must(matrix.Embedded("cotal-v0.5"))(t)
 	base := parse(t, fullHandle)
-	want, err := outputOf(ct, base)
-	if err != nil {
-		t.Fatal(err)
-	}
+	want := natstest.Must(outputOf(ct, base))(t)
 	altered, refused, paths := 0, 0, map[string]bool{}
 	edits(t, fullHandle, func(path, how, text string) {
 		paths[path] = true
@@ -156,14 +149,9 @@ func outputOf(ct *contract.Contract, h *wire.Handle) (string, error) {
 func edits(t *testing.T, text string, each func(path, how, text string)) {
 	t.Helper()
 	var doc any
-	if err := json.Unmarshal([]byte(text), &doc); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, json.Unmarshal([]byte(text), &doc))
 	emit := func(path, how string) {
-		out, err := json.Marshal(doc)
-		if err != nil {
-			t.Fatal(err)
-		}
+		out := natstest.Must(json.Marshal(doc))(t)
 		each(path, how, string(out))
 	}
 	var walk func(path string, v any, set func(any), remove func() func())
@@ -182,7 +170,7 @@ func edits(t *testing.T, text string, each func(path, how, text string)) {
 		}
 		switch x := v.(type) {
 		case map[string]any:
-			for _, k := range slices.Sorted(keysOf(x)) {
+			for _, k := range slices.Sorted(maps.Keys(x)) {
 				old := x[k]
 				walk(strings.TrimPrefix(path+"."+k, "."), old, func(n any) { x[k] = n }, func() func() { delete(x, k); return func() { x[k] = old } })
 			}
@@ -197,16 +185,6 @@ func edits(t *testing.T, text string, each func(path, how, text string)) {
 		}
 	}
 	walk("", doc, nil, nil)
-}
-
-func keysOf(m map[string]any) func(func(string) bool) {
-	return func(yield func(string) bool) {
-		for k := range m {
-			if !yield(k) {
-				return
-			}
-		}
-	}
 }
 
 // others returns replacements for v, of the same JSON type and of other types.

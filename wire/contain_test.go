@@ -112,30 +112,21 @@ func subjectOf(g wire.HandleGrant, c wire.HandleCommand) string {
 func compare(t rapid.TB, ceiling, grants []wire.HandleGrant) (wide bool) {
 	t.Helper()
 	var want, got []string
-	for i, g := range grants {
-		for j, c := range g.Commands {
+	for _, g := range grants {
+		for _, c := range g.Commands {
 			if !contained(ceiling, g, c) {
-				want = append(want, fmt.Sprintf("%d/%d %s", i, j, subjectOf(g, c)))
+				want = append(want, subjectOf(g, c))
 			}
 		}
 	}
 	for _, w := range wire.GrantWidenings("main", holder, ceiling, grants) {
-		var i, j int
-		if _, err := fmt.Sscanf(w.Path, "grants[%d].commands[%d]", &i, &j); err != nil && len(grants[i].Commands) > 1 {
-			j = -1 // an entry's endpoint or instance: the witness says which command it was
-		}
-		got = append(got, fmt.Sprintf("%d/%d %s", i, j, w.Witness))
+		got = append(got, w.Witness)
 		if w.Rule == "" || w.What == "" {
 			t.Fatalf("a widening without words: %+v", w)
 		}
 	}
-	if len(want) != len(got) {
+	if !slices.Equal(want, got) {
 		t.Fatalf("ceiling %+v\ngrants %+v\ngot  %v\nwant %v", ceiling, grants, got, want)
-	}
-	for k := range want {
-		if a, b := want[k], got[k]; a != b && strings.SplitN(a, " ", 2)[1] != strings.SplitN(b, " ", 2)[1] {
-			t.Fatalf("ceiling %+v\ngrants %+v\ngot  %v\nwant %v", ceiling, grants, got, want)
-		}
 	}
 	return len(want) > 0
 }

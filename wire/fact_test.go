@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -17,10 +18,7 @@ var factChecks = map[string]func([]byte) error{"rejection-fact": wire.CheckRejec
 // fixture is the payload of a message of the fixtures.
 func fixture(t *testing.T, name string) []byte {
 	t.Helper()
-	data, err := os.ReadFile("../fixtures/jwt/" + name + ".message")
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := natstest.Must(os.ReadFile("../fixtures/jwt/" + name + ".message"))(t)
 	_, payload, ok := bytes.Cut(data, []byte("\r\n\r\n"))
 	if !ok {
 		t.Fatalf("%s has no header block", name)
@@ -60,10 +58,10 @@ func TestFactFixturesAreMaximal(t *testing.T) {
 // grow calls fn with the document in which one leaf is one larger, for every leaf below path.
 func grow(t *testing.T, data []byte, path []string, fn func(string, []byte)) {
 	t.Helper()
-	for _, key := range slices.Sorted(maps.Keys(below(t, decoded(t, data), path))) {
+	for _, key := range slices.Sorted(maps.Keys(below(decoded(t, data), path))) {
 		here := append(slices.Clone(path), key)
 		doc := decoded(t, data)
-		m := below(t, doc, path)
+		m := below(doc, path)
 		switch v := m[key].(type) {
 		case map[string]any:
 			grow(t, data, here, fn)
@@ -71,23 +69,16 @@ func grow(t *testing.T, data []byte, path []string, fn func(string, []byte)) {
 		case string:
 			m[key] = v + v[len(v)-1:]
 		case json.Number:
-			n, err := v.Int64()
-			if err != nil {
-				t.Fatal(err)
-			}
+			n := natstest.Must(v.Int64())(t)
 			m[key] = n + 1
 		}
-		bigger, err := json.Marshal(doc)
-		if err != nil {
-			t.Fatal(err)
-		}
+		bigger := natstest.Must(json.Marshal(doc))(t)
 		fn(strings.Join(here, "."), bigger)
 	}
 }
 
 // below is the object at a path.
-func below(t *testing.T, doc map[string]any, path []string) map[string]any {
-	t.Helper()
+func below(doc map[string]any, path []string) map[string]any {
 	for _, key := range path {
 		doc = doc[key].(map[string]any)
 	}
@@ -99,9 +90,7 @@ func decoded(t *testing.T, data []byte) map[string]any {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
 	var doc map[string]any
-	if err := d.Decode(&doc); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, d.Decode(&doc))
 	return doc
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -39,10 +40,7 @@ const fullHandle = `{
 }`
 
 func TestParseHandle(t *testing.T) {
-	got, err := wire.ParseHandle([]byte(fullHandle))
-	if err != nil {
-		t.Fatal(err)
-	}
+	got := natstest.Must(wire.ParseHandle([]byte(fullHandle)))(t)
 	want := []wire.HandleGrant{
 		{Endpoint: "manager", Commands: []wire.HandleCommand{
 			{Name: "list"},
@@ -225,10 +223,7 @@ func TestHandleDigest(t *testing.T) {
 	const small = `{"exp":1790000000002,"grants":[{"commands":[{"name":"a"}],"endpoint":"e"}],"holder":{"id":"local.a","lifecycleUid":"aaaaaaaaaaaaaaaaaaaaaaaaaa"},"iat":1790000000001,"id":"h","issuer":{"keyId":"k"},"sig":"AA","space":"s","sturdy":true,"v":1}`
 	const want = "sha256:9e0bab600d9ce2f028d848a94fc8ff677c9e31d44f8b19b157c39fc58fb0300e"
 	for _, text := range []string{small, strings.NewReplacer(`,"`, ",\n\t\"", `:`, " : ").Replace(small), strings.Replace(small, `"id":"h"`, `"\u0069d":"\u0068"`, 1)} {
-		h, err := wire.ParseHandle([]byte(text))
-		if err != nil {
-			t.Fatal(err)
-		}
+		h := natstest.Must(wire.ParseHandle([]byte(text)))(t)
 		if h.Digest != want {
 			t.Errorf("%s\ngot %s, want %s", text, h.Digest, want)
 		}
@@ -244,10 +239,7 @@ func TestHandleDigestOfReads(t *testing.T) {
 	// From another implementation, as in TestHandleDigest.
 	const text = `{"exp":1700000100000,"grants":[{"commands":[{"name":"a"}],"endpoint":"e","reads":["ev.deploy.>","svc.e.>"]}],"holder":{"id":"local.a","lifecycleUid":"aaaaaaaaaaaaaaaaaaaaaaaaaa"},"iat":1700000000000,"id":"h","issuer":{"keyId":"k"},"sig":"AA","space":"s","sturdy":true,"v":1}`
 	const want = "sha256:cb0682de13dc14686e228409ae21f7484ae7fcb3c2e8f0b35b83249f7b7c5662"
-	h, err := wire.ParseHandle([]byte(text))
-	if err != nil {
-		t.Fatal(err)
-	}
+	h := natstest.Must(wire.ParseHandle([]byte(text)))(t)
 	if h.Digest != want {
 		t.Errorf("got %s, want %s", h.Digest, want)
 	}
@@ -313,15 +305,13 @@ func FuzzParseHandle(f *testing.F) {
 		}
 		reg := wire.Registry{}
 		for _, g := range h.Grants {
-			reg[g.Endpoint] = map[string]wire.EndpointCommand{}
+			if reg[g.Endpoint] == nil {
+				reg[g.Endpoint] = map[string]wire.EndpointCommand{}
+			}
 			for _, c := range g.Commands {
 				if c.Authz == "any" || (c.TargetActor == "") != (c.TargetLifecycleUID == "") || c.TargetOwner == "" && c.TargetActor != "" {
 					t.Fatalf("parsed %+v", c)
 				}
-			}
-		}
-		for _, g := range h.Grants {
-			for _, c := range g.Commands {
 				reg[g.Endpoint][c.Name] = wire.EndpointCommand{Class: wire.ClassEphemeral, Rails: []string{"one", "inst"}, Targets: []string{"self", "owner", "child", "ledger", "handle"}}
 			}
 		}

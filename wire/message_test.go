@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -45,27 +46,17 @@ func TestSampleMessages(t *testing.T) {
 		"unicast":   {unicast, vectors[1].subject},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d, err := wire.Receive(tt.subject, []byte(tt.sample))
-			if err != nil {
-				t.Fatal(err)
-			}
+			d := natstest.Must(wire.Receive(tt.subject, []byte(tt.sample)))(t)
 			if err := d.Message.Validate(); err != nil {
 				t.Error(err)
 			}
 			if s, err := d.Message.Subject(); err != nil || s.String() != tt.subject {
 				t.Errorf("subject, got %q, %v, want %q", s, err, tt.subject)
 			}
-			out, err := json.Marshal(d.Message)
-			if err != nil {
-				t.Fatal(err)
-			}
+			out := natstest.Must(json.Marshal(d.Message))(t)
 			var want, got any
-			if err := json.Unmarshal([]byte(tt.sample), &want); err != nil {
-				t.Fatal(err)
-			}
-			if err := json.Unmarshal(out, &got); err != nil {
-				t.Fatal(err)
-			}
+			natstest.OK(t, json.Unmarshal([]byte(tt.sample), &want))
+			natstest.OK(t, json.Unmarshal(out, &got))
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("(-want +got)\n%s", diff)
 			}

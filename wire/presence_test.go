@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -55,14 +56,9 @@ func TestPresence(t *testing.T) {
 
 func TestPresenceRoundTrip(t *testing.T) {
 	want := present()
-	data, err := json.Marshal(want)
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := natstest.Must(json.Marshal(want))(t)
 	var got wire.Presence
-	if err := json.Unmarshal(data, &got); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, json.Unmarshal(data, &got))
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
 	}

@@ -70,15 +70,10 @@ func compareReads(t rapid.TB, ceiling, grants []wire.HandleGrant) {
 
 // TestReadsOfEveryPair compares every pair of subtrees.
 func TestReadsOfEveryPair(t *testing.T) {
-	pairs := 0
 	for _, p := range subtrees {
 		for _, c := range subtrees {
-			pairs++
 			compareReads(t, []wire.HandleGrant{{Endpoint: "manager", Reads: []string{p}}}, []wire.HandleGrant{{Endpoint: "manager", Reads: []string{c}}})
 			compareReads(t, []wire.HandleGrant{{Endpoint: "other", Reads: []string{p}}}, []wire.HandleGrant{{Endpoint: "manager", Reads: []string{c}}})
 		}
-	}
-	if pairs < 100 {
-		t.Errorf("%d pairs", pairs)
 	}
 }

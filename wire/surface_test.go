@@ -3,6 +3,7 @@ package wire_test
 import (
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -75,10 +76,7 @@ func TestReceive(t *testing.T) {
 
 // TestKindFromSubject checks that the subject decides the kind, even if the payload claims a direct message (§4).
 func TestKindFromSubject(t *testing.T) {
-	d, err := wire.Receive(vectors[2].subject, []byte(unicast))
-	if err != nil {
-		t.Fatal(err)
-	}
+	d := natstest.Must(wire.Receive(vectors[2].subject, []byte(unicast)))(t)
 	if d.Kind != wire.DeliveryAnycast {
 		t.Errorf("got %s, want %s", d.Kind, wire.DeliveryAnycast)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -90,11 +91,7 @@ func (s scene) verifier() wire.Verifier {
 
 func (s scene) signed(t *testing.T, name, key string) []byte {
 	t.Helper()
-	out, err := wire.Sign([]byte(s[name]), keyOf(key))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return out
+	return natstest.Must(wire.Sign([]byte(s[name]), keyOf(key)))(t)
 }
 
 func (s scene) chain(t *testing.T) [][]byte {

@@ -34,6 +34,8 @@ func (c *aepDemoCmd) Run(a *app) error {
 	doc, err := demo.RunAEP(a.env(), a.stdout, serve, c.Page)
 	if err == nil && doc.Failed > 0 {
 		err = exit.ErrFindings
+	} else if err == nil && !c.Page {
+		a.next("cotalctl aep demo --page to answer made-up agents, or cotalctl aep serve in an empty folder for your own")
 	}
 	return err
 }

@@ -16,6 +16,8 @@ func (*cbqsDemoCmd) Run(a *app) error {
 	doc, err := demo.RunCBQS(a.env(), a.stdout)
 	if err == nil && doc.Failed > 0 {
 		err = exit.ErrFindings
+	} else if err == nil {
+		a.next("cotalctl cbqs serve, in an empty folder")
 	}
 	return err
 }

@@ -49,10 +49,10 @@ func (c *demoCmd) play(a *app, text io.Writer) (*demo.Document, error) {
 	case c.Login:
 		return demo.RunLogin(a.env(), text)
 	case c.Contract == "":
-		return demo.Run(a.env(), text)
+		return demo.Run(a.env(), known[0], text)
 	case !slices.Contains(known, c.Contract):
 		return nil, exit.Usage(fmt.Errorf("--contract, got %q, want %s", c.Contract, strings.Join(known, " or ")),
 			"cotalctl probe tries any contract on a broker")
 	}
-	return demo.RunContract(a.env(), c.Contract, text)
+	return demo.Run(a.env(), c.Contract, text)
 }

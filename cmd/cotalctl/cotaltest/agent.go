@@ -1,8 +1,13 @@
 package cotaltest
 
 import (
+	"context"
+	"time"
+
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // Activate activates a principal with parameters of the profile agent, and returns its credential file.
@@ -30,4 +35,38 @@ func (s *Space) Agent(name string, params map[string]any) *cotal.Conn {
 func (s *Space) Retire(name string) error {
 	_, err := api.Retire.Call(s.env.Context, s.operator, api.Operation{Who: api.Who{Name: name}})
 	return err
+}
+
+// Secret activates a principal, and returns its secret and the URL of the plane that takes it.
+func (s *Space) Secret(name string, params map[string]any) (secret, plane string) {
+	s.t.Helper()
+	in := api.Activation{Operation: api.Operation{Who: api.Who{Name: name}, Secret: true}, Grants: api.Grants{Params: params}}
+	return Must(api.Activate.Call(s.env.Context, s.operator, in))(s.t).Secret, s.plane.URL()
+}
+
+// ActivateFor is [Space.Activate] with a credential that expires after ttl.
+func (s *Space) ActivateFor(name string, ttl time.Duration) []byte {
+	s.t.Helper()
+	in := api.Activation{Operation: api.Operation{Who: api.Who{Name: name}, Creds: true, TTL: ttl}}
+	return []byte(Must(api.Activate.Call(s.env.Context, s.operator, in))(s.t).Creds)
+}
+
+// Caller calls the endpoint delivery without package cotal. Its connection has direct reads.
+type Caller struct{ *rail.Caller }
+
+// Caller connects as an agent in any lifecycle, whether the plane knows it or not.
+func (s *Space) Caller(who ep.Caller) Caller {
+	s.t.Helper()
+	p := who.Principal()
+	nc := s.Dial("agent", "space", map[string]any{"owner": p.Owner, "actor": p.Actor, "uid": who.UID})
+	return Caller{Must(rail.NewCaller(nc, Name, who))(s.t)}
+}
+
+// Ask calls a command of the endpoint delivery once. result may be nil.
+func (c Caller) Ask(ctx context.Context, command string, args, result any) error {
+	answer, err := c.Call(ctx, rail.Call{Op: ep.DeliveryContract().Commands[command].Op(ep.Delivery), Mode: ep.Self, Args: args})
+	if err != nil || result == nil {
+		return err
+	}
+	return ep.Unmarshal(answer.Data, result)
 }

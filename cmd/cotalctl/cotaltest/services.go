@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/servicesd"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/testspace"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -19,7 +20,7 @@ import (
 func (s *Space) Env(options ...nats.Option) duty.Env {
 	self := ep.Caller{ID: "local.manager", UID: "servicesofthetestspace00000"}
 	own := map[string]string{"owner": "local", "actor": "manager", "uid": self.UID, "instance": self.UID, "epoch": "1"}
-	return duty.Env{Space: Name, Self: self, Epoch: 1, Log: Log(s.t), Now: time.Now, Count: func(string, string) {},
+	return duty.Env{Space: Name, Self: self, Epoch: 1, Log: testspace.Warnings(s.t), Now: time.Now, Count: func(string, string) {},
 		Connect: func(ctx context.Context, l duty.Login) (*nats.Conn, error) {
 			params := map[string]any{}
 			for _, p := range s.resident.Contract.Profiles[l.Profile].Params {
@@ -57,5 +58,5 @@ func (s *Space) PlaneEnv(options ...nats.Option) duty.Env {
 
 // Copy returns the configuration of one process that runs all services.
 func (s *Space) Copy(options ...nats.Option) servicesd.Config {
-	return servicesd.Config{Plane: s.operator, Options: options, Services: services.All(), Log: Log(s.t)}
+	return servicesd.Config{Plane: s.operator, Options: options, Services: services.All(), Log: testspace.Warnings(s.t)}
 }

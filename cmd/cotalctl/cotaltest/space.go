@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/evictord"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/testspace"
 	"github.com/cotalctl/cotalctl/internal/embedded"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
@@ -28,9 +29,6 @@ import (
 
 // Name is the name of every test's space.
 const Name ep.Space = "main"
-
-// patience is how long a test waits for what must happen, on a busy machine.
-const patience = time.Minute
 
 // Options describe a space.
 type Options struct {
@@ -75,18 +73,13 @@ func Await(t testing.TB, what string, done func() bool) {
 	})
 }
 
-// Log writes warnings and errors to the test's log.
-func Log(t testing.TB) *slog.Logger {
-	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-}
-
 // New starts a space without its services.
 func New(t testing.TB, o Options) *Space {
 	t.Helper()
 	life, end := context.WithCancel(context.Background()) // the test's own context ends before the cleanups that need the space
 	t.Cleanup(end)
 	s := &Space{t: t, Dir: filepath.Join(t.TempDir(), "D"), env: &space.Env{Context: life, Now: time.Now, Rand: rand.Reader, Notes: io.Discard}}
-	s.request = space.Request{Dir: s.Dir, Name: string(Name), Timeout: patience,
+	s.request = space.Request{Dir: s.Dir, Name: string(Name), Timeout: testspace.Patience,
 		Choice: space.Choice{Contract: "cotal-v0.5", Topology: cmp.Or(o.Topology, "split")}}
 	s.startServers(o)
 	s.startEvictor()
@@ -99,7 +92,7 @@ func New(t testing.TB, o Options) *Space {
 func (s *Space) startPlane(options ...nats.Option) {
 	request := s.request
 	request.Options = options
-	s.plane = Must(plane.Start(plane.Config{Env: s.env, Space: request, Web: plane.Web{Address: "127.0.0.1:0"}, Log: Log(s.t)}))(s.t)
+	s.plane = Must(plane.Start(plane.Config{Env: s.env, Space: request, Web: plane.Web{Address: "127.0.0.1:0"}, Log: testspace.Warnings(s.t)}))(s.t)
 }
 
 // RestartPlane ends the plane and starts another, whose connections get the options.
@@ -137,7 +130,7 @@ func (s *Space) provision() {
 }
 
 func (s *Space) startEvictor() {
-	evictor := Must(evictord.New(evictord.Config{Dir: s.Dir, AuthTimeout: time.Millisecond, Timeout: patience, Log: slog.New(slog.DiscardHandler)}))(s.t)
+	evictor := Must(evictord.New(evictord.Config{Dir: s.Dir, AuthTimeout: time.Millisecond, Timeout: testspace.Patience, Log: slog.New(slog.DiscardHandler)}))(s.t)
 	ctx, stop := context.WithCancel(s.env.Context)
 	var running sync.WaitGroup
 	running.Go(func() { _ = evictor.Run(ctx, s.URL) }) // if Run fails, the tests that need the evictor fail

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/client"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
+	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
@@ -52,12 +53,10 @@ func RunAEP(env *space.Env, text io.Writer, serve Serve, page bool) (*Document, 
 			return err
 		}
 		d.after = func() error {
-			if page && d.doc.Failed == 0 {
-				return d.stay(env.Context)
+			if !page || d.doc.Failed > 0 {
+				return nil
 			}
-			_, err := fmt.Fprint(text, "\nNext:\n  cotalctl aep demo --page   answer made-up agents in the page\n"+
-				"  cotalctl aep serve         in an empty folder, for your own agents; see cotalctl explain aep\n")
-			return err
+			return d.stay(env.Context)
 		}
 		return d.attempt(ctx, d.deliver, d.resume, d.approve)
 	})
@@ -195,18 +194,9 @@ func (d *aepDemo) resume(ctx context.Context) (err error) {
 
 func await(ctx context.Context, done func() bool) error {
 	for !done() {
-		if err := pause(ctx, 10*time.Millisecond); err != nil {
+		if err := store.Sleep(ctx, 10*time.Millisecond); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

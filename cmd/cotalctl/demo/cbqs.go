@@ -39,10 +39,6 @@ func RunCBQS(env *space.Env, text io.Writer) (*Document, error) {
 		if err := d.startProvider(ctx); err != nil {
 			return err
 		}
-		d.after = func() error {
-			_, err := fmt.Fprint(text, "\nNext: cotalctl cbqs serve, in an empty folder\n")
-			return err
-		}
 		return d.attempt(ctx, d.produce, d.produceOverNATS, d.work, d.takeOver, d.audit)
 	})
 }

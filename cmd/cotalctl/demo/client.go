@@ -2,6 +2,7 @@ package demo
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -168,7 +169,7 @@ func (c *participant) post(m wire.CotalMessage) (*jetstream.PubAck, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := encodeMessage(m)
+	data, err := json.Marshal(m)
 	if err != nil {
 		return nil, err
 	}

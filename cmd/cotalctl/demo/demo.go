@@ -2,13 +2,14 @@ package demo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/embedded"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -34,20 +35,16 @@ type Line struct {
 	Pass   bool   `json:"pass"`
 }
 
-// Run plays the scenario in a directory that is removed afterwards. Each attempt is printed to text as it is made, unless text is nil.
-func Run(env *space.Env, text io.Writer) (*Document, error) {
-	return RunContract(env, Contracts()[0], text)
-}
-
-// RunContract is [Run] for one of [Contracts].
-func RunContract(env *space.Env, contract string, text io.Writer) (*Document, error) {
+// Run plays the Cotal scenario for one of [Contracts], in a directory that is removed afterwards. It prints each attempt to text,
+// unless text is nil.
+func Run(env *space.Env, contract string, text io.Writer) (*Document, error) {
 	i := slices.Index(Contracts(), contract)
 	if i < 0 {
 		return nil, fmt.Errorf("no scenario for the contract %q", contract)
 	}
 	return play(env, text, func(d *demo) error {
 		d.version, d.enrolled = versions[i], map[string]principal{}
-		return d.run()
+		return target.InTurn(d.provision, d.connect, d.join, d.multicast, d.unicast, d.anycast, d.lateJoiner, d.residual)
 	})
 }
 
@@ -104,15 +101,6 @@ func (d *demo) close() {
 			fmt.Fprintf(d.env.Notes, "cotalctl: warning: broker: %s\n", err)
 		}
 	}
-}
-
-func (d *demo) run() error {
-	for _, step := range []func() error{d.provision, d.connect, d.join, d.multicast, d.unicast, d.anycast, d.lateJoiner, d.residual} {
-		if err := step(); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // attempt runs the steps in order. The first error is recorded as a failed line and ends the run. Only an interruption is returned as an
@@ -177,31 +165,6 @@ func (d *demo) summary() {
 	fmt.Fprintf(d.text, "\n%d attempts, %d failed\n", n, d.doc.Failed)
 }
 
-// provision makes the space as "cotalctl provision space main" does, then runs a broker with a listener on it.
-func (d *demo) provision() error {
-	d.step("1. Provision a space and credentials for Alice and Bob")
-	req := space.Request{Dir: d.dir, Name: "main", Choice: space.Choice{Contract: d.version.contract}, Timeout: 10 * time.Second}
-	change, err := d.provisionSpace(req)
-	if err != nil {
-		return err
-	}
-	d.accepted("provision space main on an embedded broker", fmt.Sprintf("%d streams, buckets, durables and records created", change.Plan.Pending()), nil)
-	if err := d.start(req); err != nil {
-		return err
-	}
-	for _, p := range cast() {
-		if err := d.enroll(p); err != nil {
-			return fmt.Errorf("principal %s: %w", p.actor, err)
-		}
-	}
-	again, err := d.work.Provision()
-	if err != nil {
-		return err
-	}
-	d.line("accepted", "provision space main again", fmt.Sprintf("%d changes planned", again.Plan.Pending()), again.Plan.Pending() == 0)
-	return nil
-}
-
 func (d *demo) provisionSpace(req space.Request) (*space.Change, error) {
 	s, err := space.Prepare(d.env, req)
 	if err != nil {
@@ -226,12 +189,10 @@ func (d *demo) startBroker() (err error) {
 	return err
 }
 
-// start runs the broker and opens the space on it.
-func (d *demo) start(req space.Request) (err error) {
-	if err := d.startBroker(); err != nil {
-		return err
+// check turns a broken expectation into an error.
+func check(err error, ok bool, otherwise string) error {
+	if err == nil && !ok {
+		return errors.New(otherwise)
 	}
-	req.Server = d.broker.ClientURL()
-	d.work, err = space.Open(d.env, req)
 	return err
 }

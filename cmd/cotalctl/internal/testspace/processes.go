@@ -21,13 +21,12 @@ func (s *Space) startProcesses(n int, folder string) {
 	for i := range n {
 		name := fmt.Sprintf("n%d", i+1)
 		store := filepath.Join(folder, name)
-		config, err := s.dir.ServerConfig(trust.ServerOptions{Port: ports[i], ServerName: name, Store: store})
-		s.ok(err)
+		config := natstest.Must(s.dir.ServerConfig(trust.ServerOptions{Port: ports[i], ServerName: name, Store: store}))(s.t)
 		if n > 1 {
 			config = fmt.Appendf(config, "cluster: {name: test, listen: \"127.0.0.1:%d\", routes: [%s]}\n", ports[n+i], strings.Join(routes, ", "))
 		}
-		s.ok(os.MkdirAll(store, 0o700))
-		s.ok(os.WriteFile(store+".conf", config, 0o600))
+		natstest.OK(s.t, os.MkdirAll(store, 0o700))
+		natstest.OK(s.t, os.WriteFile(store+".conf", config, 0o600))
 		s.Processes = append(s.Processes, natstest.StartStock(s.t, store+".conf"))
 		urls = append(urls, s.Processes[i].URL())
 	}

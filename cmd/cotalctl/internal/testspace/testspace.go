@@ -50,13 +50,6 @@ type Space struct {
 	cluster *embedded.Cluster
 }
 
-func (s *Space) ok(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
 // New provisions a space and starts its servers.
 func New(t testing.TB, o Options) *Space {
 	t.Helper()
@@ -68,9 +61,7 @@ func New(t testing.TB, o Options) *Space {
 	s.request = space.Request{Dir: s.Dir, Name: o.Name, Timeout: Patience, Settings: o.Settings, Choice: space.Choice{Contract: o.Contract}}
 	s.startServers(cmp.Or(o.Servers, 1), o.Processes, folder)
 	s.request.Server = s.URL
-	var err error
-	s.Resident, err = space.Reside(s.env, s.request)
-	s.ok(err)
+	s.Resident = natstest.Must(space.Reside(s.env, s.request))(s.t)
 	return s
 }
 
@@ -80,10 +71,8 @@ func Warnings(t testing.TB) *slog.Logger {
 }
 
 func (s *Space) startServers(n int, processes bool, folder string) {
-	s.ok(s.provision(s.request)) // first, because the servers read their operator and settings from the directory
-	var err error
-	s.dir, err = trust.Open(s.Dir)
-	s.ok(err)
+	natstest.OK(s.t, s.provision(s.request)) // first, because the servers read their operator and settings from the directory
+	s.dir = natstest.Must(trust.Open(s.Dir))(s.t)
 	if processes {
 		s.startProcesses(n, folder)
 		return
@@ -92,17 +81,15 @@ func (s *Space) startServers(n int, processes bool, folder string) {
 		s.StartServer(0)
 		s.t.Cleanup(func() { s.StopServer(0) })
 		s.URL = s.server.ClientURL()
-		address, err := url.Parse(s.URL)
-		s.ok(err)
+		address := natstest.Must(url.Parse(s.URL))(s.t)
 		s.port, _ = strconv.Atoi(address.Port())
 		return
 	}
-	s.cluster, err = embedded.StartCluster(s.Context, s.dir, filepath.Join(folder, "stores"), n)
-	s.ok(err)
+	s.cluster = natstest.Must(embedded.StartCluster(s.Context, s.dir, filepath.Join(folder, "stores"), n))(s.t)
 	s.t.Cleanup(s.cluster.Shutdown)
 	s.URL = strings.Join(s.cluster.URLs(), ",")
 	s.request.Server, s.request.Replicas = s.URL, n
-	s.ok(s.provision(s.request))
+	natstest.OK(s.t, s.provision(s.request))
 }
 
 // Another provisions a further space like this one, in the same directory and on the same servers.
@@ -110,10 +97,8 @@ func (s *Space) Another(name string) *space.Resident {
 	s.t.Helper()
 	request := s.request
 	request.Name = name
-	s.ok(s.provision(request))
-	resident, err := space.Reside(s.env, request)
-	s.ok(err)
-	return resident
+	natstest.OK(s.t, s.provision(request))
+	return natstest.Must(space.Reside(s.env, request))(s.t)
 }
 
 func (s *Space) provision(request space.Request) error {
@@ -135,34 +120,30 @@ func (s *Space) StopServer(i int) {
 		s.cluster.Stop(i)
 		return
 	}
-	s.ok(s.server.Shutdown())
+	natstest.OK(s.t, s.server.Shutdown())
 }
 
 // StartServer starts a stopped server on its store and port. It waits for no leader and no instance.
 func (s *Space) StartServer(i int) {
 	if s.cluster != nil {
-		s.ok(s.cluster.Start(s.Context, i))
+		natstest.OK(s.t, s.cluster.Start(s.Context, i))
 		return
 	}
-	server, err := embedded.Start(s.Context, embedded.Options{Dir: s.dir, Announce: true, Config: trust.ServerOptions{Port: s.port}})
-	s.ok(err)
-	s.server = server
+	s.server = natstest.Must(embedded.Start(s.Context, embedded.Options{Dir: s.dir, Announce: true, Config: trust.ServerOptions{Port: s.port}}))(s.t)
 }
 
 // Creds mints a native credential of a profile, and returns the text of its file. An empty account is the
 // profile's own.
 func (s *Space) Creds(profile, account string, params map[string]any) []byte {
 	s.t.Helper()
-	minted, err := s.Resident.Mint(s.Context, space.Duty{Profile: profile, Account: account, Values: params})
-	s.ok(err)
+	minted := natstest.Must(s.Resident.Mint(s.Context, space.Duty{Profile: profile, Account: account, Values: params}))(s.t)
 	return minted.Text
 }
 
 // Dial connects natively, with a credential as for [Space.Creds]. The connection outlasts a restart of the servers.
 func (s *Space) Dial(profile, account string, params map[string]any, options ...nats.Option) *nats.Conn {
 	s.t.Helper()
-	conn, err := s.Resident.Dial(s.Context, space.Duty{Profile: profile, Account: account, Values: params}, options...)
-	s.ok(err)
+	conn := natstest.Must(s.Resident.Dial(s.Context, space.Duty{Profile: profile, Account: account, Values: params}, options...))(s.t)
 	s.t.Cleanup(conn.Close)
 	return conn
 }

@@ -62,3 +62,12 @@ func (c *Conn) readOne(ctx context.Context, of, name string, value any) (uint64,
 	}
 	return page.Items[0].Seq, nil
 }
+
+// readData returns the data of one item, or nil if the item does not exist.
+func (c *Conn) readData(ctx context.Context, of, name string) ([]byte, error) {
+	page, err := c.Read(ctx, ep.Query{Of: of, Name: name})
+	if err != nil || len(page.Items) == 0 {
+		return nil, err
+	}
+	return page.Items[0].Data, nil
+}

@@ -2,6 +2,7 @@ package cotal
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/cotal/rail"
@@ -16,12 +17,29 @@ type Check func(ctx context.Context, r *Request) error
 // check every such call is refused. Call it before [Service.Run].
 func (s *Service) Authorize(mode ep.Mode, check Check) { s.checks[mode] = check }
 
+// serve returns the function that answers an ephemeral command. This package implements the reserved commands itself.
+func (j *journal) serve(command string) rail.Handler {
+	if command == ep.Describe {
+		return j.describe
+	}
+	reserved := map[string]rail.Handler{ep.CancelGoal: j.cancel, ep.Resume: j.resume, ep.LeaseWork: j.lease, ep.CommitWork: j.commit}[command]
+	if reserved == nil {
+		return j.answer
+	}
+	return func(ctx context.Context, in *rail.Request) (any, error) {
+		result, err := reserved(ctx, in)
+		if failure, ok := err.(*Error); ok {
+			failure.Received = false // report the step's outcome as the command's own
+		}
+		return result, err
+	}
+}
+
 // answer checks the authorization mode of a call and executes the call.
 func (s *Service) answer(ctx context.Context, in *rail.Request) (any, error) {
+	s.activity.begin()
+	defer s.activity.end()
 	a := in.Address
-	if in.Command.Name == ep.Describe {
-		return s.describe(ctx, a.Caller)
-	}
 	r := &Request{Request: in.Request, Command: in.Command, Caller: a.Caller, Mode: a.Mode, Target: in.TargetOf(a),
 		Key: a.Caller.Tokens() + "." + in.ID, service: s}
 	if check := s.checks[a.Mode]; check != nil {
@@ -34,16 +52,54 @@ func (s *Service) answer(ctx context.Context, in *rail.Request) (any, error) {
 	return s.execute(ctx, r)
 }
 
+// execute is the only path to a handler, for calls and for accepted submissions. It runs every check that may refuse an effect.
+func (s *Service) execute(ctx context.Context, r *Request) (any, error) {
+	handle := s.handlers[r.Command.Name]
+	if handle == nil {
+		return nil, ep.Refuse(ep.Unimplemented, "this instance has no handler for %s", r.Command.Name)
+	} else if err := s.checkTarget(ctx, r); err != nil {
+		return nil, err
+	}
+	ctx = rail.WithCorrelation(ctx, r.Correlation)
+	if refusal := s.admit(ctx, r); refusal != nil {
+		return nil, refusal
+	} else if !r.Command.Reauthorize {
+		return handle(ctx, r)
+	}
+	ctx, r.narrow = context.WithCancelCause(ctx)
+	defer r.narrow(nil)
+	result, err := handle(ctx, r)
+	if narrowed, ok := errors.AsType[*Error](context.Cause(ctx)); ok && narrowed.Code == ep.PermissionDenied {
+		return nil, narrowed // overrides the handler's result
+	}
+	return result, err
+}
+
+func (s *Service) checkTarget(ctx context.Context, r *Request) error {
+	if r.Target != nil {
+		var mapping ep.Mapping
+		revision, err := s.conn.readOne(ctx, ep.OfMapping, r.Target.Caller().ID, &mapping)
+		if err != nil {
+			return ep.Refuse(ep.Unavailable, "the target cannot be resolved: %v", err)
+		}
+		mapping.Revision = revision
+		if refusal := mapping.Current(*r.Target); refusal != nil {
+			return refusal
+		}
+	}
+	return nil
+}
+
 // describe answers the command describe. A private endpoint lists only the commands that the ledger grants to the caller, and fails if
 // those grants cannot be read (§13.7).
-func (s *Service) describe(ctx context.Context, caller ep.Caller) (any, error) {
+func (s *Service) describe(ctx context.Context, in *rail.Request) (any, error) {
 	d := ep.Descriptor{Endpoint: s.Endpoint, Owner: s.spec.Owner, ClusterDigests: s.spec.ClusterDigests, Protocol: s.spec.Protocol,
 		Public: !s.spec.Private, Commands: s.Contract.Names()}
 	if d.Public {
 		return d, nil
 	}
 	var granted ep.Granted
-	if seq, err := s.conn.readOne(ctx, ep.OfGrants, caller.Tokens(), &granted); err != nil {
+	if seq, err := s.conn.readOne(ctx, ep.OfGrants, in.Address.Caller.Tokens(), &granted); err != nil {
 		return nil, ep.Refuse(ep.Unavailable, "%s is private, and the caller's grants cannot be read: %v", s.Endpoint, err)
 	} else if seq == 0 || granted.Unlisted {
 		return nil, ep.Refuse(ep.Unavailable, "%s is private, and the space has no list of the caller's grants", s.Endpoint)

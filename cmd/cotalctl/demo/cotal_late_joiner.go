@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -154,38 +153,4 @@ func (c *participant) pinned(name string) (string, error) {
 		return "", errors.New("the broker created it")
 	}
 	return fmt.Sprintf("%s (%d)", answer.Error.Description, answer.Error.Code), nil
-}
-
-// residual shows a gap that a single account leaves open: the broker publishes an acknowledgement, with its own authority, to any reply
-// subject that the publisher names.
-func (d *demo) residual() error {
-	d.step("Residual REDIRECT-ACK: what a single account does not confine")
-	ctx, cancel := context.WithTimeout(d.env.Context, answerWait)
-	defer cancel()
-	row := "$KV." + presence + "." + d.a().id
-	answer, err := d.b().tryPublish(row, []byte("{}"))
-	d.refused("bob writes alice's presence row", answer, err)
-	kv, err := d.a().js.KeyValue(ctx, presence)
-	if err != nil {
-		return err
-	}
-	watch, err := kv.Watch(ctx, d.a().id, jetstream.UpdatesOnly())
-	if err != nil {
-		return err
-	}
-	own := "cotal.main.inst." + d.b().id + "." + d.b().id
-	if err := d.b().nc.PublishRequest(own, row, []byte("{}")); err != nil {
-		return err
-	}
-	select {
-	case entry := <-watch.Updates():
-		value := string(entry.Value())
-		d.line("residual", "bob sends himself a direct message whose reply subject is alice's presence row",
-			"the row now holds the acknowledgement "+value+"; bound: the account, and readers that close-parse every row",
-			strings.Contains(value, `"stream":"DM_main"`))
-	case <-ctx.Done():
-		d.line("residual", "bob sends himself a direct message whose reply subject is alice's presence row",
-			"the row did not change: the residual is gone, and the contract should say so", false)
-	}
-	return nil
 }

@@ -43,40 +43,15 @@ func (c *Conn) trust(ctx context.Context) *ep.Trust {
 	}}
 }
 
-// readData returns the data of one item, or nil if the item does not exist.
-func (c *Conn) readData(ctx context.Context, of, name string) ([]byte, error) {
-	page, err := c.Read(ctx, ep.Query{Of: of, Name: name})
-	if err != nil || len(page.Items) == 0 {
-		return nil, err
-	}
-	return page.Items[0].Data, nil
-}
-
 // signer returns a signer with the key of the instance's trust anchor.
 func (s *Service) signer() (ep.Signer, error) {
 	key, err := nkeys.FromSeed([]byte(s.user.Seed))
 	return ep.Signer{Space: s.conn.space, KeyID: s.user.Key, Key: key}, err
 }
 
-// governed runs a handler if the gate admits the request.
-func (s *Service) governed(ctx context.Context, r *Request, handle Handler) (any, error) {
-	if refusal := s.admit(ctx, r); refusal != nil {
-		return nil, refusal
-	} else if !r.Command.Reauthorize {
-		return handle(ctx, r)
-	}
-	ctx, r.narrow = context.WithCancelCause(ctx)
-	defer r.narrow(nil)
-	result, err := handle(ctx, r)
-	if narrowed, ok := errors.AsType[*Error](context.Cause(ctx)); ok && narrowed.Code == ep.PermissionDenied {
-		return nil, narrowed // overrides the handler's result
-	}
-	return result, err
-}
-
 // admit runs the checks that must come before any effect (§13.9), and sets the outcome of a refusal.
 func (s *Service) admit(ctx context.Context, r *Request) *Error {
-	err := s.pass(ctx, r)
+	err := s.runChecks(ctx, r)
 	if err == nil {
 		return nil
 	}
@@ -84,14 +59,14 @@ func (s *Service) admit(ctx context.Context, r *Request) *Error {
 	if failure, ok := errors.AsType[*Error](err); ok {
 		refusal = ep.Refuse(failure.Code, "%s", failure.Message)
 	}
-	if r.Attempt > 1 && !passing(refusal) {
+	if r.Attempt > 1 && !transient(refusal) {
 		refusal.Outcome = ep.Unknown // an earlier run may have passed
 	}
 	return refusal
 }
 
-// pass runs the checks without side effects first, then asks the guard, and spends the payment last.
-func (s *Service) pass(ctx context.Context, r *Request) error {
+// runChecks runs the checks without side effects first, then asks the guard, and spends the payment last.
+func (s *Service) runChecks(ctx context.Context, r *Request) error {
 	if err := s.conn.trust(ctx).Governed(s.Endpoint, r.Command, s.spec.Attachments, s.definition(ctx)); err != nil {
 		return err
 	}
@@ -175,7 +150,7 @@ func (r *Request) reauthorize(ctx context.Context) error {
 	if !r.Command.Reauthorize {
 		return nil
 	}
-	err := r.service.conn.insist(ctx, 0, r.authorized)
+	err := r.service.conn.retry(ctx, 0, r.authorized)
 	if err == nil {
 		return nil
 	} else if ctx.Err() != nil {
@@ -190,7 +165,7 @@ func (r *Request) reauthorize(ctx context.Context) error {
 
 func (r *Request) authorized(ctx context.Context) error {
 	s := r.service
-	if slot, _ := ep.ParseSlot(r.Auth); slot.Handles != nil { // pass has already validated the slot
+	if slot, _ := ep.ParseSlot(r.Auth); slot.Handles != nil { // runChecks has already validated the slot
 		return s.verifyHandle(ctx, r, slot.Handles)
 	}
 	var caller ep.Mapping
@@ -221,7 +196,7 @@ func (j *journal) admitItem(m *store.Delivery, item *ep.Item, tuple ep.LeaseTupl
 		}
 	}
 	step := ep.Settle{Step: ep.StepCommit, Error: refusal, Lease: ep.Lease{Worker: worker}}
-	if passing(refusal) || ctx.Err() != nil {
+	if transient(refusal) || ctx.Err() != nil {
 		step.Step, step.Error = ep.StepRenew, nil
 	}
 	ctx, cancel = context.WithTimeout(j.life, handInWait)

@@ -111,14 +111,14 @@ func (j *journal) pull(d *store.Durable, take func(*store.Delivery)) {
 				reconnects = now
 			}
 		}
-		if err != nil && !j.outlast(err) {
+		if err != nil && !j.backOff(err) {
 			return
 		}
 	}
 }
 
-// outlast backs off after a durable has failed, and reports whether to retry. A deleted or reconfigured durable ends the service.
-func (j *journal) outlast(err error) bool {
+// backOff backs off after a durable has failed, and reports whether to retry. A deleted or reconfigured durable ends the service.
+func (j *journal) backOff(err error) bool {
 	if errors.Is(err, store.ErrEdited) || store.CodeOf(err) == store.CodeNoConsumer {
 		j.fail(err)
 		return false
@@ -195,7 +195,7 @@ func (s *Service) settleOnce(ctx context.Context, step ep.Settle) (answer ep.Set
 
 // settle is settleOnce with retries while the services are unavailable.
 func (s *Service) settle(ctx context.Context, step ep.Settle) (answer ep.Settled, err error) {
-	err = s.conn.insist(ctx, 0, func(ctx context.Context) (err error) { answer, err = s.settleOnce(ctx, step); return err })
+	err = s.conn.retry(ctx, 0, func(ctx context.Context) (err error) { answer, err = s.settleOnce(ctx, step); return err })
 	return answer, err
 }
 

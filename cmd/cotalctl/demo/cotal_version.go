@@ -66,7 +66,7 @@ var versions = []version{
 	},
 }
 
-// Contracts lists the contracts that [RunContract] has a scenario for. The first is the default.
+// Contracts lists the contracts that [Run] has a scenario for. The first is the default.
 func Contracts() (names []string) {
 	for _, v := range versions {
 		names = append(names, v.contract)

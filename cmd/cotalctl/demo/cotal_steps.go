@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -18,16 +20,10 @@ const (
 	presence = "cotal_presence_main"
 )
 
-func encodeMessage(m wire.CotalMessage) ([]byte, error) { return json.Marshal(m) }
-
 func messageID(n int) string { return fmt.Sprintf("018f1d0a-0000-7000-9000-%012d", n) }
 
 func text(n int, t string) wire.CotalMessage {
 	return wire.CotalMessage{ID: messageID(n), Parts: []wire.Part{wire.TextPart(t)}}
-}
-
-func describe(x delivery) string {
-	return fmt.Sprintf("kind=%s from %s: %q", x.Kind, x.Message.From.ID, x.Message.Parts[0].Text)
 }
 
 // a, b are Alice and Bob once they are connected.
@@ -125,7 +121,7 @@ func (d *demo) multicast() error {
 		d.accepted("alice multicasts", "", err)
 		return nil
 	}
-	d.accepted("alice multicasts", fmt.Sprintf("stored as %s sequence %d", ack.Stream, ack.Sequence), nil)
+	d.accepted("alice multicasts", stored(ack), nil)
 	got, err := d.b().receive(sub)
 	d.accepted("bob receives", described(got, err), check(err, got.Kind == "channel" && got.Message.ID == m.ID, "another delivery"))
 	answer, err := d.b().tryPublish("cotal.main.chat."+d.a().id+"."+channel, []byte("{}"))
@@ -139,15 +135,7 @@ func described(x delivery, err error) string {
 	if err != nil {
 		return err.Error()
 	}
-	return describe(x)
-}
-
-// check turns a broken expectation into an error.
-func check(err error, ok bool, otherwise string) error {
-	if err == nil && !ok {
-		return errors.New(otherwise)
-	}
-	return err
+	return fmt.Sprintf("kind=%s from %s: %q", x.Kind, x.Message.From.ID, x.Message.Parts[0].Text)
 }
 
 func (d *demo) unicast() error {
@@ -204,7 +192,7 @@ func (d *demo) anycast() error {
 		switch {
 		case err == nil:
 			received++
-			d.accepted(c.actor+" pulls the role's durable", describe(got), check(nil, got.Kind == "anycast", "another delivery"))
+			d.accepted(c.actor+" pulls the role's durable", described(got, nil), check(nil, got.Kind == "anycast", "another delivery"))
 		case errors.Is(err, nats.ErrTimeout) || errors.Is(err, jetstream.ErrNoMessages):
 			d.accepted(c.actor+" pulls the role's durable", "nothing left for the second", nil)
 		default:
@@ -214,5 +202,68 @@ func (d *demo) anycast() error {
 	d.line("accepted", "count the receivers", fmt.Sprintf("%d of 2", received), received == 1)
 	answer, err := d.b().tryPublish("$JS.API.CONSUMER.MSG.NEXT.TASK_main.svc_reviewer", nil)
 	d.refused("bob, who has no role, pulls the role's durable", answer, err)
+	return nil
+}
+
+// provision makes the space as "cotalctl provision space main" does, then runs a broker with a listener on it.
+func (d *demo) provision() error {
+	d.step("1. Provision a space and credentials for Alice and Bob")
+	req := space.Request{Dir: d.dir, Name: "main", Choice: space.Choice{Contract: d.version.contract}, Timeout: 10 * time.Second}
+	change, err := d.provisionSpace(req)
+	if err != nil {
+		return err
+	}
+	d.accepted("provision space main on an embedded broker", fmt.Sprintf("%d streams, buckets, durables and records created", change.Plan.Pending()), nil)
+	if err := d.startBroker(); err != nil {
+		return err
+	}
+	req.Server = d.broker.ClientURL()
+	if d.work, err = space.Open(d.env, req); err != nil {
+		return err
+	}
+	for _, p := range cast() {
+		if err := d.enroll(p); err != nil {
+			return fmt.Errorf("principal %s: %w", p.actor, err)
+		}
+	}
+	again, err := d.work.Provision()
+	if err != nil {
+		return err
+	}
+	d.line("accepted", "provision space main again", fmt.Sprintf("%d changes planned", again.Plan.Pending()), again.Plan.Pending() == 0)
+	return nil
+}
+
+// residual shows a gap that a single account leaves open: the broker publishes an acknowledgement, with its own authority, to any reply
+// subject that the publisher names.
+func (d *demo) residual() error {
+	d.step("Residual REDIRECT-ACK: what a single account does not confine")
+	ctx, cancel := context.WithTimeout(d.env.Context, answerWait)
+	defer cancel()
+	row := "$KV." + presence + "." + d.a().id
+	answer, err := d.b().tryPublish(row, []byte("{}"))
+	d.refused("bob writes alice's presence row", answer, err)
+	kv, err := d.a().js.KeyValue(ctx, presence)
+	if err != nil {
+		return err
+	}
+	watch, err := kv.Watch(ctx, d.a().id, jetstream.UpdatesOnly())
+	if err != nil {
+		return err
+	}
+	own := "cotal.main.inst." + d.b().id + "." + d.b().id
+	if err := d.b().nc.PublishRequest(own, row, []byte("{}")); err != nil {
+		return err
+	}
+	select {
+	case entry := <-watch.Updates():
+		value := string(entry.Value())
+		d.line("residual", "bob sends himself a direct message whose reply subject is alice's presence row",
+			"the row now holds the acknowledgement "+value+"; bound: the account, and readers that close-parse every row",
+			strings.Contains(value, `"stream":"DM_main"`))
+	case <-ctx.Done():
+		d.line("residual", "bob sends himself a direct message whose reply subject is alice's presence row",
+			"the row did not change: the residual is gone, and the contract should say so", false)
+	}
 	return nil
 }
