@@ -176,7 +176,7 @@ func (p deployPage) run(product *product, d deployed, url string) {
 	cmd.Stderr = &log
 	p.check(cmd.Start())
 	log.Await(p.T, `"msg":"ready"`)
-	address := regexp.MustCompile(`"listen":"([^"]+)"`).FindStringSubmatch(log.String())[1]
+	address := regexp.MustCompile(`"metrics":"([^"]+)"`).FindStringSubmatch(log.String())[1]
 	for _, path := range append(d.probes, "/metrics") {
 		response, err := http.Get("http://" + address + path)
 		p.check(err)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/wire/aep/check"
 )
 
@@ -53,10 +52,7 @@ func (c *aepCheckCmd) Run(a *app) error {
 		}
 	}
 	fmt.Fprintf(a.stderr, "cotalctl: lines checked: %d, findings: %d\n", lines, findings)
-	if findings > 0 {
-		return exit.ErrFindings
-	}
-	return nil
+	return findingsIf(findings > 0)
 }
 
 func (c *aepCheckCmd) finding(line aepLine) string {

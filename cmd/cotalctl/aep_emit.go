@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -55,10 +54,9 @@ func (c *aepEmitCmd) Run(a *app) error {
 	if c.Type != "" {
 		return c.emitOne(a)
 	}
-	for _, flag := range strings.Fields("type agent session run step subject cause severity data capture source seq epoch plan") {
-		if a.given[flag] {
-			return exit.Usage(fmt.Errorf("--%s is for an event that --type builds; JSONL is sent as it is", flag), aepEmitHint)
-		}
+	if flag := a.firstGiven("type", "agent", "session", "run", "step", "subject", "cause", "severity", "data", "capture", "source",
+		"seq", "epoch", "plan"); flag != "" {
+		return exit.Usage(fmt.Errorf("--%s is for an event that --type builds; JSONL is sent as it is", flag), aepEmitHint)
 	}
 	client, err := c.client(a)
 	if err != nil {

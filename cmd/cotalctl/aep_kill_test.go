@@ -106,9 +106,7 @@ func (k *aepKills) serve(i int) *exec.Cmd {
 		"--listen", fmt.Sprint("127.0.0.1:", k.ports[i]), "--replay", "1000000")
 	var log bytes.Buffer
 	cmd.Stderr = &log
-	if err := cmd.Start(); err != nil {
-		k.t.Fatal(err)
-	}
+	natstest.OK(k.t, cmd.Start())
 	k.t.Cleanup(func() {
 		if _ = cmd.Wait(); k.t.Failed() {
 			k.t.Logf("instance %d, %s:\n%s", i, cmd.ProcessState, &log)

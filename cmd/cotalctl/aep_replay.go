@@ -55,8 +55,5 @@ func (c *aepReplayCmd) Run(a *app) error {
 	if events == 0 {
 		fmt.Fprintln(a.stderr, "cotalctl: no event matches")
 	}
-	if missing {
-		return exit.ErrFindings
-	}
-	return nil
+	return findingsIf(missing)
 }

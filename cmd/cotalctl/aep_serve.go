@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"os/signal"
 	"syscall"
@@ -95,9 +94,8 @@ func (c *aepServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 
 // config reads the flags. It creates no files, so a wrong flag leaves nothing behind.
 func (c *aepServeCmd) config(a *app, buffer *service.LogBuffer) (config aepd.Config, err error) {
-	level := map[bool]slog.Level{false: slog.LevelWarn, true: slog.LevelInfo}[c.Verbose]
 	config = aepd.Config{Server: c.Server, Anonymous: c.Anonymous, Replay: c.Replay, Buffer: buffer,
-		Log:  slog.New(slog.NewTextHandler(buffer, &slog.HandlerOptions{Level: level})),
+		Log:  textLog(buffer, c.Verbose),
 		Load: func() (*login.Rules, error) { return c.file().load(a) }}
 	if config.Listen, err = c.address(); err != nil {
 		return config, err

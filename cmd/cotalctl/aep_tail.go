@@ -53,13 +53,10 @@ func (c *aepTailCmd) Run(a *app) error {
 		}
 		return err
 	})
-	switch {
-	case err != nil && err != errCounted && a.ctx.Err() == nil:
+	if err != nil && err != errCounted && a.ctx.Err() == nil {
 		return err
-	case missing && len(c.File) > 0:
-		return exit.ErrFindings
 	}
-	return nil
+	return findingsIf(missing && len(c.File) > 0)
 }
 
 // aepEventText formats an event: time, agent, session with position, severity, type, subject and the start of the payload.

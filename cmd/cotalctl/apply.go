@@ -50,7 +50,7 @@ func (c *applyCmd) Run(a *app) error {
 	plan, err := c.attempt(a, into, req, nil)
 	if err == nil && plan.Pending() && !c.Plan && !c.Yes {
 		// The target is not locked while the question is open, so the plan is made again after the answer.
-		if err = c.confirm(a, plan); err == nil {
+		if err = askYes(a, "apply?", plan.Lines(), !c.json()); err == nil {
 			req.PlanOnly = false
 			plan, err = c.attempt(a, into, req, plan)
 		}
@@ -116,12 +116,10 @@ func (c *applyCmd) attempt(a *app, into target.Target, req target.Request, confi
 
 func (c *applyCmd) noServer(a *app) string {
 	switch {
-	case c.Offline:
+	case c.Offline || c.Nsc != "":
 		return "no server was told: run it again with --server URL"
 	case c.Conf != "":
 		return "no server was told: start it, then run apply again"
-	case c.Nsc != "":
-		return "no server was told: run it again with --server URL"
 	case a.given["dir"]:
 		return "no server was told: cotalctl broker run --dir " + show.Arg(c.Dir) + " starts one"
 	}
@@ -153,13 +151,6 @@ func (c *applyCmd) refusal(plan, confirmed *apply.Plan) error {
 
 func planChanged() error {
 	return exit.Refused(errors.New("the plan changed while you were asked; nothing was changed"), "run it again to see the new plan")
-}
-
-func (c *applyCmd) confirm(a *app, plan *apply.Plan) error {
-	if c.json() || !isTerminal(a.stdout) {
-		return askYes(a, "apply?", plan.Lines())
-	}
-	return askYes(a, "apply?", nil)
 }
 
 // showPasswords prints new passwords only to a terminal, never into a file or a log.

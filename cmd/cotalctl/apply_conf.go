@@ -20,7 +20,7 @@ type confFlags struct {
 	Wait       time.Duration `group:"Other targets:" default:"1m" help:"With --conf: longest wait for you to reload the servers." placeholder:"DURATION"`
 }
 
-func (c *applyCmd) confTarget(*app) (target.Target, error) {
+func (c *applyCmd) confTarget() (target.Target, error) {
 	if c.Wait < 0 {
 		return nil, exit.Usage(fmt.Errorf("--wait, got %s, want 0 or more", c.Wait), "")
 	}

@@ -4,7 +4,6 @@ import (
 	"os"
 
 	"github.com/cotalctl/cotalctl/internal/apply/nsc"
-	"github.com/cotalctl/cotalctl/internal/apply/target"
 )
 
 type nscFlags struct {
@@ -13,9 +12,10 @@ type nscFlags struct {
 	NscKeys  string `group:"Other targets:" type:"path" help:"With --nsc: key store. Default: the one that nsc uses." placeholder:"DIR"`
 }
 
-func (c *applyCmd) nscTarget(*app) (target.Target, error) { return c.findStore() }
-
-func (c nscFlags) findStore() (nsc.Target, error) {
+func (c nscFlags) storeTarget(a *app) (nsc.Target, error) {
+	if err := checkTargetFlags(a, "nsc"); err != nil {
+		return nsc.Target{}, err
+	}
 	home, _ := os.UserHomeDir() // not needed where flags or variables name the directories
 	work, err := os.Getwd()
 	if err != nil {

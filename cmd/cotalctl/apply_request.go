@@ -28,17 +28,16 @@ var targetsOfFlag = map[string][]string{
 
 // target returns the target that the flags select.
 func (c *applyCmd) target(a *app) (target.Target, error) {
-	chosen, open := "dir", c.dirTarget
 	switch {
 	case c.Conf != "":
-		chosen, open = "conf", c.confTarget
+		if err := checkTargetFlags(a, "conf"); err != nil {
+			return nil, err
+		}
+		return c.confTarget()
 	case c.Nsc != "":
-		chosen, open = "nsc", c.nscTarget
+		return c.storeTarget(a)
 	}
-	if err := checkTargetFlags(a, chosen); err != nil {
-		return nil, err
-	}
-	return open(a)
+	return space.Target{Dir: c.Dir, Fit: new(c.fitFlags.before(a, "apply", c.Timeout))}, checkTargetFlags(a, "dir")
 }
 
 // checkTargetFlags refuses the flags of another target.
@@ -53,11 +52,6 @@ func checkTargetFlags(a *app, chosen string) error {
 		}
 	}
 	return nil
-}
-
-func (c *applyCmd) dirTarget(a *app) (target.Target, error) {
-	fit := c.fitFlags.before(a, "apply", c.Timeout)
-	return space.Target{Dir: c.Dir, Fit: &fit}, nil
 }
 
 // targetRequest starts a request for these servers that writes credentials to out.

@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -31,12 +32,7 @@ type policyDir struct {
 
 func newPolicyDir(t *testing.T) policyDir { return policyDir{t, filepath.Join(t.TempDir(), "D")} }
 
-func (p policyDir) check(err error) {
-	p.Helper()
-	if err != nil {
-		p.Fatal(err)
-	}
-}
+func (p policyDir) check(err error) { p.Helper(); natstest.OK(p.T, err) }
 
 // apply applies a policy, checks the exit code, and matches the output against the regular expressions.
 func (p policyDir) apply(code int, policy, flags string, want ...string) {

@@ -26,14 +26,9 @@ type auditCmd struct {
 	List        bool   `help:"Only list the checks."`
 	dirFlag
 	contractFlags
-	auditOutputFlag
-	ruleFlags
-}
-
-// auditOutputFlag is outputFlag plus the formats for CI tools. Neither flag changes the exit code.
-type auditOutputFlag struct {
 	Output         string `short:"o" enum:"text,json,sarif,junit" default:"text" help:"Output format: text, json, sarif or junit."`
 	OmitSuppressed bool   `help:"Leave waived and baselined findings out of SARIF. GitHub would show them as open alerts."`
+	ruleFlags
 }
 
 func (auditCmd) Help() string {
@@ -103,13 +98,10 @@ func (c *auditCmd) judge(a *app, cfg audit.Config) error {
 			return perr
 		}
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case report.Failing(c.FailOn) > 0:
-		return exit.ErrFindings
 	}
-	return nil
+	return findingsIf(report.Failing(c.FailOn) > 0)
 }
 
 // readBaseline accepts the codes of every contract that the audit may choose.

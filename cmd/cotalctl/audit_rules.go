@@ -61,8 +61,5 @@ func (f ruleFlags) test(a *app) error {
 		}
 	}
 	fmt.Fprintf(a.stdout, "%d tests of rules, %d failed\n", len(results), failed)
-	if failed > 0 {
-		return exit.ErrFindings
-	}
-	return nil
+	return findingsIf(failed > 0)
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -89,11 +88,6 @@ func (p *batchPlane) do(l *batchLine) (changed bool, err error) {
 		return p.retire(l, c)
 	}
 	return p.addEndpoint(l, l.cmd.(*endpointAddCmd))
-}
-
-func notFound(err error) bool {
-	failure, ok := errors.AsType[*api.Error](err)
-	return ok && failure.Code == api.NotFound
 }
 
 // show returns the principals of a name; there may be none.

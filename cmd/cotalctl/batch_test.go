@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/batch"
 	"github.com/cotalctl/cotalctl/internal/embedded"
 	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -49,9 +50,7 @@ func (f fleet) write(t *testing.T) string {
 
 func writeLines(t *testing.T, text string) string {
 	file := filepath.Join(t.TempDir(), "batch.jsonl")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, os.WriteFile(file, []byte(text), 0o600))
 	return file
 }
 
@@ -62,9 +61,7 @@ func (f fleet) run(t *testing.T, file string, killAfter int) (counts map[string]
 	cmd.Stderr = &errs
 	out, err := cmd.StdoutPipe()
 	began := time.Now()
-	if err := errors.Join(err, cmd.Start()); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, errors.Join(err, cmd.Start()))
 	counts = map[string]int{}
 	for n, dec := 1, json.NewDecoder(out); ; n++ {
 		var result batch.Result
@@ -115,9 +112,7 @@ func (f fleet) wantEachOnce(t *testing.T, d *trust.Dir, url string) {
 			}
 		}
 		nc, err := nats.Connect(url, nats.UserCredentials(f.creds(s, s%f.agents)), nats.Timeout(patience))
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		nc.Close()
 	}
 }
@@ -127,14 +122,10 @@ func (f fleet) fill(t *testing.T, killAfter int, then func(file string, d *trust
 	file := f.write(t)
 	command(t, 0, "provision", "space", "s0", "--dir", f.dir())
 	d, err := trust.Open(f.dir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	broker := exec.CommandContext(t.Context(), "cotalctl", "broker", "run", "--dir", f.dir(), "--listen", "127.0.0.1:-1")
 	out, err := broker.StdoutPipe()
-	if err := errors.Join(err, broker.Start()); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, errors.Join(err, broker.Start()))
 	defer func() { // a clean stop takes 10 ms for each durable
 		_, _ = broker.Process.Kill(), broker.Wait()
 		t.Logf("the broker used %.1fs of CPU", cpuOf(broker))
@@ -177,9 +168,7 @@ func TestBatchKilled(t *testing.T) {
 			path := f.creds(0, agent)
 			left, _ := trust.Leftover(path)
 			text, err := os.ReadFile(path)
-			if err := errors.Join(err, os.WriteFile(left, []byte(keep(string(text))), 0o600), os.Remove(path)); err != nil {
-				t.Fatal(err)
-			}
+			natstest.OK(t, errors.Join(err, os.WriteFile(left, []byte(keep(string(text))), 0o600), os.Remove(path)))
 		}
 		if got := f.run(t, file, 0); got[batch.Done] != 2 {
 			t.Errorf("got %v, want 2 done", got)
@@ -218,9 +207,7 @@ func TestBatchRevokesWithOnePush(t *testing.T) {
 	}
 	dir, d := provisioned(t, "main")
 	s, err := embedded.Start(bounded(t), embedded.Options{Dir: d, Config: trust.ServerOptions{Port: -1, MaxPayload: 32 << 10}, Announce: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	defer s.Shutdown()
 	revocations := func(n int) string {
 		var text strings.Builder
@@ -233,9 +220,7 @@ func TestBatchRevokesWithOnePush(t *testing.T) {
 	}
 	held := func() *trust.Account {
 		account, err := d.Account("main", "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		if token, err := s.LookupAccount(bounded(t), account.Public); err != nil || token != account.JWT {
 			t.Fatalf("the server holds another JWT than the directory: %v", err)
 		}

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,17 +14,12 @@ import (
 )
 
 // connectWith connects with a .creds file that the tool wrote.
-func connectWith(t testing.TB, url, file string) *nats.Conn {
+func connectWith(t testing.TB, url, file string, more ...nats.Option) *nats.Conn {
 	t.Helper()
 	opts, _, err := connect.File(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	quiet := nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
-	nc, err := nats.Connect(url, append(opts, nats.Timeout(patience), nats.MaxReconnects(0), quiet)...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
+	nc, err := nats.Connect(url, slices.Concat(opts, []nats.Option{nats.Timeout(patience), nats.NoReconnect(), connect.Quiet()}, more)...)
+	natstest.OK(t, err)
 	t.Cleanup(nc.Close)
 	return nc
 }
@@ -32,21 +28,15 @@ func connectWith(t testing.TB, url, file string) *nats.Conn {
 func subscribe(t testing.TB, nc *nats.Conn, subject string) *nats.Subscription {
 	t.Helper()
 	sub, err := nc.SubscribeSync(subject)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := nc.FlushTimeout(patience); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
+	natstest.OK(t, nc.FlushTimeout(patience))
 	return sub
 }
 
 // refusedBy reports whether the connection's last error is a refusal of the subject.
 func refusedBy(t testing.TB, nc *nats.Conn, subject string) bool {
 	t.Helper()
-	if err := nc.FlushTimeout(patience); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, nc.FlushTimeout(patience))
 	err := nc.LastError()
 	return err != nil && strings.Contains(err.Error(), `"`+subject+`"`)
 }
@@ -58,9 +48,7 @@ func TestStockServer(t *testing.T) {
 	dir, config := filepath.Join(tmp, "D"), filepath.Join(tmp, "nats.conf")
 	command(t, 0, "provision", "space", "first", "--dir", dir)
 	text, _ := command(t, 0, "broker", "config", "--dir", dir, "--listen", "127.0.0.1:-1")
-	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, os.WriteFile(config, []byte(text), 0o600))
 	url := natstest.StartStock(t, config).URL()
 	on := func(want int, args ...string) string {
 		t.Helper()
@@ -87,9 +75,7 @@ func TestStockServer(t *testing.T) {
 	nc := connectWith(t, url, file)
 	sub := subscribe(t, nc, "cotal.main.chat.*.*.team.>")
 	js, err := nc.JetStream(nats.MaxWait(patience))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	if ack, err := js.Publish("cotal.main.chat.local.alice.team.backend", []byte("hello")); err != nil || ack.Stream != "CHAT_main" {
 		t.Errorf("publish: got %v, %v, want an acknowledgement of CHAT_main", ack, err)
 	}
@@ -97,9 +83,7 @@ func TestStockServer(t *testing.T) {
 		t.Errorf("subscription: got %v, %v", msg, err)
 	}
 	forged := "cotal.main.chat.local.bob.team.backend"
-	if err := nc.Publish(forged, nil); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, nc.Publish(forged, nil))
 	if !refusedBy(t, nc, forged) {
 		t.Errorf("publish as another: got %v, want a refusal", nc.LastError())
 	}

@@ -3,10 +3,11 @@ package main
 import (
 	"bytes"
 	"context"
-	"path/filepath"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // TestBrokerStopIsAwaited checks that the shutdown deadline no longer applies once the embedded broker is stopping.
@@ -15,21 +16,16 @@ func TestBrokerStopIsAwaited(t *testing.T) {
 		t.Skip("it starts a broker")
 	}
 	t.Parallel()
-	dir := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", "main", "--dir", dir)
+	dir, _ := provisioned(t, "main")
 	life, end := context.WithCancelCause(t.Context())
 	defer end(nil)
 	a := testApp(life)
 	broker, err := hostBroker(life, end, a, brokerFlags{dirFlag: dirFlag{Dir: dir}, Listen: "127.0.0.1:-1"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	if !a.overdue(nil, 0) {
 		t.Error("before the broker stops: the command is not cut short")
 	}
-	if err := broker.Shutdown(); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, broker.Shutdown())
 	if a.overdue(nil, 0) {
 		t.Error("the stop of the broker is cut short")
 	}

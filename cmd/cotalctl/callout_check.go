@@ -1,9 +1,8 @@
 package main
 
 import (
-	"io"
+	"cmp"
 
-	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login/check"
 )
 
@@ -27,18 +26,5 @@ func (c *calloutCheckCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	return c.printVerdict(a, report, report.Errors == 0)
-}
-
-// printVerdict prints a result in the chosen format. It returns exit.ErrFindings unless passed is true.
-func (o outputFlag) printVerdict(a *app, result interface{ Write(io.Writer) }, passed bool) error {
-	if !o.json() {
-		result.Write(a.stdout)
-	} else if err := writeJSON(a.stdout, result); err != nil {
-		return err
-	}
-	if !passed {
-		return exit.ErrFindings
-	}
-	return nil
+	return cmp.Or(a.print(c.json(), report, func() { report.Write(a.stdout) }), findingsIf(report.Errors > 0))
 }

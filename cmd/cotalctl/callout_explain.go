@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/pem"
 	"errors"
@@ -64,7 +65,7 @@ func (c *calloutExplainCmd) Run(a *app) error {
 	if _, err := os.Stat(c.Token); err == nil && e.Issuer == "" {
 		e.Refusal.Hint = "--token takes the token itself; for a file, use --token-file"
 	}
-	return c.printVerdict(a, e, e.Admitted)
+	return cmp.Or(a.print(c.json(), e, func() { e.Write(a.stdout) }), findingsIf(!e.Admitted))
 }
 
 func (c *calloutExplainCmd) presented(a *app) (p identity.Presented, err error) {
@@ -111,7 +112,7 @@ func (c *calloutExplainCmd) readRows(a *app, rules *login.Rules, e *explain.Expl
 	}
 	wait := c.Timeout.duration()
 	options = slices.Concat(credential.Options, options, []nats.Option{connect.Quiet(), nats.Timeout(wait), connect.Reach(wait)})
-	nc, err := connect.Interruptible(a.ctx, func() (*nats.Conn, error) { return nats.Connect(c.Server, options...) })
+	nc, err := a.dial(c.Server, options...)
 	if err != nil {
 		return connect.Explained(connect.Redacted(c.Server), err)
 	}

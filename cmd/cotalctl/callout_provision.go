@@ -54,11 +54,7 @@ func (c *calloutProvisionCmd) Run(a *app) error {
 	}
 	plan, err := c.attempt(a, into, req, nil)
 	if err == nil && plan.Pending() && !c.Plan && !c.Yes {
-		var unseen []string
-		if c.json() || !isTerminal(a.stdout) {
-			unseen = plan.Lines()
-		}
-		if err = askYes(a, "provision?", unseen); err == nil {
+		if err = askYes(a, "provision?", plan.Lines(), !c.json()); err == nil {
 			req.PlanOnly = false
 			plan, err = c.attempt(a, into, req, plan)
 		}
@@ -84,10 +80,7 @@ func (c *calloutProvisionCmd) target(a *app) (setup.Target, error) {
 	case c.Conf != "":
 		return conf.Target{Path: show.Path(kong.ExpandPath(c.Conf)), Account: c.Account}, checkTargetFlags(a, "conf")
 	case c.Nsc != "":
-		if err := checkTargetFlags(a, "nsc"); err != nil {
-			return nil, err
-		}
-		return c.findStore()
+		return c.storeTarget(a)
 	}
 	return space.Target{Dir: c.Dir}, checkTargetFlags(a, "dir")
 }

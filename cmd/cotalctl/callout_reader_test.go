@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // TestCalloutServeWithRows runs the example of docs/callout/must.md, with a static bearer in place of the OIDC issuer.
@@ -21,9 +23,7 @@ func TestCalloutServeWithRows(t *testing.T) {
 	}
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/callout/must.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	dir, blocks := t.TempDir(), regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(page), 2)
 	issuer := fmt.Sprintf(`{bearers: [{name: alice, sha256: "%x"}]}`, sha256.Sum256([]byte(servedBearer)))
 	paste(t, dir, fmt.Sprintf(`echo '%s' > shop.yaml
@@ -35,9 +35,7 @@ cotalctl callout provision logins.yaml --yes`, blocks[0][1], regexp.MustCompile(
 	served := startServed(t, dir, "0")
 	signup, err := nats.Connect(url, nats.UserCredentials(filepath.Join(dir, "signup.creds")),
 		nats.CustomInboxPrefix("_INBOX_login-writer"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	defer signup.Close()
 	try := func(state, want string) {
 		if _, err := signup.Request("$KV.logins.user.alice", fmt.Appendf(nil, `{"state":%q}`, state), 20*time.Second); err != nil {

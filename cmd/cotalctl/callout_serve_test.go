@@ -21,18 +21,20 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const servedBearer = "a-bearer-of-alice-that-is-long-enough"
 
-type servedLine struct{ Msg, Listen string }
+type servedLine struct{ Msg, Metrics string }
 
 type servedProcess struct {
 	*exec.Cmd
-	t      *testing.T
-	lines  chan servedLine
-	listen string
-	log    io.Closer
+	t       *testing.T
+	lines   chan servedLine
+	metrics string
+	log     io.Closer
 }
 
 func startServed(t *testing.T, dir, watch string) *servedProcess {
@@ -43,9 +45,7 @@ func startServed(t *testing.T, dir, watch string) *servedProcess {
 	if err == nil {
 		err = p.Start()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	p.log = log
 	t.Cleanup(func() { _ = p.Wait() })
 	go func() {
@@ -55,7 +55,7 @@ func startServed(t *testing.T, dir, watch string) *servedProcess {
 			p.lines <- line
 		}
 	}()
-	p.listen = p.await("ready").Listen
+	p.metrics = p.await("ready").Metrics
 	return p
 }
 
@@ -76,9 +76,7 @@ func (p *servedProcess) await(message string) (line servedLine) {
 }
 
 func (p *servedProcess) send(signal os.Signal) {
-	if err := p.Process.Signal(signal); err != nil {
-		p.t.Fatal(err)
-	}
+	natstest.OK(p.t, p.Process.Signal(signal))
 }
 
 // servedLoad logs in from several clients until stop is called, which returns the number of refusals.
@@ -116,7 +114,7 @@ func TestCalloutServe(t *testing.T) {
 	dir, url := servedSpace(t)
 	watching, signalled := startServed(t, dir, "20ms"), startServed(t, dir, "0")
 	for _, path := range []string{"/healthz", "/readyz", "/metrics"} {
-		response, err := http.Get("http://" + watching.listen + path)
+		response, err := http.Get("http://" + watching.metrics + path)
 		if err != nil || response.Body.Close() != nil || response.StatusCode != http.StatusOK {
 			t.Fatalf("%s: got %v, %v", path, response, err)
 		}

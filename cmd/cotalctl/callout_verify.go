@@ -70,12 +70,7 @@ func (c *calloutVerifyCmd) Run(a *app) (err error) {
 	if err != nil {
 		return err
 	}
-	if !c.json() {
-		report.Write(a.screen())
-	} else if err := writeJSON(a.stdout, report); err != nil {
-		return err
-	}
-	return exitWith(report.ExitCode())
+	return cmp.Or(a.print(c.json(), report, func() { report.Write(a.screen()) }), exitWith(report.ExitCode()))
 }
 
 // read adds the keys, configurations, token and sentinel to req.
@@ -145,7 +140,7 @@ func (c *calloutVerifyCmd) connect(a *app, ct *contract.Contract, k *keys.Keys) 
 		return nil, err
 	}
 	opts = slices.Concat(opts, user, d.patience(url), []nats.Option{nats.Name(verify.ClientName), connect.Quiet()})
-	nc, err := connect.Interruptible(a.ctx, func() (*nats.Conn, error) { return nats.Connect(url, opts...) })
+	nc, err := a.dial(url, opts...)
 	if err == nil {
 		return nc, nil
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client/clienttest"
 	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -43,9 +44,7 @@ func appendToPeer(t *testing.T, plan, input string, flags ...string) (code int, 
 		keyfile.WriteKey(key, s.Holder), keyfile.WriteGrant(grant, s.Grant),
 		os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), 0o600),
 	} {
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 	}
 	var out, notes strings.Builder
 	args := append([]string{"cbqs", "append", "--url", s.Endpoint, "--allow-loopback", "--tlsca", ca, "--key", key, "--grant", grant}, flags...)

@@ -14,7 +14,8 @@ import (
 
 // cbqsSessionFlags are shared by all commands that open a session with a grant.
 type cbqsSessionFlags struct {
-	cbqsHolderFlags
+	cbqsGrantFlag
+	Key string `default:"holder.key" help:"The private key of the grant's holder. Default: holder.key." placeholder:"FILE"`
 	cbqsDialFlags
 	Timeout waitFlag `group:"Connection:" default:"30s" help:"Longest wait for one answer. Default: 30s." placeholder:"DURATION"`
 }

@@ -37,10 +37,8 @@ func (cbqsCredsCmd) Help() string {
 }
 
 func (c *cbqsCredsCmd) Run(a *app) error {
-	for _, flag := range []string{"grant", "space", "dir", "chain"} {
-		if c.JWT != "" && a.given[flag] {
-			return exit.Usage(fmt.Errorf("--jwt and --%s", flag), "--jwt only joins a JWT and a key; leave out one of the flags")
-		}
+	if flag := a.firstGiven("grant", "space", "dir", "chain"); flag != "" && c.JWT != "" {
+		return exit.Usage(fmt.Errorf("--jwt and --%s", flag), "--jwt only joins a JWT and a key; leave out one of the flags")
 	}
 	build, out := c.mint, "holder.jwt"
 	if c.JWT != "" {
@@ -65,7 +63,7 @@ func (c *cbqsCredsCmd) Run(a *app) error {
 		return err
 	}
 	fmt.Fprintf(a.stderr, "cotalctl: wrote %s for user %s, valid from %s to %s\n", out, claims.Subject,
-		time.Unix(claims.NotBefore, 0).UTC().Format(time.RFC3339), time.Unix(claims.Expires, 0).UTC().Format(time.RFC3339))
+		stamp(time.Unix(claims.NotBefore, 0)), stamp(time.Unix(claims.Expires, 0)))
 	if c.Key == "" {
 		a.next("the holder adds its key with cotalctl cbqs creds --jwt %s --key holder.key", out)
 	} else {

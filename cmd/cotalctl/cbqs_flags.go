@@ -121,13 +121,7 @@ func (f cbqsGrantFlag) grant() (*cbqs.Grant, error) {
 	return g, nil
 }
 
-// cbqsHolderFlags name a grant and the key of its holder.
-type cbqsHolderFlags struct {
-	cbqsGrantFlag
-	Key string `default:"holder.key" help:"The private key of the grant's holder. Default: holder.key." placeholder:"FILE"`
-}
-
-func (f cbqsHolderFlags) holder() (*cbqs.Grant, ed25519.PrivateKey, error) {
+func (f cbqsSessionFlags) holder() (*cbqs.Grant, ed25519.PrivateKey, error) {
 	g, err := f.grant()
 	if err != nil {
 		return nil, nil, err

@@ -122,5 +122,5 @@ func describeCBQSTime(ms uint64) string {
 	if ms >= year10000 {
 		return "after the year 9999"
 	}
-	return time.UnixMilli(int64(ms)).UTC().Format(time.RFC3339)
+	return stamp(time.UnixMilli(int64(ms)))
 }

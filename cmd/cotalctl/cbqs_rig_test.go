@@ -75,11 +75,7 @@ func (i *cbqsProcess) kill() { _, _ = i.cmd.Process.Kill(), i.cmd.Wait() }
 
 func (i *cbqsProcess) endpoint() string { return "wss://" + i.address + "/ws" }
 
-func (p *cbqsProvider) must(err error) {
-	if p.t.Helper(); err != nil {
-		p.t.Fatal(err)
-	}
-}
+func (p *cbqsProvider) must(err error) { p.t.Helper(); natstest.OK(p.t, err) }
 
 func (p *cbqsProvider) await(what string, done func() bool) {
 	for began := time.Now(); !done(); time.Sleep(5 * time.Millisecond) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/url"
 	"time"
 
@@ -138,9 +137,8 @@ func (c *cbqsServeCmd) run(life context.Context, config cbqsd.Config) error {
 
 // config reads the flags. It creates no files, so a wrong flag leaves nothing behind.
 func (c *cbqsServeCmd) config(a *app, buffer *service.LogBuffer, trial bool) (config cbqsd.Config, err error) {
-	level := map[bool]slog.Level{false: slog.LevelWarn, true: slog.LevelInfo}[c.Verbose]
 	config = cbqsd.Config{Takeover: c.Takeover, Provider: c.Provider, ChainInstance: c.ChainInstance, BlockTime: c.BlockTime,
-		Version: toolVersion(), Buffer: buffer, Log: slog.New(slog.NewTextHandler(buffer, &slog.HandlerOptions{Level: level}))}
+		Version: toolVersion(), Buffer: buffer, Log: textLog(buffer, c.Verbose)}
 	config.Limits.Connections = c.Connections
 	var host string
 	if host, config.Listen, err = webAddress(&c.Listen, cbqsPort); err != nil {

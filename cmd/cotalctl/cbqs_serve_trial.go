@@ -52,10 +52,8 @@ func (c *cbqsServeCmd) isTrial() (bool, error) {
 // checkTrialFlags stops a real provider that forgot --chain from serving the reference chain, which authenticates no one.
 func checkTrialFlags(a *app, host string) error {
 	const hint = "name the chain with --chain; without one, cbqs serve is for trying out on this machine"
-	for _, flag := range []string{"key", "provider", "chain-instance", "https-cert", "behind-proxy", "server"} {
-		if a.given[flag] {
-			return exit.Usage(fmt.Errorf("--%s needs --chain", flag), hint)
-		}
+	if flag := a.firstGiven("key", "provider", "chain-instance", "https-cert", "behind-proxy", "server"); flag != "" {
+		return exit.Usage(fmt.Errorf("--%s needs --chain", flag), hint)
 	}
 	if host != "127.0.0.1" && host != "localhost" && host != "::1" { // the names in the trial's certificate
 		return exit.Usage(fmt.Errorf("--listen on %s needs --chain", host), hint)

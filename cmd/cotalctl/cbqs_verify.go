@@ -39,10 +39,8 @@ func (cbqsVerifyCmd) Help() string {
 }
 
 func (c *cbqsVerifyCmd) Run(a *app) error {
-	for _, flag := range []string{"save", "all", "url", "grant", "key"} {
-		if c.File != "" && a.given[flag] {
-			return exit.Usage(fmt.Errorf("--%s is for asking the provider, not for a file", flag), "cotalctl cbqs verify --help")
-		}
+	if flag := a.firstGiven("save", "all", "url", "grant", "key"); flag != "" && c.File != "" {
+		return exit.Usage(fmt.Errorf("--%s is for asking the provider, not for a file", flag), "cotalctl cbqs verify --help")
 	}
 	if _, err := c.location(); errors.Is(err, errNoCBQSChain) {
 		return exit.Usage(errNoCBQSChain, "the provider's keys come from --chain: a node's URL, or a file of cotalctl cbqs stream show -o json")

@@ -4,15 +4,15 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func TestOtherCommands(t *testing.T) {
 	t.Parallel()
 	commands := func(args ...string) []*kong.Node {
 		parser, err := kong.New(&cli{}, otherCommands(args))
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		return parser.Model.Children
 	}
 	if got := commands("mint", "agent"); len(got) != 1 || got[0].Name != "mint" {

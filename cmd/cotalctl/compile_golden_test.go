@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // grant is one permission as the specification states it, derived from its tables and never from cotalctl's output. P is the space's
@@ -173,9 +175,7 @@ func compiled(t *testing.T, args ...string) []string {
 	}
 	type list struct{ Allow, Deny []entry }
 	var doc struct{ Pub, Sub list }
-	if err := json.Unmarshal([]byte(text), &doc); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, json.Unmarshal([]byte(text), &doc))
 	out := []string{}
 	for _, l := range []struct {
 		name    string

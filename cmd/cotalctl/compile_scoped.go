@@ -63,14 +63,12 @@ func (c *compileCmd) templates(a *app, ct *contract.Contract, topology *contract
 		if i > 0 {
 			fmt.Fprintln(a.stdout)
 		}
-		if err := printTemplate(a.stdout, doc); err != nil {
-			return err
-		}
+		printTemplate(a.stdout, doc)
 	}
 	return nil
 }
 
-func printTemplate(w io.Writer, d *scopeDocument) error {
+func printTemplate(w io.Writer, d *scopeDocument) {
 	fmt.Fprintf(w, "template of %s of %s, space %s, account %s (%s): %d bytes of the account's claims\n", d.Profile, d.Contract, d.Space,
 		d.Account, d.Topology, d.Bytes)
 	printLists(w, d.Pub, d.Sub)
@@ -96,11 +94,8 @@ func printTemplate(w io.Writer, d *scopeDocument) error {
 		}
 		fmt.Fprintf(tw, "  %s\t%s\n", tag.Name, what)
 	}
-	if err := tw.Flush(); err != nil {
-		return err
-	}
+	tw.Flush()
 	for _, key := range d.Keys {
 		fmt.Fprintf(w, "%s is the user's own public key\n", key)
 	}
-	return nil
 }

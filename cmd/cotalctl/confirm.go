@@ -13,13 +13,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// askYes fails unless the user answers yes. It first prints the lines that the user has not seen yet.
-func askYes(a *app, question string, unseen []string) error {
+// askYes fails unless the user answers yes. It first shows the lines, unless they were already printed on standard output and that is
+// a terminal.
+func askYes(a *app, question string, lines []string, printed bool) error {
 	no := exit.Refused(errors.New("not confirmed; nothing was changed"), "answer y on a terminal, or add --yes")
 	if !canAnswer(a.stdin) {
 		return no
 	}
-	printLines(a.stderr, unseen...)
+	if !printed || !isTerminal(a.stdout) {
+		printLines(a.stderr, lines...)
+	}
 	fmt.Fprint(a.stderr, question+" [y/N] ")
 	if word, _ := readAnswer(a.ctx, bufio.NewReader(a.stdin)); word != "y" && word != "yes" { // EOF means no
 		return cmp.Or(a.ctx.Err(), no)

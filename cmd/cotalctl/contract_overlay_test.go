@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -25,9 +26,7 @@ func hold(t testing.TB, url, creds, connID string) *holder {
 	var err error
 	h.nc, err = nats.Connect(url, nats.UserCredentials(creds), nats.CustomInboxPrefix("_INBOX_"+connID), nats.Timeout(patience), nats.MaxReconnects(0),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { h.denied <- err.Error() }))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	t.Cleanup(h.nc.Close)
 	if h.js, err = h.nc.JetStream(nats.MaxWait(patience)); err != nil {
 		t.Fatal(err)
@@ -46,9 +45,7 @@ func (h *holder) may(subject, data string) {
 // mayNot publishes and waits for the broker's refusal.
 func (h *holder) mayNot(subject string) {
 	h.t.Helper()
-	if err := h.nc.Publish(subject, []byte("{}")); err != nil {
-		h.t.Fatal(err)
-	}
+	natstest.OK(h.t, h.nc.Publish(subject, []byte("{}")))
 	select {
 	case text := <-h.denied:
 		if !strings.Contains(strings.ToLower(text), "permissions violation for publish to \""+strings.ToLower(subject)) {
@@ -85,9 +82,7 @@ func TestThirdPartyRecordWriter(t *testing.T) {
 			}
 			params := filepath.Join(base, "serve.yaml")
 			text := "owner: u_aaaaaaaaaaaaaaaaaaaaaaaaaa\nactor: ann\nendpoint: deploy\ninstance: " + instance + "\nepoch: \"0\"\ncommands: []\nkinds: [com.example.build]\n"
-			if err := os.WriteFile(params, []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			natstest.OK(t, os.WriteFile(params, []byte(text), 0o600))
 			serve := mint("serve", "endpoint-serve", "--account", "space", "--params", params)
 			writer := func(kind, account string) string {
 				return mint(kind+"-"+account, "record-writer", "--account", account, "--set", "kind="+kind)
@@ -137,9 +132,7 @@ func consumeOne(h *holder, kind string) string {
 		h.t.Fatalf("durable %s: %v", durable, err)
 	}
 	sub, err := h.js.PullSubscribe(filter, "", nats.Bind("EPR_main", durable))
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	natstest.OK(h.t, err)
 	msgs, err := sub.Fetch(1, nats.MaxWait(patience))
 	if err != nil || len(msgs) != 1 {
 		h.t.Fatalf("durable %s: %d messages and %v, want one", durable, len(msgs), err)

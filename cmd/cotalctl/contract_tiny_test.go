@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -38,21 +39,15 @@ func TestTinyContract(t *testing.T) {
 			archivist := file("archivist")
 			visit(t, dir, func(d *trust.Dir, url string) {
 				for _, name := range accounts {
-					inventoryOf(t, d, url, name)
+					if len(holdings(t, admin(t, d, url, "main", name))) == 0 {
+						t.Errorf("account %q is empty", name)
+					}
 				}
 				crossing(t, url, writer, reader, archivist)
 			})
 			command(t, 0, "audit", writer, reader, archivist, "--dir", dir)
 			auditClean(t, tiny, topology)
 		})
-	}
-}
-
-// inventoryOf fails if an account of the space is empty.
-func inventoryOf(t *testing.T, d *trust.Dir, url, account string) {
-	t.Helper()
-	if got := holdings(t, admin(t, d, url, "main", account)); len(got) == 0 {
-		t.Errorf("account %q is empty", account)
 	}
 }
 
@@ -63,31 +58,23 @@ func crossing(t *testing.T, url, writer, reader, archivist string) {
 	near, far := subscribe(t, r, "tiny.main.log.*.news"), subscribe(t, a, "tiny.main.log.*.news")
 	for _, foreign := range []string{"tiny.main.log.*.sport", "tiny.main.>", "tiny.other.log.*.news", ">"} {
 		sub, err := a.SubscribeSync(foreign)
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		if !refusedBy(t, a, foreign) {
 			t.Errorf("archivist subscribes %s: got %v, want a refusal", foreign, a.LastError())
 		}
 		_ = sub.Unsubscribe()
 	}
 	for _, forged := range []string{"tiny.main.log.bob.news", "tiny.main.log.alice.sport", "tiny.main.other"} {
-		if err := w.Publish(forged, []byte("forged")); err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, w.Publish(forged, []byte("forged")))
 		if !refusedBy(t, w, forged) {
 			t.Errorf("writer publishes %s: got %v, want a refusal", forged, w.LastError())
 		}
 	}
-	if err := a.Publish("tiny.main.log.alice.news", []byte("from abroad")); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, a.Publish("tiny.main.log.alice.news", []byte("from abroad")))
 	if !refusedBy(t, a, "tiny.main.log.alice.news") {
 		t.Errorf("archivist publishes: got %v, want a refusal", a.LastError())
 	}
-	if err := w.Publish("tiny.main.log.alice.news", []byte("hello")); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, w.Publish("tiny.main.log.alice.news", []byte("hello")))
 	for side, sub := range map[string]*nats.Subscription{"reader": near, "archivist": far} {
 		msg, err := sub.NextMsg(patience)
 		if err != nil || string(msg.Data) != "hello" {
@@ -99,13 +86,9 @@ func crossing(t *testing.T, url, writer, reader, archivist string) {
 func auditClean(t *testing.T, dir, topology string) {
 	t.Helper()
 	c, err := matrix.LoadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	report, err := audit.Contract(audit.Config{Contract: c, Topology: topology, Space: "main", Now: time.Now()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	if report.Checked.Profiles == 0 || report.Checked.Entries == 0 {
 		t.Errorf("checked %+v, want profiles and entries", report.Checked)
 	}

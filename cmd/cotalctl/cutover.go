@@ -51,10 +51,8 @@ func (cutoverCheckCmd) Help() string {
 }
 
 func (c *cutoverCheckCmd) Run(a *app) error {
-	for _, flag := range []string{"server", "tlsca", "tlscert", "tlskey", "tlsfirst"} {
-		if a.given[flag] && !c.Live {
-			return exit.Usage(fmt.Errorf("--%s needs --live", flag), "without --live the check uses a broker of its own")
-		}
+	if flag := a.firstGiven("server", "tlsca", "tlscert", "tlskey", "tlsfirst"); flag != "" && !c.Live {
+		return exit.Usage(fmt.Errorf("--%s needs --live", flag), "without --live the check uses a broker of its own")
 	}
 	site, jwts, err := c.site(a)
 	if err != nil {
@@ -75,15 +73,7 @@ func (c *cutoverCheckCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if c.json() {
-		err = writeJSON(a.stdout, report)
-	} else {
-		report.Write(a.stdout, c.Verbose)
-	}
-	if err == nil && report.Failed() {
-		return exit.ErrFindings
-	}
-	return err
+	return cmp.Or(a.print(c.json(), report, func() { report.Write(a.stdout, c.Verbose) }), findingsIf(report.Failed()))
 }
 
 // site reads the space directory, if there is one, and returns its JWTs too.

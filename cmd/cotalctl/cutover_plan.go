@@ -1,11 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/cutover"
-	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
@@ -68,13 +68,5 @@ func (c *cutoverPlanCmd) Run(a *app) (err error) {
 	if err != nil {
 		return err
 	}
-	if c.json() {
-		err = writeJSON(a.stdout, plan)
-	} else {
-		plan.Write(a.stdout)
-	}
-	if err == nil && (plan.Failed() || c.Verify && !plan.Verified) {
-		return exit.ErrFindings
-	}
-	return err
+	return cmp.Or(a.print(c.json(), plan, func() { plan.Write(a.stdout) }), findingsIf(plan.Failed() || c.Verify && !plan.Verified))
 }

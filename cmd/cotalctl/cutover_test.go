@@ -12,9 +12,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/cutover"
 	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -25,11 +25,7 @@ type oldSite struct {
 	dir       *trust.Dir
 }
 
-func (s *oldSite) ok(err error) {
-	if s.Helper(); err != nil {
-		s.Fatal(err)
-	}
-}
+func (s *oldSite) ok(err error) { s.Helper(); natstest.OK(s.T, err) }
 
 func (s *oldSite) path(name string) string { return filepath.Join(s.root, name) }
 
@@ -56,21 +52,14 @@ func newOldSite(t *testing.T) *oldSite {
 }
 
 func (s *oldSite) dial(file string) nats.JetStreamContext {
-	opts, _, err := connect.File(s.path(file))
-	s.ok(err)
-	nc, err := nats.Connect(s.url, append(opts, nats.NoReconnect(), nats.Timeout(patience), connect.Quiet())...)
-	s.ok(err)
-	s.Cleanup(nc.Close)
-	js, err := nc.JetStream(nats.MaxWait(patience))
+	js, err := connectWith(s.T, s.url, s.path(file)).JetStream(nats.MaxWait(patience))
 	s.ok(err)
 	return js
 }
 
 // start runs one server, on which the old agent posts and sends anycast. It returns the agent's id.
 func (s *oldSite) start() string {
-	opts := nodeOptions(s.T, s.dir, "n1", freeRoutes(s.T, 1)[0])
-	opts.Cluster = server.ClusterOpts{}
-	s.url = startNode(s.T, opts).ClientURL()
+	s.url = startNode(s.T, nodeOptions(s.T, s.dir, "n1")).ClientURL()
 	s.run(0, "provision space main --server $URL")
 	agent, err := issue.Credential(s.path("old/agent.creds"))
 	s.ok(err)
@@ -212,8 +201,8 @@ func TestCutoverNotAsked(t *testing.T) {
 	if out := s.run(0, "cutover plan --verify --server $URL"); !strings.Contains(out, "n1: has the revocation\nthe cut is done") {
 		t.Errorf("the plan does not say that it is done:\n%s", out)
 	}
-	opts := nodeOptions(t, s.dir, "n2", freeRoutes(t, 1)[0])
-	opts.Cluster, opts.Host = server.ClusterOpts{}, "127.0.0.1"
+	opts := nodeOptions(t, s.dir, "n2")
+	opts.Host = "127.0.0.1"
 	second := startNode(t, opts)
 	s.run(0, "provision space main --server "+second.ClientURL())
 	s.same(map[string]string{"n1": "revoked", second.Addr().String(): "not asked"}, s.verified(3, ""))

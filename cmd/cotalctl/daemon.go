@@ -42,7 +42,7 @@ func listenForProbes(address string, handler http.Handler, log *slog.Logger) (at
 	web := &http.Server{Handler: handler, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
 	go web.Serve(listener)
-	return []any{"listen", listener.Addr().String()}, func() { web.Close() }, nil
+	return []any{"metrics", listener.Addr().String()}, func() { web.Close() }, nil
 }
 
 // probeListener keeps the address of --metrics open while the service behind it changes.
@@ -95,4 +95,10 @@ func serviceServers(ctx context.Context, server, path string) (string, error) {
 		}
 	}
 	return "", exit.Failed(fmt.Errorf("no broker runs on %s", path), hint)
+}
+
+// textLog returns the log of a service that a person watches: only warnings, unless verbose.
+func textLog(w io.Writer, verbose bool) *slog.Logger {
+	level := map[bool]slog.Level{false: slog.LevelWarn, true: slog.LevelInfo}[verbose]
+	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level}))
 }

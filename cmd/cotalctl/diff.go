@@ -56,24 +56,13 @@ func (c *diffCmd) Run(a *app) error {
 	if err := a.ctx.Err(); err != nil {
 		return err
 	}
-	return c.print(a, report)
-}
-
-func (c *diffCmd) print(a *app, report *diff.Report) (err error) {
-	if c.Output == "json" {
-		err = writeJSON(a.stdout, report)
-	} else {
-		report.Write(a.screen())
-	}
-	switch {
-	case err != nil:
+	if err := a.print(c.Output == "json", report, func() { report.Write(a.screen()) }); err != nil {
 		return err
-	case report.Partial:
-		return exit.Failed(fmt.Errorf("the comparison is partial: %d unknown", len(report.Unknown)), "fix what is listed as unknown")
-	case c.NoNewAccess && len(report.Gained) > 0:
-		return exit.ErrFindings
 	}
-	return nil
+	if report.Partial {
+		return exit.Failed(fmt.Errorf("the comparison is partial: %d unknown", len(report.Unknown)), "fix what is listed as unknown")
+	}
+	return findingsIf(c.NoNewAccess && len(report.Gained) > 0)
 }
 
 func (c *diffCmd) read(a *app, version string) (*diff.Side, error) {

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func TestDiffLeavesNoRevision(t *testing.T) {
@@ -21,9 +23,7 @@ func TestDiffLeavesNoRevision(t *testing.T) {
 	_, errInit := gitOutput("init")
 	tree, errTree := gitOutput("write-tree")
 	_, errLeft := revisionDir(time.Now()) // as a killed run leaves it
-	if err := errors.Join(errInit, errTree, errLeft); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, errors.Join(errInit, errTree, errLeft))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	for i, later := range []time.Duration{0, 2 * time.Hour} {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // smallDisk mounts a tmpfs of the given size, or skips the test if that is not permitted.
@@ -18,9 +20,7 @@ func smallDisk(t *testing.T, kib int) (path string) {
 	if errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.EACCES) {
 		t.Skipf("may not mount a small file system: %v", err)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	t.Cleanup(func() {
 		if err := syscall.Unmount(path, syscall.MNT_DETACH); err != nil {
 			t.Error(err)
@@ -57,9 +57,7 @@ func TestFullDisk(t *testing.T) {
 				t.Errorf("%d KiB: left %v (%v)", kib, left, err)
 			}
 		}
-		if err := syscall.Mount("", filepath.Dir(dir), "tmpfs", syscall.MS_REMOUNT, "size=16m"); err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, syscall.Mount("", filepath.Dir(dir), "tmpfs", syscall.MS_REMOUNT, "size=16m"))
 		command(t, 0, "provision", "space", "main", "--dir", dir)
 		plan, _ := command(t, 0, "provision", "space", "main", "--dir", dir, "-o", "json")
 		wantOnlyNone(t, plan)
@@ -71,8 +69,7 @@ func TestFullDisk(t *testing.T) {
 
 // TestFullDiskCredential checks that mint leaves no file behind on a full disk.
 func TestFullDiskCredential(t *testing.T) {
-	space := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", "main", "--dir", space)
+	space, _ := provisioned(t, "main")
 	disk := smallDisk(t, 32)
 	out := filepath.Join(disk, "alice.creds")
 	mint := func(want int) (string, string) {
@@ -80,9 +77,7 @@ func TestFullDiskCredential(t *testing.T) {
 		return command(t, want, "mint", "agent", "--dir", space, "--set", "owner=local", "--set", "actor=alice", "--set", "uid="+strings.Repeat("a", 26), "-o", out)
 	}
 	fill, err := os.Create(filepath.Join(disk, "fill"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	defer fill.Close()
 	for err == nil {
 		_, err = fill.Write(make([]byte, 4096))
@@ -98,9 +93,7 @@ func TestFullDiskCredential(t *testing.T) {
 	if entries, err := os.ReadDir(disk); err != nil || len(entries) != 1 {
 		t.Errorf("got %v (%v), want the filler alone", entries, err)
 	}
-	if err := fill.Truncate(0); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, fill.Truncate(0))
 	mint(0) // control
 }
 

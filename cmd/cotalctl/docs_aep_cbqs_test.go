@@ -33,9 +33,9 @@ func followPage(t *testing.T, name string) {
 		}
 	}
 	page, err := docs.Files.ReadFile(name)
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	dir, url, stop, commands := t.TempDir(), "", func() {}, 0
-	readmeOK(t, natstest.WriteCertificate(dir, "127.0.0.1"))
+	natstest.OK(t, natstest.WriteCertificate(dir, "127.0.0.1"))
 	pageNames := strings.NewReplacer(" --listen 0.0.0.0:8787", "", "site.pem", "cert.pem", "site.key", "key.pem")
 	for _, block := range regexp.MustCompile("(?ms)^```console\n(.*?)^```$").FindAllStringSubmatch(string(page), -1) {
 		for _, shown := range strings.Split("\n"+strings.ReplaceAll(block[1], "\\\n", ""), "\n$ ")[1:] {
@@ -66,15 +66,15 @@ func serveShown(t *testing.T, dir, line string) (ready string, stop func()) {
 	cmd := exec.Command("bash", "-c", "exec "+line)
 	cmd.Dir, cmd.Stderr = dir, t.Output()
 	out, err := cmd.StdoutPipe()
-	readmeOK(t, err)
-	readmeOK(t, cmd.Start())
+	natstest.OK(t, err)
+	natstest.OK(t, cmd.Start())
 	stop = func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM) // it may have ended
 		_ = cmd.Wait()
 	}
 	t.Cleanup(stop)
 	ready, err = bufio.NewReader(out).ReadString('\n')
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	return strings.TrimSpace(ready), stop
 }
 
@@ -87,7 +87,7 @@ func runAtEndpoint(t *testing.T, dir, url, line string) string {
 	cmd := exec.CommandContext(ctx, "bash", "-c", "exec "+line)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &out, t.Output()
 	cmd.Env = append(os.Environ(), "AEP_URL="+url, "AEP_TOKEN=", "no_proxy=*")
-	readmeOK(t, cmd.Start())
+	natstest.OK(t, cmd.Start())
 	if strings.HasPrefix(line, "curl") {
 		approveAsAdmin(t, dir, url)
 	}
@@ -101,13 +101,13 @@ func runAtEndpoint(t *testing.T, dir, url, line string) string {
 func approveAsAdmin(t *testing.T, dir, url string) {
 	t.Helper()
 	token, err := os.ReadFile(filepath.Join(dir, "admin.token"))
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	call := func(method, path, body string, into any) {
 		request, err := http.NewRequest(method, url+"/inbox/"+path, strings.NewReader(body))
-		readmeOK(t, err)
+		natstest.OK(t, err)
 		request.Header = http.Header{"Authorization": {"Bearer " + strings.TrimSpace(string(token))}, "Content-Type": {"application/json"}}
 		response, err := http.DefaultClient.Do(request)
-		readmeOK(t, err)
+		natstest.OK(t, err)
 		defer response.Body.Close()
 		if err := json.NewDecoder(response.Body).Decode(into); err != nil || response.StatusCode/100 != 2 {
 			t.Fatalf("%s: got %s, %v", path, response.Status, err)
@@ -128,18 +128,18 @@ func approveAsAdmin(t *testing.T, dir, url string) {
 // TestAEPPagesAreComplete checks that aep.md links to every page, and that serve.md names every flag of aep serve.
 func TestAEPPagesAreComplete(t *testing.T) {
 	entry, err := docs.Files.ReadFile("aep.md")
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	pages, err := docs.Files.ReadDir("aep")
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	for _, page := range pages {
 		if !strings.Contains(string(entry), "(aep/"+page.Name()+") |") {
 			t.Errorf("the table of aep.md lacks %s", page.Name())
 		}
 	}
 	serve, err := docs.Files.ReadFile("aep/serve.md")
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	parser, err := kong.New(&aepServeCmd{}, kong.NoDefaultHelp())
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	for _, flag := range parser.Model.Flags {
 		if !regexp.MustCompile("`--" + flag.Name + "[` ]").Match(serve) {
 			t.Errorf("serve.md lacks --%s", flag.Name)

@@ -9,15 +9,14 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/docs"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
 func cbqsPage(t *testing.T, name string) string {
 	t.Helper()
 	page, err := docs.Files.ReadFile("cbqs/" + name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return string(page)
 }
 
@@ -49,9 +48,7 @@ func TestCBQSClientsPageCompiles(t *testing.T) {
 	_, program, _ := strings.Cut(cbqsPage(t, "clients.md"), "```go\n")
 	program, _, _ = strings.Cut(program, "```")
 	file := filepath.Join(t.TempDir(), "main.go")
-	if err := os.WriteFile(file, []byte(program), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, os.WriteFile(file, []byte(program), 0o600))
 	if out, err := exec.Command("go", "build", "-o", os.DevNull, file).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}

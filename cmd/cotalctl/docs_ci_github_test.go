@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"gopkg.in/yaml.v3"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 type workflowStep struct {
@@ -18,18 +20,7 @@ type workflowStep struct {
 
 // TestCIWorkflow runs the shell steps of the GitHub workflow in docs/ci.md, and checks the job's verdict and what it would upload.
 func TestCIWorkflow(t *testing.T) {
-	page, err := os.ReadFile("../../docs/ci.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, text, _ := strings.Cut(string(page), "# .github/workflows/audit.yml\n")
-	text, _, _ = strings.Cut(text, "```")
-	var workflow struct {
-		Jobs map[string]struct{ Steps []workflowStep }
-	}
-	if err := yaml.Unmarshal([]byte(text), &workflow); err != nil {
-		t.Fatal(err)
-	}
+	steps := workflowSteps(t, "ci.md", "# .github/workflows/audit.yml\n", "audit")
 	t.Chdir(t.TempDir())
 	for _, tt := range []struct {
 		name, change string
@@ -45,7 +36,7 @@ func TestCIWorkflow(t *testing.T) {
 		if out, err := exec.Command("sh", "-ec", "rm -f ./*.sarif; "+tt.change).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", tt.name, err, out)
 		}
-		passes, alerts := runWorkflow(t, workflow.Jobs["audit"].Steps)
+		passes, alerts := runWorkflow(t, steps)
 		if diff := cmp.Diff([]any{tt.passes, tt.alerts}, []any{passes, alerts}); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
 		}
@@ -74,4 +65,15 @@ func runWorkflow(t *testing.T, steps []workflowStep) (passes bool, alerts map[st
 		}
 	}
 	return passes, alerts
+}
+
+// workflowSteps returns the steps of a job in the workflow that follows the text start on a page.
+func workflowSteps(t *testing.T, page, start, job string) []workflowStep {
+	_, text, _ := strings.Cut(string(natstest.Must(os.ReadFile("../../docs/"+page))(t)), start)
+	text, _, _ = strings.Cut(text, "```")
+	var workflow struct {
+		Jobs map[string]struct{ Steps []workflowStep }
+	}
+	natstest.OK(t, yaml.Unmarshal([]byte(text), &workflow))
+	return workflow.Jobs[job].Steps
 }

@@ -16,6 +16,8 @@ import (
 
 	"github.com/nats-io/nkeys"
 	"gopkg.in/yaml.v3"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // scripts collects the shell lines of a CI configuration: the texts below the keys run and script, and the entries of hooks.
@@ -49,9 +51,7 @@ func hookArgs(t *testing.T, block string) map[string][]string {
 			}
 		}
 	}
-	if err := yaml.Unmarshal([]byte(block), &conf); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, yaml.Unmarshal([]byte(block), &conf))
 	out := map[string][]string{}
 	for _, repo := range conf.Repos {
 		for _, hook := range repo.Hooks {
@@ -66,22 +66,14 @@ var fenced = regexp.MustCompile("(?ms)^```(yaml|sh)\n(.*?)^```$")
 // TestCIPage runs every command of docs/ci.md, including those in workflows and hooks, on a new contract. It writes the baseline first.
 func TestCIPage(t *testing.T) {
 	page, err := os.ReadFile("../../docs/ci.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	hooks, err := os.ReadFile("../../.pre-commit-hooks.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	t.Chdir(t.TempDir())
 	command(t, 0, "init", "contract")
-	if err := os.Mkdir("creds", 0o700); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, os.Mkdir("creds", 0o700))
 	set := `{"schema":"cotalctl/permissions/v1","contract":"contract","profile":"none","space":"main","pub":{"mode":"patterns","allow":[{"pattern":"$JS.API.>","rows":[]}],"deny":[]},"sub":{"mode":"none","allow":[],"deny":[]},"jwt_bytes":0,"connect_bytes":0}`
-	if err := os.WriteFile("creds/old.json", []byte(set), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, os.WriteFile("creds/old.json", []byte(set), 0o600))
 	command(t, 3, "audit", "creds", "--contract", "contract")
 
 	var lines []string
@@ -122,13 +114,9 @@ func TestCIPage(t *testing.T) {
 func TestHookPatterns(t *testing.T) {
 	t.Parallel()
 	data, err := os.ReadFile("../../.pre-commit-hooks.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	var hooks []struct{ ID, Entry, Files string }
-	if err := yaml.Unmarshal(data, &hooks); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, yaml.Unmarshal(data, &hooks))
 	var files *regexp.Regexp
 	entry := ""
 	for _, h := range hooks {
@@ -147,24 +135,18 @@ func TestHookPatterns(t *testing.T) {
 	}
 	dir := t.TempDir()
 	seeds, others := filepath.Join(dir, "seeds"), filepath.Join(dir, "others")
-	if err := errors.Join(os.Mkdir(seeds, 0o700), os.Mkdir(others, 0o700)); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, errors.Join(os.Mkdir(seeds, 0o700), os.Mkdir(others, 0o700)))
 	all := map[string]string{} // file → seed
 	put := func(dir, text, seed string) {
 		name := filepath.Join(dir, fmt.Sprintf("f %d", len(all)))
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, os.WriteFile(name, []byte(text), 0o600))
 		all[name] = seed
 	}
 	for _, kind := range []nkeys.PrefixByte{nkeys.PrefixByteServer, nkeys.PrefixByteCluster, nkeys.PrefixByteOperator, nkeys.PrefixByteAccount,
 		nkeys.PrefixByteUser, nkeys.PrefixByteCurve} {
 		for range 8 {
 			key, err := nkeys.CreatePair(kind)
-			if err != nil {
-				t.Fatal(err)
-			}
+			natstest.OK(t, err)
 			seed, serr := key.Seed()
 			public, perr := key.PublicKey()
 			if serr != nil || perr != nil {

@@ -5,8 +5,6 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-
-	"gopkg.in/yaml.v3"
 )
 
 // TestDiffWorkflow runs the shell steps of the workflow in docs/diff.md, with a gh that keeps the comment in a file.
@@ -14,7 +12,7 @@ func TestDiffWorkflow(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip(err)
 	}
-	steps, dir := diffWorkflow(t), t.TempDir()
+	steps, dir := workflowSteps(t, "diff.md", "```yaml\n", "access"), t.TempDir()
 	t.Chdir(dir)
 	for name, value := range map[string]string{"RUNNER_TEMP": dir, "GITHUB_STEP_SUMMARY": "summary", "PR": "7",
 		"PATH": dir + ":" + os.Getenv("PATH"), "GIT_CONFIG_GLOBAL": os.DevNull} {
@@ -42,20 +40,4 @@ func TestDiffWorkflow(t *testing.T) {
 			}
 		}
 	}
-}
-
-func diffWorkflow(t *testing.T) []workflowStep {
-	page, err := os.ReadFile("../../docs/diff.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, text, _ := strings.Cut(string(page), "```yaml\n")
-	text, _, _ = strings.Cut(text, "```")
-	var workflow struct {
-		Jobs map[string]struct{ Steps []workflowStep }
-	}
-	if err := yaml.Unmarshal([]byte(text), &workflow); err != nil {
-		t.Fatal(err)
-	}
-	return workflow.Jobs["access"].Steps
 }

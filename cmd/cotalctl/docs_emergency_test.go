@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -19,9 +20,7 @@ var emergencySection = regexp.MustCompile("(?ms)^## ([^\n]+)\n(?:[^#]*?)^```sh\n
 func TestEmergencyPage(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/emergency.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	blocks := map[string]string{}
 	for _, m := range emergencySection.FindAllStringSubmatch(string(page), -1) {
 		blocks[m[1]] = m[2]
@@ -54,13 +53,9 @@ func TestEmergencyPage(t *testing.T) {
 			copyTree(t, base, dir)
 			old := filepath.Join(work, "alice.creds")
 			data, err := os.ReadFile(alice)
-			if err != nil {
-				t.Fatal(err)
-			}
+			natstest.OK(t, err)
 			for _, path := range []string{old, filepath.Join(work, "copy.creds")} {
-				if err := os.WriteFile(path, data, 0o600); err != nil {
-					t.Fatal(err)
-				}
+				natstest.OK(t, os.WriteFile(path, data, 0o600))
 			}
 			run := func() {
 				cmd := exec.CommandContext(t.Context(), "sh", "-e", "-c", blocks[tt.section])

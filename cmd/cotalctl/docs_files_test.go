@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -14,9 +15,7 @@ import (
 func TestFileLimits(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/files.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	for _, row := range []string{
 		fmt.Sprintf("| parameters, serve file, each file of a contract | %d MiB, %d levels |", source.MaxBytes>>20, source.MaxDepth),
 		fmt.Sprintf("| registry of commands; credential to connect with or to revoke | %d MiB |", source.MaxBytes>>20),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -25,16 +26,12 @@ var (
 // its table.
 func TestHandlesPage(t *testing.T) {
 	data, err := os.ReadFile("../../docs/handles.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	page := string(data)
 	t.Chdir(t.TempDir())
 	files := pageFile.FindAllStringSubmatch(page, -1)
 	for _, m := range files {
-		if err := os.WriteFile(filepath.Base(m[1]), []byte(m[2]), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, os.WriteFile(filepath.Base(m[1]), []byte(m[2]), 0o600))
 	}
 	consoles := pageConsole.FindAllStringSubmatch(page, -1)
 	for _, m := range consoles {
@@ -65,18 +62,12 @@ func TestHandlesPage(t *testing.T) {
 func handleShape(t *testing.T, shape, subject string) {
 	t.Helper()
 	data, err := os.ReadFile("root.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	h, err := wire.ParseHandle(data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	from, to := bytes.Index(data, []byte(`"grants"`)), bytes.Index(data, []byte(`"iat"`))
 	text := string(data[:from]) + `"grants": [{"endpoint": "com.acme.deploy", "commands": [` + shape + `]}], ` + string(data[to:])
-	if err := os.WriteFile("shape.json", []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, os.WriteFile("shape.json", []byte(text), 0o600))
 	// The form without target depends on the registration: the page's "pause" has modes, its "status" is untargeted.
 	out, _ := command(t, 0, "handle", "compile", "shape.json", "--commands", "deploy.yaml")
 	caller := h.Holder.Principal.Dot() + "." + h.Holder.LifecycleUID

@@ -42,11 +42,6 @@ type doctorCmd struct {
 	tlsFlags
 	dirFlag
 	contractFlags
-	doctorOutputFlag
-}
-
-// doctorOutputFlag is outputFlag plus JUnit.
-type doctorOutputFlag struct {
 	Output string `short:"o" enum:"text,json,junit" default:"text" help:"Output format: text, json or junit."`
 }
 
@@ -58,7 +53,7 @@ func (doctorCmd) Help() string {
 
 func (c *doctorCmd) Run(a *app) error {
 	began := a.now()
-	if err := c.check(a.given); err != nil {
+	if err := c.check(a); err != nil {
 		return err
 	}
 	if err := c.chooseContext(a); err != nil {
@@ -182,7 +177,7 @@ func (c *doctorCmd) connect(a *app, ct *contract.Contract) (*nats.Conn, error) {
 		return nil, err
 	}
 	if has, err := issue.Credential(creds); err == nil && has.Expires <= a.now().Unix() {
-		return nil, exit.Failed(fmt.Errorf("%s: the credential expired at %s", show.Path(creds), time.Unix(has.Expires, 0).UTC().Format(time.RFC3339)),
+		return nil, exit.Failed(fmt.Errorf("%s: the credential expired at %s", show.Path(creds), stamp(time.Unix(has.Expires, 0))),
 			"make the system credentials anew: cotalctl rotate system")
 	}
 	url, err := c.url(a)
@@ -190,7 +185,7 @@ func (c *doctorCmd) connect(a *app, ct *contract.Contract) (*nats.Conn, error) {
 		return nil, err
 	}
 	opts = append(opts, c.patience(url)...)
-	nc, err := connect.Interruptible(a.ctx, func() (*nats.Conn, error) { return nats.Connect(url, append(opts, user...)...) })
+	nc, err := a.dial(url, append(opts, user...)...)
 	if err != nil {
 		return nil, connect.NotConnected("server "+connect.Redacted(url), err, line+len(checkup.ClientName), ct.Broker.Margin)
 	}

@@ -35,13 +35,9 @@ func TestDoctorBadInput(t *testing.T) {
 	s := natstest.Start(t)
 	good := doctorsUser(t, s)
 	dead, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	gone := "nats://" + dead.Addr().String()
-	if err := dead.Close(); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, dead.Close())
 	past := func(c *jwt.UserClaims) { c.Expires = time.Now().Add(-time.Hour).Unix() }
 	for _, tt := range []struct {
 		name string
@@ -75,9 +71,7 @@ func TestDoctorBadInput(t *testing.T) {
 func severed(t *testing.T, s *natstest.Server) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	go func() {
 		for {

@@ -20,9 +20,7 @@ import (
 func TestDoctorRepliesThatNeverEnd(t *testing.T) {
 	t.Parallel()
 	exe, err := exec.LookPath("cotalctl")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	s := natstest.Start(t)
 	creds := doctorsUser(t, s)
 	peak := func(code int, args ...string) (int64, time.Duration, string) {
@@ -56,9 +54,7 @@ func TestDoctorRepliesThatNeverEnd(t *testing.T) {
 		}); err != nil {
 			t.Fatal(err)
 		}
-		if err := flood.Flush(); err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, flood.Flush())
 		// Wait for two servers: with one, the doctor would finish before the flood. Now only its limits can end the wait.
 		used, took, out := peak(1, "--servers", "2")
 		close(stop)

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/fixtures"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -17,9 +18,7 @@ import (
 func TestFloorsOfEveryAccount(t *testing.T) {
 	t.Parallel()
 	c, err := matrix.Embedded("cotal-v0.5")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	split, ok := c.Topology("split")
 	if !ok {
 		t.Fatal("the contract has no topology of several accounts")
@@ -52,9 +51,7 @@ func TestFloorsOfEveryAccount(t *testing.T) {
 		t.Fatalf("the largest CONNECT at home is %d bytes, %v", home, err)
 	}
 	floors, err = space.FloorsFor(t.TempDir(), c, split)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	if floors.ControlLine <= home+c.Broker.Margin {
 		t.Errorf("floor, got %d, want more than %d, which the home account alone asks for", floors.ControlLine, home+c.Broker.Margin)
 	}

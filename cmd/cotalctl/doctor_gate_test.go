@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -89,18 +90,14 @@ func TestGateOfCluster(t *testing.T) {
 	if log := spaceLog(t, d, "first"); len(log) != 1 || log[0].Servers != 3 || log[0].Event != trust.LogDoctorPassed {
 		t.Errorf("log, got %+v, want three servers that passed", log)
 	}
-	if err := os.Remove(creds); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, os.Remove(creds))
 
 	small := servers[1]
 	reload := func(line int32) {
 		t.Helper()
 		opts := nodeReload(t, small)
 		opts.MaxControlLine = line
-		if err := small.ReloadOptions(opts); err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, small.ReloadOptions(opts))
 	}
 	reload(9000)
 	refused("FAIL D004 max_control_line on n2: got 9000, want >= ")
@@ -131,9 +128,7 @@ func TestGateExpired(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "D")
 	past := time.Now().Add(-31 * 24 * time.Hour)
 	ct, err := matrix.Embedded(defaultContract)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	topology, _ := ct.Topology("")
 	a := &app{ctx: bounded(t), now: func() time.Time { return past }, rand: rand.Reader}
 	if _, _, err = trust.Ensure(a.ctx, dir, trust.Options{Now: past, Rand: a.rand, MintSystem: a.env().MintSystem(ct, topology, "main")}); err != nil {
@@ -161,8 +156,8 @@ func TestGateExpired(t *testing.T) {
 func TestGateTakes(t *testing.T) {
 	t.Parallel()
 	dir, d := provisioned(t, "main")
-	opts := nodeOptions(t, d, "n1", freeRoutes(t, 1)[0])
-	opts.MaxControlLine, opts.Cluster = 20_000, server.ClusterOpts{}
+	opts := nodeOptions(t, d, "n1")
+	opts.MaxControlLine = 20_000
 	s := startNode(t, opts)
 	var channels []string
 	for i := range 120 {
@@ -193,9 +188,7 @@ func TestDoctorPageShowsALog(t *testing.T) {
 	dir, d := provisioned(t, "main")
 	_, shown, _ := strings.Cut(readText(t, "../../docs/doctor.md"), "```json\n")
 	shown, _, _ = strings.Cut(shown, "```")
-	if err := os.WriteFile(filepath.Join(dir, "spaces", "main", "log.jsonl"), []byte(shown), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, os.WriteFile(filepath.Join(dir, "spaces", "main", "log.jsonl"), []byte(shown), 0o600))
 	if log := spaceLog(t, d, "main"); len(log) != 2 {
 		t.Errorf("got %d log lines, want 2", len(log))
 	}
@@ -206,8 +199,8 @@ func TestGateOfSeveralURLs(t *testing.T) {
 	t.Parallel()
 	dir, d := provisioned(t, "main")
 	start := func(name string, line int32) *server.Server {
-		opts := nodeOptions(t, d, name, freeRoutes(t, 1)[0])
-		opts.MaxControlLine, opts.Cluster = line, server.ClusterOpts{}
+		opts := nodeOptions(t, d, name)
+		opts.MaxControlLine = line
 		return startNode(t, opts)
 	}
 	fit, unfit := start("fit", trust.DefaultMaxControlLine), start("unfit", 9000)
@@ -248,9 +241,7 @@ func TestDoctorFlagsThatStateNothing(t *testing.T) {
 func TestFirstLineThatNeverEnds(t *testing.T) {
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	defer listener.Close()
 	sent := make(chan int, 1)
 	go func() {
@@ -267,8 +258,7 @@ func TestFirstLineThatNeverEnds(t *testing.T) {
 		}
 		sent <- n
 	}()
-	dir := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", "main", "--dir", dir)
+	dir, _ := provisioned(t, "main")
 	_, stderr := command(t, 1, "doctor", "--dir", dir, "--server", "nats://"+listener.Addr().String(), "--timeout", "20s")
 	if !strings.Contains(stderr, "first line has more than") {
 		t.Errorf("got %s, want the line named", stderr)

@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
-
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
@@ -22,8 +20,7 @@ import (
 func TestDoctorWatch(t *testing.T) {
 	t.Parallel()
 	dir, d := provisioned(t, "main")
-	opts := nodeOptions(t, d, "n1", freeRoutes(t, 1)[0])
-	opts.Cluster = server.ClusterOpts{}
+	opts := nodeOptions(t, d, "n1")
 	opts.StoreDir = filepath.Join(dir, "jetstream") // the store that has the space
 	small := opts.Clone()
 	s := startNode(t, opts)
@@ -35,7 +32,7 @@ func TestDoctorWatch(t *testing.T) {
 	var errs bytes.Buffer
 	a := &app{ctx: ctx, stdout: writer, stderr: &errs, now: time.Now, rand: rand.Reader, given: map[string]bool{"dir": true}}
 	c := &doctorCmd{Server: url, Watch: true, Every: leastEvery, Servers: 1, Snapshot: filepath.Join(dir, "last.json"),
-		timeoutFlag: timeoutFlag{waitFlag(2 * time.Second)}, dirFlag: dirFlag{dir}, doctorOutputFlag: doctorOutputFlag{"text"}}
+		timeoutFlag: timeoutFlag{waitFlag(2 * time.Second)}, dirFlag: dirFlag{dir}, Output: "text"}
 	ended := make(chan error, 1)
 	go func() {
 		err := c.Run(a)

@@ -15,16 +15,13 @@ import (
 const leastEvery = waitFlag(time.Second)
 
 // check refuses flags that contradict each other.
-func (c *doctorCmd) check(given map[string]bool) error {
-	if c.From != "" {
-		for _, name := range []string{"server", "creds", "context", "tlsca", "tlscert", "tlskey", "tlsfirst", "timeout", "save", "watch", "every", "address",
-			"active", "active-creds"} {
-			if given[name] {
-				return exit.Usage(fmt.Errorf("--from does not go with --%s: a snapshot is checked without a connection", name), "leave one of them out")
-			}
-		}
+func (c *doctorCmd) check(a *app) error {
+	live := a.firstGiven("server", "creds", "context", "tlsca", "tlscert", "tlskey", "tlsfirst", "timeout", "save", "watch", "every",
+		"address", "active", "active-creds")
+	if c.From != "" && live != "" {
+		return exit.Usage(fmt.Errorf("--from does not go with --%s: a snapshot is checked without a connection", live), "leave one of them out")
 	}
-	if err := checkCounts(given["servers"], c.Servers, c.Cluster); err != nil {
+	if err := checkCounts(a.given["servers"], c.Servers, c.Cluster); err != nil {
 		return err
 	}
 	for _, name := range contract.SortedKeys(c.Address) {
@@ -33,7 +30,7 @@ func (c *doctorCmd) check(given map[string]bool) error {
 		}
 	}
 	switch {
-	case given["every"] && !c.Watch:
+	case a.given["every"] && !c.Watch:
 		return exit.Usage(errors.New("--every without --watch"), "add --watch")
 	case c.Every < leastEvery:
 		return exit.Usage(fmt.Errorf("--every, got %s, want at least %s", c.Every.duration(), leastEvery.duration()), "")

@@ -3,14 +3,12 @@ package main
 import (
 	"bufio"
 	"errors"
-	"fmt"
 	"io"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/docs"
-	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/manual"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
@@ -48,7 +46,7 @@ func (c *explainCmd) Run(a *app) error {
 	}
 	text := strings.Join(c.What, " ")
 	switch words := c.callWords(); {
-	case asksAboutBorder(a):
+	case a.firstGiven("from", "to", "domain", "api-prefix", "deliver", "long-acks", "nsc") != "":
 		return c.explainBorder(a)
 	case words != nil:
 		return c.explainCall(a, words)
@@ -63,7 +61,7 @@ func (c *explainCmd) Run(a *app) error {
 
 // explainText prints pages or explains an error.
 func (c *explainCmd) explainText(a *app, pages manual.Manual, text string) error {
-	switch err := refuseFlags(a, "a page, or an error without --creds or --user", "set", "live", "server"); {
+	switch err := refuseFor(a, "a page, or an error without --creds or --user", "set", "live", "server"); {
 	case err != nil && !c.namesUser():
 		return err
 	case text == source.StdinPath || len(c.What) == 0 && piped(a.stdin):
@@ -80,7 +78,7 @@ func (c *explainCmd) explainWithoutError(a *app, pages manual.Manual) error {
 	if c.namesUser() && len(c.What) == 0 {
 		return c.explainUser(a)
 	}
-	if err := refuseFlags(a, "a page", userFlags...); err != nil {
+	if err := refuseFor(a, "a page", userFlags...); err != nil {
 		return err
 	}
 	return c.explainPages(a, pages)
@@ -113,12 +111,7 @@ func (c *explainCmd) namesPages(pages manual.Manual) bool {
 		ruleCode.MatchString(c.What[0]) && pages.Cited(c.What[0]) != nil
 }
 
-// refuseFlags returns a usage error if one of the flags was given. what names the mode that does not use them.
-func refuseFlags(a *app, what string, flags ...string) error {
-	for _, flag := range flags {
-		if a.given[flag] {
-			return exit.Usage(fmt.Errorf("--%s does not go with %s", flag, what), "leave it out; cotalctl explain --help has examples")
-		}
-	}
-	return nil
+// refuseFor returns a usage error if one of the flags was given. what names the mode that does not use them.
+func refuseFor(a *app, what string, flags ...string) error {
+	return a.refuseFlags("does not go with "+what, "leave it out; cotalctl explain --help has examples", flags...)
 }

@@ -77,7 +77,7 @@ func (c *explainCmd) explainCall(a *app, words []string) error {
 		return exit.Usage(err, "cotalctl explain explain lists the calls")
 	}
 	if !c.namesUser() {
-		if err := refuseFlags(a, "a call without --creds or --user", userFlags...); err != nil {
+		if err := refuseFor(a, "a call without --creds or --user", userFlags...); err != nil {
 			return err
 		}
 		return c.printNeeds(a, call)
@@ -108,7 +108,7 @@ func (c *explainCmd) printNeeds(a *app, call calls.Call) error {
 
 // explainUser says who a user is and whether it can log in.
 func (c *explainCmd) explainUser(a *app) error {
-	if err := refuseFlags(a, "a user without a call", "queue", "client", "tried"); err != nil {
+	if err := refuseFor(a, "a user without a call", "queue", "client", "tried"); err != nil {
 		return err
 	}
 	u, err := c.asked(a)
@@ -116,28 +116,20 @@ func (c *explainCmd) explainUser(a *app) error {
 		return err
 	}
 	d := u.Describe()
-	if c.json() {
-		err = writeJSON(a.stdout, d)
-	} else {
-		d.Write(a.screen())
-	}
-	return cmp.Or(err, questionExit(u, d.Decision))
+	return cmp.Or(a.print(c.json(), d, func() { d.Write(a.screen()) }), questionExit(u, d.Decision))
 }
 
 func questionExit(u *ask.User, d answer.Decision) error {
-	switch {
-	case u.Incomplete() || d.Verdict == answer.NotKnown:
+	if u.Incomplete() || d.Verdict == answer.NotKnown {
 		return exit.Failed(errors.New("the answer is partial"), "")
-	case d.Verdict != answer.Allow:
-		return exit.ErrFindings
 	}
-	return nil
+	return findingsIf(d.Verdict != answer.Allow)
 }
 
 // asked finds the user that the flags name. For a file with another user's seed it prints the answer and returns exit.ErrFindings.
 func (c *explainCmd) asked(a *app) (*ask.User, error) {
 	if c.Creds == "" {
-		if err := refuseFlags(a, "--user: a login needs --creds", "live", "server"); err != nil {
+		if err := refuseFor(a, "--user: a login needs --creds", "live", "server"); err != nil {
 			return nil, err
 		}
 		s, err := c.open(a, c.In...)
@@ -146,7 +138,7 @@ func (c *explainCmd) asked(a *app) (*ask.User, error) {
 		}
 		return ask.Named(s, c.User, c.Set)
 	}
-	if err := refuseFlags(a, "a credential file", "user", "set"); err != nil {
+	if err := refuseFor(a, "a credential file", "user", "set"); err != nil {
 		return nil, err
 	}
 	if c.Live != (c.Server != "") {

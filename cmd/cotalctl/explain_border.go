@@ -30,11 +30,6 @@ type borderFlags struct {
 
 const borderHint = "cotalctl explain borders has examples"
 
-func asksAboutBorder(a *app) bool {
-	return slices.ContainsFunc([]string{"from", "to", "domain", "api-prefix", "deliver", "long-acks", "nsc"},
-		func(flag string) bool { return a.given[flag] })
-}
-
 func (c *explainCmd) explainBorder(a *app) error {
 	q, err := c.borderQuestion(a)
 	if err != nil {
@@ -49,22 +44,17 @@ func (c *explainCmd) explainBorder(a *app) error {
 			return err
 		}
 	}
-	if !c.json() {
-		plan.Write(a.screen())
-	} else if err := writeJSON(a.stdout, plan); err != nil {
+	if err := a.print(c.json(), plan, func() { plan.Write(a.screen()) }); err != nil {
 		return err
 	}
-	switch {
-	case len(plan.Partial) > 0:
+	if len(plan.Partial) > 0 {
 		return exit.Failed(errors.New("the answer is partial"), "name readable files of both sides with --in")
-	case plan.Fails():
-		return exit.ErrFindings
 	}
-	return nil
+	return findingsIf(plan.Fails())
 }
 
 func (c *explainCmd) borderQuestion(a *app) (q border.Question, err error) {
-	if err := refuseFlags(a, "--from and --to", "tried", "client", "set", "contract", "topology", "space", "dir"); err != nil {
+	if err := refuseFor(a, "--from and --to", "tried", "client", "set", "contract", "topology", "space", "dir"); err != nil {
 		return q, err
 	}
 	if c.From == "" || c.To == "" {
@@ -131,28 +121,20 @@ func (c *explainCmd) probeBorder(a *app, plan *border.Plan) (*border.Live, error
 	if plan.Probe == "" {
 		return nil, exit.Usage(errors.New("--live asks the other JetStream, and this call does not use its API"), "leave --live out")
 	}
-	opts, err := c.options()
+	more := []nats.Option{connect.Quiet(), nats.NoReconnect()}
+	if plan.InboxPrefix != "" {
+		more = append(more, nats.CustomInboxPrefix(plan.InboxPrefix))
+	}
+	opts, err := c.optionsAs(c.Creds, c.Timeout.duration(), more...)
 	if err != nil {
 		return nil, err
 	}
-	if c.Creds != "" {
-		user, _, err := connect.File(c.Creds)
-		if err != nil {
-			return nil, err
-		}
-		opts = append(opts, user...)
-	}
-	if plan.InboxPrefix != "" {
-		opts = append(opts, nats.CustomInboxPrefix(plan.InboxPrefix))
-	}
-	wait := c.Timeout.duration()
-	opts = append(opts, connect.Quiet(), nats.NoReconnect(), nats.Timeout(wait), connect.Reach(wait))
-	nc, err := connect.Interruptible(a.ctx, func() (*nats.Conn, error) { return nats.Connect(c.Server, opts...) })
+	nc, err := a.dial(c.Server, opts...)
 	if err != nil {
 		return nil, connect.Explained(connect.Redacted(c.Server), err)
 	}
 	defer nc.Close()
-	ctx, cancel := context.WithTimeout(a.ctx, wait)
+	ctx, cancel := context.WithTimeout(a.ctx, c.Timeout.duration())
 	defer cancel()
 	reply, err := nc.RequestWithContext(ctx, plan.Probe, nil)
 	if err != nil {

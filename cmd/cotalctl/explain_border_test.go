@@ -13,14 +13,8 @@ import (
 )
 
 func TestExplainBorderLive(t *testing.T) {
-	check := func(_ any, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	path := filepath.Join(t.TempDir(), "nats.conf")
-	check(nil, os.WriteFile(path, []byte(`listen: "127.0.0.1:-1"
+	natstest.OK(t, os.WriteFile(path, []byte(`listen: "127.0.0.1:-1"
 		jetstream {store_dir: `+strconv.Quote(t.TempDir())+`}
 		no_auth_user: web
 		accounts {
@@ -29,9 +23,9 @@ func TestExplainBorderLive(t *testing.T) {
 		}`), 0o600))
 	s := natstest.StartConfigured(t, path)
 	nc, err := nats.Connect(s.ClientURL())
-	check(nc, err)
+	natstest.OK(t, err)
 	defer nc.Close()
-	check(nc.Request("JS.SHOP.API.STREAM.CREATE.ORDERS", []byte(`{"name":"ORDERS"}`), patience))
+	natstest.Must(nc.Request("JS.SHOP.API.STREAM.CREATE.ORDERS", []byte(`{"name":"ORDERS"}`), patience))(t)
 	for _, tc := range []struct {
 		call string
 		code int

@@ -49,7 +49,7 @@ func (c *explainCmd) errorFlags(a *app) (calls.Call, error) {
 		return flags, exit.Usage(err, "")
 	}
 	if !c.namesUser() {
-		err = refuseFlags(a, "an error without --creds or --user", "client", "inbox-prefix")
+		err = refuseFor(a, "an error without --creds or --user", "client", "inbox-prefix")
 	}
 	return flags, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
@@ -117,5 +118,23 @@ func (f *lifetimeFlag) UnmarshalText(text []byte) error {
 		return fmt.Errorf("got %q, want a duration above zero such as 10m, 12h or 30d", s)
 	}
 	*f = lifetimeFlag(d)
+	return nil
+}
+
+// firstGiven returns the first of the named flags that is on the command line, or "".
+func (a *app) firstGiven(flags ...string) string {
+	for _, flag := range flags {
+		if a.given[flag] {
+			return flag
+		}
+	}
+	return ""
+}
+
+// refuseFlags returns a usage error if one of the flags was given. The message is the flag, followed by why.
+func (a *app) refuseFlags(why, hint string, flags ...string) error {
+	if flag := a.firstGiven(flags...); flag != "" {
+		return exit.Usage(fmt.Errorf("--%s %s", flag, why), hint)
+	}
 	return nil
 }

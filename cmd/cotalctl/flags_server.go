@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -91,4 +93,19 @@ func checkServerList(list string) error {
 		}
 	}
 	return nil
+}
+
+// dial connects to the servers, and gives up early on a signal.
+func (a *app) dial(urls string, options ...nats.Option) (*nats.Conn, error) {
+	return connect.Interruptible(a.ctx, func() (*nats.Conn, error) { return nats.Connect(urls, options...) })
+}
+
+// optionsAs returns the options to connect within wait, with these TLS flags and the credential file, if one is named.
+func (f tlsFlags) optionsAs(creds string, wait time.Duration, more ...nats.Option) ([]nats.Option, error) {
+	options, err := f.options()
+	var user []nats.Option
+	if err == nil && creds != "" {
+		user, _, err = connect.File(creds)
+	}
+	return slices.Concat(options, user, more, []nats.Option{nats.Timeout(wait), connect.Reach(wait)}), err
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -141,8 +142,8 @@ func placed(file string, h *wire.Handle, path string) contract.Pos {
 func (c *handleCompileCmd) input(h *wire.Handle, profile *contract.Profile, conferral *wire.Conferral) (compile.Input, error) {
 	in := compile.Input{Values: conferral.Params, Pos: map[string]contract.Pos{}}
 	for param, path := range conferral.Paths {
-		if line, col := h.Place(path); line > 0 {
-			in.Pos[param] = contract.Pos{File: c.File, Line: line, Col: col}
+		if pos := placed(c.File, h, path); pos.Line > 0 {
+			in.Pos[param] = pos
 		}
 	}
 	set, err := compile.ParseSet(profile, c.Set)
@@ -252,17 +253,7 @@ func (c *handleCheckCmd) Run(a *app) error {
 		return err
 	}
 	doc := checkChain(c.Chain, handles)
-	if c.json() {
-		if err := writeJSON(a.stdout, doc); err != nil {
-			return err
-		}
-	} else {
-		printChain(a.stdout, doc)
-	}
-	if !doc.OK {
-		return exit.ErrFindings
-	}
-	return nil
+	return cmp.Or(a.print(c.json(), doc, func() { printChain(a.stdout, doc) }), findingsIf(!doc.OK))
 }
 
 func checkChain(files []string, handles []*wire.Handle) *chainDocument {

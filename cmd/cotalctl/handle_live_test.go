@@ -19,9 +19,7 @@ import (
 func redeem(t testing.TB, ct *contract.Contract, account *natstest.Account, in compile.Input) natstest.Creds {
 	t.Helper()
 	issuer, err := issue.IssuerFrom(account.Key, account.PublicKey())
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	topology, _ := ct.Topology("")
 	env := issue.Minter{Now: time.Now, Rand: rand.Reader}
 	o := issue.Order{Contract: ct, Topology: topology, Profile: ct.Profiles[redeemedProfile], Input: in, TTL: time.Hour + time.Second}
@@ -30,21 +28,13 @@ func redeem(t testing.TB, ct *contract.Contract, account *natstest.Account, in c
 	}
 	o.TTL = 0
 	cred, err := env.Issue(o, issuer)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	text, err := cred.Creds()
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	kp, err := nkeys.ParseDecoratedNKey(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	seed, err := kp.Seed()
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return natstest.Creds{JWT: cred.JWT, Seed: string(seed)}
 }
 

@@ -36,19 +36,17 @@ func registryFile(reg wire.Registry, root source.Node) {
 	switch {
 	case !root.Given(): // the parse error is already reported
 	case root.IsList():
-		registryEndpoints(reg, root)
+		for _, n := range root.Items() {
+			registryEndpoint(reg, n)
+		}
 	case root.Has("endpoints"):
-		registryEndpoints(reg, root.Map("endpoints").Get("endpoints"))
+		for _, n := range root.Map("endpoints").Get("endpoints").Items() {
+			registryEndpoint(reg, n)
+		}
 	case root.IsMap():
 		registryEndpoint(reg, root)
 	default:
 		root.Wrong("a serve file, or a list of endpoints, each " + registryShape)
-	}
-}
-
-func registryEndpoints(reg wire.Registry, list source.Node) {
-	for _, n := range list.Items() {
-		registryEndpoint(reg, n)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -19,9 +20,7 @@ import (
 func TestRegistryReadsServeFiles(t *testing.T) {
 	t.Parallel()
 	ct, err := matrix.Embedded(defaultContract)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	profile := ct.Profiles["endpoint-serve"]
 	keys := []string{}
 	file := map[string]any{}
@@ -47,9 +46,7 @@ func TestRegistryReadsServeFiles(t *testing.T) {
 		t.Errorf("keys of a serve file (-contract +registry):\n%s", diff)
 	}
 	text, err := json.Marshal(file) // JSON is also YAML
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	want := map[string]wire.EndpointCommand{
 		"status": {Class: "ephemeral", Rails: []string{"one", "all", "inst"}, Targets: []string{"untargeted"}},
 		"start":  {Class: "journal", Targets: []string{"self", "owner", "child", "ledger", "handle"}, Action: true},
@@ -71,9 +68,7 @@ func TestRegistryReadsServeFiles(t *testing.T) {
 func TestRegistryForms(t *testing.T) {
 	t.Parallel()
 	ct, err := matrix.Embedded(defaultContract)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	seen := 0
 	for _, f := range ct.Records["serve-command"].Fields {
 		switch f.Name {

@@ -69,7 +69,7 @@ func (c *handleSignCmd) check(text []byte, parent *wire.Handle, now, end int64) 
 	case c.TTL != 0 && h.Expires != end:
 		return exit.Usage(errors.New("the lifetime is given twice, by --ttl and by exp"), "leave one out")
 	case h.Expires <= now:
-		return exit.Refused(fmt.Errorf("%s: the handle expired at %s", show.Path(c.File), time.UnixMilli(h.Expires).UTC().Format(time.RFC3339)),
+		return exit.Refused(fmt.Errorf("%s: the handle expired at %s", show.Path(c.File), stamp(time.UnixMilli(h.Expires))),
 			"leave out iat and exp, and give --ttl; a child needs a parent that has not expired")
 	case parent == nil:
 		return nil

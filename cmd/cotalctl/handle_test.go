@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -49,9 +50,7 @@ func compileGrants(t testing.TB, ct *contract.Contract, grants string) *compile.
 	t.Helper()
 	topology, _ := ct.Topology("")
 	set, _, err := compileHandle(ct, topology, ct.Profiles[redeemedProfile], handleInput(t, ct, grants))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return set
 }
 
@@ -59,23 +58,15 @@ func compileGrants(t testing.TB, ct *contract.Contract, grants string) *compile.
 func handleInput(t testing.TB, ct *contract.Contract, grants string) compile.Input {
 	t.Helper()
 	h, err := wire.ParseHandle([]byte(handleText(grants)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	r := &source.Report{}
 	reg := wire.Registry{}
 	registryFile(reg, source.Parse(r, "registry.yaml", []byte(handleRegistry)))
-	if err := r.Err(); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, r.Err())
 	conferral, err := h.Confer(reg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	in, err := (&handleCompileCmd{Set: []string{"connId=conn_id-0123456789abcdef"}}).input(h, ct.Profiles[redeemedProfile], conferral)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return in
 }
 
@@ -90,9 +81,7 @@ func patterns(entries []compile.Entry) []string {
 func defaultContractOf(t testing.TB) *contract.Contract {
 	t.Helper()
 	ct, err := matrix.Embedded(defaultContract)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return ct
 }
 
@@ -221,9 +210,7 @@ func TestHandleTooLarge(t *testing.T) {
 		wire.MaxHandleBytes + 1: "large.json:1:1: contract-invalid: too large, got 65537 bytes, want at most 65536",
 		source.MaxBytes + 1:     "large.json is too large, got more than 1048576 bytes",
 	} {
-		if err := os.WriteFile(file, []byte(handleText("")+strings.Repeat(" ", size-len(handleText("")))), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, os.WriteFile(file, []byte(handleText("")+strings.Repeat(" ", size-len(handleText("")))), 0o600))
 		for _, args := range [][]string{{"handle", "check", file}, {"handle", "compile", file, "--commands", file}} {
 			if out, errs := command(t, 1, args...); out != "" || !strings.Contains(errs, want) {
 				t.Errorf("%d bytes: got %q and %q, want %q", size, out, errs, want)

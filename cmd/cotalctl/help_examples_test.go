@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // exampleCommands returns the indented blocks of a help text that contain commands.
@@ -31,9 +33,7 @@ func TestExamples(t *testing.T) {
 		t.Skip(err)
 	}
 	parser, err := kong.New(&cli{}, kong.Name("cotalctl"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	dir := t.TempDir()
 	paste(t, dir, strings.TrimSuffix(strings.Join(exampleStart, "\n"), "cotalctl broker run &"))
 	runBroker(t, dir, "cotalctl broker run --listen 127.0.0.1:-1") // the default port may be in use
@@ -113,12 +113,8 @@ func runBroker(t *testing.T, dir, line string) string {
 	cmd := exec.Command("bash", "-c", "exec "+line)
 	cmd.Dir = dir
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
+	natstest.OK(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		_ = cmd.Wait()

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -80,12 +81,14 @@ func partialMark(seen record.Seen) string {
 
 // learnExit returns the error that sets learn's exit code after the result was printed.
 func learnExit(seen record.Seen, findings bool) error {
-	switch {
-	case len(seen.Partial) > 0:
+	if len(seen.Partial) > 0 {
 		return exit.Failed(fmt.Errorf("the result is partial: %s", strings.Join(seen.Partial, "; ")),
 			"operations may be missing; run it again when the cause is removed")
-	case findings:
-		return exit.ErrFindings
 	}
-	return nil
+	return findingsIf(findings)
+}
+
+// partialError returns an error with the text, followed by the reasons why the record is partial.
+func partialError(seen record.Seen, text string) error {
+	return errors.New(strings.Join(append([]string{text}, seen.Partial...), "; "))
 }

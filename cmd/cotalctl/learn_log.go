@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -84,16 +83,13 @@ func copyLog(to io.Writer, path string, from io.Reader) error {
 
 // refuseLog fails if the logs give nothing to learn, or would join the rights of several users by accident.
 func (c *learnCmd) refuseLog(s tracelog.Summary, seen record.Seen) error {
-	because := func(text string) error {
-		return errors.New(strings.Join(append([]string{text}, seen.Partial...), "; "))
-	}
 	switch {
 	case s.Logged == 0:
-		return exit.Failed(because("found no log line of nats-server in "+describe.Count(s.Lines, "line")), logHint)
+		return exit.Failed(partialError(seen, "found no log line of nats-server in "+describe.Count(s.Lines, "line")), logHint)
 	case s.Traced+s.Violations == 0 && s.Others > 0:
-		return exit.Failed(because("the log has no operation of "+strings.Join(c.User, " or ")), "its users: "+s.Users())
+		return exit.Failed(partialError(seen, "the log has no operation of "+strings.Join(c.User, " or ")), "its users: "+s.Users())
 	case s.Traced+s.Violations == 0:
-		return exit.Failed(because("the log has no traced operation and no permissions violation"),
+		return exit.Failed(partialError(seen, "the log has no traced operation and no permissions violation"),
 			"set trace: true in the server's configuration, reload it, and restart the program")
 	case c.Profile != "" && len(c.User) == 0 && s.SeveralUsers():
 		return exit.Usage(fmt.Errorf("--profile %s would cover several users: %s", c.Profile, s.Users()), "choose among them with --user NAME")

@@ -23,31 +23,22 @@ type unusedFlags struct {
 	siteFlags
 }
 
-// refuseLearnFlags fails if the command line has one of the flags.
-func refuseLearnFlags(a *app, why string, flags ...string) error {
-	for _, flag := range flags {
-		if a.given[flag] {
-			return exit.Usage(fmt.Errorf("--%s %s", flag, why), "leave it out")
-		}
-	}
-	return nil
-}
-
 // refuseOtherModes rejects flags that belong to another mode of learn.
 func (c *learnCmd) refuseOtherModes(a *app, log bool) error {
+	const hint = "leave it out"
 	if c.Unused {
-		return refuseLearnFlags(a, "does not apply to --unused", "policy", "profile", "set", "listen", "check", "yes", "grant", "user")
+		return a.refuseFlags("does not apply to --unused", hint, "policy", "profile", "set", "listen", "check", "yes", "grant", "user")
 	}
-	err := refuseLearnFlags(a, "needs --unused", "creds", "account", "servers", "timeout", "space", "dir", "contract", "topology",
+	err := a.refuseFlags("needs --unused", hint, "creds", "account", "servers", "timeout", "space", "dir", "contract", "topology",
 		"accept-loss")
 	if err != nil {
 		return err
 	}
 	if log {
-		return refuseLearnFlags(a, "does not apply to a log; a program follows --",
+		return a.refuseFlags("does not apply to a log; a program follows --", hint,
 			"server", "listen", "for", "tlsca", "tlscert", "tlskey", "tlsfirst")
 	}
-	return refuseLearnFlags(a, "needs a log", "user")
+	return a.refuseFlags("needs a log", hint, "user")
 }
 
 func (c *learnCmd) unused(a *app) error {
@@ -75,9 +66,7 @@ func (c *learnCmd) unused(a *app) error {
 	fmt.Fprintln(a.stderr, "cotalctl: note: a pull consumer may deliver to the watcher if its client has gone "+
 		"and used a custom inbox prefix that the files do not show")
 	report := w.Run(a.ctx, time.Tick(min(max(span/20, time.Second), 30*time.Second)), time.After(span))
-	if !c.json() {
-		report.Write(a.screen())
-	} else if err := writeJSON(a.stdout, report); err != nil {
+	if err := a.print(c.json(), report, func() { report.Write(a.screen()) }); err != nil {
 		return err
 	}
 	if report.Complete && report.Count(unused.Nobody) > 0 {
@@ -87,20 +76,11 @@ func (c *learnCmd) unused(a *app) error {
 }
 
 func (c *learnCmd) dialWatcher(a *app, more []nats.Option) (*nats.Conn, error) {
-	opts, err := c.options()
+	opts, err := c.optionsAs(c.Watch.Creds, c.Watch.Timeout.duration(), more...)
 	if err != nil {
 		return nil, err
 	}
-	if c.Watch.Creds != "" {
-		user, _, err := connect.File(c.Watch.Creds)
-		if err != nil {
-			return nil, err
-		}
-		opts = append(opts, user...)
-	}
-	timeout := c.Watch.Timeout.duration()
-	opts = append(append(opts, more...), nats.Timeout(timeout), connect.Reach(timeout))
-	nc, err := connect.Interruptible(a.ctx, func() (*nats.Conn, error) { return nats.Connect(c.Server, opts...) })
+	nc, err := a.dial(c.Server, opts...)
 	what := "connect to " + connect.Redacted(c.Server)
 	switch {
 	case errors.Is(err, nats.ErrAuthorization):

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -206,15 +205,12 @@ func (w *relayRun) summary(took time.Duration) error {
 		w.note("hint: apply also creates the stores of " + w.Policy + ", so remove the call or use the same settings; " +
 			"a kv line that writes only some keys turns off allow_rollup_hdrs")
 	}
-	because := func(text string) error {
-		return errors.New(strings.Join(append([]string{text}, seen.Partial...), "; "))
-	}
 	switch {
 	case connections == 0:
-		return exit.Failed(because("nothing connected to the relay"),
+		return exit.Failed(partialError(seen, "nothing connected to the relay"),
 			"the program must connect to $NATS_URL, without TLS; if its address is fixed, give that to --listen")
 	case operations == 0:
-		return exit.Failed(because("nothing was published or subscribed to"), "check that the program can log in, and let it do its work")
+		return exit.Failed(partialError(seen, "nothing was published or subscribed to"), "check that the program can log in, and let it do its work")
 	}
 	return nil
 }

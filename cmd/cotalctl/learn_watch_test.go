@@ -15,6 +15,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // runWatched is the command "watched STEP…", a program for learn to watch. It logs in with $CREDS, or else with a new nkey.
@@ -72,14 +74,10 @@ func TestLearnDoc(t *testing.T) {
 		t.Skip(err)
 	}
 	page, err := os.ReadFile("../../docs/learn.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	dir := t.TempDir()
 	const billing = "#!/bin/sh\nexec watched pub=billing.17.invoiced pub=billing.18.invoiced ${1:+pub=billing.17.refunded}\n"
-	if err := os.WriteFile(filepath.Join(dir, "text"), []byte(billing), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, os.WriteFile(filepath.Join(dir, "text"), []byte(billing), 0o600))
 	paste(t, dir, "install text billing") // a file that this process wrote may be held open by a parallel fork (ETXTBSY)
 	steps := regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`].*\n)*)").FindAllStringSubmatch(string(page), -1)
 	if len(steps) < 2 {

@@ -55,12 +55,7 @@ func (f accessFlags) answer(a *app, c access.Config, ask func(*access.Site) (acc
 	if err != nil {
 		return err
 	}
-	if !f.json() {
-		result.Write(a.stdout)
-	} else if err := writeJSON(a.stdout, result); err != nil {
-		return err
-	}
-	return exitWith(result.ExitCode())
+	return cmp.Or(a.print(f.json(), result, func() { result.Write(a.stdout) }), exitWith(result.ExitCode()))
 }
 
 func (f accessFlags) readFiles(a *app, c *access.Config) (err error) {

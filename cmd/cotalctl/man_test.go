@@ -7,15 +7,15 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // TestManPage checks that the page has every command and flag, and that groff, if installed, has no warnings.
 func TestManPage(t *testing.T) {
 	t.Parallel()
 	parser, err := kong.New(&cli{}, kong.Name("cotalctl"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	var out strings.Builder
 	writeManual(&out, parser.Model.Node, "v1.2.3")
 	page := out.String()

@@ -271,12 +271,9 @@ func (c *matrixShowCmd) markdown(a *app, ct *contract.Contract) error {
 
 func showRow(row *contract.Row, profile string) matrixRow {
 	r := matrixRow{ID: row.ID, Profile: profile, Operation: string(row.Op.Kind), Effect: "allow", Target: describe.Target(&row.Op),
-		Class: row.Class, Cite: row.Cite, Residuals: slices.Clone(row.Residuals)}
+		Class: row.Class, Cite: row.Cite, Residuals: append([]string{}, row.Residuals...)}
 	if row.Deny {
 		r.Effect = "deny"
-	}
-	if r.Residuals == nil {
-		r.Residuals = []string{}
 	}
 	return r
 }
@@ -303,9 +300,7 @@ func printParams(w io.Writer, c *contract.Contract, p *contract.Profile) error {
 		}
 		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\n", name, s.Shape, def, s.Hint)
 	}
-	if err := tw.Flush(); err != nil {
-		return err
-	}
+	tw.Flush()
 	for _, r := range describe.Records(c, p) {
 		fmt.Fprintf(w, "\nrecord %s\n", r.Name)
 		for _, line := range r.Lines {

@@ -137,10 +137,6 @@ func (c *mintCmd) checkServer(a *app) error {
 	if a.given["server"] { // probably an unset shell variable, which must not skip the doctor
 		return exit.Usage(errors.New("--server, got nothing, want a URL"), "leave it out to mint without checking servers")
 	}
-	for _, flag := range []string{"servers", "cluster", "skip-doctor", "timeout", "tlsca", "tlscert", "tlskey"} {
-		if a.given[flag] {
-			return exit.Usage(fmt.Errorf("--%s needs --server", flag), "name a server with --server URL, or leave it out")
-		}
-	}
-	return nil
+	return a.refuseFlags("needs --server", "name a server with --server URL, or leave it out",
+		"servers", "cluster", "skip-doctor", "timeout", "tlsca", "tlscert", "tlskey")
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // loginSite is a space directory whose broker runs as a process.
@@ -36,12 +37,7 @@ func newLoginSite(t *testing.T) *loginSite {
 	return &loginSite{T: t, work: work, dir: filepath.Join(work, "D"), urls: map[string]string{}}
 }
 
-func (s *loginSite) ok(err error) {
-	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
-}
+func (s *loginSite) ok(err error) { s.Helper(); natstest.OK(s.T, err) }
 
 // cli runs a command on the directory and returns all that it printed.
 func (s *loginSite) cli(want int, args ...string) string {

@@ -17,7 +17,7 @@ const inboxLines = `  Go          nats.CustomInboxPrefix(%[1]q)
 
 // report prints what was minted and how its holder connects.
 func (c *mintCmd) report(a *app, m *space.Minted) {
-	file, expires := show.Path(c.Out), time.Unix(m.Expires, 0).UTC().Format(time.RFC3339)
+	file, expires := show.Path(c.Out), stamp(time.Unix(m.Expires, 0))
 	if m.Policy {
 		fmt.Fprintf(a.stdout, "%s: %s of policy %s, user %s, expires %s\n", file, m.Name, m.Space, m.PublicKey, expires)
 	} else {

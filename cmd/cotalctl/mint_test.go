@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -21,9 +22,7 @@ import (
 func TestMintEveryProfile(t *testing.T) {
 	t.Parallel()
 	c, err := matrix.Embedded("cotal-v0.5")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	for _, top := range c.Topologies {
 		if testing.Short() && !top.Default {
 			continue
@@ -77,9 +76,7 @@ func paramsFile(t *testing.T, dir string, c *contract.Contract, top *contract.To
 	t.Helper()
 	samples := compile.Samples(c, p, "main", 0)
 	full, err := compile.NewScope(c, top, p, samples[0].Input)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	if _, err := compile.Compile(full, ""); err != nil {
 		t.Fatal(err)
 	}
@@ -89,12 +86,8 @@ func paramsFile(t *testing.T, dir string, c *contract.Contract, top *contract.To
 	}
 	delete(values, compile.SpaceParam)
 	data, err := json.Marshal(values)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	path := filepath.Join(dir, fmt.Sprintf("%s.yaml", p.Name))
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, os.WriteFile(path, data, 0o600))
 	return path
 }

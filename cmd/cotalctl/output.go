@@ -55,12 +55,25 @@ func (a *app) screen() answer.Screen {
 	return s
 }
 
+// print writes a result as JSON, or else calls text.
+func (a *app) print(asJSON bool, result any, text func()) error {
+	if asJSON {
+		return writeJSON(a.stdout, result)
+	}
+	text()
+	return nil
+}
+
 // decide prints a decision. The caller sets the exit code.
 func (a *app) decide(d answer.Decision, asJSON bool) error {
-	if asJSON {
-		return writeJSON(a.stdout, d.Document())
+	return a.print(asJSON, d.Document(), func() { d.Write(a.screen()) })
+}
+
+// findingsIf returns the error for exit code 3 if found is true, else nil.
+func findingsIf(found bool) error {
+	if found {
+		return exit.ErrFindings
 	}
-	d.Write(a.screen())
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"sync"
 	"time"
@@ -78,4 +79,9 @@ func awaitStart(a *app, dir string, ready func() bool) {
 			return
 		}
 	}
+}
+
+func notFound(err error) bool {
+	failure, ok := errors.AsType[*api.Error](err)
+	return ok && failure.Code == api.NotFound
 }

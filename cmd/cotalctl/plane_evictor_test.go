@@ -58,7 +58,7 @@ func (s *evictorSite) start(flags string) {
 	s.process.Dir, s.process.Stderr = s.dir, &s.log
 	s.check(s.process.Start())
 	s.t.Cleanup(func() { _ = s.process.Wait() })
-	s.log.Await(s.t, `"listen"`)
+	s.log.Await(s.t, `"metrics"`)
 }
 
 func (s *evictorSite) dial(file string) *nats.Conn {
@@ -72,7 +72,7 @@ func (s *evictorSite) dial(file string) *nats.Conn {
 func (s *evictorSite) awaitPage(path, want string) {
 	s.t.Helper()
 	natstest.Await(s.t, func() string {
-		response, err := http.Get("http://" + regexp.MustCompile(`"listen":"(.*?)"`).FindStringSubmatch(s.log.String())[1] + path)
+		response, err := http.Get("http://" + regexp.MustCompile(`"metrics":"(.*?)"`).FindStringSubmatch(s.log.String())[1] + path)
 		s.check(err)
 		defer response.Body.Close()
 		if body, _ := io.ReadAll(response.Body); !strings.Contains(string(body), want) {

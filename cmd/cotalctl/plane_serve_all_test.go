@@ -35,7 +35,7 @@ type hostJob struct {
 
 func (s *planeShell) startHost(flags string) hostJob {
 	job := s.start("cotalctl plane serve --all --metrics 127.0.0.1:0 " + flags)
-	return hostJob{job, s, "http://" + strings.TrimPrefix(s.await(`"listen":"[^"]+`, job.output), `"listen":"`)}
+	return hostJob{job, s, "http://" + strings.TrimPrefix(s.await(`"metrics":"[^"]+`, job.output), `"metrics":"`)}
 }
 
 func (h hostJob) get(path string) []byte {
@@ -150,7 +150,7 @@ func TestHostServicesOutlastAShutAccount(t *testing.T) {
 				s.await(`^space main is ready`, up.output)
 			}
 			job := hostJob{shellJob: s.start("cotalctl " + line), s: s}
-			job.probes = "http://" + regexp.MustCompile(`127\S+`).FindString(s.await(`( on (http|wss)://|"listen":")[\d.:]+`, job.output))
+			job.probes = "http://" + regexp.MustCompile(`127\S+`).FindString(s.await(`( on (http|wss)://|"metrics":")[\d.:]+`, job.output))
 			ready := func(want bool) {
 				t.Helper()
 				cotaltest.Await(t, fmt.Sprint("ready to be ", want), func() bool {

@@ -64,7 +64,7 @@ func checkSecretTarget(path string) error {
 
 func (f issueFlags) store(a *app, out api.Outcome) error {
 	for _, file := range []struct{ path, text, about string }{
-		{f.Out, out.Creds, "expires " + out.Expires.UTC().Format(time.RFC3339) + "; connect with the inbox prefix " + out.Inbox},
+		{f.Out, out.Creds, "expires " + stamp(out.Expires) + "; connect with the inbox prefix " + out.Inbox},
 		{f.SecretOut, out.Secret + "\n", "valid until the next takeover; exchange it with cotalctl principal token"},
 	} {
 		if file.path == "" {

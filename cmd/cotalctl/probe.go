@@ -63,15 +63,8 @@ func (c *probeCmd) Run(a *app) error {
 		return err
 	}
 	report.Complete = err == nil
-	if c.json() {
-		err = cmp.Or(err, writeJSON(a.stdout, report))
-	} else {
-		report.Write(a.stdout, c.Verbose)
-	}
-	if err == nil && len(report.Disagreements) > 0 {
-		return exit.ErrFindings
-	}
-	return err
+	printed := a.print(c.json(), report, func() { report.Write(a.stdout, c.Verbose) })
+	return cmp.Or(err, printed, findingsIf(len(report.Disagreements) > 0))
 }
 
 // takePolicy moves a policy file from the arguments to --contract.
@@ -95,10 +88,8 @@ func (c *probeCmd) existing() bool { return c.Creds != "" || c.Context != "" }
 func (c *probeCmd) hasParams() bool { return len(c.Set)+len(c.Params) > 0 }
 
 func (c *probeCmd) check(a *app) error {
-	for _, flag := range []string{"server", "creds", "context", "tlsca", "tlscert", "tlskey", "tlsfirst"} {
-		if a.given[flag] && !c.Live {
-			return exit.Usage(fmt.Errorf("--%s needs --live", flag), "without --live the probe uses a broker of its own")
-		}
+	if flag := a.firstGiven("server", "creds", "context", "tlsca", "tlscert", "tlskey", "tlsfirst"); flag != "" && !c.Live {
+		return exit.Usage(fmt.Errorf("--%s needs --live", flag), "without --live the probe uses a broker of its own")
 	}
 	switch {
 	case a.given["server"] && c.Server == "", a.given["context"] && c.Context == "":

@@ -51,9 +51,7 @@ func TestProbeExamplePolicies(t *testing.T) {
 func cutAfter(t *testing.T, address string, n int64) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		client, err := l.Accept()
@@ -75,9 +73,7 @@ func TestProbeBrokerGoesAway(t *testing.T) {
 	s, file := natstest.Start(t), filepath.Join(t.TempDir(), "u.creds")
 	user := s.User(t, jwt.Permissions{Pub: jwt.Permission{Allow: []string{"a.*.c.d.e.f.g.h.i.j.k"}}})
 	text, err := jwt.FormatUserConfig(user.JWT, []byte(user.Seed))
-	if err := errors.Join(err, os.WriteFile(file, text, 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, errors.Join(err, os.WriteFile(file, text, 0o600)))
 	whole, _ := probeReport(t, 0, "--live", "--creds", file, "--server", s.URL())
 	cut, stderr := probeReport(t, 1, "--live", "--creds", file, "--server", cutAfter(t, s.Addr().String(), 5000))
 	if !whole.Complete || cut.Complete || cut.Operations >= whole.Operations || len(cut.Disagreements) > 0 ||
@@ -95,9 +91,7 @@ func TestProbeLiveCluster(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "space")
 	command(t, 0, "provision", "space", "main", "--dir", dir)
 	d, err := trust.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	_, urls := cluster(t, d)
 	on := []string{"--dir", dir, "--server", urls}
 	command(t, 0, append([]string{"provision", "space", "main", "--servers", "3", "--replicas", "3"}, on...)...)

@@ -69,7 +69,6 @@ func (c *provisionSpaceCmd) spaceRequest(a *app) (req space.Request, err error) 
 	}
 	req, err = c.request(c.Dir, c.Name)
 	req.Choice, req.Settings, req.Replicas, req.Creds, req.PlanOnly = c.choice(), settings, replicas, c.Creds, c.Plan
-	fit := c.fitFlags.before(a, "provision space", c.Timeout)
-	req.Fit, req.CutFrom, req.Limits = &fit, c.CutFrom, c.limits()
+	req.Fit, req.CutFrom, req.Limits = new(c.fitFlags.before(a, "provision space", c.Timeout)), c.CutFrom, c.limits()
 	return req, err
 }

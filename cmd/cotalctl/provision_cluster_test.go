@@ -2,10 +2,8 @@ package main
 
 import (
 	"fmt"
-	"net"
 	"net/url"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -21,12 +19,16 @@ import (
 func cluster(t *testing.T, d *trust.Dir) ([]*server.Server, string) {
 	t.Helper()
 	const n = 3
-	routes := freeRoutes(t, n)
+	ports := natstest.FreePorts(t, n) // a JetStream cluster needs its routes before it starts
+	var routes []*url.URL
+	for _, port := range ports {
+		routes = append(routes, &url.URL{Scheme: "nats-route", Host: fmt.Sprint("127.0.0.1:", port)})
+	}
 	var servers []*server.Server
 	var urls []string
 	for i := range n {
-		opts := nodeOptions(t, d, fmt.Sprintf("n%d", i+1), routes[i])
-		opts.Routes = routes
+		opts := nodeOptions(t, d, fmt.Sprintf("n%d", i+1))
+		opts.Cluster, opts.Routes = server.ClusterOpts{Name: "test", Host: "127.0.0.1", Port: ports[i]}, routes
 		s := startNode(t, opts)
 		servers, urls = append(servers, s), append(urls, s.ClientURL())
 	}
@@ -42,9 +44,7 @@ func startNode(t *testing.T, opts *server.Options) *server.Server {
 	t.Helper()
 	asked := opts.Clone()
 	s, err := server.NewServer(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	nodeOpts.Store(s, asked)
 	s.Start()
 	t.Cleanup(func() {
@@ -58,13 +58,11 @@ func startNode(t *testing.T, opts *server.Options) *server.Server {
 	return s
 }
 
-// nodeOptions returns the directory's server configuration, with separate stores and a cluster port.
-func nodeOptions(t *testing.T, d *trust.Dir, name string, route *url.URL) *server.Options {
+// nodeOptions returns the directory's server configuration, with separate stores.
+func nodeOptions(t *testing.T, d *trust.Dir, name string) *server.Options {
 	t.Helper()
 	text, err := d.ServerConfig(trust.ServerOptions{Port: -1, ServerName: name})
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	stores := t.TempDir()
 	own := strings.NewReplacer(fmt.Sprintf("dir: %q", filepath.Join(d.Path(), "resolver")), fmt.Sprintf("dir: %q", filepath.Join(stores, "resolver")),
 		fmt.Sprintf("store_dir: %q", d.Path()), fmt.Sprintf("store_dir: %q", stores)).Replace(string(text))
@@ -72,30 +70,9 @@ func nodeOptions(t *testing.T, d *trust.Dir, name string, route *url.URL) *serve
 		t.Fatalf("the configuration names its stores otherwise:\n%s", text)
 	}
 	opts := &server.Options{}
-	if err := opts.ProcessConfigString(own); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, opts.ProcessConfigString(own))
 	opts.NoSigs, opts.NoLog = true, true
-	opts.Cluster = server.ClusterOpts{Name: "test", Host: route.Hostname()}
-	if opts.Cluster.Port, err = strconv.Atoi(route.Port()); err != nil {
-		t.Fatal(err)
-	}
 	return opts
-}
-
-// freeRoutes returns n addresses on free ports. A JetStream cluster needs its routes before it starts.
-func freeRoutes(t *testing.T, n int) []*url.URL {
-	t.Helper()
-	routes := make([]*url.URL, n)
-	for i := range routes {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		routes[i] = &url.URL{Scheme: "nats-route", Host: l.Addr().String()}
-	}
-	return routes
 }
 
 // TestCluster checks that --replicas 3 replicates every stream and consumer, and that later runs change nothing.

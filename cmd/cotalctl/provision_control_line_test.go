@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nats-io/nats-server/v2/server"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // TestControlLineIsNamed provisions on a server whose max_control_line is too small. The doctor reports that; with --skip-doctor, the error
@@ -14,8 +14,8 @@ import (
 func TestControlLineIsNamed(t *testing.T) {
 	t.Parallel()
 	dir, d := provisioned(t, "main")
-	opts := nodeOptions(t, d, "n1", freeRoutes(t, 1)[0])
-	opts.MaxControlLine, opts.Cluster = 2048, server.ClusterOpts{}
+	opts := nodeOptions(t, d, "n1")
+	opts.MaxControlLine = 2048
 	asked := opts.Clone()
 	s := startNode(t, opts)
 	provision := []string{"provision", "space", "main", "--dir", dir, "--server", s.ClientURL(), "--timeout", patience.String()}
@@ -34,8 +34,6 @@ func TestControlLineIsNamed(t *testing.T) {
 		t.Fatalf("line of %d bytes, bound %d, %v, want more than 2048 and 1024 more", line, bound, err)
 	}
 	asked.MaxControlLine = int32(line + 1024)
-	if err := s.ReloadOptions(asked); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, s.ReloadOptions(asked))
 	command(t, 0, provision...)
 }

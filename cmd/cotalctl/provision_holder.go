@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
@@ -52,8 +51,7 @@ func (c holderFlags) provision(a *app, lifecycle string, f fitFlags) error {
 	if err := f.check(a); err != nil {
 		return err
 	}
-	fit := f.before(a, "provision "+lifecycle, c.Timeout)
-	s, err := c.open(a, &fit)
+	s, err := c.open(a, new(f.before(a, "provision "+lifecycle, c.Timeout)))
 	if err != nil {
 		return err
 	}
@@ -86,7 +84,7 @@ func (c holderFlags) holderRequest(a *app, fit *space.FitRequest) (space.Request
 // checkNotOfPlane refuses to change the durables and ACL row of a lifecycle that the plane owns. Lifecycles older than the plane pass.
 func (f planeFlags) checkNotOfPlane(a *app, values map[string]any) error {
 	list, err := askPlane(a, f, api.Show, api.Who{Name: fmt.Sprintf("%v.%v", values["owner"], values["actor"])})
-	if failure, ok := errors.AsType[*api.Error](err); ok && failure.Code == api.NotFound {
+	if notFound(err) {
 		return nil
 	}
 	for _, p := range list {

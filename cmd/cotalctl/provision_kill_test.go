@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -69,8 +70,7 @@ func TestKilledSpaceConverges(t *testing.T) {
 // TestKilledBesideRunningBroker kills provisioning while the directory's broker keeps running. The next run must finish the space.
 func TestKilledBesideRunningBroker(t *testing.T) {
 	t.Parallel()
-	base := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", "other", "--dir", base)
+	base, _ := provisioned(t, "other")
 	scenario := func(t *testing.T, at int) (events []string, state map[string]string) {
 		t.Helper()
 		dir := filepath.Join(t.TempDir(), "D")
@@ -101,8 +101,7 @@ func TestKilledBesideRunningBroker(t *testing.T) {
 // TestKilledScopedConverges kills provision scoped and deprovision scoped. The next run must finish, and leave no unused seed.
 func TestKilledScopedConverges(t *testing.T) {
 	t.Parallel()
-	base := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", "main", "--dir", base)
+	base, _ := provisioned(t, "main")
 	with := filepath.Join(t.TempDir(), "D")
 	copyTree(t, base, with)
 	command(t, 0, scopedArgs("provision", with)...)
@@ -154,23 +153,15 @@ func scopedState(t *testing.T, dir string) map[string]string {
 		}
 	}
 	rec, err := space.Recorded(dir, "main")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	d, err := trust.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	acc, err := d.Account("main", "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	out["signing keys"] = strconv.Itoa(len(acc.Claims.SigningKeys))
 	for _, k := range rec.Scoped {
 		key, _, scope, err := d.ScopedSigner("main", "", k.Key)
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		key.Wipe()
 		out["scope "+k.Name] = strings.Join(scope.Template.Pub.Allow, " ")
 	}
@@ -190,9 +181,7 @@ func spaceStateAt(t *testing.T, d *trust.Dir, url string) map[string]string {
 	wantOnlyNone(t, plan)
 	out := wholeInventory(t, d, url)
 	names, err := filepath.Glob(filepath.Join(d.Path(), "keys", "keys", "*", "*", "*.nk"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	out["seeds"] = strconv.Itoa(len(names)) // detects a seed that a killed run left behind
 	return out
 }
@@ -200,8 +189,7 @@ func spaceStateAt(t *testing.T, d *trust.Dir, url string) map[string]string {
 // filled returns the directory of a space with three direct messages.
 func filled(t *testing.T) string {
 	t.Helper()
-	dir := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", "main", "--dir", dir)
+	dir, _ := provisioned(t, "main")
 	send(t, dir, 3)
 	return dir
 }
@@ -235,12 +223,10 @@ func TestKilledPrincipalConverges(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "D")
 			copyTree(t, base, dir)
 			child(t, "principal", dir, at+1)
-			if at == 0 { // nothing was recorded yet: the next run activates
-				command(t, 0, principalArgs("provision", dir)...)
-			} else { // messages sent between the kill and the next run belong to the lifecycle
+			if at > 0 { // once the lifecycle is recorded, messages sent before the next run belong to it
 				send(t, dir, 2)
-				command(t, 0, principalArgs("provision", dir)...)
 			}
+			command(t, 0, principalArgs("provision", dir)...)
 			if d := cmp.Diff(want, principalState(t, dir, "provision", 3)); d != "" {
 				t.Errorf("(-uninterrupted +converged):\n%s", d)
 			}
@@ -276,8 +262,7 @@ func TestKilledDeprovisionConverges(t *testing.T) {
 // TestKilledEndpointConverges kills provision endpoint and deprovision endpoint. The next run must finish.
 func TestKilledEndpointConverges(t *testing.T) {
 	t.Parallel()
-	base := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", "main", "--dir", base)
+	base, _ := provisioned(t, "main")
 	durables := []string{"consumer EPF_main/eff_com_acme_deploy", "consumer EPW_main/pool_com_acme_deploy_builds",
 		"consumer EPT_main/fire_a1a1a1a1a1a1a1a1a1a1a1a1a1-com_acme_deploy"}
 	for _, tt := range []struct {

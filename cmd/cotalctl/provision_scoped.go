@@ -43,8 +43,7 @@ func (c *provisionScopedCmd) Run(a *app) error {
 	if err := c.fitFlags.check(a); err != nil {
 		return err
 	}
-	fit := c.fitFlags.before(a, "provision scoped", c.Timeout)
-	s, err := c.open(a, &fit)
+	s, err := c.open(a, new(c.fitFlags.before(a, "provision scoped", c.Timeout)))
 	if err != nil {
 		return err
 	}

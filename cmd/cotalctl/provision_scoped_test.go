@@ -1,13 +1,10 @@
 package main
 
 import (
-	"errors"
 	"path/filepath"
 	"testing"
-	"time"
 
-	"github.com/nats-io/nats.go"
-
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -22,47 +19,22 @@ func TestScopedCredentialWorks(t *testing.T) {
 		command(t, 0, "provision", "scoped", "agent", "--dir", dir, "--set", "reads=mediated")
 		command(t, 0, "mint", "agent", "--scoped", "agent", "--dir", dir, "--set", "owner=local", "--set", "actor=alice", "--set", "uid=aaaaaaaaaaaaaaaaaaaaaaaaaa",
 			"--set", "allowSubscribe=team.>", "--set", "allowPublish=team.backend,team.ops", "-o", creds)
-		closed, faults := make(chan struct{}), make(chan error, 8)
-		nc, err := nats.Connect(url, nats.UserCredentials(creds), nats.NoReconnect(), nats.ClosedHandler(func(*nats.Conn) { close(closed) }),
-			nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { faults <- err }))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer nc.Close()
-		sub, err := nc.SubscribeSync("cotal.main.chat.*.*.team.>")
-		if err != nil {
-			t.Fatal(err)
-		}
+		nc, closed := watched(t, url, creds)
+		sub := subscribe(t, nc, "cotal.main.chat.*.*.team.>")
 		for _, channel := range []string{"team.backend", "team.ops"} {
-			if err := nc.Publish("cotal.main.chat.local.alice."+channel, []byte("hello")); err != nil {
-				t.Fatal(err)
-			}
+			natstest.OK(t, nc.Publish("cotal.main.chat.local.alice."+channel, []byte("hello")))
 			if m, err := sub.NextMsg(patience); err != nil || m.Subject != "cotal.main.chat.local.alice."+channel {
 				t.Fatalf("got %v and %v, want the message on %s", m, err, channel)
 			}
 		}
 		for _, subject := range []string{"cotal.main.chat.local.bob.team.backend", "cotal.main.chat.local.alice.team.other"} {
-			if err := nc.Publish(subject, nil); err != nil {
-				t.Fatal(err)
-			}
-			select {
-			case err := <-faults:
-				if !errors.Is(err, nats.ErrPermissionViolation) {
-					t.Errorf("%s: got %v, want %v", subject, err, nats.ErrPermissionViolation)
-				}
-			case <-time.After(patience):
-				t.Errorf("%s: published, want a refusal", subject)
+			natstest.OK(t, nc.Publish(subject, nil))
+			if !refusedBy(t, nc, subject) {
+				t.Errorf("%s: got %v, want a refusal", subject, nc.LastError())
 			}
 		}
+
 		command(t, 0, "deprovision", "scoped", "agent", "--dir", dir)
-		select {
-		case <-closed:
-		case <-time.After(patience):
-			t.Error("still connected after its key was removed")
-		}
-		if nc, err := nats.Connect(url, nats.UserCredentials(creds), nats.NoReconnect()); !errors.Is(err, nats.ErrAuthorization) {
-			nc.Close()
-			t.Errorf("connected again: %v, want %v", err, nats.ErrAuthorization)
-		}
+		wantClosed(t, url, creds, closed)
 	})
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // readmeConf is the configuration whose audit the README shows.
@@ -24,10 +26,10 @@ const readmeConf = `authorization { users: [
 // TestReadme runs the README's policy and commands unchanged in an empty folder, and then three clients.
 func TestReadme(t *testing.T) {
 	page, err := readPage("README.md")
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	policy := []byte(page.blocks[1].text)
 	t.Chdir(t.TempDir())
-	readmeOK(t, errors.Join(os.WriteFile("policy.yaml", policy, 0o600), os.WriteFile("nats.conf", []byte(readmeConf), 0o600)))
+	natstest.OK(t, errors.Join(os.WriteFile("policy.yaml", policy, 0o600), os.WriteFile("nats.conf", []byte(readmeConf), 0o600)))
 	began, commands, url := time.Now(), slices.DeleteFunc(page.lines, func(l shownLine) bool { return !l.isCotalctl() }), ""
 	for _, line := range commands {
 		if serve, ok := strings.CutSuffix(line.text, "&"); ok {
@@ -48,25 +50,18 @@ func TestReadme(t *testing.T) {
 	}
 }
 
-func readmeOK(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // shopClient connects with the context that mint wrote.
 func shopClient(t *testing.T, url, profile string) jetstream.JetStream {
 	t.Helper()
 	var settings map[string]string
 	data, err := os.ReadFile(profile + ".json")
-	readmeOK(t, errors.Join(err, json.Unmarshal(data, &settings)))
+	natstest.OK(t, errors.Join(err, json.Unmarshal(data, &settings)))
 	nc, err := nats.Connect(url, nats.UserCredentials(settings["creds"]), nats.CustomInboxPrefix(settings["inbox_prefix"]),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	t.Cleanup(nc.Close)
 	js, err := jetstream.New(nc)
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	return js
 }
 
@@ -78,24 +73,24 @@ func shopWorks(t *testing.T, web, orders, billing jetstream.JetStream) {
 			t.Errorf("orders cannot do its work: %v", err)
 		}
 	})
-	readmeOK(t, errors.Join(err, orders.Conn().Flush()))
+	natstest.OK(t, errors.Join(err, orders.Conn().Flush()))
 	invoices, err := web.Conn().SubscribeSync("billing.events.alice.>")
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	sessions, err := web.KeyValue(ctx, "sessions")
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	_, err = sessions.PutString(ctx, "alice.cart", "3 pears")
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	cart, err := sessions.Get(ctx, "alice.cart")
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	_, err = web.Conn().RequestWithContext(ctx, "orders.create", cart.Value())
-	readmeOK(t, err)
+	natstest.OK(t, err)
 
 	consumer, err := billing.CreateConsumer(ctx, "ORDERS", jetstream.ConsumerConfig{Durable: "billing", FilterSubject: "orders.events.created"})
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	order, err := consumer.Next()
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	_, err = billing.Publish(ctx, "billing.events.alice.invoiced", order.Data())
-	readmeOK(t, errors.Join(err, order.DoubleAck(ctx)))
+	natstest.OK(t, errors.Join(err, order.DoubleAck(ctx)))
 	if invoice, err := invoices.NextMsgWithContext(ctx); err != nil || string(invoice.Data) != "3 pears" {
 		t.Errorf("invoice: got %v, %v, want one for 3 pears", invoice, err)
 	}
@@ -106,7 +101,7 @@ func shopRefuses(t *testing.T, client jetstream.JetStream, subjects ...string) {
 	t.Helper()
 	nc := client.Conn()
 	refused := func(what, subject string, err error) {
-		readmeOK(t, errors.Join(err, nc.Flush()))
+		natstest.OK(t, errors.Join(err, nc.Flush()))
 		if got := fmt.Sprint(nc.LastError()); !strings.Contains(got, fmt.Sprintf("Violation for %s to %q", what, subject)) {
 			t.Errorf("%s: %s to %s: got %s, want it refused", nc.Opts.InboxPrefix, what, subject, got)
 		}

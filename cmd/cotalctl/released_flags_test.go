@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // needs starts the lines that list what a command requires. A later release may drop such lines, but must keep all others.
@@ -17,9 +19,7 @@ const needs = "needs "
 // TestReleasedCommands checks that every command line of a released version still parses, with the same defaults and no new required flags.
 func TestReleasedCommands(t *testing.T) {
 	parser, err := kong.New(&cli{}, kong.Name("cotalctl"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	now := map[string]bool{}
 	commandLines(parser.Model.Node, now)
 	releases, err := filepath.Glob("../../testdata/released/*/home")
@@ -29,9 +29,7 @@ func TestReleasedCommands(t *testing.T) {
 	for _, home := range releases {
 		dir, release := filepath.Dir(home), filepath.Base(filepath.Dir(home))
 		then, err := recorded(filepath.Join(dir, "commands.txt"), now)
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		for _, fault := range compareCommands(then, now) {
 			t.Errorf("a script written against %s breaks: %s", release, fault)
 		}

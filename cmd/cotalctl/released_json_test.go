@@ -13,6 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // holds GOT WANT: the JSON in GOT contains that in WANT. GOT may have more keys and array elements. A string in WANT that starts with ~ is
@@ -129,12 +131,8 @@ func TestLacking(t *testing.T) {
 		`{"list": {}}`:                                  {`.list: got [{"k":"x"},{"k":"new"},{"k":"y","n":7}], want {}`},
 	} {
 		var g, w any
-		if err := json.Unmarshal([]byte(got), &g); err != nil {
-			t.Fatal(err)
-		}
-		if err := json.Unmarshal([]byte(want), &w); err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, json.Unmarshal([]byte(got), &g))
+		natstest.OK(t, json.Unmarshal([]byte(want), &w))
 		if diff := cmp.Diff(faults, lacking("", g, w)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", want, diff)
 		}

@@ -20,6 +20,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // recordLists makes the tests write the missing lists of a new release. Existing lists never change.
@@ -35,9 +37,7 @@ func TestReleased(t *testing.T) {
 	}
 	for _, scripts := range releases {
 		release, err := filepath.Abs(filepath.Dir(scripts))
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		t.Run(filepath.Base(release), func(t *testing.T) {
 			testscript.Run(t, testscript.Params{
 				Dir:                 scripts,

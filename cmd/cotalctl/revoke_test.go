@@ -9,9 +9,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -96,13 +98,9 @@ func putForeign(t *testing.T, d *trust.Dir, urls string) foreignParts {
 	held := heldAccount(t, d, urls)
 	public := func(key nkeys.KeyPair, err error) string {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		name, err := key.PublicKey()
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		return name
 	}
 	signer := public(nkeys.CreateAccount())
@@ -115,21 +113,13 @@ func putForeign(t *testing.T, d *trust.Dir, urls string) foreignParts {
 		t.Fatalf("operator keys: %v, %v", seeds, err)
 	}
 	seed, err := os.ReadFile(seeds[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	operator, err := nkeys.FromSeed(bytes.TrimSpace(seed))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	token, err := held.Encode(operator)
-	if err != nil {
-		t.Fatal(err)
-	}
-	nc := asDoctor(t, d, "claims-pusher", urls)
-	if err := provision.Push(bounded(t), nc, token, nil, nil); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
+	nc := asPusher(t, d, urls)
+	natstest.OK(t, provision.Push(bounded(t), nc, token, nil, nil))
 	return partsOf(held, signer)
 }
 
@@ -137,17 +127,13 @@ func putForeign(t *testing.T, d *trust.Dir, urls string) foreignParts {
 func heldAccount(t *testing.T, d *trust.Dir, urls string) *jwt.AccountClaims {
 	t.Helper()
 	a, err := d.Account("main", "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	held, err := provision.LookupAccount(bounded(t), asDoctor(t, d, "claims-pusher", urls), a.Public, 3)
+	natstest.OK(t, err)
+	held, err := provision.LookupAccount(bounded(t), asPusher(t, d, urls), a.Public, 3)
 	if err != nil || len(held) != 1 {
 		t.Fatalf("the servers hold %d accounts, %v, want one and the same", len(held), err)
 	}
 	claims, err := jwt.DecodeAccountClaims(held[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return claims
 }
 
@@ -156,4 +142,8 @@ func wantForeign(t *testing.T, d *trust.Dir, urls string, want foreignParts) {
 	if diff := cmp.Diff(want, partsOf(heldAccount(t, d, urls), want.Signer)); diff != "" {
 		t.Errorf("what others put into the account (-before +after):\n%s", diff)
 	}
+}
+
+func asPusher(t *testing.T, d *trust.Dir, urls string) *nats.Conn {
+	return connectWith(t, urls, natstest.Must(d.Creds("", "claims-pusher"))(t))
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // killAt is the variable that makes the test binary run one operation and kill itself after that many events; 0 means never.
@@ -130,9 +131,7 @@ func (k *killer) carryOut(change *space.Change, err error) error {
 func child(t *testing.T, op, dir string, at int) []string {
 	t.Helper()
 	exe, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	cmd := exec.CommandContext(t.Context(), exe, op, dir)
 	cmd.Env = append(os.Environ(), killAt+"="+strconv.Itoa(at))
 	var errs strings.Builder

@@ -18,8 +18,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/embedded"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -55,9 +55,7 @@ type planned struct {
 func readPlan(t testing.TB, text string) planned {
 	t.Helper()
 	var p planned
-	if err := json.Unmarshal([]byte(text), &p); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, json.Unmarshal([]byte(text), &p))
 	if len(p.Actions) == 0 {
 		t.Fatal("plan has no action")
 	}
@@ -68,9 +66,7 @@ func readPlan(t testing.TB, text string) planned {
 func wholeInventory(t testing.TB, d *trust.Dir, url string) map[string]string {
 	t.Helper()
 	c, err := matrix.Embedded(defaultContract)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	top, _ := c.Topology("")
 	out := map[string]string{}
 	for _, account := range top.Accounts {
@@ -96,38 +92,24 @@ func wantOnlyNone(t testing.TB, text string) {
 func admin(t testing.TB, d *trust.Dir, url, space, account string) nats.JetStreamContext {
 	t.Helper()
 	key, a, err := d.SigningKey(space, account)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	defer key.Wipe()
 	user, err := nkeys.CreateUser()
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	public, err := user.PublicKey()
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	seed, err := user.Seed()
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	claims := jwt.NewUserClaims(public)
 	claims.IssuerAccount = a.Public
 	claims.Pub.Allow, claims.Sub.Allow = jwt.StringList{">"}, jwt.StringList{">"}
 	token, err := claims.Encode(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	nc, err := nats.Connect(url, nats.UserJWTAndSeed(token, string(seed)), nats.Timeout(patience), nats.MaxReconnects(0))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	t.Cleanup(nc.Close)
 	js, err := nc.JetStream(nats.MaxWait(patience))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return js
 }
 
@@ -135,13 +117,9 @@ func admin(t testing.TB, d *trust.Dir, url, space, account string) nats.JetStrea
 func visit(t testing.TB, dir string, fn func(d *trust.Dir, url string)) {
 	t.Helper()
 	d, err := trust.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	s, err := embedded.Start(bounded(t), embedded.Options{Dir: d, Config: trust.ServerOptions{Port: -1}, Announce: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	defer func() {
 		if err := s.Shutdown(); err != nil {
 			t.Error(err)
@@ -164,18 +142,14 @@ func holdings(t testing.TB, js nats.JetStreamContext) map[string]string {
 			continue
 		}
 		kv, err := js.KeyValue(bucket)
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		keys, err := kv.Keys()
 		if err != nil && !errors.Is(err, nats.ErrNoKeysFound) {
 			t.Fatal(err)
 		}
 		for _, k := range keys {
 			e, err := kv.Get(k)
-			if err != nil {
-				t.Fatal(err)
-			}
+			natstest.OK(t, err)
 			out["record "+bucket+"/"+k] = string(e.Value())
 		}
 	}
@@ -185,9 +159,7 @@ func holdings(t testing.TB, js nats.JetStreamContext) map[string]string {
 func asJSON(t testing.TB, v any) string {
 	t.Helper()
 	data, err := json.Marshal(v)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return string(data)
 }
 
@@ -218,9 +190,7 @@ func copyTree(t testing.TB, from, to string) {
 		}
 		return os.WriteFile(filepath.Join(to, rel), data, info.Mode().Perm())
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 }
 
 // testApp returns an app with empty input and buffered output.
@@ -249,27 +219,6 @@ func provisioned(t testing.TB, space string) (string, *trust.Dir) {
 	dir := filepath.Join(t.TempDir(), "D")
 	command(t, 0, "provision", "space", space, "--dir", dir)
 	d, err := trust.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return dir, d
-}
-
-// asDoctor connects with the directory's system credential for a profile.
-func asDoctor(t testing.TB, d *trust.Dir, profile, url string) *nats.Conn {
-	t.Helper()
-	path, err := d.Creds("", profile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	opts, _, err := connect.File(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	nc, err := nats.Connect(url, opts...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(nc.Close)
-	return nc
 }

@@ -17,13 +17,9 @@ import (
 func copyCreds(t testing.TB, dir, name string) (file string) {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join(dir, "creds", name+".creds"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	file = filepath.Join(t.TempDir(), name+".creds")
-	if err := os.WriteFile(file, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, os.WriteFile(file, data, 0o600))
 	return file
 }
 
@@ -31,8 +27,7 @@ func copyCreds(t testing.TB, dir, name string) (file string) {
 // restart.
 func TestRotateSystemLive(t *testing.T) {
 	t.Parallel()
-	dir := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", "main", "--dir", dir)
+	dir, _ := provisioned(t, "main")
 	visit(t, dir, func(d *trust.Dir, url string) {
 		account := d.SystemAccount()
 		file := copyCreds(t, dir, "doctor")
@@ -56,9 +51,7 @@ func TestRotateSystemLive(t *testing.T) {
 		plan, _ := command(t, 0, "provision", "space", "main", "--dir", dir, "--plan", "-o", "json")
 		wantOnlyNone(t, plan)
 		again, err := trust.Open(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		if got := again.SystemAccount(); got != account {
 			t.Errorf("system account %s, want %s: JetStream's meta group stands in its name", got, account)
 		}
@@ -77,9 +70,7 @@ func TestRotateStock(t *testing.T) {
 	dir, config := filepath.Join(tmp, "D"), filepath.Join(tmp, "nats.conf")
 	command(t, 0, "provision", "space", "main", "--dir", dir)
 	text, _ := command(t, 0, "broker", "config", "--dir", dir, "--listen", "127.0.0.1:-1")
-	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, os.WriteFile(config, []byte(text), 0o600))
 	gone := []string{copyCreds(t, dir, "doctor"), mintAgent(t, dir, "alice")}
 	bob := mintAgent(t, dir, "bob")
 	var alice string

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -31,14 +32,10 @@ func trusted(t testing.TB, dir string) map[string]int {
 			out[filepath.ToSlash(rel)]++
 			return err
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 	}
 	notes, err := filepath.Glob(filepath.Join(dir, "*.rotating"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	out["system notes"] = len(notes)
 	if out["seeds"] == 0 {
 		t.Fatalf("%s holds no keys", dir)
@@ -50,8 +47,7 @@ func trusted(t testing.TB, dir string) map[string]int {
 // run must reach the uninterrupted result.
 func TestKilledTrustConverges(t *testing.T) {
 	t.Parallel()
-	base := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", "main", "--dir", base)
+	base, _ := provisioned(t, "main")
 	remove := []string{"rotate", "signing-key", "--remove-old"}
 	for _, tt := range []struct {
 		op     string
@@ -124,8 +120,7 @@ func signable(t *testing.T, dir, file, when string) {
 // TestKilledTrustBesideBroker kills a rotation while the broker runs. The next run must complete it on that broker.
 func TestKilledTrustBesideBroker(t *testing.T) {
 	t.Parallel()
-	base := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", "main", "--dir", base)
+	base, _ := provisioned(t, "main")
 	for op, next := range map[string][]string{"remove-key": {"rotate", "signing-key", "--remove-old"}, "rotate-system": {"rotate", "system"}} {
 		t.Run(op, func(t *testing.T) {
 			t.Parallel()

@@ -16,24 +16,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 // watched connects with a .creds file. The channel is closed when the broker closes the connection.
 func watched(t testing.TB, url, file string) (*nats.Conn, <-chan struct{}) {
 	t.Helper()
-	opts, _, err := connect.File(file)
-	if err != nil {
-		t.Fatal(err)
-	}
 	closed := make(chan struct{})
-	opts = append(opts, nats.Timeout(patience), nats.NoReconnect(), connect.Quiet(), nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
-	nc, err := nats.Connect(url, opts...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(nc.Close)
-	return nc, closed
+	return connectWith(t, url, file, nats.ClosedHandler(func(*nats.Conn) { close(closed) })), closed
 }
 
 // wantClosed waits until the broker closes a connection, and checks that it now refuses the credential.
@@ -50,9 +41,7 @@ func wantClosed(t testing.TB, url, file string, closed <-chan struct{}) {
 func wantRefused(t testing.TB, url, file string) {
 	t.Helper()
 	opts, _, err := connect.File(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	for _, u := range strings.Split(url, ",") {
 		if nc, err := nats.Connect(u, append(opts, nats.Timeout(patience), nats.MaxReconnects(0), connect.Quiet())...); !errors.Is(err, nats.ErrAuthorization) {
 			if err == nil {
@@ -84,8 +73,7 @@ func mintAgent(t testing.TB, dir, actor string) (file string) {
 // key.
 func TestRotateSigningKeyLive(t *testing.T) {
 	t.Parallel()
-	dir := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", "main", "--dir", dir)
+	dir, _ := provisioned(t, "main")
 	visit(t, dir, func(_ *trust.Dir, url string) {
 		rotate := func(want int, more ...string) string {
 			t.Helper()
@@ -134,18 +122,12 @@ func TestRotateSigningKeyLive(t *testing.T) {
 func unrecorded(t testing.TB, dir, url string) *nats.Conn {
 	t.Helper()
 	d, err := trust.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	cred := again(t, d, filepath.Join(dir, "creds", "doctor.creds"), time.Now().Unix())
 	opts, err := connect.User(cred)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	nc, err := nats.Connect(url, append(opts, nats.Timeout(patience), nats.NoReconnect())...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	t.Cleanup(nc.Close)
 	return nc
 }
@@ -165,8 +147,7 @@ func removeUnrecorded(t testing.TB, dir string, stray *nats.Conn, rotate func(in
 // in a later second.
 func TestRevokeLive(t *testing.T) {
 	t.Parallel()
-	dir := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", "main", "--dir", dir)
+	dir, _ := provisioned(t, "main")
 	visit(t, dir, func(d *trust.Dir, url string) {
 		revoke := func(user string) string {
 			t.Helper()
@@ -187,9 +168,7 @@ func TestRevokeLive(t *testing.T) {
 			want error
 		}{{at, nats.ErrAuthorization}, {at + 1, nil}} {
 			opts, err := connect.User(again(t, d, alice, tt.iat))
-			if err != nil {
-				t.Fatal(err)
-			}
+			natstest.OK(t, err)
 			nc, err := nats.Connect(url, append(opts, nats.MaxReconnects(0))...)
 			if !errors.Is(err, tt.want) {
 				t.Errorf("issued %d seconds after the revocation: got %v, want %v", tt.iat-at, err, tt.want)
@@ -216,19 +195,14 @@ func TestRevokeLive(t *testing.T) {
 // TestRevokeFuture checks that a JWT issued in the future is revoked as of its issue time. It would survive a revocation as of now.
 func TestRevokeFuture(t *testing.T) {
 	t.Parallel()
-	dir := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", "main", "--dir", dir)
+	dir, _ := provisioned(t, "main")
 	visit(t, dir, func(d *trust.Dir, url string) {
 		iat := time.Now().Add(time.Hour).Unix()
 		alice := mintAgent(t, dir, "alice")
 		text, err := again(t, d, alice, iat).Creds()
-		if err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, err)
 		file := filepath.Join(t.TempDir(), "future.creds")
-		if err := os.WriteFile(file, text, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		natstest.OK(t, os.WriteFile(file, text, 0o600))
 		_, closed := watched(t, url, file)
 		command(t, 0, "revoke", file, "--dir", dir, "--timeout", patience.String())
 		wantClosed(t, url, file, closed)
@@ -241,25 +215,15 @@ func TestRevokeFuture(t *testing.T) {
 func parsedCreds(t testing.TB, file string) (*jwt.UserClaims, []byte) {
 	t.Helper()
 	data, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	token, err := nkeys.ParseDecoratedJWT(data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	claims, err := jwt.DecodeUserClaims(token)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	key, err := nkeys.ParseDecoratedNKey(data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	seed, err := key.Seed()
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return claims, seed
 }
 
@@ -267,9 +231,7 @@ func revokedAt(t testing.TB, d *trust.Dir, file string) int64 {
 	t.Helper()
 	claims, _ := parsedCreds(t, file)
 	a, err := d.Account("main", "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return a.Claims.Revocations[claims.Subject]
 }
 
@@ -278,21 +240,13 @@ func again(t testing.TB, d *trust.Dir, file string, iat int64) *mint.Credential 
 	t.Helper()
 	_, seed := parsedCreds(t, file)
 	_, raw, err := nkeys.DecodeSeed(seed)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	key, a, err := d.SigningKey("main", "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	defer key.Wipe()
 	issuer, err := issue.IssuerFrom(key, a.Public)
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	cred, err := space.MintNone(issuer, raw, time.Unix(iat, 0))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return cred
 }

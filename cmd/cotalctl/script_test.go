@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func TestMain(m *testing.M) {
@@ -48,9 +50,7 @@ func TestScripts(t *testing.T) {
 // scriptParams returns the commands and the environment of the scripts in dir.
 func scriptParams(t *testing.T, dir string) testscript.Params {
 	repo, err := filepath.Abs(filepath.Join("..", ".."))
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 	return testscript.Params{
 		Dir:                 dir,
 		RequireExplicitExec: true,

@@ -6,7 +6,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -62,10 +61,8 @@ func (s *planeShell) agent(file string) *cotal.Conn {
 // stockCluster runs three servers as processes, so that one can be frozen.
 func (s *planeShell) stockCluster() (servers []*natstest.Process) {
 	var routes, urls []string
-	for range 3 {
-		l := cotaltest.Must(net.Listen("tcp", "127.0.0.1:0"))(s.T) // routes must be known before any server runs
-		routes = append(routes, l.Addr().String())
-		s.ok(l.Close())
+	for _, port := range natstest.FreePorts(s.T, 3) { // routes must be known before any server runs
+		routes = append(routes, fmt.Sprint("127.0.0.1:", port))
 	}
 	s.run("cotalctl provision space main") // makes the directory that the servers trust
 	for i, route := range routes {

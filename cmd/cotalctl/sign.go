@@ -36,10 +36,8 @@ func (c *signCmd) Run(a *app) error {
 	}
 	printLines(a.stdout, review...)
 	if !c.Yes {
-		if isTerminal(a.stdout) {
-			review = nil
-		}
-		if err := askYes(a, "sign?", review); err != nil {
+
+		if err := askYes(a, "sign?", review, true); err != nil {
 			return err
 		}
 	}

@@ -100,8 +100,8 @@ func (c *signerAddCmd) Run(a *app) error {
 	if _, err := askPlane(a, c.planeFlags, api.AddSigner, text); err != nil {
 		return err
 	}
-	stamp := func(millis int64) string { return time.UnixMilli(millis).UTC().Format(time.RFC3339) }
-	fmt.Fprintf(a.stdout, "key %s of %s is trusted from %s to %s\n", anchor.KeyID, anchor.Owner, stamp(anchor.ValidFrom), stamp(anchor.ValidTo))
+	from, to := time.UnixMilli(anchor.ValidFrom), time.UnixMilli(anchor.ValidTo)
+	fmt.Fprintf(a.stdout, "key %s of %s is trusted from %s to %s\n", anchor.KeyID, anchor.Owner, stamp(from), stamp(to))
 	a.next("the key's owner runs cotalctl handle sign FILE --key KEY")
 	return nil
 }

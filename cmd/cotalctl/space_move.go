@@ -110,9 +110,8 @@ func (c *spaceMoveCmd) request(a *app) (r move.Request, err error) {
 	}
 	r.From, err = serverFlags{Server: c.Server, Timeout: c.Timeout, tlsFlags: c.tlsFlags}.request(c.Dir, c.Name)
 	r.From.PlanOnly = c.Plan
-	fit := c.fitFlags.before(a, "space move", c.Timeout)
 	r.To = r.From
-	r.To.Dir, r.To.Server, r.To.Fit, r.To.Replicas = c.To, c.ToServer, &fit, c.Replicas
+	r.To.Dir, r.To.Server, r.To.Fit, r.To.Replicas = c.To, c.ToServer, new(c.fitFlags.before(a, "space move", c.Timeout)), c.Replicas
 	return r, err
 }
 

@@ -152,9 +152,7 @@ func (c *spaceRestoreCmd) confirm(a *app, found []*restoration) error {
 		"  messages acknowledged since then are delivered again")
 	if !c.json() {
 		printLines(a.stdout, lines...)
-		if isTerminal(a.stdout) {
-			lines = nil
-		}
+
 	}
 	if c.Plan {
 		return nil
@@ -163,7 +161,7 @@ func (c *spaceRestoreCmd) confirm(a *app, found []*restoration) error {
 	if c.Yes {
 		return nil
 	}
-	return askYes(a, "restore?", lines)
+	return askYes(a, "restore?", lines, !c.json())
 }
 
 func (c *spaceRestoreCmd) warnOfOperators(a *app, found []*restoration) {
@@ -248,8 +246,7 @@ func (c *spaceRestoreCmd) restore(a *app, r *restoration) error {
 
 func (c *spaceRestoreCmd) target(a *app, name string) (space.Request, error) {
 	req, err := c.request(name)
-	fit := c.before(a, "space restore", c.Timeout)
-	req.Replicas, req.PlanOnly, req.Fit = c.Replicas, c.Plan, &fit
+	req.Replicas, req.PlanOnly, req.Fit = c.Replicas, c.Plan, new(c.before(a, "space restore", c.Timeout))
 	return req, err
 }
 

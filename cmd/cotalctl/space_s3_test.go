@@ -24,7 +24,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/docs"
 	"github.com/cotalctl/cotalctl/internal/backup"
-	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -41,7 +40,7 @@ func startSeaweed(t *testing.T) (stop func()) {
 		}
 	}
 	dir, secret, ports := t.TempDir(), rand.Text(), natstest.FreePorts(t, 8)
-	readmeOK(t, os.WriteFile(filepath.Join(dir, "s3.json"), fmt.Appendf(nil,
+	natstest.OK(t, os.WriteFile(filepath.Join(dir, "s3.json"), fmt.Appendf(nil,
 		`{"identities": [{"name": "test", "credentials": [{"accessKey": "test", "secretKey": %q}], "actions": ["Admin"]}]}`, secret), 0o600))
 	args := strings.Fields("server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.peers=none " +
 		"-master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 -filer.localSocket=filer.sock " +
@@ -53,7 +52,7 @@ func startSeaweed(t *testing.T) (stop func()) {
 	var log bytes.Buffer
 	cmd := exec.Command(program, args...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, []string{"HOME=" + dir, "TMPDIR=" + dir}, &log, &log
-	readmeOK(t, cmd.Start())
+	natstest.OK(t, cmd.Start())
 	stop = func() { _, _ = cmd.Process.Kill(), cmd.Wait() }
 	t.Cleanup(func() {
 		if stop(); t.Failed() {
@@ -79,8 +78,8 @@ func startSeaweed(t *testing.T) (stop func()) {
 		return ""
 	})
 	client, err := minio.New(address, &minio.Options{Creds: credentials.NewStaticV4("test", secret, "")})
-	readmeOK(t, err)
-	readmeOK(t, client.MakeBucket(bounded(t), "backups", minio.MakeBucketOptions{}))
+	natstest.OK(t, err)
+	natstest.OK(t, client.MakeBucket(bounded(t), "backups", minio.MakeBucketOptions{}))
 	return stop
 }
 
@@ -89,7 +88,7 @@ func TestSpaceLostBroker(t *testing.T) {
 	stop := startSeaweed(t)
 	t.Chdir(t.TempDir())
 	page, err := docs.Files.ReadFile("backup.md")
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	blocks := fenced.FindAllStringSubmatch(string(page), -1)
 	restore, serve, _ := strings.Cut(blocks[1][2], "cotalctl broker run")
 	if len(blocks) != 2 || serve != "\n" {
@@ -108,16 +107,16 @@ func TestSpaceLostBroker(t *testing.T) {
 		paste(t, ".", blocks[0][2])
 		publishOrders(t, d, url, "lost")
 	})
-	readmeOK(t, os.RemoveAll(".cotal"))
-	readmeOK(t, os.Remove("shop.yaml"))
+	natstest.OK(t, os.RemoveAll(".cotal"))
+	natstest.OK(t, os.Remove("shop.yaml"))
 
 	paste(t, ".", restore)
 	d, err := trust.Open(".cotal")
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	url := runBroker(t, ".", "cotalctl broker run --listen 127.0.0.1:-1")
 	publishOrders(t, d, url, "4")
 	wantOrders(t, url, "2", "3", "4")
-	withCreds(t, url, "alice.creds")
+	connectWith(t, url, "alice.creds")
 	if diff := cmp.Diff(before, wholeInventory(t, d, url)); diff != "" {
 		t.Errorf("the Cotal space differs:\n%s", diff)
 	}
@@ -143,66 +142,55 @@ func TestSpaceLostBroker(t *testing.T) {
 	fails("s3://backups", "does not answer")
 }
 
-func withCreds(t *testing.T, url, file string, more ...nats.Option) jetstream.JetStream {
-	t.Helper()
-	opts, _, err := connect.File(file)
-	readmeOK(t, err)
-	nc, err := nats.Connect(url, append(append(opts, more...), nats.Timeout(patience), nats.NoReconnect())...)
-	readmeOK(t, err)
-	t.Cleanup(nc.Close)
-	js, err := jetstream.New(nc)
-	readmeOK(t, err)
-	return js
-}
-
 func publishOrders(t *testing.T, d *trust.Dir, url string, orders ...string) {
 	t.Helper()
 	js := admin(t, d, url, "shop", "")
 	for _, order := range orders {
 		_, err := js.Publish("orders.events.created", []byte(order))
-		readmeOK(t, err)
+		natstest.OK(t, err)
 	}
 }
 
 // wantOrders takes and acknowledges the next messages of the durable of billing.
 func wantOrders(t *testing.T, url string, orders ...string) {
 	t.Helper()
-	durable, err := withCreds(t, url, "billing.creds", nats.CustomInboxPrefix("_INBOX_billing")).CreateConsumer(bounded(t), "ORDERS",
+	js := natstest.Must(jetstream.New(connectWith(t, url, "billing.creds", nats.CustomInboxPrefix("_INBOX_billing"))))(t)
+	durable, err := js.CreateConsumer(bounded(t), "ORDERS",
 		jetstream.ConsumerConfig{Durable: "billing", FilterSubject: "orders.events.created"})
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	for _, want := range orders {
 		msg, err := durable.Next(jetstream.FetchMaxWait(patience))
-		readmeOK(t, err)
+		natstest.OK(t, err)
 		if got := string(msg.Data()); got != want {
 			t.Fatalf("got order %s, want %s", got, want)
 		}
-		readmeOK(t, msg.DoubleAck(bounded(t)))
+		natstest.OK(t, msg.DoubleAck(bounded(t)))
 	}
 }
 
 func largePartInS3(t *testing.T) {
 	store, err := backup.Open("s3://backups/large")
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	identity, err := age.GenerateX25519Identity()
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	operator, err := nkeys.CreateOperator()
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	want := bytes.Repeat([]byte("x"), 17<<20)
 	w, err := backup.Create(bounded(t), store, "main", time.Now(), []age.Recipient{identity.Recipient()})
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	defer w.Abort()
 	part, err := w.Part("large")
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	_, err = part.Write(want)
-	readmeOK(t, err)
-	readmeOK(t, part.Close())
-	readmeOK(t, w.Commit(backup.Manifest{}, operator))
+	natstest.OK(t, err)
+	natstest.OK(t, part.Close())
+	natstest.OK(t, w.Commit(backup.Manifest{}, operator))
 
 	r, err := backup.Find(bounded(t), store, "main", "")
-	readmeOK(t, err)
-	readmeOK(t, r.Unlock(bounded(t), []age.Identity{identity}))
+	natstest.OK(t, err)
+	natstest.OK(t, r.Unlock(bounded(t), []age.Identity{identity}))
 	plain, err := r.Part(bounded(t), "large")
-	readmeOK(t, err)
+	natstest.OK(t, err)
 	defer plain.Close()
 	if got, err := io.ReadAll(plain); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("got %d bytes, %v, want %d", len(got), err, len(want))

@@ -45,9 +45,7 @@ func start(a *app) error {
 	}
 	why, command := f.advice(a)
 	lines := append([]string{"cotalctl: who may do what on your NATS.", ""}, f.contents()...)
-	for _, line := range append(lines, "", why+":", "", "    cotalctl "+command, "", "All commands: cotalctl --help") {
-		fmt.Fprintln(a.stderr, escaped(contract.Redact(line)))
-	}
+	printLines(a.stderr, append(lines, "", why+":", "", "    cotalctl "+command, "", "All commands: cotalctl --help")...)
 	return &exit.Error{Code: exit.CodeUsage}
 }
 

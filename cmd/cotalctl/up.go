@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"time"
 
@@ -87,9 +86,8 @@ func (c *upCmd) parts(a *app, buffer *service.LogBuffer) (parts host.Parts, err 
 	if strings.HasSuffix(c.Broker, ":-1") {
 		usual = "127.0.0.1:0"
 	}
-	level := map[bool]slog.Level{false: slog.LevelWarn, true: slog.LevelInfo}[c.Verbose]
 	parts = host.Parts{Holder: "up", Plane: plane.Config{Env: a.env(), Space: space.Request{Dir: c.Dir, Timeout: upWait},
-		Web: plane.Web{Address: cmp.Or(c.Exchange, usual)}, Log: slog.New(slog.NewTextHandler(buffer, &slog.HandlerOptions{Level: level}))}}
+		Web: plane.Web{Address: cmp.Or(c.Exchange, usual)}, Log: textLog(buffer, c.Verbose)}}
 	parts.Services, err = c.services(a)
 	return parts, err
 }

@@ -66,9 +66,9 @@ var libraries = []string{"github.com/nats-io/nats-server/v2", "github.com/nats-i
 func (versionCmd) Help() string { return examples("cotalctl version -o json") }
 
 func (c *versionCmd) Run(a *app) error {
-	doc := versionDocument{Schema: "cotalctl/version/v1", Version: "unknown", Contracts: matrix.EmbeddedNames(), Libraries: map[string]string{}}
+	doc := versionDocument{Schema: "cotalctl/version/v1", Version: toolVersion(), Contracts: matrix.EmbeddedNames(), Libraries: map[string]string{}}
 	if info, ok := debug.ReadBuildInfo(); ok {
-		doc.Version, doc.Go = info.Main.Version, info.GoVersion
+		doc.Go = info.GoVersion
 		doc.Commit, doc.Modified = commitOf(info)
 		for _, m := range info.Deps {
 			if slices.Contains(libraries, m.Path) {

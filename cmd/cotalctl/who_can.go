@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/answer"
@@ -37,12 +38,7 @@ func (c *whoCanCmd) Run(a *app) error {
 	if err != nil {
 		return exit.Usage(err, "check the name, and the files that follow it")
 	}
-	if !c.json() {
-		holders.Write(a.screen(), c.Verbose)
-	} else if err := writeJSON(a.stdout, holders); err != nil {
-		return err
-	}
-	return partialAnswer(holders.Partial)
+	return cmp.Or(a.print(c.json(), holders, func() { holders.Write(a.screen(), c.Verbose) }), partialAnswer(holders.Partial))
 }
 
 // partialAnswer returns an error if some input could not be read, else nil.
