@@ -32,7 +32,7 @@ func newCodec(c Config) (*codec, error) {
 	}
 	public, err := signer.PublicKey()
 	if err != nil || !nkeys.IsValidPublicAccountKey(public) {
-		return nil, errors.New("signer seed: not of an account key")
+		return nil, errors.New("signer seed: not the seed of an account key")
 	}
 	curve, err := nkeys.FromCurveSeed(c.CurveSeed)
 	if err != nil {

@@ -90,7 +90,7 @@ func (r *rollout) checkAccounts() error {
 		global := account == natsconf.GlobalAccount
 		if callout != nil && (global || len(delegated) == 0 ||
 			slices.ContainsFunc(delegated, func(n *natsconf.Node) bool { return n.Unknown() || n.Text() == account })) {
-			return refusal(callout.At, "the callout service decides on the logins of account "+account+", whatever its list says",
+			return refusal(callout.At, "the callout service decides on the logins of account "+account+", and ignores its list of users",
 				"use an account that allowed_accounts of the callout leaves out")
 		}
 		if js := r.site.block(account).Get("jetstream"); !global && target.HasStores(r.Policy, name) && !js.Enabled() && !js.Unknown() {

@@ -76,7 +76,7 @@ func (r *calloutRollout) planEdits() error {
 		if r.want.Write {
 			r.result.Change("~ %s", edit.Where)
 		} else {
-			r.result.Note("left to you, or to --write: " + edit.Where)
+			r.result.Note("edit by hand, or add --write: " + edit.Where)
 		}
 	}
 	r.change.texts = r.site.spliced(splices)

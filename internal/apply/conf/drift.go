@@ -67,7 +67,7 @@ func (r *rollout) reviewLogin(l *login) {
 	}
 	if written && l.Old != nil && r.inside[l.Old.ID].Node == nil {
 		if r.outside[l.Old.ID].Node != nil {
-			r.say(apply.Look, apply.Note, l.User, "the key from before its renewal stands outside the marks and goes on working")
+			r.say(apply.Look, apply.Note, l.User, "the key from before its renewal is outside the marks and keeps working")
 		}
 		l.Old = nil
 	}

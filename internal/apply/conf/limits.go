@@ -55,7 +55,8 @@ func (r *rollout) checkLimits() error {
 				r.plan.Warn(apply.Note, apply.KindProfile, p.Name, key+" is not enforced (--without)")
 			default:
 				probs = append(probs, &contract.Problem{Pos: r.position("profiles", p.Name, key),
-					What: p.Name + ": " + key + ": a plain configuration has no limits for one user", Hint: "--without " + key + " gives it up here"})
+					What: p.Name + ": " + key + ": a plain configuration has no limits for one user",
+					Hint: "add --without " + key + " to apply the policy without this limit"})
 			}
 		}
 	}

@@ -93,7 +93,7 @@ func (r *rollout) draftLogins() error {
 	}
 	for _, p := range apply.Profiles(r.Policy) {
 		if r.topology.Account(p.Name, p.Home) == contract.SystemAccount {
-			r.plan.Warn(apply.Note, apply.KindProfile, p.Name, "is in the system account, where a policy lists no users: nobody holds it here")
+			r.plan.Warn(apply.Note, apply.KindProfile, p.Name, "is in the system account, where a policy cannot list users, so it gets no login")
 		}
 	}
 	return nil

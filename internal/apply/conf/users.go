@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-const staysOutside = "leaves the policy, but its login stands outside the marks and goes on working"
+const staysOutside = "leaves the policy, but its login is outside the marks and keeps working"
 
 // lists reports whether a policy, which may be nil, has the user.
 func lists(c *contract.Contract, user string) bool {
@@ -80,7 +80,7 @@ func (r *rollout) removeUnlisted() {
 	if r.Policy.Users == nil && before > gone {
 		r.plan.NoteUnlisted(before - gone)
 	} else if r.Policy.Users == nil && r.site.callout() == nil {
-		r.warn(apply.Note, "lists no users, so nobody gets a login: add users: {PROFILE: [alice, bob]}")
+		r.warn(apply.Note, "lists no users, so no login is created: add users: {PROFILE: [alice, bob]}")
 	}
 }
 

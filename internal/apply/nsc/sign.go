@@ -187,7 +187,7 @@ func (c *accountChange) sign(key nkeys.KeyPair, trusted []string, now time.Time)
 		return nil, fmt.Errorf("account %s was signed by another key, %s; if that is the operator's, add --operator with your copy of its JWT",
 			base.Name, base.Issuer)
 	case c.After > max(base.IssuedAt, now.Add(time.Hour).Unix()):
-		return nil, fmt.Errorf("it asks for the date %s, and it is %s", date(c.After), date(now.Unix()))
+		return nil, fmt.Errorf("the file asks for a signature dated %s, but the time is now %s", date(c.After), date(now.Unix()))
 	}
 	if err := c.Part.check(); err != nil {
 		return nil, err

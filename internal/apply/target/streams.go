@@ -173,7 +173,7 @@ func (s *Stores) describe() error {
 		case a.Store != nil && a.Store.Ownership != provision.Owned:
 			s.Plan.Add(leftAlone(item, a.Store))
 			if a.Store.Rollups {
-				s.Plan.Warn(apply.Unmet, item.Kind, item.Name, "allows rollups, so whoever may write a part of it can erase all of it")
+				s.Plan.Warn(apply.Unmet, item.Kind, item.Name, "allows rollups, so a user who may write one subject can erase all its messages")
 			}
 		case a.Reason != "":
 			s.Plan.Warn(apply.Note, item.Kind, item.Name, a.Reason)

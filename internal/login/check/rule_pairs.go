@@ -19,7 +19,7 @@ func (c *checker) compare(earlier, rule *login.Rule) {
 		return
 	}
 	if rule.Refuses && !earlier.Refuses {
-		c.report.add(rule, audit.Warning, "late_refusal", "it does not refuse those whom rule "+earlier.ID+" admits", "move it above "+earlier.ID)
+		c.report.add(rule, audit.Warning, "late_refusal", "it has no effect on identities that rule "+earlier.ID+" admits", "move it above "+earlier.ID)
 	}
 	for _, need := range earlier.When {
 		if !slices.ContainsFunc(rule.When, func(have login.Condition) bool { return implies(have, need) }) {

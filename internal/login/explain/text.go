@@ -57,7 +57,7 @@ func (g *Grant) text() string {
 		field(w, "parameter", "%s = %v", name, g.Params[name])
 	}
 	field(w, "tags", "%s", strings.Join(g.Tags, " "))
-	field(w, "inbox prefix", "%s", cmp.Or(g.Inbox, "none: it hears no answers"))
+	field(w, "inbox prefix", "%s", cmp.Or(g.Inbox, "none: it cannot receive replies"))
 	field(w, "size", "%d of %d bytes", g.JWTBytes, g.Gate)
 	field(w, "until", "%s, set by the %s", g.Expires.Format(time.RFC3339), g.LimitedBy)
 	rows := map[string]*strings.Builder{}

@@ -48,7 +48,7 @@ func (l *loader) bucket(n source.Node) string {
 		names := slices.DeleteFunc(contract.SortedKeys(c.Resources), func(id string) bool { return !c.Resources[id].Bucket })
 		n.Fail("bucket is not declared by "+c.Name, strconv.Quote(name), source.Known(names), source.Suggest(name, names))
 	case r.Domain != "" || r.Mirror != "" || len(r.Sources) > 0:
-		n.Fail("bucket "+name+" is a copy, or is in another domain", "", "", hint)
+		n.Fail("bucket "+name+" is a mirror, has sources, or is in another domain", "", "", hint)
 	case r.Config["storage"] == "memory" || slices.ContainsFunc([]string{"max_age", "max_msgs", "max_bytes"}, func(key string) bool {
 		limit, _ := r.Config[key].(int64)
 		return limit > 0

@@ -41,7 +41,7 @@ func ParseCredential(rules *login.Rules, text []byte, now time.Time) (c Credenti
 		return Credential{Options: []nats.Option{nats.Nkey(key, pair.Sign), nats.CustomInboxPrefix(g.Inbox)}}, nil
 	}
 	if !slices.Contains(claims.Tags, "profile:"+g.Profile.Name) {
-		return c, errors.New("it is not of profile " + g.Profile.Name)
+		return c, errors.New("it is not a credential of profile " + g.Profile.Name)
 	}
 	if claims.Expires != 0 {
 		c.Due = 2*now.Unix() >= claims.IssuedAt+claims.Expires

@@ -22,14 +22,14 @@ const (
 func judge(n login.Need, row ledger.Row, now time.Time) (end time.Time, err error) {
 	fields := identity.DecodeObject(row.Value)
 	if fields == nil {
-		return end, refuse(Corrupt, n.Ref, "is no JSON object", corruptHint)
+		return end, refuse(Corrupt, n.Ref, "is not a JSON object", corruptHint)
 	}
 	for _, c := range n.Where {
 		if ok, err := c.Holds(fields); err != nil {
 			return end, refuse(Corrupt, n.Ref, "has the wrong type in "+c.Claim.String(), corruptHint)
 		} else if !ok {
 			return end, refuse(Mismatch, n.Ref, "is refused: the rule requires that "+c.String(),
-				"the login was revoked or replaced, or the row is another's")
+				"the login was revoked or replaced, or the row belongs to another identity")
 		}
 	}
 	if n.Until == nil {

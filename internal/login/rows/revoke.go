@@ -45,7 +45,7 @@ func Revoke(ctx context.Context, reader, writer *nats.Conn, rules *login.Rules, 
 		return json.Marshal(fields)
 	})
 	if errors.Is(err, ledger.ErrMarker) || errors.Is(err, ledger.ErrCorrupt) {
-		err = exit.Refused(err, `it denies logins as it is; store {"state": "revoked"} under its key, and revoke again`)
+		err = exit.Refused(err, `the row already denies logins; store {"state": "revoked"} under its key, and revoke again`)
 	}
 	return changed && err == nil, err
 }

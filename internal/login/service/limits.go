@@ -50,7 +50,7 @@ func checkLimits(p *contract.Profile, request *jwt.AuthorizationRequest) error {
 			"nats-server %s may ignore its limits of payload and subscriptions", version)
 	case slices.ContainsFunc(types, func(t string) bool { return !p.ConnectsVia(t) }):
 		return refuse(reasonOldServer, upgradeHint+", or allow both types in the profile",
-			"nats-server %s may not tell %s", version, strings.Join(types, " from "))
+			"nats-server %s may be unable to tell %s", version, strings.Join(types, " from "))
 	}
 	return nil
 }

@@ -114,7 +114,7 @@ func (s *Secrets) updateSigners(labels map[string]string, signer func(name strin
 	}
 	for _, name := range contract.SortedKeys(s.keys.Accounts) {
 		if !slices.Contains(s.req.Accounts, name) {
-			s.plan.Change("- key that signs logins to account %s: no rule reaches it", cmp.Or(labels[name], name))
+			s.plan.Change("- key that signs logins to account %s: no rule uses the account", cmp.Or(labels[name], name))
 		}
 	}
 	if s.keys.Accounts != nil && (!maps.Equal(next, s.keys.Accounts) || s.keys.Topology != s.req.Topology.Name) {

@@ -44,7 +44,7 @@ func (s *site) checkDefaultSentinel(_ context.Context, r *Result) string {
 		return r.skip(noSentinels)
 	}
 	if len(s.Configs) == 0 {
-		return r.skip("not looked at; if the servers set default_sentinel, give --conf FILE")
+		return r.skip("not checked; if the servers set default_sentinel, give --conf FILE")
 	}
 	summary := "none is set"
 	for _, c := range s.configs.read(r) {
