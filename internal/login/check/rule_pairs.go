@@ -19,7 +19,8 @@ func (c *checker) compare(earlier, rule *login.Rule) {
 		return
 	}
 	if rule.Refuses && !earlier.Refuses {
-		c.report.add(rule, audit.Warning, "late_refusal", "it has no effect on identities that rule "+earlier.ID+" admits", "move it above "+earlier.ID)
+		c.report.add(rule, audit.Warning, "late_refusal", "it has no effect on identities that rule "+earlier.ID+" admits",
+			"move it above "+earlier.ID)
 	}
 	for _, need := range earlier.When {
 		if !slices.ContainsFunc(rule.When, func(have login.Condition) bool { return implies(have, need) }) {
@@ -103,7 +104,7 @@ func (f form) overlaps(g form) bool {
 		(strings.HasSuffix(f.suffix, g.suffix) || strings.HasSuffix(g.suffix, f.suffix))
 }
 
-// forms covers every value that a rule can give to a parameter.
+// forms returns a superset of the values that a rule can give to a parameter.
 func (c *checker) forms(rule *login.Rule, param string) (out []form) {
 	if text, ok := rule.Params[param].(string); ok {
 		return []form{{text, text, true}}
