@@ -15,7 +15,7 @@ type store struct {
 	*contract.Resource
 	stream   string
 	subjects []subject.Pattern
-	local    bool // in the user's account
+	local    bool // true if it is in the user's account
 }
 
 // stores returns the policy's streams and buckets, by id. A store without declared subjects is assumed to capture every subject.

@@ -15,7 +15,7 @@ type user struct {
 	scope   *compile.Scope
 	account string
 	grants  []compile.Grant     // as the rows state them, without the denies that the compiler adds
-	perms   subject.Permissions // as the server reads the credential
+	perms   subject.Permissions // the effective permissions, as the server reads them
 }
 
 // Input turns the values of a test or a listed user into the compiler's input.

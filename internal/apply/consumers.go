@@ -19,12 +19,12 @@ type Consumer struct {
 	Granted   []string // its filters in the policy; empty allows any
 }
 
-// Readers says who may read what of one store. The server checks a filter only when a consumer is made, so one that exists can deliver
-// more than the policy grants now.
+// Readers records which profiles may read which subjects of one store. The server checks a filter only when a consumer is created, so an
+// existing consumer can deliver more than the policy now grants.
 type Readers struct {
 	stored   []string
 	profiles []*contract.Profile // the profiles in the store's account
-	filters  map[string][]string // by profile, with placeholders
+	filters  map[string][]string // filters with their placeholders, by profile
 	pullAny  bool                // some profile may pull a consumer of any name
 	trusted  map[string]bool     // profiles with admin or raw rows, whose consumers are not checked
 }
@@ -47,7 +47,7 @@ func NewReaders(c *contract.Contract, resource, account string, stored []string)
 	return r
 }
 
-// Exceeds returns an item if a consumer delivers more than the policy grants to those who can use it.
+// Exceeds returns an item if a consumer delivers more than the policy grants to the profiles that can use it.
 func (r *Readers) Exceeds(c Consumer) []Item {
 	granted, effect := r.granted(c)
 	if len(c.Filters) == 0 {

@@ -18,7 +18,7 @@ const (
 	Add    = "+"
 )
 
-// Kinds of what an item is about.
+// Values of Item.Kind.
 const (
 	KindPolicy   = "policy"
 	KindAccount  = "account"

@@ -16,7 +16,7 @@ type Presented struct {
 type Identity struct {
 	Issuer  string // the issuer's name in the logins file
 	Subject string
-	Claims  map[string]any // as JSON decodes them, with json.Number
+	Claims  map[string]any // decoded JSON; numbers are json.Number
 	Expires time.Time      // zero if the token or secret never expires
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 )
 
-// candidates are the accounts of the site that can take users of a policy.
+// candidates returns the configuration's accounts that can take the users of a policy.
 func (s *site) candidates() (names []string) {
 	for _, n := range s.Accounts() {
 		if name := natsconf.AccountName(n); name != s.SystemAccount() && (name != calloutAccount || !s.hasCalloutAccount()) {
@@ -56,7 +56,7 @@ func (r *rollout) chooseAccounts() error {
 	return nil
 }
 
-// appliedAccount is the site's account that an account of the policy went into, if it still exists.
+// appliedAccount returns the configuration's account that an earlier run used for a policy account, if it still exists.
 func (r *rollout) appliedAccount(name string) string {
 	if was := r.rec.Accounts[name]; was != "" && r.site.block(was) != nil {
 		return was

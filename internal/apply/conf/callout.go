@@ -45,7 +45,7 @@ func (t Target) PlanCallout(req setup.Request) (setup.Rollout, error) {
 // Plan implements setup.Rollout.
 func (r *calloutRollout) Plan() *setup.Plan { return r.result }
 
-// hasCalloutAccount reports whether the site has the account as callout provision writes it.
+// hasCalloutAccount reports whether the configuration has the callout's account exactly as callout provision writes it.
 func (s *site) hasCalloutAccount() bool {
 	block := s.block(calloutAccount)
 	users := block.Get(usersKey).Items()

@@ -101,7 +101,7 @@ func otherLogins(s *site) (out []string) {
 	return out
 }
 
-// put replaces a setting, or adds it to the block that the site has. A second block would silently replace the first.
+// put replaces a setting, or adds it to the existing block. A second block would silently override the first.
 func (s *site) put(set calloutSetting) (splice, setup.Setting, error) {
 	say := func(span *natsconf.Span, what string) setup.Setting {
 		line := natsconf.Position(span.File, s.texts[span.File], span.From).Line

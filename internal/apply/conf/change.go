@@ -101,7 +101,7 @@ func (s *site) refers(span *natsconf.Span, variable string) bool {
 		slices.ContainsFunc(span.Children, func(c *natsconf.Span) bool { return s.refers(c, variable) })
 }
 
-// recordChange makes the record describe the edited site.
+// recordChange updates the record to match the edited configuration, and writes it.
 func (r *rollout) recordChange() error {
 	rec, c := r.rec, r.change
 	rec.Revision, rec.Digest, rec.Accounts, rec.Sections, rec.Files = c.revision, c.digest, r.accounts, map[string]string{}, nil

@@ -96,7 +96,7 @@ func (s *site) atTop(span *natsconf.Span, lines []string) splice {
 	return splice{span.File, at, at, lineEnd(text) + joinLines(lines, indent, lineEnd(text)) + indent}
 }
 
-// cut removes an entry with its comma, and its line if nothing else stands there.
+// cut removes an entry with its comma, and its line if that is then empty.
 func (s *site) cut(span *natsconf.Span) splice {
 	text := s.texts[span.File]
 	start, after := lineStart(text, span.From), afterEntry.FindStringSubmatch(text[span.End:])

@@ -63,7 +63,7 @@ func unused(before, after *site, d draft) (names []string) {
 	return names
 }
 
-// prove fails unless the server reads the draft in the edited site, and everything else as before.
+// prove fails unless the server would read the draft from the edited configuration, and everything else as before.
 func prove(before, after *site, d draft) error {
 	const hint = "write the list directly in its block, and use it nowhere else"
 	was, nodes := before.otherSettings(d)

@@ -39,13 +39,13 @@ type record struct {
 	Revision int               `json:"revision"`
 	Seed     []byte            `json:"seed"`     // the keys of apply's own logins derive from it
 	Digest   string            `json:"digest"`   // a server shows this digest once it has loaded the sections
-	Accounts map[string]string `json:"accounts"` // the site's name for each account of the policy
+	Accounts map[string]string `json:"accounts"` // the configuration's name for each account of the policy
 	Files    []string          `json:"files"`    // files that contain sections, relative to the configuration's folder
 	Sections map[string]string `json:"sections"` // checksums, by place
-	Logins   map[string]*login `json:"logins"`   // by user
+	Logins   map[string]*login `json:"logins"`   // keyed by user name
 	Ended    []*login          `json:"ended"`    // ended logins whose secret files still have to be removed
 
-	Stale map[string]staleLeaf `json:"stale"` // by public key or user name
+	Stale map[string]staleLeaf `json:"stale"` // keyed by public key or user name
 
 	Leaving []login `json:"leaving,omitempty"` // logins that this revision ends; kept only until the sections are written
 	Reached bool    `json:"reached,omitempty"` // a server has answered in some run

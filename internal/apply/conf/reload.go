@@ -91,7 +91,7 @@ func (r *rollout) Conclude() error {
 	return target.InTurn(r.checkServers, (&target.Stores{Plan: r.plan}).Unmet)
 }
 
-// checkServers puts the servers that hold the policy into the plan, and fails if there are others.
+// checkServers adds the servers that have loaded the policy to the plan, and fails if any has not.
 func (r *rollout) checkServers() error {
 	for _, s := range r.servers {
 		if s.holds {

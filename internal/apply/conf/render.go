@@ -41,7 +41,7 @@ func direction(p jwt.Permission) string {
 	return "{" + strings.Join(fields, ", ") + "}"
 }
 
-// userEntry always has permissions, so that the site's default_permissions do not apply.
+// userEntry renders a user. It always writes permissions, so that the account's default_permissions do not apply.
 func userEntry(identity string, p *contract.Profile, perms jwt.Permissions) string {
 	return fmt.Sprintf("{%s, allowed_connection_types: %s, permissions: {publish: %s, subscribe: %s}}", identity,
 		quoted(p.ConnectionTypes()), direction(perms.Pub), direction(perms.Sub))

@@ -39,7 +39,7 @@ type rollout struct {
 
 	site            *site
 	inside, outside map[string]entry   // logins inside and outside the marks, by id
-	accounts        map[string]string  // the site's name for each account of the policy
+	accounts        map[string]string  // the configuration's name for each account of the policy
 	old             *contract.Contract // the policy as last applied, or nil
 	stored          []byte             // the record as it was read
 	rec             *record

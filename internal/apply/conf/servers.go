@@ -26,11 +26,11 @@ import (
 // maxAddresses bounds how many addresses are asked, whatever the servers advertise.
 const maxAddresses = 256
 
-// server is what one address answered.
+// server is the result of querying one address.
 type server struct {
 	url, id, name string
-	admits        bool  // it accepts apply's own logins
-	holds         bool  // it has loaded the record's digest
+	admits        bool  // the server accepts apply's own logins
+	holds         bool  // the server has loaded the record's digest
 	err           error // why it could not be asked
 	peers         []string
 }
@@ -43,7 +43,7 @@ func (s server) String() string {
 	return s.name
 }
 
-// listener is the URL of the configuration's client port, or "" if the file does not tell it.
+// listener returns the URL of the configuration's client port, or "" if the file does not determine it.
 func (s *site) listener() string {
 	host, port, listen := s.Root.Get("host"), s.Root.Get("port"), s.Root.Get("listen")
 	name, number := host.Text(), strconv.FormatInt(cmp.Or(listen.Int(), port.Int(), nats.DefaultPort), 10)
@@ -100,7 +100,7 @@ func (r *rollout) askServers() error {
 	return r.Context.Err()
 }
 
-// survey asks each address, and those that the servers advertise. Servers that were seen to hold the digest are not asked again.
+// survey queries each address, and each address that a server advertises. It skips servers that have already loaded the digest.
 func (r *rollout) survey() {
 	var found []server
 	seen := map[string]bool{}

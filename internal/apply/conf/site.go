@@ -28,7 +28,7 @@ func (p place) String() string { return p.key + " of account " + p.account }
 type site struct {
 	*natsconf.Config
 	path, policy string
-	texts        map[string]string // by path
+	texts        map[string]string // file contents, by path
 	spans        map[*natsconf.Node]*natsconf.Span
 	sections     map[place]*section
 	marked       []*section // the sections of all policies
@@ -127,7 +127,7 @@ func (s *site) block(account string) *natsconf.Node {
 
 func (s *site) list(p place) *natsconf.Node { return s.block(p.account).Get(p.key) }
 
-// places are the lists that the site has or could have.
+// places returns every user, export and import list that the configuration has or could have.
 func (s *site) places() []place {
 	out := []place{{natsconf.GlobalAccount, usersKey}}
 	for _, n := range s.Accounts() {
@@ -138,7 +138,7 @@ func (s *site) places() []place {
 	return out
 }
 
-// open reports whether clients connect without a login because the site lists no users for them.
+// open reports whether clients can connect without credentials, because the configuration lists no users.
 func (s *site) open() bool {
 	accounts := s.Accounts()
 	if len(accounts) == 1 && natsconf.AccountName(accounts[0]) == s.SystemAccount() &&

@@ -14,13 +14,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// Planner plans one run. The target fills in what it holds, then calls PlanProfiles and PlanUsers.
+// Planner plans one run. The target fills in its current state, then calls PlanProfiles and PlanUsers.
 type Planner struct {
 	Req      target.Request
 	Plan     *apply.Plan
 	Topology *contract.Topology
 	Old      *contract.Contract // the policy as last applied, or nil
-	Diff     []apply.Item       // from Old to the new policy
+	Diff     []apply.Item       // the changes from Old to the new policy
 
 	// For PlanProfiles.
 	Keys          []trust.ScopedKey                    // PlanProfiles replaces them with the keys of the new policy
@@ -32,7 +32,7 @@ type Planner struct {
 
 	// For PlanUsers.
 	Roster   *trust.Roster
-	Accounts map[string]*Account // by public key
+	Accounts map[string]*Account // keyed by the account's public key
 	Altered  map[string]bool     // by name: users whose JWT another program has signed again
 	Unfiled  map[string]bool     // by name: users whose JWT the target has yet to store
 	Marks    []string            // further tags for each credential
@@ -42,7 +42,7 @@ type Planner struct {
 	Revoke  []trust.Issued
 	Orders  []UserOrder
 
-	due     []contract.User // one for each order
+	due     []contract.User // the user of each entry in Orders
 	files   map[string][]byte
 	written []apply.Credential
 }

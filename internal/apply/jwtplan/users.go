@@ -15,7 +15,7 @@ import (
 type userPlan struct {
 	*Planner
 	outdated map[string]bool   // user keys whose full credential allows too much
-	barred   map[string]string // by key: the users who were revoked by hand
+	barred   map[string]string // names of the users revoked by hand, by user key
 	items    []apply.Item
 }
 
@@ -58,7 +58,8 @@ func (r *Planner) PlanUsers() error {
 	return target.InTurn(r.tryIssuing, r.checkFiles)
 }
 
-// reviewRoster notes what other programs revoked, and what the changed profiles do to credentials. It also runs for a policy without users.
+// reviewRoster records revocations by other programs, and the effect of changed profiles on credentials. It also runs for a policy without
+// users.
 func (p *userPlan) reviewRoster() {
 	p.barred = map[string]string{}
 	for _, name := range contract.SortedKeys(p.Roster.Users) {

@@ -26,7 +26,7 @@ type account struct {
 	name    string // its name in the store
 	role    string // its name in the policy; "" if the policy no longer uses it
 	stored  version
-	held    map[string]version // by server id; empty where the server does not know the account
+	held    map[string]version // each server's version, by server id; empty if the server does not know the account
 	users   map[string]storedUser
 	part    part
 	next    version // the stored version with the policy's part applied; signAccounts signs it

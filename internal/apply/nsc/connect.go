@@ -26,7 +26,7 @@ const (
 // servers holds a run's connections and what it knows about the servers.
 type servers struct {
 	links    []link            // one for each group of servers that are connected to each other
-	names    map[string]string // by id
+	names    map[string]string // server names, by id
 	silent   []string          // names or URLs of those that did not answer
 	expected int
 	pushErr  error
@@ -44,7 +44,7 @@ func (s *servers) close() {
 	}
 }
 
-// urls are those of --server, else those in the operator's JWT.
+// urls returns the URLs of --server, or else the URLs in the operator's JWT.
 func (r *rollout) urls() []string {
 	switch pushURL := r.operator.AccountServerURL; {
 	case r.Req.Offline:
@@ -58,7 +58,7 @@ func (r *rollout) urls() []string {
 	return nil
 }
 
-// connect finds the servers and asks what they hold.
+// connect finds the servers and fetches their versions of the accounts.
 func (r *rollout) connect() error {
 	urls := r.urls()
 	if len(urls) == 0 {

@@ -24,7 +24,7 @@ type record struct {
 	Keys       map[string]string `json:"keys"`     // signing keys, by profile
 	Drawn      map[string]string `json:"drawn"`    // new signing keys that have not signed a user yet, by profile
 	Seeds      []string          `json:"seeds"`    // keys whose seed apply put into the key store
-	Filed      map[string]string `json:"filed"`    // by user: digest of the JWT that is known to have been stored
+	Filed      map[string]string `json:"filed"`    // digest of each user's JWT, once it is known to be in the store
 	Unfinished bool              `json:"unfinished"`
 	trust.Roster
 }

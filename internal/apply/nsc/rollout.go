@@ -168,7 +168,8 @@ func (r *rollout) recordPolicy() error {
 	return r.writeRecord()
 }
 
-// finish removes what is no longer used. An account that the policy has left stays on record until the servers are known to agree.
+// finish removes unused files and seeds. An account that the policy no longer uses stays on record until all servers have its cleaned
+// version.
 func (r *rollout) finish() error {
 	if err := target.InTurn(r.RemoveEndedFiles, r.removeEndedUsers, r.removeSeeds); err != nil {
 		return err

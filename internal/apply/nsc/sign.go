@@ -116,7 +116,7 @@ func (r *rollout) takeSigned() error {
 		show.Arg(show.Path(r.state.Path(changeFile)))+" --key operator.nk; then run the same apply again")
 }
 
-// take makes the signed version an account's next one, or says why it cannot.
+// take sets a.next to the signed version from the returned file. If it cannot, it returns the reason.
 func (r *rollout) take(a *account, returned change) string {
 	for _, c := range returned.Accounts {
 		switch signed, err := decodeAccount(c.Signed); {

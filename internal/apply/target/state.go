@@ -23,10 +23,10 @@ import (
 const (
 	appliedFile   = "policy.yaml"
 	previousFile  = "previous.yaml"
-	returningFile = "returning.yaml" // what --previous applies while a run is unfinished
+	returningFile = "returning.yaml" // the policy that --previous applies while a run is unfinished
 )
 
-// State is the folder in which apply keeps what it knows of one policy.
+// State is the folder in which apply keeps its records of one policy.
 type State struct{ Home, Policy string }
 
 // Path is a file in the folder.

@@ -1,6 +1,6 @@
-// Package target is what the targets of apply share: the request, the steps of a run, streams and buckets, the files of credentials,
-// and the copies of the last two policies. The targets are a directory of this tool (internal/space), an nsc store (../nsc) and a plain
-// server configuration (../conf).
+// Package target has the code that all targets of apply share: the request and the steps of a run (target.go), streams and buckets,
+// credential files, and the copies of the last two policies. The targets are a space directory (internal/space), an nsc store (../nsc) and
+// a plain server configuration (../conf).
 package target
 
 import (
@@ -80,7 +80,7 @@ func InTurn(steps ...func() error) error {
 	return nil
 }
 
-// CheckRenew refuses a name after --renew that stands for no listed user.
+// CheckRenew refuses a name after --renew that is neither a listed user nor the profile of one.
 func CheckRenew(names []string, c *contract.Contract) error {
 	var known []string
 	for _, u := range c.Users {

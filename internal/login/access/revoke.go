@@ -132,7 +132,7 @@ func (s *Site) revokeHere(ctx context.Context, r *Revocation, refs []login.Ref, 
 	return nil
 }
 
-// prepare finds what would stop a revocation halfway, before the first write.
+// prepare checks the rows and opens all connections before the first write, so that a revocation does not stop halfway.
 func (s *Site) prepare(ctx context.Context, refs []login.Ref) (reader, writer *nats.Conn, err error) {
 	write := duty{"write the rows", "--writer-creds", s.Writer, s.Rules.Reader.Account, nil}
 	for _, ref := range refs {

@@ -15,7 +15,7 @@ import (
 // Schema names the JSON form of an explanation.
 const Schema = "cotalctl/callout-explain/v1"
 
-// Explanation says how far a login gets. It has either a Grant or a Refusal.
+// Explanation is the result of a simulated login. It has either a Grant or a Refusal.
 type Explanation struct {
 	Schema   string    `json:"schema"`
 	Admitted bool      `json:"admitted"`

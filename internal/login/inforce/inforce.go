@@ -77,7 +77,7 @@ func (r *Rules) Current() *login.Rules { return r.current.Load().rules }
 // Keys reports on the keys of the issuers of tokens.
 func (r *Rules) Keys() []identity.Status { return r.current.Load().verifier.Status() }
 
-// WaitForKeys waits a few seconds for the first fetch of the issuers' keys, so that a new instance admits what the others would.
+// WaitForKeys waits a few seconds for the first fetch of the issuers' keys, so that a new instance does not refuse valid tokens.
 func (r *Rules) WaitForKeys() { r.current.Load().waitForKeys() }
 
 const keysWait = 5 * time.Second

@@ -40,7 +40,7 @@ type reader struct {
 	failure string       // the last error that was logged
 }
 
-// ReadWith gives a service that is not run by [Service.Run] its connection for required rows. The caller closes it.
+// ReadWith sets the connection for reading required rows, for callers that do not use [Service.Run]. The caller closes it.
 func (s *Service) ReadWith(ctx context.Context, conn *nats.Conn) error {
 	s.reader.rows.Store(rows.New(conn))
 	return s.prove(ctx, s.reader.rows.Load(), s.rules.Current())

@@ -41,7 +41,7 @@ type Config struct {
 type Service struct {
 	config  Config
 	log     *slog.Logger
-	signers map[string]*mint.Issuer // by the contract's name of the account
+	signers map[string]*mint.Issuer // keyed by the contract's account name
 	metrics *metrics
 	reader  reader
 	rules   *inforce.Rules
@@ -108,8 +108,8 @@ func (s *Service) Watch(ctx context.Context, signals <-chan os.Signal, ticks <-c
 	s.rules.Watch(ctx, signals, ticks)
 }
 
-// Start answers logins on a connection of the service's user. It first waits for the issuers' keys, so that a new instance does not
-// refuse what the others would admit.
+// Start answers logins on a connection of the service's user. It first waits for the issuers' keys, so that a new instance does not refuse
+// valid tokens.
 func (s *Service) Start(conn *nats.Conn) error {
 	s.rules.WaitForKeys()
 	running, err := callout.Start(conn, s.Callout())

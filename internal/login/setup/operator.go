@@ -21,7 +21,7 @@ const SentinelConfig = "sentinel.conf"
 type Stored struct {
 	Record   trust.Callout
 	Callout  *jwt.AccountClaims            // nil if the account is not made yet
-	Accounts map[string]*jwt.AccountClaims // by the contract's name
+	Accounts map[string]*jwt.AccountClaims // keyed by the contract's account name
 	Names    map[string]string             // the target's names of these accounts, where they differ
 }
 

@@ -30,7 +30,7 @@ func (r *rig) mqtt(password string) bool {
 	conn := must(net.Dial("tcp", fmt.Sprint("127.0.0.1:", must(r.server.Varz(nil)).MQTT.Port)))
 	defer conn.Close()
 	check(conn.SetDeadline(time.Now().Add(patience)))
-	body := []byte("\x00\x04MQTT\x04\xc2\x00\x00") // with user, password and a clean session
+	body := []byte("\x00\x04MQTT\x04\xc2\x00\x00") // CONNECT header with the flags for user, password and clean session
 	for _, field := range []string{"device", connID, password} {
 		body = append(binary.BigEndian.AppendUint16(body, uint16(len(field))), field...)
 	}

@@ -37,7 +37,7 @@ type site struct {
 
 	configs     seen[*natsconf.Config]                // the files that some server is running on
 	accounts    map[string]seen[*jwt.AccountClaims]   // operator mode: each server's copy of an account, by public key
-	connections map[string]seen[provision.Connection] // by Signer.Account
+	connections map[string]seen[provision.Connection] // keyed by Signer.Account
 }
 
 type server struct {

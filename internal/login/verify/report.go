@@ -20,7 +20,7 @@ const (
 	Pass    Status = "pass"
 	Fail    Status = "fail"
 	Unknown Status = "unknown" // the check lacked the data that it needs
-	Skipped Status = "skipped" // it does not apply, or was not asked for
+	Skipped Status = "skipped" // the check does not apply, or was left out with --skip
 )
 
 // Report has one result for each check.

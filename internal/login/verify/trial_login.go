@@ -17,7 +17,7 @@ import (
 
 const (
 	invalidToken = "cotalctl-callout-verify"
-	trialUser    = "cotalctlcalloutverifytrial" // for rules that read connect.user
+	trialUser    = "cotalctlcalloutverifytrial" // the CONNECT user name, for rules that read connect.user
 	hintLog      = "the reason is in the service's log, or else in the server's"
 
 	// To measure the login rate, trialClients clients log in trialRounds times each.

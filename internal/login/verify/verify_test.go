@@ -25,7 +25,7 @@ type fixture struct {
 	name, mode    string     // an empty mode runs in both modes
 	before, after func(*rig) // run before and after server and service start
 	noService     bool
-	slow          bool   // it waits for a timeout
+	slow          bool   // the case waits for a timeout, so -short skips it
 	want, says    string // want lists the failing checks ("?" marks unknown); says is a substring of the report
 }
 
