@@ -13,7 +13,7 @@ PAGE := internal/report/testdata/browser
 .DEFAULT_GOAL := build
 .PHONY: build test test-services test-long doctor-faults lint platforms release installed fuzz bench mutants demo interop clients browser fixtures drift api check clean
 
-# Without symbols for a debugger, a quarter of the size. Stack traces and profiles keep their names.
+# Leaves out the debugger's symbols, which are a quarter of the size. Stack traces and profiles keep their function names.
 build:
 	$(GO) build -ldflags='-s -w' -o $(BIN) ./cmd/cotalctl
 
