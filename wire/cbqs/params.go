@@ -50,10 +50,10 @@ type Class string
 
 // The classes of §15.
 const (
-	ClassAdmission Class = "Admission" // when an instruction or a request is admitted
-	ClassCeiling   Class = "Ceiling"   // when a setting or a group is written
+	ClassAdmission Class = "Admission" // read when an instruction or a request is admitted
+	ClassCeiling   Class = "Ceiling"   // read when a setting or a group is written
 	ClassRuntime   Class = "Runtime"   // all the time, from the latest snapshot
-	ClassCodec     Class = "Codec"     // by a decoder; governance cannot write it
+	ClassCodec     Class = "Codec"     // read by a decoder; governance cannot change it
 )
 
 // Param describes one parameter.

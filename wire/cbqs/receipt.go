@@ -73,7 +73,7 @@ func (r *Receipt) Verify(p *Provider) Verdict {
 	return Invalid
 }
 
-// Genesis returns what the first receipt of a stream names as its previous checkpoint.
+// Genesis returns the PreviousCheckpoint of a stream's first receipt.
 func Genesis(chain, stream ID) ID { return Hash([]byte(DomainGenesis), chain[:], stream[:]) }
 
 // RecordDigest returns the digest of one record. It omits the sequence, which follows from the record's position in its batch.

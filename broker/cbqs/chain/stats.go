@@ -12,7 +12,7 @@ type Stats struct {
 	Stale      int           // streams that get no new session
 	Height     uint64        // height of the newest snapshot
 	AgeBlocks  uint64        // age of the oldest snapshot, by the estimated height
-	Age        time.Duration // since the oldest snapshot's height was first seen
+	Age        time.Duration // time since the oldest snapshot's height was first seen
 	KeyMissing bool          // none of Config.Keys is the provider's signing key
 
 	Attempts, Failures uint64 // refreshes since New

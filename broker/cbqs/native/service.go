@@ -71,7 +71,7 @@ type Service struct {
 	requests, dropped atomic.Uint64
 
 	mu       sync.Mutex
-	sessions map[string]*session // by the prefix of their requests
+	sessions map[string]*session // keyed by the subject prefix of their requests
 	bytes    int
 	sources  int
 }
@@ -98,7 +98,7 @@ func Start(cfg Config) (_ *Service, err error) {
 	return s, nil
 }
 
-// Close takes no more requests, ends all waits and feeds, and answers what is under way.
+// Close stops accepting requests, ends all waits and feeds, and answers the requests in flight.
 func (s *Service) Close() {
 	_ = s.sub.Unsubscribe() // fails only if there is no subscription
 	s.mu.Lock()

@@ -32,7 +32,7 @@ type feed struct {
 	sought uint64       // the sequence that again is seeking, or 0
 }
 
-// plan is what a feed needs before it can lease more. The zero value waits until the feed is woken.
+// plan tells a feed to read, sleep or wait for the chain before it leases more. The zero value waits until the feed is woken.
 type plan struct {
 	read  *reader
 	sleep time.Duration

@@ -55,8 +55,8 @@ type conn struct {
 	pongDue   atomic.Pointer[[]byte]
 	failed    sync.Once // logs only the first Internal error
 
-	unproven transport.Moment // since the upgrade, until the first session
-	unused   transport.Moment // since the last session ended
+	unproven transport.Moment // time of the upgrade; cleared by the first session
+	unused   transport.Moment // when the last session ended; cleared while one is open
 
 	// Used only by the reader.
 	buffer    bytes.Buffer

@@ -12,7 +12,7 @@ const retryWait = 100 * time.Millisecond
 // budget holds a connection's answers that exceed the delivered rate (§13). They are delayed, never dropped, because their requests may
 // have taken effect.
 type budget struct {
-	held  map[*session][]item // in order
+	held  map[*session][]item // oldest first
 	retry time.Time
 	until time.Time // no new RateLimited is sent before this time, by Config.Now
 }

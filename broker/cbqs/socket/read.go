@@ -118,7 +118,7 @@ func (m message) decode() (cbqs.ClientFrame, error) {
 	return nil, errNotOpen
 }
 
-// handle waits for room in the window, and starts what a message asks for. It fails only if the connection has ended.
+// handle waits for room in the window, then dispatches a message. It fails only if the connection has ended.
 func (c *conn) handle(m message) error {
 	c.frames.Add(1)
 	frame, err := m.decode()

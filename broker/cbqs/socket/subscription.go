@@ -72,7 +72,7 @@ func (c *conn) reserve(id cbqs.ID, limit uint64) error {
 	return nil
 }
 
-// endSubscription drops what the subscription has not sent. If why is not nil, the client is told. It needs c.mu.
+// endSubscription drops the subscription's unsent deliveries. If why is not nil, it is sent to the client. It needs c.mu.
 func (c *conn) endSubscription(sub *subscription, why error) {
 	if sub.ended {
 		return

@@ -36,7 +36,7 @@ type Journal struct {
 	waiting     []func(error)
 	flushing    bool
 	err         error
-	base, since int // bytes of the last Replace, and of what came after it
+	base, since int // bytes of the last Replace, and bytes added since
 }
 
 // Journal opens a stream's journal, and returns the entries of its last Replace and all later ones.
@@ -80,7 +80,7 @@ func (j *Journal) Add(entry []byte) {
 	j.start()
 }
 
-// Replace stages the whole state anew. Once that is durable, the earlier entries are purged.
+// Replace stages a full copy of the state. Once it is durable, the earlier entries are purged.
 func (j *Journal) Replace(entries [][]byte) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -114,7 +114,7 @@ func (s *Store) stalled() error {
 	return s.Err()
 }
 
-// Close commits what waits, for a few seconds at most, and gives up the right to write.
+// Close waits up to closeWait for pending writes, then stops being the writer.
 func (s *Store) Close() {
 	s.close.Do(func() { close(s.closing) })
 	for began := time.Now(); s.busy.Load() > 0 && time.Since(began) < closeWait; {

@@ -34,7 +34,7 @@ import (
 // Name is the name of every test's space.
 const Name = "main"
 
-// Patience is how long a test waits for what must happen, on a busy machine.
+// Patience is the timeout for expected events. It is long enough for a busy machine.
 const Patience = testspace.Patience
 
 // Options describe a space.

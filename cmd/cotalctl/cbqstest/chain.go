@@ -124,7 +124,7 @@ func (s *Space) Stream(t testing.TB) *Stream {
 	return st
 }
 
-// Snapshot returns what the chain says about the stream now, also while it is silent.
+// Snapshot returns the stream's current snapshot, even after Silence(true).
 func (st *Stream) Snapshot() *cbqs.Snapshot {
 	st.t.Helper()
 	st.space.chainMu.Lock()

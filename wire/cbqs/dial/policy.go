@@ -22,7 +22,7 @@ var ErrRefused = errors.New("refused by the dialling policy")
 
 const (
 	maxAttempts    = 8                // addresses of one name that are tried; all are checked
-	attemptTimeout = 10 * time.Second // for one address, and for the TLS handshake
+	attemptTimeout = 10 * time.Second // timeout of each dial, and of the TLS handshake
 )
 
 // refused returns the forbidden ranges of §11.4. The first three IPv6 ranges cover everything outside 2000::/3.

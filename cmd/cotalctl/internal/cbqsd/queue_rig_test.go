@@ -95,7 +95,7 @@ func (r *queueRig) edit(edit func(*cbqs.Snapshot)) {
 	r.snapshot, r.changed = &s, make(chan struct{})
 }
 
-// start makes new queues, which know only what the store holds.
+// start replaces the queues with new ones, which load their state from the store.
 func (r *queueRig) start() {
 	if r.queues != nil {
 		r.queues.Close()
