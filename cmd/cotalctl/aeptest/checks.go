@@ -1,18 +1,17 @@
 package aeptest
 
 import (
+	"reflect"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// Equal reports a test error with a diff if got differs from want. what names the case.
+// Equal reports a test error if got differs from want. what names the case.
 func Equal[T any](t testing.TB, what string, want, got T) {
 	t.Helper()
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("%s (-want +got):\n%s", what, diff)
+	if !reflect.DeepEqual(want, got) {
+		t.Errorf("%s\n got: %#v\nwant: %#v", what, got, want)
 	}
 }
 
