@@ -26,9 +26,9 @@ const (
 	testInstance   = "a1a1a1a1a1a1a1a1a1a1a1a1a1"
 )
 
-// servedGrants are those of testdata/serve.yaml: commands start (journal, an action), status and rollback (journal), pool builds,
-// timers. §13.9: "one queue-qualified subscribe row per registered command"; describe is served by every endpoint (§13.7), cancel by
-// one with an action (§13.6).
+// servedGrants are the permissions for testdata/serve.yaml, which has the commands start (a journal action), status and rollback (journal),
+// the pool builds, and timers. §13.9: "one queue-qualified subscribe row per registered command". Every endpoint serves describe (§13.7),
+// and one with an action also cancel (§13.6).
 var servedGrants = []grant{
 	{"both", "sub.allow", "_INBOX_" + placeholderKey + ".>", "", "§9 item 1: its own inbox"},
 
@@ -85,8 +85,8 @@ const (
 	d2      = "§13.9 Caller grants: '*' where the capability covers every command"
 )
 
-// callerGrants are what the capabilities of testdata/capabilities.yaml add to an agent's baseline. §13.2: self pins no further
-// target; owner and child the caller's own owner; any leaves the owner open; ledger pins an owner; handle pins a triple.
+// callerGrants are the permissions that testdata/capabilities.yaml adds to an agent. By §13.2, the mode self names no target, owner and
+// child name the caller's owner, any allows every owner, ledger names one owner, and handle one triple.
 var callerGrants = []grant{
 	{"space", "pub.allow", "P.ep.one.E.poke.T.*", "", request},
 	{"space", "pub.allow", "P.ep.one.E.poke.self.T.*", "", request},

@@ -70,7 +70,7 @@ func revisionDir(now time.Time) (string, error) {
 	for _, name := range left {
 		dir := filepath.Join(os.TempDir(), name)
 		if info, err := os.Lstat(dir); err == nil && info.IsDir() && now.Sub(info.ModTime()) > time.Hour {
-			_ = os.RemoveAll(dir) // it may be another user's
+			_ = os.RemoveAll(dir) // the folder may belong to another user
 		}
 	}
 	return os.MkdirTemp("", pattern)

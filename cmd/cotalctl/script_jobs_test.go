@@ -60,7 +60,7 @@ func startJob(ts *testscript.TestScript, path string, cmd *exec.Cmd) {
 	})
 	end := func(stop bool) string {
 		if stop {
-			_ = cmd.Process.Signal(syscall.SIGTERM) // it may have ended
+			_ = cmd.Process.Signal(syscall.SIGTERM) // the process may have ended
 		}
 		return wait()
 	}

@@ -46,7 +46,7 @@ func (c *signerNewCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	from := a.now().Add(-time.Minute) // for a plane whose clock is behind
+	from := a.now().Add(-time.Minute) // a margin for a plane whose clock is behind
 	text, err := a.readDraft(c.File,
 		map[string]any{"publicKey": public, "validFrom": from.UnixMilli(), "validTo": from.AddDate(1, 0, 0).UnixMilli()})
 	if err != nil {
