@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -38,17 +37,7 @@ func runDice(t *testing.T, c *cotal.Conn, h cotal.Handler, edit ...func(*cotal.S
 	for _, edit := range edit {
 		edit(s)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
-	select {
-	case <-s.Ready():
-	case err := <-ended:
-		t.Fatal(err)
-	}
-	stop = sync.OnceValue(func() error { cancel(); return <-ended })
-	t.Cleanup(func() { _ = stop() })
-	return s, stop
+	return s, cotaltest.Run(t, s)
 }
 
 func granting(grants ...any) map[string]any { return map[string]any{"capabilities": grants} }

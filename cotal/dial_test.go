@@ -74,6 +74,11 @@ func TestDial(t *testing.T) {
 
 	d := new(doorway)
 	c := cotaltest.Must(connect(d))(t)
+	if got := c.Self().Principal().Actor; got != "alice" || c.Space() != "main" {
+		t.Errorf("got %s in %s", got, c.Space())
+	}
+	_, err := c.Read(t.Context(), ep.Query{Of: ep.OfRoster})
+	ends(t, "without services", err, "unavailable not-executed")
 	d.drop.Store(true)
 	(*d.last.Load()).Close()
 	<-c.Done()

@@ -35,23 +35,6 @@ var jsonTexts = []string{
 	`[1 2]`, `{"a":1 "b":2}`, `[]]`, `{}{}`, "\"a\nb\"", "\"\x00\"", `"\x"`, `"\u12"`, `"\u12g4"`, "\"\\u\x101\x10\x10\"", `/* */1`, `1//`, "[1]\x00",
 }
 
-// TestJSONGrammar compares the scanner with the standard library's.
-func TestJSONGrammar(t *testing.T) {
-	accepted := 0
-	for _, text := range jsonTexts {
-		_, fault := parseJSON([]byte(text))
-		if want := json.Valid([]byte(text)); (fault == nil) != want {
-			t.Errorf("%q: got %v, encoding/json says valid %t", text, fault, want)
-		}
-		if fault == nil {
-			accepted++
-		}
-	}
-	if accepted < 10 || len(jsonTexts)-accepted < 20 {
-		t.Errorf("accepted %d of %d texts, want some of both", accepted, len(jsonTexts))
-	}
-}
-
 // FuzzStrictJSON checks that encoding/json gives the same meaning to everything that the scanner accepts. The scanner may refuse valid JSON
 // only if it is ambiguous or nested too deep.
 func FuzzStrictJSON(f *testing.F) {

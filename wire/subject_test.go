@@ -114,6 +114,7 @@ func TestNoSender(t *testing.T) {
 func TestSplitOnly(t *testing.T) {
 	tests := map[string]string{
 		"open owner":        "cotal.main.chat.local.alice.x",
+		"open recipient":    "cotal.main.inst.local.bob." + alice.Dot(),
 		"wildcard channel":  "cotal.main.chat." + alice.Dot() + ".team.*",
 		"tail channel":      "cotal.main.chat." + alice.Dot() + ".>",
 		"wildcard in token": "cotal.main.chat." + alice.Dot() + ".b*b",

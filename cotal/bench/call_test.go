@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"encoding/json"
-	"sync"
 	"testing"
 	"time"
 
@@ -40,10 +39,7 @@ func callWays(t testing.TB) (plain, class, instance, fresh func() error) {
 		err := r.Decode(&in)
 		return thrown{in.Sides}, err
 	})
-	var serving sync.WaitGroup
-	serving.Go(func() { _ = service.Run(t.Context()) }) // if Run fails, the calls fail
-	t.Cleanup(serving.Wait)
-	<-service.Ready()
+	cotaltest.Run(t, service)
 	alice := s.Agent("alice", map[string]any{"capabilities": []any{cotaltest.GrantInstance(def, service.Self.Instance)}})
 	dice := cotaltest.Must(alice.Endpoint(t.Context(), def.Endpoint))(t)
 	call := func(opts ...cotal.CallOption) func() error {

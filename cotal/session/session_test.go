@@ -53,13 +53,7 @@ func newRig(t *testing.T, s *cotaltest.Space, name string) *rig {
 			return offer.Grant, nil
 		})
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- service.Run(t.Context()) }()
-	select {
-	case <-service.Ready():
-	case err := <-ended:
-		t.Fatal(err)
-	}
+	cotaltest.Run(t, service)
 	r.caller = s.Agent(name, map[string]any{"capabilities": []any{cotaltest.Grant(def)}})
 	r.endpoint = cotaltest.Must(r.caller.Endpoint(t.Context(), def.Endpoint))(t)
 	return r

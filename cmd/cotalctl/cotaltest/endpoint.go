@@ -1,15 +1,19 @@
 package cotaltest
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"strconv"
 	"strings"
+	"sync"
+	"testing"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -80,4 +84,21 @@ func (s *Space) DialInstance(account, endpoint string, self ep.Incarnation) *nat
 	s.t.Helper()
 	return s.Dial("endpoint-serve", account, map[string]any{"endpoint": endpoint, "instance": self.Instance, "timers": true,
 		"epoch": strconv.FormatUint(self.Epoch, 10), "commands": []any{map[string]any{"name": "any", "class": "journal", "action": true}}})
+}
+
+// Run runs a service until stop or the end of the test, and returns once it is ready. stop returns the error of [cotal.Service.Run].
+func Run(t testing.TB, service *cotal.Service) (stop func() error) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan error, 1)
+	go func() { ended <- service.Run(ctx) }()
+	stop = sync.OnceValue(func() error { cancel(); return <-ended })
+	t.Cleanup(func() { _ = stop() })
+	select {
+	case <-service.Ready():
+	case err := <-ended:
+		ended <- err // for stop
+		t.Fatal(err)
+	}
+	return stop
 }

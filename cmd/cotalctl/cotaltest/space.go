@@ -5,11 +5,7 @@ package cotaltest
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"io"
 	"log/slog"
-	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -20,10 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/testspace"
-	"github.com/cotalctl/cotalctl/internal/embedded"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -50,16 +44,12 @@ type Space struct {
 }
 
 // Must returns v, and fails the test on an error: Must(f())(t).
-func Must[T any](v T, err error) func(testing.TB) T {
-	return func(t testing.TB) T { t.Helper(); OK(t, err); return v }
-}
+func Must[T any](v T, err error) func(testing.TB) T { return natstest.Must(v, err) }
 
 // OK fails the test on an error.
 func OK(t testing.TB, err error) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	natstest.OK(t, err)
 }
 
 // Await waits until done, and fails the test if that takes too long.
@@ -76,16 +66,12 @@ func Await(t testing.TB, what string, done func() bool) {
 // New starts a space without its services.
 func New(t testing.TB, o Options) *Space {
 	t.Helper()
-	life, end := context.WithCancel(context.Background()) // the test's own context ends before the cleanups that need the space
-	t.Cleanup(end)
-	s := &Space{t: t, Dir: filepath.Join(t.TempDir(), "D"), env: &space.Env{Context: life, Now: time.Now, Rand: rand.Reader, Notes: io.Discard}}
-	s.request = space.Request{Dir: s.Dir, Name: string(Name), Timeout: testspace.Patience,
-		Choice: space.Choice{Contract: "cotal-v0.5", Topology: cmp.Or(o.Topology, "split")}}
-	s.startServers(o)
+	base := testspace.New(t, testspace.Options{Name: string(Name), Contract: "cotal-v0.5", Topology: cmp.Or(o.Topology, "split"), Servers: o.Servers})
+	s := &Space{URL: base.URL, Dir: base.Dir, t: t, env: base.Env, request: base.Request, resident: base.Resident,
+		operator: api.Operator(base.Dir, string(Name))}
 	s.startEvictor()
 	s.startPlane()
 	t.Cleanup(func() { _ = s.plane.Close() }) // its claim goes with the servers
-	s.resident, s.operator = Must(space.Reside(s.env, s.request))(t), api.Operator(s.Dir, string(Name))
 	return s
 }
 
@@ -104,30 +90,6 @@ func (s *Space) RestartPlane(options ...nats.Option) {
 
 // Operator is the client of the plane's socket.
 func (s *Space) Operator() *api.Client { return s.operator }
-
-func (s *Space) startServers(o Options) {
-	t := s.t
-	if o.Servers > 1 {
-		Must(space.Prepare(s.env, s.request))(t).Close() // makes the directory that the servers trust
-		cluster := Must(embedded.StartCluster(s.env.Context, Must(trust.Open(s.Dir))(t), t.TempDir(), o.Servers))(t)
-		t.Cleanup(cluster.Shutdown)
-		s.URL, s.request.Replicas = strings.Join(cluster.URLs(), ","), o.Servers
-		s.request.Server = s.URL
-		s.provision()
-		return
-	}
-	s.provision()
-	server := Must(embedded.Start(s.env.Context,
-		embedded.Options{Dir: Must(trust.Open(s.Dir))(t), Announce: true, Config: trust.ServerOptions{Port: -1}}))(t)
-	t.Cleanup(func() { OK(t, server.Shutdown()) })
-	s.URL, s.request.Server = server.ClientURL(), server.ClientURL()
-}
-
-func (s *Space) provision() {
-	prepared := Must(space.Prepare(s.env, s.request))(s.t)
-	defer prepared.Close()
-	OK(s.t, Must(prepared.Provision())(s.t).Apply())
-}
 
 func (s *Space) startEvictor() {
 	evictor := Must(evictord.New(evictord.Config{Dir: s.Dir, AuthTimeout: time.Millisecond, Timeout: testspace.Patience, Log: slog.New(slog.DiscardHandler)}))(s.t)

@@ -31,10 +31,10 @@ func (s *Space) startProcesses(n int, folder string) {
 		urls = append(urls, s.Processes[i].URL())
 	}
 	s.URL = strings.Join(urls, ",")
-	s.request.Server, s.request.Replicas, s.request.Timeout = s.URL, n, 4*time.Second
-	defer func() { s.request.Timeout = Patience }()
+	s.Request.Server, s.Request.Replicas, s.Request.Timeout = s.URL, n, 4*time.Second
+	defer func() { s.Request.Timeout = Patience }()
 	natstest.Await(s.t, func() string { // until the cluster has a leader that knows all servers
-		if err := s.provision(s.request); err != nil {
+		if err := s.provision(s.Request); err != nil {
 			return err.Error()
 		}
 		return ""

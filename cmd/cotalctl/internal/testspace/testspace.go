@@ -28,6 +28,7 @@ const Patience = time.Minute
 // Options describe a space.
 type Options struct {
 	Name, Contract string
+	Topology       string            // the contract's default if empty
 	Servers        int               // 1 if 0; with more, every stream has that many replicas
 	Processes      bool              // the servers are stock ones in processes of their own, which a test can kill
 	Settings       map[string]string // choices of the contract, as provision space --set takes them
@@ -39,11 +40,11 @@ type Space struct {
 	Dir       string
 	Processes []*natstest.Process // with Options.Processes
 	Resident  *space.Resident
+	Env       *space.Env
+	Request   space.Request   // names the space and its servers
 	Context   context.Context // ends after the test's cleanups, unlike the test's own
 
 	t       testing.TB
-	env     *space.Env
-	request space.Request
 	dir     *trust.Dir
 	server  *embedded.Server
 	port    int
@@ -57,11 +58,11 @@ func New(t testing.TB, o Options) *Space {
 	t.Cleanup(end)
 	folder := t.TempDir()
 	s := &Space{t: t, Dir: filepath.Join(folder, ".cotal"), Context: life, port: -1,
-		env: &space.Env{Context: life, Now: time.Now, Rand: rand.Reader, Notes: io.Discard}}
-	s.request = space.Request{Dir: s.Dir, Name: o.Name, Timeout: Patience, Settings: o.Settings, Choice: space.Choice{Contract: o.Contract}}
+		Env: &space.Env{Context: life, Now: time.Now, Rand: rand.Reader, Notes: io.Discard}}
+	s.Request = space.Request{Dir: s.Dir, Name: o.Name, Timeout: Patience, Settings: o.Settings, Choice: space.Choice{Contract: o.Contract, Topology: o.Topology}}
 	s.startServers(cmp.Or(o.Servers, 1), o.Processes, folder)
-	s.request.Server = s.URL
-	s.Resident = natstest.Must(space.Reside(s.env, s.request))(s.t)
+	s.Request.Server = s.URL
+	s.Resident = natstest.Must(space.Reside(s.Env, s.Request))(s.t)
 	return s
 }
 
@@ -71,7 +72,7 @@ func Warnings(t testing.TB) *slog.Logger {
 }
 
 func (s *Space) startServers(n int, processes bool, folder string) {
-	natstest.OK(s.t, s.provision(s.request)) // first, because the servers read their operator and settings from the directory
+	natstest.OK(s.t, s.provision(s.Request)) // first, because the servers read their operator and settings from the directory
 	s.dir = natstest.Must(trust.Open(s.Dir))(s.t)
 	if processes {
 		s.startProcesses(n, folder)
@@ -88,21 +89,21 @@ func (s *Space) startServers(n int, processes bool, folder string) {
 	s.cluster = natstest.Must(embedded.StartCluster(s.Context, s.dir, filepath.Join(folder, "stores"), n))(s.t)
 	s.t.Cleanup(s.cluster.Shutdown)
 	s.URL = strings.Join(s.cluster.URLs(), ",")
-	s.request.Server, s.request.Replicas = s.URL, n
-	natstest.OK(s.t, s.provision(s.request))
+	s.Request.Server, s.Request.Replicas = s.URL, n
+	natstest.OK(s.t, s.provision(s.Request))
 }
 
 // Another provisions a further space like this one, in the same directory and on the same servers.
 func (s *Space) Another(name string) *space.Resident {
 	s.t.Helper()
-	request := s.request
+	request := s.Request
 	request.Name = name
 	natstest.OK(s.t, s.provision(request))
-	return natstest.Must(space.Reside(s.env, request))(s.t)
+	return natstest.Must(space.Reside(s.Env, request))(s.t)
 }
 
 func (s *Space) provision(request space.Request) error {
-	prepared, err := space.Prepare(s.env, request)
+	prepared, err := space.Prepare(s.Env, request)
 	if err != nil {
 		return err
 	}
