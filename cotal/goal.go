@@ -44,7 +44,7 @@ func (s *Submission) readEnd(ctx context.Context, data []byte) (ep.Result, error
 	var claim ep.Claim
 	c, key := s.endpoint.conn, s.endpoint.own(s.ID).Key("goaleff", strconv.FormatUint(s.Decision.SourceSeq, 10))
 	if err := c.retry(ctx, 0, func(ctx context.Context) error { _, err := c.readOne(ctx, ep.OfRecord, key, &claim); return err }); err != nil {
-		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s has ended, and it cannot be read how: %v", s.ID, err)
+		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s has ended, but its outcome cannot be read: %v", s.ID, err)
 	} else if code := claim.Ended.Code; code != "" {
 		end.State, end.Error = ep.GoalFailed, ep.Errorf(code, ep.Unknown, "%s has failed", s.Decision.Request.Op.Command)
 	}
@@ -88,7 +88,7 @@ func (s *Submission) parseEnd(data []byte) (end ep.Result, err error) {
 	default:
 		if err = ep.UnmarshalClosed(data, &end); err == nil && end.Data != nil {
 			if digest, _ := ep.DigestOf(end.Data); digest != end.OutcomeDigest {
-				err = errors.New("its data do not have its digest")
+				err = errors.New("its data do not match its digest")
 			}
 		}
 	}

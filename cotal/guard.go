@@ -130,7 +130,7 @@ func (s *Service) Guard(decide func(ctx context.Context, q ep.GuardQuestion) (Ve
 		answer := ep.GuardAnswer{Decision: cmp.Or(v.Decision, ep.Deny), Reason: v.Reason}
 		if v.Decision == ep.Hold {
 			if answer.Holder, answer.HoldMs = cmp.Or(v.Holder, s.conn.self), milliseconds(v.For); answer.HoldMs == 0 {
-				return nil, ep.Refuse(ep.Internal, "a hold needs a time")
+				return nil, ep.Refuse(ep.Internal, "a verdict of hold needs a duration in For")
 			}
 		}
 		if len(v.Obligations) > 0 {

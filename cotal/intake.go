@@ -48,7 +48,7 @@ func (j *journal) start(ctx context.Context) error {
 	if !j.Contract.Journaled() {
 		return nil
 	} else if j.authority == nil {
-		return ep.Refuse(ep.PermissionDenied, "the credential binds no durable of %s: cotalctl endpoint add writes a new one", j.Endpoint)
+		return ep.Refuse(ep.PermissionDenied, "the credential may not read the durables of %s: cotalctl endpoint add writes a new one", j.Endpoint)
 	}
 	sources := map[*store.Durable]func(*store.Delivery){j.effects(): j.takeEffect}
 	for _, pool := range j.Contract.Pools() {

@@ -57,7 +57,7 @@ func ParseAnchor(data []byte) (*Anchor, error) {
 	a := &Anchor{KeyID: r.text(m["keyId"], keyIDGrammar), Attests: map[string][]string{}}
 	if n := m["publicKey"]; r.is(n, jsonString) {
 		if a.PublicKey = n.text; !validSigningKey(n.text) { // the value is not shown: it may be a seed
-			r.fail(n, "is no public user nkey", "", "56 characters that begin with U", "")
+			r.fail(n, "is not a public user nkey", "", "56 characters that begin with U", "")
 		}
 	}
 	r.anchorOwner(a, m)
@@ -87,7 +87,7 @@ func (r *handleReader) anchorOwner(a *Anchor, m map[string]*jsonNode) {
 	case !ValidEndpoint(a.Owner) || !strings.Contains(a.Owner, "."):
 		r.fail(m["owner"], "is neither a principal nor a domain", quoted(a.Owner), "<owner>.<actor>, or reverse-DNS such as com.acme", "")
 	case m["ownerLifecycleUid"] != nil:
-		r.fail(m["ownerLifecycleUid"], "stands beside a domain", "", "none", "only a principal has a lifecycle")
+		r.fail(m["ownerLifecycleUid"], "is set, but the owner is a domain", "", "none", "only a principal has a lifecycle")
 	}
 }
 

@@ -81,13 +81,12 @@ func target(c HandleCommand) string {
 	return string(c.Mode()) + "." + c.TargetOwner
 }
 
-// closure is what a ceiling grants on one endpoint, and all that the order counts below it:
-//   - endpoint: an entry of that very endpoint, or of a domain that holds it;
-//   - instanceId: an entry without one also covers every instance; one with it covers that one alone;
-//   - mode: any covers owner and self, whoever the owner. Nothing else covers another mode: below owner stands self, but to go there
-//     drops the pinned targetOwner, which is neither equal nor newly pinned, and would let a later link give self to a holder of
-//     another owner. child, ledger and handle stand under themselves alone;
-//   - target components are literal in the pattern: equal, or newly pinned under any.
+// closure returns patterns for what a ceiling grants on one endpoint, including everything that §13.6 orders below it.
+//   - An entry applies if it names the endpoint, or a domain that contains it.
+//   - An entry without an instanceId covers every instance.
+//   - The mode any covers owner and self, for every owner. No other mode covers another. self is ordered below owner, but it would
+//     drop the pinned targetOwner, and a later link could then give self to a holder with a different owner.
+//   - Target components are literal: equal, or newly pinned under any.
 func (s subjects) closure(ceiling []HandleGrant, endpoint string) []subject.Pattern {
 	var out []subject.Pattern
 	for _, g := range ceiling {

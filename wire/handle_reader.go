@@ -28,7 +28,7 @@ const maxCommands, maxReads = 512, 128
 func (r *handleReader) bounded(n *jsonNode, empty bool, sofar *int, most int, each string) []*jsonNode {
 	items := r.list(n, empty)
 	if *sofar += len(items); *sofar > most {
-		r.fail(n, "brings the handle above its bound", decimal(int64(*sofar)), "at most "+decimal(int64(most))+" in all entries", "a credential carries no more: issue several handles")
+		r.fail(n, "has too many elements for one handle", decimal(int64(*sofar)), "at most "+decimal(int64(most))+" in all entries", "a credential carries no more: issue several handles")
 		return nil
 	}
 	r.once(items, each)
@@ -63,7 +63,7 @@ func (r *handleReader) object(n *jsonNode, keys ...string) map[string]*jsonNode 
 	out := make(map[string]*jsonNode, len(n.members))
 	for _, m := range n.members {
 		if !slices.Contains(known, m.name) {
-			r.fail(m.key, "unknown key", "", "one of "+strings.Join(known, ", "), cmp.Or(r.noun, "a handle")+" is closed: what no compiler knows, no compiler may ignore")
+			r.fail(m.key, "unknown key", "", "one of "+strings.Join(known, ", "), cmp.Or(r.noun, "a handle")+" must not have unknown keys, because they could be restrictions")
 			continue
 		}
 		out[m.name] = m.value
@@ -130,7 +130,7 @@ const firstInstant = 100_000_000_000
 // instant reads a time in epoch milliseconds. It refuses seconds, which would make a handle that expired in January 1970.
 func (r *handleReader) instant(n *jsonNode) (v int64, ok bool) {
 	if v, ok = r.integer(n); ok && v < firstInstant {
-		r.fail(n, "is no time in epoch milliseconds", decimal(v), "at least "+decimal(int64(firstInstant)), "seconds since 1970, times 1000")
+		r.fail(n, "is not a time in epoch milliseconds", decimal(v), "at least "+decimal(int64(firstInstant)), "seconds since 1970, times 1000")
 		return 0, false
 	}
 	return v, ok
@@ -145,7 +145,7 @@ func (r *handleReader) handle(root *jsonNode) *Handle {
 	}
 	h := &Handle{ID: r.text(m["id"], idGrammar), Space: r.text(m["space"], spaceGrammar), Sturdy: r.boolean(m["sturdy"])}
 	if v, ok := r.integer(m["v"]); ok && v != 1 {
-		r.fail(m["v"], "is a version that nobody here reads", decimal(v), "1", "")
+		r.fail(m["v"], "is an unknown version", decimal(v), "1", "")
 	}
 	if issuer := r.object(m["issuer"], "keyId"); issuer != nil {
 		h.Issuer = r.text(issuer["keyId"], keyIDGrammar)
@@ -194,7 +194,7 @@ func (r *handleReader) window(h *Handle, m map[string]*jsonNode) {
 	switch {
 	case m["sturdy"] == nil || m["sturdy"].kind != jsonBool:
 	case h.Sturdy && m["epoch"] != nil:
-		r.fail(m["epoch"], "stands in a sturdy handle", "", "none",
+		r.fail(m["epoch"], "is not allowed in a sturdy handle", "", "none",
 			"a sturdy handle binds the lifecycle and survives a restart; a live one binds the process epoch")
 	case !h.Sturdy && m["epoch"] == nil:
 		r.fail(m["sturdy"], "a live handle without epoch", "", "the process epoch that it binds", "or sturdy: true")
@@ -216,7 +216,7 @@ func (r *handleReader) grant(n *jsonNode) (out HandleGrant) {
 		out.Commands = append(out.Commands, r.command(c))
 	}
 	if m["reads"] != nil && m["instanceId"] != nil {
-		r.fail(m["reads"], "stands in an instance entry", "", "an entry of its own, without instanceId",
+		r.fail(m["reads"], "is not allowed in an entry with instanceId", "", "an entry of its own, without instanceId",
 			"an instance entry compiles to the exact ep.inst rails; no read is pinned to an instance, and none may be wider than what was signed")
 	}
 	for _, n := range r.bounded(m["reads"], false, &r.reads, maxReads, "each subtree") {
@@ -256,18 +256,18 @@ func (r *handleReader) command(n *jsonNode) (out HandleCommand) {
 	case authz == nil:
 	case out.Authz == "any" && r.ceiling:
 		if len(given) > 0 {
-			r.fail(authz, "stands beside a target", `"any"`, "no target", "any covers every owner")
+			r.fail(authz, "cannot be combined with a target", `"any"`, "no target", "any covers every owner")
 		}
 	case out.Authz == "any":
 		r.fail(authz, "is never conferred", `"any"`, "owner, child or ledger",
 			"the any rail is minted under an operator's anchor only; a handle has no case for it")
 	case len(given) == 0:
-		r.fail(authz, "stands beside no target", quoted(out.Authz), "none",
+		r.fail(authz, "needs a targetOwner", quoted(out.Authz), "none",
 			"without a target the command's contract says whether it is untargeted or self")
 	case len(given) == 3:
-		r.fail(authz, "stands beside the full triple", quoted(out.Authz), "none", "the triple is the mode")
+		r.fail(authz, "cannot be combined with targetActor", quoted(out.Authz), "none", "targetOwner, targetActor and targetLifecycleUid together imply the mode handle")
 	case authz.kind == jsonString && !slices.Contains([]string{"owner", "child", "ledger"}, out.Authz):
-		r.fail(authz, "is no mode of a handle", quoted(out.Authz), "owner, child or ledger", "")
+		r.fail(authz, "is not a mode that a handle can have", quoted(out.Authz), "owner, child or ledger", "")
 	}
 	return out
 }

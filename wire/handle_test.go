@@ -97,11 +97,11 @@ func TestParseHandleRefuses(t *testing.T) {
 		// authz
 		{"any", `"authz": "child"`, `"authz": "any"`, `9:80: grants[0].commands[2].authz: is never conferred, got "any"`},
 		{"any without target", `{"name": "list"}`, `{"name": "list", "authz": "any"}`, `7:33: grants[0].commands[0].authz: is never conferred, got "any"`},
-		{"no target", childText, `"authz": "child"`, `9:33: grants[0].commands[2].authz: stands beside no target, got "child"`},
-		{"triple", tripleText, tripleText + `, "authz": "owner"`, `grants[0].commands[4].authz: stands beside the full triple, got "owner"`},
-		{"self", `"authz": "child"`, `"authz": "self"`, `grants[0].commands[2].authz: is no mode of a handle, got "self"`},
-		{"handle", `"authz": "child"`, `"authz": "handle"`, `grants[0].commands[2].authz: is no mode of a handle, got "handle"`},
-		{"empty authz", `"authz": "child"`, `"authz": ""`, `grants[0].commands[2].authz: is no mode of a handle, got ""`},
+		{"no target", childText, `"authz": "child"`, `9:33: grants[0].commands[2].authz: needs a targetOwner, got "child"`},
+		{"triple", tripleText, tripleText + `, "authz": "owner"`, `grants[0].commands[4].authz: cannot be combined with targetActor, got "owner"`},
+		{"self", `"authz": "child"`, `"authz": "self"`, `grants[0].commands[2].authz: is not a mode that a handle can have, got "self"`},
+		{"handle", `"authz": "child"`, `"authz": "handle"`, `grants[0].commands[2].authz: is not a mode that a handle can have, got "handle"`},
+		{"empty authz", `"authz": "child"`, `"authz": ""`, `grants[0].commands[2].authz: is not a mode that a handle can have, got ""`},
 		{"authz of another type", `"authz": "child"`, `"authz": null`, `grants[0].commands[2].authz: has the wrong type, got null, want a string`},
 		// closed keys, types
 		{"unknown key", `"v": 1,`, `"v": 1, "scope": {},`, "2:11: scope: unknown key, want one of v, id,"},
@@ -111,7 +111,7 @@ func TestParseHandleRefuses(t *testing.T) {
 		{"duplicate key", `"v": 1,`, `"v": 1, "v": 1,`, "2:11: v: duplicate key, first given in line 2"},
 		{"missing key", `"sturdy": false,`, ``, `1:1: missing key "sturdy"`},
 		{"null target", `"targetActor": "eve"`, `"targetActor": null`, "grants[0].commands[4].targetActor: has the wrong type, got null, want a string"},
-		{"version", `"v": 1,`, `"v": 2,`, "v: is a version that nobody here reads, got 2, want 1"},
+		{"version", `"v": 1,`, `"v": 2,`, "v: is an unknown version, got 2, want 1"},
 		{"version as text", `"v": 1,`, `"v": "1",`, "v: has the wrong type, got a string, want a number"},
 		{"no grants", fullHandle[strings.Index(fullHandle, `"grants"`):strings.Index(fullHandle, `  "iat"`)], `"grants": [],`, "grants: an empty list, want at least one element"},
 		{"no commands", `[{"name": "status"}]`, `[]`, "grants[1].commands: an empty list"},
@@ -135,7 +135,7 @@ func TestParseHandleRefuses(t *testing.T) {
 		{"read too deep", `"svc.manager.>"`, `"svc` + strings.Repeat(".a", 16) + `"`, `grants[0].reads[1]: is too deep`},
 		{"topic too deep", `"svc.manager.>"`, `"ev.1.2.3.4.5.6.7.8.9"`, `grants[0].reads[1]: is too deep, got "ev.1.2.3.4.5.6.7.8.9", want at most 10 tokens`},
 		{"read twice", `"svc.manager.>"`, `"ev.ai.cotal.lifecycle"`, `grants[0].reads[1]: stands twice in the list`},
-		{"reads of an instance", `"instanceId": "` + instA + `",`, `"instanceId": "` + instA + `", "reads": ["ev.a"],`, `grants[1].reads: stands in an instance entry`},
+		{"reads of an instance", `"instanceId": "` + instA + `",`, `"instanceId": "` + instA + `", "reads": ["ev.a"],`, `grants[1].reads: is not allowed in an entry with instanceId`},
 		{"command twice", `{"name": "list"}`, `{"name": "list"}, {"name": "list"}`, `grants[0].commands[1]: stands twice in the list`},
 		// times
 		{"exp before iat", `"exp": 1790000600000`, `"exp": 1690000600000`, "exp: is not after iat, got 1690000600000, want more than 1790000000000"},
@@ -145,13 +145,13 @@ func TestParseHandleRefuses(t *testing.T) {
 		{"exponent", `"exp": 1790000600000`, `"exp": 2e12`, "exp: is not a plain integer, got 2e12"},
 		{"negative", `"iat": 1790000000000`, `"iat": -1`, "iat: is not a plain integer, got -1"},
 		{"iat in seconds", `"iat": 1790000000000`, `"iat": 1790000000`,
-			"iat: is no time in epoch milliseconds, got 1790000000, want at least 100000000000"},
-		{"nbf in seconds", `"nbf": 1790000001000`, `"nbf": 99999999999`, "nbf: is no time in epoch milliseconds, got 99999999999"},
-		{"exp in seconds", `"exp": 1790000600000`, `"exp": 1790000600`, "exp: is no time in epoch milliseconds, got 1790000600"},
+			"iat: is not a time in epoch milliseconds, got 1790000000, want at least 100000000000"},
+		{"nbf in seconds", `"nbf": 1790000001000`, `"nbf": 99999999999`, "nbf: is not a time in epoch milliseconds, got 99999999999"},
+		{"exp in seconds", `"exp": 1790000600000`, `"exp": 1790000600`, "exp: is not a time in epoch milliseconds, got 1790000600"},
 		{"beyond I-JSON", `"exp": 1790000600000`, `"exp": 9007199254740992`, "exp: is not a plain integer"},
 		{"a live one for days", `"exp": 1790000600000`, `"exp": 1790086400001`, "exp: outlives a live handle, got 86400001 ms after iat, want at most 86400000"},
 		{"live without epoch", `"sturdy": false, "epoch": 7`, `"sturdy": false`, "sturdy: a live handle without epoch"},
-		{"sturdy with epoch", `"sturdy": false`, `"sturdy": true`, "epoch: stands in a sturdy handle"},
+		{"sturdy with epoch", `"sturdy": false`, `"sturdy": true`, "epoch: is not allowed in a sturdy handle"},
 		{"sturdy as text", `"sturdy": false`, `"sturdy": "false"`, "sturdy: has the wrong type, got a string, want a boolean"},
 	} {
 		_, err := wire.ParseHandle([]byte(replaced(t, tt.old, tt.new)))
@@ -228,20 +228,13 @@ func TestHandleDigest(t *testing.T) {
 			t.Errorf("%s\ngot %s, want %s", text, h.Digest, want)
 		}
 	}
-	h, err := wire.ParseHandle([]byte(strings.Replace(small, `"sig":"AA"`, `"sig":"AB"`, 1)))
-	if err != nil || h.Digest == want {
-		t.Errorf("another signature: got %v, %v", h.Digest, err)
+	if parse(t, strings.Replace(small, `"sig":"AA"`, `"sig":"AB"`, 1)).Digest == want {
+		t.Error("another signature has the same digest")
 	}
-}
-
-// TestHandleDigestOfReads checks that the canonical form does not escape ">", as many JSON encoders do.
-func TestHandleDigestOfReads(t *testing.T) {
-	// From another implementation, as in TestHandleDigest.
-	const text = `{"exp":1700000100000,"grants":[{"commands":[{"name":"a"}],"endpoint":"e","reads":["ev.deploy.>","svc.e.>"]}],"holder":{"id":"local.a","lifecycleUid":"aaaaaaaaaaaaaaaaaaaaaaaaaa"},"iat":1700000000000,"id":"h","issuer":{"keyId":"k"},"sig":"AA","space":"s","sturdy":true,"v":1}`
-	const want = "sha256:cb0682de13dc14686e228409ae21f7484ae7fcb3c2e8f0b35b83249f7b7c5662"
-	h := natstest.Must(wire.ParseHandle([]byte(text)))(t)
-	if h.Digest != want {
-		t.Errorf("got %s, want %s", h.Digest, want)
+	// Many JSON encoders would escape the ">" of a read.
+	const reads = `{"exp":1700000100000,"grants":[{"commands":[{"name":"a"}],"endpoint":"e","reads":["ev.deploy.>","svc.e.>"]}],"holder":{"id":"local.a","lifecycleUid":"aaaaaaaaaaaaaaaaaaaaaaaaaa"},"iat":1700000000000,"id":"h","issuer":{"keyId":"k"},"sig":"AA","space":"s","sturdy":true,"v":1}`
+	if got := parse(t, reads).Digest; got != "sha256:cb0682de13dc14686e228409ae21f7484ae7fcb3c2e8f0b35b83249f7b7c5662" {
+		t.Errorf("with reads: got %s", got)
 	}
 }
 
@@ -264,8 +257,8 @@ func TestHandleBounds(t *testing.T) {
 		want string // part of the error; "" is none
 	}{
 		{entry(list(512, command), list(128, read)), ""},
-		{entry(list(513, command), list(1, read)), "grants[0].commands: brings the handle above its bound, got 513, want at most 512"},
-		{entry(list(1, command), list(129, read)), "grants[0].reads: brings the handle above its bound, got 129, want at most 128"},
+		{entry(list(513, command), list(1, read)), "grants[0].commands: has too many elements for one handle, got 513, want at most 512"},
+		{entry(list(1, command), list(129, read)), "grants[0].reads: has too many elements for one handle, got 129, want at most 128"},
 	} {
 		h, err := wire.ParseHandle([]byte(c.text))
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {

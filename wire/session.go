@@ -90,7 +90,7 @@ func (r *handleReader) sessionSubjects(g *SessionGrant, m map[string]*jsonNode) 
 func (r *handleReader) sessionBounds(g *SessionGrant, m map[string]*jsonNode) {
 	var ok, issued bool
 	if g.Window, ok = r.integer(m["window"]); ok && g.Window == 0 {
-		r.fail(m["window"], "lets no frame pass", "0", "at least 1", "")
+		r.fail(m["window"], "is too small", "0", "at least 1", "")
 	}
 	g.IssuedAt, issued = r.instant(m["iat"])
 	g.Expires, ok = r.instant(m["exp"])

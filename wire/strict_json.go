@@ -64,7 +64,7 @@ func parseJSON(data []byte) (*jsonNode, *Fault) {
 	root := s.value("", 1)
 	s.space()
 	if s.fault == nil && s.at < len(s.data) {
-		s.fail("not valid JSON", s.found(), "nothing behind the document")
+		s.fail("not valid JSON", s.found(), "the end of the input")
 	}
 	return root, s.fault
 }

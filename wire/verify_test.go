@@ -215,13 +215,13 @@ func TestVerifySessionGrant(t *testing.T) {
 func TestParseAnchorRefuses(t *testing.T) {
 	seed, _ := keyOf("a").Seed()
 	for _, tt := range []struct{ old, new, want string }{
-		{publicOf("a"), string(seed), "publicKey: is no public user nkey"},
+		{publicOf("a"), string(seed), "publicKey: is not a public user nkey"},
 		{"local.al", "al", "owner: is neither"},
-		{"local.al", "com.acme", "ownerLifecycleUid: stands beside a domain"},
+		{"local.al", "com.acme", "ownerLifecycleUid: is set, but the owner is a domain"},
 		{`"sessions"]`, `"admin"]`, "roles[1]: does not fit"},
 		{`,"sessions"]`, `]`, "scope.sessions: is the scope of a role"},
 		{"com.acme.>", ">", "endpoint: does not fit"},
-		{`"any"`, `"any","targetOwner":"local"`, "stands beside a target"},
+		{`"any"`, `"any","targetOwner":"local"`, "cannot be combined with a target"},
 		{"1800000000000", "1780000000000", "validTo: is not after"},
 		{`"scope"`, `"scopes"`, "unknown key"},
 	} {

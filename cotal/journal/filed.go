@@ -184,7 +184,7 @@ func (r *Run) notice(ctx context.Context, e store.Entry, addressee string) (n No
 // first.
 func (r *Run) Consume(ctx context.Context, n Notice, by string) error {
 	if by == "" || !strings.HasPrefix(n.key, r.key("notice")+".") {
-		return errors.New("a consumption needs a turn, and a notice that this run has listed")
+		return errors.New("consuming a notice needs a turn, and a notice from Unconsumed of this run")
 	}
 	stands, err := create(ctx, r.records, n.key+".status", consumption{1, now(), by, n.revision})
 	if err == nil && stands.By != by {

@@ -65,7 +65,7 @@ func (r *Run) FileMigration(ctx context.Context, m Migration) (id string, err er
 // ApplyMigration records that the driver named by has advanced the run. It returns [ErrConflict] if another has.
 func (r *Run) ApplyMigration(ctx context.Context, id, by string) error {
 	if !ep.ValidID(id) || by == "" {
-		return errors.New("an application needs a migration's id and a driver")
+		return errors.New("applying a migration needs its id and a driver")
 	}
 	m, revision, err := get[Migration](ctx, r.records, r.key("migration", id, "spec"))
 	if err != nil {

@@ -23,7 +23,7 @@ import (
 // Errors that callers branch on.
 var (
 	ErrNotFound   = errors.New("there is no such record")
-	ErrConflict   = errors.New("another record stands")
+	ErrConflict   = errors.New("a different record is already stored")
 	ErrPins       = errors.New("the run is pinned to other values")
 	ErrCorrupt    = errors.New("the stored data is corrupt")
 	ErrTruncated  = errors.New("the journal has lost its tail")

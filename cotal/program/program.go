@@ -70,7 +70,7 @@ type Runner struct {
 // Start checks that the program can be run, and starts it if it takes lines. Call [Runner.Close] at the end.
 func Start(c Config) (*Runner, error) {
 	if len(c.Args) == 0 || c.Max < 0 {
-		return nil, errors.New("want a program, and room for a request")
+		return nil, errors.New("want a program in Args, and a Max that is not negative")
 	}
 	c.Log, c.Patience = cmp.Or(c.Log, slog.New(slog.DiscardHandler)), cmp.Or(c.Patience, 5*time.Second)
 	r := &Runner{config: c, places: make(chan struct{}, cmp.Or(c.Max, DefaultMax))}

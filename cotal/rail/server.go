@@ -244,7 +244,7 @@ func (s *Server) answer(r *Request, began time.Time, data []byte, failure *ep.Er
 		id := ep.Cut(r.ID, 64)
 		body, err = ep.Marshal(ep.Reply{V: 1, ID: id, OK: failure == nil, Data: data, Error: failure})
 		if limit := s.Conn.MaxPayload(); err != nil || int64(len(body)) > limit {
-			failure = ep.Errorf(ep.ResourceExhausted, ep.Executed, "the answer is no JSON within the broker's %d bytes", limit)
+			failure = ep.Errorf(ep.ResourceExhausted, ep.Executed, "the answer is not valid JSON, or exceeds the broker's limit of %d bytes", limit)
 			body, _ = ep.Marshal(ep.Reply{V: 1, ID: id, Error: failure})
 		}
 	}

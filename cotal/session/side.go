@@ -71,7 +71,7 @@ func (side Side) Open(ctx context.Context) (*Session, error) {
 	case <-s.ended: // Receive has the reason
 	case <-ctx.Done():
 		s.finish(wire.EndClosed, true)
-		return nil, ep.Errorf(ep.DeadlineExceeded, ep.Executed, "the other side has not come to the session")
+		return nil, ep.Errorf(ep.DeadlineExceeded, ep.Executed, "the other side has not connected to the session")
 	}
 	return s, nil
 }

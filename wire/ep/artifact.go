@@ -86,7 +86,7 @@ func (b bundle) manifest() ([]byte, error) {
 
 func (f Fetch) verified(digest string) ([]byte, error) {
 	if !ValidDigest(digest) {
-		return nil, fmt.Errorf("%.80q is no digest", digest)
+		return nil, fmt.Errorf("%.80q is not a digest", digest)
 	}
 	document, err := f(digest)
 	if err != nil {
@@ -110,7 +110,7 @@ func open(closure string, fetch Fetch) (bundle, error) {
 	}
 	var m manifest
 	if err := UnmarshalClosed(text, &m); err != nil {
-		return bundle{}, fmt.Errorf("%s is no manifest: %w", closure, err)
+		return bundle{}, fmt.Errorf("%s is not a manifest: %w", closure, err)
 	}
 	b, err := gather(m.Root, fetch)
 	if err != nil {

@@ -77,7 +77,7 @@ func (s *CheckpointStatus) Extend(to Timer, now time.Time) *Error {
 	switch {
 	case to == s.Timer:
 	case s.State != CheckpointWaiting || now.UnixMilli() >= s.Timer.Deadline:
-		return Refuse(Expired, "checkpoint %s waits no longer", s.Timer.ID)
+		return Refuse(Expired, "checkpoint %s is no longer waiting", s.Timer.ID)
 	case to.ID != s.Timer.ID || to.Generation != s.Timer.Generation+1:
 		return Refuse(Conflict, "generation, got %d, want %d", to.Generation, s.Timer.Generation+1)
 	case to.Deadline <= 0 || to.Deadline > now.Add(MaxWait).UnixMilli():
