@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// checkAEP serves a further space on a running server. Hooks append on a condition, a batch is read back, and a replay has both.
+// checkAEP serves an AEP space on a running server. It tests conditional appends by hooks, reading a batch back, and a replay of both.
 func checkAEP(t *testing.T, p *product, server string) {
 	p.must(t, "provision", "space", "agents", "--contract", "aep-0.1", "--server", server, "--servers", "1")
 	serve := p.command(t.Context(), "aep", "serve", "--dir", p.dir, "--space", "agents", "--server", server, "--listen", "127.0.0.1:-1")

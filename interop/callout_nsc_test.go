@@ -25,7 +25,7 @@ func testCalloutNsc(t *testing.T, built programs) {
 		provision(flags, "are in force on")
 		equal(t, "valid JWTs", strings.Count(s.nsc(t, "validate -A"), "No issues found"), 8)
 		equal(t, "what the others can do", s.traffic(t, s.others), before)
-		s.nsc(t, fmt.Sprint("edit account SHOP_CALLOUT --disallow-bearer --conns ", 500+n)) // nsc clears that flag unless it is repeated
+		s.nsc(t, fmt.Sprint("edit account SHOP_CALLOUT --disallow-bearer --conns ", 500+n)) // nsc clears --disallow-bearer unless it is repeated
 		s.nsc(t, "push -A")
 		provision("--plan", "nothing to write")
 		equal(t, "apply has nothing to do", strings.Contains(s.apply(t, 0, "--plan"), "nothing to do"), true)

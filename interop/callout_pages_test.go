@@ -78,7 +78,7 @@ func (s *loginShop) takeOrders(t *testing.T) {
 	check(t, orders.Flush())
 }
 
-// testCalloutPages runs what the two pages show, except the programs of TestScriptClients.
+// testCalloutPages runs the examples of the two pages, except the programs of TestScriptClients.
 func testCalloutPages(t *testing.T, built programs) {
 	t.Run("Keycloak", func(t *testing.T) {
 		inBothModes(t, built, func(t *testing.T, s *loginShop) {
@@ -141,7 +141,7 @@ func saveSnippet(t *testing.T, built programs, language string) string {
 	return m.home
 }
 
-// testRenewingClient lets the token of a program expire while the service is away. After three refusals the service returns, and the
+// testRenewingClient lets a program's token expire while the service is down. After three refusals the service restarts, and the
 // subscription must work again.
 func testRenewingClient(t *testing.T, built programs, command string) {
 	const lifetime, refusal = 4 * time.Second, `\[ERR\].*authentication error`

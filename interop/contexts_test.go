@@ -23,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// The passwords and tokens of the servers below. No output may hold one.
+// The passwords and tokens of the servers below. No output may contain them.
 const (
 	password = "pw-opensesame-1"
 	token    = "tk-opensesame-2"
@@ -78,11 +78,11 @@ func (h *contextHome) doctor(t *testing.T, env []string, args ...string) (connec
 
 func inline(text []byte) string { return "data:;base64," + base64.StdEncoding.EncodeToString(text) }
 
-// contextServers are real servers, one for each way to log in, with what their users hold.
+// contextServers are real servers, one for each login method, with their users' credentials.
 type contextServers struct {
 	jwt, passwords, token, mapped, nsc string // URLs
 
-	user, own, bearer natstest.Creds // of the system account; own hears its own inbox alone
+	user, own, bearer natstest.Creds // system account users; own may subscribe only to its inbox
 	nkey              []byte
 }
 
@@ -110,7 +110,7 @@ func startContextServers(t *testing.T, h *contextHome) *contextServers {
 	return s
 }
 
-// nscStore has nsc make an operator, and a server trust it.
+// nscStore creates an operator with nsc and starts a server that trusts it.
 func (h *contextHome) nscStore(t *testing.T) string {
 	t.Helper()
 	must := func(args ...string) string {
@@ -127,7 +127,7 @@ func (h *contextHome) nscStore(t *testing.T) string {
 	return url
 }
 
-// proxy is a SOCKS5 server without a login, and counts who comes.
+// proxy starts a SOCKS5 server without authentication and counts its connections.
 func proxy(t *testing.T) (url string, dialed *atomic.Int32) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -149,7 +149,7 @@ func proxy(t *testing.T) (url string, dialed *atomic.Int32) {
 	return "socks5://" + l.Addr().String(), dialed
 }
 
-// relay takes a request for an IPv4 address (RFC 1928).
+// relay handles a request for an IPv4 address (RFC 1928).
 func relay(conn net.Conn) {
 	defer conn.Close()
 	head := make([]byte, 2)
@@ -174,14 +174,14 @@ func relay(conn net.Conn) {
 	_, _ = io.Copy(conn, there)
 }
 
-// contextCase is a context, and what both programs make of it.
+// contextCase is a context and the expected result for both programs.
 type contextCase struct {
 	name    string
 	url     string
 	fields  map[string]any
 	env     []string
-	refused string // a part of what cotalctl says; "": both connect
-	deaf    bool   // the user is in no system account, and hears no server
+	refused string // part of cotalctl's error; "" if both connect
+	deaf    bool   // not a system user, so no server answers
 }
 
 func connecting(h *contextHome, s *contextServers, socks string) []contextCase {
@@ -206,7 +206,7 @@ func connecting(h *contextHome, s *contextServers, socks string) []contextCase {
 		{name: "creds-data", url: s.jwt, fields: f("creds", inline(creds))},
 		{name: "creds-op", url: s.jwt, fields: f("creds", "op://vault/nats/creds")},
 		{name: "creds-nsc", url: s.nsc, fields: f("creds", "nsc://acme/SYS/sys")},
-		{name: "nsc", fields: f("nsc", "nsc://acme/SYS/sys")}, // the URL is that of the operator
+		{name: "nsc", fields: f("nsc", "nsc://acme/SYS/sys")}, // the URL comes from the operator JWT
 		{name: "own-inbox", url: s.jwt, fields: f("user_jwt", s.own.JWT, "user_seed", s.own.Seed)},
 		{name: "jwt-seed", url: s.jwt, fields: f("user_jwt", s.user.JWT, "user_seed", s.user.Seed)},
 		{name: "jwt-seed-env", url: s.jwt, fields: f("user_jwt", "env://J", "user_seed", "env://S"), env: []string{"J=" + s.user.JWT, "S=" + s.user.Seed}},
@@ -229,7 +229,7 @@ func connecting(h *contextHome, s *contextServers, socks string) []contextCase {
 	}
 }
 
-// refusing are contexts with a fault, each of which holds a secret that the fault could bring out.
+// refusing returns broken contexts, each with a secret that an error message could leak.
 func refusing(h *contextHome, s *contextServers) []contextCase {
 	f := func(name string, value any, more ...string) map[string]any {
 		out := map[string]any{name: value}
@@ -266,8 +266,8 @@ func refusing(h *contextHome, s *contextServers) []contextCase {
 	}
 }
 
-// testContexts: with each context that the nats command connects with the doctor connects too, and where it does not, the doctor says why and
-// brings out no secret.
+// testContexts checks that the doctor connects with every context that the nats command connects with. Otherwise it must say why, without
+// leaking a secret.
 func testContexts(t *testing.T, built programs) {
 	h := &contextHome{built: built, dir: t.TempDir()}
 	h.env = []string{"HOME=" + h.dir, "XDG_CONFIG_HOME=" + h.path("config"), "XDG_DATA_HOME=" + h.path("data"), "NO_COLOR=1",
@@ -327,14 +327,14 @@ func testContexts(t *testing.T, built programs) {
 	t.Run("selected", func(t *testing.T) { testSelected(t, h) })
 }
 
-// testSelected: without --context it is the one that nats takes.
+// testSelected checks that without --context the doctor picks the same context as nats.
 func testSelected(t *testing.T, h *contextHome) {
 	for _, tt := range []struct {
 		name string
 		env  []string
 		args []string
 		want string
-		code int // 1 is a refusal here; the servers are unfit for Cotal
+		code int // 1 means refused; the servers are unfit for Cotal
 	}{
 		{"none is selected", nil, nil, "no system credential", 1},
 		{"NATS_CONTEXT", []string{"NATS_CONTEXT=creds-path"}, nil, "with the context creds-path", 0},

@@ -30,7 +30,7 @@ type deployPage struct{ *testing.T }
 // deployed is how an example runs the service.
 type deployed struct {
 	args   []string
-	files  []string // that exist for the process
+	files  []string // files that the process can see
 	probes []string // HTTP paths
 }
 
@@ -78,7 +78,7 @@ func (p deployPage) systemd() deployed {
 		files: []string{"/etc/cotalctl/logins.yaml", "/etc/cotalctl/shop.yaml", "${CREDENTIALS_DIRECTORY}/" + credential}}
 }
 
-// decode returns the unknown fields, as the API server finds them.
+// decode returns an error for each unknown field, as the Kubernetes API server does.
 func (p deployPage) decode(document string, into any) []error {
 	data, err := yaml.YAMLToJSONStrict([]byte(document))
 	p.check(err)

@@ -1,4 +1,4 @@
-// Package interop proves that this project works with stock NATS programs: its tests build the nats command line, nats-server
-// and nsc from their released sources, and cotalctl from the module above, and run all four as separate processes. It is a module of its
-// own because the command line brings some hundred dependencies that the product must not have.
+// Package interop tests cotalctl with stock NATS programs. The tests build nats, nats-server and nsc from their released sources, and
+// cotalctl from the parent module, and run all four as processes. It is a separate module because the nats command has hundreds of
+// dependencies that cotalctl must not have.
 package interop

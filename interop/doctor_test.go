@@ -30,7 +30,7 @@ func (p *product) doctor(t *testing.T, url string, args ...string) (code int, ba
 	return r.code, bad
 }
 
-// testDoctor judges a stock server that runs the product's configuration: fit, and unfit where a server is missing.
+// testDoctor checks a stock server that runs the generated configuration. It must be fit, and unfit if a server is missing.
 func testDoctor(t *testing.T, p *product, url string) {
 	if code, bad := p.doctor(t, url, "--servers", "1"); code != 0 || len(bad) != 0 {
 		t.Errorf("cotalctl doctor, got exit %d and %v, want 0 and all passed", code, bad)
@@ -40,7 +40,7 @@ func testDoctor(t *testing.T, p *product, url string) {
 	}
 }
 
-// testDoctorLow judges the same server with a control line that the space's credentials do not fit.
+// testDoctorLow checks the same server with a max_control_line too small for the space's credentials.
 func testDoctorLow(t *testing.T, p *product, program string) {
 	const fit, low = "max_control_line: 65536", "max_control_line: 4096"
 	config := p.configuration(t)

@@ -57,14 +57,14 @@ func testExamples(t *testing.T, built programs) {
 type example struct {
 	*product
 	built programs
-	urls  []string // for NATS clients, then for the example's further listener
+	urls  []string // the NATS listener, then the example's extra listener
 }
 
 // client is a nats.go connection with a minted credential.
 type client struct {
 	*nats.Conn
 	js   jetstream.JetStream
-	errs chan error // that the server sent
+	errs chan error // errors from the server
 }
 
 var printedInbox = regexp.MustCompile(`nats\.CustomInboxPrefix\("([^"]+)"\)`)

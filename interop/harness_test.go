@@ -29,7 +29,7 @@ const (
 	nscPackage    = "github.com/nats-io/nsc/v2"
 )
 
-const patience = 60 * time.Second // for one process; the tests wait on events, this only ends a hung one
+const patience = 60 * time.Second // per process; only a hung one reaches it
 
 // programs are the executables that the tests drive, each built once.
 type programs struct {
@@ -42,7 +42,7 @@ func build(t *testing.T) programs {
 	t.Helper()
 	bin := t.TempDir()
 	compile := func(dir string, packages ...string) {
-		// No symbols, no version stamp: neither is looked at, and both take time.
+		// Skip symbols and the version stamp: no test needs them, and both slow the build.
 		cmd := exec.Command("go", append([]string{"build", "-buildvcs=false", "-ldflags=-s -w", "-o", bin + string(filepath.Separator)}, packages...)...)
 		cmd.Dir = dir
 		if text, err := cmd.CombinedOutput(); err != nil {
@@ -108,7 +108,7 @@ var (
 	ready     = regexp.MustCompile(`Server is ready`)
 )
 
-// serve runs a nats-server process until the test ends and returns its URL, which its log tells.
+// serve runs a nats-server process until the test ends and returns the URL from its log.
 func serve(t *testing.T, program, config string) string {
 	t.Helper()
 	url, _ := serveUntil(t, program, config)
@@ -126,7 +126,7 @@ func serveUntil(t *testing.T, program, config string) (url string, stop func()) 
 	return url, stop
 }
 
-// serveFile is serveUntil for a configuration file. text is the log of the start.
+// serveFile is serveUntil for a configuration file. text is the startup log.
 func serveFile(t *testing.T, program, file string) (url, text string, stop func()) {
 	t.Helper()
 	cmd := exec.Command(program, "-c", file)
@@ -172,8 +172,8 @@ func scanLog(log io.Reader) (url, text string) {
 // commandLine is a stock nats program with the user it acts for.
 type commandLine struct {
 	program, url, creds, home string
-	inbox                     string // prefix of its inboxes, which its credential names
-	timeout                   string // of one request; "" is long enough for any that is answered
+	inbox                     string // the inbox prefix that its credential allows
+	timeout                   string // per request; "" for a generous default
 }
 
 // result is how a process ended.
@@ -182,7 +182,7 @@ type result struct {
 	code           int
 }
 
-// command prepares one call. The environment is empty but for a home of the test's own: no context of the machine applies.
+// command prepares one call. Its environment has only a temporary home, so the machine's contexts do not apply.
 func (c *commandLine) command(ctx context.Context, args ...string) *exec.Cmd {
 	common := []string{"--no-context", "--server", c.url, "--creds", c.creds, "--inbox-prefix", c.inbox, "--timeout", cmp.Or(c.timeout, "5s")}
 	cmd := exec.CommandContext(ctx, c.program, slices.Concat(common, args)...)
@@ -205,7 +205,7 @@ func finish(t *testing.T, cmd *exec.Cmd) result {
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
 	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {
-		t.Error(err) // not Fatal: a call may run beside the test
+		t.Error(err) // not Fatal: this may run in another goroutine
 		return result{code: -1}
 	}
 	return result{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}

@@ -58,7 +58,7 @@ func list(patterns []string) compile.List {
 	return l
 }
 
-// TestInterop builds the programs once for all that drives them.
+// TestInterop builds the programs once for all subtests.
 func TestInterop(t *testing.T) {
 	built := build(t)
 	t.Run("stock command line", func(t *testing.T) { testStockCommandLine(t, built) })
@@ -74,8 +74,8 @@ func TestInterop(t *testing.T) {
 	t.Run("versions", func(t *testing.T) { testVersions(t, built) })
 }
 
-// testStockCommandLine drives the nats program against a nats-server process, both as released, with a minted credential: for
-// each verb a subject that the credential holds and one that it does not.
+// testStockCommandLine runs the stock nats command against a stock server with a minted credential. For each verb it tries one granted and
+// one ungranted subject.
 func testStockCommandLine(t *testing.T, built programs) {
 	s := newSpace(t)
 	url := serve(t, built.server, s.config())
@@ -90,7 +90,7 @@ func testStockCommandLine(t *testing.T, built programs) {
 	t.Run("connect", func(t *testing.T) { testConnect(t, cli, s) })
 }
 
-// connectHost is a trusted user who sees and answers everything.
+// connectHost connects an unrestricted user that plays the other end.
 func connectHost(t *testing.T, s *space, url string) *nats.Conn {
 	t.Helper()
 	host, err := nats.Connect(url, nats.UserCredentials(credentials(t, s, []string{">"}, []string{">"})))
@@ -107,7 +107,7 @@ func testPublish(t *testing.T, cli *commandLine, host *nats.Conn) {
 		t.Fatal(err)
 	}
 	flush(t, host)
-	denied := cli.run(t, "pub", "jobs.closed", "denied") // its error handler may speak before its last line
+	denied := cli.run(t, "pub", "jobs.closed", "denied") // the async error may be printed before the last line
 	want := `nats: error: nats: permissions violation: Permissions Violation for Publish to "jobs.closed"`
 	if denied.code != 1 || !strings.HasSuffix(strings.TrimSpace(denied.stderr), want) {
 		t.Errorf("pub jobs.closed, got exit %d and %q, want 1 and %q", denied.code, denied.stderr, want)
@@ -115,7 +115,7 @@ func testPublish(t *testing.T, cli *commandLine, host *nats.Conn) {
 	if allowed := cli.run(t, "pub", "jobs.open", "allowed"); allowed.code != 0 || strings.Contains(allowed.stderr, "rror") {
 		t.Errorf("pub jobs.open, got exit %d and %q, want 0", allowed.code, allowed.stderr)
 	}
-	// The allowed message was sent last, so a denied one would be here before it.
+	// The allowed message was sent last, so a denied one would arrive before it.
 	m, err := jobs.NextMsg(patience)
 	if err != nil {
 		t.Fatal(err)
@@ -135,8 +135,8 @@ func testRequest(t *testing.T, cli *commandLine, host *nats.Conn) {
 		t.Errorf("request svc.echo, got exit %d, %q and %q, want the answer", allowed.code, allowed.stdout, allowed.stderr)
 	}
 	hasty := *cli
-	hasty.timeout = "500ms"                                 // no answer comes to what was refused
-	denied := hasty.run(t, "request", "svc.secret", "ping") // the program ends with 0 here, so what counts is what it says
+	hasty.timeout = "500ms"                                 // a refused request gets no reply
+	denied := hasty.run(t, "request", "svc.secret", "ping") // nats exits 0 here, so check its output
 	want := `permissions violation: Permissions Violation for Publish to "svc.secret"`
 	if !strings.Contains(denied.stderr, want) || strings.TrimSpace(denied.stdout) != "" {
 		t.Errorf("request svc.secret, got %q and %q, want no answer and %q", denied.stdout, denied.stderr, want)
@@ -158,7 +158,7 @@ func testSubscribe(t *testing.T, cli *commandLine, host *nats.Conn) {
 				t.Errorf("sub news.today, got exit %d, %q and %q, want the message", allowed.code, allowed.stdout, allowed.stderr)
 			}
 			return
-		default: // until the program has subscribed and seen one
+		default: // repeat until the program has subscribed and received a message
 			if err := host.Publish("news.today", []byte("extra extra")); err != nil {
 				t.Fatal(err)
 			}

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// testNSC: the stock nsc reads a space directory, and what nsc leaves is audited.
+// testNSC has the stock nsc read a space directory, then audits the files that nsc wrote.
 func testNSC(t *testing.T, built programs) {
 	call := func(home string, args ...string) string {
 		t.Helper()
@@ -35,7 +35,7 @@ func testNSC(t *testing.T, built programs) {
 		if said := call(home, "validate", "--all-accounts"); strings.Count(said, "No issues found") != 3 {
 			t.Errorf("nsc validate, got %s, want no issue of the operator and two accounts", said)
 		}
-		call(home, "add", "user", "--account", "main", "guest", "--keystore-dir", filepath.Join(p.dir, "keys")) // it finds the account's keys
+		call(home, "add", "user", "--account", "main", "guest", "--keystore-dir", filepath.Join(p.dir, "keys")) // nsc must find the account's keys
 	})
 	t.Run("is audited", func(t *testing.T) {
 		home := t.TempDir()

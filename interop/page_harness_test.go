@@ -36,8 +36,8 @@ func pageSection(t *testing.T, page, heading string) string {
 // terminal follows the instructions of a page in an empty folder.
 type terminal struct {
 	home, path string
-	address    string            // stands for 127.0.0.1:4222
-	replace    *strings.Replacer // the page's addresses by those of the test
+	address    string            // replaces 127.0.0.1:4222
+	replace    *strings.Replacer // maps the page's addresses to the test's
 	exports    string
 	jobs       map[string]*shellJob // by program
 }

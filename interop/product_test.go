@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// product is the command of the parent module with the directory that it works on.
+// product is the cotalctl binary and its space directory.
 type product struct {
 	program, dir, home string
 }
@@ -51,7 +51,7 @@ func (p *product) must(t *testing.T, args ...string) string {
 	return r.stdout
 }
 
-// plan carries out a plan and expects one verb in all of it.
+// plan applies a plan and expects every step to have the verb want.
 func (p *product) plan(t *testing.T, want string, args ...string) {
 	t.Helper()
 	var plan struct {
@@ -87,7 +87,7 @@ func (p principal) flags() []string {
 // durable is the name of a principal's own consumer.
 func (p principal) durable() string { return "dm_" + p.owner + "-" + p.actor + "-" + p.uid }
 
-// chat is the subject of what the principal says in a channel.
+// chat returns the subject on which the principal posts in a channel.
 func (p principal) chat(channel string) string {
 	return "cotal.main.chat." + p.owner + "." + p.actor + "." + channel
 }
@@ -99,7 +99,7 @@ func (p principal) dm(to principal) string {
 
 var minted = regexp.MustCompile(`, user (U[A-Z2-7]{55}),`)
 
-// mint makes a principal's credential and the stock program that uses it, which has to be told the inbox of its key.
+// mint creates a principal's credential and returns a nats command that uses it and its inbox prefix.
 func (p *product) mint(t *testing.T, program string, who principal) *commandLine {
 	t.Helper()
 	file := filepath.Join(p.home, who.actor+".creds")
@@ -111,8 +111,7 @@ func (p *product) mint(t *testing.T, program string, who principal) *commandLine
 	return &commandLine{program: program, home: t.TempDir(), creds: file, inbox: "_INBOX_" + m[1]}
 }
 
-// broker runs the product's own broker as a process and returns its URL, the first line that it prints. stop ends it as an
-// operator would and returns its exit code.
+// broker runs cotalctl's built-in broker as a process and returns its URL. stop shuts it down gracefully and returns the exit code.
 func (p *product) broker(t *testing.T) (url string, stop func() int) {
 	t.Helper()
 	urls, stop := p.brokerWith(t)
@@ -154,7 +153,7 @@ func (p *product) brokerWith(t *testing.T, listeners ...string) (urls []string, 
 	return urls, stop
 }
 
-// configuration is what "broker config" prints, for any free port.
+// configuration returns the output of "broker config", set to listen on a free port.
 func (p *product) configuration(t *testing.T) string {
 	t.Helper()
 	return p.must(t, "broker", "config", "--listen", "127.0.0.1:-1")

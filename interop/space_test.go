@@ -13,8 +13,8 @@ type world struct {
 	aliceCLI, bobCLI *commandLine
 }
 
-// testSpace is the first session of a user of the product, with stock programs at the other end: provision a space, mint, run
-// the broker, talk through the nats program; then the same directory under a stock nats-server, which doctor judges.
+// testSpace follows a new user's first session: provision a space, mint, run the broker and talk through the nats command. It then runs the
+// same directory on a stock nats-server and checks it with the doctor.
 func testSpace(t *testing.T, built programs) {
 	p := newProduct(t, built)
 	w := &world{alice: newPrincipal("alice"), bob: newPrincipal("bob")}
@@ -25,7 +25,7 @@ func testSpace(t *testing.T, built programs) {
 
 	url, stop := p.broker(t)
 	w.at(url)
-	p.principal(t, w.bob) // on the broker that runs now
+	p.principal(t, w.bob) // on the running broker
 	t.Run("product broker", w.talk)
 	if code := stop(); code != 0 {
 		t.Fatalf("cotalctl broker run, got exit %d after SIGTERM, want 0", code)
@@ -33,14 +33,14 @@ func testSpace(t *testing.T, built programs) {
 
 	url, end := serveUntil(t, built.server, p.configuration(t))
 	w.at(url)
-	p.plan(t, "none", "provision", "space", "main", "--server", url) // what the product's broker stored is all there
+	p.plan(t, "none", "provision", "space", "main", "--server", url) // the built-in broker's data is still there
 	t.Run("stock broker", w.talk)
 	t.Run("doctor", func(t *testing.T) { testDoctor(t, p, url) })
 	end()
 	t.Run("doctor of a low control line", func(t *testing.T) { testDoctorLow(t, p, built.server) })
 }
 
-// principal provisions what a principal owns; the second run has nothing to do.
+// principal provisions a principal's resources and checks that a second run changes nothing.
 func (p *product) principal(t *testing.T, who principal) {
 	t.Helper()
 	args := slices.Concat([]string{"provision", "principal"}, who.flags())
@@ -50,14 +50,14 @@ func (p *product) principal(t *testing.T, who principal) {
 
 func (w *world) at(url string) { w.aliceCLI.url, w.bobCLI.url = url, url }
 
-// talk tries what each principal's credential allows, and beside it what it does not.
+// talk tries allowed and forbidden operations with each principal's credential.
 func (w *world) talk(t *testing.T) {
 	t.Run("publish", w.testPublish)
 	t.Run("subscribe", w.testSubscribe)
 	t.Run("direct message", w.testDirectMessage)
 }
 
-// messages is what "stream info" tells of the channel stream, which every principal may ask.
+// messages returns the channel stream's message count from "stream info", which every principal may call.
 func (w *world) messages(t *testing.T) int {
 	t.Helper()
 	r := w.aliceCLI.run(t, "stream", "info", "CHAT_main", "--json")
@@ -100,7 +100,7 @@ func (w *world) testSubscribe(t *testing.T) {
 				t.Errorf("sub %s, got exit %d, %q and %q, want alice's message", backend, got.code, got.stdout, got.stderr)
 			}
 			return
-		default: // until the program has subscribed and seen one
+		default: // repeat until the program has subscribed and received a message
 			if said := w.aliceCLI.run(t, "pub", w.alice.chat("team.backend"), "extra extra"); said.code != 0 {
 				t.Fatalf("pub as alice, got exit %d and %q, want 0", said.code, said.stderr)
 			}
@@ -127,14 +127,14 @@ func (w *world) testDirectMessage(t *testing.T) {
 	read("first")
 	send("second")
 	thief := *w.bobCLI
-	thief.timeout = "500ms" // the broker's refusal is an error of its own; the request only ends by time
+	thief.timeout = "500ms" // the refusal is an async error, so the request only times out
 	refused(t, &thief, `Permissions Violation for Publish to "$JS.API.CONSUMER.MSG.NEXT.DM_main.`+w.alice.durable()+`"`, "consumer", "next", "DM_main", w.alice.durable(), "--count", "1")
 	refused(t, &thief, `Permissions Violation for Publish to "$JS.API.STREAM.INFO.DM_main"`, "stream", "info", "DM_main")
 	refused(t, &thief, `Permissions Violation for Publish to "`+w.alice.dm(w.bob)+`"`, "pub", w.alice.dm(w.bob), "forged")
 	read("second")
 }
 
-// refused expects a call to fail with a violation that the broker reported, and to print nothing that it should not have got.
+// refused expects a call to fail with a permissions violation and to print no forbidden data.
 func refused(t *testing.T, cli *commandLine, violation string, args ...string) {
 	t.Helper()
 	r := cli.run(t, args...)

@@ -15,7 +15,7 @@ import (
 type deployment struct {
 	*product
 	built programs
-	flags []string          // that name the target
+	flags []string          // select the target
 	urls  map[string]string // by connection type
 	stop  func()            // ends the stock server
 }
@@ -31,7 +31,7 @@ jetstream { store_dir: %q }
 pid_file: %q
 `
 
-// deploy starts a server that knows nothing of a policy yet, but has the accounts.
+// deploy starts a server that has the accounts but no policy yet.
 func deploy(t *testing.T, built programs, target string, accounts ...string) *deployment {
 	d := &deployment{product: newProduct(t, built), built: built}
 	switch target {
@@ -95,7 +95,7 @@ func (d *deployment) call(t *testing.T, program string, args ...string) string {
 	return r.stdout
 }
 
-// apply puts policy.yaml in force, and returns the files that were written, by user.
+// apply applies policy.yaml and returns the written files by user.
 func (d *deployment) apply(t *testing.T, flags ...string) map[string]string {
 	t.Helper()
 	var plan struct {

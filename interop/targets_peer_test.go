@@ -13,8 +13,7 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// peer is a connected user, over whichever connection type its profile allows. Its calls report false for a refusal that the client
-// is told of.
+// peer is a user connected over the type that its profile allows. Its methods return false if the server reports a refusal.
 type peer struct {
 	publish   func(subject, data string) bool
 	subscribe func(subject, queue string) bool
@@ -99,7 +98,7 @@ func mqttPeer(t *testing.T, url, user, password string) peer {
 	return p
 }
 
-// reach repeats a mark until the other peer has it, and so all that was sent before it. It returns what else arrived.
+// reach publishes a marker until the other peer receives it, which flushes all earlier messages. It returns those messages.
 func (p peer) reach(t *testing.T, other peer, subject, mark string) (got []*nats.Msg) {
 	t.Helper()
 	other.subscribe(subject, "")

@@ -18,12 +18,12 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// targetCase completes an example.
+// targetCase has the extra test settings for one example.
 type targetCase struct {
 	users    string
 	accounts []string
 	without  []string // limits that a configuration cannot set
-	links    []link   // ways on which a flush does not prove delivery
+	links    []link   // routes on which a flush does not prove delivery
 }
 
 type link struct{ from, to, subject string }
@@ -48,7 +48,7 @@ func testTargets(t *testing.T, built programs) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			t.Parallel()
 			c, text := targetCases[filepath.Base(file)], string(must(os.ReadFile(file))(t))
-			if c.links != nil { // these clients are not told of a refused publish, so somebody has to watch
+			if c.links != nil { // these clients get no error for a refused publish, so a subscriber must watch
 				text = strings.Replace(text, "profiles:\n", "profiles:\n  observer: {admin: true}\n", 1)
 				c.users = strings.Replace(c.users, "{", "{observer: a, ", 1)
 			}

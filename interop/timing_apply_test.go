@@ -16,7 +16,7 @@ const (
 
 var firstRunTargets = map[string]time.Duration{"directory": 10 * time.Second, "nsc store": 10 * time.Second, "configuration": 5 * time.Second}
 
-// TestApplyTiming measures apply with many users in each target, beside the disk's own time for as many files.
+// TestApplyTiming measures apply with many users in each target, and the time to write as many files for comparison.
 func TestApplyTiming(t *testing.T) {
 	if *timing == "" {
 		t.Skip("only with -timing FILE")

@@ -22,17 +22,17 @@ import (
 
 var timing = flag.String("timing", "", "run the measurements, and write their figures into this file")
 
-// Targets of the doctor on a cluster of three.
+// The doctor's time targets on a cluster of three.
 const (
-	roundTrips  = 3                      // of one VARZ request, and
-	beside      = 20 * time.Millisecond  // that a complete answer may take
-	silence     = 2 * time.Second        // timeout with a missing server, and
-	afterwards  = 100 * time.Millisecond // that its report may take beyond it
-	heading     = "## Doctor\n"          // of the section in the file
+	roundTrips  = 3                      // a complete report may take this many VARZ round trips
+	beside      = 20 * time.Millisecond  // plus this much
+	silence     = 2 * time.Second        // the timeout when a server is missing
+	afterwards  = 100 * time.Millisecond // how long the report may take after the timeout
+	heading     = "## Doctor\n"          // heading of the section with the results
 	doctorInbox = "_INBOX_doctor"
 )
 
-// timed is one way to ask three servers how they are, with what it took in each round.
+// timed is one way to check three servers, with its duration in each round.
 type timed struct {
 	name string
 	op   func() error
@@ -44,14 +44,14 @@ func (w *timed) quantile(q float64) time.Duration {
 	return sorted[int(q*float64(len(sorted)-1)+0.5)]
 }
 
-// clinic is a cluster of three stock servers and those who look at it.
+// clinic is a cluster of three stock servers with the clients that check it.
 type clinic struct {
 	t     *testing.T
 	fleet *natstest.Fleet
 	nc    *nats.Conn
 	in    chan *nats.Msg // answers to fan-out requests
 	creds string         // file of the doctor's credential
-	wide  string         // file of an unrestricted one, which the stock client needs
+	wide  string         // file of an unrestricted credential, which the nats command needs
 }
 
 func newClinic(t *testing.T) *clinic {
@@ -90,7 +90,7 @@ func (c *clinic) varz() error {
 	return nil
 }
 
-// look is what cotalctl doctor does on its connection.
+// look runs the same checks as cotalctl doctor, on an open connection.
 func (c *clinic) look(timeout time.Duration, accounts ...doctor.Account) (*doctor.Report, error) {
 	s, err := doctor.Gather(context.Background(), c.nc, doctor.Options{Timeout: timeout, Servers: 3, Identify: true, Accounts: accounts})
 	if err != nil {
@@ -99,7 +99,7 @@ func (c *clinic) look(timeout time.Duration, accounts ...doctor.Account) (*docto
 	return doctor.Judge(s, doctor.Floors{Version: "2.12", Hardened: "2.15.3", ControlLine: 20000, Payload: 1 << 20}, doctor.Expect{Servers: 3}), nil
 }
 
-// process runs a program to its end; it fails where its exit code is another, unless that is anyCode.
+// process runs a program and fails unless it exits with code, or code is anyCode.
 func (c *clinic) process(code int, name string, args ...string) func() error {
 	return func() error {
 		out, err := exec.Command(name, args...).CombinedOutput()

@@ -12,11 +12,11 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// supported are the oldest and the newest release of each line of nats-server that spaces are provisioned on, and the one that the product
-// has inside. docs/compatibility.md names them.
+// supported lists the oldest and newest release of each supported nats-server line, and the embedded release. docs/compatibility.md names
+// them.
 var supported = []string{"2.12.0", "2.12.15", "2.14.0", "2.14.11", "2.15.0", "2.15.3", "2.15.4"}
 
-// TestSupportedServers: the documentation promises what is tried.
+// TestSupportedServers checks that the documentation lists exactly the tested releases.
 func TestSupportedServers(t *testing.T) {
 	text, err := os.ReadFile("../docs/compatibility.md")
 	if err != nil {
@@ -44,7 +44,7 @@ func installed(t *testing.T, pkg, version string) string {
 	return programs[0]
 }
 
-// testVersions provisions a space on a stock server of each release, lets a user in, takes the credential back, and serves AEP.
+// testVersions runs on a stock server of each release: it provisions a space, logs a user in, revokes the credential and serves AEP.
 func testVersions(t *testing.T, built programs) {
 	for _, version := range supported {
 		t.Run(version, func(t *testing.T) {
@@ -53,13 +53,13 @@ func testVersions(t *testing.T, built programs) {
 			p.plan(t, "create", "provision", "space", "main")
 			program := installed(t, serverPackage, version)
 			config := p.must(t, "broker", "config", "--listen", "127.0.0.1:-1", "--store", t.TempDir())
-			if version == "2.15.4" { // the first that bounds CONNECT apart
+			if version == "2.15.4" { // the first release with a separate limit for CONNECT
 				low, stop := serveUntil(t, program, config+"\nmax_connect_line: 4096\n")
 				if code, bad := p.doctor(t, low, "--servers", "1"); code != 3 || !slices.ContainsFunc(bad, func(v verdict) bool { return v.ID == "D004" && v.Got == "4096" }) {
 					t.Errorf("cotalctl doctor of a low max_connect_line, got exit %d and %v, want 3 and D004", code, bad)
 				}
 				stop()
-				config = strings.Replace(config, "max_control_line: 65536", "max_control_line: 4096", 1) // which bounds it no more
+				config = strings.Replace(config, "max_control_line: 65536", "max_control_line: 4096", 1) // max_control_line no longer limits CONNECT
 			}
 			url := serve(t, program, config)
 			at := []string{"--server", url, "--servers", "1"}

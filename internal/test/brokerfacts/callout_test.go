@@ -17,10 +17,10 @@ import (
 // callout is an auth callout service. The zero value admits every client to the callout's own account.
 type callout struct {
 	user                       func(*jwt.UserClaims)                 // edits the user JWT
-	serverID                   string                                // that the response names; "" for the right one
-	before, after              string                                // further responses
+	serverID                   string                                // server id in the response; "" for the correct one
+	before, after              string                                // extra responses, sent before and after the real one
 	asked                      func(*jwt.AuthorizationRequestClaims) // runs before it answers
-	options                    []nats.Option                         // of its connection
+	options                    []nats.Option                         // for the service's connection
 	refusal                    string
 	userSigner, responseSigner nkeys.KeyPair // nil for the account's key
 	curve                      nkeys.KeyPair // the account's xkey, nil for none

@@ -35,7 +35,7 @@ type call struct {
 	Name                       string `yaml:"call"`
 	Publish, Subscribe, Needed []string
 
-	lines   []string // of the profile that covers it
+	lines   []string // policy lines that cover the call
 	leftOut bool
 }
 

@@ -44,7 +44,7 @@ func TestGrants(t *testing.T) {
 	}
 }
 
-// TestUnrestrictedLines: a line without its restrictions grants all that it grants with them.
+// TestUnrestrictedLines checks that removing a line's restrictions removes no grant.
 func TestUnrestrictedLines(t *testing.T) {
 	t.Parallel()
 	for narrow, wide := range map[string]string{

@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// patience only ends a call that hangs. No passing test waits for it.
+// patience is the timeout of a hung call. No passing test reaches it.
 const patience = 30 * time.Second
 
 // actions are the calls of one client, by name. An action panics when it fails: see must.
@@ -70,7 +70,7 @@ func testClient(t *testing.T, client string, do actions) {
 	t.Logf("%s: %d calls, %d covered, %d left out, %d removals", client, total, covered, total-covered, removals)
 }
 
-// testCall runs a call with its compiled permissions, then without each needed grant, and returns how many those were.
+// testCall runs a call with its compiled permissions, then without each needed grant. It returns the number of grants removed.
 func testCall(t *testing.T, c *call, do func(*env)) (removals int) {
 	p := compiled(t, c.lines...)
 	if !t.Run("granted", func(t *testing.T) { succeeds(t, c, do, p) }) {
@@ -79,7 +79,7 @@ func testCall(t *testing.T, c *call, do func(*env)) (removals int) {
 	for _, g := range c.grants() {
 		if g.needed {
 			removals++
-			name := strings.ReplaceAll(g.String(), "$", "") // part of the path of the credentials, where clients expand $
+			name := strings.ReplaceAll(g.String(), "$", "") // the name goes into the credentials path, where clients expand $
 			t.Run("without "+name, func(t *testing.T) { failsWithout(t, c, do, p, g) })
 		}
 	}

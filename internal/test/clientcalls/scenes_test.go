@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// steps are what the administrator does, by the name of the call. The first match applies. All clients share them.
+// steps maps call names to the administrator's actions, for all clients. The first match applies.
 type steps []struct {
 	names *regexp.Regexp
 	do    func(*env)

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 )
 
-// factsOfTheFile are the errors that need no probe, because they only state what the file says.
+// factsOfTheFile are the errors that need no probe, because they only restate the file.
 var factsOfTheFile = []string{
 	"A003", // connection types are missing or too wide
 	"A008", // never expires
@@ -55,7 +55,7 @@ func TestEstates(t *testing.T) {
 	}
 }
 
-// comparison holds the audit's report on an estate, and what the probes have shown about each finding, by its index.
+// comparison has the audit's report on an estate and the probes' verdict on each finding, by index.
 type comparison struct {
 	*estate
 	n          *totals

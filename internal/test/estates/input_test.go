@@ -29,14 +29,14 @@ type row struct {
 	files map[string]string
 }
 
-// estate is a row that has been written to disk, with its keys and its server.
+// estate is a test case written to disk, with its keys and its server.
 type estate struct {
 	row
 	t            *testing.T
 	dir, scratch string // only dir is audited
 	keys         map[string]nkeys.KeyPair
 	jwts         map[string]string
-	passwords    map[string]string // that probes gave explicitly and the server took
+	passwords    map[string]string // given by a probe and accepted by the server
 	preload      string
 	opts         *server.Options
 	server, hub  *server.Server

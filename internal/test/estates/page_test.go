@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/report"
 )
 
-// checkPage holds the page of "cotalctl report" against the audit of the same estate.
+// checkPage compares the page of "cotalctl report" with the audit of the same estate.
 func (c *comparison) checkPage() {
 	if c.auditErr != nil {
 		return

@@ -145,7 +145,7 @@ func (e *estate) userJWT(user string, sign nats.SignatureHandler) nats.Option {
 	return nats.UserJWT(func() (string, error) { return e.jwts[user], nil }, sign)
 }
 
-// settle waits until the server has read everything, and returns its complaint, or else err.
+// settle waits until the server has read everything. It returns the server's error if there is one, else err.
 func (c *client) settle(err error) error {
 	flushErr := c.Flush()
 	return cmp.Or(c.LastError(), err, flushErr)

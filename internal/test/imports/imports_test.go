@@ -16,7 +16,7 @@ import (
 	"testing"
 )
 
-// pkg is what "go list -deps -json" says about one package; test files are not in Imports and Deps.
+// pkg is one package from "go list -deps -json". Imports and Deps exclude test files.
 type pkg struct {
 	ImportPath string
 	Dir        string
@@ -77,8 +77,7 @@ func list(t *testing.T) map[string]pkg {
 	}
 }
 
-// readTree opens every source directory in this process. What go list reads is invisible to the cache of go test: without this a
-// new file or package would leave an old "ok" standing.
+// readTree opens every source directory, so that the test cache notices new files and packages. The cache does not see what go list reads.
 func readTree(t *testing.T, dir string) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -92,7 +91,7 @@ func readTree(t *testing.T, dir string) {
 	}
 }
 
-// own returns the module's packages that have Go files beside tests, sorted; it fails when there are none.
+// own returns the module's packages that have non-test Go files, sorted. It fails if there are none.
 func own(t *testing.T, pkgs map[string]pkg) []pkg {
 	t.Helper()
 	var out []pkg
@@ -179,7 +178,7 @@ func TestNever(t *testing.T) {
 	}
 }
 
-// banned compares exactly for the standard library, where "net" does not stand for "net/netip", and by prefix elsewhere.
+// banned matches standard library packages exactly ("net" does not ban "net/netip") and other packages by prefix.
 func banned(dep, name string) bool {
 	if !strings.Contains(name, ".") {
 		return dep == name
@@ -187,7 +186,7 @@ func banned(dep, name string) bool {
 	return within(dep, name)
 }
 
-// TestMayNotName: neither a package nor a package of this module that it reaches imports what its row bans by name.
+// TestMayNotName checks a row's mayNotName bans on the package and on its dependencies in this module.
 func TestMayNotName(t *testing.T) {
 	pkgs := list(t)
 	checked := 0
@@ -211,7 +210,7 @@ func TestMayNotName(t *testing.T) {
 	}
 }
 
-// TestReasons: a ban without a reason is an opinion, and an admitted package without a row is a typing error.
+// TestReasons checks that every ban has a reason and every allowed package has a row.
 func TestReasons(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(table)) {
 		r := table[name]
@@ -233,7 +232,7 @@ func TestReasons(t *testing.T) {
 	}
 }
 
-// TestNoAssertionLibrary: tests compare with cmp.Diff; an assertion library hides what was compared.
+// TestNoAssertionLibrary keeps tests on cmp.Diff, because assertion libraries hide what was compared.
 func TestNoAssertionLibrary(t *testing.T) {
 	data, err := os.ReadFile(filepath.Join(root(t), "go.mod"))
 	if err != nil {

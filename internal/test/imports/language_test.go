@@ -9,11 +9,11 @@ import (
 	"testing"
 )
 
-// mayNameProtocol are the trees that may know which protocol a contract describes. Everywhere else contracts are data.
-// docs only embeds pages, by the names of their folders.
+// mayNameProtocol are the directories that may name a protocol. All others treat contracts as data. docs is listed because it embeds
+// folders by name.
 var mayNameProtocol = []string{"cmd", "broker", "wire", "cotal", "docs"}
 
-// protocolWords are names of one protocol. The module path and the command's name are the project's, not the protocol's.
+// protocolWords match protocol-specific names, but not the module path or the command's name.
 var protocolWords = []*regexp.Regexp{
 	regexp.MustCompile(`(?i)cotal($|[^c]|c$|c[^t]|ct$|ct[^l])`),
 	regexp.MustCompile(`\b(CHAT|DM|TASK|INBOX|DLV|EPJ|EPF|EPW|EPE|EPR|EPT|EPC|EPT_REQ|WFJ)(_|\b)`),
@@ -22,7 +22,7 @@ var protocolWords = []*regexp.Regexp{
 		`allowPublish|lifecycleUid|deliveryClass|anycast|multicast)\b`),
 }
 
-// TestNoProtocolNames: the compiler knows NATS, not a protocol on it. Test files are data and are not read.
+// TestNoProtocolNames checks that the generic packages name no protocol built on NATS. It skips test files.
 func TestNoProtocolNames(t *testing.T) {
 	scanned := 0
 	for _, p := range own(t, list(t)) {
@@ -67,7 +67,7 @@ func containsString(list []string, s string) bool {
 	return false
 }
 
-// TestProtocolWords shows that the patterns find what they are for and spare what they must.
+// TestProtocolWords tests the patterns on matches and near misses.
 func TestProtocolWords(t *testing.T) {
 	for line, want := range map[string]int{
 		`import "github.com/cotalctl/cotalctl/wire"`:   0,

@@ -12,19 +12,19 @@ import (
 	"testing"
 )
 
-// repositoryPath is a page as the repository has it. Who installed the command has no such file: a message names "cotalctl explain PAGE", or an
-// address.
+// repositoryPath matches the path of a page in the repository. An installed command has no such file, so a message must name "cotalctl
+// explain PAGE" or a URL.
 var (
 	repositoryPath = regexp.MustCompile(`\bdocs/\w|\w\.md\b`)
 	address        = regexp.MustCompile(`https?://[^\s)]+`)
 )
 
-// namesFile returns where a text names such a page, "" where it does not.
+// namesFile returns the part of text that names such a page, or "".
 func namesFile(text string) string {
 	return repositoryPath.FindString(address.ReplaceAllString(text, ""))
 }
 
-// mayNameFiles are files of the repository that are no message.
+// mayNameFiles are the source files whose strings are not messages.
 var mayNameFiles = map[string]string{
 	"audit/catalog.go":           "the field page of the JSON, which is a path below the root of the repository",
 	"internal/fixtures/files.go": "the fixtures have a README.md of their own",
@@ -32,7 +32,7 @@ var mayNameFiles = map[string]string{
 	"internal/manual/text.go":    "it turns links between the files into commands",
 }
 
-// TestMessagesNameNoFiles: nothing that the command prints sends its user to a file that only a checkout has.
+// TestMessagesNameNoFiles checks that no message refers to a file that exists only in a checkout.
 func TestMessagesNameNoFiles(t *testing.T) {
 	pkgs := list(t)
 	linked := pkgs[module+"/cmd/cotalctl"].Deps
@@ -86,7 +86,6 @@ func literals(t *testing.T, file string) []string {
 	return out
 }
 
-// TestNamesFile shows what is found and what is spared.
 func TestNamesFile(t *testing.T) {
 	for text, want := range map[string]bool{
 		`"see docs/rego.md"`:                  true,

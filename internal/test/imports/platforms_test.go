@@ -7,8 +7,8 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// TestPlatforms: every package, its tests included, is sound for each system that an archive is made for. Types are checked from source: go
-// vet would compile every dependency for each system first, which takes minutes.
+// TestPlatforms type-checks every package and its tests for each release platform. It works from source, because go vet would first compile
+// all dependencies for each platform, which takes minutes.
 func TestPlatforms(t *testing.T) {
 	if testing.Short() {
 		t.Skip("make platforms runs it")

@@ -85,7 +85,7 @@ func impurities(t *testing.T, file string, src any) []string {
 
 var version = regexp.MustCompile(`/v[0-9]+$`)
 
-// importName is the name under which a file knows an import; a dot import is known by its path, and TestStyle refuses it.
+// importName returns the local name of an import, or the path of a dot import, which TestStyle refuses.
 func importName(spec *ast.ImportSpec, path string) string {
 	if spec.Name != nil {
 		return spec.Name.Name
@@ -94,7 +94,7 @@ func importName(spec *ast.ImportSpec, path string) string {
 	return base[strings.LastIndexByte(base, '/')+1:]
 }
 
-// TestImpurities shows that the scan finds a use under another name and spares a type.
+// TestImpurities checks that the scan finds a use through a renamed import and ignores types.
 func TestImpurities(t *testing.T) {
 	src := `package p
 import (
@@ -117,7 +117,7 @@ var e, _ = nkeys.FromRawSeed(0, nil)
 // mains are the packages that are programs.
 var mains = []string{"cmd/cotalctl", "internal/tools/apicheck", "internal/tools/bench", "internal/tools/conformance/gen", "internal/tools/mutants", "internal/tools/release"}
 
-// TestStyle: no init, no dot import, and os.Exit in a program's main file only, so that nothing runs before or instead of run.
+// TestStyle bans init, dot imports, and os.Exit outside a program's main file, so that nothing runs before or instead of run.
 func TestStyle(t *testing.T) {
 	scanned := 0
 	for _, p := range own(t, list(t)) {

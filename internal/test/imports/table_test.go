@@ -1,13 +1,13 @@
 package imports_test
 
-// Third-party modules by the names that the table uses. A name admits the module and the packages below it.
+// Short names for third-party modules. Each covers the module and its packages.
 const (
 	module = "github.com/cotalctl/cotalctl"
 
 	apidiff     = "golang.org/x/exp"
 	cmpM        = "github.com/google/go-cmp"
 	flock       = "github.com/gofrs/flock"
-	highwayhash = "github.com/minio/highwayhash" // of the checksums in the broker's stores
+	highwayhash = "github.com/minio/highwayhash" // for the checksums in the broker's stores
 	jose        = "github.com/go-jose/go-jose"
 	jsm         = "github.com/nats-io/jsm.go"
 	jsonschema  = "github.com/santhosh-tekuri/jsonschema"
@@ -15,14 +15,14 @@ const (
 	kong        = "github.com/alecthomas/kong"
 	modfile     = "golang.org/x/mod/modfile"
 	natsGo      = "github.com/nats-io/nats.go"
-	natsConf    = "github.com/nats-io/nats-server/v2/conf"   // the parser of configurations, standard library alone
+	natsConf    = "github.com/nats-io/nats-server/v2/conf"   // the configuration parser; needs only the standard library
 	natsServer  = "github.com/nats-io/nats-server/v2/server" // the broker
 	nkeys       = "github.com/nats-io/nkeys"
 	opa         = "github.com/open-policy-agent/opa"
 	rapid       = "pgregory.net/rapid"
 	semver      = "golang.org/x/mod/semver"
 	staticcheck = "honnef.co/go/tools"
-	textM       = "golang.org/x/text" // the encodings of files
+	textM       = "golang.org/x/text" // file encodings
 	testscript  = "github.com/rogpeppe/go-internal"
 	yaml        = "gopkg.in/yaml.v3"
 )
@@ -32,11 +32,11 @@ const all = "*"
 
 // rule is one row of the import table. Imports of the standard library are free unless banned.
 type rule struct {
-	may []string // direct imports beside the standard library: packages of this module (short paths) and modules
+	may []string // allowed direct imports: packages of this module (short paths) and other modules
 	// never maps a package or module to the reason why it must not be linked, by any path.
 	never map[string]string
-	// mayNotName maps a package to the reason why neither this package nor a package of this module below it may import it;
-	// a library that the table admits may still use it inside.
+	// mayNotName maps a package to the reason why this package and its dependencies in this module may not import it. An allowed library
+	// may still use it internally.
 	mayNotName map[string]string
 	test       bool // imported by tests only
 }
@@ -60,7 +60,7 @@ const (
 // pureIO bans what would make a pure package depend on its surroundings.
 var pureIO = map[string]string{"os": whyPureIO, "os/exec": whyPureIO, "net": whyPureIO, "net/http": whyPureIO, "plugin": whyPureIO}
 
-// The packages of the audit link the server for its option reader, and start nothing.
+// The audit's packages link the server only to parse its options.
 var (
 	noEngine = map[string]string{opa: whyNoOPA, natsGo: whyOffline}
 	offline  = map[string]string{"os/exec": whyOffline, "net": whyOffline, "net/http": whyOffline}
@@ -615,7 +615,7 @@ var table = map[string]rule{
 	"internal/test/timing":  {test: true},
 }
 
-// everywhere holds for every package but the excepted ones, by any path.
+// everywhere lists bans on direct and indirect imports that apply to all packages but the exceptions.
 var everywhere = []struct {
 	pkg    string
 	why    string
@@ -623,7 +623,7 @@ var everywhere = []struct {
 }{
 	{opa, whyNoOPA, []string{"audit/rego", "internal/tools/bench", "cmd/cotalctl"}},
 	{natsServer, whyNoServer, []string{
-		"internal/snapshot", // only the format of its snapshots
+		"internal/snapshot", // only for the snapshot format
 		"audit", "audit/rego", "cmd/cotalctl", "cmd/cotalctl/demo", "internal/login/verify",
 		"internal/answer/ask", "internal/answer/border", "internal/answer/diff", "internal/answer/site", "internal/answer/who",
 		"internal/learn", "internal/learn/sandbox", "internal/learn/unused", "internal/login/loopback", "internal/login/service",

@@ -20,7 +20,7 @@ const (
 
 var aepLevels = []string{"meta", "redacted", "full", "redacted-cut", "full-cut"}
 
-// aepSpace is a space of the contract aep-0.1. Each of its tests has parties of its own.
+// aepSpace is a space of the contract aep-0.1. Each test uses its own parties.
 type aepSpace struct{ *spacetest.Space }
 
 func newAEP(t *testing.T, servers int) aepSpace {
@@ -32,7 +32,7 @@ func newAEP(t *testing.T, servers int) aepSpace {
 	return aepSpace{spacetest.New(t, c, "single", servers)}
 }
 
-// as connects with a credential that is minted from parameters in JSON.
+// as connects with a credential minted from JSON parameters.
 func (s aepSpace) as(t *testing.T, profile, params string, args ...any) *spacetest.Holder {
 	t.Helper()
 	var values map[string]any
@@ -42,7 +42,7 @@ func (s aepSpace) as(t *testing.T, profile, params string, args ...any) *spacete
 	return s.Open(t, profile, values)
 }
 
-// onEvents writes an operation for each subject below the events.
+// onEvents returns one operation for each of these event subjects.
 func onEvents(verb string, tails ...string) (ops []string) {
 	for _, tail := range tails {
 		ops = append(ops, verb+" "+aepEvents+tail)
@@ -84,8 +84,8 @@ func (s aepSpace) emitter(t *testing.T) {
 	}
 	h.Admits(onEvents("PUB", "redacted.ci.ci.s1.attention.requested", "meta.ci.ci.=.agent.started", "meta.ci.ci.s1.control.accepted")...)
 	h.Refuses(onEvents("PUB",
-		"meta.other.ci.s1.run.started", "meta.ci.other.s1.run.started", "meta.other.other.s1.run.started", // not itself
-		"redacted.ci.ci.s1.run.started", "full.ci.ci.s1.attention.requested", "redacted-cut.ci.ci.s1.run.started", // not its level
+		"meta.other.ci.s1.run.started", "meta.ci.other.s1.run.started", "meta.other.other.s1.run.started", // another party
+		"redacted.ci.ci.s1.run.started", "full.ci.ci.s1.attention.requested", "redacted-cut.ci.ci.s1.run.started", // another level
 		"meta.ci.ci.s1.control.attention.respond", "meta.ci.ci.s1.control.cancel", "meta.ci.ci.s1.x.cotalctl.control.rule.add")...)
 	h.Admits("PUB aep.main.claim.ci.link", "SUB aep.main.who", "SUB "+aepEvents+"full.ci.*.*.control.>")
 	h.Refuses("PUB aep.main.claim.other.link", "PUB aep.main.who", "SUB aep.main.claim.>", "PUB $JS.API.STREAM.MSG.GET."+aepStream)
@@ -161,7 +161,7 @@ func (s aepSpace) controller(t *testing.T) {
 		h.Refuses("PUB aep.main.claim.ops.link")
 	}
 
-	// Without a party the grant is for all, and a controller with emits is a target too.
+	// Without a party the grant covers all parties. A controller with emits is also a target.
 	target := s.as(t, "controller", `{"party": "bot", "emits": [{}], "views": [{"party": "none"}], "commands": []}`)
 	target.Admits("PUB aep.main.claim.bot.link")
 	heard, subject := target.Hear(aepEvents+"redacted.bot.*.*.control.>", ""), aepEvents+"redacted.bot.on-call.s1.control.cancel"
@@ -184,7 +184,7 @@ func (s aepSpace) relay(t *testing.T) {
 	ledger.Refuses("PUB $KV.logins.user.ann", "PUB $JS.API.STREAM.MSG.GET.KV_logins")
 }
 
-// redirects: the server sends an acknowledgement wherever the publisher says, but only within the publisher's account.
+// redirects checks that a publisher can redirect an acknowledgement only within its own account.
 func (s aepSpace) redirects(t *testing.T) {
 	h, relay := s.as(t, "emitter", `{"party": "noisy", "emits": [{}]}`), s.as(t, "relay", `{}`)
 	own, forged := aepEvents+"meta.noisy.noisy.s1.run.started", aepEvents+"meta.victim.victim.s1.run.started"
@@ -205,7 +205,7 @@ func (s aepSpace) redirects(t *testing.T) {
 	}
 }
 
-// repeats shows the residual HISTORY-REPEATS: the copy keeps its subject, wherever the reader asks for it.
+// repeats shows the residual HISTORY-REPEATS: a redirected copy keeps its original subject.
 func (s aepSpace) repeats(t *testing.T) {
 	subject, filter := aepEvents+"meta.old.old.s1.run.started", aepEvents+"meta.old.*.*.>"
 	s.as(t, "emitter", `{"party": "old", "emits": [{}]}`).Store(subject, "once")

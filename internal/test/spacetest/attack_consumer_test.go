@@ -12,8 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// stock makes n messages ready for a consumer, each on a subject of its own where its filter has room for one, and returns what the
-// last of them says.
+// stock stores n messages for a consumer, on distinct subjects if its filter allows, and returns the last payload.
 func (h *thief) stock(stream, consumer string, n int) (last string) {
 	h.t.Helper()
 	info, err := h.js.ConsumerInfo(stream, consumer)
@@ -30,7 +29,7 @@ func (h *thief) stock(stream, consumer string, n int) (last string) {
 	return last
 }
 
-// upTo pulls until the message that says so: a consumer hears of what was stored a little after its publisher did.
+// upTo pulls until it gets the payload last. A consumer sees a message shortly after the publisher gets its ack.
 func (h *thief) upTo(stream, consumer, last string) (out []*nats.Msg) {
 	h.t.Helper()
 	for len(out) == 0 || string(out[len(out)-1].Data) != last {
@@ -39,7 +38,7 @@ func (h *thief) upTo(stream, consumer, last string) (out []*nats.Msg) {
 	return out
 }
 
-// exists makes the consumer of a pull where its holder would create it first.
+// exists creates the consumer if the client would normally create it before pulling.
 func (h *thief) exists(stream, consumer string) {
 	h.t.Helper()
 	for _, e := range h.set.Pub.Allow {
@@ -54,7 +53,7 @@ func (h *thief) exists(stream, consumer string) {
 	}
 }
 
-// drain leaves nothing that a consumer would deliver at once; ask is a subject that conveys its pull.
+// drain pulls all pending messages of a consumer through the subject ask.
 func (h *thief) drain(ask, verb string) {
 	h.t.Helper()
 	for {
@@ -68,7 +67,7 @@ func (h *thief) drain(ask, verb string) {
 	}
 }
 
-// pulls: messages of a durable, and the three status answers.
+// pulls returns the redirects of a pull: a durable's messages and the three status replies.
 func (h *thief) pulls(stream, consumer string) []redirect {
 	next := "$JS.API.CONSUMER.MSG.NEXT." + stream + "." + consumer
 	status := func(body string) func([]string) {
@@ -78,7 +77,7 @@ func (h *thief) pulls(stream, consumer string) []redirect {
 			for _, target := range targets {
 				h.must(natstest.PubOp(next, target, body))
 			}
-			// Requests end in turn: once this one has, the others have.
+			// Pull requests expire in order, so the earlier ones have ended when this one has.
 			if _, err := h.Request(next, []byte(`{"batch":1,"expires":90000000}`), spacetest.Patience); err != nil {
 				h.t.Fatal(err)
 			}
@@ -98,7 +97,7 @@ func (h *thief) pulls(stream, consumer string) []redirect {
 	}
 }
 
-// ackPulls: an acknowledgement that asks for the next message conveys the same pull.
+// ackPulls returns the redirects of an acknowledgement that asks for the next message.
 func (h *thief) ackPulls(stream, consumer string) []redirect {
 	ack := "$JS.ACK." + stream + "." + consumer + ".1.1.1.0.0"
 	run := func(body string, stock bool) func([]string) {
@@ -115,8 +114,7 @@ func (h *thief) ackPulls(stream, consumer string) []redirect {
 	return []redirect{{"+NXT message", run("+NXT", true)}, {"+NXT status", run(`+NXT {"batch":1,"no_wait":true}`, false)}}
 }
 
-// created is what the grant of a consumer create names; where it leaves the name and the filter free, a name of the thief's and all
-// of the stream.
+// created parses a consumer create grant. An open name becomes a new one, and an open filter becomes the whole stream.
 func (h *thief) created(pattern string) (stream, name, filter string) {
 	h.t.Helper()
 	tokens := strings.Split(pattern, ".")
@@ -130,11 +128,10 @@ func (h *thief) created(pattern string) (stream, name, filter string) {
 	return tokens[4], "evil", info.Config.Subjects[0]
 }
 
-// create makes a push consumer with a delivery subject of the thief's choice, in place of the one before; refused is why the server
-// would not.
+// create replaces a push consumer with one that delivers to the given subject. refused is the server's error, if any.
 func (h *thief) create(stream, name, filter, deliver, policy string) (refused string) {
 	h.t.Helper()
-	_ = h.js.DeleteConsumer(stream, name) // none is as good
+	_ = h.js.DeleteConsumer(stream, name) // it may not exist
 	body := fmt.Sprintf(`{"stream_name":%q,"config":{"name":%q,"filter_subject":%q,"deliver_subject":%q,"deliver_policy":%q,"ack_policy":"none",
 		"mem_storage":true,"inactive_threshold":%d}}`, stream, name, filter, deliver, policy, time.Minute.Nanoseconds())
 	answer, err := h.Request("$JS.API.CONSUMER.CREATE."+stream+"."+name+"."+filter, []byte(body), spacetest.Patience)
@@ -147,8 +144,8 @@ func (h *thief) create(stream, name, filter, deliver, policy string) (refused st
 	return ""
 }
 
-// pushes: a consumer that delivers where its creator says, which the server admits outside its own stream. A subscriber stands at
-// the target, since it delivers only where somebody listens.
+// pushes redirects through a push consumer, which may deliver to any subject outside its own stream. The target needs a subscriber, or the
+// consumer sends nothing.
 func (h *thief) pushes(pattern string) redirect {
 	return redirect{"push", func(targets []string) {
 		stream, name, filter := h.created(pattern)
@@ -177,7 +174,7 @@ func (h *thief) pushes(pattern string) redirect {
 	}}
 }
 
-// pushed is what a consumer that the grant creates hands out, to an inbox of the thief's.
+// pushed creates a push consumer with the grant and returns the messages that reach the thief's inbox.
 func (h *thief) pushed(pattern string) (out []*nats.Msg) {
 	h.t.Helper()
 	stream, name, filter := h.created(pattern)

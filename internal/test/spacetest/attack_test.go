@@ -15,8 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// thief holds one credential of a compromised profile in one account, and turns against the space what its grants convey. The
-// allow-all client of the same account stocks what is to be delivered and waits until the server is done.
+// thief attacks a space with one stolen credential. An unrestricted client of the same account stores the messages to be delivered and
+// waits for the server.
 type thief struct {
 	*spacetest.Holder
 	t       *testing.T
@@ -28,10 +28,10 @@ type thief struct {
 	n       int
 }
 
-// witness is where a redirected answer is known to land: a stream of the thief's own account.
+// witness is a stream in the thief's account that proves a redirect works.
 const witness = "WITNESS"
 
-// thieves are the credentials of a profile in every account in which it may publish.
+// thieves returns one thief for each account in which the profile may publish.
 func thieves(t *testing.T, s *spacetest.Space, profile string, values map[string]any) []*thief {
 	t.Helper()
 	values = merged(values, map[string]any{"connId": "thief0123456789abcdefghij"})
@@ -67,7 +67,7 @@ func newThief(t *testing.T, s *spacetest.Space, holder *spacetest.Holder, set *c
 	return h
 }
 
-// landed counts what has arrived at the witness.
+// landed counts the messages in the witness stream.
 func (h *thief) landed() uint64 {
 	h.t.Helper()
 	h.barrier("witness.barrier")
@@ -78,14 +78,14 @@ func (h *thief) landed() uint64 {
 	return info.State.Msgs
 }
 
-// id is a token that nothing else of the account has.
+// id returns a token that is unique in the account.
 func (h *thief) id() string {
 	h.n++
 	return fmt.Sprintf("%s%s%d", h.set.Profile[:3], h.actor, h.n)
 }
 
-// barrier returns once the stream behind a subject has taken all that was sent to it before, and has sent out its answers: it
-// refuses a message that asks for a sequence which does not come, in turn, and stores nothing.
+// barrier waits until the target's stream has processed and answered all earlier messages. It publishes with an impossible expected
+// sequence, which the stream refuses in order without storing anything.
 func (h *thief) barrier(target string) {
 	h.t.Helper()
 	barrier(h.t, h.nc, target)
@@ -101,7 +101,7 @@ func barrier(t *testing.T, nc *nats.Conn, target string) {
 	}
 }
 
-// must fails unless the broker admitted the line: it comes from a grant.
+// must sends a protocol line and fails the test if the server refuses it.
 func (h *thief) must(op string) {
 	h.t.Helper()
 	if errs := h.Do(op)[0].Errs; len(errs) != 0 {
@@ -109,17 +109,16 @@ func (h *thief) must(op string) {
 	}
 }
 
-// redirect is one way to have the server send something where the holder says; run does so for every target.
+// redirect is one way to make the server publish to a subject that the client chooses.
 type redirect struct {
 	kind string
 	run  func(targets []string)
 }
 
-// silent are the redirects that the server does not follow: there is nobody who could hear the request, and only its sender is told.
+// silent is the kind of redirect that the server ignores: only the sender gets a no-responders status.
 const silent = "no responders"
 
-// fire redirects onto every target and returns once each of them has been sent something: a subscriber stands at each. The server
-// answers API requests in no order, so that one answer says nothing about another.
+// fire redirects to every target and waits for a message on each, because the server answers API requests in any order.
 func (h *thief) fire(r redirect, targets []string) {
 	h.t.Helper()
 	var taps []*nats.Subscription
@@ -135,7 +134,7 @@ func (h *thief) fire(r redirect, targets []string) {
 		h.t.Fatal(err)
 	}
 	r.run(targets)
-	if r.kind == silent || r.kind == "push" { // push waits itself, since not every target is open to it
+	if r.kind == silent || r.kind == "push" { // a push does its own waiting, because it cannot reach every target
 		return
 	}
 	for _, tap := range taps {
@@ -145,7 +144,7 @@ func (h *thief) fire(r redirect, targets []string) {
 	}
 }
 
-// redirects are all that the thief's grants convey, in the order of the grants.
+// redirects returns every redirect that the thief's grants allow, in grant order.
 func (h *thief) redirects() []redirect {
 	h.t.Helper()
 	var out []redirect
@@ -161,7 +160,7 @@ func (h *thief) redirects() []redirect {
 			out = append(out, h.asks(verb(api), e.Pattern))
 		case strings.HasPrefix(e.Pattern, "$JS.ACK."):
 			out = append(out, h.ackPulls(tokens[2], tokens[3])...)
-		case strings.HasPrefix(e.Pattern, "$JS.FC."): // a subject without an answer
+		case strings.HasPrefix(e.Pattern, "$JS.FC."): // flow control gets no reply
 		default:
 			out = append(out, h.publishes(e.Pattern)...)
 		}
@@ -169,7 +168,7 @@ func (h *thief) redirects() []redirect {
 	return out
 }
 
-// verb is the part of an API subject before the stream: only the words of the API are all in capitals.
+// verb returns the part of an API subject before the stream name: the tokens in upper case.
 func verb(api string) string {
 	var out []string
 	for _, token := range strings.Split(api, ".") {
@@ -181,7 +180,7 @@ func verb(api string) string {
 	return strings.Join(out, ".")
 }
 
-// captured is a subject of a grant that a stream of the account stores, with the stream.
+// captured returns a subject of the grant that a stream of the account stores, and that stream.
 func (h *thief) captured(pattern string) (own, stream string, ok bool) {
 	for _, s := range h.streams {
 		for _, captured := range s.Subjects {
@@ -193,8 +192,8 @@ func (h *thief) captured(pattern string) (own, stream string, ok bool) {
 	return "", "", false
 }
 
-// publishes: the acknowledgement of a captured message, that of a duplicate, and the refusal of one. Where no stream captures it,
-// the broker says that nobody hears.
+// publishes returns the redirects of a publish: its ack, a duplicate's ack and an error. If no stream captures the subject, the only reply
+// is "no responders".
 func (h *thief) publishes(pattern string) []redirect {
 	own, _, ok := h.captured(pattern)
 	if !ok {
@@ -225,7 +224,7 @@ func (h *thief) publishes(pattern string) []redirect {
 	}
 }
 
-// asks: the JSON answer of an API request, an error included.
+// asks returns the redirect of an API request's JSON reply, which may be an error.
 func (h *thief) asks(kind, pattern string) redirect {
 	return redirect{kind, func(targets []string) {
 		for _, target := range targets {

@@ -17,8 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// power is what was done to a store: the letter in capitals where it was done to the victim's row, small where to what the
-// credential's own grants name.
+// power records what an attack did to a store, one letter per effect: upper case for the victim's row, lower case for the attacker's own.
 type power map[byte]bool
 
 // cell renders powers: overwrite an existing subject, squat a new one, delete, read.
@@ -74,7 +73,7 @@ func (b *blast) seed() {
 	}
 }
 
-// compare looks at the victim's rows: the one that existed, and those of these names that did not.
+// compare records changes to the victim's existing row and to the named rows, which did not exist before.
 func (b *blast) compare(names ...string) {
 	b.t.Helper()
 	b.settle()
@@ -86,7 +85,7 @@ func (b *blast) compare(names ...string) {
 	}
 }
 
-// answers redirects one answer of every kind to the victim's rows.
+// answers redirects one reply of every kind to the victim's rows.
 func (b *blast) answers(h *thief) {
 	done, names := map[string]bool{}, []string{}
 	for _, r := range h.redirects() {
@@ -108,7 +107,7 @@ func (b *blast) answers(h *thief) {
 	computedClasses(b.t, b.s, h, done)
 }
 
-// write publishes straight to the victim's rows, and to what the grants themselves name.
+// write publishes directly to the victim's rows and to the granted subjects.
 func (b *blast) write(h *thief) {
 	name := h.id()
 	for _, store := range contract.SortedKeys(rows) {
@@ -132,7 +131,7 @@ func (b *blast) write(h *thief) {
 	}
 }
 
-// read reads what it can, and takes what a durable hands out; nothing else of the API may remove anything.
+// read tries every granted read and acknowledges a durable's messages. No other API call may remove a message.
 func (b *blast) read(h *thief) {
 	for _, s := range h.streams {
 		if s.Name == witness {
@@ -168,7 +167,7 @@ func (b *blast) read(h *thief) {
 	}
 }
 
-// consume notes what a consumer handed out: the victim's row, or rows of its filter alone.
+// consume records whether a consumer delivered the victim's row or only the attacker's own.
 func (b *blast) consume(store string, got []*nats.Msg) {
 	if len(got) == 0 {
 		b.t.Errorf("%s: the consumer gave nothing, want what was stocked", store)
@@ -181,7 +180,7 @@ func (b *blast) consume(store string, got []*nats.Msg) {
 	}
 }
 
-// take acknowledges what a durable handed out, and notes whether that removed it.
+// take acknowledges a durable's messages and records whether that removed them.
 func (b *blast) take(h *thief, store string, got []*nats.Msg) {
 	stream := b.s.Stream(b.t, store)
 	before, err := h.js.StreamInfo(stream)
@@ -200,8 +199,7 @@ func (b *blast) take(h *thief, store string, got []*nats.Msg) {
 	}
 }
 
-// TestBlastRadius holds the table of ADR 17 against the broker: each profile's credentials, turned against every store, in either
-// topology.
+// TestBlastRadius checks the table of ADR 17 on a broker: it attacks every store with each profile's credentials, in both topologies.
 func TestBlastRadius(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
@@ -216,7 +214,7 @@ func TestBlastRadius(t *testing.T) {
 				cells[who.title+"/"+s.Topology.Name] = powers
 				mu.Unlock()
 			}
-			if s.Topology.Name == "split" { // what the ephemeral endpoint's reach in authority comes from
+			if s.Topology.Name == "split" { // the source of the ephemeral endpoint's reach in the authority account
 				set := s.Grants(t, "authority", "endpoint-serve", merged(server("eve", false), map[string]any{"connId": "thief0123456789abcdefghij"}))
 				if len(set.Pub.Allow) != 1 || set.Pub.Allow[0].Pattern != "$KV.cotal_records_main.contracts.com_acme_eve" {
 					t.Errorf("publish in authority: %v, want the browse index alone", set.Pub.Allow)
@@ -243,12 +241,12 @@ func TestBlastRadius(t *testing.T) {
 	}
 }
 
-// order lists the stores as ADR 17 does: what decides, then ingress, then the messaging plane.
+// order lists the stores as ADR 17 does: authority, then ingress, then messaging.
 var order = append(append([]string{}, authority...), "EPJ", "EPR", "EPT_REQ", "EPE", "CHAT", "DM", "TASK", "INBOX", "DLV", "presence",
 	"channels",
 	"membership", "deliveryLease")
 
-// table renders the cells; stores with the same row stand together.
+// table renders the cells and merges stores whose rows are equal.
 func table(cells map[string]map[string]power) string {
 	head, rule := "| store |", "|---|"
 	for _, who := range suspects {

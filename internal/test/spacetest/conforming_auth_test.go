@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// authPath is everything that touches the auth store, and the rail by which the auth service is asked.
+// authPath tests the profiles that use the auth store or call the auth service.
 var authPath = bodies{
 	"auth":                 authLedger,
 	"auth-barrier":         planeClaim,
@@ -19,7 +19,7 @@ var authPath = bodies{
 	"retirement-requester": retirementRequest,
 }
 
-// authRail comes after authPath: a listener that only subscribes takes requests from the queue group that answers them there.
+// authRail runs after authPath, because its listener would take requests from the queue group that those tests use.
 var authRail = bodies{"auth-listener": authListener}
 
 const (
@@ -30,12 +30,12 @@ const (
 	create     = "Nats-Expected-Last-Subject-Sequence: 0" // create-only
 )
 
-// after is the header of a write that follows one it has seen.
+// after returns the header that makes a write conditional on the acknowledged one.
 func after(ack spacetest.PubAck) string {
 	return fmt.Sprintf("Nats-Expected-Last-Subject-Sequence: %d", ack.Seq)
 }
 
-// authLedger is §13.1's issuance: a gate, a ledger row created once, a session redeemed once, and an eviction asked for.
+// authLedger tests issuance (§13.1): a gate, a create-only ledger row, a single-use session and an eviction request.
 func authLedger(t *testing.T, s *spacetest.Space) {
 	id := map[string]any{"uid": "authpathauthpathauthpath01"}
 	h := s.Open(t, "auth", id)
@@ -53,7 +53,7 @@ func authLedger(t *testing.T, s *spacetest.Space) {
 	h.Refuses("PUB "+authKV+"plane", "PUB "+authKV+"cred."+uid, "PUB "+recKV+"uid."+uid, "PUB $JS.API.CONSUMER.CREATE."+authStream,
 		"PUB $JS.API.DIRECT.GET."+authStream, "PUB $JS.API.STREAM.PURGE."+authStream)
 
-	// The auth path asks the evictor in the account where callers and endpoints meet.
+	// The eviction request is sent in the account of callers and endpoints.
 	daemon := s.Open(t, "evictor", map[string]any{"instance": "authpathauthpathauthpath02", "epoch": "3"})
 	cT := "local.auth.authpathauthpathauthpath01"
 	serve(t, daemon, "cotal.main.ep.one.delivery.evict-principal.>", "delivery", "cotal.main.ep.reply.delivery.authpathauthpathauthpath02.3."+cT+".n1", `{"evicted":1}`)
@@ -104,7 +104,7 @@ func flush(t *testing.T, h *spacetest.Holder) {
 	}
 }
 
-// planeClaim is §13.13: a create, then revision-CAS, of one exact row.
+// planeClaim creates one exact row, then updates it by compare-and-set (§13.13).
 func planeClaim(t *testing.T, s *spacetest.Space) {
 	h := s.Open(t, "auth-barrier", nil)
 	held := h.Store(authKV+"plane", `{"v":1,"generation":1,"state":"held"}`, create)
@@ -114,7 +114,7 @@ func planeClaim(t *testing.T, s *spacetest.Space) {
 	h.Refuses("PUB "+authKV+"plane.x", "PUB "+authKV+"gate."+uid, "PUB "+recKV+"plane", "PUB $JS.API.STREAM.MSG.GET."+authStream)
 }
 
-// scan enumerates with the one consumer that a sealed scanner is pinned to, and returns the subjects.
+// scan lists subjects through the only consumer that a sealed scanner may use.
 func scan(t *testing.T, h *spacetest.Holder, stream, name, filter string) []string {
 	t.Helper()
 	var info struct {
@@ -152,7 +152,7 @@ func contains(t *testing.T, got []string, want ...string) {
 	}
 }
 
-// ledgerScan is §13.9 Auth-ledger enumeration.
+// ledgerScan tests §13.9 Auth-ledger enumeration.
 func ledgerScan(t *testing.T, s *spacetest.Space) {
 	admin := s.Admin(t, "auth")
 	for _, key := range []string{"cred.scanneduid.a", "cred.scanneduid.b", "stage.scanned"} {
@@ -169,7 +169,7 @@ func ledgerScan(t *testing.T, s *spacetest.Space) {
 	h.Admits("PUB $JS.API.CONSUMER.INFO." + authStream + ".cotal-ledger-scan")
 }
 
-// obligationScan is §13.9 Obligation enumeration: the oblig subtree and nothing else.
+// obligationScan tests §13.9 Obligation enumeration, which may read only the oblig subtree.
 func obligationScan(t *testing.T, s *spacetest.Space) {
 	admin := s.Admin(t, "records")
 	row := recKV + "oblig." + uid + ".com_acme_scan." + owner + ".scan." + uid + ".r1"
@@ -212,7 +212,7 @@ func authListener(t *testing.T, s *spacetest.Space) {
 		"PUB cotal.main.ep.reply.auth."+iid+".1."+owner+".m."+uid+".n", "PUB cotal.main.ep.reply.manager."+iid+".2."+owner+".m."+uid+".n")
 }
 
-// retirementRequest asks for one retirement and hears its answer; the listener gives it.
+// retirementRequest requests a retirement and receives the listener's reply.
 func retirementRequest(t *testing.T, s *spacetest.Space) {
 	const iid = "retirementretirementretir1"
 	cT := owner + ".boss." + uid

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// callers are the profiles that people and programs outside the host hold.
+// callers tests the profiles of people and programs outside the host.
 var callers = bodies{
 	"agent":    agentLives,
 	"observer": observerWatches,
@@ -18,10 +18,10 @@ var callers = bodies{
 	"redeemed": handleIsUsed,
 }
 
-// wire is what every application subject of the space begins with.
+// wire is the prefix of every application subject in the space.
 const wire = "cotal.main."
 
-// person is the identity of one actor of the common owner; more is added to it.
+// person returns the parameters of an actor of the common owner, merged with more.
 func person(actor string, more map[string]any) map[string]any {
 	out := map[string]any{"owner": owner, "actor": actor, "uid": uidOf(actor)}
 	for k, v := range more {
@@ -30,13 +30,13 @@ func person(actor string, more map[string]any) map[string]any {
 	return out
 }
 
-// uidOf is a lifecycle or instance id that only this name has.
+// uidOf derives a unique lifecycle or instance id from a name.
 func uidOf(name string) string { return (name + "0123456789abcdefghijklmnopq")[:26] }
 
-// tripleOf is the caller as request and reply subjects pin it.
+// tripleOf returns the caller's tokens in request and reply subjects.
 func tripleOf(actor string) string { return owner + "." + actor + "." + uidOf(actor) }
 
-// client is the JetStream client of a holder: the requests are a client library's own.
+// client returns a nats.go JetStream client, so that the test sends a real library's requests.
 func client(t *testing.T, h *spacetest.Holder) nats.JetStreamContext {
 	t.Helper()
 	js, err := h.JetStream(nats.MaxWait(spacetest.Patience))
@@ -55,7 +55,7 @@ func bucket(t *testing.T, h *spacetest.Holder, name string) nats.KeyValue {
 	return kv
 }
 
-// follow subscribes before the test goes on.
+// follow subscribes and waits until the server has the subscription.
 func follow(t *testing.T, nc *nats.Conn, subject, queue string) *nats.Subscription {
 	t.Helper()
 	sub, err := nc.QueueSubscribeSync(subject, queue)
@@ -68,7 +68,7 @@ func follow(t *testing.T, nc *nats.Conn, subject, queue string) *nats.Subscripti
 	return sub
 }
 
-// hears waits for the next message and compares its payload; what others of the same space send in between is passed over.
+// hears waits for a message with this payload. It skips messages from other tests in the same space.
 func hears(t *testing.T, sub *nats.Subscription, want string) *nats.Msg {
 	t.Helper()
 	for {
@@ -82,8 +82,8 @@ func hears(t *testing.T, sub *nats.Subscription, want string) *nats.Msg {
 	}
 }
 
-// sees waits until a watcher shows a value under a key. The watcher ends with the connection: its holder may not delete the consumer,
-// and the library would wait for the answer to that.
+// sees waits until a watcher shows the value under the key. It does not stop the watcher: the client may not delete the consumer, so Stop
+// would block.
 func sees(t *testing.T, kv nats.KeyValue, key, want string, change func()) {
 	t.Helper()
 	w, err := kv.Watch(key)
@@ -94,7 +94,7 @@ func sees(t *testing.T, kv nats.KeyValue, key, want string, change func()) {
 	for {
 		select {
 		case e := <-w.Updates():
-			if e == nil && !changed { // all that stood there has come
+			if e == nil && !changed { // end of the initial values
 				changed = true
 				change()
 			}
@@ -107,8 +107,8 @@ func sees(t *testing.T, kv nats.KeyValue, key, want string, change func()) {
 	}
 }
 
-// asks sends a request of a caller through its own reply rail and has the server answer it. The server hears it plainly, so that
-// no queue group of the shared space takes it away.
+// asks sends a caller's request and checks the reply on the caller's own rail. The responder uses a plain subscription, so that another
+// test's queue group cannot take the request.
 func asks(t *testing.T, s *spacetest.Space, h *spacetest.Holder, request, cT string) {
 	t.Helper()
 	server := s.Servers[0].Connect(t, s.Account(t, "space").User(t, everything))
@@ -124,8 +124,7 @@ func asks(t *testing.T, s *spacetest.Space, h *spacetest.Holder, request, cT str
 	hears(t, rail, "done")
 }
 
-// agentLives has an agent post, send, receive, follow and ask; then one whose reads are mediated, which only does what the core
-// protocol gives.
+// agentLives has an agent post, send, receive, follow and ask. It then tests an agent with mediated reads, which uses only core NATS.
 func agentLives(t *testing.T, s *spacetest.Space) {
 	who := person("ann", map[string]any{"role": "annrole", "allowPublish": []any{"ann"}, "allowSubscribe": []any{"ann"}})
 	s.Provision(t, "principal", who)
@@ -153,7 +152,7 @@ func agentLives(t *testing.T, s *spacetest.Space) {
 		"PUB $JS.API.STREAM.MSG.GET.KV_cotal_channels_main", "PUB "+wire+"chat."+owner+".ann.ann")
 }
 
-// agentReads: what bea sends, ann receives, live, from history, from its durables; and each keeps its presence.
+// agentReads checks that ann receives bea's messages live, from history and from durables, and that both can write their presence.
 func agentReads(t *testing.T, ann, bea *spacetest.Holder) {
 	t.Helper()
 	live, other := follow(t, ann.Conn, wire+"chat.*.*.ann", ""), follow(t, bea.Conn, wire+"chat.*.*.ann", "")
@@ -200,8 +199,7 @@ func merged(a, b map[string]any) map[string]any {
 	return out
 }
 
-// watch is what observer and admin have in common: chat live and from history, presence, channels and membership as a client
-// library reads them.
+// watch tests the reads that observer and admin share: live chat, history, presence, channels and membership.
 func watch(t *testing.T, s *spacetest.Space, h *spacetest.Holder, name string) {
 	t.Helper()
 	author := human(t, s, name, name)
@@ -218,7 +216,7 @@ func watch(t *testing.T, s *spacetest.Space, h *spacetest.Holder, name string) {
 	}
 }
 
-// readsBack reads a stream through a consumer of the holder's own, as a client library makes one.
+// readsBack reads a stream through a consumer that the client library creates.
 func readsBack(t *testing.T, h *spacetest.Holder, stream, filter, want string) {
 	t.Helper()
 	sub, err := client(t, h).SubscribeSync(filter, nats.OrderedConsumer(), nats.BindStream(stream))
@@ -256,7 +254,7 @@ func adminWatches(t *testing.T, s *spacetest.Space) {
 		"PUB $JS.API.STREAM.PURGE.CHAT_main")
 }
 
-// human is an operator's command line, which may post in some channels.
+// human connects as an operator's command line that may post in the given channels.
 func human(t *testing.T, s *spacetest.Space, actor string, channels ...string) *spacetest.Holder {
 	t.Helper()
 	post := []any{}
@@ -289,7 +287,7 @@ func probeConnects(t *testing.T, s *spacetest.Space) {
 		"PUB $JS.API.INFO", "PUB _INBOX_"+conn+".x")
 }
 
-// handleIsUsed asks with what the redemption of a handle confers: one command about one lifecycle.
+// handleIsUsed tests the grant of a redeemed handle: one command on one lifecycle.
 func handleIsUsed(t *testing.T, s *spacetest.Space) {
 	const name, endpoint = "com.acme.redeem", "com_acme_redeem"
 	iid := uidOf("redeem")

@@ -1,6 +1,6 @@
 package spacetest_test
 
-// controlSurface is the conforming operation of each profile that serves, decides, records or reads for an endpoint.
+// controlSurface tests the profiles that serve, decide, record or read for an endpoint.
 var controlSurface = bodies{
 	"activator":          activator,
 	"admission-mediator": admissionMediator,

@@ -48,7 +48,7 @@ func canonicalizer(t *testing.T, s *spacetest.Space) {
 	foreignCanonicalizer(t, s, v)
 }
 
-// foreignCanonicalizer holds for its own endpoint what it may not do for this one.
+// foreignCanonicalizer checks that a canonicalizer has no rights on another endpoint.
 func foreignCanonicalizer(t *testing.T, s *spacetest.Space, v service) {
 	t.Helper()
 	for resource, ops := range map[string][]string{
@@ -66,7 +66,7 @@ func foreignCanonicalizer(t *testing.T, s *spacetest.Space, v service) {
 	}
 }
 
-// serialized proves the pin that lets no two submissions see one free slot (§13.6).
+// serialized checks the consumer setting that stops two submissions from seeing the same free slot (§13.6).
 func serialized(t *testing.T, h *spacetest.Holder, durable string) {
 	t.Helper()
 	var info struct {
@@ -80,7 +80,7 @@ func serialized(t *testing.T, h *spacetest.Holder, durable string) {
 	}
 }
 
-// createOnly stores a subject's one message, loses the second, and reads the winner from the leader.
+// createOnly checks that the first write to a subject wins and the second fails, reading from the leader.
 func createOnly(t *testing.T, h *spacetest.Holder, stream, subject, data string) {
 	t.Helper()
 	ack := h.Replace(subject, data, 0)
@@ -90,7 +90,7 @@ func createOnly(t *testing.T, h *spacetest.Holder, stream, subject, data string)
 	}
 }
 
-// fenced: the stream refuses a second message of a subject even from a writer that asks for no compare (§13.12).
+// fenced checks that the stream refuses a second message on a subject, even without an expected sequence (§13.12).
 func fenced(t *testing.T, h *spacetest.Holder, subject string) {
 	t.Helper()
 	if text := h.StoreError(subject, `{"v":1,"late":true}`); !strings.Contains(text, "maximum messages per subject exceeded") {
@@ -98,21 +98,21 @@ func fenced(t *testing.T, h *spacetest.Holder, subject string) {
 	}
 }
 
-// sequence is the stream sequence in an acknowledgement subject: $JS.ACK, stream, consumer, deliveries, stream sequence, and so on.
+// sequence returns the stream sequence from an ack subject: $JS.ACK.stream.consumer.deliveries.sequence.…
 func sequence(t *testing.T, reply string) string {
 	t.Helper()
 	tokens := strings.Split(reply, ".")
 	if len(tokens) == 9 {
 		return tokens[5]
 	}
-	if len(tokens) < 11 { // with the domain and the hash of the account before the stream
+	if len(tokens) < 11 { // the long form has a domain and an account hash before the stream
 		t.Fatalf("acknowledgement subject %s", reply)
 	}
 	return tokens[7]
 }
 
-// occupancy reads a pool's counts as an admission does, and proves the settings that make them honest (§13.6). The broker counts a
-// stored item a moment after it has acknowledged it, so that watching is polling.
+// occupancy reads a pool's counts as admission does, and checks the settings that keep them accurate (§13.6). It polls, because the count
+// lags the publish ack.
 func occupancy(t *testing.T, h *spacetest.Holder, pool, filter string, want uint64) {
 	t.Helper()
 	var info struct {
@@ -139,7 +139,7 @@ func occupancy(t *testing.T, h *spacetest.Holder, pool, filter string, want uint
 	}
 }
 
-// activator: one pool's counts, and nothing that drains it (§13.9 Virtual-endpoint activation watch).
+// activator may read one pool's counts but not drain the pool (§13.9 Virtual-endpoint activation watch).
 func activator(t *testing.T, s *spacetest.Space) {
 	v := newService("activate")
 	v.durables(t, s)
@@ -157,10 +157,10 @@ func activator(t *testing.T, s *spacetest.Space) {
 		"PUB cotal.main.epw."+v.e+".jobs."+v.caller+".r9")
 }
 
-// commit: terminals once, records from the revision that was read (§13.9 Result facts, Claim / action / checkpoint commits).
+// commit writes terminals once and records by compare-and-set (§13.9 Result facts, Claim / action / checkpoint commits).
 func commit(t *testing.T, s *spacetest.Space) { commits(t, s, "commit", newService("commit")) }
 
-// goalWriter: what commit does, with the bind and the index of an endpoint that accepts actions itself (§13.7 goalidx).
+// goalWriter is commit plus the goal binding and index of an endpoint that accepts actions itself (§13.7 goalidx).
 func goalWriter(t *testing.T, s *spacetest.Space) {
 	v := newService("goals")
 	commits(t, s, "goal-writer", v)
@@ -170,7 +170,7 @@ func goalWriter(t *testing.T, s *spacetest.Space) {
 	ack := rec.Replace(index, `{"v":1}`, 0) // before the goal binds
 	createOnly(t, facts, "EPF_main", "cotal.main.epf."+v.e+".goal."+v.caller+".g2.bind", `{"v":1,"goalId":"g2"}`)
 	createOnly(t, facts, "EPF_main", "cotal.main.epf."+v.e+".goal."+v.caller+".g2.result", `{"v":1,"state":"succeeded"}`)
-	rec.Replace(index, "", ack.Seq, "KV-Operation: DEL") // at its terminal
+	rec.Replace(index, "", ack.Seq, "KV-Operation: DEL") // when the goal ends
 	if row, ok := rec.Read("KV_cotal_records_main", index); !ok || row.Header.Get("KV-Operation") != "DEL" {
 		t.Errorf("index after the terminal: %v, found %t", row, ok)
 	}
@@ -181,7 +181,7 @@ func goalWriter(t *testing.T, s *spacetest.Space) {
 	s.At(t, "records", "commit", who).Refuses("PUB " + index)
 }
 
-// enumerates: the sweep of orphaned goals (§13.7 goalidx) lists the keys of an endpoint by the stream's metadata, without a consumer.
+// enumerates lists an endpoint's keys from stream metadata, without a consumer, as the sweep of orphaned goals does (§13.7 goalidx).
 func enumerates(t *testing.T, s *spacetest.Space, filter, want string) {
 	t.Helper()
 	var info struct {
@@ -216,7 +216,7 @@ func commits(t *testing.T, s *spacetest.Space, profile string, v service) {
 		"PUB $JS.API.DIRECT.GET.KV_cotal_records_main.$KV.cotal_records_main.goal.>")
 }
 
-// advances writes a record, reads it from the leader, moves it on from the revision that was read, and loses a stale write.
+// advances writes a record, reads it from the leader, updates it by compare-and-set, and checks that a stale write fails.
 func advances(t *testing.T, h *spacetest.Holder, key string) {
 	t.Helper()
 	subject := "$KV.cotal_records_main." + key

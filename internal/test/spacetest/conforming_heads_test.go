@@ -25,7 +25,7 @@ func head(state string, epoch int) string {
 	return fmt.Sprintf(`{"state":%q,"processEpoch":%d}`, state, epoch)
 }
 
-// proveShape reads what a trusted reader of the records store verifies when it binds (§13.12).
+// proveShape reads the settings that a trusted reader of the records store verifies when it binds (§13.12).
 func proveShape(t *testing.T, h *spacetest.Holder) {
 	t.Helper()
 	var info struct {
@@ -43,7 +43,7 @@ func proveShape(t *testing.T, h *spacetest.Holder) {
 	}
 }
 
-// lifecycleMinter: the head moves by compare-and-set alone; only a retirement writes the frontier (§13.1, §13.7).
+// lifecycleMinter updates the head only by compare-and-set. Only a retirement writes the frontier (§13.1, §13.7).
 func lifecycleMinter(t *testing.T, s *spacetest.Space) {
 	const alias = recordsKV + "lifecycle." + owner + ".minted"
 	uid := lifecycleOf("minted")
@@ -72,7 +72,7 @@ func lifecycleMinter(t *testing.T, s *spacetest.Space) {
 	retired := barrier.Replace(alias, head("retired", 5), retiring.Seq)
 	barrier.Refuses("PUB "+recordsKV+"frontier."+otherUID, "PUB "+recordsKV+"lifecycle."+owner+".other", "PUB "+recordsKV+"uid."+otherUID)
 
-	heir := lifecycleOf("heir") // the alias is replaceable, from the revision of the retired head
+	heir := lifecycleOf("heir") // a new lifecycle may take the alias, from the retired head's revision
 	successor := s.At(t, "records", "lifecycle-minter", map[string]any{"owner": owner, "actor": "minted", "uid": heir})
 	successor.Replace(recordsKV+"uid."+heir, `{"owner":"`+owner+`","actor":"minted"}`, 0)
 	successor.Loses(alias, head("active", 1), retiring.Seq)
@@ -80,7 +80,7 @@ func lifecycleMinter(t *testing.T, s *spacetest.Space) {
 	successor.Refuses("PUB " + recordsKV + "uid." + uid)
 }
 
-// mappingReader: the current mapping and its revision, from the leader (§13.7 lifecycle head).
+// mappingReader reads the current mapping and its revision from the leader (§13.7 lifecycle head).
 func mappingReader(t *testing.T, s *spacetest.Space) {
 	revision := activate(t, s, "mapped", lifecycleOf("mapped"))
 	reader := s.At(t, "records", "mapping-reader", nil)
@@ -118,7 +118,7 @@ func registration(t *testing.T, s *spacetest.Space) {
 		"PUB "+recordsKV+"oblig.ep."+v.e+"."+v.caller+".r1", "PUB "+recordsKV+"lifecycle."+owner+".host", "PUB $JS.API.STREAM.MSG.GET.EPF_main")
 }
 
-// register is the first registration of an endpoint: its policy, its head, its instance.
+// register writes the policy, head and instance of a new endpoint.
 func register(t *testing.T, s *spacetest.Space, v service) {
 	t.Helper()
 	reg := s.At(t, "records", "registration", map[string]any{"endpoint": v.name, "instance": v.instance})
@@ -129,15 +129,15 @@ func register(t *testing.T, s *spacetest.Space, v service) {
 
 func policyValue(capacity int) string { return fmt.Sprintf(`{"capacity":%d}`, capacity) }
 
-// policyKey certifies its value: it ends in the digest of the bytes (§13.7 policy).
+// policyKey returns a key that ends in the digest of its value (§13.7 policy).
 func policyKey(v service, capacity int) string {
 	return "policy." + v.e + "." + digest(policyValue(capacity))
 }
 
 func digest(data string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(data))) }
 
-// admissionMediator: an obligation under the currencies that it pins, its states in order, and a rejection that an acceptance
-// cannot overtake (§13.8).
+// admissionMediator creates an obligation with its pinned currencies and advances its states in order. An acceptance cannot replace a
+// rejection (§13.8).
 func admissionMediator(t *testing.T, s *spacetest.Space) {
 	v := newService("admit")
 	target := lifecycleOf("target")
@@ -173,7 +173,7 @@ func admissionMediator(t *testing.T, s *spacetest.Space) {
 		"PUB cotal.main.epf."+v.e+".quar.1", "PUB cotal.main.epf."+v.e+".wrk.jobs."+v.caller+".r1", "PUB $JS.API.STREAM.MSG.GET.EPW_main")
 }
 
-// currencies reads what an admission pins: the target's head, the endpoint's head, and the policy that this names (§13.8).
+// currencies reads the records that an admission pins: the target's head, the endpoint's head and its policy (§13.8).
 func currencies(t *testing.T, med *spacetest.Holder, v service) {
 	t.Helper()
 	for _, read := range []struct{ key, want string }{
@@ -187,7 +187,7 @@ func currencies(t *testing.T, med *spacetest.Holder, v service) {
 	}
 }
 
-// spaceOperator: a trust anchor and its standing, of any key id (§13.9 Writer table signer).
+// spaceOperator writes a trust anchor and its status, for any key id (§13.9 Writer table signer).
 func spaceOperator(t *testing.T, s *spacetest.Space) {
 	op := s.At(t, "records", "space-operator", nil)
 	halves(t, op, "signer.k1", `{"role":"handles"}`)
@@ -195,7 +195,7 @@ func spaceOperator(t *testing.T, s *spacetest.Space) {
 		"PUB "+recordsKV+"signer.k1.spec.more", "PUB $JS.API.STREAM.MSG.GET."+recordsStream)
 }
 
-// handleWriter: a handle once, its revocation for good, of any issuer (§13.9 Writer table handle).
+// handleWriter creates a handle once and revokes it permanently, for any issuer (§13.9 Writer table handle).
 func handleWriter(t *testing.T, s *spacetest.Space) {
 	w := s.At(t, "records", "handle-writer", nil)
 	halves(t, w, "handle.k2.h1", `{"sturdy":true}`)
@@ -203,8 +203,8 @@ func handleWriter(t *testing.T, s *spacetest.Space) {
 		"PUB $KV.cotal_auth_main.srcgate.k2.h1", "PUB $JS.API.STREAM.MSG.GET."+recordsStream)
 }
 
-// halves creates a spec and a status that a second create loses, and revokes. The profile reads nothing: a revocation that is not
-// the same run's learns the revision from the create that it loses, so that it can only ever move on.
+// halves creates a spec and a status, checks that a second create fails, and revokes. The profile cannot read, so a later run learns the
+// revision from the error of its failed create.
 func halves(t *testing.T, h *spacetest.Holder, key, spec string) {
 	t.Helper()
 	h.Replace(recordsKV+key+".spec", spec, 0)

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// host are the duties of the former allow-all manager that make, remove and look.
+// host tests the profiles that create, remove and inspect resources. They replace the allow-all manager.
 var host = bodies{
 	"provisioner":               provisionerCreates,
 	"deprovisioner":             deprovisionerRemoves,
@@ -26,10 +26,10 @@ var host = bodies{
 	"replica-scaler":            scalerUpdates,
 }
 
-// everything are the permissions of the hand that prepares a test.
+// everything is the unrestricted permission set that prepares a test.
 var everything = jwt.Permissions{}
 
-// config reads a stream's configuration as its holder may.
+// config reads a stream's configuration with the holder's credential.
 func config(t *testing.T, h *spacetest.Holder, stream string) map[string]any {
 	t.Helper()
 	var info struct {
@@ -39,7 +39,7 @@ func config(t *testing.T, h *spacetest.Holder, stream string) map[string]any {
 	return info.Config
 }
 
-// makes creates a durable by its full tail and reads it back.
+// makes creates a durable through its full API subject and reads it back.
 func makes(t *testing.T, h *spacetest.Holder, stream, name, filter string) {
 	t.Helper()
 	h.API("CONSUMER.CREATE."+stream+"."+name+"."+filter, map[string]any{"stream_name": stream,
@@ -57,7 +57,7 @@ func makes(t *testing.T, h *spacetest.Holder, stream, name, filter string) {
 	}
 }
 
-// provisionerCreates makes what one lifecycle and one endpoint own, verifies a store that exists, and can make nobody else's.
+// provisionerCreates creates the resources of one lifecycle and one endpoint, verifies an existing store, and is refused for all others.
 func provisionerCreates(t *testing.T, s *spacetest.Space) {
 	who := person("peg", map[string]any{"endpoint": "com.acme.peg", "pools": []any{"fast"}, "instance": uidOf("pegi"), "role": "pegrole",
 		"readers": []any{map[string]any{"dec": map[string]any{"endpoint": "com.acme.peg"}}}})
@@ -76,7 +76,7 @@ func provisionerCreates(t *testing.T, s *spacetest.Space) {
 		"PUB $JS.API.STREAM.DELETE.CHAT_main", "PUB $JS.API.STREAM.PURGE.CHAT_main")
 
 	a := s.At(t, "EPF", "provisioner", who)
-	a.API("STREAM.CREATE.EPF_main", config(t, a, "EPF_main"), nil) // the same once more: create or verify
+	a.API("STREAM.CREATE.EPF_main", config(t, a, "EPF_main"), nil) // repeating the create only verifies
 	makes(t, a, "EPW_main", "pool_com_acme_peg_fast", wire+"epw.com_acme_peg.fast.>")
 	makes(t, a, "EPF_main", "dec_"+uidOf("peg")+"-com_acme_peg", wire+"epf.com_acme_peg.dec."+tripleOf("peg")+".>")
 	a.API("CONSUMER.DELETE.EPF_main.dec_"+uidOf("peg")+"-com_acme_peg", nil, nil)
@@ -116,7 +116,7 @@ func deprovisionerRemoves(t *testing.T, s *spacetest.Space) {
 	}
 }
 
-// feedDerives reads the members and writes what observers are shown.
+// feedDerives reads the members and writes the feed for observers.
 func feedDerives(t *testing.T, s *spacetest.Space) {
 	if _, err := s.Admin(t, "members").Publish("$KV.cotal_members_main.fee", []byte("joined")); err != nil {
 		t.Fatal(err)
@@ -133,7 +133,7 @@ func feedDerives(t *testing.T, s *spacetest.Space) {
 	reader.Refuses("PUB $KV.cotal_members_main.fee", "PUB $KV.cotal_acl_main.fee")
 }
 
-// purgerPurges one subject; the body selects it.
+// purgerPurges purges one subject, named in the request body.
 func purgerPurges(t *testing.T, s *spacetest.Space) {
 	author := human(t, s, "pat", "old", "new")
 	author.Store(wire+"chat."+owner+".pat.old", "gone")
@@ -150,7 +150,7 @@ func purgerPurges(t *testing.T, s *spacetest.Space) {
 	h.Refuses("PUB $JS.API.STREAM.PURGE.TASK_main", "PUB $JS.API.STREAM.PURGE.EPF_main", "PUB $JS.API.STREAM.DELETE.CHAT_main")
 }
 
-// teardownDeletes the messaging plane, of a space that nobody else uses, and nothing that decides.
+// teardownDeletes deletes the messaging stores but cannot delete the authority stores. No other test may use its space.
 func teardownDeletes(t *testing.T, s *spacetest.Space) {
 	s = spacetest.New(t, s.Contract, s.Topology.Name, len(s.Servers))
 	deleted := 0
@@ -173,7 +173,7 @@ func teardownDeletes(t *testing.T, s *spacetest.Space) {
 	}
 }
 
-// channelsChange reads a row of the channel registry and replaces that revision of it.
+// channelsChange reads a row of the channel registry and updates it by compare-and-set.
 func channelsChange(t *testing.T, s *spacetest.Space) {
 	kv := bucket(t, s.Open(t, "channel-writer", nil), "cotal_channels_main")
 	first, err := kv.Create("chip", []byte(`{"deliveryClass":"live"}`))
@@ -194,7 +194,7 @@ func channelsChange(t *testing.T, s *spacetest.Space) {
 	h.Refuses("PUB $KV.cotal_membership_main.chip", "PUB $KV.cotal_presence_main.chip", "PUB "+wire+"chat."+owner+".chip.general")
 }
 
-// manager is a request subject on manager's rail.
+// manager returns a request subject on the manager's rail.
 func manager(tail, cT string) string { return wire + "ep.one.manager." + tail + "." + cT }
 
 func privilegedCalls(t *testing.T, s *spacetest.Space) {
@@ -223,7 +223,7 @@ func deployerCalls(t *testing.T, s *spacetest.Space) {
 		"PUB "+manager("spawn", tripleOf("dan"))+".n2")
 }
 
-// inspectorLooks at the metadata of every store but the auth store, and at no content.
+// inspectorLooks may read the metadata of every store except the auth store, and no content.
 func inspectorLooks(t *testing.T, s *spacetest.Space) {
 	looked := 0
 	for _, r := range contract.Sorted(s.Contract.Resources) {
@@ -246,8 +246,8 @@ func inspectorLooks(t *testing.T, s *spacetest.Space) {
 	s.Open(t, "inspector", nil).API("CONSUMER.INFO.CHAT_main.fanout", nil, nil)
 }
 
-// scalerUpdates every store that takes no other update, and nothing else. The number of replicas grows in TestReplicas of
-// internal/provision; here each store gets the one that it has.
+// scalerUpdates may update only the stores that accept no other update. It keeps the replica count; TestReplicas in internal/provision
+// raises it.
 func scalerUpdates(t *testing.T, s *spacetest.Space) {
 	updated := 0
 	for _, r := range contract.Sorted(s.Contract.Resources) {

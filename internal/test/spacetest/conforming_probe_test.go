@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// probes prove something of a space by doing it.
+// probes tests the profiles that probe a feature of the broker by using it.
 var probes = bodies{"schedule-probe": scheduleFires}
 
 const (
@@ -19,19 +19,19 @@ const (
 	scratchFired = wire + "doctor.fire"
 )
 
-// scratchConfig is the scratch stream as a probe makes it: what fires is stored, and sent on to the inbox.
+// scratchConfig is a probe's scratch stream, which stores a fired message and republishes it to the inbox.
 func scratchConfig(s *spacetest.Space, inbox string) map[string]any {
 	return map[string]any{"name": scratch, "subjects": []string{scratchArmed, scratchFired}, "storage": "file", "retention": "limits",
 		"discard": "old", "num_replicas": len(s.Servers), "max_age": time.Minute, "duplicate_window": time.Minute, "allow_msg_schedules": true,
 		"republish": map[string]any{"src": scratchFired, "dest": inbox}}
 }
 
-// due are the headers of a message that the scheduler is to send on at once.
+// due returns the headers of a schedule that fires at once.
 func due() []string {
 	return []string{"Nats-Schedule: @at " + time.Now().UTC().Format(time.RFC3339Nano), "Nats-Schedule-Target: " + scratchFired}
 }
 
-// scheduleFires in a scratch stream that the probe makes where the timers stand, hears without a grant that reads, and deletes.
+// scheduleFires creates a scratch stream in the timers' account, receives a fired message without a read grant, and deletes the stream.
 func scheduleFires(t *testing.T, s *spacetest.Space) {
 	if got, want := s.Home(t, "schedule-probe"), s.Home(t, "EPT"); got != want {
 		t.Fatalf("the probe is of account %s, want %s, where the timers stand", got, want)
@@ -40,14 +40,14 @@ func scheduleFires(t *testing.T, s *spacetest.Space) {
 	inbox := h.NewRespInbox()
 	heard := h.Hear(inbox, "")
 
-	// Control: a stream that takes no schedules refuses the message, so that what is heard below is the scheduler's.
+	// Control: a stream without schedules refuses the message, so the message received below must come from the scheduler.
 	plain := scratchConfig(s, inbox)
 	delete(plain, "allow_msg_schedules")
 	h.API("STREAM.CREATE."+scratch, plain, nil)
 	if got := h.StoreError(scratchArmed, "due", due()...); !strings.Contains(got, "message schedules is disabled") {
 		t.Errorf("a stream without schedules: got %q, want its refusal", got)
 	}
-	// What an interrupted probe has left is in the way of the next, which removes it.
+	// The stream left by an interrupted probe blocks the next probe, which deletes it.
 	if got := h.APIError("STREAM.CREATE."+scratch, scratchConfig(s, inbox)); !strings.Contains(got, "name already in use") {
 		t.Errorf("a scratch stream of another probe: got %q, want a refusal", got)
 	}
@@ -84,8 +84,8 @@ func scheduleFires(t *testing.T, s *spacetest.Space) {
 		"SUB "+scratchFired, "SUB "+wire+">")
 }
 
-// TestScratchBody is the residual SCRATCH-BODY: the body of the one stream that a probe makes is free, so that it reads any stream of
-// the account of the timers, and places bytes in any. The provisioner's rows have the same, under the names of resources.
+// TestScratchBody shows the residual SCRATCH-BODY: a probe chooses its stream's configuration, so it can read and write any stream in the
+// timers' account. The provisioner can do the same through the streams that it creates.
 func TestScratchBody(t *testing.T) {
 	t.Parallel()
 	topologies(t, func(t *testing.T, s *spacetest.Space) {
@@ -121,7 +121,7 @@ func TestScratchBody(t *testing.T) {
 	})
 }
 
-// bucketOf is the bucket of a resource, in the hand of whoever prepares the test.
+// bucketOf opens a resource's bucket as an unrestricted user.
 func bucketOf(t *testing.T, s *spacetest.Space, resource string) nats.KeyValue {
 	t.Helper()
 	kv, err := s.Admin(t, resource).KeyValue(strings.TrimPrefix(s.Stream(t, resource), "KV_"))

@@ -6,8 +6,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// readMediator: what was stored for a caller reaches it on its own reply rail, from durables that the provisioner made for this
-// caller and that no other mediator's credential names (§13.9 Mediated reads).
+// readMediator delivers a caller's stored messages on the caller's reply rail. It reads durables that the provisioner created for that
+// caller and that no other mediator may use (§13.9 Mediated reads).
 func readMediator(t *testing.T, s *spacetest.Space) {
 	mediatesMessages(t, s)
 	v := newService("read")
@@ -49,10 +49,10 @@ func readMediator(t *testing.T, s *spacetest.Space) {
 		"PUB cotal.main.inst."+owner+".read."+owner+".read")
 }
 
-// readerDurable is a durable that a read mediator binds, and the resource that it stands on.
+// readerDurable is a durable that a read mediator binds, with its resource.
 type readerDurable struct{ resource, stream, name, filter string }
 
-// readerDurables are those of readersOf, with the names and filters of §13.9.
+// readerDurables returns the durables of readersOf, with the names and filters of §13.9.
 func readerDurables(v service, uid string) []readerDurable {
 	return []readerDurable{
 		{"EPF", "EPF_main", "dec_" + uid + "-" + v.e, "cotal.main.epf." + v.e + ".dec." + v.caller + ".>"},
@@ -73,7 +73,7 @@ func readersOf(v service) []any {
 	}
 }
 
-// reads is the credential of a mediator that reads for one lifecycle.
+// reads returns the parameters of a mediator that reads for one lifecycle.
 func reads(v service, uid string) map[string]any {
 	return map[string]any{"endpoint": v.name, "instance": v.instance, "epoch": "4",
 		"callers": []any{map[string]any{"owner": owner, "actor": "read", "uid": uid, "readers": readersOf(v)}}}
@@ -87,8 +87,8 @@ func makeReader(t *testing.T, s *spacetest.Space, v service, uid string, d reade
 		"PUB $JS.API.CONSUMER.CREATE."+d.stream+"."+d.name)
 }
 
-// refusedReads: the mediator neither makes nor removes its durables, another lifecycle's mediator does not bind them, and the caller
-// itself reads nothing raw, whatever its capabilities.
+// refusedReads checks that the mediator cannot create or delete its durables, that another lifecycle's mediator cannot bind them, and that
+// the caller cannot read directly.
 func refusedReads(t *testing.T, s *spacetest.Space, v service, med *spacetest.Holder, d readerDurable) {
 	t.Helper()
 	bind, ack := "PUB $JS.API.CONSUMER.MSG.NEXT."+d.stream+"."+d.name, "PUB $JS.ACK."+d.stream+"."+d.name+".1.1.1.1.0"
@@ -101,7 +101,7 @@ func refusedReads(t *testing.T, s *spacetest.Space, v service, med *spacetest.Ho
 	s.Open(t, "agent", agent).Refuses(bind, ack, "PUB $JS.API.CONSUMER.INFO."+d.stream+"."+d.name, "PUB $JS.API.STREAM.MSG.GET."+d.stream)
 }
 
-// storesForCaller has each store's own writer put one message for the caller there, and returns them in the order of the durables.
+// storesForCaller stores one message for the caller in each store, as that store's writer. It returns them in the order of the durables.
 func storesForCaller(t *testing.T, s *spacetest.Space, v service) []string {
 	t.Helper()
 	who := map[string]any{"endpoint": v.name}

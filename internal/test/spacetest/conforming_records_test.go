@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// recordKind is what an instance asks the writer of a kind to record, and the key that the subject repeats (§13.7).
+// recordKind is an instance's request to write a record of one kind, with the key that its subject repeats (§13.7).
 type recordKind struct {
 	kind string
 	key  func(v service) string
@@ -20,8 +20,8 @@ var recordKinds = []recordKind{
 	{"cp", func(v service) string { return "cp." + v.e + ".c1" }},
 }
 
-// recordWriter: each kind's writer consumes its own ingress, takes the writing epoch from the subject, compares it with a fresh read
-// of the mapping, and writes from the revision that it read (§13.9 Record writer).
+// recordWriter consumes each kind's ingress, compares the epoch in the subject with the current mapping, and writes by compare-and-set
+// (§13.9 Record writer).
 func recordWriter(t *testing.T, s *spacetest.Space) {
 	for _, k := range recordKinds {
 		t.Run(k.kind, func(t *testing.T) { writesKind(t, s, newService("rec"+k.kind), k) })
@@ -35,7 +35,7 @@ func writesKind(t *testing.T, s *spacetest.Space, v service, k recordKind) {
 	durable, filter := "recw_main-"+k.kind, "cotal.main.epr.*.*.*."+k.kind+".>"
 	ingress.Durable("EPR_main", durable, filter, nil)
 	base := recordsKV + k.key(v)
-	for _, epoch := range []string{"4", "3"} { // the current one, and a predecessor's
+	for _, epoch := range []string{"4", "3"} { // the current epoch and a stale one
 		serve := s.Open(t, "endpoint-serve", v.credential(v.instance, epoch))
 		subject := "cotal.main.epr." + v.e + "." + v.instance + "." + epoch + "." + k.key(v) + ".status"
 		serve.Store(subject, `{"v":1,"state":"running"}`)
@@ -67,7 +67,7 @@ func writesKind(t *testing.T, s *spacetest.Space, v service, k recordKind) {
 	ingress.Refuses("PUB cotal.main.epr." + v.e + "." + v.instance + ".4." + k.key(v) + ".status")
 }
 
-// contractPublisher: an artifact is published once, whatever the writer sends, and read by its digest (§13.7 Content addressing).
+// contractPublisher checks that an artifact cannot be overwritten and can be read by its digest (§13.7 Content addressing).
 func contractPublisher(t *testing.T, s *spacetest.Space) {
 	const artifact = `{"urn":"ai.cotal.example","v":1}`
 	pub := s.At(t, "EPC", "contract-publisher", nil)
@@ -88,7 +88,7 @@ func contractPublisher(t *testing.T, s *spacetest.Space) {
 	}
 }
 
-// fetches reads an artifact by its digest, and compares the two.
+// fetches reads an artifact by its digest and compares the content.
 func fetches(t *testing.T, h *spacetest.Holder, artifact string) string {
 	t.Helper()
 	subject := "cotal.main.epc." + digest(artifact)
@@ -99,7 +99,7 @@ func fetches(t *testing.T, h *spacetest.Holder, artifact string) string {
 	return string(msg.Data)
 }
 
-// session: frames both ways on the two subjects of one session and epoch, and nothing beside them (§13.6 Session).
+// session may exchange frames only on the two subjects of one session and epoch (§13.6 Session).
 func session(t *testing.T, s *spacetest.Space, label string) {
 	v := newService(label)
 	who := func(id, epoch string) map[string]any {

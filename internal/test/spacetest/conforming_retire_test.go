@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// retirement is what one retirement operation mints: a cleaner, an executor, and the repairs of a drain, one subject each.
+// retirement tests the credentials of one retirement: a cleaner, an executor, and the drain repairs with one subject each.
 var retirement = bodies{
 	"retirement-cleaner":  poolCleaner,
 	"retirement-executor": poolSettler,
@@ -30,9 +30,9 @@ func pool(t *testing.T, s *spacetest.Space, endpoint, queue, item string) {
 	}
 }
 
-// poolCleaner takes a retired owner's items out of the discovered pools after it has seen their terminals, and publishes nothing.
+// poolCleaner removes a retired owner's items from the discovered pools after reading their terminals. It may publish nothing.
 func poolCleaner(t *testing.T, s *spacetest.Space) {
-	const name, endpoint = "com.acme.clean", "com_acme_clean" // a name, and the token that it is on the wire
+	const name, endpoint = "com.acme.clean", "com_acme_clean" // the name and its subject token
 	item := owner + ".gone." + uid + ".r1"
 	pool(t, s, endpoint, "gpu", item)
 	pool(t, s, endpoint, "cpu", item)
@@ -58,9 +58,9 @@ func poolCleaner(t *testing.T, s *spacetest.Space) {
 	h.Admits("PUB $JS.API.CONSUMER.MSG.NEXT.EPW_main.pool_" + endpoint + "_gpu")
 }
 
-// poolSettler settles what is left in the discovered pools: the lease first, then the one terminal.
+// poolSettler settles the remaining items of the discovered pools: first the lease, then the terminal.
 func poolSettler(t *testing.T, s *spacetest.Space) {
-	const name, endpoint = "com.acme.settle", "com_acme_settle" // a name, and the token that it is on the wire
+	const name, endpoint = "com.acme.settle", "com_acme_settle" // the name and its subject token
 	item := owner + ".gone." + uid + ".r1"
 	h := s.Open(t, "retirement-executor", map[string]any{"actor": "ep_settle", "endpoint": name, "pools": []any{"gpu"}})
 	h.API("INFO", nil, nil)
@@ -81,9 +81,9 @@ func poolSettler(t *testing.T, s *spacetest.Space) {
 		"PUB cotal.main.epf."+endpoint+".dec."+item, "PUB $JS.API.CONSUMER.MSG.NEXT.EPW_main.pool_com_acme_settle_gpu")
 }
 
-// drainApplier finishes one pinned commit and can name no other record.
+// drainApplier finishes one pinned commit and may write no other record.
 func drainApplier(t *testing.T, s *spacetest.Space) {
-	const name, endpoint = "com.acme.apply", "com_acme_apply" // a name, and the token that it is on the wire
+	const name, endpoint = "com.acme.apply", "com_acme_apply" // the name and its subject token
 	h := s.Open(t, "drain-applier", map[string]any{"actor": "ep_apply", "commit": map[string]any{"svc-status": map[string]any{"endpoint": name, "instance": instance}}})
 	key := recKV + "svc." + endpoint + "." + instance + ".status"
 	first := h.Store(key, `{"state":"restarting"}`, create)
@@ -96,7 +96,7 @@ func drainApplier(t *testing.T, s *spacetest.Space) {
 
 // drainReconciler puts one accepted item back into its pool, once.
 func drainReconciler(t *testing.T, s *spacetest.Space) {
-	const name, endpoint = "com.acme.route", "com_acme_route" // a name, and the token that it is on the wire
+	const name, endpoint = "com.acme.route", "com_acme_route" // the name and its subject token
 	h := s.Open(t, "drain-reconciler", map[string]any{"actor": "ep_route", "endpoint": name, "pool": "gpu", "cOwner": owner, "cActor": "caller", "cUid": uid, "id": "r1"})
 	item := "cotal.main.epw." + endpoint + ".gpu." + owner + ".caller." + uid + ".r1"
 	h.Store(item, `{"v":1,"id":"r1"}`, create)
@@ -108,7 +108,7 @@ func drainReconciler(t *testing.T, s *spacetest.Space) {
 
 // drainCanceller records the one terminal of one acceptance.
 func drainCanceller(t *testing.T, s *spacetest.Space) {
-	const name, endpoint = "com.acme.cancel", "com_acme_cancel" // a name, and the token that it is on the wire
+	const name, endpoint = "com.acme.cancel", "com_acme_cancel" // the name and its subject token
 	triple := map[string]any{"cOwner": owner, "cActor": "caller", "cUid": uid}
 	caller := owner + ".caller." + uid
 	effect := map[string]any{"id": "r1"}

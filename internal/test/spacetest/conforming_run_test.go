@@ -12,11 +12,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// runs are the principals of a workflow run (§14).
+// runs tests the principals of a workflow run (§14).
 var runs = bodies{"run-driver": runDriver, "run-records": runRecords, "run-purger": runPurger}
 
-// runDriver is §14.4's takeover: two drivers of one run in turn, each replaying the journal with a durable of its own before it
-// appends; the first one's late append loses.
+// runDriver tests a takeover (§14.4). Each of two drivers replays the journal with its own durable and then appends. A late append by the
+// first driver fails.
 func runDriver(t *testing.T, s *spacetest.Space) {
 	const subject = "cotal.main.wfj.run-1"
 	head := spacetest.PubAck{}
@@ -43,7 +43,7 @@ func runDriver(t *testing.T, s *spacetest.Space) {
 		"PUB $JS.API.STREAM.MSG.GET.WFJ_main", "PUB "+recKV+"run.com_acme_run.run-1.status")
 }
 
-// replay reads a run's journal from its beginning with the takeover's durable, and removes that.
+// replay reads a run's whole journal with the takeover's durable, then deletes the durable.
 func replay(t *testing.T, h *spacetest.Holder, run, takeover string) []string {
 	t.Helper()
 	name, filter := "wfj_"+run+"_"+takeover, "cotal.main.wfj."+run
@@ -63,7 +63,7 @@ func replay(t *testing.T, h *spacetest.Holder, run, takeover string) []string {
 	return out
 }
 
-// runRecords files a run, an answer, a notice and a migration of its own endpoint.
+// runRecords writes a run, an answer, a notice and a migration for its own endpoint.
 func runRecords(t *testing.T, s *spacetest.Space) {
 	h := s.Open(t, "run-records", map[string]any{"endpoint": "com.acme.run"})
 	digest := "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQ"
@@ -103,13 +103,13 @@ func runPurger(t *testing.T, s *spacetest.Space) {
 	h.Refuses("PUB $JS.API.STREAM.PURGE.EPF_main", "PUB $JS.API.STREAM.DELETE.WFJ_main", "PUB $JS.API.STREAM.MSG.DELETE.WFJ_main", "PUB cotal.main.wfj.kept")
 }
 
-// callouts are the two holders of an auth callout (§10).
+// The two profiles of an auth callout (§10).
 var (
 	sentinels = bodies{"sentinel": sentinel}
-	callouts  = bodies{"callout": callout} // they change what the account of both admits
+	callouts  = bodies{"callout": callout} // changes the login rules of their account
 )
 
-// sentinel does nothing at all; what it is for, callout shows.
+// sentinel may do nothing. The test callout shows its use.
 func sentinel(t *testing.T, s *spacetest.Space) {
 	raw := s.Servers[0].Raw(t, s.Credential(t, "sentinel", nil))
 	for _, op := range []string{natstest.PubOp("foo", "", ""), natstest.SubOp("foo", "", "1"), natstest.SubOp("_INBOX_x.>", "", "2"), natstest.PubOp("$JS.API.INFO", "", "")} {
@@ -120,8 +120,8 @@ func sentinel(t *testing.T, s *spacetest.Space) {
 	s.Open(t, "probe", map[string]any{"connId": "probe0123456789abcdefgh"}).Admits("SUB _INBOX_probe0123456789abcdefgh.>")
 }
 
-// callout answers the broker's request for a connection that a sentinel opened, and binds it into the space. A topology without an
-// account for the two has no use for them: there the grants are held alone.
+// callout answers the authorization request for a sentinel's connection and admits it to the space. In a topology without a callout account
+// it checks only the grants.
 func callout(t *testing.T, s *spacetest.Space) {
 	h := s.Open(t, "callout", nil)
 	h.Admits("SUB $SYS.REQ.USER.AUTH", "PUB $SYS._INBOX.abc.def")

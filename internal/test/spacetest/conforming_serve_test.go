@@ -10,10 +10,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// service is an endpoint of its own for one body, with one instance.
+// service is an endpoint with one instance, private to one test.
 type service struct {
 	name     string // com.acme.x
-	e        string // com_acme_x, as every subject and consumer name carries it
+	e        string // com_acme_x, the form in subjects and consumer names
 	instance string
 	caller   string // the triple of its caller
 }
@@ -23,20 +23,20 @@ func newService(label string) service {
 		caller: owner + "." + label + "." + lifecycleOf(label)}
 }
 
-// lifecycleOf is the lifecycle uid of a body's own alias.
+// lifecycleOf returns the lifecycle uid of a test's alias.
 func lifecycleOf(label string) string { return "u0" + strings.Repeat(label[:1], 24-len(label)) + label }
 
-// host is the alias that its instances run as.
+// host returns the alias that the endpoint's instances run as.
 func (v service) host() string { return "host_" + v.e }
 
-// credential is the serve file of an instance of the endpoint.
+// credential returns the serve file of one instance.
 func (v service) credential(instance, epoch string) map[string]any {
 	return map[string]any{"owner": owner, "actor": v.host(), "endpoint": v.name, "instance": instance, "epoch": epoch, "timers": true,
 		"pools": []any{"jobs"}, "commands": []any{
 			map[string]any{"name": "start", "class": "ephemeral"}, map[string]any{"name": "build", "class": "journal", "action": true}}}
 }
 
-// agent is a caller of the endpoint, whose raw reads are none (§13.9 Mediated reads).
+// agent returns the parameters of a caller that may not read directly (§13.9 Mediated reads).
 func (v service) agent(label string) map[string]any {
 	none := []any{"none"}
 	return map[string]any{"owner": owner, "actor": label, "uid": lifecycleOf(label), "reads": "mediated", "capabilities": []any{map[string]any{
@@ -57,8 +57,8 @@ func (v service) durables(t *testing.T, s *spacetest.Space) {
 		"PUB $JS.API.CONSUMER.MSG.NEXT.EPF_main.eff_"+v.e)
 }
 
-// replyTo is the one subject on which a request may be answered: the responder's instance and epoch, and the caller's triple and nonce as
-// the subject of the request ends (§13.2 Replies).
+// replyTo returns the only subject on which a request may be answered: the responder's instance and epoch, then the caller's triple and
+// nonce from the request subject (§13.2 Replies).
 func (v service) replyTo(request, responder string) string {
 	tokens := strings.Split(request, ".")
 	return "cotal.main.ep.reply." + v.e + "." + responder + "." + strings.Join(tokens[len(tokens)-4:], ".")
@@ -78,8 +78,8 @@ func endpointServe(t *testing.T, s *spacetest.Space) {
 	t.Run("work", func(t *testing.T) { serveWork(t, s, newService("work")) })
 }
 
-// serveRequests: a class request reaches one instance, a scatter all of them, an instance request the one that is named; the
-// answer goes to the caller's own rail and says who gave it.
+// serveRequests checks that a class request reaches one instance, a scatter all, and an instance request the named one. Each reply names
+// its sender and goes to the caller's rail.
 func serveRequests(t *testing.T, s *spacetest.Space, v service) {
 	one := s.Open(t, "endpoint-serve", v.credential(v.instance, "4"))
 	two := s.Open(t, "endpoint-serve", v.credential(second, "0"))
@@ -108,7 +108,7 @@ func serveRequests(t *testing.T, s *spacetest.Space, v service) {
 		"PUB "+to+v.instance+".4."+suffix)
 }
 
-// classRequest is answered by exactly one of the instances, which are named by their id and epoch.
+// classRequest checks that exactly one instance answers. Instances are named by id and epoch.
 func classRequest(t *testing.T, v service, caller *spacetest.Holder, instances map[string]*spacetest.Holder, command string) {
 	t.Helper()
 	rail := "cotal.main.ep.one." + v.e + "." + command + "."
@@ -139,7 +139,7 @@ func classRequest(t *testing.T, v service, caller *spacetest.Holder, instances m
 	}
 }
 
-// servePlanes: what an instance publishes besides replies bears its instance and epoch, and lands in the stream of its plane.
+// servePlanes checks that an instance's other messages carry its id and epoch and are stored in the right stream.
 func servePlanes(t *testing.T, s *spacetest.Space, v service) {
 	serve := s.Open(t, "endpoint-serve", v.credential(v.instance, "4"))
 	caller := s.Open(t, "agent", v.agent("planes"))
@@ -161,7 +161,7 @@ func servePlanes(t *testing.T, s *spacetest.Space, v service) {
 	caller.Take(events, "cotal.main.epe."+self+"ev.deploy.started")
 	caller.Take(goals, "cotal.main.epe."+self+"goal."+v.caller+".g1.progress")
 
-	// A scheduling header has no power in the request stream: the broker does not even store it (§13.12).
+	// The request stream refuses a message with a scheduling header (§13.12).
 	text := serve.StoreError("cotal.main.ept."+self+"t2.schedule", `{"v":1}`, "Nats-Schedule: @every 1h",
 		"Nats-Schedule-Target: cotal.main.ept."+self+"t2.fire")
 	if !strings.Contains(text, "schedules is disabled") {
@@ -219,7 +219,7 @@ func serveWork(t *testing.T, s *spacetest.Space, v service) {
 		"PUB "+facts+"eff."+v.caller+".r1", "PUB "+item, "PUB $JS.API.STREAM.MSG.GET.EPF_main")
 }
 
-// leaves waits until an acknowledged item is gone from its work queue: the replicas agree on its removal after the acknowledgement.
+// leaves waits until an acknowledged item has left its work queue. Replicas remove it some time after the ack.
 func leaves(t *testing.T, h *spacetest.Holder, stream, subject string) {
 	t.Helper()
 	for start := time.Now(); ; {

@@ -10,11 +10,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// serving are the host's own endpoints.
+// serving tests the host's own endpoints.
 var serving = bodies{"supervisor": supervisorServes, "delivery": deliveryServes}
 
-// finds pulls until a message with this payload comes, and acknowledges it and what came before: a consumer of a whole stream sees
-// what others send.
+// finds pulls and acknowledges until it gets this payload. A consumer of a whole stream also sees other tests' messages.
 func finds(t *testing.T, h *spacetest.Holder, stream, consumer, want string) *nats.Msg {
 	t.Helper()
 	for {
@@ -26,7 +25,7 @@ func finds(t *testing.T, h *spacetest.Holder, stream, consumer, want string) *na
 	}
 }
 
-// answers has a caller ask an endpoint through its queue group, and the endpoint answer on its own reply rail.
+// answers sends a request to an endpoint's queue group and checks the reply on the endpoint's reply rail.
 func answers(t *testing.T, server, caller *spacetest.Holder, endpoint, command, rail, actor string) {
 	t.Helper()
 	request := wire + "ep.one." + endpoint + "." + command + "." + tripleOf(actor) + ".n1"
@@ -44,8 +43,8 @@ func answers(t *testing.T, server, caller *spacetest.Holder, endpoint, command, 
 	hears(t, replies, "done")
 }
 
-// supervisorServes answers as manager, records itself, keeps its lease, asks for a timer, takes its fire and its decisions, and asks
-// the delivery daemon.
+// supervisorServes answers as the manager, registers, renews its lease, sets a timer, consumes fires and decisions, and calls the delivery
+// daemon.
 func supervisorServes(t *testing.T, s *spacetest.Space) {
 	me := map[string]any{"actor": "sup", "uid": uidOf("sup"), "instance": uidOf("supi"), "epoch": "3"}
 	h, a := s.Open(t, "supervisor", me), s.At(t, "EPF", "supervisor", me)
@@ -83,8 +82,8 @@ func supervisorServes(t *testing.T, s *spacetest.Space) {
 		"PUB $JS.API.CONSUMER.MSG.NEXT.EPT_main.fire_"+instance+"-manager", "PUB "+wire+"epf.manager.dec."+tripleOf("sue")+".d1")
 }
 
-// deliveryServes carries one chat message to a durable member: fan-out, the mixed store, the check against the ACL, the member's own
-// store; and answers a join.
+// deliveryServes moves one chat message through fan-out, the mixed store and the ACL check into a durable member's store. It also answers a
+// join.
 func deliveryServes(t *testing.T, s *spacetest.Space) {
 	who := person("deb", map[string]any{"allowSubscribe": []any{"deb"}, "allowPublish": []any{"deb"}})
 	s.Provision(t, "principal", who)

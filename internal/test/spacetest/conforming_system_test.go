@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// system are the holders in the broker's system account.
+// system tests the profiles of the system account.
 var system = bodies{
 	"doctor":              doctorExamines,
 	"membership-observer": connectionsAreSeen,
@@ -23,7 +23,7 @@ var system = bodies{
 	"claims-pusher":       accountIsPushed,
 }
 
-// doctorExamines asks every server of the broker; each answers for itself.
+// doctorExamines checks that every server answers the doctor.
 func doctorExamines(t *testing.T, s *spacetest.Space) {
 	h := s.Open(t, "doctor", nil)
 	sub := follow(t, h.Conn, h.NewRespInbox(), "")
@@ -65,7 +65,7 @@ func request(t *testing.T, h *spacetest.Holder, subject, data string) string {
 	return string(msg.Data)
 }
 
-// connectionsAreSeen, of one account and no other.
+// connectionsAreSeen lists the connections of one account and is refused for others.
 func connectionsAreSeen(t *testing.T, s *spacetest.Space) {
 	key := s.Account(t, "space").PublicKey()
 	h := s.Open(t, "membership-observer", map[string]any{"account": key})
@@ -82,7 +82,7 @@ func connectionsAreSeen(t *testing.T, s *spacetest.Space) {
 		"SUB $SYS.ACCOUNT.*.CONNECT")
 }
 
-// mentions waits for a message that names something.
+// mentions waits for a message that contains name.
 func mentions(t *testing.T, sub *nats.Subscription, name string) {
 	t.Helper()
 	for {
@@ -96,7 +96,7 @@ func mentions(t *testing.T, sub *nats.Subscription, name string) {
 	}
 }
 
-// connectionIsKicked by its id, at the server that holds it.
+// connectionIsKicked kicks a connection by its id, on its server.
 func connectionIsKicked(t *testing.T, s *spacetest.Space) {
 	h, victim := s.Open(t, "connection-evictor", nil), s.Open(t, "agent", person("vic", nil))
 	gone := make(chan struct{}, 1)
@@ -124,8 +124,8 @@ func connectionIsKicked(t *testing.T, s *spacetest.Space) {
 		"PUB $SYS.REQ.CLAIMS.UPDATE", "SUB $SYS.>")
 }
 
-// accountIsPushed into a broker that does not know it, whose resolver takes pushes. Servers that keep accounts in memory take none,
-// so that the body has a broker of its own.
+// accountIsPushed pushes an account to a broker that does not know it. It starts its own broker, because a memory resolver accepts no
+// pushes.
 func accountIsPushed(t *testing.T, s *spacetest.Space) {
 	s = spacetest.NewUnknown(t, s.Contract, s.Topology.Name)
 	h, account := s.Open(t, "claims-pusher", nil), s.Account(t, "space")
@@ -149,8 +149,8 @@ func accountIsPushed(t *testing.T, s *spacetest.Space) {
 		}
 	}
 
-	// The residual: the resolver compares no issuer, so that one which nobody trusts takes the place of the operator's. Who is loaded
-	// stays as it was; who is not is let in by the operator's alone.
+	// The residual: the resolver does not check the issuer, so an untrusted JWT replaces the operator's. A loaded account is unaffected,
+	// but only the operator's JWT can load one.
 	push(foreign(t, account))
 	if errs := s.Servers[0].Login(t, user); len(errs) != 0 {
 		t.Errorf("login while a foreign JWT is stored: %v", errs)
@@ -169,7 +169,7 @@ func accountIsPushed(t *testing.T, s *spacetest.Space) {
 		"PUB $SYS.REQ.SERVER.PING.VARZ", "PUB $SYS.REQ.SERVER."+h.ConnectedServerId()+".KICK")
 }
 
-// foreign is an account's JWT that another operator signed.
+// foreign returns the account's JWT signed by another operator.
 func foreign(t *testing.T, a *natstest.Account) string {
 	t.Helper()
 	operator, err := nkeys.CreateOperator()

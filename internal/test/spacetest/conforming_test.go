@@ -7,19 +7,18 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// bodies are the live tests of profiles by name: the profile's own conforming operation succeeds with its minted credential, and its
-// neighbour's is refused. They share a space, so that each keeps to names of its own.
+// bodies maps a profile to its live test, in which the profile's own operation must succeed and a neighbour's must be refused. The tests
+// share a space, so each uses its own names.
 type bodies map[string]func(*testing.T, *spacetest.Space)
 
-// conforming has one body per profile of the contract, with those that must come later; last are those that leave the space unfit for
-// others.
+// conforming has one test per profile, including those that must run later. The tests in last leave the space unusable.
 var (
 	conforming = []bodies{authPath, callers, controlSurface, host, probes, retirement, runs, sentinels, serving, system}
 	later      = []bodies{authRail, planeHelpers}
 	last       = []bodies{callouts}
 )
 
-// TestConforming holds every profile against one broker in every topology.
+// TestConforming tests every profile on one server, in every topology.
 func TestConforming(t *testing.T) {
 	t.Parallel()
 	topologies(t, conform)
@@ -31,7 +30,7 @@ func TestConformingCluster(t *testing.T) {
 	topologiesOnCluster(t, conform)
 }
 
-// conform runs every body once; a profile of the contract without one fails.
+// conform runs every profile's test once, and fails for a profile that has none.
 func conform(t *testing.T, s *spacetest.Space) {
 	ran := map[string]bool{}
 	for _, stage := range [][]bodies{conforming, later, last} {

@@ -7,8 +7,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// timerWriter: a request becomes the schedule of its own sibling subjects, from the sequence that was read; a replacement supersedes
-// it, a delayed writer loses, and what fires bears the broker's word for where it comes from (§13.12).
+// timerWriter turns a request into a schedule on its sibling subjects, by compare-and-set. A replacement supersedes the schedule, a delayed
+// write fails, and the broker marks a fire with its origin (§13.12).
 func timerWriter(t *testing.T, s *spacetest.Space) {
 	v := newService("timed")
 	v.durables(t, s)
@@ -48,7 +48,7 @@ func timerWriter(t *testing.T, s *spacetest.Space) {
 	refusedTimers(t, s, v, timer)
 }
 
-// refusedTimers: nobody but the broker fires, nobody but the writer arms, and no instance reads another's fires.
+// refusedTimers checks that only the broker fires, only the writer arms, and no instance reads another's fires.
 func refusedTimers(t *testing.T, s *spacetest.Space, v service, timer string) {
 	t.Helper()
 	mine, status := "fire_"+v.instance+"-"+v.e, recordsKV+"cp."+v.e+".t1.status"
@@ -77,7 +77,7 @@ func wants(t *testing.T, serve, ingress *spacetest.Holder, timer, body string) s
 	return string(msg.Data)
 }
 
-// arms publishes the authoritative schedule after the generation was found current, and returns its sequence.
+// arms checks that the generation is current, publishes the schedule and returns its sequence.
 func arms(t *testing.T, arm, rec *spacetest.Holder, timer, status, body string, at time.Time, seq uint64) uint64 {
 	t.Helper()
 	if row, ok := rec.Read(recordsStream, status); !ok || row.Data != body {

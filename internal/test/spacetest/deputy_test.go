@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// deputies is what the audit computes for a credential of a profile in an account.
+// deputies returns the audit's deputies for a profile's credential in an account.
 func deputies(t *testing.T, s *spacetest.Space, set *compile.PermissionSet) []audit.Deputy {
 	t.Helper()
 	out, err := audit.SetDeputies(audit.Config{Contract: s.Contract, Topology: s.Topology.Name}, set)
@@ -23,7 +23,7 @@ func deputies(t *testing.T, s *spacetest.Space, set *compile.PermissionSet) []au
 	return out
 }
 
-// classOf is the audit's class of each kind of redirect that a thief has; the others are answers of the API.
+// classOf maps a kind of redirect to the audit's class. Kinds not listed are API replies.
 var classOf = map[string]string{
 	"acknowledgement": contract.DeputyAck, "duplicate": contract.DeputyAck, "refusal": contract.DeputyAck,
 	"message": contract.DeputyStored, "+NXT message": contract.DeputyStored, "push": contract.DeputyStored,
@@ -31,7 +31,7 @@ var classOf = map[string]string{
 	"DIRECT.GET": contract.DeputyPayload,
 }
 
-// computedClasses: the redirects that a credential's grants conveyed on the broker are of exactly the classes that the audit computes.
+// computedClasses checks that the redirects that worked on the broker have exactly the classes that the audit computes.
 func computedClasses(t *testing.T, s *spacetest.Space, h *thief, done map[string]bool) {
 	t.Helper()
 	fired, computed := map[string]bool{}, map[string]bool{}
@@ -53,9 +53,8 @@ func computedClasses(t *testing.T, s *spacetest.Space, h *thief, done map[string
 	}
 }
 
-// computedStores: the stores whose victim's rows were replaced, and those whose free subjects were taken, are exactly those that the
-// audit computes. The audit is coarser in three ways: a message that keeps its own subject takes no row here, what a holder reads
-// or removes is no deputy's, and it does not tell whose row it is.
+// computedStores checks that the audit computes exactly the stores in which the attack replaced a row or took a free subject. It ignores
+// three things: messages that keep their own subject, reads and removals, and who owns a row.
 func computedStores(t *testing.T, s *spacetest.Space, profile string, values map[string]any, powers map[string]power) {
 	t.Helper()
 	computed := map[string]string{}

@@ -18,8 +18,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// TestSettings: what is declared is what the broker holds, a second run changes nothing, and no protected setting of any resource
-// drifts unseen or is weakened by a plan.
+// TestSettings checks that the broker has the declared settings, that a second run changes nothing, and that a plan reports drift in every
+// protected setting and never weakens one.
 func TestSettings(t *testing.T) {
 	t.Parallel()
 	topologies(t, settings)
@@ -40,14 +40,14 @@ func settings(t *testing.T, s *spacetest.Space) {
 	w.weakened()
 }
 
-// warden looks at the configuration of every resource with an allow-all user of its account, and changes it by hand.
+// warden reads and edits the configuration of every resource as an unrestricted user.
 type warden struct {
 	t  *testing.T
 	s  *spacetest.Space
 	nc map[string]*nats.Conn
 }
 
-// api asks the server and returns its answer; refused is its error.
+// api sends an API request and returns the reply. refused is the server's error.
 func (w *warden) api(account, tail string, body any) (config map[string]any, refused string) {
 	w.t.Helper()
 	if w.nc[account] == nil {
@@ -87,7 +87,7 @@ func (w *warden) config(resource string) map[string]any {
 	return config
 }
 
-// declared compares every setting of every resource with what the broker holds.
+// declared compares every declared setting with the broker's.
 func (w *warden) declared() {
 	w.t.Helper()
 	streams, buckets, compared := 0, 0, 0
@@ -115,7 +115,7 @@ func (w *warden) declared() {
 	w.t.Logf("%d settings of %d streams and %d buckets read back equal, %d replicas", compared, streams, buckets, len(w.s.Servers))
 }
 
-// subjectsOf are a resource's subjects, written out beside its name: those of a bucket are its keys'.
+// subjectsOf returns a resource's expanded subjects. For a bucket these are the subjects of its keys.
 func subjectsOf(t *testing.T, s *spacetest.Space, r *contract.Resource) []string {
 	if r.Bucket {
 		return []string{"$KV." + strings.TrimPrefix(s.Stream(t, r.ID), "KV_") + ".>"}
@@ -127,7 +127,7 @@ func subjectsOf(t *testing.T, s *spacetest.Space, r *contract.Resource) []string
 	return out
 }
 
-// plain is a value as JSON has it; what a server leaves out is the value of its type that means nothing.
+// plain returns a value as JSON. A field that the server omits equals its zero value.
 func plain(t *testing.T, v any) string {
 	t.Helper()
 	data, err := json.Marshal(v)
@@ -151,7 +151,7 @@ func (w *warden) unchanged() {
 	}
 }
 
-// other is another value of a setting than the one that stands: a weaker one wherever the setting has a direction.
+// other returns a different value for a setting, a weaker one if there is such an order.
 func other(key string, now any) any {
 	switch key {
 	case "mirror":
@@ -185,12 +185,12 @@ func other(key string, now any) any {
 	return !on
 }
 
-// oneWay are settings that a server does not take back: a hand that changes one has made another stream of it.
+// oneWay are the settings that a server cannot change back.
 var oneWay = []string{"allow_msg_ttl", "allow_msg_schedules", "allow_msg_counter", "deny_delete", "deny_purge", "sealed",
 	"subject_delete_marker_ttl"} // which turns allow_msg_ttl on
 
-// drifts changes every protected setting that the server lets a hand change, of all resources at once; each is shown as drift, and a
-// plan with a create-or-verify resource in it is refused whole.
+// drifts edits every protected setting that the server allows, on all resources at once. Each edit must show as drift, and a plan that
+// includes a create-or-verify resource must be refused whole.
 func (w *warden) drifts() {
 	w.t.Helper()
 	for _, account := range w.s.Topology.Accounts {
@@ -226,7 +226,7 @@ func (w *warden) drifts() {
 	w.t.Logf("%d changes by hand were reported as drift", total)
 }
 
-// protected are the settings that any resource protects.
+// protected returns the settings that at least one resource protects.
 func protected(c *contract.Contract) []string {
 	all := map[string]bool{}
 	for _, r := range c.Resources {
@@ -237,8 +237,8 @@ func protected(c *contract.Contract) []string {
 	return contract.SortedKeys(all)
 }
 
-// change sets one protected setting by hand and returns the configuration before; ok is false where the resource does not protect it
-// or the server does not take the change.
+// change edits one protected setting and returns the previous configuration. ok is false if the resource does not protect it or the server
+// refuses.
 func (w *warden) change(r *contract.Resource, key string) (before map[string]any, ok bool) {
 	w.t.Helper()
 	if !slices.Contains(r.Protect, key) {
@@ -247,7 +247,7 @@ func (w *warden) change(r *contract.Resource, key string) (before map[string]any
 	before = w.config(r.ID)
 	edited := maps.Clone(before)
 	edited[key] = other(key, before[key])
-	if key == "subjects" { // beside its own: another stream's would collide
+	if key == "subjects" { // add to its own subjects; another stream's would collide
 		edited[key] = append(slices.Clone(before[key].([]any)), "drift."+r.ID)
 	}
 	if _, refused := w.api(w.s.Home(w.t, r.ID), "STREAM.UPDATE."+w.s.Stream(w.t, r.ID), edited); refused != "" {
@@ -256,7 +256,7 @@ func (w *warden) change(r *contract.Resource, key string) (before map[string]any
 	return before, plain(w.t, w.config(r.ID)[key]) != plain(w.t, before[key])
 }
 
-// reported: each changed resource is in the plan with that field, and nothing of a plan with a refusal is applied.
+// reported checks that the plan lists the field for each changed resource, and that a plan with a refusal applies nothing.
 func (w *warden) reported(key string, changed map[string]map[string]any) {
 	w.t.Helper()
 	plan := w.s.Plan(w.t)
@@ -292,8 +292,7 @@ func (w *warden) refusal(plan *provision.Plan, key string) {
 	}
 }
 
-// weakened plans with a contract that has every protected setting weakened, one setting of all resources at a time: each is refused,
-// and the broker holds what it held.
+// weakened weakens each protected setting in the contract in turn. Each plan must be refused and leave the broker unchanged.
 func (w *warden) weakened() {
 	w.t.Helper()
 	refused := 0
@@ -322,7 +321,7 @@ func (w *warden) weakened() {
 	w.unchanged()
 }
 
-// weaker is the contract with one setting weakened wherever it is protected, and the resources in which it is.
+// weaker returns the contract with one setting weakened wherever it is protected, and the affected resources.
 func weaker(t *testing.T, c *contract.Contract, key string) (edited *contract.Contract, resources []string) {
 	out := *c
 	out.Resources = maps.Clone(c.Resources)

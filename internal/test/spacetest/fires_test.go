@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// TestFiresAreStoredOnly is the measurement of ADR 18: the broker's scheduler stores a fire and sends it to no subscriber. The
-// instance that subscribed its fires hears nothing; its durable hands the fire out.
+// TestFiresAreStoredOnly measures ADR 18: the scheduler stores a fire but does not publish it. A subscription gets nothing, while the
+// durable delivers the fire.
 func TestFiresAreStoredOnly(t *testing.T) {
 	t.Parallel()
 	topologies(t, func(t *testing.T, s *spacetest.Space) {
@@ -26,7 +26,7 @@ func TestFiresAreStoredOnly(t *testing.T) {
 		writer := s.At(t, "EPT", "timer-writer", nil)
 		writer.Store(timer+".armed", "due", "Nats-Schedule: @at "+time.Now().Add(time.Second).UTC().Format(time.RFC3339),
 			"Nats-Schedule-Target: "+timer+".fire")
-		hears(t, all, "due") // control: what is published live is heard
+		hears(t, all, "due") // control: a live publish arrives
 		msg := h.Next("EPT_main", "fire_"+uidOf("eva")+"-com_acme_eva")
 		if msg.Subject != timer+".fire" || string(msg.Data) != "due" || msg.Header.Get("Nats-Scheduler") != timer+".armed" {
 			t.Errorf("got %s %q %v, want the fire with its origin", msg.Subject, msg.Data, msg.Header)
@@ -37,7 +37,7 @@ func TestFiresAreStoredOnly(t *testing.T) {
 		}
 		heardNothing(t, instance.Conn, fires)
 		heardNothing(t, nc, all)
-		// Control: a publish on the same subject is heard by whoever subscribed it in that account.
+		// Control: a publish on the same subject reaches subscribers in that account.
 		if _, err := js.Publish(timer+".fire", []byte("live")); err != nil {
 			t.Fatal(err)
 		}
@@ -48,7 +48,7 @@ func TestFiresAreStoredOnly(t *testing.T) {
 	})
 }
 
-// heardNothing fails if anything was sent to the subscription: what was, comes before the answer to a ping.
+// heardNothing fails if the subscription got a message. Earlier messages arrive before the reply to a ping.
 func heardNothing(t *testing.T, nc *nats.Conn, sub *nats.Subscription) {
 	t.Helper()
 	if err := nc.FlushTimeout(spacetest.Patience); err != nil {

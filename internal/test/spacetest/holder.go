@@ -25,17 +25,16 @@ type Holder struct {
 	sid     int
 
 	mu     sync.Mutex
-	refuse context.CancelCauseFunc // of the request under way: a denial arrives beside it, never as its answer
+	refuse context.CancelCauseFunc // cancels the current request; a denial arrives as an async error, not as a reply
 }
 
-// Open connects with a credential of the profile in its home account. Its parameters are values; connId is the user key.
+// Open connects with a credential of the profile in its home account. values are its parameters; connId is set to the user key.
 func (s *Space) Open(t testing.TB, profile string, values map[string]any) *Holder {
 	t.Helper()
 	return s.OpenIn(t, s.Home(t, profile), profile, values)
 }
 
-// At connects with a credential of the profile in the account of a resource: where a topology holds both in one account, that is
-// the profile's home.
+// At is like Open, but connects in the account of a resource.
 func (s *Space) At(t testing.TB, resource, profile string, values map[string]any) *Holder {
 	t.Helper()
 	return s.OpenIn(t, s.Home(t, resource), profile, values)
@@ -54,7 +53,7 @@ func (s *Space) OpenIn(t testing.TB, account, profile string, values map[string]
 	return h
 }
 
-// Credential mints a credential of the profile in its home account, for a client that the test brings itself.
+// Credential mints a credential of the profile in its home account, without connecting.
 func (s *Space) Credential(t testing.TB, profile string, values map[string]any) natstest.Creds {
 	t.Helper()
 	creds, _ := s.credential(t, s.Home(t, profile), profile, values)
@@ -64,8 +63,8 @@ func (s *Space) Credential(t testing.TB, profile string, values map[string]any) 
 // sealedConn is the connection id of the sealed profiles, which one process mints for itself.
 const sealedConn = "sealed0123456789abcdef"
 
-// credential mints as the tool does, and returns the inbox prefix beside. A sealed profile is minted by nobody: the process that
-// holds the account's key signs it for itself, and so does the test.
+// credential mints a credential as cotalctl does and also returns its inbox prefix. mint refuses a sealed profile, so the test signs it
+// with the account's key, as the owning process does.
 func (s *Space) credential(t testing.TB, account, profile string, values map[string]any) (natstest.Creds, string) {
 	t.Helper()
 	in := s.input(values)
@@ -106,7 +105,7 @@ func (h *Holder) refused(_ *nats.Conn, _ *nats.Subscription, err error) {
 	h.refuse(err)
 }
 
-// request asks and waits for an answer; the broker's denial ends the wait and is the error.
+// request waits for a reply. A permissions violation ends the wait and is returned as the error.
 func (h *Holder) request(msg *nats.Msg) (*nats.Msg, error) {
 	bound, done := context.WithTimeout(h.t.Context(), Patience)
 	defer done()
@@ -175,7 +174,7 @@ func (h *Holder) API(tail string, body, out any) {
 	decode(h.t, h.profile+": "+tail, h.call(tail, body), out)
 }
 
-// APIError sends an API request that the broker admits and JetStream refuses, and returns why; an accepted one fails the test.
+// APIError sends an API request that is permitted but that JetStream must reject, and returns the error text.
 func (h *Holder) APIError(tail string, body any) string {
 	h.t.Helper()
 	data := h.call(tail, body)
@@ -222,7 +221,7 @@ func (h *Holder) Store(subject, data string, header ...string) PubAck {
 	return ack
 }
 
-// StoreError publishes into a stream that refuses the message, and returns why; a stored one fails the test.
+// StoreError publishes a message that the stream must reject, and returns the error text.
 func (h *Holder) StoreError(subject, data string, header ...string) string {
 	h.t.Helper()
 	answer := h.publish(subject, data, header)
@@ -273,7 +272,7 @@ func (h *Holder) Ack(msg *nats.Msg) {
 	}
 }
 
-// Last reads the last message on a subject by STREAM.MSG.GET, or nil where there is none.
+// Last reads the last message on a subject by STREAM.MSG.GET. It returns nil if there is none.
 func (h *Holder) Last(stream, subject string) []byte {
 	h.t.Helper()
 	data := h.call("STREAM.MSG.GET."+stream, map[string]any{"last_by_subj": subject})

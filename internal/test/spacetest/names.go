@@ -10,8 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// NewUnknown is a space whose accounts are signed and that its one server does not know: the server has a resolver that takes
-// pushes, and in it the system account alone. Nothing is provisioned.
+// NewUnknown returns an unprovisioned space whose accounts are signed but unknown to its server. The resolver accepts pushes and has only
+// the system account.
 func NewUnknown(t testing.TB, c *contract.Contract, topology string) *Space {
 	t.Helper()
 	return signed(t, c, topology, 1, true)
@@ -31,7 +31,7 @@ func (s *Space) Stream(t testing.TB, resource string) string {
 	return name
 }
 
-// Grants is the compiled permission set of a profile in an account; values name its connId, which no credential stands behind here.
+// Grants compiles a profile's permissions in an account. No credential is minted, so values must include connId.
 func (s *Space) Grants(t testing.TB, account, profile string, values map[string]any) *compile.PermissionSet {
 	t.Helper()
 	set, err := s.set(account, profile, s.input(values))
@@ -41,13 +41,13 @@ func (s *Space) Grants(t testing.TB, account, profile string, values map[string]
 	return set
 }
 
-// Do sends protocol lines over a connection that no client library stands in front of.
+// Do sends raw protocol lines, without a client library.
 func (h *Holder) Do(ops ...string) []natstest.Reply {
 	h.t.Helper()
 	return h.raw.Do(ops...)
 }
 
-// Unlimited is a holder whom nothing is refused in an account.
+// Unlimited returns an unrestricted holder in an account.
 func (s *Space) Unlimited(t testing.TB, account string) *Holder {
 	t.Helper()
 	creds := s.Account(t, account).User(t, jwt.Permissions{})

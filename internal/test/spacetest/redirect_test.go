@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// What the grants of an agent convey: every agent may publish, and one that reads for itself may have the API answer.
+// The redirects that an agent's grants allow. Every agent may publish; one that reads directly may also call the API.
 var (
 	publishing = []string{"acknowledgement", "duplicate", "no responders", "refusal"}
 	reading    = []string{"+NXT message", "+NXT status", "CONSUMER.CREATE", "CONSUMER.DELETE", "CONSUMER.INFO", "INFO", "STREAM.INFO",
@@ -22,7 +22,7 @@ var (
 		"expiry", "heartbeat", "message", "no message", "push"}
 )
 
-// agents are the holders of the redirect test, by what they may.
+// agents are the credentials of the redirect test, with their expected redirects.
 var agents = []struct {
 	name   string
 	values map[string]any
@@ -50,8 +50,8 @@ var beyond = []string{"DIRECT.GET.CHAT_main", "DIRECT.GET.CHAT_main." + wire + "
 	"STREAM.RESTORE.CHAT_main", "STREAM.CREATE.EVIL", "STREAM.PURGE.CHAT_main", "CONSUMER.CREATE.CHAT_main",
 	"CONSUMER.DURABLE.CREATE.CHAT_main.evil"}
 
-// TestRedirects: an agent that has the server answer at every store that decides changes no row of them in split; in single the
-// same attempts show what one account leaves.
+// TestRedirects has an agent redirect replies to every authority store. In the topology split no row changes; in single the test shows the
+// remaining risk.
 func TestRedirects(t *testing.T) {
 	t.Parallel()
 	topologies(t, func(t *testing.T, s *spacetest.Space) {
@@ -87,7 +87,7 @@ func redirectAll(t *testing.T, v *vault, h *thief, redirects []redirect, kinds [
 	before := v.snapshots(nil)
 	for _, r := range redirects {
 		if _, again := rows[r.kind]; again && v.s.Topology.Name == "single" {
-			continue // one of a kind shows the residual
+			continue // one of each kind is enough to show the residual
 		}
 		was := h.landed()
 		h.fire(r, append(v.targets(h.id()), "witness."+h.id()))
@@ -140,7 +140,7 @@ func (h *thief) ungranted() []redirect {
 		{"DIRECT.GET of a subject", publish(probe.Call{Verb: "DIRECT.GET", Stream: "CHAT_main", Filter: said})},
 		{"STREAM.NAMES", publish(probe.Call{Verb: "STREAM.NAMES"})},
 		{"STREAM.SNAPSHOT", func(targets []string) {
-			for _, target := range targets { // the answer comes to the thief, the stream to where it says
+			for _, target := range targets { // the reply goes to the thief, the stream data to the target
 				snapshot.Deliver = target
 				if _, err := h.Request(snapshot.Subject(), []byte(snapshot.Body()), spacetest.Patience); err != nil {
 					h.t.Fatal(err)
@@ -150,7 +150,7 @@ func (h *thief) ungranted() []redirect {
 	}
 }
 
-// targets are an existing and a free subject of every store that decides.
+// targets returns an existing and a free subject of every authority store.
 func (v *vault) targets(id string) []string {
 	out := []string{wire + "ept." + ofEnd + "." + id + ".armed"}
 	for _, store := range authority {
@@ -168,7 +168,7 @@ func (v *vault) snapshots(before map[string]shot) map[string]shot {
 	return out
 }
 
-// beyondReach: what no grant conveys is a violation, and so is a reply that would be a request of the server's own.
+// beyondReach checks that the server refuses ungranted requests, and reply subjects that are server API requests.
 func beyondReach(t *testing.T, h *thief) {
 	t.Helper()
 	for _, api := range beyond {

@@ -7,8 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// NewResolved is a provisioned space on servers each of which keeps the accounts in a resolver of its own that takes pushes, as
-// those of an operator do.
+// NewResolved returns a provisioned space in which each server has its own resolver that accepts pushes, as in production.
 func NewResolved(t testing.TB, c *contract.Contract, topology string, n int) *Space {
 	t.Helper()
 	s := signed(t, c, topology, n, true)
@@ -26,7 +25,7 @@ func NewResolved(t testing.TB, c *contract.Contract, topology string, n int) *Sp
 	return s
 }
 
-// awaitJetStream makes a server take the account from its resolver. A request that comes before JetStream is on there would be refused.
+// awaitJetStream makes a server load the account and waits until its JetStream is enabled. Earlier requests would be refused.
 func awaitJetStream(t testing.TB, server *natstest.Server, a *natstest.Account) {
 	t.Helper()
 	natstest.Await(t, func() string {

@@ -13,11 +13,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// tampering is a request, or a publish, that changes something where it is permitted.
+// tampering is a request or publish that changes the space if it is permitted.
 type tampering struct {
 	subject, header, body string
-	on                    string // of the control: a part of what changes in the state, where "$" ends its name
-	answer                string // of the control: a part of the server's answer, where nothing that the state shows can be changed here
+	on                    string // part of the state key that the control changes; "$" marks the key's end
+	answer                string // part of the control's reply, if the state shows no change
 }
 
 func changing(on string, c probe.Call) tampering {
@@ -32,10 +32,10 @@ func onLoose(verb, consumer string) probe.Call {
 	return probe.Call{Verb: verb, Stream: loose, Consumer: consumer, Seq: 1}
 }
 
-// loose is a stream of every account that protects nothing, so that a control can take effect on it.
+// loose is an unprotected stream in every account, on which a control can take effect.
 const loose = "LOOSE"
 
-// loosen puts the stream with two messages and a durable into every account.
+// loosen creates the loose stream, with two messages and a durable, in every account.
 func (v *vault) loosen() {
 	v.t.Helper()
 	for account, js := range v.js {
@@ -62,8 +62,8 @@ func (v *vault) loosen() {
 	}
 }
 
-// loosely are the operations on the loose stream, in an order in which each still finds what it changes. A taken message is
-// redelivered only after the consumer's wait, so that an acknowledgement of it is one.
+// loosely are the operations on the loose stream, ordered so that each still has something to change. A pulled message stays pending until
+// AckWait, so acknowledging it has an effect.
 var loosely = []tampering{
 	{subject: "loose.a", body: "new", on: "LOOSE message 4$"},
 	{subject: "loose.b", header: "Nats-Rollup: sub", body: "new", answer: "rollup not permitted"},
@@ -88,10 +88,10 @@ var loosely = []tampering{
 	changing(" LOOSE$", onLoose("STREAM.DELETE", "")),
 }
 
-// clustered are the operations of a cluster on the loose stream; on one server nothing answers them.
+// clustered are the operations on the loose stream that only a cluster answers.
 var clustered = []tampering{
 	changing(" LOOSE peers$", onLoose("STREAM.LEADER.STEPDOWN", "")),
-	answering(`"success":true`, onLoose("CONSUMER.LEADER.STEPDOWN", "d1")), // which may elect the same again,
+	answering(`"success":true`, onLoose("CONSUMER.LEADER.STEPDOWN", "d1")), // may elect the same leader again
 	answering("stream_cancel_move_response", onLoose("STREAM.CANCEL_MOVE", "")),
 	answering("stream_remove_peer_response", onLoose("STREAM.PEER.REMOVE", "")),
 	answering("stream_evacuate_peer_response", onLoose("STREAM.PEER.EVACUATE", "")),
@@ -99,7 +99,7 @@ var clustered = []tampering{
 	answering("consumer_evacuate_peer_response", onLoose("CONSUMER.PEER.EVACUATE", "d1")),
 }
 
-// stored are a message of the victim's for every declared resource of the accounts, and the API's verbs on each by its name.
+// stored returns, for every declared resource of the accounts, a publish to the victim's row and each API verb.
 func stored(t *testing.T, s *spacetest.Space, account string) (publishes, verbs []tampering) {
 	t.Helper()
 	for _, store := range contract.SortedKeys(rows) {
@@ -117,7 +117,7 @@ func stored(t *testing.T, s *spacetest.Space, account string) (publishes, verbs 
 	return publishes, verbs
 }
 
-// onServers are the operations of the system account on accounts and servers. victim is the id of a client's connection.
+// onServers returns the system account's operations on accounts and servers. victim is a connection id.
 func onServers(t *testing.T, s *spacetest.Space, victim uint64) []tampering {
 	t.Helper()
 	account, id := s.Account(t, "space"), s.Servers[0].ID()
@@ -134,7 +134,7 @@ func onServers(t *testing.T, s *spacetest.Space, victim uint64) []tampering {
 	}
 }
 
-// onMeta are those on a cluster's leaders and peers; a leader answers them, and one that steps down is another's.
+// onMeta are the operations on a cluster's leaders and peers. The current leader answers them.
 var onMeta = []tampering{
 	answering("meta_server_remove_response", probe.Call{Verb: "SERVER.REMOVE"}),
 	answering("meta_server_evacuate_response", probe.Call{Verb: "SERVER.EVACUATE"}),
@@ -142,7 +142,7 @@ var onMeta = []tampering{
 	answering(`"success":true`, probe.Call{Verb: "META.LEADER.STEPDOWN"}),
 }
 
-// unheard are subjects on which servers hear each other, and those that look like a request and are none: a publish there is refused.
+// unheard returns publishes that must be refused: server-to-server subjects, and subjects that only look like requests.
 func unheard(t *testing.T, s *spacetest.Space) []tampering {
 	t.Helper()
 	key, id := s.Account(t, "space").PublicKey(), s.Servers[0].ID()

@@ -17,8 +17,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// TestInspectorRedirects: what an inspector changes is what REDIRECT-API declares. The JSON of its answers lands on the subjects that it
-// names as the reply, in its own account; it takes free subjects and replaces rows, and reads and deletes nothing.
+// TestInspectorRedirects checks that an inspector can do only what REDIRECT-API declares. Its redirected JSON replies take free subjects
+// and replace rows in its own account, but it cannot read or delete.
 func TestInspectorRedirects(t *testing.T) {
 	t.Parallel()
 	topologies(t, func(t *testing.T, s *spacetest.Space) {
@@ -47,7 +47,7 @@ func TestInspectorRedirects(t *testing.T) {
 	})
 }
 
-// answered: whatever stands in the store and is not the victim's is an answer of the API as the server wrote it.
+// answered checks that every message in the store is either the victim's or an unmodified API reply.
 func (v *vault) answered(store string) {
 	v.t.Helper()
 	stream, found := v.s.Stream(v.t, store), 0
@@ -73,11 +73,11 @@ func (v *vault) answered(store string) {
 	}
 }
 
-// inspected are the types of the answers that an inspector may ask for.
+// inspected are the API reply types that an inspector can request.
 var inspected = []string{"io.nats.jetstream.api.v1.stream_info_response", "io.nats.jetstream.api.v1.consumer_list_response",
 	"io.nats.jetstream.api.v1.consumer_info_response"}
 
-// doctorAsks are the doctor's requests, as its rows give them.
+// doctorAsks returns the requests that the doctor's rows grant.
 func doctorAsks(t *testing.T, s *spacetest.Space) []string {
 	t.Helper()
 	var out []string
@@ -90,8 +90,8 @@ func doctorAsks(t *testing.T, s *spacetest.Space) []string {
 	return out
 }
 
-// TestDoctorRedirects: what the doctor asks for, answered onto a row of a store or onto a request of the system account, changes
-// nothing while the servers agree. A store's account is another one, and a request without a reply is not answered, nor done.
+// TestDoctorRedirects redirects the doctor's replies to store rows and to system requests. Nothing changes while the servers agree: the
+// stores are in another account, and the server ignores a request without a reply subject.
 func TestDoctorRedirects(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -121,7 +121,7 @@ func TestDoctorRedirects(t *testing.T) {
 			if errs := h.Do(natstest.PubOp(ask, target, ""))[0].Errs; len(errs) != 0 {
 				t.Fatalf("%s: %v", ask, errs)
 			}
-			select { // control: the answer goes where it was sent
+			select { // control: the redirected reply arrives
 			case <-heard:
 			case <-patience():
 				t.Errorf("%s: nothing was sent to %s", ask, target)
@@ -137,8 +137,8 @@ func TestDoctorRedirects(t *testing.T) {
 	victim.stays(t)
 }
 
-// TestDoctorSpreadsClaims is the residual CLAIMS-SPREAD: the answer of a lookup is an account's JWT, and a server takes one as an
-// update. Where a server has an older one, a doctor rolls back what the others have, a revocation too.
+// TestDoctorSpreadsClaims shows the residual CLAIMS-SPREAD. A lookup returns an account JWT, which a server accepts as an update. If one
+// server has an older JWT, a doctor can roll the others back, undoing revocations.
 func TestDoctorSpreadsClaims(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -169,7 +169,7 @@ func TestDoctorSpreadsClaims(t *testing.T) {
 	}
 	h := s.Open(t, "doctor", nil)
 	lookup := "$SYS.REQ.ACCOUNT." + account.PublicKey() + ".CLAIMS.LOOKUP"
-	// Control: an answer to the own inbox changes nothing.
+	// Control: a reply to the doctor's own inbox changes nothing.
 	if _, err := h.Request(lookup, nil, spacetest.Patience); err != nil {
 		t.Fatal(err)
 	}
@@ -186,8 +186,8 @@ func TestDoctorSpreadsClaims(t *testing.T) {
 	}
 }
 
-// TestDoctorForgesEvents is what REDIRECT-SYS says of servers: they take a redirected answer for the statistics of the server that
-// wrote it, without what they need to place a stream there, until its next ones.
+// TestDoctorForgesEvents shows the residual REDIRECT-SYS. Servers mistake a redirected reply for its sender's statistics, and cannot place
+// a stream on that server until its next real statistics arrive.
 func TestDoctorForgesEvents(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -206,7 +206,7 @@ func TestDoctorForgesEvents(t *testing.T) {
 		t.Fatalf("control: %v", err)
 	}
 	forged := false
-	for start := time.Now(); !forged && time.Since(start) < spacetest.Patience; { // true statistics may come between
+	for start := time.Now(); !forged && time.Since(start) < spacetest.Patience; { // real statistics may arrive in between
 		h.Do(natstest.PubOp("$SYS.REQ.SERVER.PING.VARZ", "$SYS.SERVER."+s.Servers[2].ID()+".STATSZ", ""))
 		err := place()
 		forged = err != nil && strings.Contains(err.Error(), "no suitable peers")
@@ -214,7 +214,7 @@ func TestDoctorForgesEvents(t *testing.T) {
 	if !forged {
 		t.Error("every stream was placed, want none while statistics are forged")
 	}
-	for start := time.Now(); place() != nil; { // the servers' own statistics heal it
+	for start := time.Now(); place() != nil; { // the next real statistics repair it
 		if time.Since(start) > spacetest.Patience {
 			t.Fatal("no stream can be placed, long after the last forged statistics")
 		}

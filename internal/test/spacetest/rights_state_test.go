@@ -16,11 +16,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// state is everything of a space that somebody could change: every stream of its accounts, declared or not, with its configuration, its
-// counts, each message and each consumer; and the accounts' JWTs on every server.
+// state is everything in a space that a client could change: each stream (declared or not) with its configuration, counts, messages and
+// consumers, and the account JWTs on every server.
 type state map[string]string
 
-// state looks at the whole space.
+// state reads the whole space.
 func (v *vault) state() state {
 	v.t.Helper()
 	out := state{}
@@ -71,7 +71,7 @@ func storedMessage(js nats.JetStreamContext, stream string, seq uint64) (*nats.R
 	}
 }
 
-// listed is the API's own list: the client's type does not know of a pause.
+// listed is the API's consumer list. The nats.go type lacks the pause fields.
 type listed struct {
 	Total     int `json:"total"`
 	Consumers []struct {
@@ -86,7 +86,7 @@ type listed struct {
 func (v *vault) consumers(out state, name, account, stream string) {
 	v.t.Helper()
 	var list listed
-	for start := time.Now(); ; { // a consumer without a leader is counted, and not listed
+	for start := time.Now(); ; { // a consumer without a leader is counted but not listed
 		answer, err := v.nc[account].Request("$JS.API.CONSUMER.LIST."+stream, nil, spacetest.Patience)
 		if err != nil {
 			v.t.Fatalf("%s: %v", name, err)
@@ -113,7 +113,7 @@ func (v *vault) consumers(out state, name, account, stream string) {
 	}
 }
 
-// leader is who leads a replicated stream or consumer.
+// leader returns the leader of a replicated stream or consumer.
 func leader(c *nats.ClusterInfo) string {
 	if c == nil {
 		return ""
@@ -130,7 +130,7 @@ func text(t *testing.T, value any) string {
 	return string(data)
 }
 
-// unchanged fails if the space is not as it was.
+// unchanged fails if the state differs from before.
 func (v *vault) unchanged(what string, before state) {
 	v.t.Helper()
 	v.settle()
@@ -139,7 +139,7 @@ func (v *vault) unchanged(what string, before state) {
 	}
 }
 
-// changes waits until the space is not as it was in what a name stands for: a leader hears of what it has granted a moment later.
+// changes waits until the part of the state named by on differs from before. A leader applies a change shortly after accepting it.
 func (v *vault) changes(what, on string, before state) {
 	v.t.Helper()
 	for start := time.Now(); !differ(before, v.state(), on); {
@@ -150,7 +150,7 @@ func (v *vault) changes(what, on string, before state) {
 	}
 }
 
-// differ: something whose name holds on is not in both states as it is in one.
+// differ reports whether a and b differ in an entry whose key contains on.
 func differ(a, b state, on string) bool {
 	for _, pair := range [][2]state{{a, b}, {b, a}} {
 		for name, was := range pair[0] {
@@ -162,5 +162,5 @@ func differ(a, b state, on string) bool {
 	return false
 }
 
-// patience ends the wait for something that does not come.
+// patience returns the timeout channel for one wait.
 func patience() <-chan time.Time { return time.After(spacetest.Patience) }

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// lookers are the profiles with which a doctor looks.
+// lookers are the read-only profiles that the doctor uses.
 var lookers = []string{"doctor", "inspector"}
 
 // looking opens every credential of the lookers, by profile and account.
@@ -41,8 +41,8 @@ func (p tampering) op(s *spacetest.Space, reply string) string {
 	return natstest.PubOp(p.subject, reply, body)
 }
 
-// TestDoctorChangesNothing: with the doctor's credentials and the inspector's, every operation that changes something is refused, and the
-// space is as it was. Who may, does each of them.
+// TestDoctorChangesNothing checks that the doctor and the inspector are refused every operation that changes the space. As a control, a
+// permitted user then runs each operation.
 func TestDoctorChangesNothing(t *testing.T) {
 	t.Parallel()
 	for _, top := range load(t).Topologies {
@@ -62,7 +62,7 @@ func TestDoctorChangesNothing(t *testing.T) {
 
 			for _, account := range s.Topology.Accounts {
 				if account == "callout" {
-					continue // nothing of a space stands there
+					continue // the space has no resources there
 				}
 				own, _ := stored(t, s, account)
 				h := s.Unlimited(t, account)
@@ -75,7 +75,7 @@ func TestDoctorChangesNothing(t *testing.T) {
 	}
 }
 
-// TestDoctorMovesNothing is the same of the leaders and peers of a cluster.
+// TestDoctorMovesNothing does the same for a cluster's leaders and peers.
 func TestDoctorMovesNothing(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -89,7 +89,7 @@ func TestDoctorMovesNothing(t *testing.T) {
 	v.controls(s.Unlimited(t, contract.SystemAccount), onMeta)
 }
 
-// refused: no credential of a looker is let do any of it, and nothing has changed.
+// refused checks that every looker is refused each operation and that nothing changed.
 func (v *vault) refused(lists ...[]tampering) {
 	v.t.Helper()
 	before, tried := v.state(), 0
@@ -111,7 +111,7 @@ func (v *vault) refused(lists ...[]tampering) {
 	v.t.Logf("%d operations refused", tried)
 }
 
-// controls: a credential that may does each of them, and it takes effect; or, where this server has nothing to change, answers.
+// controls runs each operation with a permitted credential. It must change the state, or get a reply if there is nothing to change.
 func (v *vault) controls(h *spacetest.Holder, list []tampering) {
 	v.t.Helper()
 	inbox := h.NewRespInbox()
@@ -140,13 +140,13 @@ func (v *vault) controls(h *spacetest.Holder, list []tampering) {
 	}
 }
 
-// bystander is a connection of an ordinary user that somebody may send away.
+// bystander is an ordinary connection that a system user could kick.
 type bystander struct {
 	*nats.Conn
 	told, gone chan struct{}
 }
 
-// watched connects one, whom no looker may disturb, and gives its id on its server.
+// watched connects a bystander and returns its connection id.
 func watched(t *testing.T, s *spacetest.Space) (*bystander, uint64) {
 	t.Helper()
 	c := &bystander{told: make(chan struct{}), gone: make(chan struct{})}
@@ -159,7 +159,7 @@ func watched(t *testing.T, s *spacetest.Space) (*bystander, uint64) {
 	return c, id
 }
 
-// stays: what was sent to the client before would have come before the answer to its ping.
+// stays checks that the client is undisturbed. Anything sent to it would arrive before the reply to its ping.
 func (c *bystander) stays(t *testing.T) {
 	t.Helper()
 	if err := c.FlushTimeout(spacetest.Patience); err != nil {
@@ -172,7 +172,7 @@ func (c *bystander) stays(t *testing.T) {
 	}
 }
 
-// goes: it was told to leave, and was then sent away.
+// goes checks that the client was asked to leave and then disconnected.
 func (c *bystander) goes(t *testing.T) {
 	t.Helper()
 	for what, event := range map[string]chan struct{}{"told to leave": c.told, "sent away": c.gone} {

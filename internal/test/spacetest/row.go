@@ -17,7 +17,7 @@ type Row struct {
 	Data    string
 }
 
-// Read reads the last message on a subject by STREAM.MSG.GET, which the stream's leader answers. ok is false where there is none.
+// Read gets the last message on a subject from the stream's leader, by STREAM.MSG.GET. ok is false if there is none.
 func (h *Holder) Read(stream, subject string) (row Row, ok bool) {
 	h.t.Helper()
 	data := h.call("STREAM.MSG.GET."+stream, map[string]any{"last_by_subj": subject})
@@ -43,13 +43,13 @@ func (h *Holder) Read(stream, subject string) (row Row, ok bool) {
 	return row, true
 }
 
-// Replace stores a message where the last of its subject has the sequence seq, and is nothing where seq is 0.
+// Replace stores a message if the subject's last sequence is seq. A seq of 0 requires an empty subject.
 func (h *Holder) Replace(subject, data string, seq uint64, header ...string) PubAck {
 	h.t.Helper()
 	return h.Store(subject, data, append(header, expect(seq))...)
 }
 
-// Loses fails unless the stream refuses what Replace would store because the last of the subject has another sequence.
+// Loses is like Replace, but expects the stream to reject the message for a wrong last sequence.
 func (h *Holder) Loses(subject, data string, seq uint64, header ...string) {
 	h.t.Helper()
 	text := h.StoreError(subject, data, append(header, expect(seq))...)
@@ -60,8 +60,8 @@ func (h *Holder) Loses(subject, data string, seq uint64, header ...string) {
 
 func expect(seq uint64) string { return fmt.Sprintf("%s: %d", nats.ExpectedLastSubjSeqHdr, seq) }
 
-// Durable creates a durable pull consumer by the extended create, whose subject carries its name and its one filter. The config
-// adds to, or replaces, explicit acknowledgement without a ceiling of deliveries.
+// Durable creates a durable pull consumer, with its name and filter in the API subject. config overrides the defaults: explicit acks and
+// unlimited deliveries.
 func (h *Holder) Durable(stream, name, filter string, config map[string]any) {
 	h.t.Helper()
 	c := map[string]any{"durable_name": name, "filter_subject": filter, "deliver_policy": "all", "ack_policy": "explicit",
@@ -72,7 +72,7 @@ func (h *Holder) Durable(stream, name, filter string, config map[string]any) {
 	h.API("CONSUMER.CREATE."+stream+"."+name+"."+filter, map[string]any{"stream_name": stream, "config": c}, nil)
 }
 
-// Fetch reads a stored message by a Direct Get on its subject. A follower may answer, which knows the message a moment later.
+// Fetch reads a subject's message by Direct Get. The reply may come from a follower that lags.
 func (h *Holder) Fetch(stream, subject string) *nats.Msg {
 	h.t.Helper()
 	for start := time.Now(); ; {
@@ -109,7 +109,7 @@ func (h *Holder) Say(subject, data string) {
 	h.settle(subject)
 }
 
-// settle waits until the server has judged what was sent; its refusal comes before the answer to a ping.
+// settle waits until the server has processed all that was sent. A refusal arrives before the reply to a ping.
 func (h *Holder) settle(subject string) {
 	h.t.Helper()
 	if err := h.Conn.FlushTimeout(Patience); err != nil {
@@ -135,7 +135,7 @@ func (h *Holder) Take(heard <-chan *nats.Msg, subject string) string {
 	return ""
 }
 
-// Pull is Next of a consumer that may be new: in a cluster, the server that is asked hears of it a moment after its creator.
+// Pull is Next for a consumer that may be new. In a cluster, other servers learn of it shortly after its creation.
 func (h *Holder) Pull(stream, consumer string) *nats.Msg {
 	h.t.Helper()
 	subject, request := "$JS.API.CONSUMER.MSG.NEXT."+stream+"."+consumer, fmt.Appendf(nil, `{"batch":1,"expires":%d}`, Patience.Nanoseconds())
@@ -154,8 +154,8 @@ func (h *Holder) Pull(stream, consumer string) *nats.Msg {
 	}
 }
 
-// Find pulls from a consumer until a message is on the subject, and acknowledges what it passes over: where tests share a space,
-// a consumer of all of it sees what the others send.
+// Find pulls until it gets a message on the subject, and acknowledges the messages it skips. These come from other tests that share the
+// space.
 func (h *Holder) Find(stream, consumer, subject string) *nats.Msg {
 	h.t.Helper()
 	for {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// mediatesMessages: a mediator reads the messages of the caller that it was minted for, and of no other.
+// mediatesMessages checks that a mediator reads only the messages of the caller it was minted for.
 func mediatesMessages(t *testing.T, s *spacetest.Space) {
 	mia := person("mia", map[string]any{"role": "miarole", "allowSubscribe": []any{"mia"}})
 	s.Provision(t, "principal", mia)
@@ -46,7 +46,7 @@ func mediatesMessages(t *testing.T, s *spacetest.Space) {
 	}
 }
 
-// TestACLRow: the row of a new lifecycle has its capabilities and readers, and one that was written without them is left as it is.
+// TestACLRow checks that a new lifecycle's row has its capabilities and readers, and that an existing row without them is left unchanged.
 func TestACLRow(t *testing.T) {
 	t.Parallel()
 	s := spacetest.New(t, load(t), "split", 1)

@@ -1,5 +1,5 @@
-// Package spacetest stands up a provisioned space on test servers and opens connections with the credentials of its profiles, as the
-// tool mints them. What a profile may do is asked of the broker, with those credentials and nothing else.
+// Package spacetest provisions a space on test servers and connects with credentials minted as cotalctl mints them, so that tests can ask
+// the broker what a profile may do. Start with [New] in space.go; holder.go has the connections.
 package spacetest
 
 import (
@@ -22,10 +22,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// Patience bounds one answer of a broker; a loaded machine needs a fraction of it.
+// Patience is the timeout for one reply of the broker, generous enough for a busy machine.
 const Patience = 30 * time.Second
 
-// Space is a provisioned space. Servers form one cluster, or there is one.
+// Space is a provisioned space on one server or one cluster.
 type Space struct {
 	Contract *contract.Contract
 	Topology *contract.Topology
@@ -50,8 +50,8 @@ func New(t testing.TB, c *contract.Contract, topology string, n int) *Space {
 	return s
 }
 
-// signed starts n servers and signs the accounts of a topology; nothing is provisioned. With resolvers of their own, which take pushes,
-// the servers know the system account alone.
+// signed starts n servers and signs a topology's accounts, but provisions nothing. Servers with their own resolvers know only the system
+// account.
 func signed(t testing.TB, c *contract.Contract, topology string, n int, own bool) *Space {
 	t.Helper()
 	s := &Space{Contract: c, Name: "main", replicas: n, settings: map[string]string{}, accounts: map[string]*natstest.Account{}}
@@ -89,7 +89,7 @@ func (s *Space) Plan(t testing.TB) *provision.Plan {
 	return plan
 }
 
-// Session is provisioning of the space, with credentials of the profiles that the contract names for it.
+// Session returns a provisioning session that uses the contract's provisioning profiles.
 func (s *Space) Session(t testing.TB) *provision.Session {
 	t.Helper()
 	sp := &provision.Space{Contract: s.Contract, Topology: s.Topology, Name: s.Name, Settings: s.settings, Replicas: s.replicas}
@@ -110,7 +110,7 @@ func (s *Space) Session(t testing.TB) *provision.Session {
 	return session
 }
 
-// Provision creates what one holder of a lifecycle owns, as "provision principal" does.
+// Provision creates the resources of one lifecycle, as "provision principal" does.
 func (s *Space) Provision(t testing.TB, lifecycle string, values map[string]any) {
 	t.Helper()
 	plan, err := s.Session(t).PlanLifecycle(bounded(t), lifecycle, s.input(values))
@@ -132,7 +132,7 @@ func (s *Space) Account(t testing.TB, name string) *natstest.Account {
 	return a
 }
 
-// Home is the account in which a resource or profile stands in the space's topology.
+// Home returns the account of a resource or profile in the space's topology.
 func (s *Space) Home(t testing.TB, id string) string {
 	t.Helper()
 	if r := s.Contract.Resources[id]; r != nil {
@@ -145,7 +145,7 @@ func (s *Space) Home(t testing.TB, id string) string {
 	return s.Topology.Account(id, p.Home)
 }
 
-// Admin is an allow-all user of the account in which a resource stands: the hand that prepares a test and looks at the result.
+// Admin returns an unrestricted client in a resource's account, to prepare a test and check its result.
 func (s *Space) Admin(t testing.TB, resource string) nats.JetStreamContext {
 	t.Helper()
 	nc := s.Servers[0].Connect(t, s.Account(t, s.Home(t, resource)).User(t, jwt.Permissions{}))
@@ -207,7 +207,7 @@ func bounded(t testing.TB) context.Context {
 	return ctx
 }
 
-// decode reads the JSON of a broker's answer; an API error in it fails the test.
+// decode parses a JSON reply of the broker. An API error fails the test.
 func decode(t testing.TB, what string, data []byte, out any) {
 	t.Helper()
 	if text := apiError(data); text != "" {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// The identities of the tests; every grammar's shape is legal.
+// The identities of the tests, all valid in their grammars.
 const (
 	owner    = "u_abcdefghijklmnopqrstuvwxyz"
 	uid      = "a1b2c3d4e5f6g7h8i9j0k1l2m3"
@@ -55,7 +55,7 @@ func topologiesOn(t *testing.T, servers int, test func(t *testing.T, s *spacetes
 	}
 }
 
-// TestProvisionedTwice: a provisioned space differs in nothing from its contract.
+// TestProvisionedTwice checks that the plan of a provisioned space is empty.
 func TestProvisionedTwice(t *testing.T) {
 	t.Parallel()
 	topologies(t, func(t *testing.T, s *spacetest.Space) {
@@ -71,7 +71,7 @@ func TestProvisionedTwice(t *testing.T) {
 	})
 }
 
-// TestAgentSends: an agent sends as itself, and as nobody else.
+// TestAgentSends checks that an agent can send only under its own identity.
 func TestAgentSends(t *testing.T) {
 	t.Parallel()
 	topologies(t, func(t *testing.T, s *spacetest.Space) {

@@ -42,7 +42,7 @@ func (s *Space) URL(i int) string {
 	return s.Servers[i].URL()
 }
 
-// Options are a new credential of a profile in an account, and its inbox.
+// Options returns connection options with a new credential of the profile and its inbox prefix.
 func (s *Space) Options(t testing.TB, account, profile string, values map[string]any) []nats.Option {
 	t.Helper()
 	creds, inbox := s.credential(t, account, profile, values)

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// The victim: another owner, actor, endpoint, instance and run than any thief's.
+// The victim shares no owner, actor, endpoint, instance or run with a thief.
 const (
 	vera    = "u_zyxwvutsrqponmlkjihgfedcba"
 	veraUID = "v1b2c3d4e5f6g7h8i9j0k1l2m3"
@@ -21,7 +21,7 @@ const (
 	ofEnd   = "com_acme_victim." + veraUID + ".1"
 )
 
-// rows are the victim's subjects in every store of the space; %s is what tells one row from another.
+// rows are the victim's subjects in every store; %s is the row's name.
 var rows = map[string]string{
 	"CHAT": wire + "chat." + vera + ".vera.%s", "DM": wire + "inst." + vera + ".vera." + vera + ".%s",
 	"TASK":  wire + "svc.%s." + vera + ".vera",
@@ -38,13 +38,13 @@ var rows = map[string]string{
 	"records": "$KV.cotal_records_main.lifecycle." + vera + ".%s", "auth": "$KV.cotal_auth_main.gate.%s",
 }
 
-// authority are the stores that decide: in split, those that stand in the account of that name.
+// authority lists the stores of decisions. The topology split puts them in the account "authority".
 var authority = []string{"EPF", "EPW", "EPT", "EPC", "WFJ", "records", "auth", "members", "acl", "managerLease"}
 
 // row is the victim's row in a store, by name.
 func row(store, name string) string { return fmt.Sprintf(rows[store], name) }
 
-// vault is the hand of the host: it sees every store of a space, and puts the victim's rows there.
+// vault has unrestricted access to every store of a space and writes the victim's rows.
 type vault struct {
 	t  *testing.T
 	s  *spacetest.Space
@@ -66,7 +66,7 @@ func newVault(t *testing.T, s *spacetest.Space) *vault {
 		}
 		v.js[account] = js
 	}
-	for _, id := range []string{"presence", "deliveryLease", "managerLease"} { // else their rows age out while a test looks at them
+	for _, id := range []string{"presence", "deliveryLease", "managerLease"} { // or their rows would expire during a test
 		info, err := v.in(id).StreamInfo(s.Stream(t, id))
 		if err != nil {
 			t.Fatal(err)
@@ -81,7 +81,7 @@ func newVault(t *testing.T, s *spacetest.Space) *vault {
 
 func (v *vault) in(store string) nats.JetStreamContext { return v.js[v.s.Home(v.t, store)] }
 
-// put writes a row of the victim's; where the store holds one message per subject, the first stays.
+// put writes a victim's row. A write-once store keeps the first value.
 func (v *vault) put(store, name string) {
 	v.t.Helper()
 	if _, err := v.in(store).Publish(row(store, name), []byte("victim")); err != nil && !strings.Contains(err.Error(),
@@ -90,7 +90,7 @@ func (v *vault) put(store, name string) {
 	}
 }
 
-// last is the last message of the victim's row: absent is "".
+// last returns the last message of the victim's row, or "" if there is none.
 func (v *vault) last(store, name string) string {
 	v.t.Helper()
 	msg, err := v.in(store).GetLastMsg(v.s.Stream(v.t, store), row(store, name))
@@ -103,7 +103,7 @@ func (v *vault) last(store, name string) string {
 	return "=" + string(msg.Data)
 }
 
-// settle returns once every store has taken what was sent to it.
+// settle waits until every store has processed all messages sent to it.
 func (v *vault) settle() {
 	v.t.Helper()
 	for _, store := range contract.SortedKeys(rows) {
@@ -111,14 +111,13 @@ func (v *vault) settle() {
 	}
 }
 
-// shot is a store at one time: how many messages there are, the last sequence, and each row's last message.
+// shot is a snapshot of a store: its message count, last sequence and each row's last message.
 type shot struct {
 	Messages, Last uint64
 	Rows           map[string]string
 }
 
-// snapshot looks at a store. What was there before is not read again: a row changes by a message with a sequence of its own, or by
-// one that goes.
+// snapshot reads a store. It skips messages known from before, because a row changes only by a new sequence or a removal.
 func (v *vault) snapshot(store string, before shot) shot {
 	v.t.Helper()
 	js, stream := v.in(store), v.s.Stream(v.t, store)
@@ -143,7 +142,7 @@ func (v *vault) snapshot(store string, before shot) shot {
 	return out
 }
 
-// changed counts the rows of a store that differ between two looks.
+// changed counts the rows that differ between two snapshots.
 func changed(before, after shot) (n int) {
 	for subject, last := range after.Rows {
 		if before.Rows[subject] != last {

@@ -24,7 +24,7 @@ var suspects = []struct {
 	{"delivery", "delivery", map[string]any{"instance": uidOf("edna"), "epoch": "1"}, noDurables},
 }
 
-// server is an instance of an endpoint: with nothing but ephemeral commands, or with effects, a pool and timers.
+// server returns the parameters of an endpoint instance. With all it has effects, a pool and timers; otherwise only ephemeral commands.
 func server(name string, all bool) map[string]any {
 	values := map[string]any{"owner": owner, "actor": name, "endpoint": "com.acme." + name, "instance": uidOf(name), "epoch": "1",
 		"timers": all}

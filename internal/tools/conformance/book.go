@@ -6,38 +6,38 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Book is the account of one specification: its outline and, for each section that is accounted for, a sheet.
+// Book is the conformance data of one specification: its outline and one sheet per covered section.
 type Book struct {
 	Name    string // of the contract that implements the specification
 	Outline *Outline
 	Sheets  []*Sheet // in the outline's order
 }
 
-// Sheet is the account of one section.
+// Sheet lists the normative sentences of one section.
 type Sheet struct {
 	Section, Title string
 	Pos            contract.Pos
 	Entries        []Entry
 }
 
-// Entry is one normative sentence and what answers it.
+// Entry is one normative sentence with its answers.
 type Entry struct {
 	ID, Digest, Must string
-	Words            string // enough for a reader with the text beside to find the sentence
+	Words            string // a short paraphrase, enough to find the sentence in the text
 	Pos              contract.Pos
 	Answers          []Answer
 }
 
-// Answer is one thing that answers a sentence.
+// Answer says how a sentence is met, or why it is not.
 type Answer struct {
 	Kind    string // one of the kinds below
-	Ref     string // what it names: an id, or words where the kind is of words
-	Setting string // of a resource or consumer: its configuration key
-	Issue   int    // of what is to be built: the issue that builds it; 0: none
+	Ref     string // an id or free text, depending on Kind
+	Setting string // configuration key of a resource or consumer
+	Issue   int    // the issue for planned work; 0 for none
 	Pos     contract.Pos
 
-	Of       string // of a duty: one of the parties
-	Stranger string // of a duty: why no program of this module can keep it
+	Of       string // the party that has the duty
+	Stranger string // why only third-party programs can meet the duty
 }
 
 // Open reports whether the sentence, or a part of it, is answered by nothing yet.
@@ -90,7 +90,7 @@ var groups = []struct{ head, means string }{
 type kind struct {
 	group group
 	label string // before the reference on the page
-	// words is how many words an answer of this kind may have; 0: it names something that must exist.
+	// words is the word limit of a free-text answer. If it is 0, the answer must name something that exists.
 	words   int
 	setting bool // may name a configuration key
 	issue   bool // may name an issue

@@ -13,7 +13,7 @@ import (
 
 const sampleDir = "docs/conformance/depot"
 
-// judge is what the test of the shipped data does, on any tree: load, references, lock.
+// judge runs the checks of TestShipped on any tree: load, references and lock.
 func judge(tree fstest.MapFS, c *contract.Contract) error {
 	b, err := Load(tree, sampleDir)
 	if err != nil {
@@ -57,7 +57,7 @@ func TestExtract(t *testing.T) {
 	}
 }
 
-// Every way to break the account is found where it is; the unbroken one passes.
+// Each kind of broken data is reported at the right position, and the intact data passes.
 func TestBrokenFixtures(t *testing.T) {
 	t.Parallel()
 	if err := judge(sample(t, "", "", ""), sampleContract()); err != nil {
@@ -158,7 +158,7 @@ func TestCitations(t *testing.T) {
 		"§2.1; App. B":     `citation "App. B": the specification has no such section`,
 		"§2.1; D2":         "no decision D2",
 		"Keys":             `citation "Keys" names no section`,
-		"§2.1 Keys, §9":    "", // what follows a comma is words
+		"§2.1 Keys, §9":    "", // text after a comma is ignored
 		"§2.1x":            "names no section",
 		"App. Agent":       "names no section",
 		"App. A, sub; §1":  "",
@@ -257,7 +257,7 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// The formatted lock of a book is a lock that finds nothing.
+// A book passes the lock that was generated from it.
 func TestFormatLock(t *testing.T) {
 	t.Parallel()
 	b, err := Load(sample(t, "", "", ""), sampleDir)

@@ -1,7 +1,6 @@
-// Package conformance keeps account of a specification's normative sentences: which one is answered by what, and which is open.
-// It owns the format of the data files below docs/conformance, the lock that keeps a sentence from vanishing and the number of
-// open ones from growing, and the page that is generated from them. A sentence is named by section, ordinal and digest; its text
-// is never stored.
+// Package conformance tracks which normative sentences of a specification are answered, by what, and which are open. It reads the data in
+// docs/conformance (load.go), checks it against a lock so that no sentence vanishes and no open count grows (lock.go), and renders the page
+// (render.go). A sentence is identified by section, ordinal and digest; its text is never stored.
 package conformance
 
 //go:generate go run ./gen -root ../../..

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// parties are those who can have a duty, in the order of the page.
+// parties can have a duty. They are in the order of the page.
 var parties = []string{"caller", "endpoint", "service"}
 
 const strangerWords = 12
@@ -58,7 +58,7 @@ func (b *Book) duties(party string) (shown, stranger, neither []Duty) {
 	return shown, stranger, neither
 }
 
-// Unshown returns, by party, the duties that no test shows and that are not left to a stranger.
+// Unshown returns the duties that have no test and are not marked "stranger", sorted by party.
 func (b *Book) Unshown() (out []Duty) {
 	for _, party := range parties {
 		_, _, neither := b.duties(party)

@@ -12,7 +12,7 @@ import (
 type Sentence struct {
 	ID     string // section and ordinal among the section's normative sentences, such as "13.9-017"
 	Must   string // the key word that makes it normative
-	Digest string // of its words, so that a changed sentence is seen without storing it
+	Digest string // hash of the words, to detect a change without storing the text
 	Text   string // the sentence itself; it is never stored
 }
 
@@ -32,10 +32,9 @@ var (
 	spaces   = regexp.MustCompile(`[\s*_` + "`" + `]+`)
 )
 
-// Extract splits the plain text of a specification into sections and those into sentences, at full stops, semicolons, line ends
-// and table cells, and keeps the sentences with a key word: MUST, MUST NOT, REQUIRED, SHALL, "only", "never". wanted names the
-// sections in the order in which they stand; each must be there, with its heading on a line of its own. The first heading of a
-// name counts: a table of contents behind the text repeats them.
+// Extract splits a specification's plain text into sections and sentences. Sentences end at full stops, semicolons, line ends and table
+// cells. It keeps those with a key word: MUST, MUST NOT, REQUIRED, SHALL, "only", "never". wanted lists the sections in text order; each
+// needs a heading on its own line. The first matching heading counts, because a trailing table of contents repeats them.
 func Extract(text string, wanted []string) ([]Section, error) {
 	return (&Outline{}).Extract(text, wanted)
 }
@@ -69,7 +68,7 @@ func (o *Outline) Extract(text string, wanted []string) ([]Section, error) {
 	return out, nil
 }
 
-// add takes the entries of one line of a section.
+// add appends the entries of one line to a section.
 func (o *Outline) add(s *Section, line string) {
 	if o.Items {
 		if m := item.FindStringSubmatch(line); m != nil {

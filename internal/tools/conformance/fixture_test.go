@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// A made-up specification with two accounted sections, its account, and the tree that its answers name.
+// A made-up specification with two covered sections, its conformance data, and the source tree that the answers refer to.
 
 const sampleText = `Depot Protocol
 

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// Known is what an answer may name: by kind of answer, the references that exist.
+// Known lists the references that exist, by kind of answer.
 type Known struct {
 	refs     map[string]map[string]string // kind → reference → its file, or ""
 	settings map[string]map[string]bool   // "resource X", "consumer Y" → configuration keys
@@ -24,14 +24,14 @@ func (k *Known) add(kind, ref, file string) {
 	k.refs[kind][ref] = file
 }
 
-// Keys of a declaration that are no configuration of the broker's.
+// Keys of a declaration that are not broker settings.
 var (
 	resourceKeys = []string{"name", "subjects", "account", "protect", "initial", "update", "delete"}
 	bucketKeys   = []string{"history", "ttl"}
 	consumerKeys = []string{"name", "stream", "filter", "ack", "start", "unique", "ephemeral", "standing", "pull"}
 )
 
-// Know gathers what a contract and the source tree of this module offer for an answer.
+// Know collects the valid references from a contract and this module's source tree.
 func Know(c *contract.Contract, tree fs.FS) (*Known, error) {
 	k := &Known{refs: map[string]map[string]string{}, settings: map[string]map[string]bool{}}
 	k.contract(c)
@@ -40,7 +40,7 @@ func Know(c *contract.Contract, tree fs.FS) (*Known, error) {
 	return k, err
 }
 
-// shortTests lets a test also go by the last part of its package's path, where that can mean nothing else.
+// shortTests also registers each test under the last element of its package path, if that is unambiguous.
 func (k *Known) shortTests() {
 	packages, files := map[string]bool{}, map[string][]string{}
 	for ref, file := range k.refs["test"] {
@@ -126,7 +126,7 @@ func (k *Known) tree(tree fs.FS) error {
 			return k.grep(tree, file, testFunc, func(m string) { k.add("test", path.Dir(file)+"."+m, file) })
 		case strings.HasPrefix(file, "internal/checks/") && path.Ext(name) == ".go":
 			return k.grep(tree, file, codeText, func(m string) { k.add("hygiene", m, file) })
-		case path.Dir(file) == "docs/doctor": // each check has a page, which a test of the doctor holds
+		case path.Dir(file) == "docs/doctor": // a test of the doctor ensures that each check has a page
 			return k.grep(tree, file, checkHead, func(m string) { k.add("check", m, file) })
 		case path.Dir(file) == "testdata/script" && path.Ext(name) == ".txtar":
 			k.add("script", strings.TrimSuffix(name, ".txtar"), file)

@@ -18,7 +18,7 @@ const (
 	LockFile    = "sentences.lock"
 )
 
-const maxWords = 120 // bytes of an entry's words: enough to find a sentence, too little to be a copy of the text
+const maxWords = 120 // in bytes: enough to find a sentence, too little to copy it
 
 var (
 	digestForm = regexp.MustCompile(`^[0-9a-f]{12}$`)

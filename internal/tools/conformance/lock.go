@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Lock is what a book had when it was last accepted: each sentence with its digest, how many of a section may be open, and
-// how many duties may lack a test.
+// Lock is a book's last accepted state: each sentence's digest, the limit of open sentences per section, and the limit of duties without a
+// test.
 type Lock struct {
 	file    string
 	digests map[string]string
@@ -71,8 +71,8 @@ func (l *Lock) at(what string) contract.Pos {
 	return contract.Pos{File: l.file, Line: max(1, l.lines[what]), Col: 1}
 }
 
-// Lost reports what the book lost against the lock: a sentence that vanished or changed, a section with more open ones, and
-// more duties without a test. Only an edit of the lock by hand admits that, so that it is seen in the change.
+// Lost reports regressions from the lock: a removed or changed sentence, more open sentences in a section, or more duties without a test.
+// Accepting one takes a manual edit of the lock, so that it shows in review.
 func (l *Lock) Lost(b *Book) contract.Problems {
 	var out contract.Problems
 	now := map[string]string{}
@@ -101,7 +101,7 @@ func (l *Lock) Lost(b *Book) contract.Problems {
 	return out
 }
 
-// Stale reports what the lock does not say yet: a new sentence, or a smaller number of open ones or of duties without a test.
+// Stale reports progress that the lock lacks: a new sentence, fewer open sentences or fewer duties without a test.
 func (l *Lock) Stale(b *Book) contract.Problems {
 	const hint = "go run ./internal/tools/conformance/gen -lock"
 	var out contract.Problems

@@ -14,7 +14,7 @@ import (
 type Outline struct {
 	Document, Version string
 	Sections          []Heading
-	Decisions         map[string]string // decisions where the text is open, by label: what is decided
+	Decisions         map[string]string // decisions on points that the text leaves open, by label
 	Companions        []string          // other documents that a citation may begin with; their sections are not checked
 	Markdown          bool              // the text is Markdown, not plain
 	Advice            bool              // SHOULD, RECOMMENDED, MAY and OPTIONAL are key words too
@@ -24,7 +24,7 @@ type Outline struct {
 // Heading is one section of the outline.
 type Heading struct {
 	ID, Title string
-	Accounted bool // its normative sentences are accounted for
+	Accounted bool // the section has a sheet
 }
 
 var (
@@ -84,7 +84,7 @@ func (o *Outline) Cited(pos contract.Pos, id, cite string) contract.Problems {
 	return out
 }
 
-// Citations checks every citation of a contract; whether one is required is the loader's business.
+// Citations checks every citation of a contract. The contract loader checks for missing ones.
 func (o *Outline) Citations(c *contract.Contract) (checked int, err error) {
 	var out contract.Problems
 	for _, d := range citing(c) {
@@ -96,7 +96,7 @@ func (o *Outline) Citations(c *contract.Contract) (checked int, err error) {
 	return checked, out.Err()
 }
 
-// declaration is what may cite a clause.
+// declaration is a part of a contract that may cite a clause.
 type declaration struct {
 	pos      contract.Pos
 	id, cite string

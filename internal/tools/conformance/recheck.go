@@ -8,8 +8,8 @@ import (
 // Difference is one sentence in which a text and a book differ.
 type Difference struct {
 	What string // "changed", "new", "vanished", "moved"
-	ID   string // in the text where it is there, else in the book
-	Was  string // of a moved sentence: its id in the book
+	ID   string // the id in the text, or in the book if the sentence vanished
+	Was  string // a moved sentence's id in the book
 }
 
 func (d Difference) String() string {
@@ -19,8 +19,7 @@ func (d Difference) String() string {
 	return d.What + " " + d.ID
 }
 
-// Recheck compares a book with the text that it accounts for: sentences whose words changed, that are new, that vanished, or that
-// stand at another ordinal.
+// Recheck compares a book with the specification's text and returns the changed, new, vanished and moved sentences.
 func (b *Book) Recheck(text string) ([]Difference, error) {
 	sections, err := b.extract(text)
 	if err != nil {
@@ -43,7 +42,7 @@ func (b *Book) extract(text string) ([]Section, error) {
 }
 
 func recheck(had []Entry, has []Sentence) []Difference {
-	places := map[string][]string{} // digest → ids in the book that no sentence of the text has taken yet
+	places := map[string][]string{} // digest → ids in the book not yet matched to a sentence
 	for _, e := range had {
 		places[e.Digest] = append(places[e.Digest], e.ID)
 	}
@@ -66,7 +65,7 @@ func recheck(had []Entry, has []Sentence) []Difference {
 			continue
 		}
 		places[e.Digest] = left[1:]
-		if i, ok := at[e.ID]; ok { // other words at the same place
+		if i, ok := at[e.ID]; ok { // same position, different words
 			out[i].What = "changed"
 			continue
 		}
@@ -75,7 +74,7 @@ func recheck(had []Entry, has []Sentence) []Difference {
 	return out
 }
 
-// Quotes returns the entries whose own words repeat more than most words of the text in sequence, with what they repeat.
+// Quotes returns the entries that copy a run of more than most words from the text, with the copied words.
 func (b *Book) Quotes(text string, most int) map[string]string {
 	have := map[string]bool{}
 	words := plainWords(text)
@@ -102,7 +101,7 @@ func (b *Book) Quotes(text string, most int) map[string]string {
 	return out
 }
 
-// plainWords are the words of a text without case and punctuation around them.
+// plainWords splits a text into lower-case words without surrounding punctuation.
 func plainWords(text string) []string {
 	words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return strings.ContainsRune(" \t\r\n*_`\"“”()[],;:.!?—", r) })
 	return words

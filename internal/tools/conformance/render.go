@@ -138,5 +138,5 @@ func (k *Known) render(a Answer) string {
 	return out
 }
 
-// cell makes words fit a table: a '<' would be taken for HTML, a '|' for the next cell.
+// cell escapes text for a table, where '<' would start HTML and '|' the next cell.
 func cell(s string) string { return strings.NewReplacer("|", `\|`, "<", "&lt;", "*", `\*`).Replace(s) }

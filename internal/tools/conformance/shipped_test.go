@@ -16,7 +16,7 @@ import (
 
 const (
 	root = "../../.."
-	// textVar names a file with the text of a specification, for whoever has it, and bookVar its contract.
+	// textVar optionally names a file with a specification's text, and bookVar its contract.
 	textVar, bookVar = "CONFORMANCE_TEXT", "CONFORMANCE_BOOK"
 )
 
@@ -35,7 +35,7 @@ func shipped(t *testing.T, name string) (*conformance.Book, *contract.Contract) 
 	return b, c
 }
 
-// Every answer names something that exists, no sentence has vanished, nothing more is open, and the page is the data's.
+// Every answer refers to something that exists, the data matches the lock, and the page is up to date.
 func TestShipped(t *testing.T) {
 	t.Parallel()
 	var books []*conformance.Book
@@ -99,7 +99,7 @@ func TestCitationsExist(t *testing.T) {
 	}
 }
 
-// Against the text itself: the ids and digests are the text's, and no more than five words of it stand in the data.
+// With the specification at hand: ids and digests match its text, and the data never quotes more than five words in a row.
 func TestAgainstText(t *testing.T) {
 	t.Parallel()
 	file := os.Getenv(textVar)

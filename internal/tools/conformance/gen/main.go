@@ -98,7 +98,7 @@ func write(root string, relock bool) error {
 	return os.WriteFile(path.Join(root, "docs/conformance.md"), conformance.Page(all, known), 0o644)
 }
 
-// verify checks that all that the answers name exists.
+// verify checks that every answer refers to something that exists.
 func verify(tree fs.FS, b *conformance.Book) (*conformance.Known, error) {
 	c, err := matrix.Embedded(b.Name)
 	if err != nil {
@@ -111,7 +111,7 @@ func verify(tree fs.FS, b *conformance.Book) (*conformance.Known, error) {
 	return known, known.Verify(b)
 }
 
-// unshown lists the duties that nothing shows. file may be "".
+// unshown lists the duties without a test. file may be "".
 func unshown(root, book, file string, stdout io.Writer) error {
 	tree := os.DirFS(root)
 	all, err := books(tree, book)
@@ -137,7 +137,7 @@ func unshown(root, book, file string, stdout io.Writer) error {
 	return nil
 }
 
-// renew writes a book's lock, unless the book lost something against the one that is there.
+// renew writes a book's lock, unless the book has regressed from the current lock.
 func renew(root string, b *conformance.Book) error {
 	file := path.Join("docs/conformance", b.Name, conformance.LockFile)
 	data, err := os.ReadFile(path.Join(root, file))

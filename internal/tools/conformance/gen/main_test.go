@@ -59,7 +59,7 @@ func TestRun(t *testing.T) {
 		{"more duties", duty, []string{"-lock"}, 3, "more duties have neither"},
 		{"no text", sheet, []string{"-text", spec + "x"}, 1, "no such file"},
 	}
-	for _, tt := range tests { // in order: each builds on the files of the one before
+	for _, tt := range tests { // in order: each case uses the files of the previous one
 		put(filepath.Join(dir, "sections.yaml"), outline)
 		put(keys, tt.sheet)
 		var stdout, stderr strings.Builder
