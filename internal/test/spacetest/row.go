@@ -11,10 +11,9 @@ import (
 
 // Row is a stored message.
 type Row struct {
-	Subject string
-	Seq     uint64
-	Header  nats.Header
-	Data    string
+	Seq    uint64
+	Header nats.Header
+	Data   string
 }
 
 // Read gets the last message on a subject from the stream's leader, by STREAM.MSG.GET. ok is false if there is none.
@@ -26,14 +25,13 @@ func (h *Holder) Read(stream, subject string) (row Row, ok bool) {
 	}
 	var reply struct {
 		Message struct {
-			Subject string `json:"subject"`
-			Seq     uint64 `json:"seq"`
-			Header  []byte `json:"hdrs"`
-			Data    []byte `json:"data"`
+			Seq    uint64 `json:"seq"`
+			Header []byte `json:"hdrs"`
+			Data   []byte `json:"data"`
 		} `json:"message"`
 	}
 	decode(h.t, h.profile+": last of "+subject, data, &reply)
-	row = Row{Subject: reply.Message.Subject, Seq: reply.Message.Seq, Data: string(reply.Message.Data)}
+	row = Row{Seq: reply.Message.Seq, Data: string(reply.Message.Data)}
 	if len(reply.Message.Header) > 0 {
 		var err error
 		if row.Header, err = nats.DecodeHeadersMsg(reply.Message.Header); err != nil {

@@ -16,7 +16,6 @@ type Book struct {
 // Sheet lists the normative sentences of one section.
 type Sheet struct {
 	Section, Title string
-	Pos            contract.Pos
 	Entries        []Entry
 }
 
@@ -39,9 +38,6 @@ type Answer struct {
 	Of       string // the party that has the duty
 	Stranger string // why only third-party programs can meet the duty
 }
-
-// Open reports whether the sentence, or a part of it, is answered by nothing yet.
-func (e *Entry) Open() bool { return e.has(groupOpen) }
 
 func (e *Entry) has(g group) bool {
 	return slices.ContainsFunc(e.Answers, func(a Answer) bool { return kinds[a.Kind].group == g })

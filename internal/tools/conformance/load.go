@@ -71,7 +71,7 @@ func (b *Book) order(r *source.Report, dir string) {
 
 func (b *Book) parseSheet(r *source.Report, file string, data []byte) *Sheet {
 	m := source.Parse(r, file, data).Map("section", "title", "sentences")
-	s := &Sheet{Section: m.Need("section").Text(), Title: m.Need("title").Text(), Pos: m.Pos()}
+	s := &Sheet{Section: m.Need("section").Text(), Title: m.Need("title").Text()}
 	h := b.Outline.heading(s.Section)
 	switch {
 	case s.Section != strings.TrimSuffix(path.Base(file), ".yaml"):
