@@ -251,17 +251,17 @@ func yesNo(yes bool) string {
 
 const practiceHead = `# Public practice
 
-Credentials as the documentation of NATS, its examples, issue threads and public projects write them, put on a few names: the stream
-ORDERS on ` + "`orders.>`" + ` with the durables w1 and w2, the bucket cfg, the object store files. ` + "`TestPractice`" + ` mints each, asks every
-question to an embedded nats-server with real streams, buckets, stores and services, and the same of a user who may do everything, who
-must be able to; then it asks the audit, without a contract. The audit's column says which code must be found, or must not. Of each
-credential the test also holds the whole list of codes, and that the broker admits every witness. Each has an expiry and connection
-types unless the recipe is about these. What a recipe is meant to do is found too where the power goes with it: a finding says what a
-credential can do, not that it should not.
+These credentials come from the NATS documentation, its examples, issue threads and public projects. They are adapted to common names: the
+stream ORDERS on ` + "`orders.>`" + ` with the durables w1 and w2, the bucket cfg and the object store files. Each has an expiry and connection
+types, unless the recipe is about those.
 
-Two things are to be known beside the table, for no credential tells them. A019 is found for the acknowledgements of a push consumer too, which
-refuses a pull: the kind of a consumer is not in its name. A033 is found in the documented recipe of a responder: where requesters share
-a prefix, what lets it answer whoever asked also lets it answer who did not.
+` + "`TestPractice`" + ` tries each question on an embedded nats-server with real streams, buckets, stores and services. As a control, an unrestricted
+user must succeed. It then audits the credential without a contract: the column "audit" says which code must or must not appear. The test
+also checks the full list of codes, and that the broker admits every witness.
+
+A finding says what a credential can do, even if the recipe intends it. A019 also appears for the acknowledgements of a push consumer,
+which refuses pulls, because a consumer's name does not show its kind. A033 appears for the documented responder: if requesters share an
+inbox prefix, it can also write to those that did not ask.
 
 This page is made by ` + "`go test ./internal/checks -run PracticePage -update`" + `.
 
