@@ -86,6 +86,14 @@ type Account struct {
 	Provisioned bool
 }
 
+// ID returns the account's public key if it has a JWT, else its name. Imports and the servers of a cluster identify it that way.
+func (a *Account) ID() string {
+	if a.JWT != nil {
+		return a.JWT.Subject
+	}
+	return a.Label
+}
+
 // Export is a subject that an account offers to others.
 type Export struct {
 	Node       *natsconf.Node // its entry in a configuration

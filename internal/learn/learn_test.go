@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 )
 
 const (
@@ -30,10 +31,7 @@ type run struct {
 
 func (r run) record(t *testing.T) (*Judge, record.Seen) {
 	t.Helper()
-	p, err := Open("p.yaml", []byte(r.policy))
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := must.Get(Open("p.yaml", []byte(r.policy)))
 	j, _ := NewJudge(p, Holder{Values: r.values})
 	rec := record.New(record.Options{Observe: j.Observe})
 	c := rec.Connect(record.Client{})
@@ -60,10 +58,7 @@ func (r run) record(t *testing.T) (*Judge, record.Seen) {
 func (r run) learn(t *testing.T) *Result {
 	t.Helper()
 	j, seen := r.record(t)
-	result, err := j.Learn(t.Context(), seen, Options{Ask: func(Question) Answer { return r.answer }})
-	if err != nil {
-		t.Fatal(err)
-	}
+	result := must.Get(j.Learn(t.Context(), seen, Options{Ask: func(Question) Answer { return r.answer }}))
 	r.policy = string(result.Data)
 	j, seen = r.record(t)
 	if refused, err := j.Check(seen); err != nil || len(refused) != len(result.Left) {

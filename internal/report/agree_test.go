@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/answer/who"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 )
 
 const mirrored = `policy: p
@@ -70,7 +71,7 @@ type access struct{ some, direct bool }
 
 // agree asks who-can about every row, and compares the answer for each user with the data in the page.
 func agree(t *testing.T, r *Report, seen map[access]int) {
-	d := must(Read(must(r.HTML())))
+	d := must.Get(Read(must.Get(r.HTML())))
 	for i, thing := range d.Things {
 		for dir := range direction(2) {
 			if thing.Name == "" {
@@ -95,9 +96,9 @@ func askWhoCan(r *Report, thing *Thing, dir direction) map[string][]who.Way {
 	if thing.Kind == who.Subject {
 		op = []string{"publish", "subscribe"}[dir]
 	}
-	q, ways := must(who.Parse(op, prefix[thing.Kind]+thing.Name)), map[string][]who.Way{}
+	q, ways := must.Get(who.Parse(op, prefix[thing.Kind]+thing.Name)), map[string][]who.Way{}
 	q.Account, q.NoRows = r.Accounts[thing.Account], true
-	for _, h := range must(who.Can(r.cfg.Site, q)).Holders {
+	for _, h := range must.Get(who.Can(r.cfg.Site, q)).Holders {
 		ways[h.User] = h.Ways
 	}
 	return ways

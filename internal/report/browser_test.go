@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 )
 
 var (
@@ -32,7 +33,7 @@ func runNode(t *testing.T, pages string, args ...string) []byte {
 }
 
 func writePage(t *testing.T, dir, name string, r *Report) int {
-	page := must(r.HTML())
+	page := must.Get(r.HTML())
 	audittest.WriteFile(t, filepath.Join(dir, name+".html"), page)
 	return len(page)
 }
@@ -106,7 +107,7 @@ func TestTiming(t *testing.T) {
 		}
 		section += fmt.Sprintf("| %s | %.0f | %.0f | %.0f | **%s** |\n", s.cells, p.Open, p.Worst, p.Follow, verdict)
 	}
-	kept, rest, _ := strings.Cut(string(must(os.ReadFile(*timing))), "\n## Report\n")
+	kept, rest, _ := strings.Cut(string(must.Get(os.ReadFile(*timing))), "\n## Report\n")
 	if next := strings.Index(rest, "\n## "); next >= 0 {
 		kept += rest[next:]
 	}

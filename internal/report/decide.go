@@ -72,7 +72,7 @@ func (r *Report) concerns() (list []concern) {
 		}
 		users, ofUser := usersOf(f)
 		if f.Entry != "" || plainWords[f.Code].says != "" { // other findings may explain the refused login, so they keep their users
-			if users = those(users, func(u *user) bool { return !u.group.Refused }); ofUser && len(users) == 0 {
+			if users = filter(users, func(u *user) bool { return !u.group.Refused }); ofUser && len(users) == 0 {
 				continue
 			}
 		}

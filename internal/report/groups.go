@@ -35,7 +35,7 @@ func (r *Report) findUsers() {
 		}
 		u.rights = editRights(rightsOf(p), r.clean)
 		entries := strings.Join(slices.Concat(each(u.rights, Rights.entries)...), " ")
-		u.own = those(ownNamesOf(p), func(o ownName) bool {
+		u.own = filter(ownNamesOf(p), func(o ownName) bool {
 			return strings.Contains(entries, o.value) && !strings.Contains(entries, "{"+o.slot+"}") && r.clean(o.slot) == o.slot
 		})
 		r.users = append(r.users, u)
@@ -63,7 +63,7 @@ func keepOwn(users []*user, shared bool) {
 		}
 	}
 	for _, u := range users {
-		u.own = those(u.own, func(o ownName) bool { return u.person.Samples != nil || (count[o] == len(users)) == shared })
+		u.own = filter(u.own, func(o ownName) bool { return u.person.Samples != nil || (count[o] == len(users)) == shared })
 	}
 }
 

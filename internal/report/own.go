@@ -115,7 +115,7 @@ func rightsOf(p *who.Person) (list []Rights) {
 			r.Sub = append(r.Sub, g.Entry.String())
 		}
 		// With several inboxes, some are those of other users.
-		if len(those(r.Sub, func(entry string) bool { return maskInbox(entry) != entry })) == 1 {
+		if len(filter(r.Sub, func(entry string) bool { return maskInbox(entry) != entry })) == 1 {
 			r.Sub = each(r.Sub, maskInbox)
 		}
 		list = append(list, r)

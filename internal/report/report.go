@@ -146,6 +146,6 @@ func collect[T any, K comparable](list []T, key func(T) K) (sets [][]T) {
 	return sets
 }
 
-func those[T any](list []T, keep func(T) bool) []T {
+func filter[T any](list []T, keep func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(list), func(item T) bool { return !keep(item) })
 }

@@ -9,11 +9,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/test/must"
 )
 
 // textsOf returns the text of each element with a tag in one section of the page. Cells are separated by "|".
 func textsOf(r *Report, section, tag string) []string {
-	_, page, _ := strings.Cut(string(must(r.HTML())), `<section id="`+section+`">`)
+	_, page, _ := strings.Cut(string(must.Get(r.HTML())), `<section id="`+section+`">`)
 	page, _, _ = strings.Cut(page, "</section>")
 	page = strings.NewReplacer(`<th scope="row">`, " | ", "</th>", " | ").Replace(regexp.MustCompile(`<thead>.*`).ReplaceAllString(page, ""))
 	return each(regexp.MustCompile(`(?s)<`+tag+`\b.*?</`+tag+`>`).FindAllString(page, -1), func(element string) string {
@@ -114,8 +116,8 @@ func TestSince(t *testing.T) {
 
 func TestReadRefuses(t *testing.T) {
 	t.Parallel()
-	page := string(must(configured(t, "markup.conf", "").report(nil).HTML()))
-	must(Read([]byte(page)))
+	page := string(must.Get(configured(t, "markup.conf", "").report(nil).HTML()))
+	must.Get(Read([]byte(page)))
 	for _, c := range []struct{ old, new, want string }{
 		{pageMark, "", "not a page"},
 		{page[len(page)-200:], "", "cut off"},

@@ -72,7 +72,7 @@ func (c *comparison) match() (before map[*Member]*Member, gone []*Member) {
 				before[m], taken[was] = was, true
 			}
 		}
-		gone = those(gone, func(m *Member) bool { return !taken[m] })
+		gone = filter(gone, func(m *Member) bool { return !taken[m] })
 	}
 	return before, gone
 }
@@ -125,7 +125,7 @@ func (c *comparison) sentences(list []change) [][]phrase {
 }
 
 func (c *comparison) gone(members []*Member) [][]phrase {
-	members = those(members, func(m *Member) bool { return !m.group.Refused })
+	members = filter(members, func(m *Member) bool { return !m.group.Refused })
 	return each(collect(members, func(m *Member) bool { return m.group.Everything }), func(set []*Member) []phrase {
 		list, says := c.old.who(set), " [is|are] gone"
 		unlink := func(n name) name { n.Href = ""; return n }

@@ -15,18 +15,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
 const day = 24 * time.Hour
-
-// must is for steps that fail only if the test data or the machine is broken.
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 // estate is a directory of input files.
 type estate struct {
@@ -39,7 +32,7 @@ type estate struct {
 func newEstate(t *testing.T, policy string) *estate {
 	e := &estate{t: t, dir: t.TempDir(), cfg: audit.Config{Now: time.Now().Add(time.Hour), NoDeputies: true}}
 	if policy != "" {
-		e.cfg.Contract = must(matrix.ParsePolicy("policy.yaml", []byte(policy)))
+		e.cfg.Contract = must.Get(matrix.ParsePolicy("policy.yaml", []byte(policy)))
 	}
 	return e
 }
@@ -51,27 +44,27 @@ func (e *estate) write(name, text string) *estate {
 
 // inAccount adds the account of the users that follow.
 func (e *estate) inAccount(name string) *estate {
-	e.account = must(nkeys.CreateAccount())
-	c := jwt.NewAccountClaims(must(e.account.PublicKey()))
+	e.account = must.Get(nkeys.CreateAccount())
+	c := jwt.NewAccountClaims(must.Get(e.account.PublicKey()))
 	c.Name, c.Limits.DiskStorage = name, jwt.NoLimit
-	return e.write(name+".account.jwt", must(c.Encode(must(nkeys.CreateOperator()))))
+	return e.write(name+".account.jwt", must.Get(c.Encode(must.Get(nkeys.CreateOperator()))))
 }
 
 // user adds or replaces a user. pub and sub are separated by spaces; 0 days means no expiry.
 func (e *estate) user(name string, days int, pub, sub string, edit ...func(*jwt.UserClaims)) {
-	c := jwt.NewUserClaims(must(mint.UserPublic(mint.FixtureSeed(name))))
+	c := jwt.NewUserClaims(must.Get(mint.UserPublic(mint.FixtureSeed(name))))
 	c.Name, c.Pub.Allow, c.Sub.Allow, c.AllowedConnectionTypes = name, strings.Fields(pub), strings.Fields(sub), []string{"STANDARD"}
 	if days != 0 {
 		c.Expires = e.cfg.Now.Add(time.Duration(days) * day).Unix()
 	}
 	audittest.Edits(edit...)(c)
-	e.write(name+".jwt", must(c.Encode(e.account)))
+	e.write(name+".jwt", must.Get(c.Encode(e.account)))
 }
 
 func (e *estate) report(since *Report) *Report {
-	cfg := Config{Site: must(site.Open(e.cfg, e.dir)), Findings: must(audit.Paths(e.cfg, []string{e.dir})).Findings}
+	cfg := Config{Site: must.Get(site.Open(e.cfg, e.dir)), Findings: must.Get(audit.Paths(e.cfg, []string{e.dir})).Findings}
 	if since != nil {
-		cfg.Since = must(Read(must(since.HTML())))
+		cfg.Since = must.Get(Read(must.Get(since.HTML())))
 		cfg.Since.Time = cfg.Since.Time.Add(-7 * day)
 	}
 	return New(cfg)
@@ -88,7 +81,7 @@ func (e *estate) customer(name string, days int) {
 
 // shop returns the files of 5 users, and a report from the week before.
 func shop(t *testing.T) (*estate, *Report) {
-	e := newEstate(t, string(must(os.ReadFile("../../examples/shop.yaml")))).inAccount("SHOP")
+	e := newEstate(t, string(must.Get(os.ReadFile("../../examples/shop.yaml")))).inAccount("SHOP")
 	e.user("admin", 0, "", "")
 	e.user("old-laptop", 0, "", "")
 	e.user("orders", 28, "orders.events.created _INBOX_web.*.>", "orders.create")
@@ -156,5 +149,5 @@ func different(t *testing.T, users int) *estate {
 
 // configured returns input with a server configuration from testdata.
 func configured(t *testing.T, name, policy string) *estate {
-	return newEstate(t, policy).write("server.conf", string(must(os.ReadFile(filepath.Join("testdata", name)))))
+	return newEstate(t, policy).write("server.conf", string(must.Get(os.ReadFile(filepath.Join("testdata", name)))))
 }

@@ -24,9 +24,16 @@ var plainWord = regexp.MustCompile(`^[\pL\pN_@%+=:,./-]+$`)
 
 // Arg is Path for a command that the user may paste: quoted where a shell would split or expand it.
 func Arg(path string) string {
-	path = Path(path)
-	if plainWord.MatchString(filepath.ToSlash(path)) {
+	if path = Path(path); plainWord.MatchString(filepath.ToSlash(path)) {
 		return path
 	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+	return Word(path)
+}
+
+// Word quotes any text where a POSIX shell would split or expand it.
+func Word[S ~string](text S) string {
+	if plainWord.MatchString(string(text)) {
+		return string(text)
+	}
+	return "'" + strings.ReplaceAll(string(text), "'", `'\''`) + "'"
 }

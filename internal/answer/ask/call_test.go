@@ -14,11 +14,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // withFix returns p with the permission change that the answer suggests.
-func mended(p jwt.Permissions, u *User, call calls.Call) jwt.Permissions {
+func withFix(p jwt.Permissions, u *User, call calls.Call) jwt.Permissions {
 	call.Inbox = subject.Inbox
 	c, lists := changeFor(u.May, u.judge(call)), map[string]*jwt.Permission{"publish": &p.Pub, "subscribe": &p.Sub}
 	p.Pub.Deny, p.Sub.Deny = slices.Clone(p.Pub.Deny), slices.Clone(p.Sub.Deny)
@@ -57,7 +58,7 @@ func TestDecisionsAndMendsAgreeWithServer(t *testing.T) {
 			op = natstest.PubOp(call.Subject, "", "")
 		}
 		u, want := read(t, s.User(t, p), s.Account.JWT(t)), works(p, op)
-		if d := u.Decide(call); d.Verdict == answer.Allow != want || !want && !works(mended(p, u, call), op) {
+		if d := u.Decide(call); d.Verdict == answer.Allow != want || !want && !works(withFix(p, u, call), op) {
 			t.Fatalf("%s with %+v: the server admits it: %v; got %+v", call, p, want, d)
 		}
 		seen[want]++
@@ -69,24 +70,26 @@ func TestDecisionsAndMendsAgreeWithServer(t *testing.T) {
 
 func TestMendMakesClientCallWork(t *testing.T) {
 	s, ctx := natstest.Start(t), t.Context()
-	admin := must(jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{}))))
-	must(must(admin.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "b"})).Put(ctx, "k", nil))
-	must(admin.CreateConsumer(ctx, "KV_b", jetstream.ConsumerConfig{Durable: "c"}))
+	admin := must.Get(jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{}))))
+	must.Get(must.Get(admin.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "b"})).Put(ctx, "k", nil))
+	must.Get(admin.CreateConsumer(ctx, "KV_b", jetstream.ConsumerConfig{Durable: "c"}))
 	for words, do := range map[string]func(jetstream.JetStream){
-		"kv get b k":     func(js jetstream.JetStream) { must(must(js.KeyValue(ctx, "b")).Get(ctx, "k")) },
-		"kv put b l":     func(js jetstream.JetStream) { must(must(js.KeyValue(ctx, "b")).Put(ctx, "l", nil)) },
-		"kv history b k": func(js jetstream.JetStream) { must(must(js.KeyValue(ctx, "b")).History(ctx, "k")) },
-		"consume KV_b c": func(js jetstream.JetStream) { must(0, must(must(js.Consumer(ctx, "KV_b", "c")).Next()).DoubleAck(ctx)) },
+		"kv get b k":     func(js jetstream.JetStream) { must.Get(must.Get(js.KeyValue(ctx, "b")).Get(ctx, "k")) },
+		"kv put b l":     func(js jetstream.JetStream) { must.Get(must.Get(js.KeyValue(ctx, "b")).Put(ctx, "l", nil)) },
+		"kv history b k": func(js jetstream.JetStream) { must.Get(must.Get(js.KeyValue(ctx, "b")).History(ctx, "k")) },
+		"consume KV_b c": func(js jetstream.JetStream) {
+			must.OK(must.Get(must.Get(js.Consumer(ctx, "KV_b", "c")).Next()).DoubleAck(ctx))
+		},
 	} {
 		p := jwt.Permissions{Pub: jwt.Permission{Deny: []string{">"}}, Sub: jwt.Permission{Allow: []string{"x"}}}
-		call, before := must(calls.Parse(strings.Fields(words))), read(t, s.User(t, p))
-		creds := s.User(t, mended(p, before, call))
+		call, before := must.Get(calls.Parse(strings.Fields(words))), read(t, s.User(t, p))
+		creds := s.User(t, withFix(p, before, call))
 		after := read(t, creds)
 		got := []answer.Verdict{before.Decide(call).Verdict, after.Decide(call).Verdict, after.Decide(calls.New("publish", "x")).Verdict}
 		if diff := cmp.Diff([]answer.Verdict{answer.Deny, answer.Allow, answer.Deny}, got); diff != "" {
 			t.Fatalf("%s: %s", words, diff)
 		}
-		do(must(jetstream.New(s.Connect(t, creds))))
+		do(must.Get(jetstream.New(s.Connect(t, creds))))
 	}
 }
 

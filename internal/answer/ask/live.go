@@ -23,11 +23,11 @@ import (
 )
 
 // serverView is what a running server reported about a user.
-type view struct {
-	refusal string            // the server's error if it refused the login
-	silence string            // why the server did not report the permissions
-	may     *inventory.Powers // nil if the server did not report them
-	remark  string            // how the server's permissions differ from those in the files
+type serverView struct {
+	refusal    string            // the server's error if it refused the login
+	unreported string            // why the server did not report the permissions
+	may        *inventory.Powers // nil if the server did not report them
+	remark     string            // how the server's permissions differ from those in the files
 }
 
 var loginError = regexp.MustCompile(`(?i)authorization violation|authentication (expired|revoked)|maximum [a-z ]+ exceeded`)
@@ -37,7 +37,7 @@ var loginError = regexp.MustCompile(`(?i)authorization violation|authentication 
 func (u *User) Consult(ctx context.Context, dial func() (*nats.Conn, error), inbox string, wait time.Duration) error {
 	nc, err := connect.Interruptible(ctx, dial)
 	if err != nil && loginError.MatchString(err.Error()) {
-		u.live = &view{refusal: loginError.FindString(err.Error())}
+		u.live = &serverView{refusal: loginError.FindString(err.Error())}
 		return nil
 	} else if err != nil {
 		return err
@@ -50,10 +50,10 @@ func (u *User) Consult(ctx context.Context, dial func() (*nats.Conn, error), inb
 	}
 	may, err := userInfo(limited, nc, appendNew(nil, u.inbox(), inbox, subject.Inbox))
 	if err != nil {
-		u.live = &view{silence: "the server did not tell the permissions: " + err.Error()}
+		u.live = &serverView{unreported: "the server did not tell the permissions: " + err.Error()}
 		return ctx.Err()
 	}
-	u.live = &view{may: may, remark: "the permissions are those that the server told"}
+	u.live = &serverView{may: may, remark: "the permissions are those that the server told"}
 	if u.Known() {
 		may.LongAcks, may.NoJetStream, u.live.remark = u.May.LongAcks, u.May.NoJetStream, compare(u.May, may)
 	}
@@ -137,7 +137,7 @@ func compare(files, server *inventory.Powers) string {
 }
 
 // correct overrides the login refusals predicted from the files with the server's actual result.
-func (v *view) correct(refusals []answer.Other, remarks string) ([]answer.Other, string) {
+func (v *serverView) correct(refusals []answer.Other, remarks string) ([]answer.Other, string) {
 	said := "the server refused the login: " + v.refusal
 	switch {
 	case v.refusal == "" && refusals == nil:

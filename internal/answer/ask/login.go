@@ -99,8 +99,8 @@ func (u *User) login() answer.Decision {
 }
 
 func (u *User) notLookedAt() (notes []string) {
-	if u.live != nil && u.live.silence != "" {
-		return []string{u.live.silence}
+	if u.live != nil && u.live.unreported != "" {
+		return []string{u.live.unreported}
 	}
 	if u.JWT == nil || u.live != nil && u.live.refusal == "" {
 		return nil
@@ -117,7 +117,7 @@ func (u *User) notLookedAt() (notes []string) {
 
 // Incomplete reports whether a file or a server that was named could not be read.
 func (u *User) Incomplete() bool {
-	return len(u.Site.Partial) > 0 || u.live != nil && u.live.silence != ""
+	return len(u.Site.Partial) > 0 || u.live != nil && u.live.unreported != ""
 }
 
 func (u *User) needsProxy() bool {

@@ -17,15 +17,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/answer/site"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 // read loads the user of a credential, together with the given account JWTs.
 func read(t *testing.T, c natstest.Creds, accounts ...string) *User {
@@ -33,10 +27,10 @@ func read(t *testing.T, c natstest.Creds, accounts ...string) *User {
 	paths := []string{c.File(t)}
 	for _, token := range accounts {
 		path := filepath.Join(t.TempDir(), "account.jwt")
-		must(0, os.WriteFile(path, []byte(token), 0o600))
+		must.OK(os.WriteFile(path, []byte(token), 0o600))
 		paths = append(paths, path)
 	}
-	return must(OfFile(must(site.Open(audit.Config{Now: time.Now()}, paths...)), paths[0]))
+	return must.Get(OfFile(must.Get(site.Open(audit.Config{Now: time.Now()}, paths...)), paths[0]))
 }
 
 func TestLoginAgreesWithServer(t *testing.T) {
@@ -79,14 +73,14 @@ func TestLoginAgreesWithServer(t *testing.T) {
 		{"A048", func(u user, a account) { scope(u, a); u.SetScoped(true) }},
 		{"", func(u user, a account) { scope(u, a); u.SetScoped(true); u.Tags.Add("team:x") }},
 	} {
-		key, signer := must(nkeys.CreateUser()), must(nkeys.CreateAccount())
-		claims := jwt.NewUserClaims(must(key.PublicKey()))
+		key, signer := must.Get(nkeys.CreateUser()), must.Get(nkeys.CreateAccount())
+		claims := jwt.NewUserClaims(must.Get(key.PublicKey()))
 		a := s.NewAccount(t, fmt.Sprint("A", i), func(a account) {
-			claims.Issuer, claims.IssuerAccount = must(signer.PublicKey()), a.Subject
+			claims.Issuer, claims.IssuerAccount = must.Get(signer.PublicKey()), a.Subject
 			a.SigningKeys.Add(claims.Issuer)
 			tc.edit(claims, a)
 		})
-		creds := natstest.Creds{JWT: must(claims.Encode(signer)), Seed: string(must(key.Seed()))}
+		creds := natstest.Creds{JWT: must.Get(claims.Encode(signer)), Seed: string(must.Get(key.Seed()))}
 		d, errs, refused := read(t, creds, a.JWT(t)).Describe(), s.Login(t, creds), tc.refusal != ""
 		if len(errs) > 0 != refused || d.Verdict == answer.LoginRefused != refused || !strings.Contains(d.Cause, tc.refusal) {
 			t.Errorf("case %d, want %q: the server says %q, the answer is %s: %s", i, tc.refusal, errs, d.Verdict, d.Cause)
@@ -98,7 +92,7 @@ func TestSeedOfAnotherUser(t *testing.T) {
 	s := natstest.Start(t)
 	for _, bearer := range []bool{false, true} {
 		c, other := s.User(t, jwt.Permissions{}, func(u *jwt.UserClaims) { u.BearerToken = bearer }), s.User(t, jwt.Permissions{}).Seed
-		_, got := Unusable("a.creds", bytes.ReplaceAll(must(os.ReadFile(c.File(t))), []byte(c.Seed), []byte(other)))
+		_, got := Unusable("a.creds", bytes.ReplaceAll(must.Get(os.ReadFile(c.File(t))), []byte(c.Seed), []byte(other)))
 		if errs := s.Login(t, natstest.Creds{JWT: c.JWT, Seed: other}); got != (len(errs) > 0) || got == bearer {
 			t.Errorf("bearer %v: refused %v, the server says %q", bearer, got, errs)
 		}
@@ -135,7 +129,7 @@ func TestLive(t *testing.T) {
 	} {
 		c := s.User(t, tc.perms)
 		u := read(t, c, old)
-		must(0, u.Consult(t.Context(), func() (*nats.Conn, error) { return s.Connect(t, c), nil }, "", time.Minute))
+		must.OK(u.Consult(t.Context(), func() (*nats.Conn, error) { return s.Connect(t, c), nil }, "", time.Minute))
 		if d := u.Decide(calls.New("publish", "a")); d.Verdict != tc.want || !strings.Contains(d.Cause+lines(d.Partial...), tc.says) {
 			t.Errorf("got %+v, want %s with %q", d, tc.want, tc.says)
 		}

@@ -2,13 +2,13 @@ package ask
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -37,8 +37,8 @@ func (u *User) mend(call calls.Call, found []finding) (text string) {
 	if slices.ContainsFunc(found, func(f finding) bool { return f.never != "" }) {
 		return "Use another subject or queue: no permission admits this one."
 	}
-	deaf := func(f finding) bool { return f.inbox && !f.met() }
-	if own := u.inbox(); own != "" && own != call.Inbox && slices.ContainsFunc(found, deaf) {
+	noReplies := func(f finding) bool { return f.inbox && !f.met() }
+	if own := u.inbox(); own != "" && own != call.Inbox && slices.ContainsFunc(found, noReplies) {
 		text, call.Inbox = setInbox(own), own
 		found = u.judge(call)
 	}
@@ -97,9 +97,9 @@ func (u *User) nscMend(c change) string {
 	}
 	account := ""
 	if u.Account != nil {
-		account = " -a " + quote(u.Account.Label)
+		account = " -a " + show.Word(u.Account.Label)
 	}
-	user := account + " -n " + quote(u.Label)
+	user := account + " -n " + show.Word(u.Label)
 	head, edit, last := "With nsc, then give the client the new credential:", "nsc edit user"+user, "nsc generate creds"+user
 	switch {
 	case u.Scope != nil || !u.Known():
@@ -107,7 +107,7 @@ func (u *User) nscMend(c change) string {
 		edit = "nsc edit signing-key" + account + " --sk " + u.JWT.Issuer
 	case u.Account != nil && u.Account.Defaults != nil && slices.Equal(entries(u.May), entries(u.Account.Defaults)):
 		head, last = "With nsc, for all users with the account's default permissions:", "nsc push"+account
-		edit = "nsc edit account -n " + quote(u.Account.Label)
+		edit = "nsc edit account -n " + show.Word(u.Account.Label)
 	}
 	var commands []string
 	for _, flags := range nscFlags(u.powers(), c) {
@@ -142,16 +142,7 @@ func nscFlags(may *inventory.Powers, c change) (flags [2]string) {
 
 // nscFlag formats a flag and its value, quoted for both nsc's CSV parser and the shell.
 func nscFlag(name, value string) string {
-	return " --" + name + " " + quote(calls.NscValue(value))
-}
-
-var shellWord = regexp.MustCompile(`^[\w.-]+$`)
-
-func quote(word string) string {
-	if shellWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	return " --" + name + " " + show.Word(calls.NscValue(value))
 }
 
 // queueMend names the queue groups in which the user may make a refused subscription.

@@ -27,7 +27,7 @@ import (
 type User struct {
 	*site.User
 	Site *site.Site
-	live *view // nil unless a server was asked
+	live *serverView // nil unless a server was asked
 }
 
 // OfFile returns the user whose JWT is in a file that the site has read.

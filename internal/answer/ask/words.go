@@ -18,7 +18,7 @@ const (
 )
 
 // storeActions maps each subject prefix that is followed by a store's name to a verb.
-var deeds = []struct {
+var storeActions = []struct {
 	prefix, kind, verb string
 	filter             int // position of the filter after the store's name, or 0
 }{
@@ -48,7 +48,7 @@ var deeds = []struct {
 }
 
 // globalActions describes the subjects that name no store.
-var wholeDeeds = map[subject.Pattern]deed{
+var globalActions = map[subject.Pattern]action{
 	">":                          {verb: "publishes to", object: "every subject, the JetStream API included"},
 	"$JS.>":                      {verb: "reads, changes and deletes", object: "any stream or bucket"},
 	subject.API + ">":            {verb: "reads, changes and deletes", object: "any stream or bucket"},
@@ -59,12 +59,12 @@ var wholeDeeds = map[subject.Pattern]deed{
 }
 
 // action is a permission in words: "reads", "bucket sessions", " (keys alice.>)".
-type deed struct{ verb, object, part string }
+type action struct{ verb, object, part string }
 
 func wild(token string) bool { return token == "*" || token == ">" }
 
-func publishing(p subject.Pattern) deed {
-	for _, row := range deeds {
+func publishing(p subject.Pattern) action {
+	for _, row := range storeActions {
 		rest, ok := strings.CutPrefix(string(p), row.prefix)
 		if !ok {
 			continue
@@ -78,17 +78,17 @@ func publishing(p subject.Pattern) deed {
 		}
 		return onStore(strings.Replace(row.verb, "CONSUMER", consumer, 1), row.kind+tokens[0], filter)
 	}
-	return cmp.Or(wholeDeeds[p], deed{verb: "publishes to", object: string(p)})
+	return cmp.Or(globalActions[p], action{verb: "publishes to", object: string(p)})
 }
 
-func onStore(verb, stream, filter string) deed {
+func onStore(verb, stream, filter string) action {
 	kind, name, parts := "stream", stream, "subjects"
 	if bucket, ok := strings.CutPrefix(stream, "KV_"); ok {
 		kind, name, parts, filter = "bucket", bucket, "keys", strings.TrimPrefix(filter, "$KV."+bucket+".")
 	} else if bucket, ok := strings.CutPrefix(stream, "OBJ_"); ok {
 		kind, name, filter = "object store", bucket, strings.TrimPrefix(filter, "$O."+bucket+".")
 	}
-	d := deed{verb: verb, object: kind + " " + name}
+	d := action{verb: verb, object: kind + " " + name}
 	if wild(name) {
 		d.object = "any " + strings.Replace(kind, "stream", "stream or bucket", 1)
 	}
@@ -106,7 +106,7 @@ func entryWords(p subject.Pattern, queue string) string {
 	return text
 }
 
-func allDeeds(may *inventory.Powers, inbox string) (all []deed) {
+func allActions(may *inventory.Powers, inbox string) (all []action) {
 	var closing []subject.Entry
 	for g := range may.Allows(subject.Pub, subject.Sub) {
 		switch _, live := may.Reaches(g, ">"); {
@@ -114,18 +114,18 @@ func allDeeds(may *inventory.Powers, inbox string) (all []deed) {
 		case g.Dir == subject.Pub:
 			all = appendNew(all, publishing(g.Pattern))
 		case g.String() != inbox+".>":
-			all = appendNew(all, deed{verb: "subscribes to", object: entryWords(may.Admits(g), g.Queue)})
+			all = appendNew(all, action{verb: "subscribes to", object: entryWords(may.Admits(g), g.Queue)})
 			if e, ok := subject.Closing(g.Entry); ok {
 				closing = append(closing, e)
 			}
 		}
 	}
 	if may.Responses {
-		all = append(all, deed{verb: "answers", object: "the requests that it receives"})
+		all = append(all, action{verb: "answers", object: "the requests that it receives"})
 	}
 	for g := range may.Written() {
 		if g.Deny && (g.Dir == subject.Pub || !slices.Contains(closing, g.Entry)) {
-			all = append(all, deed{verb: "is denied to " + g.Dir.Verb() + " to", object: entryWords(g.Pattern, g.Queue)})
+			all = append(all, action{verb: "is denied to " + g.Dir.Verb() + " to", object: entryWords(g.Pattern, g.Queue)})
 		}
 	}
 	return all
@@ -133,11 +133,11 @@ func allDeeds(may *inventory.Powers, inbox string) (all []deed) {
 
 // inWords describes the permissions, one line for each verb.
 func inWords(may *inventory.Powers, inbox string) (out []string) {
-	all, objects := allDeeds(may, inbox), map[string][]string{}
+	all, objects := allActions(may, inbox), map[string][]string{}
 	verbs := []string{"publishes to", "subscribes to", "reads", "writes"}
-	minor := func(d deed) bool { return d.verb == looksAt || d.verb == answers || d.verb == paces }
+	minor := func(d action) bool { return d.verb == looksAt || d.verb == answers || d.verb == paces }
 	for _, d := range all {
-		if !slices.ContainsFunc(all, func(o deed) bool {
+		if !slices.ContainsFunc(all, func(o action) bool {
 			return o != d && o.object == d.object && (minor(d) && !minor(o) || o.verb == d.verb && o.part == "")
 		}) {
 			verbs, objects[d.verb] = appendNew(verbs, d.verb), append(objects[d.verb], d.object+d.part)

@@ -8,8 +8,10 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -32,7 +34,7 @@ func (p *planner) accounts() {
 		s.from, s.to = nil, nil
 	} else {
 		p.Nsc, p.plan.From, p.plan.To = s.to.JWT != nil, s.from.Label, s.to.Label
-		if u := p.User; u != nil && (u.Account == nil || id(u.Account) != id(s.from)) {
+		if u := p.User; u != nil && (u.Account == nil || u.Account.ID() != s.from.ID()) {
 			p.partial("%s is not a user of %s", u.Name, s.from.Name)
 			p.User = nil
 		}
@@ -72,7 +74,7 @@ func (p *planner) account(name string) *inventory.Account {
 	}
 	var found []*inventory.Account
 	for _, a := range p.Estate.Accounts {
-		if (a.Label == name || id(a) == name) && (a.JWT == nil || p.Estate.AccountByKey[id(a)] == a) {
+		if (a.Label == name || a.ID() == name) && (a.JWT == nil || p.Estate.AccountByKey[a.ID()] == a) {
 			found = append(found, a)
 		}
 	}
@@ -83,18 +85,10 @@ func (p *planner) account(name string) *inventory.Account {
 	return found[0]
 }
 
-// id returns the name by which an import refers to the account.
-func id(a *inventory.Account) string {
-	if a.JWT != nil {
-		return a.JWT.Subject
-	}
-	return a.Label
-}
-
 func (s sharing) jetStream(a *inventory.Account, needed bool) {
 	if needed && a.NoJetStream {
 		s.add(Part{Kind: "setting", Where: "account " + a.Label, Subject: "jetstream", State: Missing, Config: "jetstream: enabled",
-			Nsc: []string{"nsc edit account -n " + shell(a.Label) + " --js-enable 0"}})
+			Nsc: []string{"nsc edit account -n " + show.Word(a.Label) + " --js-enable 0"}})
 	}
 }
 
@@ -131,8 +125,8 @@ func (s sharing) share(f flow) {
 }
 
 func (s sharing) exportPart(kind jwt.ExportType, f flow) Part {
-	entry := fmt.Sprintf("%s: %s, accounts: [%s]", kind, quote(f.far), quote(s.plan.From))
-	command := fmt.Sprintf("nsc add export -a %s --private --subject %s", shell(s.plan.To), shell(f.far))
+	entry := fmt.Sprintf("%s: %s, accounts: [%s]", kind, calls.Quote(f.far), calls.Quote(s.plan.From))
+	command := fmt.Sprintf("nsc add export -a %s --private --subject %s", show.Word(s.plan.To), show.Word(f.far))
 	if kind == jwt.Service {
 		command += " --service"
 		if f.many {
@@ -144,21 +138,21 @@ func (s sharing) exportPart(kind jwt.ExportType, f flow) Part {
 }
 
 func (s sharing) importPart(kind jwt.ExportType, f flow, existing *inventory.Export) Part {
-	from, to := shell(s.plan.From), shell(s.plan.To)
-	entry, add := fmt.Sprintf("%s: {account: %s, subject: %s}", kind, quote(s.plan.To), quote(f.far)), "nsc add import -a "+from
+	from, to := show.Word(s.plan.From), show.Word(s.plan.To)
+	entry, add := fmt.Sprintf("%s: {account: %s, subject: %s}", kind, calls.Quote(s.plan.To), calls.Quote(f.far)), "nsc add import -a "+from
 	if f.near != f.far {
-		entry, add = entry+", to: "+quote(f.near), add+" --local-subject "+shell(f.near)
+		entry, add = entry+", to: "+calls.Quote(f.near), add+" --local-subject "+show.Word(f.near)
 	}
 	part := Part{Kind: "imports", Where: "account " + s.plan.From, Subject: string(f.near), Only: f.only, Config: "{" + entry + "}"}
 	if existing != nil && existing.JWT != nil && !existing.JWT.TokenReq {
 		if kind == jwt.Service {
 			add += " --service"
 		}
-		part.Nsc = []string{fmt.Sprintf("%s --src-account %s --remote-subject %s", add, id(s.to), shell(f.far))}
+		part.Nsc = []string{fmt.Sprintf("%s --src-account %s --remote-subject %s", add, s.to.ID(), show.Word(f.far))}
 		return part
 	}
 	part.Nsc = []string{
-		fmt.Sprintf("nsc generate activation -a %s --target-account %s --subject %s > activation.jwt", to, from, shell(f.far)),
+		fmt.Sprintf("nsc generate activation -a %s --target-account %s --subject %s > activation.jwt", to, from, show.Word(f.far)),
 		add + " --token activation.jwt",
 	}
 	return part

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/subject"
@@ -98,7 +99,7 @@ func (p *planner) domain(near, far *inventory.Server) {
 		part.State = stateOf(far.Domain == p.Domain)
 	}
 	p.Domain = cmp.Or(p.Domain, p.To)
-	p.Call.API, part.Config = "$JS."+p.Domain+".API", "jetstream { domain: "+quote(p.Domain)+" }"
+	p.Call.API, part.Config = "$JS."+p.Domain+".API", "jetstream { domain: "+calls.Quote(p.Domain)+" }"
 	if part.State == Missing && far.Domain != "" {
 		part.Config, part.Change = "", fmt.Sprintf("Its domain is %s, not %s: use that name.", far.Domain, p.Domain)
 	}
@@ -117,7 +118,7 @@ func (p *planner) remote(leaf *inventory.Server) *natsconf.Node {
 	found := slices.DeleteFunc(slices.Clone(remotes(leaf)), func(r *natsconf.Node) bool {
 		account := cmp.Or(r.Get("account").Text(), natsconf.GlobalAccount)
 		if u := p.User; u != nil && u.Account != nil && p.From == Leaf {
-			return account != id(u.Account)
+			return account != u.Account.ID()
 		}
 		return account == leaf.Conf.SystemAccount()
 	})

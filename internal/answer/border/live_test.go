@@ -17,16 +17,11 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/border"
+	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 // TestPrintedLinesOnServers pastes the printed lines into server configurations. The call must work, and must fail if any required line is
 // removed. Explain, run on those configurations, must agree with the servers.
@@ -35,7 +30,7 @@ func TestPrintedLinesOnServers(t *testing.T) {
 	runs.SetLimit(12) // most runs only wait
 	for _, sides := range [][2]string{{"WEB", "SHOP"}, {"leaf", "hub"}, {"hub", "leaf"}} {
 		for _, sc := range scenes {
-			q := border.Question{Call: must(border.ParseCall(strings.Fields(sc.words))), From: sides[0], To: sides[1], Deliver: sc.deliver}
+			q := border.Question{Call: must.Get(border.ParseCall(strings.Fields(sc.words))), From: sides[0], To: sides[1], Deliver: sc.deliver}
 			lines := required(q)
 			run := func(name string, lines []string, works bool) {
 				q := q
@@ -67,7 +62,7 @@ func TestPrintedLinesOnServers(t *testing.T) {
 // required returns the printed lines without those that only clean up.
 func required(q border.Question) []string {
 	var out strings.Builder
-	must(border.Explain(q)).Write(answer.Screen{Writer: &out})
+	must.Get(border.Explain(q)).Write(answer.Screen{Writer: &out})
 	return slices.DeleteFunc(strings.Split(out.String(), "\n"), func(l string) bool { return strings.Contains(l, "# only to") })
 }
 
@@ -89,13 +84,13 @@ func try(t *testing.T, q border.Question, sc scene, printed string, works bool) 
 		t.Fatalf("the call ended with %v, want it to work: %v\n%s", err, works, printed)
 	}
 	q.LongAcks = false // Explain must read this from the files
-	q.Estate = must(inventory.Read(inventory.Options{}, must(filepath.Glob(filepath.Join(dir, "*.conf")))...))
+	q.Estate = must.Get(inventory.Read(inventory.Options{}, must.Get(filepath.Glob(filepath.Join(dir, "*.conf")))...))
 	for _, u := range q.Estate.Users {
 		if u.Label == "caller" && q.OnCallingSide(u) {
 			q.User = u
 		}
 	}
-	plan := must(border.Explain(q))
+	plan := must.Get(border.Explain(q))
 	complete := !slices.ContainsFunc(plan.Parts, func(p border.Part) bool {
 		return p.State != border.There && !strings.HasPrefix(p.Only, "to")
 	})
@@ -125,7 +120,7 @@ func start(t *testing.T, dir string, q border.Question, printed string) (near, f
 		path := filepath.Join(dir, name+".conf")
 		head := fmt.Sprintf("listen: \"127.0.0.1:-1\"\nserver_name: %s\nstore_dir: %q\njetstream {}\n", name, t.TempDir())
 		head += fmt.Sprintf("feature_flags {js_ack_fc_v2: %v}\n", q.LongAcks)
-		must(0, os.WriteFile(path, []byte(head+text), 0o600))
+		must.OK(os.WriteFile(path, []byte(head+text), 0o600))
 		return path
 	}
 	callers, owner := user("caller", "the calling user")+", {user: near, password: p}", "{user: far, password: p}"
@@ -147,13 +142,12 @@ func start(t *testing.T, dir string, q border.Question, printed string) (near, f
 		ends[name] = natstest.StartConfigured(t, write(name, text))
 	}
 	end("hub", `listen: "127.0.0.1:-1", compression: off`)
-	end("leaf", fmt.Sprintf(`remotes: [{url: "nats-leaf://link:p@127.0.0.1:%d", account: APP}]`, must(ends["hub"].Varz(nil)).LeafNode.Port))
+	end("leaf", fmt.Sprintf(`remotes: [{url: "nats-leaf://link:p@127.0.0.1:%d", account: APP}]`, must.Get(ends["hub"].Varz(nil)).LeafNode.Port))
 	return ends[q.From], ends[q.To], nil
 }
 
 func login(t *testing.T, s *server.Server, user string, opts ...nats.Option) *nats.Conn {
-	quiet := nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
-	nc := must(nats.Connect(s.ClientURL(), append(opts, nats.UserInfo(user, "p"), nats.Timeout(time.Minute), quiet)...))
+	nc := must.Get(nats.Connect(s.ClientURL(), append(opts, nats.UserInfo(user, "p"), nats.Timeout(time.Minute), connect.Quiet())...))
 	t.Cleanup(nc.Close)
 	return nc
 }
@@ -168,10 +162,10 @@ func call(t *testing.T, near, far *server.Server, sc scene, printed string, work
 	s := &stage{ctx: ctx, printed: printed, caller: login(t, near, "caller", opts...),
 		near: login(t, near, "near"), far: login(t, far, "far")}
 	sc.prepare(s)
-	must(s.far.SubscribeSync("ready"))
-	must(0, s.far.Flush())
+	must.Get(s.far.SubscribeSync("ready"))
+	must.OK(s.far.Flush())
 	natstest.Await(t, func() string {
-		if near != far && !must(near.LookupAccount("APP")).SubscriptionInterest("ready") {
+		if near != far && !must.Get(near.LookupAccount("APP")).SubscriptionInterest("ready") {
 			return "the subscriptions of the other server"
 		}
 		return ""

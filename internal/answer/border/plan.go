@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -143,17 +144,17 @@ func (p *planner) grantCaller(flows []flow) {
 
 func (p *planner) grant(where string, u *inventory.User, f flow) {
 	entry := strings.TrimSpace(string(f.near) + " " + f.queue)
-	part := Part{Kind: f.dir.Verb(), Where: where, Subject: entry, Only: f.only, Config: quote(entry)}
+	part := Part{Kind: f.dir.Verb(), Where: where, Subject: entry, Only: f.only, Config: calls.Quote(entry)}
 	who := `-a "$ACCOUNT" -n "$NAME"`
 	if u != nil && u.Account != nil {
-		who = "-a " + shell(u.Account.Label) + " -n " + shell(u.Label)
+		who = "-a " + show.Word(u.Account.Label) + " -n " + show.Word(u.Label)
 	}
 	edit := "user " + who
 	if u != nil && u.Scope != nil && u.Account != nil {
-		edit = "signing-key -a " + shell(u.Account.Label) + " --sk " + shell(u.Scope.Key)
+		edit = "signing-key -a " + show.Word(u.Account.Label) + " --sk " + show.Word(u.Scope.Key)
 	}
 	if u == nil || u.JWT != nil {
-		part.Nsc = []string{fmt.Sprintf("nsc edit %s --allow-%s %s", edit, part.Kind[:3], shell(calls.NscValue(entry)))}
+		part.Nsc = []string{fmt.Sprintf("nsc edit %s --allow-%s %s", edit, part.Kind[:3], show.Word(calls.NscValue(entry)))}
 	}
 	if u != nil && (u.May == nil || u.May.Unknown) {
 		p.partial("the files do not say which permissions %s has", u.Name)
@@ -192,22 +193,22 @@ func (p *planner) client() {
 	}
 	plan.APIPrefix, plan.Probe = c.API, p.probe()
 	if p.copies() {
-		external := `"api": ` + quote(c.API)
+		external := `"api": ` + calls.Quote(c.API)
 		if p.Deliver != "" {
-			external += `, "deliver": ` + quote(p.Deliver)
+			external += `, "deliver": ` + calls.Quote(p.Deliver)
 		}
 		form := map[string]string{"mirror": `"mirror": %s`, "source": `"sources": [%s]`}[c.Op]
-		plan.Client = []string{fmt.Sprintf(form, `{"name": `+quote(c.Stream)+`, "external": {`+external+`}}`)}
+		plan.Client = []string{fmt.Sprintf(form, `{"name": `+calls.Quote(c.Stream)+`, "external": {`+external+`}}`)}
 		p.note("With a filter subject, the request is CONSUMER.CREATE." + c.Stream + ".*.FILTER instead.")
 		return
 	}
-	code, flags := "jetstream.NewWithAPIPrefix(nc, "+quote(c.API)+")", "nats --js-api-prefix "+shell(c.API)
+	code, flags := "jetstream.NewWithAPIPrefix(nc, "+calls.Quote(c.API)+")", "nats --js-api-prefix "+show.Word(c.API)
 	if p.overLeaf() {
-		code, flags = "jetstream.NewWithDomain(nc, "+quote(p.Domain)+")", "nats --js-domain "+shell(p.Domain)
+		code, flags = "jetstream.NewWithDomain(nc, "+calls.Quote(p.Domain)+")", "nats --js-domain "+show.Word(p.Domain)
 	}
 	if c.Inbox != "" {
-		plan.Client = append(plan.Client, "nats.Connect(url, nats.CustomInboxPrefix("+quote(c.Inbox)+"))")
-		flags += " --inbox-prefix " + shell(c.Inbox)
+		plan.Client = append(plan.Client, "nats.Connect(url, nats.CustomInboxPrefix("+calls.Quote(c.Inbox)+"))")
+		flags += " --inbox-prefix " + show.Word(c.Inbox)
 	}
 	plan.Client = append(plan.Client, code, flags)
 	if c.API = ""; p.Deliver == "" && c.Differences() != nil {

@@ -105,23 +105,10 @@ var notPlain = regexp.MustCompile(`[^\w-]+`)
 // token replaces the characters that are unsafe in a subject token or a file name.
 func token(name string) string { return notPlain.ReplaceAllString(name, "_") }
 
-// quote writes a string of a server configuration.
-func quote[S ~string](s S) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(string(s)) + `"`
-}
-
-// shell writes one word of a POSIX shell.
-func shell[S ~string](s S) string {
-	if !notPlain.MatchString(strings.ReplaceAll(string(s), ".", "")) {
-		return string(s)
-	}
-	return "'" + strings.ReplaceAll(string(s), "'", `'\''`) + "'"
-}
-
 // OnCallingSide reports whether the user may belong to the From side. It is false only if the files show otherwise.
 func (q *Question) OnCallingSide(u *inventory.User) bool {
 	if q.overLeaf() {
 		return u.Server == nil || q.From == Hub && u.Server.Listener("leafnodes") != nil || q.From == Leaf && len(remotes(u.Server)) > 0
 	}
-	return u.Account == nil || u.Account.Label == accountName(q.From) || id(u.Account) == q.From
+	return u.Account == nil || u.Account.Label == accountName(q.From) || u.Account.ID() == q.From
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/internal/test/must"
 )
 
 // chunks is a number of messages large enough to make the server wait for a flow control reply.
@@ -35,7 +37,7 @@ var scenes = []scene{
 		return s.until(func() bool { return s.caller.Publish("price.get", nil) == nil && s.got.Load() > 0 })
 	}},
 	{"subscribe news.>", "", service, func(s *stage) error {
-		must(s.caller.Subscribe("news.>", func(*nats.Msg) { s.got.Add(1) }))
+		must.Get(s.caller.Subscribe("news.>", func(*nats.Msg) { s.got.Add(1) }))
 		return s.until(func() bool { return s.far.Publish("news.a", nil) == nil && s.got.Load() > 0 })
 	}},
 	{"request price.get", "", service, func(s *stage) error { return errOf(s.caller.RequestWithContext(s.ctx, "price.get", nil)) }},
@@ -80,12 +82,12 @@ func with[T any](v T, err error) func(func(T) error) error {
 // js opens JetStream with the printed option.
 func (s *stage) js() jetstream.JetStream {
 	if prefix := find(s.printed, `NewWithAPIPrefix\(nc, "(.*)"`); prefix != "" {
-		return must(jetstream.NewWithAPIPrefix(s.caller, prefix))
+		return must.Get(jetstream.NewWithAPIPrefix(s.caller, prefix))
 	}
 	if domain := find(s.printed, `NewWithDomain\(nc, "(.*)"`); domain != "" {
-		return must(jetstream.NewWithDomain(s.caller, domain))
+		return must.Get(jetstream.NewWithDomain(s.caller, domain))
 	}
-	return must(jetstream.New(s.caller))
+	return must.Get(jetstream.New(s.caller))
 }
 
 func (s *stage) until(done func() bool) error {
@@ -113,8 +115,8 @@ func (s *stage) consumed(c jetstream.ConsumeContext, err error) error {
 
 func copyStream(s *stage) error {
 	cfg := jetstream.StreamConfig{Name: "COPY", Storage: jetstream.MemoryStorage}
-	must(0, json.Unmarshal([]byte("{"+find(s.printed, `copies:\n(.*)`)+"}"), &cfg))
-	return with(must(jetstream.New(s.near)).CreateStream(s.ctx, cfg))(func(copied jetstream.Stream) error {
+	must.OK(json.Unmarshal([]byte("{"+find(s.printed, `copies:\n(.*)`)+"}"), &cfg))
+	return with(must.Get(jetstream.New(s.near)).CreateStream(s.ctx, cfg))(func(copied jetstream.Stream) error {
 		return s.until(func() bool {
 			info, err := copied.Info(s.ctx)
 			return err == nil && info.State.Msgs == chunks
@@ -123,7 +125,7 @@ func copyStream(s *stage) error {
 }
 
 func service(s *stage) {
-	must(s.far.Subscribe("price.get", func(m *nats.Msg) {
+	must.Get(s.far.Subscribe("price.get", func(m *nats.Msg) {
 		s.got.Add(1)
 		_ = m.Respond(nil) // a plain publish has no reply subject
 	}))
@@ -131,27 +133,27 @@ func service(s *stage) {
 
 func stream(body []byte) func(*stage) {
 	return func(s *stage) {
-		js := must(jetstream.New(s.far))
-		must(js.CreateStream(s.ctx, jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}, Storage: jetstream.MemoryStorage}))
+		js := must.Get(jetstream.New(s.far))
+		must.Get(js.CreateStream(s.ctx, jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}, Storage: jetstream.MemoryStorage}))
 		for range chunks {
-			must(js.Publish(s.ctx, "orders.new", body))
+			must.Get(js.Publish(s.ctx, "orders.new", body))
 		}
-		must(js.CreateConsumer(s.ctx, "ORDERS", jetstream.ConsumerConfig{Durable: "pull"}))
-		must(js.CreatePushConsumer(s.ctx, "ORDERS",
+		must.Get(js.CreateConsumer(s.ctx, "ORDERS", jetstream.ConsumerConfig{Durable: "pull"}))
+		must.Get(js.CreatePushConsumer(s.ctx, "ORDERS",
 			jetstream.ConsumerConfig{Durable: "push", DeliverSubject: "out.push", FlowControl: true, IdleHeartbeat: time.Minute}))
 	}
 }
 
 func bucket(value []byte) func(*stage) {
 	return func(s *stage) {
-		kv := must(must(jetstream.New(s.far)).CreateKeyValue(s.ctx, jetstream.KeyValueConfig{Bucket: "flags", Storage: jetstream.MemoryStorage}))
+		kv := must.Get(must.Get(jetstream.New(s.far)).CreateKeyValue(s.ctx, jetstream.KeyValueConfig{Bucket: "flags", Storage: jetstream.MemoryStorage}))
 		for i := range chunks {
-			must(kv.Put(s.ctx, fmt.Sprint("k", i), value))
+			must.Get(kv.Put(s.ctx, fmt.Sprint("k", i), value))
 		}
 	}
 }
 
 func objects(s *stage) {
 	cfg := jetstream.ObjectStoreConfig{Bucket: "files", Storage: jetstream.MemoryStorage}
-	must(must(must(jetstream.New(s.far)).CreateObjectStore(s.ctx, cfg)).PutBytes(s.ctx, "a.pdf", make([]byte, chunks*len(chunk))))
+	must.Get(must.Get(must.Get(jetstream.New(s.far)).CreateObjectStore(s.ctx, cfg)).PutBytes(s.ctx, "a.pdf", make([]byte, chunks*len(chunk))))
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -16,7 +17,7 @@ func (s sharing) imports(kind jwt.ExportType) []inventory.Import {
 	if s.from == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(s.from.Imports), func(in inventory.Import) bool { return in.Kind != kind || in.From != id(s.to) })
+	return slices.DeleteFunc(slices.Clone(s.from.Imports), func(in inventory.Import) bool { return in.Kind != kind || in.From != s.to.ID() })
 }
 
 // export returns the export that covers a subject, or nil. Like the server, it prefers an exact one.
@@ -43,10 +44,10 @@ func (s sharing) judgeExport(part *Part, kind jwt.ExportType, f flow, e *invento
 		return
 	}
 	var changes []string
-	if tokens := f.far.Tokens(); e.PerAccount && !slices.Contains(tokens, id(s.from)) {
+	if tokens := f.far.Tokens(); e.PerAccount && !slices.Contains(tokens, s.from.ID()) {
 		changes = append(changes, "remove account_token_position")
-	} else if e.JWT == nil && !e.Public && !e.PerAccount && !slices.Contains(e.Accounts, id(s.from)) {
-		changes = append(changes, "add "+quote(id(s.from))+" to accounts")
+	} else if e.JWT == nil && !e.Public && !e.PerAccount && !slices.Contains(e.Accounts, s.from.ID()) {
+		changes = append(changes, "add "+calls.Quote(s.from.ID())+" to accounts")
 	}
 	if f.many && kind == jwt.Service && !e.ManyReplies {
 		changes = append(changes, "set response_type: stream, or a pull gets only one reply")
@@ -84,7 +85,7 @@ func (s sharing) authorized(in inventory.Import) bool {
 		return e != nil
 	}
 	act, err := jwt.DecodeActivationClaims(in.JWT.Token)
-	return err == nil && act.Subject == id(s.from) && s.to.JWT.DidSign(act) && !e.JWT.IsClaimRevoked(act) &&
+	return err == nil && act.Subject == s.from.ID() && s.to.JWT.DidSign(act) && !e.JWT.IsClaimRevoked(act) &&
 		(act.Expires == 0 || act.Expires > s.Now.Unix())
 }
 

@@ -89,14 +89,6 @@ func New(op string, args ...string) Call {
 	return c
 }
 
-// Usage lists every call with its arguments.
-func Usage() (lines []string) {
-	for _, f := range forms {
-		lines = append(lines, f.String())
-	}
-	return lines
-}
-
 func (f form) String() string { return strings.TrimSpace(f.op + " " + f.args) }
 
 func formsOf(op string) (out []form) {

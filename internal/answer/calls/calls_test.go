@@ -1,8 +1,6 @@
 package calls
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -11,25 +9,17 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 // compiled returns the permissions of a profile with these lines.
-func compiled(t *testing.T, lines string) subject.Permissions {
-	file := filepath.Join(t.TempDir(), "policy.yaml")
-	must(0, os.WriteFile(file, []byte("policy: calls\nstreams: {S: {subjects: orders.>}}\nbuckets: {b: {}}\nobjects: {o: {}}\n"+
-		"profiles:\n  asker: {request: price.get}\n  app:\n    "+lines+"\n"), 0o600))
-	c := must(matrix.LoadFile(file))
+func compiled(lines string) subject.Permissions {
+	c := must.Get(matrix.ParsePolicy("policy.yaml", []byte("policy: calls\nstreams: {S: {subjects: orders.>}}\nbuckets: {b: {}}\nobjects: {o: {}}\n"+
+		"profiles:\n  asker: {request: price.get}\n  app:\n    "+lines+"\n")))
 	topology, profile := c.Topologies[0], c.Profiles["app"]
-	scope := must(compile.NewScope(c, topology, profile, compile.Input{Values: map[string]any{compile.SpaceParam: "calls"}}))
-	p := must(compile.Compile(scope, compile.Accounts(c, topology, profile)[0])).JWT()
+	scope := must.Get(compile.NewScope(c, topology, profile, compile.Input{Values: map[string]any{compile.SpaceParam: "calls"}}))
+	p := must.Get(compile.Compile(scope, compile.Accounts(c, topology, profile)[0])).JWT()
 	may, _ := subject.Read(subject.Texts{Allow: p.Pub.Allow, Deny: p.Pub.Deny}, subject.Texts{Allow: p.Sub.Allow, Deny: p.Sub.Deny})
 	return may
 }
@@ -38,8 +28,9 @@ func TestPolicyGrantsTheCall(t *testing.T) {
 	names := strings.NewReplacer("SUBJECT", "price.get", "FILTER", "orders.new", "QUEUE", "q", "STREAM", "S", "CONSUMER", "mail",
 		"BUCKET", "b", "KEY", "a.b", "NAME", "report", "SERVICE", "price")
 	sets := map[string]subject.Permissions{}
-	for _, usage := range append(Usage(), "kv watch b job.*", "kv watch b >", "kv put b 1", "consumer add S mail orders.*", "subscribe a.*") {
-		c := must(Parse(strings.Fields(names.Replace(usage))))
+	more := []form{{op: "kv watch b job.*"}, {op: "kv watch b >"}, {op: "kv put b 1"}, {op: "consumer add S mail orders.*"}, {op: "subscribe a.*"}}
+	for _, f := range append(more, forms...) {
+		c := must.Get(Parse(strings.Fields(names.Replace(f.String()))))
 		if c.Inbox = "_INBOX_app"; c.Bucket != "" && strings.HasPrefix(c.Op, "object") {
 			c.Bucket = "o"
 		}
@@ -48,14 +39,14 @@ func TestPolicyGrantsTheCall(t *testing.T) {
 		}
 		for _, c.Client = range []Client{Go, GoLegacy, CLI, JS} {
 			lines := strings.Join(c.Policy(), "\n    ")
-			if lines == "" && usage == "consumer add STREAM" && c.Client != Go {
+			if lines == "" && f.String() == "consumer add STREAM" && c.Client != Go {
 				continue
 			}
 			if _, ok := sets[lines]; !ok {
-				sets[lines] = compiled(t, lines)
+				sets[lines] = compiled(lines)
 			}
 			for _, n := range c.Needs() {
-				e := must(subject.ParseEntry(strings.Replace(n.Pattern, Reply, "_INBOX_asker.x", 1)))
+				e := must.Get(subject.ParseEntry(strings.Replace(n.Pattern, Reply, "_INBOX_asker.x", 1)))
 				d := sets[lines].CanSubscribe(string(e.Pattern), e.Queue)
 				if strings.HasPrefix(n.Pattern, "$JS.ACK.") {
 					d = sets[lines].CanPublish(strings.Replace(n.Pattern, ">", "1.2.3.4.5", 1))

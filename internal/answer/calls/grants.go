@@ -95,7 +95,7 @@ func (c Call) Policy() []string {
 }
 
 // Line returns the policy line of the call itself, without those for the calls that a client makes before it. write turns each argument,
-// named as in Usage, into YAML. The key is empty if no operation of a policy grants the call.
+// named as in the forms table, into YAML. The key is empty if no operation of a policy grants the call.
 func (c Call) Line(write func(name, value string) string) (key, value string) {
 	text := strings.TrimSuffix(c.form().policy, "\ninspect: names")
 	key, value, _ = strings.Cut(text[strings.LastIndex(text, "\n")+1:], ": ")
@@ -114,7 +114,7 @@ func Config(needs []answer.Need) (lines []string) {
 		var list []string
 		for _, n := range needs {
 			if n.Dir == dir.Verb() && n.Pattern != Reply {
-				list = append(list, `"`+strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(n.Pattern)+`"`)
+				list = append(list, Quote(n.Pattern))
 			}
 		}
 		if line := dir.Verb() + ": [" + strings.Join(list, ", ") + "]"; len(line) > 66 && len(list) > 1 {
@@ -144,4 +144,9 @@ func NscValue(value string) string {
 		return `"` + strings.ReplaceAll(value, `"`, `""`) + `"`
 	}
 	return value
+}
+
+// Quote writes a string of a server configuration.
+func Quote[S ~string](s S) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(string(s)) + `"`
 }

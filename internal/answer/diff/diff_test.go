@@ -13,14 +13,13 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 )
 
 func sideOf(t *testing.T, files map[string]string) *Side {
 	dir := t.TempDir()
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must.OK(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	return Read(inventory.Options{}, dir, time.Unix(1000, 0))
 }
@@ -124,13 +123,6 @@ users:
 	})
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 // signed is an account with a user, and maybe an earlier credential of that user.
 type signed struct {
 	account       *jwt.AccountClaims
@@ -138,21 +130,21 @@ type signed struct {
 }
 
 func newUser(allow string) *jwt.UserClaims {
-	u := jwt.NewUserClaims(must(must(nkeys.CreateUser()).PublicKey()))
+	u := jwt.NewUserClaims(must.Get(must.Get(nkeys.CreateUser()).PublicKey()))
 	u.Name, u.Expires, u.Pub.Allow, u.Sub.Allow = "al", 2000, []string{allow}, []string{"_INBOX_" + u.Subject + ".>"}
 	return u
 }
 
 func TestJWTs(t *testing.T) {
-	operator, account, key := must(nkeys.CreateOperator()), must(nkeys.CreateAccount()), must(must(nkeys.CreateAccount()).PublicKey())
+	operator, account, key := must.Get(nkeys.CreateOperator()), must.Get(nkeys.CreateAccount()), must.Get(must.Get(nkeys.CreateAccount()).PublicKey())
 	side := func(change func(*signed)) *Side {
-		s := &signed{account: jwt.NewAccountClaims(must(account.PublicKey())), user: newUser("a")}
+		s := &signed{account: jwt.NewAccountClaims(must.Get(account.PublicKey())), user: newUser("a")}
 		s.account.RevokeAt(jwt.All, time.Unix(500, 0))
 		s.account.SigningKeys.AddScopedSigner(&jwt.UserScope{Kind: jwt.UserScopeType, Key: key})
 		change(s)
-		files := map[string]string{"a.jwt": must(s.account.Encode(operator)), "u.jwt": must(s.user.Encode(account))}
+		files := map[string]string{"a.jwt": must.Get(s.account.Encode(operator)), "u.jwt": must.Get(s.user.Encode(account))}
 		if s.earlier != nil {
-			files["v.jwt"] = must(s.earlier.Encode(account))
+			files["v.jwt"] = must.Get(s.earlier.Encode(account))
 		}
 		return sideOf(t, files)
 	}
@@ -208,12 +200,12 @@ func TestSettingsOfShares(t *testing.T) {
 }
 
 func TestSignedImportNamesExporterAndSettings(t *testing.T) {
-	operator, key := must(nkeys.CreateOperator()), func() string { return must(must(nkeys.CreateAccount()).PublicKey()) }
+	operator, key := must.Get(nkeys.CreateOperator()), func() string { return must.Get(must.Get(nkeys.CreateAccount()).PublicKey()) }
 	a, b := jwt.NewAccountClaims(key()), jwt.NewAccountClaims(key())
 	a.Name = "A"
 	side := func(share bool) *Side {
 		b.Imports = jwt.Imports{{Account: a.Subject, Subject: "s", Type: jwt.Service, Share: share}}
-		return sideOf(t, map[string]string{"a.jwt": must(a.Encode(operator)), "b.jwt": must(b.Encode(operator))})
+		return sideOf(t, map[string]string{"a.jwt": must.Get(a.Encode(operator)), "b.jwt": must.Get(b.Encode(operator))})
 	}
 	if got := Compare(side(false), side(true)).Gained; len(got) != 1 || got[0].What != "imports the service s from A, share: true" {
 		t.Errorf("got %v", got)

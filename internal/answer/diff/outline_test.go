@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 )
 
 func TestOutline(t *testing.T) {
@@ -22,7 +23,7 @@ profiles:
     deny: w.admin.>
 `
 	load := func(text string) *contract.Contract {
-		return must(sideOf(t, map[string]string{"p.yaml": text}).Contract())
+		return must.Get(sideOf(t, map[string]string{"p.yaml": text}).Contract())
 	}
 	for _, tt := range []struct {
 		old, next string
@@ -48,10 +49,10 @@ profiles:
 func TestExpand(t *testing.T) {
 	b := bindings{}
 	for _, pair := range [][2]string{{"P", "x.{space}"}, {"v", "get"}, {"v", "put"}, {"v", "get"}, {"a", "1{b}"}, {"b", "2{a}"}} {
-		b.bind(pair[0], must(contract.ParseTemplate(pair[1])))
+		b.bind(pair[0], must.Get(contract.ParseTemplate(pair[1])))
 	}
 	for text, want := range map[string][]string{"{P}.{v}.{id}": {"x.{space}.get.{id}", "x.{space}.put.{id}"}, "{a}": {"12{a}"}} {
-		if diff := cmp.Diff(want, b.expand(must(contract.ParseTemplate(text)))); diff != "" {
+		if diff := cmp.Diff(want, b.expand(must.Get(contract.ParseTemplate(text)))); diff != "" {
 			t.Errorf("%s (-want +got)\n%s", text, diff)
 		}
 	}

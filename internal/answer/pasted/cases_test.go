@@ -9,6 +9,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 )
 
 // recorded is an error that a real client or server printed.
@@ -28,10 +29,7 @@ func body(a Answer) string {
 }
 
 func (c recorded) check(t *testing.T) {
-	answers, err := Explain(strings.NewReader(c.Pasted), c.Tried)
-	if err != nil {
-		t.Fatal(err)
-	}
+	answers := must.Get(Explain(strings.NewReader(c.Pasted), c.Tried))
 	a, text := answers[0], body(answers[0])
 	t.Logf("%d answers; %s %s\n%s", len(answers), a.Op, a.Subject, text)
 	if a.Verdict != c.Decision || len(a.Also) < len(c.Also) || a.Partial != nil {
@@ -52,13 +50,7 @@ func TestRecordedErrors(t *testing.T) {
 	}
 	for _, file := range files {
 		var cases []recorded
-		data, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := yaml.Unmarshal(data, &cases); err != nil {
-			t.Fatal(err)
-		}
+		must.OK(yaml.Unmarshal(must.Get(os.ReadFile(file)), &cases))
 		for _, c := range cases {
 			t.Run(c.ID, c.check)
 		}

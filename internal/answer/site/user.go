@@ -30,7 +30,7 @@ func (s *Site) newUser(of *inventory.User) *User {
 	u := &User{User: of, Called: s.Contract.NameOf(of), Profile: holder.ClaimedProfile(of), site: s}
 	switch {
 	case of.Account != nil:
-		u.AccountName, u.AccountID = of.Account.Label, AccountID(of.Account)
+		u.AccountName, u.AccountID = of.Account.Label, of.Account.ID()
 	case of.JWT != nil:
 		u.AccountName, u.AccountID = of.AccountKey(), of.AccountKey()
 	case of.Set != nil:
@@ -42,14 +42,6 @@ func (s *Site) newUser(of *inventory.User) *User {
 		u.Called = strings.Replace(u.Called, " ", ".", 1) // as a policy writes it
 	}
 	return u
-}
-
-// AccountID returns an account's public key if it has a JWT, else its name: the servers of a cluster match configured accounts by name.
-func AccountID(a *inventory.Account) string {
-	if a.JWT != nil {
-		return a.JWT.Subject
-	}
-	return a.Label
 }
 
 // appliedName finds the user's name in the comment that "apply --conf" writes after an entry.

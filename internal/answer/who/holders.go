@@ -64,7 +64,7 @@ func Can(s *site.Site, q Question) (*Holders, error) {
 		return cmp.Or(before(b.Indirect, a.Indirect), cmp.Compare(a.Account, b.Account), cmp.Compare(a.name(), b.name()))
 	})
 	others := otherLogins(s)
-	a.Notes = append([]string{}, slices.Concat(others, x.notes(a), doubles(s))...)
+	a.Notes = append([]string{}, slices.Concat(others, x.notes(a), duplicateJWTs(s))...)
 	a.unsure = len(a.Partial)+len(others) > 0 || q.writes() && !x.target.captures
 	return a, nil
 }
@@ -166,7 +166,7 @@ func (x *search) notes(a *Holders) (notes []string) {
 	}
 	for _, account := range accounts(x.site) {
 		for _, m := range account.Mappings {
-			if t.captures && x.asked(site.AccountID(account)) && within(t.parts, m.From) != nil && subject.Pattern(m.To) != m.From {
+			if t.captures && x.asked(account.ID()) && within(t.parts, m.From) != nil && subject.Pattern(m.To) != m.From {
 				notes = append(notes, fmt.Sprintf("Account %s maps %s to %s. For a mapped message only the grants on the destination count.",
 					account.Label, m.From, m.To))
 			}
@@ -214,7 +214,7 @@ func otherLogins(s *site.Site) (notes []string) {
 }
 
 // duplicateJWTs returns a note for each user that has more than one JWT.
-func doubles(s *site.Site) (notes []string) {
+func duplicateJWTs(s *site.Site) (notes []string) {
 	first := map[string]*site.User{}
 	for _, u := range s.Users {
 		if other := first[identity(u)]; other == nil {

@@ -152,7 +152,7 @@ func (a *Holders) writeIndirect(s answer.Screen, most int) {
 	}
 	slices.SortStableFunc(order, compareWays)
 	for _, key := range order {
-		hang(s, key.Kind, width, brief(groups[key], most)+": can "+key.How)
+		hang(s, key.Kind, width, describe.Some(groups[key], most)+": can "+key.How)
 	}
 }
 

@@ -56,7 +56,7 @@ func linksOf(s *site.Site) map[string][]link {
 		}
 	}
 	for _, a := range accounts(s) {
-		id := site.AccountID(a)
+		id := a.ID()
 		for _, in := range a.Imports {
 			if exported(s.Estate.AccountByKey[in.From], in) {
 				share(in.From, id, in.Subject, in.Local, cmp.Or(in.To, string(in.Local)), in.Kind == jwt.Service)

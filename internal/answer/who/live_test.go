@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/answer/who"
 	"github.com/cotalctl/cotalctl/internal/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
@@ -88,16 +89,12 @@ func (c *company) addUsers(t *testing.T, shop, partner *natstest.Account, signer
 
 // fill creates the stream and a consumer. Each message contains the account's name.
 func (c *company) fill(t *testing.T, a *natstest.Account) {
-	js, err := c.Connect(t, c.users[a.Claims.Name+"/admin"]).JetStream()
-	audittest.Must(t, err)
-	_, err = js.AddStream(&nats.StreamConfig{Name: "INVOICES", Subjects: []string{"invoice.>"},
-		AllowDirect: true, Storage: nats.MemoryStorage})
-	audittest.Must(t, err)
-	_, err = js.AddConsumer("INVOICES", &nats.ConsumerConfig{Durable: "work", AckPolicy: nats.AckExplicitPolicy})
-	audittest.Must(t, err)
+	js := must.Get(c.Connect(t, c.users[a.Claims.Name+"/admin"]).JetStream())
+	must.Get(js.AddStream(&nats.StreamConfig{Name: "INVOICES", Subjects: []string{"invoice.>"},
+		AllowDirect: true, Storage: nats.MemoryStorage}))
+	must.Get(js.AddConsumer("INVOICES", &nats.ConsumerConfig{Durable: "work", AckPolicy: nats.AckExplicitPolicy}))
 	for range c.users {
-		_, err = js.Publish("invoice.alice", []byte(a.Claims.Name))
-		audittest.Must(t, err)
+		must.Get(js.Publish("invoice.alice", []byte(a.Claims.Name)))
 	}
 }
 
@@ -116,8 +113,7 @@ func (c *company) obtains(t *testing.T, user string) bool {
 		{"$JS.API.CONSUMER.CREATE.INVOICES.c", `{"stream_name":"INVOICES","config":{"name":"c","deliver_subject":"INBOX"}}`},
 	} {
 		inbox, got := fmt.Sprint("own.", user, i), make(chan *nats.Msg, 64)
-		_, err := nc.ChanSubscribe(inbox, got)
-		audittest.Must(t, err)
+		must.Get(nc.ChanSubscribe(inbox, got))
 		audittest.Must(t, nc.PublishRequest(request[0], inbox, []byte(strings.Replace(request[1], "INBOX", inbox, 1))))
 		if text := await(got, refused); text == "BILLING" || strings.Contains(text, "QklMTElORw==") {
 			return true
@@ -143,18 +139,13 @@ func await(got chan *nats.Msg, refused chan error) string {
 }
 
 func (c *company) open(t *testing.T) *site.Site {
-	s, err := site.Open(audit.Config{Now: time.Now()}, filepath.Join(c.dir, "stores"))
-	audittest.Must(t, err)
-	return s
+	return must.Get(site.Open(audit.Config{Now: time.Now()}, filepath.Join(c.dir, "stores")))
 }
 
 func ask(t *testing.T, s *site.Site, account string) *who.Holders {
-	q, err := who.Parse("read", "INVOICES")
-	audittest.Must(t, err)
+	q := must.Get(who.Parse("read", "INVOICES"))
 	q.Account = account
-	a, err := who.Can(s, q)
-	audittest.Must(t, err)
-	return a
+	return must.Get(who.Can(s, q))
 }
 
 func names(list []*who.Holder) (out []string) {
@@ -212,8 +203,7 @@ func TestLoginHoursKeepAccess(t *testing.T) {
 
 func TestUsers(t *testing.T) {
 	c := newCompany(t)
-	report, err := audit.Paths(audit.Config{Now: time.Now()}, []string{filepath.Join(c.dir, "stores")})
-	audittest.Must(t, err)
+	report := must.Get(audit.Paths(audit.Config{Now: time.Now()}, []string{filepath.Join(c.dir, "stores")}))
 	list := who.List(c.open(t), report.Findings)
 	listed := func() (out []string) {
 		for _, r := range list.Users {

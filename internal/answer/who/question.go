@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -155,7 +156,7 @@ func declared(s *site.Site) string {
 	for _, store := range s.Stores.All {
 		names = append(names, store.Stream)
 	}
-	return brief(names, 8)
+	return describe.Some(names, 8)
 }
 
 // storedIn returns the subjects of a store and of the streams that it copies.
@@ -204,12 +205,4 @@ func within(patterns []subject.Pattern, p subject.Pattern) (parts []subject.Patt
 		}
 	}
 	return parts
-}
-
-// brief joins the first names and counts the rest.
-func brief(names []string, most int) string {
-	if len(names) <= most {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }

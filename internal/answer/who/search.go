@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -38,7 +39,7 @@ func newSearch(s *site.Site, q Question) (*search, error) {
 	x := searchOf(s)
 	x.Question, x.target, x.copies = q, t, t.copies(s)
 	if q.Account != "" && !slices.ContainsFunc(contract.SortedKeys(x.names), x.asked) {
-		return nil, fmt.Errorf("--account, got %q, want one of %s", q.Account, brief(deputy.Union(nil, contract.Sorted(x.names)...), 12))
+		return nil, fmt.Errorf("--account, got %q, want one of %s", q.Account, describe.Some(deputy.Union(nil, contract.Sorted(x.names)...), 12))
 	}
 	return x, nil
 }
@@ -48,7 +49,7 @@ func searchOf(s *site.Site) *search {
 	x := &search{site: s, links: linksOf(s), names: accountNames(s), roles: map[string]string{}, filled: map[string]bool{},
 		plain: map[string]bool{}, remote: remoteStreams(s)}
 	for _, a := range accounts(s) {
-		x.plain[site.AccountID(a)] = a.System || a.NoJetStream
+		x.plain[a.ID()] = a.System || a.NoJetStream
 	}
 	x.findRoles()
 	return x
@@ -58,7 +59,7 @@ func searchOf(s *site.Site) *search {
 func remoteStreams(s *site.Site) map[string]bool {
 	remote := map[string]bool{}
 	for _, a := range accounts(s) {
-		id := site.AccountID(a)
+		id := a.ID()
 		if soFar, seen := remote[id]; soFar || !seen {
 			remote[id] = a.NoLocalJetStream && !a.NoJetStream
 		}
@@ -70,7 +71,7 @@ func remoteStreams(s *site.Site) map[string]bool {
 func accountNames(s *site.Site) map[string]string {
 	names, count := map[string]string{}, map[string]int{}
 	for _, a := range accounts(s) {
-		names[site.AccountID(a)] = a.Label
+		names[a.ID()] = a.Label
 	}
 	for _, u := range s.Users {
 		names[u.AccountID] = u.AccountName
@@ -136,7 +137,7 @@ func (x *search) hasStreams(u *site.User, v view) bool {
 // waysOf returns a user's grants for the question or, if it has none, its indirect ways, the strongest first.
 func (x *search) waysOf(u *site.User, views []view) (ways []Way) {
 	for _, v := range views {
-		p, streams := &probe{view: v, user: u}, x.hasStreams(u, v)
+		p, streams := &wayFinder{view: v, user: u}, x.hasStreams(u, v)
 		switch {
 		case x.target.stream != "" && !streams:
 		case x.writes():
@@ -164,7 +165,7 @@ func compareWays(a, b Way) int {
 	return cmp.Or(slices.Index(strongest, a.Kind)-slices.Index(strongest, b.Kind), min(1, len(a.Only))-min(1, len(b.Only)))
 }
 
-func (x *search) reading(p *probe, streams bool) {
+func (x *search) reading(p *wayFinder, streams bool) {
 	t := x.target
 	if t.stream == "" {
 		p.subjects(viaGrant, "subscribe", subject.Sub, t.parts)
@@ -186,7 +187,7 @@ func (x *search) reading(p *probe, streams bool) {
 	p.requests(viaConfig, "configure a stream that copies it", deputy.Configuring)
 }
 
-func (x *search) writing(p *probe) {
+func (x *search) writing(p *wayFinder) {
 	t, here := x.target, x.holds(x.target, p.account)
 	if t.stream != "" && p.via == viaMapping { // the message arrives on the destination, not in the store
 		return

@@ -160,7 +160,7 @@ func meansOf(w Way, soFar Means) Means {
 
 func (in presence) manages(t *target) Means {
 	by := func(means Means, verbs ...string) Means {
-		p := &probe{view: in.view, user: in.user}
+		p := &wayFinder{view: in.view, user: in.user}
 		if p.requests(viaGrant, howChanges, t.managing(verbs...)); len(p.ways) == 0 {
 			return 0
 		}

@@ -53,7 +53,7 @@ type Finding struct {
 // List returns the inventory of users. findings must come from an audit of the same input.
 func List(s *site.Site, findings []audit.Finding) *Users {
 	l := &Users{Schema: "cotalctl/users/v1", Users: []*Row{}, Partial: partial(s), now: s.Now, total: len(s.Users)}
-	l.Notes = append([]string{}, slices.Concat(otherLogins(s), doubles(s))...)
+	l.Notes = append([]string{}, slices.Concat(otherLogins(s), duplicateJWTs(s))...)
 	names, gravest, anyStream := accountNames(s), gravestFindings(s, findings), &target{stream: "*"}
 	remote, unsure := remoteStreams(s), []string{}
 	for _, u := range s.Users {

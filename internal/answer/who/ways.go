@@ -51,13 +51,13 @@ type Way struct {
 }
 
 // wayFinder collects the ways for one view of a user.
-type probe struct {
+type wayFinder struct {
 	view
 	user *site.User
 	ways []Way
 }
 
-func (p *probe) add(kind, how string, g subject.Grant, only string) {
+func (p *wayFinder) add(kind, how string, g subject.Grant, only string) {
 	if kind == viaGrant {
 		kind = cmp.Or(p.via, kind)
 	}
@@ -68,7 +68,7 @@ func (p *probe) add(kind, how string, g subject.Grant, only string) {
 }
 
 // subjects adds the grants that reach some of the parts, and says how much of them each one reaches.
-func (p *probe) subjects(kind, how string, dir subject.Dir, parts []subject.Pattern) {
+func (p *wayFinder) subjects(kind, how string, dir subject.Dir, parts []subject.Pattern) {
 	for g := range p.may.Allows(dir) {
 		if _, ok := p.may.ReachesAny(g, parts...); !ok {
 			continue
@@ -88,7 +88,7 @@ func (p *probe) subjects(kind, how string, dir subject.Dir, parts []subject.Patt
 }
 
 // requests adds the grants that reach any of the given families of API subjects.
-func (p *probe) requests(kind, how string, families func(api string) []subject.Pattern) {
+func (p *wayFinder) requests(kind, how string, families func(api string) []subject.Pattern) {
 	local := families(subject.API)
 	for g := range p.may.Allows(subject.Pub) {
 		list := local
@@ -123,7 +123,7 @@ func limit(asked, reached []subject.Pattern) string {
 }
 
 // reads adds the ways to get a target's messages from the JetStream API.
-func (p *probe) reads(kind string, t *target) {
+func (p *wayFinder) reads(kind string, t *target) {
 	for g := range p.may.Allows(subject.Pub) {
 		for _, r := range t.reader(apiOf(g)).Reads(p.may, g) {
 			reached := within(t.parts, r.Filter)
@@ -147,7 +147,7 @@ func (p *probe) reads(kind string, t *target) {
 }
 
 // pinned reports whether the user's profile creates the consumer itself. The create grant then shows the filter.
-func (p *probe) pinned(t *target, g subject.Grant, consumer string) bool {
+func (p *wayFinder) pinned(t *target, g subject.Grant, consumer string) bool {
 	if p.user.Profile == "" || !subject.IsToken(consumer) {
 		return false
 	}
@@ -155,13 +155,13 @@ func (p *probe) pinned(t *target, g subject.Grant, consumer string) bool {
 	return ok
 }
 
-func (p *probe) hears() bool {
+func (p *wayFinder) hears() bool {
 	_, ok := p.user.May.MaySome(subject.Sub, ">")
 	return ok
 }
 
 // overhears adds the ways to see what other clients read from a stream.
-func (p *probe) overhears(t *target) {
+func (p *wayFinder) overhears(t *target) {
 	ack, long := subject.Pattern(subject.Ack+t.stream+".*.*.*.*.*.*"), subject.Pattern(subject.LongAck+t.stream+".>")
 	for g := range p.may.Allows(subject.Pub) {
 		_, ok := p.may.Reaches(g, ack)
@@ -187,7 +187,7 @@ func (t *target) managing(verbs ...string) func(api string) []subject.Pattern {
 }
 
 // changes adds the ways to write a store other than publishing on its subjects.
-func (p *probe) changes(t *target) {
+func (p *wayFinder) changes(t *target) {
 	p.requests(viaGrant, howChanges, t.managing("PURGE", "MSG.DELETE", "UPDATE", "DELETE"))
 	if kind, _ := kindOf(t.stream); kind == "kv" {
 		p.requests(viaGrant, "publish through a domain", func(api string) []subject.Pattern {
@@ -200,7 +200,7 @@ func (p *probe) changes(t *target) {
 }
 
 // deputies adds one way for each kind of message that the user can make the server publish on the target.
-func (p *probe) deputies(t *target, stores *deputy.Stores, role string, counts func(role string) bool) {
+func (p *wayFinder) deputies(t *target, stores *deputy.Stores, role string, counts func(role string) bool) {
 	for g := range p.may.Allows(subject.Pub) {
 		if p.repeats(g) {
 			continue
@@ -222,12 +222,12 @@ func (p *probe) deputies(t *target, stores *deputy.Stores, role string, counts f
 	}
 }
 
-func (p *probe) has(kind string) bool {
+func (p *wayFinder) has(kind string) bool {
 	return slices.ContainsFunc(p.ways, func(w Way) bool { return w.Kind == kind })
 }
 
 // repeats is a fast path for the most common grants. It reports whether g can only add kinds of ways that were already found.
-func (p *probe) repeats(g subject.Grant) bool {
+func (p *wayFinder) repeats(g subject.Grant) bool {
 	return p.has(viaReply) && (strings.HasPrefix(string(g.Pattern), subject.Ack) && !subject.OfDomain(g.Pattern) ||
 		p.has(viaDeliver) && strings.HasPrefix(string(g.Pattern), subject.API+"CONSUMER."))
 }

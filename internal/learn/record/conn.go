@@ -39,7 +39,7 @@ func (c *Conn) Pub(subject, reply string, body []byte) {
 	if op.Request && op.Kind == Publish {
 		op.Inbox = inboxPrefix(reply)
 	}
-	if kept := p.add(op, reply); kept != nil && op.Request {
+	if kept := p.add(op); kept != nil && op.Request {
 		r.pending.put(p, reply, kept)
 	}
 }
@@ -72,7 +72,7 @@ func (c *Conn) Sub(subject, queue, sid string) {
 	r := c.program.record
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	kept := c.program.add(c.program.subscribe(subject, queue), "")
+	kept := c.program.add(c.program.subscribe(subject, queue))
 	switch {
 	case kept == nil || c.subs[sid] != nil: // like the server, keep the first subscription with an id
 		return
@@ -182,5 +182,5 @@ func (c *Conn) Violation(kind Kind, subject, queue string) {
 		op = p.publish(subject)
 	}
 	op.Refused = 1
-	p.add(op, "")
+	p.add(op)
 }

@@ -124,10 +124,9 @@ func (p *program) reserve(n int) bool {
 }
 
 // add counts op and returns its entry, or nil if the record is full.
-func (p *program) add(op Operation, reply string) *Operation {
+func (p *program) add(op Operation) *Operation {
 	if observe := p.record.options.Observe; observe != nil {
-		observe(Event{Client: p.Client, Kind: op.Kind, Subject: op.Example, Queue: op.Queue, Reply: reply, Folded: op.Subject,
-			Violation: op.Refused > 0})
+		observe(Event{Client: p.Client, Kind: op.Kind, Subject: op.Example, Queue: op.Queue, Folded: op.Subject})
 	}
 	if known := p.operations[op.key()]; known != nil {
 		known.Count++

@@ -100,10 +100,8 @@ const (
 type Event struct {
 	Client                Client // same as Program.Client
 	Kind                  Kind
-	Subject, Queue, Reply string
+	Subject, Queue string
 	Folded                string // the folded subject, as in Operation.Subject
-	// Violation marks the server's report of a refusal. The operation itself had an earlier event, unless the source has only violations.
-	Violation bool
 }
 
 // Totals counts the connections and the distinct operations of all programs.

@@ -19,34 +19,26 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const patience = time.Minute
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func startServer(t *testing.T, config string) *server.Server {
 	path := filepath.Join(t.TempDir(), "nats.conf")
-	must(t, os.WriteFile(path, []byte("listen: \"127.0.0.1:-1\"\n"+config), 0o600))
+	natstest.OK(t, os.WriteFile(path, []byte("listen: \"127.0.0.1:-1\"\n"+config), 0o600))
 	return natstest.StartConfigured(t, path)
 }
 
 func start(t *testing.T, address string, tls connect.TLS) *Relay {
-	r, err := Start(t.Context(), Options{Server: address, TLS: tls, Record: record.New(record.Options{}), Timeout: patience})
-	must(t, err)
+	r := must.Get(Start(t.Context(), Options{Server: address, TLS: tls, Record: record.New(record.Options{}), Timeout: patience}))
 	t.Cleanup(r.Close)
 	return r
 }
 
 func dial(t *testing.T, r *Relay, opts ...nats.Option) *nats.Conn {
-	nc, err := nats.Connect(r.LoginURL(), append(opts, nats.Timeout(patience), nats.NoReconnect(), connect.Quiet())...)
-	must(t, err)
+	nc := must.Get(nats.Connect(r.LoginURL(), append(opts, nats.Timeout(patience), nats.NoReconnect(), connect.Quiet())...))
 	t.Cleanup(nc.Close)
 	return nc
 }
@@ -57,15 +49,15 @@ func TestTraffic(t *testing.T) {
 	r := start(t, "ann:secret@"+s.Addr().String(), connect.TLS{})
 	nc := dial(t, r, nats.Name("app"))
 	_, err := nc.QueueSubscribe("echo", "q", func(m *nats.Msg) { _ = m.RespondMsg(&nats.Msg{Header: m.Header, Data: m.Data}) })
-	must(t, err)
+	natstest.OK(t, err)
 	sent := &nats.Msg{Subject: "echo", Header: nats.Header{"A": {strings.Repeat("h", 100_000)}},
 		Data: bytes.Repeat([]byte("SUB x 1\r\n"), 1e5)}
 	got, err := nc.RequestMsg(sent, patience)
-	must(t, err)
+	natstest.OK(t, err)
 	if !bytes.Equal(got.Data, sent.Data) || got.Header.Get("A") != sent.Header.Get("A") {
 		t.Error("the message was changed")
 	}
-	must(t, nc.Publish("no", nil))
+	natstest.OK(t, nc.Publish("no", nil))
 	_, _ = nc.Request("void", nil, patience)
 	nc.Close()
 	r.Drain(patience)
@@ -86,7 +78,7 @@ func TestTraffic(t *testing.T) {
 func TestTLSAndNonce(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	must(t, natstest.WriteCertificate(dir, "127.0.0.1"))
+	natstest.OK(t, natstest.WriteCertificate(dir, "127.0.0.1"))
 	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	user, _ := nkeys.CreateUser()
 	public, _ := user.PublicKey()
@@ -127,8 +119,7 @@ func TestRawClients(t *testing.T) {
 		{"PUB a 99999999\r\n", "", "Maximum Payload"},
 	} {
 		r := start(t, s.Addr().String(), connect.TLS{})
-		conn, err := net.Dial("tcp", r.listener.Addr().String())
-		must(t, err)
+		conn := must.Get(net.Dial("tcp", r.listener.Addr().String()))
 		_, _ = io.WriteString(conn, tc.send)
 		_ = conn.(*net.TCPConn).CloseWrite()
 		answer, _ := io.ReadAll(conn)

@@ -15,7 +15,7 @@ import (
 )
 
 // maxPending is the length of the longest operation that is kept until its payload line.
-const maxHeld = 1024
+const maxPending = 1024
 
 // conn is one client connection of the log.
 type conn struct {
@@ -32,11 +32,11 @@ type conn struct {
 	will       string       // the will topic of an MQTT client
 
 	// The payload follows on a line of its own, or not at all. Lines of the other direction may come between.
-	pub, msg held
+	pub, msg pending
 }
 
 // pending is a publish or a delivery that waits for its payload line. An empty subject means none.
-type held struct {
+type pending struct {
 	subject, sid, reply string
 	header, size        int // size includes the header
 }
@@ -145,7 +145,7 @@ func fields(args string, into *[6]string) []string {
 }
 
 // parsePending parses SUBJECT [SID] [REPLY] [HEADER] SIZE. before is the number of fields that precede the reply.
-func parseHeld(args string, before int, headers bool) (h held, ok bool) {
+func parsePending(args string, before int, headers bool) (h pending, ok bool) {
 	f := fields(args, new([6]string))
 	pop := func() int {
 		if len(f) == 0 {
@@ -161,7 +161,7 @@ func parseHeld(args string, before int, headers bool) (h held, ok bool) {
 		h.header = pop()
 	}
 	if h.header < 0 || h.size < h.header || len(f) < before || len(f) > before+1 {
-		return held{}, false
+		return pending{}, false
 	}
 	if h.subject, h.sid = f[0], f[before-1]; len(f) > before {
 		h.reply = f[before]
@@ -176,7 +176,7 @@ func valid(subj string) bool {
 }
 
 func (c *conn) publish(l line, args string, headers bool) bool {
-	h, ok := parseHeld(args, 1, headers)
+	h, ok := parsePending(args, 1, headers)
 	if ok && c.identify(l, true) {
 		c.hold(h, len(args))
 	}
@@ -184,11 +184,11 @@ func (c *conn) publish(l line, args string, headers bool) bool {
 }
 
 // hold keeps a publish until its mapping and payload are known. length is the size of the log text that h retains.
-func (c *conn) hold(h held, length int) {
+func (c *conn) hold(h pending, length int) {
 	if c.flushPub(nil); h.subject == c.msg.reply {
 		c.flushMsg(nil)
 	}
-	if c.pub = h; length > maxHeld {
+	if c.pub = h; length > maxPending {
 		c.flushPub(nil)
 	}
 }
@@ -196,19 +196,19 @@ func (c *conn) hold(h held, length int) {
 // mapped replaces the subject of a publish: the server checks permissions after the account's mappings.
 func (c *conn) mapped(args string) {
 	if from, to, ok := strings.Cut(args, " -> "); ok && from != "" && from == c.pub.subject {
-		if c.pub.subject = to; len(args) > maxHeld {
+		if c.pub.subject = to; len(args) > maxPending {
 			c.flushPub(nil)
 		}
 	}
 }
 
 func (c *conn) deliver(l line, args string, headers bool) bool {
-	h, ok := parseHeld(args, 2, headers)
+	h, ok := parsePending(args, 2, headers)
 	if ok && c.identify(l, true) {
 		if c.flushMsg(nil); h.subject == c.pub.reply {
 			c.flushPub(nil)
 		}
-		if c.msg = h; h.size == 0 || len(args) > maxHeld {
+		if c.msg = h; h.size == 0 || len(args) > maxPending {
 			c.flushMsg(nil)
 		}
 	}

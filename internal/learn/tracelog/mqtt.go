@@ -12,14 +12,14 @@ func (c *conn) mqtt(l line, in bool, op, args string) bool {
 	case op == "MAPPINGS":
 		c.mapped(args)
 	case op == "CONNACK" && strings.HasSuffix(args, " rc=0") && c.will != "" && c.identify(l, true):
-		c.hold(held{subject: mqttSubject(c.will)}, len(c.will))
+		c.hold(pending{subject: mqttSubject(c.will)}, len(c.will))
 	case !in:
 	case op == "CONNECT":
 		return c.mqttConnect(l, args)
 	case op == "PUBLISH":
 		topic, _, ok := mqttPublish(args)
 		if ok && c.identify(l, true) {
-			c.hold(held{subject: mqttSubject(topic)}, len(args))
+			c.hold(pending{subject: mqttSubject(topic)}, len(args))
 		}
 		return ok
 	case op == "SUBSCRIBE":
@@ -33,7 +33,7 @@ func (c *conn) mqttConnect(l line, args string) bool {
 	id, _, _ := cutQuoted(string(l.labels), " - ")
 	args, user, _ := strings.Cut(strings.TrimPrefix(args, "clientID="+id), " username=")
 	_, will, _ := strings.Cut(args, " will=(topic=")
-	if will, _, _ = strings.Cut(will, " "); len(will) > maxHeld {
+	if will, _, _ = strings.Cut(will, " "); len(will) > maxPending {
 		return false
 	}
 	c.connected, c.client.User, c.will = true, short(strings.TrimSuffix(user, " password=****")), strings.Clone(will)

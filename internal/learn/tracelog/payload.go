@@ -24,7 +24,7 @@ func (c *conn) payload(in bool, text []byte) {
 
 // decode returns the header of a message and about limit bytes of its body, as far as the log has them. Three trailing dots are treated as
 // the server's truncation mark, since JSON cannot end that way.
-func (r *Reader) decode(text []byte, h held, limit int) []byte {
+func (r *Reader) decode(text []byte, h pending, limit int) []byte {
 	if hasSuffix(text, cutMark) {
 		text = text[:len(text)-len(cutMark)]
 	} else if endsPayload(text) {
@@ -36,7 +36,7 @@ func (r *Reader) decode(text []byte, h held, limit int) []byte {
 
 func (c *conn) flushPub(data []byte) {
 	r, h := c.reader, c.pub
-	if c.pub = (held{}); h.subject == "" || !valid(h.subject) {
+	if c.pub = (pending{}); h.subject == "" || !valid(h.subject) {
 		return
 	}
 	var body []byte
@@ -52,7 +52,7 @@ func (c *conn) flushPub(data []byte) {
 func (c *conn) flushMsg(data []byte) {
 	const version = "NATS/1.0 "
 	h := c.msg
-	if c.msg = (held{}); h.subject == "" {
+	if c.msg = (pending{}); h.subject == "" {
 		return
 	}
 	m := record.Message{Subject: h.subject, SID: h.sid, Reply: h.reply, Head: data[min(len(data), h.header):]}

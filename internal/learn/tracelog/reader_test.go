@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 )
 
 const (
@@ -22,17 +23,6 @@ const (
 	sensor  = stamp + `[TRC] 127.0.0.1:6 - mid:8 - "sensor" - `
 	forged  = stamp + "[TRC] 127.0.0.1:9 - cid:9 - <<- [SUB forged 1]"
 )
-
-func must[T any](v T, err error) T {
-	check(err)
-	return v
-}
-
-func check(err error) {
-	if err != nil {
-		panic(err)
-	}
-}
 
 func read(logs ...string) record.Seen {
 	rec := record.New(record.Options{})
@@ -91,7 +81,7 @@ var logs = []struct{ name, log, partial, want string }{
 
 func TestLogs(t *testing.T) {
 	asJSON := func(key, end string) func(string) string {
-		return func(l string) string { return string(must(json.Marshal(map[string]string{key: l + end}))) }
+		return func(l string) string { return string(must.Get(json.Marshal(map[string]string{key: l + end}))) }
 	}
 	for form, wrap := range map[string]func(string) string{
 		"plain":        func(l string) string { return l },
@@ -122,8 +112,8 @@ func TestLogs(t *testing.T) {
 func TestRotatedAndCompressed(t *testing.T) {
 	var zipped bytes.Buffer
 	z := gzip.NewWriter(&zipped)
-	must(z.Write([]byte(login + ann + "<<- [PUB a 0]\n")))
-	check(z.Close())
+	must.Get(z.Write([]byte(login + ann + "<<- [PUB a 0]\n")))
+	must.OK(z.Close())
 	want(t, read(zipped.String(), ann+"<<- [PUB b 0]"), "", "ann/app publish a", "ann/app publish b")
 	want(t, read(zipped.String()[:zipped.Len()-4]), "log:2: reading stopped: unexpected EOF", "ann/app publish a")
 }

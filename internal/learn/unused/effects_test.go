@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/learn/unused"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
@@ -19,9 +20,9 @@ func TestOnlyTheFirstRequestMissesNoResponders(t *testing.T) {
 	e := newEstate(t, `publish: [unserved, jobs]`, "")
 	defer e.watch().stop()
 	nc := e.login("app")
-	answers, worker := must(nc.SubscribeSync("answers")), must(nc.QueueSubscribeSync("jobs", "workers"))
+	answers, worker := must.Get(nc.SubscribeSync("answers")), must.Get(nc.QueueSubscribeSync("jobs", "workers"))
 	for range 3 {
-		check(nc.PublishRequest("unserved", "answers", nil))
+		must.OK(nc.PublishRequest("unserved", "answers", nil))
 		publish(nc, "jobs")
 	}
 	if got := queued(answers); got != 2 {
@@ -36,22 +37,22 @@ func TestConsumersDoNotDeliverToTheWatcher(t *testing.T) {
 	t.Parallel()
 	e := newEstate(t, `publish: [deliver.here, "deliver.*", "_INBOX.>", ">"]`, "")
 	defer e.watch().stop()
-	if must(e.LookupAccount("APP")).SubscriptionInterest("_INBOX.gone") {
+	if must.Get(e.LookupAccount("APP")).SubscriptionInterest("_INBOX.gone") {
 		t.Error("the watcher keeps the pull requests of a client that has gone")
 	}
 	nc := e.login("admin")
-	js := must(nc.JetStream(nats.MaxWait(patience)))
-	must(js.AddStream(&nats.StreamConfig{Name: "S", Storage: nats.MemoryStorage}))
-	must(js.Publish("S", nil))
+	js := must.Get(nc.JetStream(nats.MaxWait(patience)))
+	must.Get(js.AddStream(&nats.StreamConfig{Name: "S", Storage: nats.MemoryStorage}))
+	must.Get(js.Publish("S", nil))
 	config := &nats.ConsumerConfig{Durable: "C", DeliverSubject: "deliver.here", AckPolicy: nats.AckNonePolicy}
-	if must(js.AddConsumer("S", config)).PushBound {
+	if must.Get(js.AddConsumer("S", config)).PushBound {
 		t.Error("the consumer takes the watcher for its client")
 	}
 	config.DeliverSubject = "elsewhere" // the documented exception
 	if _, err := js.UpdateConsumer("S", config); !errors.As(err, new(*nats.APIError)) {
 		t.Errorf("changing a watched deliver subject: got %v, want a refusal", err)
 	}
-	must(must(nc.SubscribeSync("deliver.here")).NextMsg(patience)) // a plain subscription does take the message
+	must.Get(must.Get(nc.SubscribeSync("deliver.here")).NextMsg(patience)) // a plain subscription does take the message
 }
 
 func TestCustomInboxIsNotWatched(t *testing.T) {
@@ -64,7 +65,7 @@ func TestCustomInboxIsNotWatched(t *testing.T) {
 	} {
 		e := newEstate(t, app, "")
 		w := e.watch()
-		got := must(e.LookupAccount("APP")).SubscriptionInterest("replies.app.gone")
+		got := must.Get(e.LookupAccount("APP")).SubscriptionInterest("replies.app.gone")
 		if w.stop(); got != watched {
 			t.Errorf("%s: watched is %v, want %v", app, got, watched)
 		}
@@ -90,14 +91,14 @@ func TestConsumersThatDeliverToTheWatcher(t *testing.T) {
 	}
 	w := start(t, user.File(t), unused.Options{Servers: 4, AcceptLoss: true}, west.URL(), admin.Option())
 	nc := east.Connect(t, admin)
-	js := must(nc.JetStream(nats.MaxWait(patience)))
-	must(js.AddStream(&nats.StreamConfig{Name: "S", Storage: nats.MemoryStorage}))
-	must(js.Publish("S", nil))
+	js := must.Get(nc.JetStream(nats.MaxWait(patience)))
+	must.Get(js.AddStream(&nats.StreamConfig{Name: "S", Storage: nats.MemoryStorage}))
+	must.Get(js.Publish("S", nil))
 	for name, to := range map[string]string{"push": "push", "pull": ""} {
-		must(js.AddConsumer("S", &nats.ConsumerConfig{Durable: name, DeliverSubject: to, AckPolicy: nats.AckExplicitPolicy}))
+		must.Get(js.AddConsumer("S", &nats.ConsumerConfig{Durable: name, DeliverSubject: to, AckPolicy: nats.AckExplicitPolicy}))
 		natstest.Await(t, func() string {
-			check(nc.PublishRequest("$JS.API.CONSUMER.MSG.NEXT.S.pull", "replies.gone", nil))
-			return strings.Repeat("a delivery of "+name, 1-must(js.ConsumerInfo("S", name)).NumAckPending)
+			must.OK(nc.PublishRequest("$JS.API.CONSUMER.MSG.NEXT.S.pull", "replies.gone", nil))
+			return strings.Repeat("a delivery of "+name, 1-must.Get(js.ConsumerInfo("S", name)).NumAckPending)
 		})
 	}
 	w.stop()
@@ -114,8 +115,8 @@ func TestCluster(t *testing.T) {
 	s := servers[0]
 	user, watcher := s.User(t, publisher), s.User(t, jwt.Permissions{}).Option()
 	nc := servers[1].Connect(t, user)
-	must(nc.SubscribeSync("news"))
-	check(nc.Flush())
+	must.Get(nc.SubscribeSync("news"))
+	must.OK(nc.Flush())
 	begin := func(timeout time.Duration) watch {
 		return start(t, user.File(t), unused.Options{Servers: 3, Timeout: timeout}, s.URL(), watcher)
 	}
@@ -139,6 +140,6 @@ func TestLeafNode(t *testing.T) {
 
 func queued(sub *nats.Subscription) int {
 	n, _, err := sub.Pending()
-	check(err)
+	must.OK(err)
 	return n
 }

@@ -17,21 +17,11 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/learn/unused"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const patience = 30 * time.Second
-
-func must[T any](v T, err error) T {
-	check(err)
-	return v
-}
-
-func check(err error) {
-	if err != nil {
-		panic(err)
-	}
-}
 
 // estate is a server whose account APP has the users watcher, admin and app.
 type estate struct {
@@ -48,7 +38,7 @@ func newEstate(t *testing.T, app, watcher string) *estate {
 }
 
 func (e *estate) configure(app, watcher string) {
-	check(os.WriteFile(e.conf, fmt.Appendf(nil, `listen: "127.0.0.1:-1"
+	must.OK(os.WriteFile(e.conf, fmt.Appendf(nil, `listen: "127.0.0.1:-1"
 jetstream {store_dir: %q}
 accounts {APP {jetstream: enabled, mappings {old: new}, users: [{user: admin, password: p},
   {user: app, password: p, permissions {%s}}, {user: watcher, password: p, permissions {%s}}]}}`,
@@ -56,7 +46,7 @@ accounts {APP {jetstream: enabled, mappings {old: new}, users: [{user: admin, pa
 }
 
 func (e *estate) login(user string) *nats.Conn {
-	nc := must(nats.Connect(e.ClientURL(), nats.UserInfo(user, "p")))
+	nc := must.Get(nats.Connect(e.ClientURL(), nats.UserInfo(user, "p")))
 	e.t.Cleanup(nc.Close)
 	return nc
 }
@@ -73,10 +63,10 @@ type watch struct {
 func start(t *testing.T, path string, o unused.Options, url string, login nats.Option) (w watch) {
 	o.Now, o.Timeout = time.Now, cmp.Or(o.Timeout, patience)
 	o.Dial = func(opts ...nats.Option) (*nats.Conn, error) {
-		w.nc = must(nats.Connect(url, append(opts, login)...))
+		w.nc = must.Get(nats.Connect(url, append(opts, login)...))
 		return w.nc, nil
 	}
-	w.Watcher = must(unused.Start(t.Context(), must(site.Open(audit.Config{Now: time.Now()}, path)), o))
+	w.Watcher = must.Get(unused.Start(t.Context(), must.Get(site.Open(audit.Config{Now: time.Now()}, path)), o))
 	return w
 }
 
@@ -102,9 +92,9 @@ func want(t *testing.T, r *unused.Report, complete bool, grants ...string) {
 
 func publish(nc *nats.Conn, subjects ...string) {
 	for _, s := range subjects {
-		check(nc.Publish(s, nil))
+		must.OK(nc.Publish(s, nil))
 	}
-	check(nc.Flush())
+	must.OK(nc.Flush())
 }
 
 func TestUses(t *testing.T) {
@@ -113,20 +103,20 @@ func TestUses(t *testing.T) {
 		used, idle, old, new, "a.*", "b.*", "_INBOX.>", "$MQTT.>", "$SYS.REQ.>", "$KV.sessions.>", "$JS.API.INFO", "$JS.ACK.S.C.>"]}`, "")
 	subscribeAndClose := func(subj string, closed int) {
 		nc := e.login("app")
-		must(nc.SubscribeSync(subj))
-		check(nc.Flush())
+		must.Get(nc.SubscribeSync(subj))
+		must.OK(nc.Flush())
 		nc.Close()
 		natstest.Await(t, func() string {
-			return strings.Repeat("a closed connection", closed-must(e.Connz(&server.ConnzOptions{State: server.ConnClosed})).Total)
+			return strings.Repeat("a closed connection", closed-must.Get(e.Connz(&server.ConnzOptions{State: server.ConnClosed})).Total)
 		})
 	}
 	subscribeAndClose("earlier", 1)
 	w, app, admin := e.watch(), e.login("app"), e.login("admin")
 	subscribeAndClose("short", 2)
-	must(app.SubscribeSync("long"))
-	must(app.QueueSubscribeSync("jobs", "q"))
-	check(must(app.SubscribeSync("brief")).Unsubscribe())
-	must(admin.SubscribeSync("earlier"))
+	must.Get(app.SubscribeSync("long"))
+	must.Get(app.QueueSubscribeSync("jobs", "q"))
+	must.OK(must.Get(app.SubscribeSync("brief")).Unsubscribe())
+	must.Get(admin.SubscribeSync("earlier"))
 	publish(admin, "a.secret", "b.secret")
 	publish(app, "used", "old", "b.open", "$KV.sessions.k", "$JS.API.INFO", "$JS.ACK.S.C.1.1.1.1.0")
 	want(t, w.stop(), true,
@@ -153,14 +143,14 @@ func TestSilenceThatProvesNothing(t *testing.T) {
 		"queues filtered": {watcher: `subscribe {deny: "a.b *"}`, want: hidden},
 		"filtered later": {want: hidden, during: func(e *estate, _ watch) {
 			e.configure(app, `subscribe {deny: a.b}`)
-			check(e.Reload())
+			must.OK(e.Reload())
 		}},
 		"crowded": {want: "not-known other traffic hid it", during: func(e *estate, _ watch) {
 			publish(e.login("admin"), strings.Fields(strings.Repeat("a.own ", 1000))...)
 		}},
 		"reconnected": {want: "not-known not seen, but the watcher lost its connection", during: func(_ *estate, w watch) {
 			back := w.nc.StatusChanged(nats.CONNECTED)
-			check(w.nc.ForceReconnect())
+			must.OK(w.nc.ForceReconnect())
 			<-back
 		}},
 		"server gone": {want: "not-known not seen, but the watcher lost its connection", during: func(e *estate, w watch) {
@@ -188,7 +178,7 @@ func TestSecondPageOfConnections(t *testing.T) {
 		e.login("admin")
 	}
 	app := e.login("app")
-	must(app.SubscribeSync("last"))
-	check(app.Flush())
+	must.Get(app.SubscribeSync("last"))
+	must.OK(app.Flush())
 	want(t, e.watch().stop(), true, "subscribe last: this-user")
 }

@@ -23,7 +23,7 @@ func (s *scene) lands(act func(target string)) {
 	s.create(victim, target)
 	act(target)
 	s.eventually("nothing was stored in "+victim.name, func() bool {
-		return s.look(probe.Call{Verb: "STREAM.INFO", Stream: victim.name}).State.Messages > 0
+		return s.asAdmin(probe.Call{Verb: "STREAM.INFO", Stream: victim.name}).State.Messages > 0
 	})
 	s.landed = victim.name
 }

@@ -2,8 +2,6 @@ package sandbox
 
 import (
 	"crypto/rand"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -13,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/probe"
+	"github.com/cotalctl/cotalctl/internal/test/must"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -29,38 +28,18 @@ profiles:
     consume: S
 `
 
-func planOf(t *testing.T, c *contract.Contract, profiles ...string) *probe.Plan {
-	t.Helper()
+func planOf(c *contract.Contract, profiles ...string) *probe.Plan {
 	topology, _ := c.Topology("")
-	plan, err := probe.NewPlan(c, topology, "p", rand.Reader)
-	for i := 0; i < len(profiles) && err == nil; i++ {
-		err = plan.Add(c.Profiles[profiles[i]])
-	}
-	if err != nil {
-		t.Fatal(err)
+	plan := must.Get(probe.NewPlan(c, topology, "p", rand.Reader))
+	for _, name := range profiles {
+		must.OK(plan.Add(c.Profiles[name]))
 	}
 	return plan
 }
 
-func load(t *testing.T) *contract.Contract {
-	t.Helper()
-	file := filepath.Join(t.TempDir(), "p.yaml")
-	if err := os.WriteFile(file, []byte(policy), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	c, err := matrix.LoadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
-
 func probed(t *testing.T, plan *probe.Plan) *probe.Report {
-	t.Helper()
 	report := probe.NewReport()
-	if err := Run(t.Context(), plan, report, Options{Wait: time.Minute, Now: time.Now, Rand: rand.Reader}); err != nil {
-		t.Fatal(err)
-	}
+	must.OK(Run(t.Context(), plan, report, Options{Wait: time.Minute, Now: time.Now, Rand: rand.Reader}))
 	return report
 }
 
@@ -82,7 +61,7 @@ func TestPlantedFaults(t *testing.T) {
 		{"subscribe news.>: delivery of news.rest.x", func(s *set) { s.Sub.Deny = nil }, true},
 		{"subscribe news.*: no delivery of news.any", func(s *set) { add(&s.Sub.Deny, "news.any") }, true},
 	} {
-		plan := planOf(t, load(t), "app")
+		plan := planOf(must.Get(matrix.ParsePolicy("p.yaml", []byte(policy))), "app")
 		tt.plant(plan.Users[0].Set)
 		report := probed(t, plan)
 		var got []string
@@ -105,7 +84,7 @@ func TestResidualsAreSeen(t *testing.T) {
 		"app":    {"ack", "deliver", "learn-id", "receive", "server-state", "store", "system", "take-id"},
 		"worker": {"any-filter", "api", "consumer.ack", "consumer.next", "metadata", "receive", "server-state", "status", "stored", "system"},
 	} {
-		c := load(t)
+		c := must.Get(matrix.ParsePolicy("p.yaml", []byte(policy)))
 		for _, action := range contract.ProbeActions() {
 			c.Residuals[action] = &contract.Residual{ID: action, Probe: []string{action}}
 			if !slices.ContainsFunc(trials(), func(t trial) bool { return slices.Contains(t.actions, action) }) {
@@ -116,7 +95,7 @@ func TestResidualsAreSeen(t *testing.T) {
 			row.Residuals = contract.ProbeActions()
 		}
 		var got []string
-		for _, r := range probed(t, planOf(t, c, profile)).Residuals {
+		for _, r := range probed(t, planOf(c, profile)).Residuals {
 			if r.Possible {
 				got = append(got, r.ID)
 			}
@@ -133,11 +112,8 @@ func TestShippedContracts(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	for _, name := range matrix.EmbeddedNames() {
-		c, err := matrix.Embedded(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r := probed(t, planOf(t, c, contract.DeclaredProfiles(c)...))
+		c := must.Get(matrix.Embedded(name))
+		r := probed(t, planOf(c, contract.DeclaredProfiles(c)...))
 		if len(r.Disagreements) > 0 || r.Effects.Delivered != r.Allowed || name == "cotal-v0.5" && r.Operations < 200_000 {
 			t.Errorf("%s: %d operations, %d allowed, %+v, %v", name, r.Operations, r.Allowed, r.Effects, r.Disagreements)
 		}

@@ -55,7 +55,7 @@ func (s *scene) play() error {
 	s.err = nil
 	s.send(s.admin, "UNSUB target")
 	for _, stream := range s.created {
-		s.look(probe.Call{Verb: "STREAM.DELETE", Stream: stream})
+		s.asAdmin(probe.Call{Verb: "STREAM.DELETE", Stream: stream})
 	}
 	return cmp.Or(s.err, result)
 }
@@ -137,18 +137,18 @@ func (s *scene) ok(a answer) answer {
 func (s *scene) do() answer { return s.ok(s.request(s.conn, s.subject, s.call.Body())) }
 
 // asAdmin makes a request on the admin's connection.
-func (s *scene) look(c probe.Call) answer { return s.request(s.admin, c.Subject(), c.Body()) }
+func (s *scene) asAdmin(c probe.Call) answer { return s.request(s.admin, c.Subject(), c.Body()) }
 
 // ask makes an admin request with another verb on the stream and consumer of the user's request.
 func (s *scene) ask(verb string) answer {
 	c := s.call
 	c.Verb = verb
-	return s.look(c)
+	return s.asAdmin(c)
 }
 
 func (s *scene) create(st *store, fallback string) {
 	s.created = append(s.created, st.name)
-	s.ok(s.look(probe.Call{Verb: "STREAM.CREATE", Stream: st.name, Config: st.configJSON(fallback, nil)}))
+	s.ok(s.asAdmin(probe.Call{Verb: "STREAM.CREATE", Stream: st.name, Config: st.configJSON(fallback, nil)}))
 }
 
 // stock stores a message as the admin.

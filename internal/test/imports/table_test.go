@@ -197,7 +197,7 @@ var table = map[string]rule{
 	},
 	"internal/answer/border": {
 		may: []string{"internal/answer", "internal/answer/calls", "internal/contract", "internal/inventory", "internal/natsconf",
-			"internal/subject", jwt},
+			"internal/show", "internal/subject", jwt},
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/invariants": {
@@ -226,6 +226,7 @@ var table = map[string]rule{
 			"internal/describe", "internal/inventory", "internal/subject", jwt},
 		never: noEngine, mayNotName: offline,
 	},
+	"internal/test/must":      {test: true},
 	"internal/test/audittest": {may: []string{all}, test: true},
 	"internal/reference": {
 		may: []string{"audit", "compile", "internal/contract", "internal/describe", "internal/subject", "matrix"},
@@ -271,7 +272,7 @@ var table = map[string]rule{
 	"internal/answer/ask": {
 		may: []string{"audit", "internal/contract", "matrix", yaml,
 			"doctor", "internal/answer", "internal/answer/calls", "internal/answer/site", "internal/checks", "internal/connect",
-			"internal/describe", "internal/exit", "internal/inventory", "internal/mint", "internal/source", "internal/subject", jwt, natsGo},
+			"internal/describe", "internal/exit", "internal/inventory", "internal/mint", "internal/source", "internal/show", "internal/subject", jwt, natsGo},
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/apply/conf": {
