@@ -146,7 +146,8 @@ func stream(body []byte) func(*stage) {
 
 func bucket(value []byte) func(*stage) {
 	return func(s *stage) {
-		kv := must.Get(must.Get(jetstream.New(s.far)).CreateKeyValue(s.ctx, jetstream.KeyValueConfig{Bucket: "flags", Storage: jetstream.MemoryStorage}))
+		js := must.Get(jetstream.New(s.far))
+		kv := must.Get(js.CreateKeyValue(s.ctx, jetstream.KeyValueConfig{Bucket: "flags", Storage: jetstream.MemoryStorage}))
 		for i := range chunks {
 			must.Get(kv.Put(s.ctx, fmt.Sprint("k", i), value))
 		}

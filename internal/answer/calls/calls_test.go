@@ -15,8 +15,8 @@ import (
 
 // compiled returns the permissions of a profile with these lines.
 func compiled(lines string) subject.Permissions {
-	c := must.Get(matrix.ParsePolicy("policy.yaml", []byte("policy: calls\nstreams: {S: {subjects: orders.>}}\nbuckets: {b: {}}\nobjects: {o: {}}\n"+
-		"profiles:\n  asker: {request: price.get}\n  app:\n    "+lines+"\n")))
+	c := must.Get(matrix.ParsePolicy("policy.yaml", []byte("policy: calls\nstreams: {S: {subjects: orders.>}}\n"+
+		"buckets: {b: {}}\nobjects: {o: {}}\nprofiles:\n  asker: {request: price.get}\n  app:\n    "+lines+"\n")))
 	topology, profile := c.Topologies[0], c.Profiles["app"]
 	scope := must.Get(compile.NewScope(c, topology, profile, compile.Input{Values: map[string]any{compile.SpaceParam: "calls"}}))
 	p := must.Get(compile.Compile(scope, compile.Accounts(c, topology, profile)[0])).JWT()
@@ -28,7 +28,8 @@ func TestPolicyGrantsTheCall(t *testing.T) {
 	names := strings.NewReplacer("SUBJECT", "price.get", "FILTER", "orders.new", "QUEUE", "q", "STREAM", "S", "CONSUMER", "mail",
 		"BUCKET", "b", "KEY", "a.b", "NAME", "report", "SERVICE", "price")
 	sets := map[string]subject.Permissions{}
-	more := []form{{op: "kv watch b job.*"}, {op: "kv watch b >"}, {op: "kv put b 1"}, {op: "consumer add S mail orders.*"}, {op: "subscribe a.*"}}
+	more := []form{{op: "kv watch b job.*"}, {op: "kv watch b >"}, {op: "kv put b 1"},
+		{op: "consumer add S mail orders.*"}, {op: "subscribe a.*"}}
 	for _, f := range append(more, forms...) {
 		c := must.Get(Parse(strings.Fields(names.Replace(f.String()))))
 		if c.Inbox = "_INBOX_app"; c.Bucket != "" && strings.HasPrefix(c.Op, "object") {

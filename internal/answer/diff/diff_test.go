@@ -136,7 +136,8 @@ func newUser(allow string) *jwt.UserClaims {
 }
 
 func TestJWTs(t *testing.T) {
-	operator, account, key := must.Get(nkeys.CreateOperator()), must.Get(nkeys.CreateAccount()), must.Get(must.Get(nkeys.CreateAccount()).PublicKey())
+	operator, account := must.Get(nkeys.CreateOperator()), must.Get(nkeys.CreateAccount())
+	key := must.Get(must.Get(nkeys.CreateAccount()).PublicKey())
 	side := func(change func(*signed)) *Side {
 		s := &signed{account: jwt.NewAccountClaims(must.Get(account.PublicKey())), user: newUser("a")}
 		s.account.RevokeAt(jwt.All, time.Unix(500, 0))

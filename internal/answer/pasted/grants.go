@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -60,7 +61,7 @@ func (r refusal) who() string {
 }
 
 // accountKey matches the key of an account where its name follows.
-var accountKey = lazy(`^A[A-Z2-7]{55}/([^/]+/)`)
+var accountKey = lazy.Regexp(`^A[A-Z2-7]{55}/([^/]+/)`)
 
 func (r refusal) need() answer.Need {
 	return answer.Need{Dir: r.dir, Pattern: r.pattern + named(" ", r.queue, "")}

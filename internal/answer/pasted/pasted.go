@@ -7,13 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 // These bound the memory for a log of any size.
@@ -110,11 +109,11 @@ func (l *log) read(text io.Reader) error {
 }
 
 var (
-	colour   = lazy(`\x1b\[[0-9;]*m`)
+	colour   = lazy.Regexp(`\x1b\[[0-9;]*m`)
 	unescape = strings.NewReplacer(`\\\"`, `"`, `\"`, `"`, `\u003e`, ">", `\u0022`, `"`, "&gt;", ">", "&quot;", `"`, "“", `"`, "”", `"`)
 	// source matches stack frames and quoted source code, whose identifiers look like errors.
-	source  = lazy(`^(?:at |File "|(?:throw|return|\?) new |raise |async with |return await |\w+ = await )`)
-	foreign = lazy(`sql|postgres|\bpq:|redis|mongo|kafka|amqp|nginx|upstream|https?://|http/|sshd|kernel:|rpc error|:(?:5432|3306|6379)\b`)
+	source  = lazy.Regexp(`^(?:at |File "|(?:throw|return|\?) new |raise |async with |return await |\w+ = await )`)
+	foreign = lazy.Regexp(`sql|postgres|\bpq:|redis|mongo|kafka|amqp|nginx|upstream|https?://|http/|sshd|kernel:|rpc error|:(?:5432|3306|6379)\b`)
 )
 
 func (l *log) add(line string) {
@@ -194,9 +193,4 @@ func (l *log) answers() []Answer {
 
 func containsAny(text string, parts ...string) bool {
 	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
-}
-
-// lazy compiles a regular expression on first use, to keep startup fast.
-func lazy(expr string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expr) })
 }

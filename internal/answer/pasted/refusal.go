@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 const (
@@ -24,13 +26,13 @@ type refusal struct {
 }
 
 var (
-	violation = lazy(`(?i)(?:(?:violation for|^\w* ?for|^\w{0,2}) ?(publish|subscription) to|` +
+	violation = lazy.Regexp(`(?i)(?:(?:violation for|^\w* ?for|^\w{0,2}) ?(publish|subscription) to|` +
 		`(?:(publish|subscription) violation|^\w* ?\w*) (?:on|- (?:.*?, )?subject)) (["']?)([^"'\s]+)(["']?)` +
 		`(?:(?: using queue|, queue:) "?([^"\s]+))?(, sid)?`)
-	loggedUser = lazy(`"([^"]*\b(?:user|nkey|jwt):[^"]+)"|User "([^"]+)"`)
+	loggedUser = lazy.Regexp(`"([^"]*\b(?:user|nkey|jwt):[^"]+)"|User "([^"]+)"`)
 	// An inbox is a prefix, a random token, and usually one more token.
-	namedInbox  = lazy(`(?i)^(_R_|_INBOX[^.]*(?:\.[^.]+)*?)\.(?:\w{20,}(?:\..*)?|[*>])$|^(_R_|_INBOX[^.]*)\.`)
-	customInbox = lazy(`^([^$].*?)\.[A-Za-z0-9]{22}(\.(?:\*|\w{8}|\w{22}))?$`)
+	namedInbox  = lazy.Regexp(`(?i)^(_R_|_INBOX[^.]*(?:\.[^.]+)*?)\.(?:\w{20,}(?:\..*)?|[*>])$|^(_R_|_INBOX[^.]*)\.`)
+	customInbox = lazy.Regexp(`^([^$].*?)\.[A-Za-z0-9]{22}(\.(?:\*|\w{8}|\w{22}))?$`)
 )
 
 func findRefusals(line, lower, tried string) (found []refusal) {
@@ -91,18 +93,18 @@ var changing = []struct {
 	expr func() *regexp.Regexp
 	with string
 }{
-	{lazy(`^(\$JS\.ACK(?:\.[^.]+){4})(?:\.\d+){5}.*|^(\$JS\.ACK(?:\.[^.]+){2})\.[\d.]*$`), "$1$2.>"},
-	{lazy(`^(\$JS\.FC(?:\.[^.]+){2,4})\.[^.]+$`), "$1.>"},
-	{lazy(`^(\$JS\.SNAPSHOT\.\w+\.[^.]+)\..+`), "$1.>"},
-	{lazy(`(\$O\.[^.]+\.[CM])\.[^.>]+$`), "$1.*"},
-	{lazy(`^(\$SRV\.\w+\.[^.]+)\.[^.]+$`), "$1.*"},
-	{lazy(`((?:\.CONSUMER\.[A-Z.]+|^\$JS\.FC)\.(?:KV|OBJ)_[^.]+)\.[^.]+`), "$1.*"},
+	{lazy.Regexp(`^(\$JS\.ACK(?:\.[^.]+){4})(?:\.\d+){5}.*|^(\$JS\.ACK(?:\.[^.]+){2})\.[\d.]*$`), "$1$2.>"},
+	{lazy.Regexp(`^(\$JS\.FC(?:\.[^.]+){2,4})\.[^.]+$`), "$1.>"},
+	{lazy.Regexp(`^(\$JS\.SNAPSHOT\.\w+\.[^.]+)\..+`), "$1.>"},
+	{lazy.Regexp(`(\$O\.[^.]+\.[CM])\.[^.>]+$`), "$1.*"},
+	{lazy.Regexp(`^(\$SRV\.\w+\.[^.]+)\.[^.]+$`), "$1.*"},
+	{lazy.Regexp(`((?:\.CONSUMER\.[A-Z.]+|^\$JS\.FC)\.(?:KV|OBJ)_[^.]+)\.[^.]+`), "$1.*"},
 }
 
 var (
-	consumerName = lazy(`^(.*(?:\.CONSUMER\.(?:CREATE|INFO|DELETE|MSG\.NEXT)|\$JS\.ACK|\$JS\.FC)\.[^.]+\.)([^.]+)(.*)`)
-	generated    = lazy(`^(?:[A-Za-z0-9]{8}|(?:\w+_)?[A-Za-z0-9]{20,}(?:_\d+)?)$`)
-	readable     = lazy(`^(?:[A-Z]?[a-z]{2,}(?:[A-Z][a-z]{2,})*|[A-Z]{1,8})\d*$`)
+	consumerName = lazy.Regexp(`^(.*(?:\.CONSUMER\.(?:CREATE|INFO|DELETE|MSG\.NEXT)|\$JS\.ACK|\$JS\.FC)\.[^.]+\.)([^.]+)(.*)`)
+	generated    = lazy.Regexp(`^(?:[A-Za-z0-9]{8}|(?:\w+_)?[A-Za-z0-9]{20,}(?:_\d+)?)$`)
+	readable     = lazy.Regexp(`^(?:[A-Z]?[a-z]{2,}(?:[A-Z][a-z]{2,})*|[A-Z]{1,8})\d*$`)
 )
 
 // generalise replaces the tokens that a client or the server generates with wildcards.
@@ -121,10 +123,10 @@ func generalise(subj, tried string) string {
 }
 
 var (
-	systemPart = lazy(`^_inbox|^_r_|^\$js\.(?:ack|fc)\b|\$(?:js|kv|o)\b|^\$srv\.\w+|^\$sys\.req\.\w+\.(?:info|ping)|^\$sys|\.(?:kv|obj)_|` +
+	systemPart = lazy.Regexp(`^_inbox|^_r_|^\$js\.(?:ack|fc)\b|\$(?:js|kv|o)\b|^\$srv\.\w+|^\$sys\.req\.\w+\.(?:info|ping)|^\$sys|\.(?:kv|obj)_|` +
 		`\.api\.(?:info|(?:stream|consumer|direct)\.(?:(?:msg|durable|leader)\.)?\w+)`)
-	objectPart = lazy(`\$O\.[^.]+\.[cm]\.`)
-	nameToken  = lazy(`[\w=/-]+`)
+	objectPart = lazy.Regexp(`\$O\.[^.]+\.[cm]\.`)
+	nameToken  = lazy.Regexp(`[\w=/-]+`)
 )
 
 // restoreCase undoes the lower-casing by nats.py, for the server's own tokens and for the names in the tried call.

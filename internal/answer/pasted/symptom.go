@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 // symptom is a row of symptoms/*.yaml. For each line of the text, the first row that matches counts.
@@ -63,7 +64,7 @@ type finding struct {
 	line, rest string // rest follows the matched text
 }
 
-var errorCode = lazy(`^(\d+)$|(?:code|jerr|\(|\[)["=: ]*(10\d\d\d)(?:[^\d\]]|\]?$)`)
+var errorCode = lazy.Regexp(`^(\d+)$|(?:code|jerr|\(|\[)["=: ]*(10\d\d\d)(?:[^\d\]]|\]?$)`)
 
 func findSymptom(line, lower, context string) (finding, bool) {
 	var code string
@@ -92,7 +93,7 @@ func (f finding) yieldsTo(other finding) bool {
 	return other.Rank < f.Rank && (f.Rank >= consequence || f.Topic != "" && f.Topic == other.Topic)
 }
 
-var askedSubject = lazy(`(?i)responders: '([^']+)'`)
+var askedSubject = lazy.Regexp(`(?i)responders: '([^']+)'`)
 
 func (f finding) decision(c calls.Call, lang language) answer.Decision {
 	d := answer.Decision{Op: c.Op, Subject: c.Args(), Verdict: f.Decision}

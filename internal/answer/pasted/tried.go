@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 // Tried reads a call as people write it: in words, as a nats command, or as code for any client. Op is empty if it is not understood.
@@ -19,10 +20,10 @@ func Tried(text string) calls.Call {
 }
 
 var (
-	shellWord = lazy(`(?:"[^"]*"|'[^']*'|[^\s"'])+`)
-	remark    = lazy(`[;|]|, | \(| (?:at the|as an?|as user|in account|over an?|from an?|with an?|on the) `)
+	shellWord = lazy.Regexp(`(?:"[^"]*"|'[^']*'|[^\s"'])+`)
+	remark    = lazy.Regexp(`[;|]|, | \(| (?:at the|as an?|as user|in account|over an?|from an?|with an?|on the) `)
 	// switches are the flags of the nats command that take no value.
-	switches = lazy(`^-(?:[fjJa]|-(?:no-.*|force|json|jetstream|all|defaults|names|pull|raw|direct|trace|last|new|tlsfirst|ephemeral|echo))$`)
+	switches = lazy.Regexp(`^-(?:[fjJa]|-(?:no-.*|force|json|jetstream|all|defaults|names|pull|raw|direct|trace|last|new|tlsfirst|ephemeral|echo))$`)
 )
 
 // command reads a nats command or a call in words.
@@ -135,11 +136,11 @@ var (
 		}
 		return all
 	})
-	invocation  = lazy(`([\w.]+)\(`)
-	constructor = lazy(`(Kvm|Objm|Svcm|[jJ]et[sS]tream)\((?:[^()]|\([^()]*\))*\)\.`)
-	literal     = lazy("[\"'`]([^\"'`]*)[\"'`]")
-	option      = lazy(`(\w+)(?:\s*[:=]\s*(?:\[\]string\{|\[)?|\((?:nc, |opts, )?)["']([^"']*)["'](?:, "([^"]*)"\))?`)
-	keyword     = lazy(`\w+\s*[:=]\s*["'][^"']*["']|\{.*`)
+	invocation  = lazy.Regexp(`([\w.]+)\(`)
+	constructor = lazy.Regexp(`(Kvm|Objm|Svcm|[jJ]et[sS]tream)\((?:[^()]|\([^()]*\))*\)\.`)
+	literal     = lazy.Regexp("[\"'`]([^\"'`]*)[\"'`]")
+	option      = lazy.Regexp(`(\w+)(?:\s*[:=]\s*(?:\[\]string\{|\[)?|\((?:nc, |opts, )?)["']([^"']*)["'](?:, "([^"]*)"\))?`)
+	keyword     = lazy.Regexp(`\w+\s*[:=]\s*["'][^"']*["']|\{.*`)
 	bare        = strings.NewReplacer(".", "", "_", "")
 )
 

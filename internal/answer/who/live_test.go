@@ -138,11 +138,11 @@ func await(got chan *nats.Msg, refused chan error) string {
 	}
 }
 
-func (c *company) open(t *testing.T) *site.Site {
+func (c *company) open() *site.Site {
 	return must.Get(site.Open(audit.Config{Now: time.Now()}, filepath.Join(c.dir, "stores")))
 }
 
-func ask(t *testing.T, s *site.Site, account string) *who.Holders {
+func ask(s *site.Site, account string) *who.Holders {
 	q := must.Get(who.Parse("read", "INVOICES"))
 	q.Account = account
 	return must.Get(who.Can(s, q))
@@ -172,39 +172,35 @@ func TestReadersAreThoseOfTheServer(t *testing.T) {
 	}
 	slices.Sort(live)
 	same(t, "on the server", []string{"BILLING/admin", "BILLING/alice", "BILLING/dashboard", "BILLING/worker", "PARTNER/auditor"}, live)
-	s := c.open(t)
-	a := ask(t, s, "BILLING")
+	s := c.open()
+	a := ask(s, "BILLING")
 	same(t, "holders", live, names(a.Holders))
 	same(t, "refused", []string{"BILLING/expired", "BILLING/revoked"}, names(a.Refused))
-	same(t, "in any account", append(live, "SHOP/admin"), names(ask(t, s, "").Holders))
+	same(t, "in any account", append(live, "SHOP/admin"), names(ask(s, "").Holders))
 }
 
-func TestTwoJWTsOfOneUser(t *testing.T) {
+func TestSecondJWTsAndLoginHours(t *testing.T) {
 	c := newCompany(t)
 	for _, name := range []string{"writer", "worker"} {
 		wider := c.billing.Rewrite(t, c.users["BILLING/"+name], func(nats map[string]any) { delete(nats, "pub") })
 		audittest.WriteFile(t, filepath.Join(c.dir, "stores", name+".jwt"), []byte(wider.JWT))
 	}
-	a := ask(t, c.open(t), "BILLING")
-	same(t, "holders", []string{"BILLING/admin", "BILLING/alice", "BILLING/dashboard", "BILLING/worker", "BILLING/writer", "PARTNER/auditor"},
-		names(a.Holders))
-	same(t, "notes", 2, strings.Count(strings.Join(a.Notes, ""), "has different JWTs"))
-}
-
-func TestLoginHoursKeepAccess(t *testing.T) {
-	c := newCompany(t)
+	// A user outside its login hours keeps its access.
 	at := func(d time.Duration) string { return time.Now().UTC().Add(d).Format(time.TimeOnly) }
 	night := c.billing.User(t, jwt.Permissions{}, func(u *jwt.UserClaims) {
 		u.Name, u.Locale, u.Times = "night", "UTC", []jwt.TimeRange{{Start: at(time.Hour), End: at(2 * time.Hour)}}
 	})
 	audittest.WriteFile(t, filepath.Join(c.dir, "stores", "night.jwt"), []byte(night.JWT))
-	same(t, "is a holder", true, slices.Contains(names(ask(t, c.open(t), "BILLING").Holders), "BILLING/night"))
+	a := ask(c.open(), "BILLING")
+	same(t, "holders", []string{"BILLING/admin", "BILLING/alice", "BILLING/dashboard", "BILLING/night", "BILLING/worker", "BILLING/writer",
+		"PARTNER/auditor"}, names(a.Holders))
+	same(t, "notes", 2, strings.Count(strings.Join(a.Notes, ""), "has different JWTs"))
 }
 
 func TestUsers(t *testing.T) {
 	c := newCompany(t)
 	report := must.Get(audit.Paths(audit.Config{Now: time.Now()}, []string{filepath.Join(c.dir, "stores")}))
-	list := who.List(c.open(t), report.Findings)
+	list := who.List(c.open(), report.Findings)
 	listed := func() (out []string) {
 		for _, r := range list.Users {
 			out = append(out, r.User)

@@ -183,7 +183,7 @@ var table = map[string]rule{
 		may: []string{"compile", "internal/contract", "internal/describe", "internal/subject"}, never: noEngine, mayNotName: pureIO,
 	},
 	"internal/answer/pasted": {
-		may:   []string{"internal/answer", "internal/answer/calls", "internal/subject", yaml},
+		may:   []string{"internal/answer", "internal/answer/calls", "internal/lazy", "internal/subject", yaml},
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/holder": {
@@ -272,7 +272,8 @@ var table = map[string]rule{
 	"internal/answer/ask": {
 		may: []string{"audit", "internal/contract", "matrix", yaml,
 			"doctor", "internal/answer", "internal/answer/calls", "internal/answer/site", "internal/checks", "internal/connect",
-			"internal/describe", "internal/exit", "internal/inventory", "internal/mint", "internal/source", "internal/show", "internal/subject", jwt, natsGo},
+			"internal/describe", "internal/exit", "internal/inventory", "internal/mint", "internal/show", "internal/source",
+			"internal/subject", jwt, natsGo},
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/apply/conf": {
