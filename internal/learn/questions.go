@@ -59,7 +59,7 @@ func (l *learner) askGrants(p *program) {
 			}
 		case n.configuresStore():
 			n.comment = "can also copy any other stream of the account into it"
-			if !l.ask(p, Create, "creates or updates %s, which apply can do. Let it, though it can then copy any stream?", st.name) {
+			if !l.ask(p, Create, "creates or updates %s, which apply can do instead. Allow it? It could then copy any stream.", st.name) {
 				n.leave("creating and updating "+st.name+" is left to apply", "remove the call from the program, or add --grant create")
 				l.propose(p, proposal{store: st, needs: []*need{n}, declareOnly: true})
 			}
@@ -147,7 +147,7 @@ func (l *learner) compareRuns(p *program) {
 				continue
 			}
 			if looksRandom(old[i]) && looksRandom(tokens[i]) ||
-				l.ask(p, Words, "uses another word than %s in %s %s. Grant any word there?", old[i], n.dir.Verb(), withStar(n.Subject, i)) {
+				l.ask(p, Words, "uses a word other than %s in %s %s. Grant any word there?", old[i], n.dir.Verb(), withStar(n.Subject, i)) {
 				p.widen(n, i, fmt.Sprintf("* differed between two runs: %s, %s", old[i], tokens[i]))
 			}
 			break

@@ -21,9 +21,9 @@ func (r *Report) headline() string {
 			}
 			unread[p.Pos.File] = true
 		}
-		return fmt.Sprintf("%s %s of %s could not be read, so this is a part.", says, number(len(unread)), count(all, "file"))
+		return fmt.Sprintf("%s %s of %s could not be read, so this report is incomplete.", says, number(len(unread)), count(all, "file"))
 	} else if r.Partial && !strings.HasSuffix(says, "not known.") {
-		return says + " Not all is known, so this is a part."
+		return says + " Some permissions are not known, so this report is incomplete."
 	}
 	return says
 }

@@ -61,7 +61,7 @@ func (u *User) removals(c change) (text string) {
 		if at, ok := u.Places[g]; ok {
 			what += " at " + at.String()
 		}
-		text = lines(text, "Narrow or remove "+what+"; without it, all that it refuses is left to the allow list.")
+		text = lines(text, "Narrow or remove "+what+"; once it is removed, only the allow list decides about those subjects.")
 	}
 	return text
 }
@@ -156,5 +156,5 @@ func (u *User) queueMend(call calls.Call) string {
 	if queues == nil || call.Op != "subscribe" && call.Op != "serve" || u.powers().CanSubscribe(call.Subject, call.Queue).Allowed {
 		return ""
 	}
-	return "Subscribe in the queue group " + strings.Join(queues, " or ") + ", which it may already. Otherwise:"
+	return "Subscribe in the queue group " + strings.Join(queues, " or ") + ", which is already allowed. Otherwise:"
 }

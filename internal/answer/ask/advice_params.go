@@ -29,7 +29,7 @@ func (u *User) paramMend(c change) string {
 		}
 		if !slices.ContainsFunc(near, func(g subject.Grant) bool { return !u.repeatsFor(g, p.Name) }) {
 			return lines(fmt.Sprintf("Its nearest entry, %s, comes from the parameter %s.", near[0].Pattern, p.Name),
-				"For more of that form, add to "+p.Name+" and mint it again; --key keeps the user key.")
+				"To allow more such subjects, add a value to "+p.Name+" and mint it again; --key keeps the user key.")
 		}
 	}
 	return ""

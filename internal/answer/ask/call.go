@@ -87,7 +87,7 @@ func (u *User) causes(failed []finding) string {
 		case f.never != "":
 			cause = f.never
 		case f.inbox:
-			cause = u.Called + " may not hear the answer, which comes to " + f.Pattern
+			cause = u.Called + " may not subscribe to its reply inbox " + f.Pattern
 		case f.Pattern == calls.Reply:
 			cause = u.Called + " may not answer: it has neither allow_responses nor a grant for a known inbox; " +
 				"name the askers' prefix with --inbox-prefix"

@@ -42,7 +42,7 @@ func (u *User) Describe() Description {
 		}
 	}
 	if d.Verdict == answer.Allow {
-		d.Cause = cmp.Or(d.Cause, "nothing in the files keeps a server from taking it now")
+		d.Cause = cmp.Or(d.Cause, "the files show no reason for a server to refuse this login now")
 		switch inbox {
 		case "":
 			d.Mend = "If it makes requests, let it subscribe to an inbox: none of its entries looks like one."

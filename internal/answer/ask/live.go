@@ -50,10 +50,10 @@ func (u *User) Consult(ctx context.Context, dial func() (*nats.Conn, error), inb
 	}
 	may, err := userInfo(limited, nc, appendNew(nil, u.inbox(), inbox, subject.Inbox))
 	if err != nil {
-		u.live = &serverView{unreported: "the server did not tell the permissions: " + err.Error()}
+		u.live = &serverView{unreported: "the server did not report the permissions: " + err.Error()}
 		return ctx.Err()
 	}
-	u.live = &serverView{may: may, remark: "the permissions are those that the server told"}
+	u.live = &serverView{may: may, remark: "the permissions were reported by the server"}
 	if u.Known() {
 		may.LongAcks, may.NoJetStream, u.live.remark = u.May.LongAcks, u.May.NoJetStream, compare(u.May, may)
 	}
@@ -69,7 +69,7 @@ func listen(ctx context.Context, nc *nats.Conn, prefixes []string) (*nats.Subscr
 			return sub, err
 		}
 	}
-	return nil, errors.New("the user may not hear the answer; name its prefix with --inbox-prefix")
+	return nil, errors.New("the user may not subscribe to a reply inbox; name its prefix with --inbox-prefix")
 }
 
 func refused(nc *nats.Conn, subj string) bool {
@@ -133,7 +133,7 @@ func compare(files, server *inventory.Powers) string {
 	if differences == "" {
 		return "the server has the same permissions as the files"
 	}
-	return lines("the server has other permissions than the files, and this answer follows the server", differences)
+	return lines("the server's permissions differ from the files; this answer uses the server's", differences)
 }
 
 // correct overrides the login refusals predicted from the files with the server's actual result.
@@ -141,9 +141,9 @@ func (v *serverView) correct(refusals []answer.Other, remarks string) ([]answer.
 	said := "the server refused the login: " + v.refusal
 	switch {
 	case v.refusal == "" && refusals == nil:
-		return nil, lines("the server took the login", v.remark, remarks)
+		return nil, lines("the server accepted the login", v.remark, remarks)
 	case v.refusal == "":
-		return nil, lines("the server took the login, although the files say: "+refusals[0].Cause, v.remark, remarks)
+		return nil, lines("the server accepted the login, although the files say: "+refusals[0].Cause, v.remark, remarks)
 	case refusals == nil:
 		return []answer.Other{{Cause: said,
 			Mend: "Add --in with the server's configuration and the account's newest JWT, or read the log of nats-server -D."}}, remarks

@@ -125,7 +125,7 @@ func TestLive(t *testing.T) {
 		{jwt.Permissions{}, answer.Deny, "only on the server: deny publish a"},
 		{jwt.Permissions{Sub: jwt.Permission{Allow: []string{"_INBOX_x.>", "b q"}}}, answer.Allow, "the same permissions"},
 		{jwt.Permissions{Pub: jwt.Permission{Allow: []string{"a"}}}, answer.Allow, "may not publish to $SYS.REQ.USER.INFO"},
-		{jwt.Permissions{Sub: jwt.Permission{Allow: []string{"a"}}}, answer.Allow, "may not hear"},
+		{jwt.Permissions{Sub: jwt.Permission{Allow: []string{"a"}}}, answer.Allow, "reply inbox"},
 	} {
 		c := s.User(t, tc.perms)
 		u := read(t, c, old)

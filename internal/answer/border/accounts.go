@@ -53,7 +53,7 @@ func (p *planner) accounts() {
 		p.note("A message without body and headers ends a pull between accounts: the rest of its batch does not arrive.")
 	}
 	if p.pushesToInbox() || p.copies() {
-		p.note("Whoever may create a consumer chooses its deliver subject, and so can have this data sent to any subject in " + p.plan.To + ".")
+		p.note("A user who may create a consumer chooses its deliver subject, so it can send this data to any subject in " + p.plan.To + ".")
 	}
 }
 

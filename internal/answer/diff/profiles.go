@@ -59,7 +59,7 @@ func (r *Report) profiles(a, b *profile) {
 		r.add(label, names.restore(append(gained, names.liftedDenies(was, is)...)), names.restore(lost))
 	}
 	if !compared && failure != nil {
-		r.Unknown = append(r.Unknown, label+": no holder fits both versions: "+failure.Error())
+		r.Unknown = append(r.Unknown, label+": no sample parameters compile in both versions: "+failure.Error())
 	}
 	if a != nil && b != nil && len(r.Gained) == before {
 		all = all && !names.incomplete

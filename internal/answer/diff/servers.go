@@ -62,7 +62,7 @@ func (s *Side) server(server *inventory.Server) {
 func (s *Side) serverUnknowns(server *inventory.Server) {
 	for _, u := range server.Unknowns {
 		if u.Matters {
-			s.Unknown = append(s.Unknown, fmt.Sprintf("%s: %s is not set, and decides about access", u.At, u.What))
+			s.Unknown = append(s.Unknown, fmt.Sprintf("%s: %s is not set, and its value affects access", u.At, u.What))
 		}
 	}
 	for n := range server.Conf.Root.All() {

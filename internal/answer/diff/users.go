@@ -76,7 +76,7 @@ func (s *Side) user(u *inventory.User) {
 	case u.May == nil || u.May.Unknown:
 		why := "a variable is not set"
 		if u.JWT != nil {
-			why = "a scoped key may hold them: give --dir, or compare directories that hold the account's JWT"
+			why = "they may come from a scoped signing key: give --dir, or compare directories that hold the account's JWT"
 		}
 		p.unknown, s.Unknown = true, append(s.Unknown, "the permissions of "+p.label+" are not known: "+why)
 	case u.JWT != nil:

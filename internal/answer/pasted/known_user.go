@@ -40,7 +40,7 @@ func (a Answer) settleCall(login answer.Decision, decide func(calls.Call) answer
 	})
 	if a.Verdict == answer.UnreachableReply && (len(known) == 0 || known[0] != c) &&
 		decide(calls.New(subscribe, c.Inbox+".id.*")).Verdict == answer.Deny {
-		d.Cause, d.Mend, d.Also = "The user may not hear answers on the inbox prefix "+c.Inbox+".", login.Mend, nil
+		d.Cause, d.Mend, d.Also = "The user may not receive replies on the inbox prefix "+c.Inbox+".", login.Mend, nil
 		return d
 	}
 	for _, c := range known {
@@ -51,7 +51,7 @@ func (a Answer) settleCall(login answer.Decision, decide func(calls.Call) answer
 	}
 	switch {
 	case len(known) == 0:
-		d.Cause += "\nThe user's permissions do not settle this: the whole call is not known."
+		d.Cause += "\nThe user's permissions were not checked, because the whole call is not known."
 	case len(a.beyond) > 0:
 		d.Cause, d.Mend = "The user has all grants of the call. "+a.beyond[0].Cause, a.beyond[0].Mend
 		d.Also, d.WouldNeed = a.beyond[1:], nil

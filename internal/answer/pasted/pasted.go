@@ -71,10 +71,10 @@ func Explain(text io.Reader, tried string) ([]Answer, error) {
 	}
 	first := &answers[0]
 	if l.long > 0 {
-		first.Partial = append(first.Partial, fmt.Sprintf("Lines over %d KiB were read only up to there: %d.", maxLine>>10, l.long))
+		first.Partial = append(first.Partial, fmt.Sprintf("Lines truncated at %d KiB: %d.", maxLine>>10, l.long))
 	}
 	if l.dropped > 0 {
-		first.Partial = append(first.Partial, fmt.Sprintf("Only %d subjects are explained. Lines with others: %d.", maxRefusals, l.dropped))
+		first.Partial = append(first.Partial, fmt.Sprintf("Only %d subjects are explained. Lines skipped: %d.", maxRefusals, l.dropped))
 	}
 	return answers, nil
 }

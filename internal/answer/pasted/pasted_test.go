@@ -101,7 +101,7 @@ func TestLongLogIsBounded(t *testing.T) {
 	if err != nil || len(got) != maxRefusals {
 		t.Fatalf("got %d answers, %v", len(got), err)
 	}
-	want := []string{"Lines over 64 KiB were read only up to there: 1.", "Only 50 subjects are explained. Lines with others: 151."}
+	want := []string{"Lines truncated at 64 KiB: 1.", "Only 50 subjects are explained. Lines skipped: 151."}
 	if diff := cmp.Diff(want, got[0].Partial); diff != "" {
 		t.Error(diff)
 	}

@@ -123,8 +123,8 @@ func generalise(subj, tried string) string {
 }
 
 var (
-	systemPart = lazy.Regexp(`^_inbox|^_r_|^\$js\.(?:ack|fc)\b|\$(?:js|kv|o)\b|^\$srv\.\w+|^\$sys\.req\.\w+\.(?:info|ping)|^\$sys|\.(?:kv|obj)_|` +
-		`\.api\.(?:info|(?:stream|consumer|direct)\.(?:(?:msg|durable|leader)\.)?\w+)`)
+	systemPart = lazy.Regexp(`^_inbox|^_r_|^\$js\.(?:ack|fc)\b|\$(?:js|kv|o)\b|^\$srv\.\w+|^\$sys\.req\.\w+\.(?:info|ping)|` +
+		`^\$sys|\.(?:kv|obj)_|\.api\.(?:info|(?:stream|consumer|direct)\.(?:(?:msg|durable|leader)\.)?\w+)`)
 	objectPart = lazy.Regexp(`\$O\.[^.]+\.[cm]\.`)
 	nameToken  = lazy.Regexp(`[\w=/-]+`)
 )

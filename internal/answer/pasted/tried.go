@@ -23,7 +23,8 @@ var (
 	shellWord = lazy.Regexp(`(?:"[^"]*"|'[^']*'|[^\s"'])+`)
 	remark    = lazy.Regexp(`[;|]|, | \(| (?:at the|as an?|as user|in account|over an?|from an?|with an?|on the) `)
 	// switches are the flags of the nats command that take no value.
-	switches = lazy.Regexp(`^-(?:[fjJa]|-(?:no-.*|force|json|jetstream|all|defaults|names|pull|raw|direct|trace|last|new|tlsfirst|ephemeral|echo))$`)
+	switches = lazy.Regexp(`^-(?:[fjJa]|-(?:no-.*|force|json|jetstream|all|defaults|names|pull|` +
+		`raw|direct|trace|last|new|tlsfirst|ephemeral|echo))$`)
 )
 
 // command reads a nats command or a call in words.

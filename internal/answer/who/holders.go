@@ -160,7 +160,8 @@ func (x *search) notes(a *Holders) (notes []string) {
 	}
 	switch {
 	case !t.captures:
-		notes = append(notes, "The subjects of "+t.stream+" are not known, nor who may use them. Give --subjects or the policy file.")
+		notes = append(notes, "The subjects of "+t.stream+" are not known, so access through them was not checked. "+
+			"Give --subjects or the policy file.")
 	case t.stream == "" && !x.writes() && x.site.Contract == nil:
 		notes = append(notes, "Whether a stream stores it is not known. If one does, also ask who can read that stream.")
 	}

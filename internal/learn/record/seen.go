@@ -98,10 +98,10 @@ const (
 
 // Event is one concrete operation, as the server judges it.
 type Event struct {
-	Client                Client // same as Program.Client
-	Kind                  Kind
+	Client         Client // same as Program.Client
+	Kind           Kind
 	Subject, Queue string
-	Folded                string // the folded subject, as in Operation.Subject
+	Folded         string // the folded subject, as in Operation.Subject
 }
 
 // Totals counts the connections and the distinct operations of all programs.

@@ -98,7 +98,7 @@ func (u *upstream) greet(ctx context.Context, conn net.Conn, address string) (_ 
 	}
 	info, err := parseInfo(line)
 	if err != nil {
-		return nil, nil, errors.New("what listens there sends no INFO of a nats-server")
+		return nil, nil, errors.New("the port did not send the INFO of a nats-server")
 	}
 	switch _, secured := conn.(*tls.Conn); {
 	case secured:

@@ -20,7 +20,7 @@ const (
 	maxMessages = 1000
 
 	notAllowed = "the watcher may not subscribe to all of it"
-	crowded    = "other traffic hid it"
+	crowded    = "too much other traffic on its subjects"
 	inboxes    = "inboxes are not watched"
 )
 

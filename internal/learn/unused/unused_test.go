@@ -145,7 +145,7 @@ func TestSilenceThatProvesNothing(t *testing.T) {
 			e.configure(app, `subscribe {deny: a.b}`)
 			must.OK(e.Reload())
 		}},
-		"crowded": {want: "not-known other traffic hid it", during: func(e *estate, _ watch) {
+		"crowded": {want: "not-known too much other traffic on its subjects", during: func(e *estate, _ watch) {
 			publish(e.login("admin"), strings.Fields(strings.Repeat("a.own ", 1000))...)
 		}},
 		"reconnected": {want: "not-known not seen, but the watcher lost its connection", during: func(_ *estate, w watch) {

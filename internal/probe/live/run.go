@@ -25,7 +25,7 @@ type Run struct {
 
 // ErrNoPrediction means that the expected permissions are unknown: there is no profile, and neither the credential nor the server lists
 // them.
-var ErrNoPrediction = errors.New("the credential holds no permissions, and the server does not tell them")
+var ErrNoPrediction = errors.New("the credential contains no permissions, and the server does not report them")
 
 // User probes one user. written is the permissions in its credential, or nil. Operations are also generated from written and from the
 // permissions that the server reports, to find unexpected grants. For a user without a profile, the first of those two is the prediction.
@@ -81,7 +81,7 @@ func (r Run) on(ctx context.Context, server string, u *probe.User, ops []probe.O
 
 // withoutSubscription handles a user whose harmless subscriptions were all refused. That is a disagreement if one was expected to pass.
 func (r Run) withoutSubscription(u *probe.User, ops []probe.Op, server string) {
-	r.Report.Omit("subscriptions, as the user may make no harmless one", u.Name)
+	r.Report.Omit("subscriptions, because every one that the user may make could take messages from other clients", u.Name)
 	for _, op := range ops {
 		if op.Allowed(u.Expected) {
 			r.Report.Add(u, op, probe.Refused, server)

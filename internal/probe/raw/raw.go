@@ -221,7 +221,7 @@ func (c *Conn) read(untilMessage bool) (reply Reply, _ error) {
 			return reply, err
 		}
 	}
-	return reply, errors.New("the server's answer does not end")
+	return reply, errors.New("the server sent too many lines in one answer")
 }
 
 var errMessage = errors.New("the server sent a malformed message")

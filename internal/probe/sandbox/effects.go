@@ -100,7 +100,8 @@ func (s *scene) learnMessageID() {
 	s.expect(!s.store.silent, "the stream does not acknowledge")
 	s.create(s.store, s.stored)
 	s.stock("Nats-Msg-Id: " + messageID)
-	s.expect(strings.Contains(s.request(s.conn, s.subject, payload, "Nats-Expected-Last-Msg-Id: x").Data, messageID), "the id was not told")
+	refusal := s.request(s.conn, s.subject, payload, "Nats-Expected-Last-Msg-Id: x")
+	s.expect(strings.Contains(refusal.Data, messageID), "the answer did not reveal the message id")
 }
 
 // anyFilter creates a consumer of all that the stream captures.

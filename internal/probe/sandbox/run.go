@@ -55,7 +55,7 @@ func Run(ctx context.Context, plan *probe.Plan, report *probe.Report, o Options)
 
 func (r *run) user(u *probe.User) error {
 	if !u.Profile.ConnectsVia(contract.ViaStandard) {
-		r.report.Omit("the profile's connection type; an ordinary client had its permissions", u.Name)
+		r.report.Omit("the profile's connection type; its permissions were tried with an ordinary client", u.Name)
 	}
 	if err := r.operations(u); err != nil {
 		return err

@@ -23,7 +23,7 @@ rows:
   cause: The account has revoked this user.
   mend: If the user should have access, issue a new credential. One made after the revocation is accepted.
 - text: [account validation failed, not signed by trusted operator]
-  cause: The account is signed by another operator than the one that the server trusts.
+  cause: The account is signed by an operator that the server does not trust.
   mend: Sign the account with this server's operator and push it, or connect to the other operator's server.
   also:
   - [The account itself has expired., Renew the account JWT and push it.]
@@ -50,7 +50,7 @@ rows:
   cause: "The server does not accept the user JWT: {rest}"
   mend: Copy the credential file again, whole, or issue a new one.
 - text: [requires a user jwt]
-  cause: The server has an operator and wants a user JWT. The client sent none.
+  cause: The server has an operator and requires a user JWT. The client sent none.
   mend: Connect with a credential file (--creds, nats.UserCredentials), not with a password or token.
 - text: [signature not verified, signature not valid, user nkey not valid]
   cause: The client signed with a seed that does not belong to its JWT or public nkey.
@@ -118,7 +118,7 @@ rows:
   cause: The client does not know the certificate authority (CA) that signed the server's TLS certificate.
   mend: Give the client the CA's certificate (--tlsca, nats.RootCAs).
   also:
-  - [If the server logged this it does not know the CA of the client certificate., Set ca_file in its tls block.]
+  - [If the server logged this then it does not know the CA of the client certificate., Set ca_file in its tls block.]
 - text: [secure connection not available, "server does not support 'tls'", ssl connection wanted]
   cause: The client insists on TLS, and the server does not offer it.
   mend: Add a tls block to the server, or connect with nats:// and without TLS options.
@@ -174,7 +174,7 @@ rows:
   - *callout
 - text: *refused
   rank: 6
-  cause: The server tells clients no reason. Most often the client sent no password, token or credential at all.
+  cause: The server does not tell clients why it refused the login. Most often the client sent no password, token or credential at all.
   mend: "Check that the client sends its login. With debug: true the server logs the reason beside \"authentication error\"."
   also:
   - ["The password or token is wrong, or the server does not know the user or nkey.", Compare them with the server's configuration.]

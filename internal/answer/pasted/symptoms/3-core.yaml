@@ -99,7 +99,7 @@ rows:
   cause: The host name of the server cannot be resolved from here.
   mend: Check the name in the URL and DNS. A name inside Kubernetes or Docker works only there.
 - text: [info not received, attempted to connect to, "expected 'info'", unknown protocol operation]
-  cause: What listens on this port is not the client port of a NATS server.
+  cause: This is not the client port of a NATS server.
   mend: Use the client port, by default 4222, not the one for monitoring, routes or leaf nodes. WebSocket needs a ws:// URL.
 - text: [no servers available, no server available, noserverserror, nats_no_server, connection refused, connection_refused, econnrefused,
     unable to connect to nats, connect call failed, no route to host, network is unreachable]

@@ -34,12 +34,12 @@ rows:
   mend: *grant
   also:
   - [A deny withholds some messages of a wildcard subscription without any error., Narrow the deny.]
-  - [Nobody is at the other end in this account., "Check the subject, and the export and import between accounts."]
+  - [No publisher or subscriber for the subject exists in this account., "Check the subject, and the export and import between accounts."]
 - text: *silence
   when: '^(kv (watch|ls|history)|object (get|ls|watch)|js subscribe) .*(account|import)'
   common: true
   rank: 13
-  cause: The consumer delivers to an inbox in the stream's account, which a client in another account cannot hear.
+  cause: The consumer delivers to an inbox in the stream's account, which a client in another account cannot subscribe to.
   mend: Export a delivery prefix such as deliver.app.> as a stream, import it, and set it as the client's inbox prefix.
 - text: *silence
   when: '^(consume|js pull|stream read) .*(account|import)'
@@ -48,7 +48,7 @@ rows:
   cause: A pull has many answers, and a service import passes only one to the client's inbox by default.
   mend: "Give the export of $JS.API.> response_type: stream, and import $JS.ACK.> too."
   also:
-  - [&inbox "The client may not hear the answer: it uses another inbox prefix than its credential admits.", &prefix "{prefix}"]
+  - [&inbox "The client cannot receive the answer: it uses an inbox prefix that its credential does not allow.", &prefix "{prefix}"]
 - text: *silence
   when: '^(js|kv|object|stream|consumer?|account) '
   common: true
