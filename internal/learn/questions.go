@@ -59,7 +59,7 @@ func (l *learner) askGrants(p *program) {
 			}
 		case n.configuresStore():
 			n.comment = "can also copy any other stream of the account into it"
-			if !l.ask(p, Create, "creates or updates %s, which apply can do instead. Allow it? It could then copy any stream.", st.name) {
+			if !l.ask(p, Create, "creates or updates %s, which apply can do. Allow it, although it could then copy any stream?", st.name) {
 				n.leave("creating and updating "+st.name+" is left to apply", "remove the call from the program, or add --grant create")
 				l.propose(p, proposal{store: st, needs: []*need{n}, declareOnly: true})
 			}
