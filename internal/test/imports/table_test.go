@@ -365,7 +365,7 @@ var table = map[string]rule{
 			"internal/login/loader", "internal/login/service", "internal/login/setup", "matrix",
 			"cmd/cotalctl/internal/evictord", "cmd/cotalctl/internal/plane", "cmd/cotalctl/internal/plane/api", nkeys,
 			"broker/cbqs/chain", "broker/cbqs/client", "broker/cbqs/evidence", "broker/cbqs/keyfile", "broker/cbqs/native", "broker/cbqs/refchain",
-			"cmd/cotalctl/internal/cbqsd", "wire/cbqs", "wire/cbqs/dial",
+			"cmd/cotalctl/internal/cbqsd", "wire/cbqs", "wire/cbqs/dial", "cotal/store",
 			"broker/aep/client", "broker/aep/inbox", "cmd/cotalctl/internal/aepd", "wire/aep", "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyNoOPA},
 	},
