@@ -252,10 +252,9 @@ func TestManualIsCovered(t *testing.T) {
 			}
 		}
 	}
-	uncovered := strings.Fields(readText(t, manualScripts+"/uncovered"))
 	for _, page := range manualPages(t) {
 		for _, line := range page.lines {
-			if at := fmt.Sprint(page.name, ":", line.number); line.isCotalctl() && !covered[at] && !slices.Contains(uncovered, page.name) {
+			if at := fmt.Sprint(page.name, ":", line.number); line.isCotalctl() && !covered[at] {
 				t.Errorf("%s: no script in testdata/manual runs: %s", at, line.text)
 			}
 		}
