@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -75,7 +76,7 @@ func (l *loader) addBase() {
 	l.baseResiduals()
 }
 
-var notInRowID = lazyRegexp(`[^A-Z0-9]+`)
+var notInRowID = lazy.Regexp(`[^A-Z0-9]+`)
 
 // addRow adds a row of the base contract. The id is derived from name, with a number appended if that id is taken.
 func (l *loader) addRow(name string, at contract.Pos, holders []string, op contract.Op) *contract.Row {

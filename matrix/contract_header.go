@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -15,9 +16,9 @@ import (
 const spaceName = "space"
 
 var (
-	contractName = lazyRegexp(`^[a-z][a-z0-9.-]{0,63}$`)
-	versionText  = lazyRegexp(`^[0-9]+\.[0-9]+(\.[0-9]+)?$`)
-	dateText     = lazyRegexp(`^[0-9]{4}-[0-9]{2}-[0-9]{2}$`)
+	contractName = lazy.Regexp(`^[a-z][a-z0-9.-]{0,63}$`)
+	versionText  = lazy.Regexp(`^[0-9]+\.[0-9]+(\.[0-9]+)?$`)
+	dateText     = lazy.Regexp(`^[0-9]{4}-[0-9]{2}-[0-9]{2}$`)
 )
 
 // header reads the sections of contract.yaml that do not depend on resources or profiles.

@@ -4,11 +4,12 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 // waivedCode matches the code of a generic check, an invariant or a user's rule.
-var waivedCode = lazyRegexp(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
+var waivedCode = lazy.Regexp(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
 
 // waivers reads the waivers of a row or, if top is set, those at the top of a contract, which name a profile or resource.
 func (l *loader) waivers(n source.Node, top bool) []*contract.Waiver {

@@ -8,12 +8,13 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
 // fixtureName is strict because a fixture's name becomes a file name.
-var fixtureName = lazyRegexp(`^[a-z0-9]+(-[a-z0-9]+)*$`)
+var fixtureName = lazy.Regexp(`^[a-z0-9]+(-[a-z0-9]+)*$`)
 
 const fixtureWant = "a file name of a-z 0-9 and single '-'"
 

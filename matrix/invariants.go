@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -15,8 +16,8 @@ import (
 const maxRuleToken = 2*maxSubjectTokens - 1
 
 var (
-	checkCode = lazyRegexp(`^A[0-9]{3}$`) // reserved for the generic checks
-	ruleCode  = lazyRegexp(`^[A-Z][0-9]{3}$`)
+	checkCode = lazy.Regexp(`^A[0-9]{3}$`) // reserved for the generic checks
+	ruleCode  = lazy.Regexp(`^[A-Z][0-9]{3}$`)
 )
 
 // ruleKind lists the keys that one kind of invariant requires and allows, besides the common keys of ruleKeys.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -84,8 +85,8 @@ type policyExport struct {
 
 var (
 	policyKeys = []string{"policy", "streams", "buckets", "objects", "accounts", "exports", "inbox", "profiles", "users", "tests"}
-	policyName = lazyRegexp(`^[a-z][a-z0-9-]{0,63}$`)
-	idWord     = lazyRegexp(`[A-Z0-9]+`)
+	policyName = lazy.Regexp(`^[a-z][a-z0-9-]{0,63}$`)
+	idWord     = lazy.Regexp(`[A-Z0-9]+`)
 )
 
 const policyHint = "cotalctl explain policy lists every key"

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -23,7 +24,7 @@ type policyConsumer struct {
 
 func (c *policyConsumer) perHolder() bool { return strings.Contains(c.name, "{") }
 
-var consumerName = lazyRegexp("^" + wordExpr + "(__" + placeholderExpr + ")*$")
+var consumerName = lazy.Regexp("^" + wordExpr + "(__" + placeholderExpr + ")*$")
 
 func (pr *policyProfile) consume(n source.Node) {
 	m, stream := mapOr(n, "stream", "filter", "consumer", "create")

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -21,7 +22,7 @@ const (
 	maxWordBytes = 64
 )
 
-var policyWord = lazyRegexp("^" + wordExpr + "$")
+var policyWord = lazy.Regexp("^" + wordExpr + "$")
 
 // The kinds of a parameter; any other text is a regular expression for one token.
 const (

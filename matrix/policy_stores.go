@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -198,7 +199,7 @@ func (p *policy) undeclared(op string, n source.Node, kind *storeKind) {
 }
 
 // plainValue matches text that never needs quotes in YAML.
-var plainValue = lazyRegexp(`^\w[\w.*>-]*$`)
+var plainValue = lazy.Regexp(`^\w[\w.*>-]*$`)
 
 // accountInfo grants the request with which nats.js begins any use of JetStream.
 func (pr *policyProfile) accountInfo(item source.Node, domain string) {

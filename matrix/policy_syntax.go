@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -83,9 +84,9 @@ func explainSyntax(file string, data []byte, err error) error {
 const placeholderExpr = `\{[A-Za-z][\w-]*\}`
 
 var (
-	placeholder = lazyRegexp(placeholderExpr)
+	placeholder = lazy.Regexp(placeholderExpr)
 	// lexeme matches a comment, a one-line quoted string, a word that may contain placeholders, or a bracket.
-	lexeme = lazyRegexp(`#.*|"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|(?:` + placeholderExpr + `|[^\s,\[\]{}])+|[\[\]{}]`)
+	lexeme = lazy.Regexp(`#.*|"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|(?:` + placeholderExpr + `|[^\s,\[\]{}])+|[\[\]{}]`)
 )
 
 // missingQuotes finds the first word that YAML cannot read without quotes, or whose quote is not closed.

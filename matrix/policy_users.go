@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -14,8 +15,8 @@ import (
 const maxUsers = 5000
 
 var (
-	userName = lazyRegexp(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`) // the name becomes part of a file name
-	userKey  = lazyRegexp(`^U[A-Z2-7]{55}$`)
+	userName = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`) // the name becomes part of a file name
+	userKey  = lazy.Regexp(`^U[A-Z2-7]{55}$`)
 )
 
 // policyUsers reads the users of a policy whose profiles are loaded. The result is not nil.

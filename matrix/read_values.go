@@ -5,7 +5,6 @@ import (
 	"path"
 	"regexp"
 	"strings"
-	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
@@ -120,9 +119,4 @@ func knownList(n source.Node, words []string, noun string) []string {
 		known[word] = true
 	}
 	return declaredList(n, known, noun)
-}
-
-// lazyRegexp compiles an expression on first use, so that it adds nothing to the start of a command.
-func lazyRegexp(expr string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expr) })
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -230,7 +231,7 @@ func setting(n source.Node, k ConfigKey) any {
 	return n.Text()
 }
 
-var sizeText = lazyRegexp(`^([1-9][0-9]{0,6})(KiB|MiB|GiB)$`)
+var sizeText = lazy.Regexp(`^([1-9][0-9]{0,6})(KiB|MiB|GiB)$`)
 
 func size(n source.Node) int64 {
 	if n.IsInt() {

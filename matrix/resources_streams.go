@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -23,7 +24,7 @@ var (
 	// objectDefaults are the settings that nats.go's CreateObjectStore writes into every store.
 	objectDefaults = map[string]any{"allow_direct": true, "allow_rollup_hdrs": true, "discard": "new"}
 
-	plainToken = lazyRegexp(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
+	plainToken = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
 )
 
 // asObjectStore turns a resource into the stream that backs the object store of its name.

@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
 var (
-	rowID   = lazyRegexp(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
+	rowID   = lazy.Regexp(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
 	rowKeys = slices.Concat([]string{"id", "cite", "profile", "except", "effect", "account", "topologies", "each", "when", "class", "residuals",
 		"exception", "unbound", "waivers"}, opKeys)
 )

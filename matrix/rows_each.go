@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -88,7 +89,7 @@ func (e *env) element(path []string) (binding, problem) {
 	return binding{typ: b.typ.Elem}, none
 }
 
-var literal = lazyRegexp(`^\s*(?:'([^']*)'|"([^"]*)"|([^\s,'"\[\]{}]+))\s*(,|$)`)
+var literal = lazy.Regexp(`^\s*(?:'([^']*)'|"([^"]*)"|([^\s,'"\[\]{}]+))\s*(,|$)`)
 
 // literals reads "[A, B, 'text {x}']". A bare word is a resource if one has that id, and text otherwise. Quoted text is a template.
 func (r *rowReader) literals(n source.Node, over string, e *contract.Each) bool {

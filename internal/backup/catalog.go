@@ -7,19 +7,19 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 // idTime is the time layout at the start of an id. It makes ids sort by age.
 const idTime = "20060102T150405.000Z"
 
 var (
-	spaceForm = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z_-]*$`) })
-	idForm    = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{4}$`) })
-	partForm  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\d{6,}\.age|manifest\.json)(\.tmp)?$`) })
+	spaceForm = lazy.Regexp(`^[0-9A-Za-z][0-9A-Za-z_-]*$`)
+	idForm    = lazy.Regexp(`^\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{4}$`)
+	partForm  = lazy.Regexp(`^(\d{6,}\.age|manifest\.json)(\.tmp)?$`)
 )
 
 func partFile(index int) string { return fmt.Sprintf("%06d.age", index+1) }

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
-	"sync"
 
 	"github.com/nats-io/nats-server/v2/server/archive"
+
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 // maxEntry limits the size of a snapshot entry that is read into memory: a message header, or a durable with its pending state.
@@ -64,7 +64,7 @@ func readEntry(r io.Reader, size int64) ([]byte, error) {
 
 // originID matches the origin stream's creation id in a Nats-Stream-Source header. A restored origin gets a new id, so a stream that kept
 // the old one would source all messages again.
-var originID = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(\nNats-Stream-Source: (?:\S+ ){4}\S+) \S+\r\n`) })
+var originID = lazy.Regexp(`(\nNats-Stream-Source: (?:\S+ ){4}\S+) \S+\r\n`)
 
 // keepStart moves a durable back to its configured start. A cluster saves a durable with no acknowledged message as being at zero. It would
 // then deliver messages from before its start, which it must never see.

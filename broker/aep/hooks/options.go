@@ -3,11 +3,11 @@ package hooks
 import (
 	"errors"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 // MaxLimit is the longest limit that a hook may name.
@@ -69,7 +69,7 @@ func (o Options) silence() string {
 }
 
 // homePrefix matches a conventional home directory, or the parent of an agent's own directory, such as .claude.
-var homePrefix = lazy(`^(?:(/home/[^/]+|/Users/[^/]+|/root|[A-Za-z]:\\Users\\[^\\]+)(?:[/\\]|$)|` +
+var homePrefix = lazy.Regexp(`^(?:(/home/[^/]+|/Users/[^/]+|/root|[A-Za-z]:\\Users\\[^\\]+)(?:[/\\]|$)|` +
 	`(.+?)[/\\]\.(?:claude.projects|codex.sessions|gemini.tmp))`)
 
 // homes returns the agent's home directory, if known. It returns at most one, because ~ would otherwise be ambiguous.
@@ -83,8 +83,4 @@ func (o Options) homes(paths ...string) []string {
 		}
 	}
 	return nil
-}
-
-func lazy(pattern string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -55,11 +56,11 @@ const plainValue = `[\pL\pN_@+=:/.,%-]*`
 
 var (
 	// plain is a value that a shell passes on as one word.
-	plain = lazy(`^` + plainValue + `("` + plainValue + `"|'` + plainValue + `')?$`)
-	phone = lazy(`^[0-9+. -]+$`)
+	plain = lazy.Regexp(`^` + plainValue + `("` + plainValue + `"|'` + plainValue + `')?$`)
+	phone = lazy.Regexp(`^[0-9+. -]+$`)
 	// asProgram matches a placeholder that could hide a program name: in a command's first word, or after a secret's name and a space.
-	asProgram = lazy(`(?i)((^|[;&|({\n])\s*\w*([^\s\w=]\S*)?|([=:]|Bearer)\s+)\[REDACTED:`)
-	header    = lazy(`(?i)Authorization: (Bearer |Basic |token )?\[REDACTED:secret\]`)
+	asProgram = lazy.Regexp(`(?i)((^|[;&|({\n])\s*\w*([^\s\w=]\S*)?|([=:]|Bearer)\s+)\[REDACTED:`)
+	header    = lazy.Regexp(`(?i)Authorization: (Bearer |Basic |token )?\[REDACTED:secret\]`)
 )
 
 // showCommand redacts a command. whole is false if a placeholder could hide code.

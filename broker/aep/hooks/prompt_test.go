@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -97,4 +98,4 @@ func TestHomes(t *testing.T) {
 	}
 }
 
-var safe = lazy(`^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$`)
+var safe = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$`)

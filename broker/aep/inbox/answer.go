@@ -2,17 +2,16 @@ package inbox
 
 import (
 	"context"
-	"regexp"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-var tapID = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w-]{8,64}$`) })
+var tapID = lazy.Regexp(`^[\w-]{8,64}$`)
 
 var limits = map[string]string{
 	"look":      "Your login may look, not answer.",

@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -16,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 const (
@@ -23,7 +22,7 @@ const (
 	longestScan = 2 * time.Minute
 )
 
-var patternSyntax = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[a-z]+(\.([-/=\w]+|\*))*\.([-/=\w]+|\*|>)$`) })
+var patternSyntax = lazy.Regexp(`^[a-z]+(\.([-/=\w]+|\*))*\.([-/=\w]+|\*|>)$`)
 
 // scanner is the only connection that may enumerate a bucket.
 type scanner struct {

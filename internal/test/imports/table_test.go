@@ -120,7 +120,7 @@ var table = map[string]rule{
 		mayNotName: map[string]string{"os/exec": whyPureIO, "net": whyPureIO, "net/http": whyPureIO},
 	},
 	"matrix": {
-		may: []string{"internal/codec", "internal/source", "internal/subject", "internal/contract", "profiles"},
+		may: []string{"internal/lazy", "internal/codec", "internal/source", "internal/subject", "internal/contract", "profiles"},
 		never: map[string]string{natsServer: whyNoServer, natsGo: whyNoServer, opa: whyNoOPA,
 			jsonschema:          "the schema serves editors and tests; the loader is stricter than any schema",
 			module + "/compile": "loading precedes compiling; the loader hands over values and decides nothing"},
@@ -338,7 +338,7 @@ var table = map[string]rule{
 	"internal/retry": {},
 	"internal/move": {may: []string{"internal/backup", "internal/connect", "internal/exit", "internal/provision", "internal/retry", "internal/show",
 		"internal/source", "internal/space", "internal/trust", flock, natsGo}},
-	"internal/snapshot": {may: []string{"internal/retry", natsGo, natsServer, semver, "github.com/klauspost/compress/s2"}},
+	"internal/snapshot": {may: []string{"internal/lazy", "internal/retry", natsGo, natsServer, semver, "github.com/klauspost/compress/s2"}},
 	"internal/space": {
 		may: []string{"internal/backup", "internal/snapshot", "internal/retry", "internal/apply/jwtplan", "internal/issue", "internal/login/setup",
 			"audit", "compile", "doctor", "internal/apply", "internal/apply/target", "internal/describe", "internal/shape",
@@ -397,7 +397,7 @@ var table = map[string]rule{
 	"internal/login/keys":     {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
 	"internal/login/loopback": {may: []string{"broker/callout", "internal/login", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
 	"broker/cotal/claim": {
-		may: []string{"broker/cotal/evictor", "wire/ep", "broker/cotal/internal/rows",
+		may: []string{"internal/lazy", "broker/cotal/evictor", "wire/ep", "broker/cotal/internal/rows",
 			"broker/evict", "broker/ledger", jwt, natsGo},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
@@ -500,7 +500,7 @@ var table = map[string]rule{
 	"broker/services/feed":     {may: []string{"broker/cotal/evictor", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo}},
 
 	"broker/aep/endpoint": {may: []string{"broker/aep/internal/quota", "broker/aep/eventlog", "broker/aep/login", "broker/aep/subscription", "wire/aep"}},
-	"broker/aep/hooks": {may: []string{"broker/aep/internal/quota", "broker/aep/control", "broker/aep/danger", "broker/aep/eventlog",
+	"broker/aep/hooks": {may: []string{"internal/lazy", "broker/aep/internal/quota", "broker/aep/control", "broker/aep/danger", "broker/aep/eventlog",
 		"broker/aep/login", "broker/aep/rules", "wire/aep", "github.com/go-json-experiment/json", "github.com/oklog/ulid"}},
 	"broker/aep/client": {may: []string{"wire/aep"}},
 
@@ -522,7 +522,7 @@ var table = map[string]rule{
 	"broker/aep/danger": {may: []string{"mvdan.cc/sh/v3/syntax"}, mayNotName: pureIO},
 	"broker/aep/rules":  {may: []string{"broker/aep/danger", "broker/aep/eventlog", "wire/aep", "github.com/go-json-experiment/json"}},
 	"broker/aep/calls":  {may: []string{"broker/aep/eventlog", "wire/aep"}},
-	"broker/aep/inbox": {may: []string{"broker/aep/internal/quota", "broker/aep/calls", "broker/aep/control", "broker/aep/danger",
+	"broker/aep/inbox": {may: []string{"internal/lazy", "broker/aep/internal/quota", "broker/aep/calls", "broker/aep/control", "broker/aep/danger",
 		"broker/aep/eventlog", "broker/aep/hooks", "broker/aep/login",
 		"broker/aep/rules", "wire/aep", "github.com/go-json-experiment/json", "golang.org/x/sync/errgroup"}},
 
@@ -602,7 +602,7 @@ var table = map[string]rule{
 		"internal/exit", "internal/holder", "internal/inventory", "internal/probe", "internal/probe/live", "internal/probe/raw",
 		"internal/probe/sandbox", "internal/provision", "internal/show", "internal/source", "internal/space", "internal/subject",
 		"internal/trust", jwt, natsGo}},
-	"internal/backup": {may: []string{"internal/exit", "internal/source", "internal/trust", "filippo.io/age", nkeys, "golang.org/x/sync/errgroup",
+	"internal/backup": {may: []string{"internal/lazy", "internal/exit", "internal/source", "internal/trust", "filippo.io/age", nkeys, "golang.org/x/sync/errgroup",
 		"github.com/minio/minio-go", "gopkg.in/ini.v1"}},
 	"internal/probe/raw": {},
 	"internal/probe": {may: []string{"compile", "internal/contract", "internal/deputy", "internal/describe", "internal/mint", "internal/probe/raw",
