@@ -120,20 +120,12 @@ func (r *Report) causesByOwner() (groups []*group) {
 
 // everything returns the heading for a group whose users may do everything, and "" for any other group.
 func (g *group) everything() string {
-	f, says := g.roots[0], "may do everything"
+	f := g.roots[0]
 	if f.Code != checks.AllowAll || !f.who().everything {
 		return ""
 	}
-	if slices.ContainsFunc(g.roots, func(f *Finding) bool { return len(f.denies) > 0 }) {
-		says += " that is not denied"
-	}
-	if f.who().system {
-		says += " in the system account"
-	}
-	if f.who().ended {
-		return "expired or revoked, but was issued to" + strings.TrimPrefix(says, "may")
-	}
-	return says
+	denies := slices.ContainsFunc(g.roots, func(f *Finding) bool { return len(f.denies) > 0 })
+	return checks.EverythingHeading(denies, f.who().system, f.who().ended)
 }
 
 // risk ranks a group, lowest first: logins without a secret, unrestricted system users, other unrestricted users, then the rest.

@@ -29,6 +29,21 @@ var allowAllChecks = []*Check{{
 		"and only A001 reports `>`.",
 }}
 
+// EverythingHeading is the one line that the text output prints for a user with A001 in both directions.
+func EverythingHeading(denies, system, ended bool) string {
+	says := "may do everything"
+	if ended {
+		says = "expired or revoked, but was issued to do everything"
+	}
+	if denies {
+		says += " that is not denied"
+	}
+	if system {
+		says += " in the system account"
+	}
+	return says
+}
+
 func allowAll(s *Set) (hits []Hit) {
 	for g := range s.Allows(subject.Pub, subject.Sub) {
 		if g.Entry != (subject.Entry{Pattern: ">"}) {
