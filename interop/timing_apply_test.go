@@ -25,9 +25,9 @@ func TestApplyTiming(t *testing.T) {
 	for i := range timedUsers {
 		policy += fmt.Sprintf("    - u%d\n", i)
 	}
-	text := fmt.Sprintf("## Apply\n\n`examples/shop.yaml` with %d listed users: the whole process, until a running server holds the policy. Medians of %d runs.\n"+
-		"The floor writes and syncs one small file for each user, in turn.\n\n"+
-		"| into | first run, s | times the floor | nothing to do, s | targets |\n|---|---:|---:|---:|---|\n", timedUsers, timedRounds)
+	text := fmt.Sprintf("## Apply\n\n`cotalctl apply` deploys `examples/shop.yaml` with %d listed users. The time covers the whole process, until a running\n"+
+		"server has the policy, and is the median of %d runs. The baseline writes and syncs one small file for each user, in sequence.\n\n"+
+		"| into | first run, s | times the baseline | run without changes, s | targets of the two runs |\n|---|---:|---:|---:|---|\n", timedUsers, timedRounds)
 	for _, target := range targetNames {
 		var floor, first, idle timed
 		for range timedRounds {

@@ -150,8 +150,8 @@ func TestDoctorTiming(t *testing.T) {
 	meta := []string{"server", "check", "meta", "--expect", "3", "--lag-critical", "100", "--seen-critical", "60s"}
 	healthy := []*timed{
 		{name: "one VARZ request, three answers", op: c.varz},
-		{name: "doctor: Gather and Judge, each server's address dialed", op: expect(true)},
-		{name: "the same, and two accounts on every server", op: expect(true, accounts...)},
+		{name: "doctor: Gather and Judge, dialing each server's address", op: expect(true)},
+		{name: "doctor: also checking two accounts on every server", op: expect(true, accounts...)},
 		{name: "`cotalctl doctor --servers 3`", op: ours(0)},
 		{name: "`nats server list 3`", op: stock(0, "server", "list", "3")},
 		{name: "`nats server check connection`", op: stock(0, "server", "check", "connection")},
@@ -161,7 +161,7 @@ func TestDoctorTiming(t *testing.T) {
 	c.fleet.Server(t, "n3").Kill()
 	missing := []*timed{
 		{name: "doctor: Gather and Judge", op: expect(false)},
-		{name: "the same, and two accounts on every server", op: expect(false, accounts...)},
+		{name: "doctor: also checking two accounts on every server", op: expect(false, accounts...)},
 		{name: "`cotalctl doctor --servers 3 --timeout 2s`", op: ours(3)},
 		{name: "`nats server list 3 --timeout 2s`", op: stock(0, "server", "list", "3")},
 		{name: "`nats server check meta --expect 3`", op: stock(anyCode, meta...)},
@@ -195,26 +195,28 @@ func timingReport(healthy, missing []*timed) string {
 	var b strings.Builder
 	ms := func(d time.Duration) string { return fmt.Sprintf("%.1f", float64(d)/float64(time.Millisecond)) }
 	table := func(ways []*timed) {
-		b.WriteString("| way | ms | 10th to 90th percentile, ms | runs |\n|---|---:|---|---:|\n")
+		b.WriteString("| what | ms | 10th to 90th percentile, ms | runs |\n|---|---:|---|---:|\n")
 		for _, w := range ways {
 			fmt.Fprintf(&b, "| %s | %s | %s to %s | %d |\n", w.name, ms(w.quantile(0.5)), ms(w.quantile(0.1)), ms(w.quantile(0.9)), len(w.took))
 		}
 	}
-	b.WriteString(heading + "\nA cluster of three stock nats-server processes over loopback, in one run with the stock client `nats` of natscli v0.5.0,\n" +
-		"in alternation. The last step of `make bench` makes it alone: `cd interop && go test -run TestDoctorTiming -timing ../docs/performance.md .`\n" +
-		"The first three ways ask over a connection that is open; the others are whole processes.\n\n")
+	b.WriteString(heading + "\nThe doctor and the `nats` command of natscli v0.5.0 take turns to check a cluster of three stock nats-server processes\n" +
+		"on loopback. The first three rows use a connection that is already open; the other rows time a whole process.\n" +
+		"To measure only this section, run `cd interop && go test -run TestDoctorTiming -timing ../docs/performance.md .`\n\n")
 	table(healthy)
 	got, bound := healthy[1].quantile(0.5), roundTrips*healthy[0].quantile(0.5)+beside
 	all := healthy[2].quantile(0.5)
-	fmt.Fprintf(&b, "\nTarget: a complete answer within %d round trips and %s ms, here %s ms. Got %s ms: **%s**; with the accounts %s ms: **%s**.\n\n",
+	fmt.Fprintf(&b, "\nTarget: a complete report takes at most %d round trips plus %s ms, which is %s ms here. Got %s ms: **%s**.\n"+
+		"With the two accounts, it took %s ms: **%s**.\n\n",
 		roundTrips, ms(beside), ms(bound), ms(got), met(got <= bound), ms(all), met(all <= bound))
-	b.WriteString("The same with one server killed, until it is reported missing. `nats server list` exits 0 with a shorter list;\n" +
-		"`nats server check meta` answers at once, with 0 until the peer has been silent for 10 s and 2 from then on.\n\n")
+	b.WriteString("For the next table one server is killed, and the doctor is timed until it reports that server as missing.\n" +
+		"`nats server list` prints a shorter list and exits with 0. `nats server check meta` answers at once: it exits with 0 until the\n" +
+		"killed server has been silent for 10 s, and with 2 after that.\n\n")
 	table(missing)
 	got, bound = missing[1].quantile(0.9), silence+afterwards
 	whole := missing[2].quantile(0.9)
-	fmt.Fprintf(&b, "\nTarget: reported within %s ms, at the 90th percentile. Got %s ms from the first request on, with the accounts: **%s**;\n"+
-		"%s ms for the whole process, whose start counts towards `--timeout`: **%s**.\n",
+	fmt.Fprintf(&b, "\nTarget: the doctor reports the missing server within %s ms, at the 90th percentile. Counted from the first request,\n"+
+		"and with the two accounts, it took %s ms: **%s**. The whole process, whose startup counts towards `--timeout`, took %s ms: **%s**.\n",
 		ms(bound), ms(got), met(got <= bound), ms(whole), met(whole <= bound))
 	return b.String()
 }

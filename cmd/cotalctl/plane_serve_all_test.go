@@ -182,12 +182,14 @@ var (
 	hostAgents = flag.Int("host-agents", 100, "agents in each of them")
 )
 
-const hostText = `%d spaces of %d agents on one stock nats-server, with and without cotalctl plane serve --all. The agents have their durables and
-records, and are not connected. Memory is the resident size, and 100 %% is one processor. The server starts after a kill; the process starts
-when the server is up, and its start ends when the services of every space work. It then needed %.0f s of processor time; its first
-start, which provisions every callout, took %.0f s, and its stop %.1f s. Each figure is of one run.
+const hostText = `One stock nats-server has %d spaces of %d agents each. It is measured alone and with the host process, cotalctl plane serve --all.
+The agents have their durable consumers and records, but are not connected. Memory is the resident size, and 100 %% CPU is one processor.
+Each figure comes from a single run.
 
-| | the bare server | the server with the process | the process |
+The server's start is a restart after a kill. The host process starts once the server is up, and is timed until it serves every space.
+That start used %.0f s of CPU time. The very first start, which also provisions every callout, took %.0f s. Stopping took %.1f s.
+
+| | the server alone | the server with the host process | the host process |
 |---|---:|---:|---:|
 | start, s | %.1f | %.1f | %.1f |
 | memory, MB | %.0f | %.0f | %.0f |

@@ -77,8 +77,9 @@ func TestTimingCalls(t *testing.T) {
 	plain, class, instance, fresh := callWays(t)
 	took := timing.Medians(timing.P50(t, 2000, plain), timing.P50(t, 2000, class), timing.P50(t, 2000, instance), timing.P50(t, 2000, fresh))
 	rates := timing.Medians(timing.Rate(t, 16, 1000, plain), timing.Rate(t, 16, 500, class), timing.Rate(t, 16, 500, instance), timing.Rate(t, 16, 300, fresh))
-	timing.Report(t, "Calls", "`Endpoint.Call` to a `Service`, with the arguments checked against a schema once and the result twice. Caller, server and\n"+
-		"instance run in one process. The plain request carries the same arguments and result as JSON, between users with permissions.", "plain NATS request",
+	timing.Report(t, "Calls", "A client calls a `Service` with `Endpoint.Call`. The arguments are validated against their schema once, and the result twice.\n"+
+		"Client, server and service run in one process. The baseline is a plain NATS request that carries the same arguments and result as JSON,\n"+
+		"between two users whose permissions the server checks.\n", "plain NATS request",
 		timing.Figure{What: "class rail, p50, µs", Got: took[1], Beside: took[0], AtMost: 3.5},
 		timing.Figure{What: "class rail, 16 callers, calls/s", Got: rates[1], Beside: rates[0], AtLeast: 0.15},
 		timing.Figure{What: "instance rail, p50, µs", Got: took[2], Beside: took[0], AtMost: 2.2},

@@ -31,13 +31,15 @@ var (
 // samples is how many of the last spaces and agents of a size are made alone, and timed.
 const samples = 3
 
-const capacityText = `Stock nats-server processes with spaces of cotal-v0.5, as provisioned: an agent has its two durables and its record, streams are
-nearly empty, and no agent, plane or service is connected. With three servers each stream has three replicas, and memory, CPU and disk are
-those of all three together. [Scale](scale.md) says how to choose a size.
+const capacityText = `The brokers are stock nats-server processes with newly provisioned spaces of cotal-v0.5. Each agent has its two durable consumers and its
+record. The streams are nearly empty, and no agent, plane or service is connected. With three servers, each stream has three replicas, and
+memory, CPU and disk are totals of all three. [Scale](scale.md) explains how to choose a size.
 
-Memory is the resident size after the broker has grown to its size; 100 % is one processor. A stop is from SIGTERM to the end of all servers, the
-start after it until /healthz of each is good. One more is the median of the last three that were made, without the start of a command.
-A direct message goes through the stream and the receiver's durable; beside it, in alternation, the same on a broker with one space of two agents.
+- Memory is the resident size after all spaces and agents have been added. 100 % CPU is one processor.
+- A clean stop lasts from SIGTERM until all servers have exited. The following start lasts until /healthz succeeds on every server.
+- "One more space" and "one more agent" are the median time to add each of the last three. They exclude the startup of a cotalctl process.
+- A direct message passes through the stream and the receiver's durable consumer. The last column times the same message on a broker that has
+  only one space with two agents.
 
 | servers | spaces | agents in each | memory, MB | idle CPU, % | disk, MB | start, s | clean stop, s | one more space, ms | one more agent, ms | direct message, p50, µs | on an empty broker |
 |---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|

@@ -135,7 +135,7 @@ func TestTimingDecisions(t *testing.T) {
 			}
 		})
 	}
-	timing.Report(t, "Decisions", fmt.Sprintf("One endpoint decides %d submissions that wait. Beside it, in a second space, a loop makes the same broker calls\n"+
-		"one after the other, and checks nothing. The canonicalizer overlaps a few of them.\n"+
-		"R3 is a cluster of three servers.\n", decisionsPerRound), "bare calls", figures...)
+	timing.Report(t, "Decisions", fmt.Sprintf("The canonicalizer decides %d waiting submissions of one endpoint, and runs a few of its broker calls concurrently.\n"+
+		"The baseline is a loop in a second space that makes the same broker calls in sequence and checks nothing.\n"+
+		"R1 is a single server, and R3 is a cluster of three.\n", decisionsPerRound), "bare calls", figures...)
 }

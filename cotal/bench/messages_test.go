@@ -49,8 +49,9 @@ func TestTimingHistory(t *testing.T) {
 		})
 	}
 	got := timing.Medians(page(mediated), page(direct))
-	timing.Report(t, "History through the read service", "`Conn.History` over 100 messages with 200 bytes of text, each checked and parsed.\n",
-		"the agent's own read", timing.Figure{What: "page of 100 messages, p50 in µs", Got: got[0], Beside: got[1], AtMost: 1.4})
+	timing.Report(t, "History through the read service", "`Conn.History` fetches, validates and parses 100 messages, each with 200 bytes of text.\n"+
+		"The baseline is an agent that reads the stream directly, without the read service.\n",
+		"direct read", timing.Figure{What: "page of 100 messages, p50 in µs", Got: got[0], Beside: got[1], AtMost: 1.4})
 }
 
 func TestTimingHeartbeats(t *testing.T) {
@@ -89,8 +90,8 @@ func TestTimingHeartbeats(t *testing.T) {
 	}
 	t.Logf("MiB: %.0f", heap)
 	early, late := timing.Median(heap[samples/4:samples/2]), timing.Median(heap[samples*3/4:])
-	timing.WriteSection(t, "Memory with heartbeats", fmt.Sprintf("%d agents are members of one channel, send heartbeats and wait for messages, for %v. "+
-		"Half of them have mediated reads. The heap is that of one process with the server, the plane, the services and all agents, "+
-		"after a collection.\n\n| what | last quarter | second quarter | ratio | target |\n|---|---:|---:|---:|---|\n%s", len(agents), *watched,
+	timing.WriteSection(t, "Memory with heartbeats", fmt.Sprintf("%d agents join one channel, then send heartbeats and wait for messages for %v. "+
+		"Half of them read through the read service.\nThe server, the plane, the services and all agents share one process. "+
+		"Its heap is sampled after a garbage collection,\nand the table compares the last quarter of the run with the second.\n\n| what | last quarter | second quarter | ratio | target |\n|---|---:|---:|---:|---|\n%s", len(agents), *watched,
 		timing.Figure{What: "heap, median in MiB", Got: late, Beside: early, AtMost: 1.05}.Row()))
 }

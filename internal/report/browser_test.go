@@ -78,11 +78,11 @@ func writeSizes(t *testing.T, dir string) (sizes []size) {
 
 const timingHead = `## Report
 
-Making a page is one run that reads the user JWTs and a policy, audits them and writes the page. Opening is from the start of the navigation
-until the page is loaded and painted, in headless Chromium %s: the median of %d rounds in alternation, and the worst. Following is
-the first choice of a name, which also reads the data.
+"Generating" is one run that reads the user JWTs and a policy, audits them and writes the HTML page. "Opening" lasts from the start of the
+navigation until headless Chromium %s has loaded and painted the page; the table shows the median of %d rounds and the slowest round.
+"First click" is the time that the page takes to respond to the first click on a name, which includes reading the page's data.
 
-| page | sets of rights | making, s | KB | opening, ms | worst | following, ms | opens in under a second |
+| page | permission sets | generating, s | KB | opening, ms | slowest, ms | first click, ms | opens in under a second |
 |---|---:|---:|---:|---:|---:|---:|---|
 `
 

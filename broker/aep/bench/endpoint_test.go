@@ -31,12 +31,12 @@ func TestTimingEndpoint(t *testing.T) {
 	batches := timing.Medians(timing.Rate(t, 4, 200, stored.posting(100)), timing.Rate(t, 4, 200, without.posting(100)))
 	fanOut := timing.Medians(stored.fanningOut(1), without.fanningOut(1), stored.fanningOut(4), without.fanningOut(4))
 	timing.Report(t, "AEP endpoint", `
-Events of 380 bytes over HTTP, with a token. Clients, endpoint and one server share a process. The baseline is the same handler with the same
-logins and permissions, which hands events to its subscribers and keeps nothing. For fan-out, emitters post 100 events at a time;
-a single one waits for the store while the subscribers have nothing to do.
+Clients post events of 380 bytes over HTTP, with a token. Clients, endpoint and one server share a process. The baseline uses the same
+handler, logins and permissions, but passes events directly to the subscribers and stores nothing. In the rows with subscribers, each emitter
+posts 100 events at a time. With a single emitter, the subscribers are idle while that emitter waits for the store.
 `, "without a store",
 		timing.Figure{What: "one event in a POST, p50, µs", Got: one[0], Beside: one[1], AtMostMore: 250},
-		timing.Figure{What: "100 in a POST, 4 connections, events/s", Got: 100 * batches[0], Beside: 100 * batches[1], AtLeast: 0.5},
+		timing.Figure{What: "100 events in a POST, 4 connections, events/s", Got: 100 * batches[0], Beside: 100 * batches[1], AtLeast: 0.5},
 		timing.Figure{What: "100 subscribers by SSE, 1 emitter, deliveries/s", Got: fanOut[0], Beside: fanOut[1], AtLeast: 0.8},
 		timing.Figure{What: "100 subscribers by SSE, 4 emitters, deliveries/s", Got: fanOut[2], Beside: fanOut[3], AtLeast: 0.8})
 }

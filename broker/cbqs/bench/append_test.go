@@ -47,10 +47,12 @@ func TestTimingAppend(t *testing.T) {
 	few := timing.Medians(timing.Rate(t, 64, 50, appendOne), timing.Rate(t, 64, 50, publish))
 	p50 := timing.Medians(latency(t, 1024, 50, appendOne), latency(t, 64, 50, appendOne), latency(t, 1, 50, appendOne))
 	timing.Report(t, "CBQS appends", `
-Records of 128 bytes to one stream, over 8 WebSockets with TLS; each caller waits for its answer. Clients, provider and one server with
-`+"`sync_interval: always`"+` share a process. The stream's rate limits are lifted. Rates stand beside a plain publish to a stream with the same
-settings, which syncs every message, so the ratio grows with the time that the disk takes to sync. Times stand beside the window of a batch.
-`, "plain publish, or the window",
+Callers append records of 128 bytes to one stream, over 8 WebSockets with TLS, and each waits for its answer. Clients, provider and one server
+with `+"`sync_interval: always`"+` share a process. The stream's rate limits are lifted.
+
+The baseline for a rate is a plain publish to a stream with the same settings. A plain publish syncs every message, so the ratio grows on a disk
+that syncs slowly. The baseline for a latency is the batch window: the time for which the provider collects appends before it writes them.
+`, "baseline",
 		timing.Figure{What: "1,024 callers, appends/s", Got: rate[0], Beside: rate[1], AtLeast: 15},
 		timing.Figure{What: "64 callers, appends/s", Got: few[0], Beside: few[1]},
 		timing.Figure{What: "1,024 callers, p50, ms", Got: p50[0], Beside: windowMS, AtMostMore: 35},

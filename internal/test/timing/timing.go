@@ -99,14 +99,14 @@ func (f Figure) Row() string {
 	} else if f.AtLeast > 0 {
 		target = fmt.Sprintf("at least %g: **%s**", f.AtLeast, verdict[ratio >= f.AtLeast])
 	} else if f.AtMostMore > 0 {
-		target = fmt.Sprintf("at most %g more: **%s**", f.AtMostMore, verdict[f.Got-f.Beside <= f.AtMostMore])
+		target = fmt.Sprintf("at most %g above the baseline: **%s**", f.AtMostMore, verdict[f.Got-f.Beside <= f.AtMostMore])
 	}
 	return fmt.Sprintf("| %s | %.0f | %.0f | %.2f | %s |\n", f.What, f.Got, f.Beside, ratio, target)
 }
 
 // Report writes a section with a table of figures. baseline is the heading of the Beside column.
 func Report(t *testing.T, title, text, baseline string, figures ...Figure) {
-	text += fmt.Sprintf("\nMedians of %d alternating rounds.\n\n| what | measured | %s | ratio | target |\n|---|---:|---:|---:|---|\n", *rounds, baseline)
+	text += fmt.Sprintf("\nThe figures are medians of %d rounds, in which the operation and its baseline take turns.\n\n| what | measured | %s | ratio | target |\n|---|---:|---:|---:|---|\n", *rounds, baseline)
 	for _, f := range figures {
 		text += f.Row()
 	}

@@ -41,7 +41,7 @@ func (f figures) auditTable(b *bytes.Buffer) {
 	decode, few, all := middle(a.decode), middle(a.fewAudit), middle(a.audit)
 	per := func(x, y float64) float64 { return x / max(y, 1e-9) }
 	fmt.Fprintf(b, "\n## Audit\n\nEach row runs in its own process with GOMAXPROCS 1. CPU is user plus system time, including file reads and garbage collection.\n"+
-		"Wall time also includes other programs on the machine. Peak is the memory of the whole process. The fleet is %d files, each a\n"+
+		"Wall time also includes other programs on the machine. Peak is the memory of the whole process. The input is %d files, each with a\n"+
 		"different user JWT of %d bytes with %d entries. The audit verifies each signature and runs all %d checks and invariants.\n"+
 		"The baseline is `jwt.Decode` of the same files.\n\n", a.all, a.bytes, a.rows, all.Checks)
 	b.WriteString("| what | CPU, s | wall, s | peak, MiB | times the baseline |\n|---|---:|---:|---:|---:|\n")
@@ -50,9 +50,9 @@ func (f figures) auditTable(b *bytes.Buffer) {
 		of   result
 		base bool
 	}{
-		{fmt.Sprintf("baseline: read and jwt.Decode, %d", a.all), decode, true}, {fmt.Sprintf("audit, %d", a.few), few, false}, {fmt.Sprintf("audit, %d", a.all), all, true},
-		{fmt.Sprintf("audit with one user rule, %d", a.few), middle(a.fewRules), false}, {"the contract in every topology", middle(a.contract), false},
-		{"the same with one user rule", middle(a.rules), false},
+		{fmt.Sprintf("baseline: read and jwt.Decode, %d users", a.all), decode, true}, {fmt.Sprintf("audit, %d users", a.few), few, false}, {fmt.Sprintf("audit, %d users", a.all), all, true},
+		{fmt.Sprintf("audit with one user rule, %d users", a.few), middle(a.fewRules), false}, {"audit of the contract in every topology", middle(a.contract), false},
+		{"audit of the contract with one user rule", middle(a.rules), false},
 	} {
 		share := "–"
 		if r.base {
@@ -61,18 +61,21 @@ func (f figures) auditTable(b *bytes.Buffer) {
 		fmt.Fprintf(b, "| %s | %.2f | %.2f | %.0f | %s |\n", r.name, r.of.CPU, r.of.Seconds, float64(r.of.Peak)/(1<<20), share)
 	}
 	growth := per(all.time(), few.time())
-	fmt.Fprintf(b, "\nTargets: the fleet in less than %.0f s: **%s** (%.2f s); in less than %d MiB: **%s** (%.0f MiB); %.0f times the users in at most %.0f times\nthe time: **%s** (%.1f); "+
-		"the contract in every topology in less than %.0f s: **%s** (%.2f s). With one user rule the audit takes %.1f times as long.\n",
+	fmt.Fprintf(b, "\nWith one user-defined Rego rule, the audit takes %.1f times as long.\n\n", per(middle(a.fewRules).time(), few.time()))
+	fmt.Fprintf(b, "- Target: the audit of all users takes less than %.0f s: **%s** (%.2f s).\n"+
+		"- Target: the audit of all users needs less than %d MiB: **%s** (%.0f MiB).\n"+
+		"- Target: %.0f times as many users take at most %.0f times as long: **%s** (%.1f).\n"+
+		"- Target: the audit of the contract in every topology takes less than %.0f s: **%s** (%.2f s).\n",
 		fleetTarget, verdict(all.time() < fleetTarget), all.time(), memoryTarget>>20, verdict(all.Peak > 0 && all.Peak < memoryTarget), float64(all.Peak)/(1<<20),
 		per(float64(a.all), float64(a.few)), growthTarget, verdict(growth <= growthTarget), growth,
-		contractTarget, verdict(middle(a.contract).time() < contractTarget), middle(a.contract).time(), per(middle(a.fewRules).time(), few.time()))
+		contractTarget, verdict(middle(a.contract).time() < contractTarget), middle(a.contract).time())
 	a.allowAllTable(b)
 	a.whoCanTable(b)
 }
 
 func (f auditFigures) allowAllTable(b *bytes.Buffer) {
 	r := middle(f.allowAll)
-	fmt.Fprintf(b, "\n%d users with unrestricted permissions, audited against the same contract, with the text report:\n\n", f.all)
+	fmt.Fprintf(b, "\nThe next table audits %d users with unrestricted permissions against the same contract, and writes the report as text.\n\n", f.all)
 	b.WriteString("| figure | got | target: less than | |\n|---|---:|---:|---|\n")
 	row := func(name string, got, target float64) {
 		fmt.Fprintf(b, "| %s | %.3f | %.0f | **%s** |\n", name, got, target, verdict(got > 0 && got < target))

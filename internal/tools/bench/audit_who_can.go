@@ -76,10 +76,10 @@ func writeStore(dir string) (failed error) {
 }
 
 func (f auditFigures) whoCanTable(b *bytes.Buffer) {
-	b.WriteString("\n`who-can read STREAM`, written as text:\n\n| input | CPU, s | target: less than | |\n|---|---:|---:|---|\n")
+	b.WriteString("\nThe next table runs `who-can read STREAM` and writes the answer as text.\n\n| input | CPU, s | target: less than | |\n|---|---:|---:|---|\n")
 	row := func(name string, r result, target float64) {
 		fmt.Fprintf(b, "| %s | %.3f | %g | **%s** |\n", name, r.time(), target, verdict(r.time() > 0 && r.time() < target))
 	}
-	row(fmt.Sprintf("an nsc store of %d users in %d accounts, half of whom can read it", storeUsers, storeAccounts), middle(f.whoStore), whoStoreTarget)
-	row(fmt.Sprintf("the fleet of %d, who can all read it", f.all), middle(f.whoFleet), whoFleetTarget)
+	row(fmt.Sprintf("an nsc store of %d users in %d accounts, half of whom can read the stream", storeUsers, storeAccounts), middle(f.whoStore), whoStoreTarget)
+	row(fmt.Sprintf("%d user JWTs that all allow reading the stream", f.all), middle(f.whoFleet), whoFleetTarget)
 }

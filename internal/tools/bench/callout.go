@@ -173,9 +173,10 @@ func settledGoroutines() int {
 
 func (f calloutFigures) table(b *bytes.Buffer) {
 	b.WriteString("\n## Logins through the auth callout\n\n" +
-		"Operator mode with xkey; server, service and clients share one process. Each login is a new user,\n" +
-		"with an RS256 token. The baseline, \"constant\", signs a set of the same size without verifying, logging or counting.\n" +
-		"The users differ only in their names, so the invariants run once ([ADR 60](adr/0060-required-rows.md)).\n\n" +
+		"The server runs in operator mode and encrypts callouts with an xkey. Server, callout service and clients share one process.\n" +
+		"Each login is a new user with an RS256 token. The baseline, \"constant\", is a handler that signs fixed permissions of the same size\n" +
+		"and does not verify, log or count anything. The users differ only in their names, so the service checks the invariants\n" +
+		"only once ([ADR 60](adr/0060-required-rows.md)).\n\n" +
 		"| profile | clients | p50 ms, constant | service | ratio (at most 1.2) | logins/s, constant | service | ratio (at least 0.85) |\n" +
 		"|---|---|---|---|---|---|---|---|\n")
 	median := func(values []float64) float64 { return quantile(values, 0.5) }
@@ -186,9 +187,9 @@ func (f calloutFigures) table(b *bytes.Buffer) {
 			p50, verdict(p50 <= 1.2), median(s.rate[0]), median(s.rate[1]), rate, verdict(rate >= 0.85))
 	}
 	first, second := slices.Max(f.heap[:len(f.heap)/2]), slices.Max(f.heap[len(f.heap)/2:])
-	fmt.Fprintf(b, "\n- largest live heap over %d logins of `web`: %.1f MiB in the first half, %.1f MiB in the second (at most 1.1 times): %s\n",
+	fmt.Fprintf(b, "\n- Target: the heap grows by at most 10%% over %d logins of `web`. Its peak was %.1f MiB in the first half and %.1f MiB in the second: %s.\n",
 		f.logins, first, second, verdict(second <= 1.1*first))
-	fmt.Fprintf(b, "- left after the drain: %d goroutines, %d subscriptions: %s\n", f.goroutines, f.subscriptions,
+	fmt.Fprintf(b, "- Target: the service leaves nothing behind after it drains. It left %d goroutines, %d subscriptions: %s.\n", f.goroutines, f.subscriptions,
 		verdict(f.goroutines+f.subscriptions == 0))
 	f.rowsTable(b)
 }

@@ -113,8 +113,8 @@ func runClients(r io.Reader, w io.Writer) error {
 
 func (f calloutFigures) rowsTable(b *bytes.Buffer) {
 	b.WriteString("\n### With two required rows\n\n" +
-		"The service also reads two rows from the leader at each login; the constant handler reads none. The clients run in a separate\n" +
-		"process, so CPU is the time that server and service spend on one login.\n\n" +
+		"At each login the service also reads two key-value entries from the stream leader; the constant handler reads none. The clients\n" +
+		"run in a separate process, so CPU is the time that server and service spend on one login.\n\n" +
 		"| profile | clients | CPU ms, constant | service | ratio (at most 1.35) | " +
 		"p50 ms, constant | service | logins/s, constant | service |\n" +
 		"|---|---|---|---|---|---|---|---|---|\n")

@@ -98,8 +98,8 @@ func (c command) run(ctx context.Context, args ...string) (time.Duration, error)
 }
 
 func (f figures) commandTable(b *bytes.Buffer) {
-	b.WriteString("\n## A command\n\nCPU time, user plus system, of a whole cotalctl process. The baseline only starts, parses its arguments and prints.\n\n| what | CPU, ms | 10th to 90th percentile, ms | runs |\n|---|---:|---|---:|\n")
+	b.WriteString("\n## A command\n\nThe table shows the CPU time, user plus system, of a whole cotalctl process. The baseline only starts, parses its arguments and prints.\n\n| what | CPU, ms | 10th to 90th percentile, ms | runs |\n|---|---:|---|---:|\n")
 	millisRows(b, f.command.version, f.command.mint)
 	got := f.command.mint.median()
-	fmt.Fprintf(b, "\nTarget: a mint in less than %.0f ms of CPU. Got %s ms: **%s**.\n", commandTarget.Seconds()*1000, millis(got), verdict(got < commandTarget))
+	fmt.Fprintf(b, "\nTarget: a mint takes less than %.0f ms of CPU. Got %s ms: **%s**.\n", commandTarget.Seconds()*1000, millis(got), verdict(got < commandTarget))
 }

@@ -34,7 +34,7 @@ func TestMeasureAudit(t *testing.T) {
 	}
 	var text bytes.Buffer
 	figures{audit: f}.auditTable(&text)
-	if got := text.String(); !strings.Contains(got, "| audit, 20 |") || strings.Contains(got, "%!") {
+	if got := text.String(); !strings.Contains(got, "| audit, 20 users |") || strings.Contains(got, "%!") {
 		t.Errorf("got the report\n%s", got)
 	}
 }

@@ -171,8 +171,8 @@ func (m many) starts(ctx context.Context, f *manyFigures) error {
 
 // commands times the same commands in the directory with many spaces and in the directory with one.
 func (m many) commands(ctx context.Context, f *manyFigures) error {
-	f.provision.name, f.provisionOne.name = "`provision --server`, among many spaces", "the same, with one space"
-	f.mint.name, f.mintOne.name = "`mint`, among many spaces", "the same, with one space"
+	f.provision.name, f.provisionOne.name = "`provision --server`, among many spaces", "`provision --server`, with one space"
+	f.mint.name, f.mintOne.name = "`mint`, among many spaces", "`mint`, with one space"
 	for _, d := range []struct {
 		dir             string
 		provision, mint *sample
@@ -213,13 +213,14 @@ func (m many) inTurn(ctx context.Context, dir, url string, provision, mint *samp
 
 func (f figures) manyTable(b *bytes.Buffer) {
 	m := f.many
-	fmt.Fprintf(b, "\n## Many spaces\n\nA directory with %d spaces. They have no agents, so the figures show only the cost of cotalctl; the load on a server is in\n"+
-		"[another table](#spaces-and-agents-on-a-broker). A start is timed until clients can connect. For a command, the figure is CPU time.\n\n"+
+	fmt.Fprintf(b, "\n## Many spaces\n\nThe space directory contains %d spaces. They have no agents, so the figures show only the cost of cotalctl;\n"+
+		"[another table](#spaces-and-agents-on-a-broker) shows the load on a server. A broker's start is timed until clients can connect.\n"+
+		"For `provision` and `mint`, the figure is CPU time.\n\n"+
 		"| what | ms | 10th to 90th percentile, ms | runs |\n|---|---:|---|---:|\n", m.spaces)
 	millisRows(b, m.ours, m.stock, m.provision, m.provisionOne, m.mint, m.mintOne)
 	times := func(a, of sample) float64 { return a.median().Seconds() / of.median().Seconds() }
 	start, provision, mint := times(m.ours, m.stock), times(m.provision, m.provisionOne), times(m.mint, m.mintOne)
-	fmt.Fprintf(b, "\nTargets: a start takes at most %.1f times as long as the stock server's: **%s** (%.2f); a command takes at most %.1f times as long as with one space: `provision` "+
-		"**%s** (%.2f), `mint` **%s** (%.2f).\n", startTarget, verdict(start <= startTarget), start, besideTarget, verdict(provision <= besideTarget), provision,
+	fmt.Fprintf(b, "\n- Target: `broker run` takes at most %.1f times as long to start as the stock server: **%s** (%.2f).\n"+
+		"- Target: a command takes at most %.1f times as long as with one space: `provision` **%s** (%.2f), `mint` **%s** (%.2f).\n", startTarget, verdict(start <= startTarget), start, besideTarget, verdict(provision <= besideTarget), provision,
 		verdict(mint <= besideTarget), mint)
 }

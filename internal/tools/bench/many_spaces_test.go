@@ -21,7 +21,7 @@ func TestMeasureMany(t *testing.T) {
 	}
 	var b bytes.Buffer
 	figures{many: f}.manyTable(&b)
-	if got := b.String(); !strings.Contains(got, "A directory with 3 spaces.") || strings.Contains(got, "NaN") {
+	if got := b.String(); !strings.Contains(got, "contains 3 spaces.") || strings.Contains(got, "NaN") {
 		t.Errorf("got %s", got)
 	}
 }

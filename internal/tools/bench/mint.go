@@ -223,10 +223,10 @@ func measureMint(s *subject, d time.Duration) (mintFigures, error) {
 
 func (f figures) mintTables(b *bytes.Buffer) {
 	m := f.mint
-	b.WriteString("## Mint\n\nOne goroutine. The baseline uses only the standard library: it generates a key and signs, with an existing key, the same\n" +
-		"bytes as the credential's signature. The other rows generate a key and a whole JWT.\n\n")
+	b.WriteString("## Mint\n\nEverything runs on one goroutine. The baseline uses only the standard library: it generates one key, and uses an\n" +
+		"existing key to sign the bytes that a credential's signature covers. The other rows generate a key and a whole JWT.\n\n")
 	mintTable(b, "a compiled set", mintTarget, m.bare, m.mint, m.plain, m.prepared, m.whole)
-	fmt.Fprintf(b, "The same user with a scoped signing key. The JWT has %d bytes, and the baseline signs the same bytes.\n\n", m.scopedBytes)
+	fmt.Fprintf(b, "The next table mints the same user with a scoped signing key. The JWT then has only %d bytes, so the baseline signs less too.\n\n", m.scopedBytes)
 	mintTable(b, "a scoped user", scopedTarget, m.bareScoped, m.scoped, m.plainScoped)
 	b.WriteString("## Compile\n\n| what | µs | 10th to 90th percentile, µs | allocations |\n|---|---:|---|---:|\n")
 	for _, s := range []sample{m.compile, m.whole} {
@@ -242,6 +242,6 @@ func mintTable(b *bytes.Buffer, what string, target float64, bare, ours, plain s
 		fmt.Fprintf(b, "| %s | %.0f | %s | %s to %s | %.0f | %.2f |\n", s.name, s.perSecond(), micros(s.median()), micros(s.quantile(0.1)), micros(s.quantile(0.9)), s.allocs, ratio(bare, s))
 	}
 	share := ratio(bare, ours)
-	fmt.Fprintf(b, "\nTarget: minting %s reaches at least %.2f of the baseline's rate. Got %.3f: **%s**. It is %.1f times as fast as plain jwt/v2.\n\n",
+	fmt.Fprintf(b, "\nTarget: minting %s reaches at least %.2f of the baseline's rate. Got %.3f: **%s**. Minting is %.1f times as fast as plain jwt/v2.\n\n",
 		what, target, share, verdict(share >= target), ratio(plain, ours))
 }

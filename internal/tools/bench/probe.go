@@ -62,9 +62,10 @@ func runProbe(ctx context.Context, o options, stdout io.Writer) error {
 }
 
 func (f probeFigures) table(b *bytes.Buffer) {
-	b.WriteString("\n## Probe\n\nOne run of `cotalctl probe --all` on the default contract, including its embedded broker and the tests of effects and residuals.\n\n" +
+	b.WriteString("\n## Probe\n\nThe table shows one run of `cotalctl probe --all` on the default contract. The times include the embedded broker\n" +
+		"and the tests of effects and residuals.\n\n" +
 		"| operations | disagreements | wall, s | CPU, s |\n|---:|---:|---:|---:|\n")
 	fmt.Fprintf(b, "| %d | %d | %.1f | %.1f |\n", f.Operations, len(f.Disagreements), f.wall.Seconds(), f.cpu.Seconds())
-	fmt.Fprintf(b, "\nTarget: at least %d operations in less than %.0f s: **%s**.\n", probeOperations, probeTarget.Seconds(),
+	fmt.Fprintf(b, "\nTarget: the probe tries at least %d operations in less than %.0f s: **%s**.\n", probeOperations, probeTarget.Seconds(),
 		verdict(f.Operations >= probeOperations && f.wall < probeTarget))
 }

@@ -196,7 +196,7 @@ func (b *bench) project() way {
 func (b *bench) raw() way {
 	var open conns
 	return way{
-		name:   "the same calls, raw",
+		name:   "baseline: replay of the requests",
 		before: func() (err error) { open, err = b.fresh(); return err },
 		op: func() error {
 			for _, c := range b.calls {
@@ -242,10 +242,10 @@ func changes(subject string) bool {
 
 func (f figures) provisionTable(b *bytes.Buffer) {
 	p := f.provision
-	fmt.Fprintf(b, "## Provision of a space\n\nAn embedded broker over loopback, with file storage in the temporary directory and new accounts for each space. The baseline\n"+
-		"replays the same %d modifying requests in sequence on an open connection and checks only for errors. cotalctl also plans them\n"+
-		"and verifies each result. Both times include the disk.\n\n| what | ms | 10th to 90th percentile, ms | spaces |\n|---|---:|---|---:|\n", p.calls)
+	fmt.Fprintf(b, "## Provision of a space\n\nEach space gets new accounts on an embedded broker, which listens on loopback and stores files in the temporary\n"+
+		"directory. cotalctl plans the requests, sends them and verifies each result. The baseline replays the %d requests that change\n"+
+		"something, in sequence on an open connection, and checks only for errors. Both times include disk writes.\n\n| what | ms | 10th to 90th percentile, ms | spaces |\n|---|---:|---|---:|\n", p.calls)
 	millisRows(b, p.project, p.raw)
 	share := ratio(p.project, p.raw)
-	fmt.Fprintf(b, "\nTarget: at most %.1f times as long as the raw calls. Got %.2f: **%s**.\n", provisionTarget, share, verdict(share <= provisionTarget))
+	fmt.Fprintf(b, "\nTarget: provisioning takes at most %.1f times as long as the baseline. Got %.2f: **%s**.\n", provisionTarget, share, verdict(share <= provisionTarget))
 }

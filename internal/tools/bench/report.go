@@ -33,9 +33,9 @@ type figures struct {
 // report is the whole text, in Markdown.
 func (f figures) report() []byte {
 	var b bytes.Buffer
-	b.WriteString("# Performance\n\nMade by `make bench`, which runs `go run ./internal/tools/bench -o docs/performance.md`. Each figure is measured\n" +
-		"in turn with its baseline, after a warm-up. Times are medians over all rounds. Ratios are computed for each round and then\n" +
-		"reduced to their median, so a busy machine affects them less than the times.\n\n")
+	b.WriteString("# Performance\n\n`make bench` generates this page. Each operation is measured in alternation with its baseline, after a warm-up.\n" +
+		"A time is the median over all rounds. In most tables a ratio is the median of the ratios of the single rounds, so a busy\n" +
+		"machine affects the ratios less than the times.\n\n")
 	m := f.machine
 	fmt.Fprintf(&b, "- machine: %s, %d logical CPUs, GOMAXPROCS %d, %s\n- %s; %s\n- measured: %s; JWT of %d bytes\n\n", m.cpu, m.cpus, m.procs, m.platform,
 		m.goVersion, strings.Join(m.libraries, ", "), f.name, f.mint.jwtBytes)

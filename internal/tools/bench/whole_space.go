@@ -156,7 +156,7 @@ func measureWhole(s *subject, d time.Duration) (f wholeFigures, err error) {
 	f.endpoints = s.whole.Endpoints
 	half := f.endpoints / 2
 	lists := [][]job{{{s.profile, s.holder(half)}}, {{s.profile, s.holder(f.endpoints)}}, s.jobs(half), s.jobs(f.endpoints)}
-	names := []string{"the holder, %d endpoints", "the holder, %d endpoints", "the whole space, %d endpoints", "the whole space, %d endpoints"}
+	names := []string{"one user, %d endpoints", "one user, %d endpoints", "the whole space, %d endpoints", "the whole space, %d endpoints"}
 	entries := make([]int, len(lists))
 	ways := make([]way, len(lists))
 	for i, jobs := range lists {
@@ -187,8 +187,9 @@ func measureWhole(s *subject, d time.Duration) (f wholeFigures, err error) {
 
 func (f figures) wholeTable(b *bytes.Buffer) {
 	w := f.whole
-	fmt.Fprintf(b, "## Compile of a whole space\n\n\"The holder\" is the measured profile with a capability for every endpoint: 12 commands, on two rails and with two targets each.\n"+
-		"\"The whole space\" adds every other profile, and repeats the endpoint profiles for each endpoint: %d sets with %d endpoints.\n\n"+
+	fmt.Fprintf(b, "## Compile of a whole space\n\n\"One user\" has the measured profile and may call 12 commands of every endpoint, each on two rails and with two targets.\n"+
+		"\"The whole space\" adds every other profile, and repeats the endpoint profiles for each endpoint. That makes %d permission sets\n"+
+		"for %d endpoints.\n\n"+
 		"| what | ms | 10th to 90th percentile, ms | entries | allocations | allocations per entry |\n|---|---:|---|---:|---:|---:|\n", w.sets, w.endpoints)
 	for _, r := range []struct {
 		sample
@@ -197,6 +198,6 @@ func (f figures) wholeTable(b *bytes.Buffer) {
 		fmt.Fprintf(b, "| %s | %s | %s to %s | %d | %.0f | %.0f |\n", r.name, millis(r.median()), millis(r.quantile(0.1)), millis(r.quantile(0.9)), r.entries, r.allocs, r.allocs/float64(r.entries))
 	}
 	holder, space := ratio(w.holder2, w.holder), ratio(w.space2, w.space)
-	fmt.Fprintf(b, "\nTarget: twice the rows take at most %.1f times as long. Got %.2f for the holder: **%s**; %.2f for the space: **%s**.\n\n",
+	fmt.Fprintf(b, "\nTarget: twice as many endpoints take at most %.1f times as long. Got %.2f for one user: **%s**; %.2f for the space: **%s**.\n\n",
 		linearTarget, holder, verdict(holder <= linearTarget), space, verdict(space <= linearTarget))
 }
