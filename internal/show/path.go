@@ -5,7 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Path makes a path relative if it is below the working directory.
@@ -24,8 +27,16 @@ var plainWord = regexp.MustCompile(`^[\pL\pN_@%+=:,./-]+$`)
 
 // Arg is Path for a command that the user may paste: quoted where a shell would split or expand it.
 func Arg(path string) string {
-	if path = Path(path); plainWord.MatchString(filepath.ToSlash(path)) {
+	absolute := filepath.IsAbs(path)
+	if path = Path(path); absolute && strings.HasPrefix(path, "-") {
+		path = "./" + path // so that no command takes it for a flag
+	}
+	switch {
+	case plainWord.MatchString(filepath.ToSlash(path)):
 		return path
+	case !utf8.ValidString(path) || strings.ContainsFunc(path, unicode.IsControl):
+		quoted := strconv.Quote(path) // messages escape such bytes, and a shell reads escapes only inside $'…'
+		return "$'" + strings.ReplaceAll(quoted[1:len(quoted)-1], "'", `\'`) + "'"
 	}
 	return Word(path)
 }
