@@ -216,6 +216,8 @@ func TestKeys(t *testing.T) {
 	ok(t, must(age.Encrypt(&file, must(Recipients([]string{recipient, "ssh.pub"}, os.ReadFile))...)).Close())
 	for _, path := range []string{"age.key", "ssh.key"} {
 		must(age.Decrypt(bytes.NewReader(file.Bytes()), must(Identities(path, os.ReadFile))...))
+		pasted := bytes.ReplaceAll(append([]byte("\n"), must(os.ReadFile(path))...), []byte("\n"), []byte(" \r\n  "))
+		must(Identities(path, func(string) ([]byte, error) { return pasted, nil }))
 	}
 	key := strings.Fields(string(must(os.ReadFile("age.key"))))[4]
 	for _, arg := range []string{key, "age.key", "ssh.key", recipient[:20], os.DevNull} {

@@ -17,7 +17,10 @@ import (
 
 // Errors in this file never quote their input, which may be a misplaced private key.
 
-const recipientHint = "a recipient is a public key (age1…, ssh-ed25519 …, ssh-rsa …) or a file of them; cotalctl space key FILE makes one"
+const (
+	recipientHint = "a recipient is a public key (age1…, ssh-ed25519 …, ssh-rsa …) or a file of them; cotalctl space key FILE makes one"
+	identityHint  = "name the file that cotalctl space key or age-keygen wrote; --identity - reads a decrypted key from a pipe"
+)
 
 // NewIdentity writes a private key to a new file, as age-keygen does, and returns its recipient.
 func NewIdentity(path string) (string, error) {
@@ -89,6 +92,9 @@ func Identities(path string, read func(path string) ([]byte, error)) (all []age.
 	if err != nil {
 		return nil, err
 	}
+	if text = trimLines(text); len(text) == 0 {
+		return nil, exit.Failed(fmt.Errorf("%s is empty", path), identityHint)
+	}
 	if bytes.HasPrefix(text, []byte("-----BEGIN")) {
 		all = make([]age.Identity, 1)
 		all[0], err = agessh.ParseIdentity(text)
@@ -96,8 +102,15 @@ func Identities(path string, read func(path string) ([]byte, error)) (all []age.
 		all, err = age.ParseIdentities(bytes.NewReader(text))
 	}
 	if err != nil {
-		return nil, exit.Failed(fmt.Errorf("%s is not an age or SSH private key, or has a passphrase", path),
-			"name the file that cotalctl space key or age-keygen wrote; --identity - reads a decrypted key from a pipe")
+		return nil, exit.Failed(fmt.Errorf("%s is not an age or SSH private key, or has a passphrase", path), identityHint)
 	}
 	return all, nil
+}
+
+// trimLines removes the white space around each line. Pasting a key adds some, and age refuses it.
+func trimLines(text []byte) (out []byte) {
+	for line := range bytes.FieldsFuncSeq(bytes.TrimSpace(text), func(r rune) bool { return r == '\n' || r == '\r' }) {
+		out = fmt.Appendf(out, "%s\n", bytes.TrimSpace(line))
+	}
+	return out
 }
