@@ -115,6 +115,10 @@ func TestConfigMaps(t *testing.T) {
 		{"a missing key", strings.Replace(string(helm), "  auth.conf:", "  other:", 1), "m.yaml:18:7: server configuration: include"},
 		{"a syntax error", strings.Replace(string(helm), "user: app,", "user: app x,", 1), "m.yaml:24:18: server configuration"},
 		{"broken YAML", string(helm) + "x: [Hidden-1", "no valid Kubernetes manifest"},
+		{"CR", strings.ReplaceAll(string(helm), "\n", "\r"), "A062:22 A064:12 A096:12"},
+		{"a code fence", "```\n" + string(helm), "m.yaml:1:1: a code fence"},
+		{"a tab", strings.Replace(string(helm), "  name:", "\tname:", 1), "m.yaml:10:1: tab character"},
+		{"a no-break space", strings.Replace(string(helm), "kind: S", "kind:\u00a0S", 1), "m.yaml:4:6: no-break space"},
 		{"another program's", "kind: ConfigMap\ndata:\n  redis.conf: port 6379\n", "neither a credential"},
 	} {
 		r, err := audit.Bytes(audit.Config{}, "m.yaml", []byte(tt.text))

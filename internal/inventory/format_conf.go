@@ -45,7 +45,7 @@ func isConf(f *file) bool {
 	switch {
 	case bytes.IndexByte(f.text, 0) >= 0:
 		return false
-	case filepath.Ext(f.name) == ".conf":
+	case Ext(f.name) == ".conf":
 		return true
 	}
 	return !bytes.HasPrefix(bytes.TrimSpace(f.text), []byte(tokenStart)) && !bytes.Contains(f.text, []byte("-----BEGIN ")) &&
@@ -67,7 +67,7 @@ func readConf(r *reader, f *file) error {
 
 // loadConf parses a file and decides by its name and its top-level keys whether it is for nats-server.
 func loadConf(o natsconf.Options, f *file) (*natsconf.Config, error) {
-	dotConf := filepath.Ext(f.name) == ".conf"
+	dotConf := Ext(f.name) == ".conf"
 	expected := dotConf && (f.named || strings.Contains(strings.ToLower(filepath.Base(f.name)), "nats") || natsPort().Match(f.text))
 	c, err := natsconf.Load(o, f.name, f.text)
 	ours := expected || dotConf && natsKeyInText().Match(f.text)

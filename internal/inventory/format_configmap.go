@@ -12,13 +12,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-var configMapKind = lazy.Regexp(`(?m)(?:^|[{,])[ \t-]*"?kind"?\s*:\s*["']?ConfigMap(?:List)?\b`)
+var configMapKind = lazy.Regexp(`(?m)(?:^|[\r{,])[ \t-]*"?kind"?\s*:\s*["']?ConfigMap(?:List)?\b`)
 
 // isConfigMap recognises Kubernetes manifests with a ConfigMap, in YAML or JSON.
 func isConfigMap(f *file) bool {
-	return bytes.Contains(f.text, []byte("ConfigMap")) && filepath.Ext(f.name) != ".conf" && configMapKind().Match(f.text)
+	return bytes.Contains(f.text, []byte("ConfigMap")) && Ext(f.name) != ".conf" && configMapKind().Match(f.text)
 }
 
 // configMap is a ConfigMap, a list of objects, or any other object.
@@ -32,7 +33,7 @@ type configMap struct {
 // readConfigMap reads each server configuration in the ConfigMaps of a file. Their variables stay unknown: they come from the pod's
 // environment, not from ours.
 func readConfigMap(r *reader, f *file) error {
-	maps, err := decodeConfigMaps(f.text)
+	maps, err := decodeConfigMaps(f.name, f.text)
 	if err != nil {
 		if bytes.Contains(f.text, []byte("{{")) || !natsKeyInText().Match(f.text) { // a Helm template, or another program's ConfigMap
 			return errors.Join(err, errForeign)
@@ -57,7 +58,7 @@ func readConfigMap(r *reader, f *file) error {
 
 var yamlLine = lazy.Regexp(`line \d+`)
 
-func decodeConfigMaps(text []byte) (out []configMap, err error) {
+func decodeConfigMaps(name string, text []byte) (out []configMap, err error) {
 	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var doc configMap
 		err := decoder.Decode(&doc)
@@ -66,6 +67,11 @@ func decodeConfigMaps(text []byte) (out []configMap, err error) {
 		}
 		// Other kinds of object may have other types under these keys. The parser's error may quote a secret, so keep only its line number.
 		_, mistyped := errors.AsType[*yaml.TypeError](err)
+		if err != nil && !mistyped {
+			if cause := source.PasteError(name, text, decoder, err); cause != nil {
+				return nil, cause
+			}
+		}
 		if err != nil && (!mistyped || slices.Contains([]string{"", "ConfigMap", "ConfigMapList", "List"}, doc.Kind)) {
 			return nil, &contract.Problem{What: "is no valid Kubernetes manifest", Got: "an error in the YAML " + yamlLine().FindString(err.Error()),
 				Hint: "give rendered manifests, as helm template or kubectl get -o yaml prints them"}

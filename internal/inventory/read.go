@@ -158,9 +158,12 @@ func (r *reader) visitReal(path, real string, named bool) (held bool) {
 	return r.add(&file{name: path, dir: filepath.Dir(path), named: named, raw: data})
 }
 
+// Ext returns a file's extension in lower case, so that APP.CREDS counts as a credential.
+func Ext(path string) string { return strings.ToLower(filepath.Ext(path)) }
+
 // Suggestive reports whether a file has the extension of a credential, JWT or configuration.
 func Suggestive(path string) bool {
-	return slices.Contains([]string{".creds", ".jwt", ".conf"}, filepath.Ext(path))
+	return slices.Contains([]string{".creds", ".jwt", ".conf"}, Ext(path))
 }
 
 func (r *reader) directory(path, real string) (held bool) {
@@ -183,7 +186,10 @@ func (r *reader) directory(path, real string) (held bool) {
 func (r *reader) add(f *file) bool {
 	switch err := r.decode(f); {
 	case errors.Is(err, errForeign):
-		return r.skip(f.name, f.named || filepath.Ext(f.name) == ".creds", err)
+		if len(f.raw) == 0 {
+			err = errors.New("is empty")
+		}
+		return r.skip(f.name, f.named || Ext(f.name) == ".creds", err)
 	case errors.Is(err, errTooLarge):
 		return r.skip(f.name, f.named || Suggestive(f.name) || isCompiled(f), err)
 	case err != nil:

@@ -37,7 +37,7 @@ func TestStdin(t *testing.T) {
 		err   string
 	}{
 		{"account before its user", files["account"], []string{dir, "-", "-"}, []string{"A046", "A048"}, 2, ""},
-		{"empty", nil, []string{"-"}, nil, 0, "stdin: is neither a credential nor a compiled set"},
+		{"empty", nil, []string{"-"}, nil, 0, "stdin: is empty"},
 		{"two JWTs", append(append(slices.Clone(files["account"]), '\n'), files["user"]...), []string{"-"}, nil, 0,
 			"stdin:2:1: JWT, got more text after the first one"},
 		{"too large", bytes.Repeat([]byte("x"), inventory.MaxCredential+10), []string{"-"}, nil, 0, "stdin: is too large"},

@@ -164,6 +164,24 @@ func (u invisibles) cause(file string, text []byte, err error) Error {
 	return Error{Pos: e.at.pos(file), What: "not valid YAML: " + e.what}
 }
 
+// PasteError explains a syntax error of dec by a code fence, or by a tab or blank where the parser stopped. It returns nil for any other
+// cause, and never quotes the text. It is for YAML that [Parse] does not read, such as Kubernetes manifests.
+func PasteError(file string, text []byte, dec *yaml.Decoder, err error) *Error {
+	if fence := codeFence(file, text); fence != nil {
+		return fence
+	}
+	at := stoppedAt(dec, text, err).(*syntaxError).at
+	for _, b := range findInvisibles(string(text)).blanks {
+		if (b.line == at.line || b.line == at.line-1) && b.separates(text) {
+			return new(b.wrong(file))
+		}
+	}
+	if lines := bytes.Split(text, []byte("\n")); at.line <= len(lines) && bytes.HasPrefix(bytes.TrimLeft(lines[at.line-1], " "), []byte("\t")) {
+		return new(invisibles{tab: at}.tabs(file))
+	}
+	return nil
+}
+
 // codeFence returns an error if the text was copied from Markdown together with its fence.
 func codeFence(file string, text []byte) *Error {
 	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("```")) {
