@@ -81,7 +81,11 @@ func (c *calloutExplainCmd) presented(a *app) (p identity.Presented, err error) 
 		}
 		token, err = a.files.Text(c.TokenFile, source.MaxBytes)
 	}
-	if p.Token = strings.TrimSpace(string(token)); p.Token == "" && err == nil {
+	switch p.Token = strings.TrimSpace(string(token)); {
+	case p.Token != "" || err != nil:
+	case c.TokenFile != "":
+		err = exit.Usage(errors.New("--token-file: the file is empty"), "write the token into it")
+	default:
 		err = exit.Usage(errors.New("no token or certificate was given"), "use --token, --token-file or --cert")
 	}
 	return p, err

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -64,7 +63,8 @@ func readFolder() (*folder, error) {
 		case len(candidates) >= maxOpened && name != localPolicy:
 			f.unopened++
 		default:
-			if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
+			// A broken link is listed as unreadable. Anything named policy.yaml counts, because init would refuse that name.
+			if info, err := os.Stat(name); err != nil || info.Mode().IsRegular() || name == localPolicy {
 				candidates = append(candidates, name)
 			}
 		}
@@ -96,7 +96,7 @@ func (f *folder) classify(names []string) {
 		case slices.Contains(unreadable, name):
 		case slices.ContainsFunc(found.Servers, func(s *inventory.Server) bool { return s.At.File == name }):
 			f.configs = append(f.configs, name)
-		case found.Files[name] && filepath.Ext(name) != ".conf": // a .conf without a server is an include file
+		case found.Files[name] && inventory.Ext(name) != ".conf": // a .conf without a server is an include file
 			f.creds = append(f.creds, name)
 		}
 	}

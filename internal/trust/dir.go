@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -162,7 +163,7 @@ func (d *Dir) load() error {
 	}
 	op, err := jwt.DecodeOperatorClaims(string(text))
 	if err != nil {
-		return fmt.Errorf("%s: %w", d.join(operatorFile), err)
+		return damaged(d.join(operatorFile), err)
 	}
 	if !op.IsSelfSigned() {
 		return fmt.Errorf("%s: issuer, got %s, want %s", d.join(operatorFile), op.Issuer, op.Subject)
@@ -173,13 +174,21 @@ func (d *Dir) load() error {
 	}
 	sys, err := d.decodeAccount(string(text))
 	if err != nil {
-		return fmt.Errorf("%s: %w", d.join(systemFile), err)
+		return damaged(d.join(systemFile), err)
 	}
 	if sys.Subject != op.SystemAccount {
 		return fmt.Errorf("%s: account, got %s, want %s as %s says", d.join(systemFile), sys.Subject, op.SystemAccount, operatorFile)
 	}
 	d.system = sys
 	return nil
+}
+
+// damaged is the error for a file of the directory that cannot be decoded.
+func damaged(path string, err error) error {
+	if errors.Is(err, io.EOF) {
+		err = errors.New("the file is empty")
+	}
+	return withHint(fmt.Errorf("%s: %w", path, err), "if the file is damaged, restore it from a backup")
 }
 
 // decodeAccount reads an account JWT that the operator signed.

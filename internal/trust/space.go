@@ -76,7 +76,7 @@ func (d *Dir) Space(space string) (SpaceInfo, error) {
 		}
 	}
 	if err != nil {
-		return SpaceInfo{}, fmt.Errorf("%s: %w", d.join(spaceRel(space)), err)
+		return SpaceInfo{}, damaged(d.join(spaceRel(space)), err)
 	}
 	return info, nil
 }
