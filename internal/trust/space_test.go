@@ -58,7 +58,7 @@ func TestSpaceIsStrict(t *testing.T) {
 		{"topology: t\nreplicas: 1\n", "contract, got nothing"},
 		{"contract: c\nreplicas: 9\n", "topology, got nothing"},
 		{"contract: [c]\n", "cannot unmarshal"},
-		{"", "EOF"},
+		{"", "the file is empty"},
 	} {
 		if _, err := d.WriteSpace("main", trust.SpaceInfo{Contract: "c", Topology: "t", Replicas: 2}); err != nil {
 			t.Fatal(err)
