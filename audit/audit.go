@@ -27,7 +27,7 @@ import (
 
 // Config sets the contract, the clock and the limits of an audit.
 type Config struct {
-	Contract *contract.Contract // nil: generic checks only
+	Contract *contract.Contract // nil runs only the generic checks
 	// Unnamed marks Contract as only a default. [Paths] drops it if no input belongs to that contract, and uses another embedded contract
 	// if the credentials name one.
 	Unnamed  bool

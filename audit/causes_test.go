@@ -32,7 +32,7 @@ func TestCauses(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name, permissions string
-		want              map[string]string // code → cause
+		want              map[string]string // the expected cause of each code
 	}{
 		{"everything", `{}`, map[string]string{"A001": "A001", "A002": "A001", "A004": "A001", "A072": "A001"}},
 		{"one direction", `{subscribe: "_INBOX.>"}`, map[string]string{"A001": "A001", "A002": "A002", "A004": "A001", "A072": "A001"}},

@@ -19,7 +19,7 @@ type Deputy struct {
 	Topology  string   `json:"topology"`
 	Account   string   `json:"account"`   // the account in which the server publishes
 	Class     string   `json:"class"`     // one of the contract format's deputy classes
-	Rows      []string `json:"rows"`      // the rows that allow it, sorted; empty if unknown
+	Rows      []string `json:"rows"`      // the rows that allow the entry, sorted; empty if unknown
 	Targets   []string `json:"targets"`   // patterns of the subjects that the messages can be sent to
 	Except    []string `json:"except"`    // the parts of Targets that the server refuses
 	Stores    []string `json:"stores"`    // resources of the contract that store the messages

@@ -116,7 +116,7 @@ type minter struct {
 	cfg      audit.Config
 	topology *contract.Topology
 	profile  *contract.Profile
-	account  string // "": the profile's home
+	account  string // "" means the profile's own account
 	issuer   *mint.Issuer
 }
 

@@ -24,13 +24,13 @@ const (
 
 // Render has the options of [Report.Write].
 type Render struct {
-	Format  string // one of Format…; "" is text
-	Color   bool   // text: use terminal colours
+	Format  string // one of the Format constants; "" means text
+	Color   bool   // use terminal colours in the text format
 	Version string // SARIF: the version of the tool
 	Dir     string // SARIF: the working directory, an absolute path; files below it are named relative to it
 	FailOn  string // findings of this severity and above are failures; "" is Error
-	Notes   bool   // text, SARIF: include notes; implied if FailOn is Note
-	Verbose bool   // text: every finding in full, with the notes
+	Notes   bool   // include notes in text and SARIF; implied if FailOn is Note
+	Verbose bool   // print every finding in full, with the notes, in the text format
 
 	// OmitSuppressed leaves waived and baselined findings out of SARIF. GitHub ignores suppressions and would show them as open alerts.
 	OmitSuppressed bool

@@ -18,7 +18,7 @@ func TestOrdinaryPoliciesAreClean(t *testing.T) {
 	}
 	var got []string
 	for _, file := range files {
-		if filepath.Base(file) == "every-key.yaml" { // it has an admin and a dangerous row
+		if filepath.Base(file) == "every-key.yaml" { // this example has an admin and a dangerous row
 			continue
 		}
 		c, err := matrix.LoadFile(file)

@@ -18,7 +18,7 @@ type run struct {
 	findings
 	cfg      Config
 	report   Report
-	rules    map[string]*invariants.Rules // by space
+	rules    map[string]*invariants.Rules // keyed by space
 	verdicts map[holder.Class]*verdict
 	profiles map[string]bool // the profiles that were judged
 	deputies deputyTable

@@ -27,7 +27,7 @@ type Ruler interface {
 type PolicyRule struct {
 	Check
 	Twin bool   // the rule copies a built-in check, so its findings are ignored
-	Kind string // for a twin, the kind of invariant that it copies
+	Kind string // the kind of invariant that the rule copies, if Twin is set
 	Pos  contract.Pos
 }
 
@@ -51,10 +51,10 @@ const PolicyFamily = "rules"
 // RuleFinding is a finding of a user's rule, about either a principal of the input or a row.
 type RuleFinding struct {
 	Rule      PolicyRule
-	Code      string // for a twin of a kind, the code of the invariant
+	Code      string // the code of the invariant, if the rule copies a kind of invariant
 	Severity  string
 	Message   string
-	Principal int    // id, or -1
+	Principal int    // the principal's id, or -1
 	Entry     string // text of an entry of the principal, or ""
 	Witness   string
 	Row       string // row id; used if Principal is -1

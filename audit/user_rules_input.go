@@ -116,7 +116,7 @@ type InputPrincipal struct {
 	Account string         `json:"account"` // "" where it is not known
 	Spaces  []InputMember  `json:"spaces"`
 	Inbox   string         `json:"inbox"`   // first token of its own inbox, "" where it is not known
-	Unnamed string         `json:"unnamed"` // a token that none of its entries names
+	Unnamed string         `json:"unnamed"` // a token that none of the principal's entries names
 	Token   *InputClaims   `json:"token"`   // null for a compiled set
 	Pub     InputDirection `json:"pub"`
 	Sub     InputDirection `json:"sub"`

@@ -16,7 +16,7 @@ type clause struct {
 	list string // "pub.allow", "pub.deny", "sub.allow", "sub.deny"
 	text string
 	each string // "allowSubscribe", "allowPublish": once for every channel, as <ch>
-	when string // "role": only where it is set
+	when string // "role" means only if the role is set
 	why  string // the reason for a documented difference from the text
 }
 

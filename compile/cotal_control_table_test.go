@@ -153,7 +153,7 @@ var controls = []control{
 		authority: held{pub: []string{"records.lifecycle.<owner>.<actor>", "records.uid.<uid>", "API.STREAM.<MSG.GET|INFO>.<REC>"}},
 		never: slices.Concat(manage, []string{"records.frontier.>", "records.lifecycle.<owner>.bob", "records.lifecycle.<owner>.<actor>.>",
 			"records.uid.z1b2c3d4e5f6g7h8i9j0k1l2m3", "records.oblig.>", "API.CONSUMER.>", "auth.>"})},
-	{profile: "lifecycle-minter", with: map[string]any{"retirement": true}, // its retirement barrier records the frontier
+	{profile: "lifecycle-minter", with: map[string]any{"retirement": true}, // this profile's retirement barrier records the frontier
 		authority: held{pub: []string{"records.lifecycle.<owner>.<actor>", "records.uid.<uid>", "records.frontier.<uid>",
 			"API.STREAM.<MSG.GET|INFO>.<REC>"}},
 		never: []string{"records.frontier.z1b2c3d4e5f6g7h8i9j0k1l2m3", "records.frontier.<uid>.>"}},
@@ -225,7 +225,7 @@ var controls = []control{
 		never: slices.Concat(rawReads, []string{"API.STREAM.PURGE.<EPF_main|CHAT_main|KV_cotal_records_main>",
 			"API.STREAM.<DELETE|UPDATE>.>", "P.>", "$KV.>"})},
 
-	{profile: "callout", // in its own account, with no grant in the data account; the server chooses the reply subject (fixed here)
+	{profile: "callout", // the callout has its own account and no grant in the data account; the server chooses the reply subject (fixed here)
 		callout: held{sub: []string{"$SYS.REQ.USER.AUTH"}, pub: []string{"$SYS._INBOX.*.*"}},
 		never:   []string{"P.>", "API.>", "$KV.>", "$SYS.REQ.>"}, neverIn: []string{"P.>", "$SYS.REQ.USER.INFO", "$SYS.ACCOUNT.>"}},
 	{profile: "sentinel", never: []string{">"}, neverIn: []string{">"}}, // deny ">" both ways

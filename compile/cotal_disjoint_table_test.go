@@ -10,7 +10,7 @@ import (
 // apart is one difference between two holders, and the profiles whose subjects it must separate.
 type apart struct {
 	name     string
-	profiles []string // empty: every profile of a space
+	profiles []string // empty means every profile of a space
 	against  []string // the second holder's profiles, if they differ
 	differ   func(t *rapid.T, one, two *identity)
 	table    []func(one, two *identity)

@@ -88,7 +88,7 @@ type comparison struct {
 	c        *contract.Contract
 	topology *contract.Topology
 	needed   map[string]bool
-	profiles map[string]int // entries compared
+	profiles map[string]int // the number of entries compared, by profile
 	cases    int
 	pairs    int
 }

@@ -17,7 +17,7 @@ type holder struct {
 	profile string
 	pub     []string // essential publish grants, exact entries
 	sub     []string // essential subscribe grants, exact entries
-	only    bool     // it has nothing but pub, sub and its inbox
+	only    bool     // true if the profile has nothing but pub, sub and its inbox
 	never   []string // no publish grant may overlap one of these
 	neverIn []string // no subscribe grant may overlap one of these
 }

@@ -67,7 +67,7 @@ func TestRowsNameTheirResiduals(t *testing.T) {
 			t.Errorf("%s: row %s: no residual, want what a compromised holder can do", row.Pos, row.ID)
 		}
 	}
-	need := map[string]map[string]string{} // row → residual → the grant that has it, and why
+	need := map[string]map[string]string{} // for each row and residual, the grant that has the residual, and why
 	reached := map[string]bool{}           // rows for kinds that an overlay adds have no grant here
 	grants := 0
 	for _, topology := range c.Topologies {

@@ -60,7 +60,7 @@ func Join(p *contract.Profile, files ...Input) (Input, error) {
 		key string
 		pos contract.Pos
 	}
-	given := map[string]source{} // by parameter
+	given := map[string]source{} // keyed by parameter
 	var probs contract.Problems
 	for _, f := range files {
 		keys := contract.SortedKeys(f.Values)

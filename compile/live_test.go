@@ -38,7 +38,7 @@ func TestLiveProfiles(t *testing.T) {
 	total := 0
 	for _, name := range contract.SortedKeys(c.Profiles) {
 		n := counts[name]
-		if name == "sentinel" { // it has no entry to probe, not even an inbox
+		if name == "sentinel" { // the sentinel has no entry to probe, not even an inbox
 			continue
 		}
 		if n == nil || n.allowed == 0 || n.denied == 0 {

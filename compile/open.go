@@ -20,7 +20,7 @@ type Evaluator struct {
 	symbols  bool            // compared contains a symbol
 	profiles map[string]*openProfile
 	holder   Known  // the holder in the last call of Boundaries
-	bound    *Scope // that holder's scope
+	bound    *Scope // the scope of holder
 }
 
 // maxOpenProfiles bounds the cache: hostile tags can ask for any number of entries.

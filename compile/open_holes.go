@@ -7,10 +7,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Hole stands for a value that is not known when a template is evaluated.
+// Hole is a placeholder for a value that is not known when a template is evaluated.
 type Hole struct {
-	Name     string         // as the contract writes it: "owner", "r.endpoint"
-	Type     *contract.Type // nil: any text
+	Name     string         // the name in the contract, such as "owner" or "r.endpoint"
+	Type     *contract.Type // nil accepts any text
 	Optional bool           // the value may be absent
 	Param    bool           // a parameter of the profile, not a field or a list element
 }

@@ -20,13 +20,13 @@ type openGrant struct {
 	dir    Dir
 	deny   bool
 	tokens []string
-	queue  string // "": none; oneToken: some queue
+	queue  string // "" means no queue; oneToken means any queue
 	late   []lateToken
 }
 
 // lateToken is a token that contains stated values, which are filled in for each holder.
 type lateToken struct {
-	at   int // -1: the queue
+	at   int // -1 means the queue
 	form []Segment
 }
 

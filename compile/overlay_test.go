@@ -143,7 +143,7 @@ func TestOverlayGrants(t *testing.T) {
 		{"record-writer", `kv: {bucket: records, put: "svc.x"}`, closed, ""},
 		{"sentinel", `{account: space, publish: "{X}.log.x"}`, "a credential in account space, where cotal-v0.5 gives it none", ""},
 		{"record-writer", `publish: "{X}.log.x"`, "stands in account authority of topology split, which is closed to overlays", ""},
-		// controls
+		// control cases
 		{"builder", `publish: "{X}.note.{buildId}"`, "", ""},
 		{"builder", `read: {stream: BUILDLOG, how: msg-get, why: data}`, "", ""},
 		{"builder", `subscribe: "{P}.chat.*.*.team"`, "", ""},

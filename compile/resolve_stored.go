@@ -18,7 +18,7 @@ type shape struct {
 var pulling = []shape{
 	{apiPrefix + "CONSUMER.MSG.NEXT.*.>", 5},
 	{ackPrefix + "*.>", 2},
-	{ackPrefix + "*.*.*.>", 4}, // with domain and account hash
+	{ackPrefix + "*.*.*.>", 4}, // the form with domain and account hash
 	{apiPrefix + "CONSUMER.CREATE.*", 4},
 	{apiPrefix + "CONSUMER.CREATE.*.>", 4},
 	{apiPrefix + "CONSUMER.DURABLE.CREATE.*.>", 5},

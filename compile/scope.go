@@ -13,7 +13,7 @@ import (
 type Scope struct {
 	c        *contract.Contract
 	topology *contract.Topology
-	profile  *contract.Profile // nil: a space without a holder
+	profile  *contract.Profile // nil for a space without a holder
 	params   map[string]*value
 	in       Input   // the input that params came from
 	frames   []frame // each bindings and extra names, innermost last
@@ -34,7 +34,7 @@ type frame struct {
 type memo struct {
 	derived   map[string]*value    // derived names and symbols
 	names     map[string]*value    // stream names by resource id
-	resources []*contract.Resource // in the order of their ids; nil: not yet sorted
+	resources []*contract.Resource // sorted by id; nil until sorted
 	text      []byte               // templates under evaluation, as a stack
 }
 

@@ -86,7 +86,7 @@ type Document struct {
 	Pub          List   `json:"pub"`
 	Sub          List   `json:"sub"`
 	JWTBytes     int    `json:"jwt_bytes"`     // size of the encoded user JWT that this set would be minted as
-	ConnectBytes int    `json:"connect_bytes"` // size of the CONNECT line that carries it
+	ConnectBytes int    `json:"connect_bytes"` // size of the CONNECT line that carries the JWT
 }
 
 // Document returns the set's JSON form. The caller fills in the sizes.

@@ -16,7 +16,7 @@ type Template struct {
 	Tags []*Tag   // the tags that users carry, sorted by name
 	Keys []string // parameters that are the user's own public key and need no tag
 
-	row map[string]*contract.Row // by id, for messages
+	row map[string]*contract.Row // the rows by id, used in messages
 }
 
 // Tag is a tag that the users of a template carry.
@@ -191,7 +191,7 @@ type Fix string
 // The values of Fix, from the required minimum to a template for a single holder.
 const (
 	FixLeast Fix = "least" // the space, family member, enums, booleans and records, which select the rows
-	FixLists Fix = "lists" // also every list
+	FixLists Fix = "lists" // FixLeast and every list
 	FixAll   Fix = "all"   // everything but the user's own key
 )
 

@@ -10,13 +10,13 @@ import (
 // openParam is a parameter that a template leaves to its users.
 type openParam struct {
 	param *contract.Param
-	op    string // its "{{…}}" template; "" for a list that only feeds joined tags
+	op    string // the "{{…}}" template; "" for a list that only feeds joined tags
 	tag   *Tag   // nil for the user's own key, and where op is ""
 }
 
 // tagSet holds the parameters that a template leaves open, and their tags.
 type tagSet struct {
-	open   map[string]*openParam // by parameter
+	open   map[string]*openParam // keyed by parameter
 	byName map[string]*Tag
 	joined []*joinedRow
 }

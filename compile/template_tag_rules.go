@@ -10,7 +10,7 @@ import (
 // TagRule describes the valid values of a tag. A template limits only the form of a user's permissions; the tags decide whose subjects they
 // cover.
 type TagRule struct {
-	About    string // for messages: the parameter, or the parts of a joined tag
+	About    string // names the parameter, or the parts of a joined tag, in messages
 	Optional bool   // a user may lack the tag
 
 	gram *contract.Grammar // grammar of the tag's value

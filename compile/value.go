@@ -28,7 +28,7 @@ type value struct {
 
 // openValue creates the parts of an unknown value on demand.
 type openValue struct {
-	field  func(name string) (*value, error) // nil: no such field
+	field  func(name string) (*value, error) // returns nil if there is no such field
 	branch func() (*value, error)            // picks a case of a one-of record
 }
 

@@ -20,7 +20,7 @@ import (
 type gate struct {
 	payments    PaymentVerifier
 	obeyed      map[string]Obey
-	definitions sync.Map // digest → the bytes of a trait's definition
+	definitions sync.Map // maps a digest to the bytes of a trait's definition
 }
 
 // checkGate refuses to start a service that could not keep its governed traits.

@@ -19,7 +19,7 @@ type backfill struct {
 	historical   bool
 
 	page    []ep.Stored
-	configs map[string]ep.ChannelState // by channel, for the messages in page
+	configs map[string]ep.ChannelState // the state of each channel that has a message in page
 }
 
 func (r *receiver) add(b *backfill) {

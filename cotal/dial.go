@@ -20,7 +20,7 @@ import (
 const (
 	connectAttempts = 3
 	reconnectWait   = 500 * time.Millisecond
-	maxReconnects   = 600 // for each server
+	maxReconnects   = 600 // attempts per server
 )
 
 // ErrDropped means that the broker has hung up several times before it has authenticated the connection (§13.12).

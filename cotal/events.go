@@ -28,7 +28,7 @@ type Event struct {
 // eventReader checks an endpoint's events against their subjects, the contract and the registry.
 type eventReader struct {
 	*Endpoint
-	epochs map[string]knownEpoch // by instance
+	epochs map[string]knownEpoch // keyed by instance
 }
 
 type knownEpoch struct {
@@ -70,7 +70,7 @@ func (r *eventReader) current(ctx context.Context, by ep.Incarnation) uint64 {
 type feed struct {
 	eventReader
 	msgs  chan arrival
-	life  context.Context // its cause is context.Canceled after close
+	life  context.Context // cancelled by close, with the cause context.Canceled
 	close func()
 }
 

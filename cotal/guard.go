@@ -107,9 +107,9 @@ func (s *Service) obey(ctx context.Context, r *Request) error {
 // Verdict is what a guard decides. The zero value denies.
 type Verdict struct {
 	Decision string // ep.Allow, ep.Deny or ep.Hold
-	Reason   string // for the caller
+	Reason   string // shown to the caller
 
-	Holder ep.Caller     // who may resume a hold: this instance if it is empty
+	Holder ep.Caller     // the caller that may resume a hold; empty means this instance
 	For    time.Duration // how long a hold lasts
 
 	Obligations []ep.Attenuation // limits that the guarded endpoint must apply

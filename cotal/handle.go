@@ -186,7 +186,7 @@ func inSlot(change func(*ep.Slot)) CallOption {
 	return func(c *rail.Call) {
 		slot, err := ep.ParseSlot(c.Auth)
 		if err != nil {
-			return // the endpoint refuses it
+			return // the endpoint will refuse the request
 		}
 		slot.V = 1
 		change(&slot)

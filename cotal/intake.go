@@ -26,13 +26,13 @@ type journal struct {
 	intake, work, life          context.Context
 	endIntake, endWork, endLife context.CancelFunc
 
-	slots   chan struct{} // one for each handler that runs
+	slots   chan struct{} // each running handler takes one slot
 	loops   sync.WaitGroup
 	runs    sync.WaitGroup
 	changes changeListeners
 
 	mu   sync.Mutex
-	held map[string]*store.Delivery // by subject
+	held map[string]*store.Delivery // keyed by subject
 }
 
 func newJournal(s *Service) *journal {

@@ -17,7 +17,7 @@ import (
 type Message struct {
 	wire.CotalMessage
 	Kind       wire.DeliveryKind
-	Historical bool // it was sent before the channel was joined
+	Historical bool // true if the message was sent before the channel was joined
 
 	receiver *receiver // nil for a message of [Conn.History]
 	state    *seen

@@ -70,7 +70,7 @@ func (s *Service) signReceipt(ctx context.Context, receipt ep.Receipt) error {
 // Receipt is a verified receipt (§13.10).
 type Receipt struct {
 	ep.Receipt
-	Signed json.RawMessage // to keep, or to pass to [Conn.VerifyReceipt]
+	Signed json.RawMessage // the signed receipt, to keep or to pass to [Conn.VerifyReceipt]
 }
 
 // Receipt waits for the end of the work and for its receipt. It verifies the signature, and compares the receipt with the

@@ -29,9 +29,9 @@ type Gathered struct {
 	Missing []ep.Incarnation `json:"missing"` // no answer in time
 	Churned []ep.Incarnation `json:"churned"` // restarted or registered anew meanwhile: it may never have seen the request
 
-	Unexpected []Answer `json:"unexpected"` // from instances that were not ready when the registry was read
+	Unexpected []Answer `json:"unexpected"` // answers from instances that were not ready when the registry was read
 	Duplicate  []Answer `json:"duplicate"`  // further answers from an incarnation that has already answered
-	Late       []Answer `json:"late"`       // from missing instances, received while the registry was read again
+	Late       []Answer `json:"late"`       // answers from missing instances, received while the registry was read again
 }
 
 // Complete reports whether every expected instance has answered. An answer may still be an error.

@@ -33,11 +33,11 @@ type Request struct {
 	Caller  ep.Caller  // authenticated by the broker
 	Mode    ep.Mode    // set for a call
 	Target  *ep.Target // nil if the command is untargeted
-	Key     string     // for idempotency: the same if this request is run again
+	Key     string     // an idempotency key: it stays the same if this request is run again
 
 	// Set for an accepted submission:
 	SourceSeq uint64
-	Attempt   uint64 // 1 in its first run
+	Attempt   uint64 // 1 in the first run
 
 	Obligations []ep.Attenuation // set by the command's guard; verified, and applied through [Service.Obey]
 

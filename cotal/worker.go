@@ -11,7 +11,7 @@ import (
 // Lease is an item of a pool that a worker may work on until the deadline.
 type Lease struct {
 	ep.LeaseTuple
-	Item     *ep.Item // its Fingerprint is the idempotency key of the work
+	Item     *ep.Item // Item.Fingerprint is the idempotency key of the work
 	Deadline time.Time
 
 	endpoint *Endpoint

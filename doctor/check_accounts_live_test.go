@@ -236,7 +236,7 @@ func TestAccountFaults(t *testing.T) {
 			token = app.Sign(t, time.Now().Add(-time.Hour), tt.edit)
 		}
 		n2.SetJWT(t, app, token)
-		gather(t, accountDoctor(t, n2), lookInto(n2)) // so that the server holds the account
+		gather(t, accountDoctor(t, n2), lookInto(n2)) // makes the server load the account
 		awaitHeld(t, n2, app, token)
 		if tt.name == "expired" {
 			natstest.Await(t, func() string {

@@ -12,7 +12,7 @@ import (
 func TestSync(t *testing.T) {
 	for _, tt := range []struct {
 		name string
-		sync []string // as reported by n1, n2 and n3
+		sync []string // the values that n1, n2 and n3 report
 		asks bool
 		want []string
 	}{

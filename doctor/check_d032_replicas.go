@@ -13,8 +13,8 @@ import (
 // Limits for a healthy replica. A busy replica always lags by a few operations, and a restarted one catches up. A stuck one falls further
 // behind.
 const (
-	maxLag     = 1000             // operations
-	maxSilence = 10 * time.Second // since the leader last heard from it; heartbeats come every second
+	maxLag     = 1000             // counted in operations
+	maxSilence = 10 * time.Second // time since the leader last heard from a replica; heartbeats come every second
 )
 
 const hintMoving = "run again: the leadership was moving"

@@ -230,7 +230,7 @@ func (j *judging) strandedDurables(h *seenAccount) (rows []Result) {
 func (h *seenAccount) consumerState(c seenConsumer) groupState {
 	switch {
 	case c.Group == nil:
-		return groupState{} // on a server without a cluster
+		return groupState{} // the server is not in a cluster
 	case c.Group.Leader == "" || !c.leads:
 		if state, _ := h.replicas(h.streams[c.stream]); len(state.faults) > 0 || state.away.why != "" {
 			return groupState{away: skipReason{"the stream of " + c.object() + " is not fit", "see " + idReplicas}}

@@ -21,7 +21,7 @@ func TestCredentialFiles(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		file doctor.Credential
-		want []string // failures
+		want []string // the expected failures
 		rows int      // rows from all five checks
 	}{
 		{"good", good, []string{}, 5},

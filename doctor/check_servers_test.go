@@ -214,7 +214,7 @@ func where(c doctor.Result) string {
 func TestClockIsNeverBlamedForTheRoundTrip(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
-		now     time.Duration // after the request
+		now     time.Duration // time since the request
 		round   time.Duration
 		failing bool
 	}{

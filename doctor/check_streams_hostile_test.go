@@ -41,7 +41,7 @@ func TestForgedInspection(t *testing.T) {
 	for subject, body := range forged {
 		natstest.Forge(t, evil, subject, func(*nats.Msg) [][]byte { return [][]byte{body} })
 	}
-	for range 10 { // who answers first is a matter of luck
+	for range 10 { // the order of the answers is random
 		rows := spaceRows(s.judge(s.inspectors()))
 		for _, id := range []string{"fail D030 ", "fail D034 ", "fail D036 "} {
 			if !slices.ContainsFunc(rows, func(row string) bool { return strings.HasPrefix(row, id) }) {

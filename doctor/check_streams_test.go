@@ -144,7 +144,7 @@ func (s snapshot) gone(name string) {
 type spaceJudgement struct {
 	name string
 	edit func(s snapshot)
-	want []string // nil: skips of some kind
+	want []string // nil expects skipped rows of some kind
 }
 
 // says maps a judgement's name to text that one of its rows must contain.

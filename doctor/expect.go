@@ -13,7 +13,7 @@ import (
 type Floors struct {
 	Version     string // lowest version, such as "2.12"
 	Hardened    string // a server below this version passes with a hint
-	ControlLine int    // bytes: the largest CONNECT line with its margin
+	ControlLine int    // the largest CONNECT line with its margin, in bytes
 	Payload     int    // bytes
 	Sync        bool   // every message reaches the disk before it is acknowledged
 }
@@ -21,7 +21,7 @@ type Floors struct {
 // Expect is what the operator knows about the broker. A zero field disables its checks.
 type Expect struct {
 	Servers  int            // servers in the connected cluster; if 0, the answers must prove that they are complete
-	Clusters map[string]int // the same for each further cluster by name
+	Clusters map[string]int // the expected size of each further cluster, by name
 	Named    []string       // servers whose address the operator stated; a name that does not answer is reported
 
 	Shape        *shape.Space      // declared streams and consumers of the space
@@ -66,10 +66,10 @@ func (e Expect) statedServers(v *view, cluster string) int {
 type Credential struct {
 	File     string
 	Unread   string // why the file is invalid, such as a seed that does not match the JWT; "" if valid
-	Issuer   string // public key that signed it
+	Issuer   string // public key that signed the credential
 	Unknown  bool   // the account's signing keys and revocations are unknown
 	Foreign  string // why that key may not sign for the credential's account, or ""
-	Revoked  bool   // its account revokes it
+	Revoked  bool   // true if the account revokes this credential
 	IssuedAt int64  // Unix seconds
 	Expires  int64  // Unix seconds; 0: never
 }
@@ -80,7 +80,7 @@ type ExpectAccount struct {
 	Key    string   // public key
 	Claims Claims   // the expected JWT; if SHA256 is empty, only Grants and Settings are set
 	Known  []string // signing keys whose seed or scope record is in the space directory
-	Beyond []string // what its JWT allows beyond a contract, see [ExpectAccount.Declare]
+	Beyond []string // permissions of the JWT that go beyond a contract; see [ExpectAccount.Declare]
 }
 
 // Declare compares the account's JWT with the mappings, imports, exports and default permissions that a contract declares in c, and records

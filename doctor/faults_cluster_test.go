@@ -66,7 +66,7 @@ func TestFaultsOfACluster(t *testing.T) {
 	t.Parallel()
 	s := newSpaceRig(t)
 	t.Run("replicated assets", s.countAssets)
-	s.try(t, recordedFaults()) // they change nothing
+	s.try(t, recordedFaults()) // these faults change nothing
 	s.try(t, clusterFaults())
 }
 

@@ -24,15 +24,15 @@ const (
 
 // Options configures [Gather].
 type Options struct {
-	Timeout  time.Duration  // for the whole gathering; 0 means DefaultTimeout
+	Timeout  time.Duration  // time limit for the whole gathering; 0 means DefaultTimeout
 	Servers  int            // servers expected in the connected cluster; 0 if unknown. Extra answers are still recorded
-	Clusters map[string]int // the same for each further cluster by name
+	Clusters map[string]int // the expected size of each further cluster, by name
 	Accounts []Account      // accounts to examine
 	// Inspect connects as an account's inspector, the user that reads stream and consumer info. If nil, only the servers are asked.
 	Inspect  func(ctx context.Context, account Account) (*nats.Conn, error)
 	Streams  map[string][]string // streams for the inspector to read, by account public key
 	Identify bool                // dial each server's address to verify which server is there
-	TLS      *tls.Config         // for those dials, if a server requires TLS; nil uses the system's certificate authorities
+	TLS      *tls.Config         // used to dial servers that require TLS; nil uses the system's certificate authorities
 	// Dial opens those connections, for example through a proxy. If nil, they are direct.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Addresses overrides, by server name, advertised addresses that cannot be reached from this machine.

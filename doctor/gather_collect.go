@@ -23,7 +23,7 @@ type gathering struct {
 	in      chan *nats.Msg
 	refused chan string // subjects that the broker refuses
 	down    chan nats.Status
-	results chan func() // from background tasks
+	results chan func() // background tasks send their results here
 	tasks   int         // running background tasks
 	dialed  map[string]bool
 	snap    *Snapshot
@@ -307,7 +307,7 @@ func (g *gathering) linger(ctx context.Context) {
 		select {
 		case m := <-g.in:
 			g.take(ctx, m)
-		case result := <-g.results: // from a dial that a second answer started
+		case result := <-g.results: // the result of a dial that a second answer started
 			g.tasks--
 			result()
 		case <-g.down:

@@ -23,7 +23,7 @@ const (
 // Inspection is what the account's own inspector saw of its declared streams.
 type Inspection struct {
 	Error   string      `json:"error"`   // why the inspection failed, or ""
-	Streams []Inspected `json:"streams"` // by name
+	Streams []Inspected `json:"streams"` // sorted by name
 }
 
 // Inspected is one stream as its leader reports it.
@@ -32,7 +32,7 @@ type Inspected struct {
 	Refused   string     `json:"refused"`   // why the inspector got no answer, or ""
 	Error     *APIError  `json:"error"`     // the JetStream API's error; Code is its err_code
 	Data      *Stream    `json:"data"`      // nil without an answer
-	Consumers []Consumer `json:"consumers"` // by name
+	Consumers []Consumer `json:"consumers"` // sorted by name
 	Partial   string     `json:"partial"`   // why Consumers may be incomplete, or ""
 
 	Missing []string `json:"missing,omitempty"` // consumers for which no server answered, sorted
@@ -88,7 +88,7 @@ type inspector struct {
 	out     *Inspection
 	in      chan *nats.Msg
 	refused chan string
-	waiting map[string]asked // by the last token of the reply subject
+	waiting map[string]asked // keyed by the last token of the reply subject
 	sent    int
 	bytes   int
 }

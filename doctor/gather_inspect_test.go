@@ -163,7 +163,7 @@ func TestAccountAnswersThatDoNotCount(t *testing.T) {
 		name   string
 		nc     *nats.Conn
 		forged func(*nats.Msg) string
-		fails  string // what D001 says, or ""
+		fails  string // the message of D001, or ""
 	}{
 		{"no grant", doctorUser(t, s.Servers[0]), nil, ""},
 		{"not JSON", s.doctor, func(*nats.Msg) string { return "hello" }, "a reply of 5 bytes is malformed: not a JSON answer"},
@@ -180,7 +180,7 @@ func TestAccountAnswersThatDoNotCount(t *testing.T) {
 		o := s.opts
 		o.Timeout = 2 * time.Second
 		if tt.forged != nil {
-			o.Timeout, o.Servers = 300*time.Millisecond, 2 // so that the forged answer cannot come too late to be seen
+			o.Timeout, o.Servers = 300*time.Millisecond, 2 // ensures that the forged answer arrives in time
 		}
 		r := doctor.Judge(gather(t, tt.nc, o), floors, s.expect)
 		undo()
@@ -192,7 +192,7 @@ func TestAccountAnswersThatDoNotCount(t *testing.T) {
 			switch {
 			case c.Status == doctor.Fail && c.ID != "D001":
 				t.Errorf("%s: %s fails: %+v", tt.name, c.ID, c)
-			case c.ID >= "D033" && c.ID <= "D038" && c.Status != doctor.Skip && tt.name != "not JSON": // that answer names no server
+			case c.ID >= "D033" && c.ID <= "D038" && c.Status != doctor.Skip && tt.name != "not JSON": // the answer names no server
 				t.Errorf("%s: %s %s is a %s, want a skip: %s", tt.name, c.ID, c.Object, c.Status, c.Got)
 			}
 		}

@@ -22,7 +22,7 @@ type Active struct {
 	// Schedule schedules a message in a scratch stream, waits for it and removes the stream. It returns how late the message arrived. If
 	// nil, the probe is skipped.
 	Schedule func(ctx context.Context) (late time.Duration, err error)
-	Timeout  time.Duration // for all probes together; 0 means DefaultActiveTimeout
+	Timeout  time.Duration // time limit for all probes together; 0 means DefaultActiveTimeout
 }
 
 // DefaultActiveTimeout is the default of Active.Timeout. It is long because schedules fire in whole seconds.
@@ -31,7 +31,7 @@ const DefaultActiveTimeout = 10 * time.Second
 // Proof holds the results of the active probes.
 type Proof struct {
 	Line     int            `json:"connect_bytes"` // size of the CONNECT line; 0 if not probed
-	Connects []ConnectProof `json:"connects"`      // by server id
+	Connects []ConnectProof `json:"connects"`      // sorted by server id
 	Schedule *ScheduleProof `json:"schedule"`      // nil if not probed
 }
 

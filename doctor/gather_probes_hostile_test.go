@@ -72,7 +72,7 @@ func TestCredentialIsShownToNoRelay(t *testing.T) {
 			}}})
 		return out
 	}
-	if got := shown(); len(got) != 3 { // the control
+	if got := shown(); len(got) != 3 { // control case
 		t.Errorf("the credential was shown at %v, want three addresses", got)
 	}
 	n3.Freeze()

@@ -18,8 +18,7 @@ type judging struct {
 	open  []string       // streams on which the contract lets clients choose consumer names
 }
 
-// Judge compares a snapshot with the floors and with what is expected. It reads no clock and no network: the same input gives the
-// same report.
+// Judge compares a snapshot with the floors and the expectations. It reads no clock and no network: the same input gives the same report.
 func Judge(s *Snapshot, f Floors, e Expect) *Report {
 	j := &judging{snap: s, view: newView(s), floors: f, expect: e}
 	j.view.markAccountConflicts(s.Accounts)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// accountCase pairs the answers about one account with what is expected of it.
+// accountCase pairs the answers about one account with the expectations for it.
 type accountCase struct {
 	*AccountView
 	expect *ExpectAccount // nil if nothing is expected

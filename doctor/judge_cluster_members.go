@@ -10,12 +10,12 @@ import (
 type cluster struct {
 	name     string
 	members  []*member
-	routed   map[string]string   // server id → name, from all reported routes
+	routed   map[string]string   // server names by id, from all reported routes
 	gateways map[string]bool     // ids of the servers that other clusters' gateways connect to
 	leafs    map[string]bool     // names of the servers that other clusters have leaf node connections with
 	peers    map[string]bool     // names of this cluster's servers in the JetStream meta group
 	urls     map[string]bool     // configured route URLs
-	named    map[string]Identity // by server id: found at an address the operator gave, but did not answer
+	named    map[string]Identity // servers, by id, that were found at an address the operator gave but did not answer
 	unnamed  bool                // the meta group's size does not match the peers that it names
 	sources  sources
 }

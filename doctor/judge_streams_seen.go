@@ -27,9 +27,9 @@ var notInSnapshot = skipReason{"the snapshot does not include the account", "gat
 // seenStream is one stream with each server's copy of it.
 type seenStream struct {
 	name      string
-	copies    []replica // by server name
+	copies    []replica // sorted by server name
 	inspected *Inspected
-	consumers []seenConsumer // by name
+	consumers []seenConsumer // sorted by name
 	unseen    skipReason     // why consumers may be missing
 }
 

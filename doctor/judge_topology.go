@@ -11,8 +11,8 @@ import (
 type view struct {
 	home      string // cluster of the connection
 	connected Server
-	members   []*member        // one for each server id that answered VARZ, by name and id
-	malformed []malformedReply // from all rounds
+	members   []*member        // the servers that answered VARZ, sorted by name and id
+	malformed []malformedReply // collected over all rounds
 	clusters  map[string]*cluster
 	reached   map[string]bool // ids of the servers linked, directly or not, to the connected server
 	linked    bool            // some server answered ROUTEZ

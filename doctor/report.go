@@ -24,9 +24,9 @@ const (
 // Report is the judgement of a snapshot.
 type Report struct {
 	Schema          string         `json:"schema"` // ReportSchema
-	Checks          []Result       `json:"checks"` // by check id, then server name
+	Checks          []Result       `json:"checks"` // sorted by check id, then server name
 	Servers         []ReportServer `json:"servers"`
-	ExpectedServers int            `json:"expected_servers"` // in the connected cluster; 0 if unknown
+	ExpectedServers int            `json:"expected_servers"` // the expected size of the connected cluster; 0 if unknown
 	Complete        bool           `json:"complete"`         // every fan-out check passed
 	Taken           string         `json:"taken"`            // when the snapshot was gathered, in RFC 3339; "" if unknown
 }
@@ -105,11 +105,11 @@ const (
 type Render struct {
 	Format  string              // one of the Format constants; "" means text
 	OneLine bool                // JSON: without line breaks, for a stream of reports
-	Color   bool                // text: with the colours of a terminal
-	Width   int                 // text: columns to wrap at; 0 wraps nothing
-	Verbose bool                // text: list every passing row and every name
-	Bare    bool                // text: omit the verdict, the passes, the server list and the pointer to explain
-	Since   func(Result) string // text: optional; formats since when a result has been failing or skipped, or returns ""
+	Color   bool                // use terminal colours in the text format
+	Width   int                 // wrap the text format at this column; 0 turns wrapping off
+	Verbose bool                // list every passing row and every name in the text format
+	Bare    bool                // the text format omits the verdict, the passes, the server list and the pointer to explain
+	Since   func(Result) string // optional, for the text format; says since when a result has been failing or skipped, or returns ""
 }
 
 // Write writes the report.

@@ -16,7 +16,7 @@ func TestHistory(t *testing.T) {
 	for i, step := range []struct {
 		rows  []string
 		want  []string
-		since map[string]string // by the row's text
+		since map[string]string // keyed by the row's text
 	}{
 		{[]string{"fail D001 - - two", "pass D004 n1 - x", "pass D004 n2 - x", "skip D005 n1 - x", "fail D020 n1 A x"}, nil,
 			map[string]string{"fail D001 - - two": "10:00", "fail D001 - - other words": "10:00", "pass D001 - - two": "00:00"}},

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// Byte limits for printing untrusted text. The end is kept too, because a long list often ends with what is wrong.
+// Byte limits for printing untrusted text. The end is kept too, because a long list often ends with the problem.
 const (
 	shownHead = 1200
 	shownTail = 300

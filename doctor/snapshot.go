@@ -60,7 +60,7 @@ func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 			return nil, fmt.Errorf("snapshot: %w", err)
 		}
 	}
-	if s.Taken.IsZero() { // expiry checks need it
+	if s.Taken.IsZero() { // the expiry checks need the time
 		return nil, errors.New("snapshot: the field taken is missing; it must say when the snapshot was gathered")
 	}
 	return &s, nil

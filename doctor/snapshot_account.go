@@ -22,7 +22,7 @@ type AccountView struct {
 	Name       string           `json:"name"`
 	Key        string           `json:"key"`
 	Lookup     *Lookup          `json:"lookup"`
-	Connz      []*Round[Connz]  `json:"connz"` // by page
+	Connz      []*Round[Connz]  `json:"connz"` // one round per page
 	Accountz   Round[Accountz]  `json:"accountz"`
 	Streams    Round[Jsz]       `json:"streams"`
 	Inspection *Inspection      `json:"inspection"` // nil if no inspector was configured
@@ -74,7 +74,7 @@ type Accountz struct {
 	Mappings    []string             `json:"mappings"`    // mapped subjects, sorted
 	Imports     []string             `json:"imports"`     // active imports, without those the server adds itself; sorted
 	Exports     []string             `json:"exports"`     // like Imports
-	Revoked     map[string]time.Time `json:"revoked"`     // by user key, or * for all users; JWTs issued up to that time are refused
+	Revoked     map[string]time.Time `json:"revoked"`     // keyed by user key, or * for all users; JWTs issued up to that time are refused
 }
 
 // accountzData is an ACCOUNTZ answer as the server encodes it.

@@ -19,7 +19,7 @@ type Claims struct {
 	Name        string            `json:"name"`
 	Issuer      string            `json:"issuer"`
 	IssuedAt    int64             `json:"iat"` // Unix seconds
-	Expires     int64             `json:"exp"` // 0: never
+	Expires     int64             `json:"exp"` // 0 means never
 	Signers     []Signer          `json:"signers"`
 	Revocations map[string]int64  `json:"revocations"`
 	Grants      []string          `json:"grants"`   // mappings, imports and exports, one line each, sorted
@@ -38,7 +38,7 @@ type Signer struct {
 	Publish   Reach  `json:"publish"` // reach of the scope's template
 	Subscribe Reach  `json:"subscribe"`
 
-	ClientsOnly bool `json:"clients_only,omitempty"` // its scope allows no leaf node or MQTT connection
+	ClientsOnly bool `json:"clients_only,omitempty"` // true if the scope allows no leaf node or MQTT connection
 }
 
 // claimsOf decodes an account JWT and verifies its signature against the issuer that it names.

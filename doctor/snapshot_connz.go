@@ -30,7 +30,7 @@ type Connection struct {
 	User      string   `json:"user"` // public key
 	Issuer    string   `json:"issuer"`
 	IssuedAt  int64    `json:"iat"`   // Unix seconds; 0 if the server hides the JWT, as it does for bearer tokens
-	Expires   int64    `json:"exp"`   // 0: never
+	Expires   int64    `json:"exp"`   // 0 means never
 	Tags      []string `json:"tags"`  // sorted
 	Types     []string `json:"types"` // allowed connection types; empty means any
 	Publish   Reach    `json:"publish"`

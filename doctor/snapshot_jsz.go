@@ -13,7 +13,7 @@ import (
 type Jsz struct {
 	Disabled bool     `json:"disabled"` // JetStream is off on the server
 	Account  string   `json:"account"`  // public key, or "" where the server holds nothing of the account
-	Streams  []Stream `json:"streams"`  // by name
+	Streams  []Stream `json:"streams"`  // sorted by name
 }
 
 // Stream is one copy of a stream.
@@ -68,7 +68,7 @@ type Consumerz struct {
 // StreamConsumers are consumers of one stream.
 type StreamConsumers struct {
 	Stream    string     `json:"stream"`
-	Consumers []Consumer `json:"consumers"` // by name
+	Consumers []Consumer `json:"consumers"` // sorted by name
 }
 
 // jszData is a JSZ answer as the server encodes it.

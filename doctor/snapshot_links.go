@@ -9,7 +9,7 @@ import (
 
 // Routez is a server's view of its routes.
 type Routez struct {
-	Routes []Peer `json:"routes"` // one for each remote server, by name and id
+	Routes []Peer `json:"routes"` // one per remote server, sorted by name and id
 }
 
 // Peer is the remote server of a route, gateway or leaf node connection. ID is "" if only the name is known.
@@ -27,12 +27,12 @@ type Gatewayz struct {
 // RemotePeers lists the servers of another cluster that have an inbound or outbound gateway connection with this one.
 type RemotePeers struct {
 	Cluster string `json:"cluster"`
-	Peers   []Peer `json:"peers"` // by name and id
+	Peers   []Peer `json:"peers"` // sorted by name and id
 }
 
 // Leafz is a server's view of its leaf node connections.
 type Leafz struct {
-	Leafs []Leaf `json:"leafs"` // by name and account
+	Leafs []Leaf `json:"leafs"` // sorted by name and account
 }
 
 // Leaf is one leaf node connection.

@@ -13,7 +13,7 @@ import (
 type Lookup struct {
 	Subject string `json:"subject"`
 	Refused string `json:"refused"` // why the broker refused the request, or ""
-	Endless string `json:"endless"` // which limit cut the answers off, or ""
+	Endless string `json:"endless"` // the limit that cut the answers off, or ""
 	Copies  []Copy `json:"copies"`  // sorted by content
 }
 

@@ -17,14 +17,14 @@ type Round[T any] struct {
 	Subject string      `json:"subject"`
 	Request string      `json:"request,omitempty"` // request body
 	Refused string      `json:"refused"`           // why the broker refused the request, or ""
-	Endless string      `json:"endless"`           // which limit cut the answers off, or ""
-	Answers []Answer[T] `json:"answers"`           // by server name, id and content
+	Endless string      `json:"endless"`           // the limit that cut the answers off, or ""
+	Answers []Answer[T] `json:"answers"`           // sorted by server name, id and content
 }
 
 // Answer is one reply. Exactly one of Data, Error and Malformed is set.
 type Answer[T any] struct {
-	Server    Server        `json:"server"`   // from the reply's envelope; zero if that is unreadable
-	After     time.Duration `json:"after_ns"` // from the request to the reply
+	Server    Server        `json:"server"`   // copied from the reply's envelope; zero if the envelope is unreadable
+	After     time.Duration `json:"after_ns"` // time between the request and the reply
 	Data      *T            `json:"data,omitempty"`
 	Error     *APIError     `json:"error,omitempty"`
 	Malformed *Malformed    `json:"malformed,omitempty"`

@@ -14,19 +14,19 @@ import (
 // Varz is the part of a VARZ answer that checks read. Sizes are in bytes.
 type Varz struct {
 	Host           string          `json:"host"`         // client listener's host, as configured
-	Port           int             `json:"port"`         // 0: no listener for clients
+	Port           int             `json:"port"`         // 0 if there is no listener for clients
 	ConnectURLs    []string        `json:"connect_urls"` // host:port of every advertised server, including this one; sorted
 	MaxControlLine int             `json:"max_control_line"`
 	MaxConnectLine int             `json:"max_connect_line,omitempty"` // 0 before nats-server 2.15.4, where max_control_line also limits CONNECT
 	MaxPayload     int             `json:"max_payload"`
 	AuthTimeout    time.Duration   `json:"auth_timeout_ns"`
-	Now            time.Time       `json:"now"` // by the server's clock
+	Now            time.Time       `json:"now"` // the server's clock
 	Digest         string          `json:"config_digest"`
 	SystemAccount  string          `json:"system_account"`
 	Operators      []string        `json:"operators"` // public keys of the trusted operators, sorted
 	FeatureFlags   map[string]bool `json:"feature_flags"`
 	ClusterPort    int             `json:"cluster_port"`  // 0 without a cluster listener
-	RouteURLs      []string        `json:"route_urls"`    // as configured, sorted
+	RouteURLs      []string        `json:"route_urls"`    // the configured URLs, sorted
 	Gateway        string          `json:"gateway"`       // gateway name, or ""
 	GatewayURLs    []Remote        `json:"gateways"`      // configured remote clusters by name
 	LeafPort       int             `json:"leaf_port"`     // 0 without a leaf node listener
@@ -34,7 +34,7 @@ type Varz struct {
 	MQTTPort       int             `json:"mqtt_port"`     // 0 without an MQTT listener
 	Between        []Listener      `json:"between"`       // server-to-server listeners, sorted by kind
 	TLS            []Certificate   `json:"tls"`           // sorted by listener
-	JetStream      *JetStream      `json:"jetstream"`     // nil: off
+	JetStream      *JetStream      `json:"jetstream"`     // nil if JetStream is off
 }
 
 // Remote is a cluster that a gateway is configured to connect to.
@@ -46,8 +46,8 @@ type Remote struct {
 // Listener is a server-to-server listener.
 type Listener struct {
 	Kind string `json:"kind"` // cluster, gateway, leaf
-	Host string `json:"host"` // as configured
-	TLS  bool   `json:"tls"`  // it requires TLS
+	Host string `json:"host"` // the configured host
+	TLS  bool   `json:"tls"`  // true if the listener requires TLS
 }
 
 // Certificate is the TLS certificate of a listener.
@@ -59,11 +59,11 @@ type Certificate struct {
 // JetStream is one server's JetStream state. A negative MaxMemory or MaxStore means unlimited, and so does a Most… field of 0 or less.
 type JetStream struct {
 	Domain         string        `json:"domain"`
-	Strict         bool          `json:"strict"`         // it refuses requests with unknown fields
+	Strict         bool          `json:"strict"`         // true if the server refuses requests with unknown fields
 	Sync           string        `json:"sync,omitempty"` // "always" or the sync interval; "" if not reported
 	MaxMemory      int64         `json:"max_memory"`
 	MaxStore       int64         `json:"max_store"`
-	Memory         uint64        `json:"memory"` // in use
+	Memory         uint64        `json:"memory"` // bytes in use
 	Store          uint64        `json:"store"`
 	ReservedMemory uint64        `json:"reserved_memory"` // reserved by streams with max_bytes
 	ReservedStore  uint64        `json:"reserved_store"`
@@ -73,7 +73,7 @@ type JetStream struct {
 	MostAckPending int           `json:"most_ack_pending"`   // highest max_ack_pending allowed
 	MostDuplicates time.Duration `json:"most_duplicates_ns"` // longest duplicate window allowed
 	MostHAAssets   int           `json:"most_ha_assets"`     // limit of HAAssets
-	Meta           *Meta         `json:"meta"`               // nil: no JetStream cluster
+	Meta           *Meta         `json:"meta"`               // nil without a JetStream cluster
 }
 
 // Meta is a server's view of the JetStream meta group, which spans the clusters of a supercluster.

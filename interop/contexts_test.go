@@ -181,7 +181,7 @@ type contextCase struct {
 	fields  map[string]any
 	env     []string
 	refused string // part of cotalctl's error; "" if both connect
-	deaf    bool   // not a system user, so no server answers
+	deaf    bool   // true if the user is not a system user, so no server answers
 }
 
 func connecting(h *contextHome, s *contextServers, socks string) []contextCase {

@@ -33,7 +33,7 @@ const patience = 60 * time.Second // per process; only a hung one reaches it
 
 // programs are the executables that the tests drive, each built once.
 type programs struct {
-	nats, server, nsc string // stock
+	nats, server, nsc string // the unmodified upstream programs
 	product           string
 }
 

@@ -39,7 +39,7 @@ type terminal struct {
 	address    string            // replaces 127.0.0.1:4222
 	replace    *strings.Replacer // maps the page's addresses to the test's
 	exports    string
-	jobs       map[string]*shellJob // by program
+	jobs       map[string]*shellJob // keyed by program
 }
 
 func newTerminal(t *testing.T, built programs, replace ...string) *terminal {

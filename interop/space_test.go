@@ -25,7 +25,7 @@ func testSpace(t *testing.T, built programs) {
 
 	url, stop := p.broker(t)
 	w.at(url)
-	p.principal(t, w.bob) // on the running broker
+	p.principal(t, w.bob) // provision bob while the broker runs
 	t.Run("product broker", w.talk)
 	if code := stop(); code != 0 {
 		t.Fatalf("cotalctl broker run, got exit %d after SIGTERM, want 0", code)

@@ -15,8 +15,8 @@ import (
 type deployment struct {
 	*product
 	built programs
-	flags []string          // select the target
-	urls  map[string]string // by connection type
+	flags []string          // flags that select the target
+	urls  map[string]string // keyed by connection type
 	stop  func()            // ends the stock server
 }
 

@@ -25,7 +25,7 @@ var timing = flag.String("timing", "", "run the measurements, and write their fi
 // The doctor's time targets on a cluster of three.
 const (
 	roundTrips  = 3                      // a complete report may take this many VARZ round trips
-	beside      = 20 * time.Millisecond  // plus this much
+	beside      = 20 * time.Millisecond  // time allowed on top of the round trips
 	silence     = 2 * time.Second        // the timeout when a server is missing
 	afterwards  = 100 * time.Millisecond // how long the report may take after the timeout
 	heading     = "## Doctor\n"          // heading of the section with the results

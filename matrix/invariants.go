@@ -24,7 +24,7 @@ var (
 type ruleKind struct {
 	need, may []string
 	family    famUse
-	oneOf     []string // at least one is required; each is also in may
+	oneOf     []string // at least one of these keys is required; each is also listed in may
 }
 
 // famUse says whether a kind takes "family" or "families".

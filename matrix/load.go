@@ -19,9 +19,9 @@ type loader struct {
 	symbolText   map[string][]string
 	overlay      bool // true while an overlay's files are read
 	rowAt        map[string]contract.Pos
-	ruleAt       map[string]contract.Pos // by invariant code
+	ruleAt       map[string]contract.Pos // keyed by invariant code
 	symbolAt     map[string]contract.Pos
-	bound        map[string]string // name → the setting that binds it
+	bound        map[string]string // the setting that binds each name
 	kindAt       map[string]source.Node
 	taken        map[string]bool // names that the base's templates use; nil outside an overlay
 	r            *source.Report  // collects the errors of the current files

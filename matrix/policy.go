@@ -67,7 +67,7 @@ type policy struct {
 	rows      []policyRow
 	warnings  []*contract.Problem
 	rowCount  map[string]int    // rows so far, by id without its number
-	rowOwner  map[string]string // row id → its owner in messages, such as "profile web"
+	rowOwner  map[string]string // how messages name the owner of each row id, such as "profile web"
 }
 
 // policyRow is a row of the long form and the key of the policy that it comes from.

@@ -17,7 +17,7 @@ type policyConsumer struct {
 	owner   *policyProfile
 	store   *policyStore
 	name    string   // WORD, then __{param} for each parameter
-	filters []string // sorted; empty: the whole stream
+	filters []string // sorted; empty means the whole stream
 	create  bool     // true if the holder creates it; otherwise it is created with the space
 	raw     bool     // named below "rows"
 }

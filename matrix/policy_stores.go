@@ -23,7 +23,7 @@ type policyStore struct {
 	key                   source.Node
 	name, account, domain string
 	subjects              []phrase
-	keys                  []phrase               // for a bucket: the keys that profiles name
+	keys                  []phrase               // the keys of a bucket that profiles name
 	stated                map[string]source.Node // the author's settings, by their names in the long form
 	implied               source.Object          // settings that the profiles' lines need; stated ones win
 }

@@ -16,7 +16,7 @@ import (
 type phrase struct {
 	at     source.Node
 	text   string
-	params []string        // its placeholders, in order, each once
+	params []string        // the placeholders, in order and without duplicates
 	reach  subject.Pattern // covers the phrase for all placeholder values
 }
 

@@ -25,7 +25,7 @@ func policyUsers(n source.Node, c *contract.Contract) []contract.User {
 	if !wantMap(n, "users", "write users: {PROFILE: [alice, bob]}") {
 		return out
 	}
-	taken := map[string]contract.User{} // by key, and by name in lower case: some file systems ignore case
+	taken := map[string]contract.User{} // keyed by user key and by lower-case name, because some file systems ignore case
 	for _, group := range n.Entries() {
 		p := profileOfUsers(group, c)
 		if p == nil {

@@ -16,12 +16,12 @@ type KeyKind string
 
 // The kinds of configuration keys.
 const (
-	KeyBool     KeyKind = "bool"     // true, false → bool
-	KeyInt      KeyKind = "int"      // decimal integer → int64
-	KeyDuration KeyKind = "duration" // "60s", "24h", "30d" → int64 nanoseconds
-	KeySize     KeyKind = "size"     // bytes, or "64KiB", "8MiB", "1GiB" → int64 bytes
-	KeyEnum     KeyKind = "enum"     // one of Enum → string
-	KeyText     KeyKind = "text"     // string
+	KeyBool     KeyKind = "bool"     // true or false, parsed to a bool
+	KeyInt      KeyKind = "int"      // a decimal integer, parsed to an int64
+	KeyDuration KeyKind = "duration" // "60s", "24h" or "30d", parsed to int64 nanoseconds
+	KeySize     KeyKind = "size"     // a number of bytes, "64KiB", "8MiB" or "1GiB", parsed to int64 bytes
+	KeyEnum     KeyKind = "enum"     // one of the strings in Enum
+	KeyText     KeyKind = "text"     // any string
 	// A contract cannot set a KeyFixed key, though it may protect one. Such a key is derived from others, or would let a stream or consumer
 	// reach beyond its declaration. It never appears in a Config map.
 	KeyFixed KeyKind = "fixed"
@@ -33,7 +33,7 @@ type ConfigKey struct {
 	Kind    KeyKind
 	Enum    []string
 	Default any    // the server's value if the key is omitted: bool, int64 or string
-	Why     string // for KeyFixed: why it is refused, or what to write instead
+	Why     string // why a KeyFixed key is refused, or what to write instead
 }
 
 const (

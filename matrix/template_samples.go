@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	maxSubjectTokens = 16   // for subjects that do not begin with $
-	maxSubjectBytes  = 1024 // for every subject
+	maxSubjectTokens = 16   // applies to subjects that do not begin with $
+	maxSubjectBytes  = 1024 // applies to every subject
 	maxSamples       = 2048
 )
 

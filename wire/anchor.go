@@ -32,7 +32,7 @@ type Anchor struct {
 	Ceiling            []HandleGrant       // scope.handles: the most that a handle signed by this key may grant
 	Attests            map[string][]string // the scope of every other role: endpoints, and domains such as "com.acme.>"
 	ValidFrom, ValidTo int64               // epoch milliseconds; ValidTo is the first instant outside
-	Revoked            bool                // from the record's status; ParseAnchor leaves it false
+	Revoked            bool                // taken from the record's status; ParseAnchor leaves it false
 }
 
 // Principal returns the owner, unless that is a domain.

@@ -14,7 +14,7 @@ type Attestation struct {
 	Space, KeyID string
 	Role         string
 	About        string // the endpoint, or the URN of a trait, that must lie in the key's scope
-	At           int64  // when it was signed, in epoch milliseconds
+	At           int64  // the signing time, in epoch milliseconds
 }
 
 // Attested checks the signature of an artifact against the anchor that it names (§13.10), and returns that anchor.

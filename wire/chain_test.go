@@ -62,7 +62,7 @@ func TestEnvelopeContainment(t *testing.T) {
 // TestLinks checks that a child must name its parent by digest.
 func TestLinks(t *testing.T) {
 	parent := parse(t, fullHandle)
-	foreign := parse(t, fullHandle) // its parentDigest is not that of the parent
+	foreign := parse(t, fullHandle) // this handle's parentDigest does not match the parent
 	got := wire.Widenings(parent, foreign)
 	if len(got) != 1 || got[0].Rule != "link" || got[0].Path != "parentDigest" || !strings.Contains(got[0].What, parent.Digest) {
 		t.Errorf("foreign digest: got %+v", got)

@@ -95,7 +95,7 @@ type ChannelDefaults struct {
 // it (§7).
 type Effective struct {
 	Replay        bool
-	ReplayWindow  string // "": unbounded
+	ReplayWindow  string // "" means unbounded
 	DeliveryClass DeliveryClass
 }
 

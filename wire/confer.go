@@ -9,7 +9,7 @@ import (
 // EndpointCommand is the part of a command's contract (§13.7) that compiling a handle needs: its class, rails and target forms.
 type EndpointCommand struct {
 	Class   string   // ClassEphemeral or ClassJournal
-	Rails   []string // for an ephemeral command: one, all, inst
+	Rails   []string // the rails of an ephemeral command: one, all, inst
 	Targets []string // "untargeted" or the modes that it admits; nil if unknown
 	Action  bool     // §13.6: an action's caller follows its goals
 }

@@ -10,8 +10,8 @@ import (
 
 // Widening is one place where a child handle is not within its parent (§13.6 Attenuation chain).
 type Widening struct {
-	Path    string // in the child: "grants[0].commands[1].authz"
-	Rule    string // which rule of the order: link, space, window, sturdy, holder, endpoint, instanceId, command, mode, target, reads
+	Path    string // the path in the child, such as "grants[0].commands[1].authz"
+	Rule    string // the rule that was broken: link, space, window, sturdy, holder, endpoint, instanceId, command, mode, target, reads
 	What    string // a description for people
 	Witness string // a subject, record key or instant that the child admits and the parent does not; "" where the rule has none
 }

@@ -11,10 +11,10 @@ import (
 // Fault is one problem in an artifact, with its JSON path and position.
 type Fault struct {
 	Path      string // "grants[0].commands[1].authz"; "" is the document
-	Line, Col int    // from 1; 0 where the artifact was not read from text
+	Line, Col int    // counted from 1; 0 if the artifact was not read from text
 	What      string
-	Got       string // as found, or ""
-	Want      string // as required, or ""
+	Got       string // the value found, or ""
+	Want      string // the value required, or ""
 	Hint      string // what to do next, or ""
 }
 

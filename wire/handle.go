@@ -34,7 +34,7 @@ type Handle struct {
 	Expires      int64 // exp
 	ParentDigest string
 	Sturdy       bool
-	Epoch        int64  // for a live handle: the holder's process epoch
+	Epoch        int64  // the holder's process epoch, if the handle is live
 	Digest       string // digest of the whole artifact, sig included; a child names its parent by it
 
 	places map[string]place
@@ -60,7 +60,7 @@ type HandleGrant struct {
 // HandleCommand is one command of a grant entry with its target.
 type HandleCommand struct {
 	Name                            string
-	Authz                           string // with only TargetOwner set, "" means owner
+	Authz                           string // "" means owner if only TargetOwner is set
 	TargetOwner                     string
 	TargetActor, TargetLifecycleUID string
 }

@@ -12,13 +12,13 @@ import (
 // maxSafe is the largest integer of I-JSON.
 const maxSafe = 1<<53 - 1
 
-// handleReader walks a handle's document and collects what is wrong.
+// handleReader walks a handle's document and collects its faults.
 type handleReader struct {
 	faults          Faults
 	places          map[string]place
 	noun            string // names the artifact in messages; "" means a handle
 	ceiling         bool   // grants are an anchor's scope: they may name a domain, and the mode any
-	commands, reads int    // in all entries so far
+	commands, reads int    // totals over the entries read so far
 }
 
 // Bounds on the commands and reads of a handle, over all entries. A credential of 16 KiB has room for fewer.

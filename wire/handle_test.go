@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	hOwner = ownerA // the holder's
-	tOwner = ownerB // the target's
+	hOwner = ownerA // the holder's owner
+	tOwner = ownerB // the target's owner
 	hUID   = "aaaaaaaaaaaaaaaaaaaaaaaaaa"
 	tUID   = "bbbbbbbbbbbbbbbbbbbbbbbbbb"
 	instA  = "i1b2c3d4e5f6g7h8i9j0k1l2m3"
@@ -254,7 +254,7 @@ func TestHandleBounds(t *testing.T) {
 	command, read := `{"name":"c%d"}`, `"svc.e.i%d"`
 	for _, c := range []struct {
 		text string
-		want string // part of the error; "" is none
+		want string // part of the error; "" expects no error
 	}{
 		{entry(list(512, command), list(128, read)), ""},
 		{entry(list(513, command), list(1, read)), "grants[0].commands: has too many elements for one handle, got 513, want at most 512"},

@@ -76,7 +76,7 @@ func TestValidateMessage(t *testing.T) {
 	tests := []struct {
 		name string
 		edit func(*wire.CotalMessage)
-		want string // "": valid
+		want string // "" if valid
 	}{
 		{"sample", func(*wire.CotalMessage) {}, ""},
 		{"to", func(m *wire.CotalMessage) { m.Channel, m.To = "", bob.Dot() }, ""},

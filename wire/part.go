@@ -20,7 +20,7 @@ type Part struct {
 	Text      string          // PartText
 	Data      json.RawMessage // PartData: any JSON value
 	Artifact  Artifact        // PartArtifact
-	Extension json.RawMessage // another kind: the whole object, kind included
+	Extension json.RawMessage // the whole object, kind included, if the part is of another kind
 }
 
 // Artifact refers to bytes outside the message. Name, MediaType and Size are the publisher's claims: do not allocate from

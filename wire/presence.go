@@ -68,7 +68,7 @@ type AgentCard struct {
 	Tags            []string       `json:"tags,omitempty"`
 	Skills          []AgentSkill   `json:"skills,omitempty"`
 	Meta            map[string]any `json:"meta,omitempty"`
-	ProtocolVersion string         `json:"protocolVersion,omitempty"` // absent: older than 0.4
+	ProtocolVersion string         `json:"protocolVersion,omitempty"` // absent before version 0.4
 }
 
 // Presence is one entry of the presence directory, under the key card.id (§6).
@@ -78,7 +78,7 @@ type Presence struct {
 	Activity     string                 `json:"activity,omitempty"`
 	Attention    AttentionMode          `json:"attention,omitempty"`
 	LifecycleUID string                 `json:"lifecycleUid,omitempty"` // required in authenticated mode from v0.4; for display only
-	ChannelModes map[string]ChannelMode `json:"channelModes,omitempty"` // by concrete channel
+	ChannelModes map[string]ChannelMode `json:"channelModes,omitempty"` // keyed by concrete channel
 	TS           float64                `json:"ts"`                     // epoch milliseconds of the last heartbeat
 }
 

@@ -26,7 +26,7 @@ func TestPresence(t *testing.T) {
 	tests := []struct {
 		name string
 		edit func(*wire.Presence)
-		want string // "": valid
+		want string // "" if valid
 	}{
 		{"sample", func(*wire.Presence) {}, ""},
 		{"focus", func(p *wire.Presence) { p.Attention = wire.AttentionFocus }, ""},

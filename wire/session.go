@@ -7,9 +7,9 @@ var randomGrammar = tokenGrammar{"a random token", expression(`^[A-Za-z0-9_-]{22
 
 // The reasons for which a session ends (§13.6).
 const (
-	EndClosed         = "closed"          // by a party or the operator
-	EndExpired        = "expired"         // its time is over
-	EndProcessExit    = "process-exit"    // of the target
+	EndClosed         = "closed"          // a party or the operator closed the session
+	EndExpired        = "expired"         // the session reached its expiry
+	EndProcessExit    = "process-exit"    // the target's process exited
 	EndTargetDespawn  = "target-despawn"  // the target's lifecycle is retired
 	EndManagerRestart = "manager-restart" // the serving incarnation has ended
 )

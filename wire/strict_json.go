@@ -29,7 +29,7 @@ type jsonNode struct {
 	kind      jsonKind
 	path      string // "grants[0].endpoint"; "" is the document
 	line, col int
-	text      string // of a string, decoded; of a number or boolean, as written
+	text      string // a decoded string, or the source text of a number or boolean
 	members   []jsonMember
 	items     []*jsonNode
 }

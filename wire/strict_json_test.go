@@ -81,7 +81,7 @@ func asDoubles(v any) any {
 	switch v := v.(type) {
 	case json.Number:
 		if f, err := v.Float64(); f == 0 {
-			return 0 // also for -0
+			return 0 // -0 becomes 0 too
 		} else if err == nil {
 			return f
 		}

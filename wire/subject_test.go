@@ -24,7 +24,7 @@ var (
 // vectors is the table "Subject parsing" of §12, in full and in its order.
 var vectors = []struct {
 	subject string
-	want    *wire.Subject // nil: no sender
+	want    *wire.Subject // nil if there is no sender
 	rest    string
 	surface bool // surfaced when from.id is the subject sender
 }{

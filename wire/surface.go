@@ -12,7 +12,7 @@ type Reason string
 // The rejection reasons of §5.
 const (
 	MalformedSubject Reason = "malformed-subject" // the subject does not parse, or its owner is no principal owner (§3, §12)
-	SenderMismatch   Reason = "sender-mismatch"   // from is missing, or from.id is not the subject sender
+	SenderMismatch   Reason = "sender-mismatch"   // "from" is missing, or from.id is not the sender in the subject
 	MalformedJSON    Reason = "malformed-json"    // the payload is not a UTF-8 JSON message
 )
 

@@ -37,7 +37,7 @@ func TestReceive(t *testing.T) {
 	from := `{"id":"` + alice.Dot() + `","name":"alice"}`
 	tests := []struct {
 		name, subject, payload string
-		want                   wire.Reason // "": delivered
+		want                   wire.Reason // "" if the message is delivered
 	}{
 		{"sample", vectors[0].subject, multicast, ""},
 		{"unknown fields", vectors[0].subject, `{"from":` + from + `,"hello":{"a":1}}`, ""},

@@ -19,7 +19,7 @@ type SubjectV03 struct {
 	Space  string
 	Kind   Kind
 	Sender string
-	Rest   string // by Kind: the dotted channel, the recipient's id, the role, or the control service
+	Rest   string // depends on Kind: the dotted channel, the recipient's id, the role, or the control service
 }
 
 // DeliveryV03 is a message of v0.3 that may be surfaced.

@@ -25,8 +25,8 @@ const (
 // vectorsV03 is the table "Subject parsing" of §12 of v0.3, in full and in its order.
 var vectorsV03 = []struct {
 	subject  string
-	want     wire.SubjectV03   // zero: no sender
-	delivery wire.DeliveryKind // "": not surfaced
+	want     wire.SubjectV03   // zero if there is no sender
+	delivery wire.DeliveryKind // "" if the message is not surfaced
 }{
 	{"cotal.main.chat." + aliceKey + ".team.backend", fromAlice(wire.KindChat, "team.backend"), wire.DeliveryChannel},
 	{"cotal.main.inst." + bobKey + "." + aliceKey, fromAlice(wire.KindInst, bobKey), wire.DeliveryDM},

@@ -21,7 +21,7 @@ const (
 
 // Denial is why a [Verifier] does not accept an artifact.
 type Denial struct {
-	Code string // of §13.3: contract-invalid, permission-denied, expired, failed-precondition or unavailable
+	Code string // an error code of §13.3: contract-invalid, permission-denied, expired, failed-precondition or unavailable
 	Err  error
 }
 

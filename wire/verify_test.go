@@ -163,7 +163,7 @@ func TestVerifyChain(t *testing.T) {
 	}
 }
 
-// TestVerifyPresentation changes what is presented after it was signed.
+// TestVerifyPresentation alters a presentation after it was signed.
 func TestVerifyPresentation(t *testing.T) {
 	s := newScene(t, "", "", "")
 	c := s.chain(t)

@@ -25,7 +25,7 @@ type Config struct {
 
 // Engine holds compiled rules. It is an [audit.Ruler] for one audit at a time.
 type Engine struct {
-	ctx   context.Context // from New, to cancel long rules: Judge takes no context
+	ctx   context.Context // the context given to New; it cancels long rules, since Judge takes no context
 	rules []*rule
 	seen  map[any]*ast.Term // cache of the converted input parts that batches share
 }

@@ -212,9 +212,9 @@ func TestBuiltins(t *testing.T) {
 		`subject.widen("a.*") == "a.>"`: "true", `subject.widen("a.b")`: `"a.b"`, `subject.plain("a.b*")`: "false", `subject.plain("a.*")`: "true",
 		`subject.witness("a.*", ["a.any"])`: `"a.any2"`, `subject.witness("a.*", {"a.b"})`: `"a.any"`,
 		`subject.pairs(["a.*", "b"], ["a.b", "b", "*.b"])`: "[[0, 0], [0, 2], [1, 1]]",
-		// undefined
+		// these calls are undefined
 		`subject.intersect("a", "b")`: "", `subject.witness("a.*", ["a.>"])`: "",
-		// errors
+		// these calls fail
 		`subject.covers("a.", "b")`: "!", `subject.widen("")`: "!", `subject.plain("a..b")`: "!", `subject.witness("a", ["b", "c."])`: "!", `subject.witness("a", [input.now])`: "!",
 		`subject.pairs(["a"], [">.a"])`: "!",
 	}

@@ -11,7 +11,7 @@ import (
 
 // Instance names one instance of an endpoint.
 type Instance struct {
-	Endpoint string // with its dots, such as com.acme.billing
+	Endpoint string // the dotted name, such as com.acme.billing
 	ID       string
 }
 

@@ -62,7 +62,7 @@ func (seen observed) cred(id string, expires time.Time, sources ...string) rows.
 		State: rows.Active, Expires: expires.Unix()}
 }
 
-// mint runs the protocol of SPEC 13.1: "observe gate → write rows → CAS the gate → release". The caller observes the gate first, and may
+// mint runs the protocol of SPEC 13.1: observe the gate, write the rows, CAS the gate, release. The caller observes the gate first, and may
 // release the credential only if the error is nil. Minting an id again returns the stored row, with its stored expiry.
 func (p *Plane) mint(ctx context.Context, seen observed, c rows.Cred) (rows.Cred, error) {
 	if err := p.checkMint(ctx, c); err != nil {

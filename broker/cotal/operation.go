@@ -42,7 +42,7 @@ type basis struct {
 	HeadRevision uint64    `json:"headRevision,omitempty"` // the revision of the head that an activation replaces
 	Generation   uint64    `json:"generation,omitempty"`
 	Epoch        uint64    `json:"processEpoch,omitempty"`
-	Revisions    Revisions `json:"revisions,omitzero"` // as they were before a registration
+	Revisions    Revisions `json:"revisions,omitzero"` // the revisions before a registration
 }
 
 // operation is one attempt to carry out an intent.

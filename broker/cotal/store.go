@@ -76,7 +76,7 @@ func ifAbsent[T rows.Value](value T) edit[T] {
 	}
 }
 
-// update edits a row of the auth bucket by compare-and-set, and returns what is stored afterwards.
+// update edits a row of the auth bucket by compare-and-set, and returns the row as stored afterwards.
 func update[T rows.Value](ctx context.Context, p *Plane, key string, e edit[T], options ...ledger.Option) (v T, err error) {
 	_, err = p.auth.Update(ctx, key, func(r ledger.Row) ([]byte, error) {
 		if err := p.checkClaim(); err != nil {

@@ -14,7 +14,7 @@ import (
 type presented struct {
 	wire.Holder
 	seen    observed
-	expires time.Time // when that credential expires
+	expires time.Time // the expiry of the credential
 }
 
 // present verifies a root credential. It reads the gate first: in the other order, a takeover between the two reads would let the old

@@ -27,7 +27,7 @@ type Conn struct {
 	UserKey string   // public key of a static user JWT; empty for a login through a callout and for a bearer JWT
 	Tags    []string // the tags of the user JWT
 
-	Subscriptions []string // only from [Evictor.Listeners]
+	Subscriptions []string // set only by [Evictor.Listeners]
 
 	// TagsUnknown is set if this may be a login through a callout, and the server's release does not report the tags of such logins.
 	TagsUnknown bool

@@ -35,7 +35,7 @@ var (
 	ErrIncomplete = errors.New("the scan is incomplete")            // a server was silent or its answer was unusable; retry
 	ErrTopology   = errors.New("unsupported topology")              // a gateway, a leaf node, or a server without JetStream
 	ErrUntagged   = errors.New("a connection cannot be identified") // see Conn.TagsUnknown
-	ErrReturns    = errors.New("the client keeps reconnecting")     // its credential is still valid
+	ErrReturns    = errors.New("the client keeps reconnecting")     // the client's credential is still valid
 )
 
 // Config describes an [Evictor]. Both connections are users of the system account, and may be the same.
@@ -44,7 +44,7 @@ type Config struct {
 	Kicker   *nats.Conn // requests $SYS.REQ.SERVER.*.KICK; only Evict needs it
 	Accounts []string   // public keys, or account names if the servers have no operator
 
-	Wait    time.Duration // from the first complete scan to the last; must exceed the auth timeout of every server
+	Wait    time.Duration // time between the first complete scan and the last; must exceed the auth timeout of every server
 	Timeout time.Duration // how long to wait for the answers to one request
 }
 

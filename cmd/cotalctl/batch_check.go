@@ -161,7 +161,7 @@ func (f *fileCheck) contractOf(l *batchLine) (*contract.Contract, *contract.Topo
 	c, makes := l.cmd.(*provisionSpaceCmd)
 	record, err := space.Recorded(f.Dir, l.result.Space)
 	if err == nil && !makes && record.Contract == "" {
-		_, record, err = space.OpenRecorded(f.Dir, l.result.Space) // for its error, which names what is missing
+		_, record, err = space.OpenRecorded(f.Dir, l.result.Space) // called for its error, which names the missing part
 	}
 	if err != nil {
 		return nil, nil, err

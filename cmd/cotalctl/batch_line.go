@@ -21,8 +21,8 @@ type batchLine struct {
 	n      int                     // index from 0, not counting blank lines
 	result batch.Result
 
-	needs []*batchLine // for a mint: the lines that provision its space and its holder
-	ahead bool         // with --plan: its input file comes from an earlier line
+	needs []*batchLine // the lines that provision the space and the holder of a mint line
+	ahead bool         // true under --plan if an earlier line would write the input file
 }
 
 // holderCmd is provision principal or provision endpoint.

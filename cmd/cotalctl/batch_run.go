@@ -33,7 +33,7 @@ type batchRun struct {
 	ends   map[ending]int // the line that revokes or retires each; nil for standard input
 
 	files   map[string]writtenBy
-	earlier map[string]earlierLines // by space
+	earlier map[string]earlierLines // keyed by space
 }
 
 type writtenBy struct {

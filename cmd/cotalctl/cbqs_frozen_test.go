@@ -43,7 +43,7 @@ func freezeCBQS(t *testing.T, servers, rounds int) {
 		p.must(err)
 
 		p.must(frozen.cmd.Process.Signal(syscall.SIGSTOP))
-		frozen.role.Store("standby") // so that p.writer waits for the other instance
+		frozen.role.Store("standby") // makes p.writer wait for the other instance
 		writer := p.session(p.writer())
 		frozen.role.Store("frozen")
 		var calls []*client.Call

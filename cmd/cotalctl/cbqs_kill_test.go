@@ -69,7 +69,7 @@ type cbqsLoad struct {
 	sent, appended, followed atomic.Uint64
 	finished                 atomic.Uint64
 	told                     sync.Map // sequence to payload, by Appended or by a Delivery
-	leased, acked            sync.Map // sequences
+	leased, acked            sync.Map // sets of sequences
 }
 
 func (l *cbqsLoad) tell(sequence uint64, payload []byte) {

@@ -34,7 +34,7 @@ const (
 	trialChainURL = trialFolder + "/chain.url"
 	trialKey      = trialFolder + "/provider.key"
 	trialCA       = trialFolder + "/ca.pem"
-	trialCert     = trialFolder + "/server.pem" // with its private key
+	trialCert     = trialFolder + "/server.pem" // also contains the private key
 )
 
 const cbqsTrialWarning = "cotalctl: FOR TRYING OUT ONLY. No --chain is named, so this runs a reference chain that believes every program\n" +

@@ -240,7 +240,7 @@ func describeCBQSAccount(s *cbqs.Snapshot) string {
 		return fmt.Sprintf("%s left, and no rent to pay", cby(account.Balance))
 	}
 	due := new(big.Int).Mul(rent, new(big.Int).SetUint64(s.Height-account.LastSettledBlock))
-	left, _ := cbqs.AmountOf(due.Sub(account.Balance.Big(), due)) // not negative, as the account is serviceable
+	left, _ := cbqs.AmountOf(due.Sub(account.Balance.Big(), due)) // cannot be negative, because the account is serviceable
 	return fmt.Sprintf("%s left, which pays for %s more blocks; active streams: %d", cby(left), rent.Quo(left.Big(), rent), account.ActiveStreams)
 }
 

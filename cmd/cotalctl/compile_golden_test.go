@@ -14,7 +14,7 @@ import (
 // grant is one permission as the specification states it, derived from its tables and never from cotalctl's output. P is the space's
 // prefix, E and I the endpoint and instance as tokens, T the caller's triple.
 type grant struct {
-	account string // in the topology split: "space", "authority" or "both"
+	account string // the account in the split topology: "space", "authority" or "both"
 	list    string // "pub.allow", "sub.allow", "sub.deny"
 	subject string
 	queue   string

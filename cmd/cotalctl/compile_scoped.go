@@ -28,7 +28,7 @@ type scopeDocument struct {
 	Sub      compile.List   `json:"sub"`
 	Tags     []*compile.Tag `json:"tags"`
 	Keys     []string       `json:"keys"`        // parameters that are each user's own public key
-	Bytes    int            `json:"scope_bytes"` // what the scope adds to the claims of the account
+	Bytes    int            `json:"scope_bytes"` // bytes that the scope adds to the account's claims
 }
 
 // scopeOutput is the template for the home account (or --account), followed by those for the other accounts.

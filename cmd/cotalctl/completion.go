@@ -79,7 +79,7 @@ func complete(node *kong.Node, words []string) []candidate {
 	if len(words) == 0 {
 		words = []string{""}
 	}
-	if len(words) > 1 && words[0] == "help" { // its arguments are a command
+	if len(words) > 1 && words[0] == "help" { // the arguments of help name a command
 		words = words[1:]
 	}
 	last := words[len(words)-1]

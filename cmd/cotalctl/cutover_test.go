@@ -243,7 +243,7 @@ func TestCutoverVerifiesEveryServer(t *testing.T) {
 	s.same(all, s.verified(0, ""))
 	s.same(all, s.verified(3, "--servers 4"))
 
-	s.ok(servers[1].AccountResolver().(*server.DirAccResolver).SaveAcc(before.Public, before.JWT)) // as if restored from a backup
+	s.ok(servers[1].AccountResolver().(*server.DirAccResolver).SaveAcc(before.Public, before.JWT)) // simulates a restore from a backup
 	s.same(map[string]string{"n1": "revoked", "n2": "lacks the revocation", "n3": "revoked"}, s.verified(3, ""))
 	if out := s.run(3, "cutover check @/old --live --server $URL"); !strings.Contains(out, servers[1].ClientURL()+": login succeeded") {
 		t.Errorf("the check does not name the server:\n%s", out)

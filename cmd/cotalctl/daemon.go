@@ -50,7 +50,7 @@ type probeListener struct {
 	address string
 	log     *slog.Logger
 	handler atomic.Pointer[http.Handler]
-	attrs   []any // for the log line "ready"
+	attrs   []any // attributes of the log line "ready"
 	stop    func()
 }
 

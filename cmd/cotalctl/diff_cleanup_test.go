@@ -22,7 +22,7 @@ func TestDiffLeavesNoRevision(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	_, errInit := gitOutput("init")
 	tree, errTree := gitOutput("write-tree")
-	_, errLeft := revisionDir(time.Now()) // as a killed run leaves it
+	_, errLeft := revisionDir(time.Now()) // simulates the leftover of a killed run
 	natstest.OK(t, errors.Join(errInit, errTree, errLeft))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -94,7 +94,7 @@ func TestFullDiskCredential(t *testing.T) {
 		t.Errorf("got %v (%v), want the filler alone", entries, err)
 	}
 	natstest.OK(t, fill.Truncate(0))
-	mint(0) // control
+	mint(0) // control: the mint succeeds once the disk has room
 }
 
 // TestFullDiskEndsUp checks that up exits on a full disk, where its broker would silently drop every write. Acknowledged messages survive

@@ -136,7 +136,7 @@ func TestHookPatterns(t *testing.T) {
 	dir := t.TempDir()
 	seeds, others := filepath.Join(dir, "seeds"), filepath.Join(dir, "others")
 	natstest.OK(t, errors.Join(os.Mkdir(seeds, 0o700), os.Mkdir(others, 0o700)))
-	all := map[string]string{} // file → seed
+	all := map[string]string{} // the seed in each file
 	put := func(dir, text, seed string) {
 		name := filepath.Join(dir, fmt.Sprintf("f %d", len(all)))
 		natstest.OK(t, os.WriteFile(name, []byte(text), 0o600))

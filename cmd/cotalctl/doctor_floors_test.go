@@ -29,7 +29,7 @@ func TestFloorsOfEveryAccount(t *testing.T) {
 		t.Fatalf("floor of the contract, got %d, %v, %v, want what its fixtures ask for", floors.ControlLine, err, setErr)
 	}
 	c.Fixtures = nil               // without fixtures, the floor comes from sample parameters
-	const profile = "timer-writer" // its durable is in the other account
+	const profile = "timer-writer" // this profile's durable is in the other account
 	maps.DeleteFunc(c.Profiles, func(name string, _ *contract.Profile) bool { return name != profile })
 	home := 0
 	err = compile.EachSample(c, split, func(p *contract.Profile, scope *compile.Scope, err error) error {

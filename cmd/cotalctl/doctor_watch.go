@@ -237,7 +237,7 @@ func (w *viewed) standing(c doctor.Result) string {
 func fitted(text string, columns, rows int) string {
 	used, kept := 0, 0
 	for line := range strings.Lines(text) {
-		used += max(1, (utf8.RuneCountInString(line)-1+columns-1)/columns) // without its line break
+		used += max(1, (utf8.RuneCountInString(line)-1+columns-1)/columns) // the -1 excludes the line break
 		if used <= rows-2 {
 			kept += len(line)
 		}

@@ -152,9 +152,9 @@ type fixtureRow struct {
 	ConnectBytes int    `json:"connect_bytes"`
 	SHA256       string `json:"sha256"` // hash of the JWT, or of the claims if no JWT is written
 	Gate         int    `json:"gate"`
-	OK           bool   `json:"ok"`      // it fits the gate
-	Refused      bool   `json:"refused"` // the gate refuses it, as the fixture declares
-	Sealed       bool   `json:"sealed"`  // it fits the gate, but its profile is never minted
+	OK           bool   `json:"ok"`      // true if the credential fits the gate
+	Refused      bool   `json:"refused"` // the gate refuses the credential, as the fixture declares
+	Sealed       bool   `json:"sealed"`  // true if the credential fits the gate but its profile is never minted
 	Profile      string `json:"profile"`
 	Topology     string `json:"topology"`
 	Account      string `json:"account"`

@@ -45,36 +45,36 @@ func TestExamples(t *testing.T) {
 			continue
 		}
 		switch own {
-		case "cotalctl callout serve", "cotalctl plane evictor": // they do not end; their own tests run them
+		case "cotalctl callout serve", "cotalctl plane evictor": // these commands never exit; their own tests run them
 		case "cotalctl plane serve", "cotalctl principal activate", "cotalctl principal takeover", "cotalctl principal retire",
 			"cotalctl principal show", "cotalctl principal token": // with a plane, mint agent is refused; TestLongPlanePage runs them
-		case "cotalctl serve", "cotalctl call": // they need the services; testdata/script/call.txtar runs them
-		case "cotalctl agent", "cotalctl say", "cotalctl history": // they need the services; testdata/script/chat.txtar runs them
+		case "cotalctl serve", "cotalctl call": // these need the services; testdata/script/call.txtar runs them
+		case "cotalctl agent", "cotalctl say", "cotalctl history": // these need the services; testdata/script/chat.txtar runs them
 		case "cotalctl up", "cotalctl services serve", "cotalctl services secret", "cotalctl endpoint add", "cotalctl endpoint show",
 			"cotalctl endpoint takeover", "cotalctl endpoint remove", "cotalctl endpoint transfer": // registration.txtar and services_test.go run them
-		case "cotalctl aep emit", "cotalctl aep tail", "cotalctl aep replay": // they need an endpoint; aep_terminal.txtar runs them
+		case "cotalctl aep emit", "cotalctl aep tail", "cotalctl aep replay": // these need an endpoint; aep_terminal.txtar runs them
 		case "cotalctl aep serve", "cotalctl aep login add", "cotalctl aep login remove", "cotalctl aep login list": // aep_serve.txtar runs them
 		case "cotalctl cbqs append", "cotalctl cbqs consume", "cotalctl cbqs verify", "cotalctl cbqs lane create", "cotalctl cbqs lane close",
 			"cotalctl cbqs lane list", "cotalctl cbqs group create", "cotalctl cbqs group show", "cotalctl cbqs group update",
 			"cotalctl cbqs group delete", "cotalctl cbqs settings show", "cotalctl cbqs settings set": // cbqs_holder.txtar runs them
 		case "cotalctl cbqs stream create", "cotalctl cbqs stream show", "cotalctl cbqs stream revoke", "cotalctl cbqs stream close",
-			"cotalctl cbqs stream topup", "cotalctl cbqs grant sign", "cotalctl cbqs grant show": // they need a chain; cbqs_owner.txtar runs them
+			"cotalctl cbqs stream topup", "cotalctl cbqs grant sign", "cotalctl cbqs grant show": // these need a chain; cbqs_owner.txtar runs them
 		case "cotalctl cbqs serve", "cotalctl cbqs creds": // cbqs_serve.txtar and cbqs_creds.txtar run them
-		case "cotalctl space move": // it needs a second broker; space_move.txtar runs it
-		case "cotalctl learn": // it needs a program; TestLearnDoc runs it
+		case "cotalctl space move": // needs a second broker; covered by space_move.txtar
+		case "cotalctl learn": // needs a program; covered by TestLearnDoc
 		case "cotalctl demo", "cotalctl aep demo", "cotalctl cbqs demo": // demo.txtar, aep_demo.txtar and cbqs_demo.txtar run them
-		case "cotalctl callout verify": // it needs a callout; testdata/script/callout_verify.txtar runs it
-		case "cotalctl sign": // it needs an nsc store; testdata/script/apply_nsc_sign.txtar runs it
-		case "cotalctl callout provision": // it needs a logins file; testdata/script/callout_provision.txtar runs it
+		case "cotalctl callout verify": // needs a callout; covered by testdata/script/callout_verify.txtar
+		case "cotalctl sign": // needs an nsc store; covered by testdata/script/apply_nsc_sign.txtar
+		case "cotalctl callout provision": // needs a logins file; covered by testdata/script/callout_provision.txtar
 		case "cotalctl signer add", "cotalctl signer revoke", "cotalctl handle register", "cotalctl handle redeem", "cotalctl handle revoke",
-			"cotalctl handle close": // they need a plane; testdata/script/handle_plane.txtar runs them
-		case "cotalctl login list", "cotalctl login revoke", "cotalctl login audit": // they need a callout; login.txtar runs them
+			"cotalctl handle close": // these need a plane; testdata/script/handle_plane.txtar runs them
+		case "cotalctl login list", "cotalctl login revoke", "cotalctl login audit": // these need a callout; login.txtar runs them
 		case "cotalctl broker run":
 			other := t.TempDir()
 			paste(t, other, "cotalctl provision space main")
 			runBroker(t, other, strings.TrimSpace(lines[0]))
-		case "cotalctl callout check", "cotalctl callout explain": // they need a logins file; their testscripts run them
-		case "cotalctl help": // its second block is exampleStart
+		case "cotalctl callout check", "cotalctl callout explain": // these need a logins file; their testscripts run them
+		case "cotalctl help": // the second block of this help text is exampleStart
 			paste(t, dir, lines[0])
 		default:
 			alone, inSpace, _ := strings.Cut(leaf.Detail, inSpaceHeading)
@@ -93,7 +93,7 @@ func TestExamples(t *testing.T) {
 func paste(t *testing.T, dir, lines string) {
 	t.Helper()
 	if strings.Contains(lines, "~/") {
-		return // it would write into the real home directory
+		return // the example would write into the real home directory
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

@@ -135,7 +135,7 @@ func withLines(head string, lines []string) []byte {
 }
 
 type learnedProgram struct {
-	command []string // without its last argument, the credential
+	command []string // lacks the last argument, which is the credential
 	policy  string
 }
 

@@ -25,7 +25,7 @@ import (
 const (
 	interruptTime = 2 * time.Second // time to handle Ctrl-C, before SIGTERM
 	terminateTime = 5 * time.Second // time to handle SIGTERM, before SIGKILL
-	drainTime     = 3 * time.Second // time for its connections to close
+	drainTime     = 3 * time.Second // time for the program's connections to close
 )
 
 // relayRun is one run of the relay.

@@ -26,7 +26,7 @@ type manualPage struct {
 type fencedBlock struct {
 	language, text string
 	caption        string // the last line of prose before the block
-	number         int    // of its first line
+	number         int    // the number of the first line
 }
 
 // shownLine is one shell command of a page, without its comment. It may span several lines.

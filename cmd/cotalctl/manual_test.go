@@ -83,7 +83,7 @@ type pageRun struct {
 	page         *manualPage
 	ports        map[string]string
 	replacements [][2]string
-	ready        string // what the next job prints when it is ready
+	ready        string // the text that the next job prints when it is ready
 }
 
 func (r *pageRun) do(ts *testscript.TestScript, name string, args []string) {

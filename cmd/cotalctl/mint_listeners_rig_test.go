@@ -29,7 +29,7 @@ import (
 type loginSite struct {
 	*testing.T
 	work, dir string
-	urls      map[string]string // by scheme
+	urls      map[string]string // keyed by scheme
 }
 
 func newLoginSite(t *testing.T) *loginSite {

@@ -39,7 +39,7 @@ func askPlane[In, Out any](a *app, f planeFlags, route api.Route[In, Out], in In
 const (
 	startSuffix = ".starting"
 	startFresh  = 5 * time.Second
-	startGrace  = time.Second // for a process that was launched together with this one
+	startGrace  = time.Second // time allowed for a process that was launched together with this one
 	startPoll   = 25 * time.Millisecond
 )
 

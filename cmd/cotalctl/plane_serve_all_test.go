@@ -154,13 +154,13 @@ func TestHostServicesOutlastAShutAccount(t *testing.T) {
 			ready := func(want bool) {
 				t.Helper()
 				cotaltest.Await(t, fmt.Sprint("ready to be ", want), func() bool {
-					if name == "cbqs" { // its probes need the trial's certificate
+					if name == "cbqs" { // the probes of cbqs need the trial's certificate
 						return !want || s.start("cotalctl cbqs stream create").Wait() == nil
 					}
 					return strings.HasPrefix(string(job.get("/readyz")), "ok") == want
 				})
 			}
-			if name != "cbqs" { // it is ready when it prints its URL
+			if name != "cbqs" { // cbqs is ready once it has printed its URL
 				ready(true)
 			}
 			s.setAway("main", "a test")

@@ -109,7 +109,7 @@ func (c *principalTokenCmd) checkFiles() error {
 	switch old, err := target.ReadFile(c.Out); {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return err
-	case len(old) > 0 && !strings.HasPrefix(string(old), "eyJ"): // how every JWT begins
+	case len(old) > 0 && !strings.HasPrefix(string(old), "eyJ"): // every JWT begins with this prefix
 		return exit.Refused(fmt.Errorf("%s holds something other than a bearer", show.Path(c.Out)), "name another file, or remove it first")
 	case c.SentinelOut != "":
 		return checkTarget(c.SentinelOut)

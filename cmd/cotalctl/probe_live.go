@@ -131,7 +131,7 @@ func (c *probeCmd) liveExisting(a *app, report *probe.Report) error {
 type probeLogin struct {
 	options []nats.Option
 	key     string           // the user's public key; "" for a password
-	written *jwt.Permissions // nil if only the server has them
+	written *jwt.Permissions // nil if only the server has the permissions
 	servers []string
 }
 

@@ -99,7 +99,7 @@ func TestProbeLiveCluster(t *testing.T) {
 	for _, js := range accounts {
 		for s := range js.StreamsInfo() {
 			if s.Config.MaxAge > 0 && s.Config.MaxAge < time.Hour {
-				continue // its message would expire during the test
+				continue // the message would expire during the test
 			}
 			if _, err := js.Publish(probe.Fill(s.Config.Subjects[0], "kept"), []byte("kept")); err != nil {
 				t.Fatal(err)

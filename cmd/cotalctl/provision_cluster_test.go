@@ -37,7 +37,7 @@ func cluster(t *testing.T, d *trust.Dir) ([]*server.Server, string) {
 }
 
 // nodeOpts are the options that each server of startNode was started with, for a reload.
-var nodeOpts sync.Map // *server.Server → *server.Options
+var nodeOpts sync.Map // maps each *server.Server to its *server.Options
 
 // startNode starts a server that is stopped with the test.
 func startNode(t *testing.T, opts *server.Options) *server.Server {
@@ -112,7 +112,7 @@ func TestCluster(t *testing.T) {
 			}
 		}
 	}
-	if streams != 23 || consumers != 5 { // fanout and reader, dm_, dlv_, svc_
+	if streams != 23 || consumers != 5 { // the consumers are fanout, reader, dm_, dlv_ and svc_
 		t.Errorf("got %d streams and %d consumers, want 23 and 5", streams, consumers)
 	}
 	out, stderr := command(t, 3, append(space, "--replicas", "1")...)

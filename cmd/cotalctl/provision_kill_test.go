@@ -214,7 +214,7 @@ func TestKilledPrincipalConverges(t *testing.T) {
 	copyTree(t, base, reference)
 	events := child(t, "principal", reference, 0)
 	want := principalState(t, reference, "provision", 3)
-	if len(events) != 5 { // planned, the ACL row, dm_, dlv_, svc_
+	if len(events) != 5 { // the events are: planned, the ACL row, dm_, dlv_ and svc_
 		t.Fatalf("got events %v, want 5", events)
 	}
 	for at := range len(events) {
@@ -242,7 +242,7 @@ func TestKilledDeprovisionConverges(t *testing.T) {
 	copyTree(t, base, reference)
 	events := child(t, "deprovision", reference, 0)
 	want := principalState(t, reference, "deprovision", 0)
-	if len(events) != 4 { // planned, dm_, dlv_, the ACL row
+	if len(events) != 4 { // the events are: planned, dm_, dlv_ and the ACL row
 		t.Fatalf("got events %v, want 4", events)
 	}
 	for at := range len(events) {

@@ -44,7 +44,7 @@ func TestClusterReplicas(t *testing.T) {
 			}
 		}
 	}
-	if streams != 23 || consumers != 5 || grown != streams { // fanout and reader, dm_, dlv_, svc_
+	if streams != 23 || consumers != 5 || grown != streams { // the consumers are fanout, reader, dm_, dlv_ and svc_
 		t.Errorf("got %d streams, %d of them grown, and %d consumers, want 23, all grown, and 5", streams, grown, consumers)
 	}
 	out, _ = command(t, 0, space...) // the space remembers its replicas

@@ -164,7 +164,7 @@ func TestClusterRotation(t *testing.T) {
 		}
 	}
 	allServed(nextConns)
-	if _, stderr := on(3, "revoke", next); !strings.Contains(stderr, "missing: n3") { // it still revokes on the other nodes
+	if _, stderr := on(3, "revoke", next); !strings.Contains(stderr, "missing: n3") { // the command still revokes on the other nodes
 		t.Errorf("revoke with a node down: got %s, want it named", stderr)
 	}
 	allClosed(next, nextClosed)

@@ -72,7 +72,7 @@ func TestKilledTrustConverges(t *testing.T) {
 				mintAgent(t, start, "alice")
 			}
 			bob := mintAgent(t, start, "bob")
-			copyFile := func(dir string) { // where the killed process looks for it
+			copyFile := func(dir string) { // copies alice's file to where the killed process looks for it
 				copyTree(t, filepath.Dir(alice), filepath.Dir(dir))
 			}
 			reference := filepath.Join(t.TempDir(), "D")

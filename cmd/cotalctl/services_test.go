@@ -86,7 +86,7 @@ func (s *planeShell) stockCluster() (servers []*natstest.Process) {
 // load submits actions one after another, and counts how often each has run.
 type load struct {
 	finished atomic.Int64
-	runs     sync.Map // the action's id → *atomic.Int64
+	runs     sync.Map // maps an action's id to an *atomic.Int64
 	stop     func()
 }
 

@@ -47,7 +47,7 @@ func moveUnderLoad(t *testing.T, agents, messages int, long bool) {
 	child(t, "move", s.work, 1)
 	for step := s.next(); step != "done"; step = s.next() {
 		if step == "prove" {
-			s.serve(moveTo, exchange) // they wait for the space
+			s.serve(moveTo, exchange) // the services wait for the space
 		}
 		events := map[bool]int{true: 3, false: 2}[step == "clear"] // the first step is recorded by each run
 		if long {
@@ -152,9 +152,9 @@ func (s *moveSite) awaitPlane(dir string) (url string) {
 type moveChat struct {
 	sent, longest atomic.Int64 // acknowledged messages; the longest wait for an acknowledgement
 	stop          func()
-	plain         *nats.Conn // with the default options of nats.go
+	plain         *nats.Conn // uses the default options of nats.go
 	bob           shellJob
-	carol         sync.Map // text → *atomic.Int64
+	carol         sync.Map // maps a text to an *atomic.Int64
 }
 
 func (s *moveSite) startChat(exchange string) *moveChat {

@@ -16,7 +16,7 @@ import (
 const (
 	maxPull    = 10 * time.Second // also bounds how long a pull that was lost with its connection goes unnoticed
 	ackWait    = time.Minute
-	maxAnswers = 1024 // per query
+	maxAnswers = 1024 // limit for one query
 )
 
 // Queue reads all durables of one kind as if they were one. A read waits in a pull request at the broker. A Queue is safe for concurrent

@@ -50,7 +50,7 @@ type size struct {
 	servers, spaces, agents int
 	memory, cpu, disk       float64
 	start, stop             time.Duration
-	oneSpace, oneAgent      []float64 // ms
+	oneSpace, oneAgent      []float64 // in milliseconds
 	message, messageAlone   float64
 }
 

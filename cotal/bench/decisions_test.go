@@ -128,7 +128,7 @@ func TestTimingDecisions(t *testing.T) {
 			for _, c := range [][2]string{{"effect", "untargeted"}, {"on-effect", "with a target"}, {"on-job", "with a target, into a pool"}} {
 				round := served.round(t, c[0], func(*cotaltest.Submission) { <-served.done })
 				got := timing.Medians(func() float64 {
-					defer served.space.ServicesIn(env, canonicalizer.Start)() // its sweep must not slow the baseline
+					defer served.space.ServicesIn(env, canonicalizer.Start)() // the canonicalizer's sweep must not slow the baseline
 					return round()
 				}, bare.round(t, c[0], calls))
 				figures = append(figures, timing.Figure{What: fmt.Sprintf("decisions/s, %s, R%d", c[1], servers), Got: got[0], Beside: got[1], AtLeast: 0.75})

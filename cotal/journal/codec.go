@@ -24,7 +24,7 @@ const (
 type Record struct {
 	Kind string
 	Run  string
-	N    uint64 // its ordinal, from 0
+	N    uint64 // the ordinal, counted from 0
 	At   int64
 
 	Entry json.RawMessage // set for a step

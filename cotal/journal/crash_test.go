@@ -33,7 +33,7 @@ func drive(ctx context.Context, r *journal.Run, nc *nats.Conn, lease journal.Lea
 // breakDriver stops a driver before its nth write and lets a successor finish. It reports whether there was such a write.
 func (w world) breakDriver(n int, freeze bool) bool {
 	r, breaker := w.start(), cotaltest.NewBreaker()
-	w.activate(r, 1) // so that there is something to replay
+	w.activate(r, 1) // creates something to replay
 	records, bucket := w.open(breaker.Option(), nats.NoReconnect())
 	defer bucket.Conn.Close()
 	own := cotaltest.Must(records.Resume(w.ctx, r.ID(), pins))(w)

@@ -37,8 +37,8 @@ type Driver struct {
 	lease Lease
 
 	turn     chan struct{} // a lock for the fields below: send to acquire
-	next     uint64        // ordinal
-	head     uint64        // stream sequence
+	next     uint64        // the next ordinal
+	head     uint64        // a stream sequence
 	revision uint64        // revision of the status record
 	stopped  error
 }

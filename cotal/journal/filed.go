@@ -20,7 +20,7 @@ type Answer struct {
 	ID       string          `json:"answerId"`
 	Value    json.RawMessage `json:"value,omitzero"`
 	Artifact string          `json:"artifact,omitzero"`
-	By       string          `json:"by"` // who answered, which may differ from the driver that presents the token
+	By       string          `json:"by"` // the answerer, who may differ from the driver that presents the token
 	At       int64           `json:"at"`
 }
 
@@ -101,7 +101,7 @@ type Notification struct {
 	Bound           ep.Size // the language's bound on the fact
 }
 
-// Notify files one notice for each addressee, or none if the fact exceeds its bound. A retry files only what is missing.
+// Notify files one notice for each addressee, or none if the fact exceeds its bound. A retry files only the missing notices.
 func (r *Run) Notify(ctx context.Context, n Notification) error {
 	if size, err := ep.Measure(n.Fact); err != nil {
 		return fmt.Errorf("the fact: %w", err)

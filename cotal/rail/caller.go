@@ -27,7 +27,7 @@ type Caller struct {
 	Refusals *Refusals
 
 	inbox   string   // inbox plus the nonce is the NATS reply subject of a call; only the broker's "no responders" arrives there
-	pending sync.Map // nonce → chan *nats.Msg
+	pending sync.Map // maps a nonce to a chan *nats.Msg
 	idle    idleLines
 }
 

@@ -11,7 +11,7 @@ import (
 // Refusals routes permission violations to the code that published or subscribed. nats.go reports them only to the error handler.
 type Refusals struct {
 	mu      sync.Mutex
-	waiting map[string]map[*func()]bool // by subject
+	waiting map[string]map[*func()]bool // keyed by subject
 }
 
 // WatchRefusals wraps the connection's error handler. The original handler still gets the errors that have no listener.

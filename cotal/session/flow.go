@@ -30,7 +30,7 @@ type inbox struct {
 
 type queued struct {
 	Frame
-	after uint64 // the number of frames before it
+	after uint64 // the number of earlier frames
 }
 
 // taken returns how many frames no longer occupy the window.

@@ -30,8 +30,8 @@ type Frame struct {
 	Data   []byte `json:"b,omitzero"`
 	Cols   uint16 `json:"cols,omitzero"`
 	Rows   uint16 `json:"rows,omitzero"`
-	Reason string `json:"reason,omitzero"` // for End: for example [wire.EndClosed]
-	Bytes  uint64 `json:"bytes,omitzero"`  // for Drop: bytes of data lost; 0 if only other frames were lost
+	Reason string `json:"reason,omitzero"` // the reason of an End frame, such as [wire.EndClosed]
+	Bytes  uint64 `json:"bytes,omitzero"`  // the bytes of data that a Drop frame reports lost; 0 if only other frames were lost
 }
 
 func (f Frame) valid() bool {

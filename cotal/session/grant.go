@@ -49,7 +49,7 @@ func (g Grant) Claims() (*wire.SessionGrant, error) {
 // Limits bound a session.
 type Limits struct {
 	Window uint16        // frames in flight in each direction; 64 if 0, at most 1,024
-	TTL    time.Duration // an hour if 0, at most 23
+	TTL    time.Duration // an hour if 0; at most 23 hours
 }
 
 // Terms are the contents of a grant.

@@ -18,7 +18,7 @@ const (
 	// MaxBatch is the most messages that one pull returns.
 	MaxBatch      = 256
 	maxBatchBytes = 8 << 20
-	maxGiveBack   = 100_000 // in sequences; older messages are redelivered after ack_wait
+	maxGiveBack   = 100_000 // counted in stream sequences; older messages are redelivered after ack_wait
 
 	shortPull, longPull = 2 * time.Second, 30 * time.Second // pull durations of [Durable.Consume]: after work, and when idle
 

@@ -38,7 +38,7 @@ type Decision struct {
 	Also      []Other  `json:"also"` // other possible causes, the likeliest first
 	Because   []Entry  `json:"because"`
 	WouldNeed []Need   `json:"would_need"`
-	Partial   []string `json:"partial"` // what could not be read or was not checked
+	Partial   []string `json:"partial"` // the parts that could not be read or were not checked
 }
 
 // Other is a further cause of the same symptom.
@@ -51,14 +51,14 @@ type Other struct {
 type Entry struct {
 	Pattern string   `json:"pattern"`
 	List    string   `json:"list"` // "pub.allow", "pub.deny", "sub.allow" or "sub.deny"
-	Rows    []string `json:"rows"` // the contract rows that give it, if known
+	Rows    []string `json:"rows"` // the contract rows that give the grant, if known
 }
 
 // Need is a grant of the call that the user lacks, or is not known to have.
 type Need struct {
 	Dir      string `json:"dir"` // "publish" or "subscribe"
 	Pattern  string `json:"pattern"`
-	Optional bool   `json:"optional"` // the call works without it
+	Optional bool   `json:"optional"` // the call works without this grant
 }
 
 // Document returns the decision ready for JSON: the schema is set, no list is nil, and secrets are redacted.

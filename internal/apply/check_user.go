@@ -14,7 +14,7 @@ type user struct {
 	policy  *contract.Contract
 	scope   *compile.Scope
 	account string
-	grants  []compile.Grant     // as the rows state them, without the denies that the compiler adds
+	grants  []compile.Grant     // the grants of the rows, without the denies that the compiler adds
 	perms   subject.Permissions // the effective permissions, as the server reads them
 }
 

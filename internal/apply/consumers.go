@@ -12,11 +12,11 @@ import (
 // Consumer is a consumer that exists on a server.
 type Consumer struct {
 	Name      string   // STREAM/NAME
-	Filters   []string // none: the whole stream
+	Filters   []string // empty means the whole stream
 	DeliverTo string   // "" for a pull consumer
 	Durable   bool
-	Declared  bool     // the policy knows its name
-	Granted   []string // its filters in the policy; empty allows any
+	Declared  bool     // the policy knows the consumer's name
+	Granted   []string // the filters that the policy grants; empty allows any
 }
 
 // Readers records which profiles may read which subjects of one store. The server checks a filter only when a consumer is created, so an

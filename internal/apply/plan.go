@@ -72,7 +72,7 @@ type Credential struct {
 	User    string `json:"user"`
 	Key     string `json:"key"` // the user's public key
 	File    string `json:"file"`
-	Inbox   string `json:"inbox"`   // the prefix that its client must set
+	Inbox   string `json:"inbox"`   // the inbox prefix that the client must set
 	Expires int64  `json:"expires"` // Unix seconds
 
 	// Password is a new password, which is shown once on a terminal.

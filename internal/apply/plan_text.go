@@ -75,7 +75,7 @@ func (p *Plan) Files(dir string) []string {
 	return []string{line, fmt.Sprintf("each client sets its inbox prefix, such as %s for %s", first.Inbox, first.User)}
 }
 
-// whole lists what is added or removed as a whole: "profiles billing, web; bucket sessions".
+// whole lists the items that are added or removed entirely: "profiles billing, web; bucket sessions".
 func (p *Plan) whole(mark string) string {
 	var groups []string
 	for _, kind := range kinds {

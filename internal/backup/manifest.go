@@ -38,7 +38,7 @@ type Manifest struct {
 // Account is an account of the space.
 type Account struct {
 	Name    string   `json:"name"`
-	Key     string   `json:"key"` // public
+	Key     string   `json:"key"` // a public key
 	Streams []Stream `json:"streams"`
 }
 

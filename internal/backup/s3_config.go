@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	maxAttempts = 4                // per request
+	maxAttempts = 4                // limit for one request
 	stallTime   = 20 * time.Second // an attempt fails after this long without a byte in either direction
 )
 

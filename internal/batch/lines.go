@@ -48,7 +48,7 @@ func Lines(name string, r io.Reader) iter.Seq[Line] {
 				return
 			case c == '\n' && afterCR:
 			case err != nil || c == '\n' || c == '\r':
-				text = bytes.TrimPrefix(text, []byte("\uFEFF")) // in any line: files may have been joined
+				text = bytes.TrimPrefix(text, []byte("\uFEFF")) // any line may have a BOM, because files may have been joined
 				if len(bytes.TrimSpace(text)) > 0 && !yield(Line{pos, text, check(pos, text)}) || err != nil {
 					return
 				}

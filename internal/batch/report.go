@@ -19,11 +19,11 @@ const Schema = "cotalctl/batch/v1"
 // The values of Result.Status.
 const (
 	Done      = "done"
-	Unchanged = "unchanged" // it was done before
+	Unchanged = "unchanged" // the work was already done
 	Planned   = "planned"
 	Refused   = "refused" // on its own, the command would exit with code 3
 	Failed    = "failed"
-	Skipped   = "skipped" // it was not tried
+	Skipped   = "skipped" // the line was not tried
 )
 
 // Result is the outcome of one line. It contains no secret.
@@ -80,7 +80,7 @@ func (r *Report) Add(n int, result Result) {
 
 // Tally is the state of a report.
 type Tally struct {
-	Counts map[string]int // by status
+	Counts map[string]int // keyed by status
 	Untold bool           // a change has reached no running server
 	Err    error          // the first error from printing
 }

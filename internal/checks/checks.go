@@ -32,7 +32,7 @@ type Check struct {
 	Code, Severity, Title string
 	Why                   string // what the server does, and why that matters
 	Fix                   string // what to do about a finding
-	Limits                string // what the check does not see
+	Limits                string // the cases that the check cannot detect
 	Cite                  string // the measured fact or source that justifies the check
 
 	Brief     string // short text, used when the finding is listed as a consequence of another

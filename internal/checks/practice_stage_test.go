@@ -50,7 +50,7 @@ type stage struct {
 	owner  *nats.Conn
 	js     jetstream.JetStream
 	made   map[string]bool
-	leafIn []string // what the server sent to the leaf node
+	leafIn []string // the lines that the server sent to the leaf node
 }
 
 func newStage(t *testing.T, s *natstest.Server, leaf func() string, r recipe, all bool) *stage {

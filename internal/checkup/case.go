@@ -47,7 +47,7 @@ type Case struct {
 	floors  func() (doctor.Floors, error) // computed in the background, because it compiles and signs every fixture
 	expect  doctor.Expect
 	options doctor.Options
-	space   *Space // nil: the directory holds no space of that name
+	space   *Space // nil if the directory holds no space of that name
 }
 
 // New prepares a run for a contract. It uses the space directory only if that belongs to the broker.

@@ -29,7 +29,7 @@ const activeTTL = time.Minute
 func (c *Case) active() (*doctor.Active, error) {
 	s := c.space
 	out := &doctor.Active{Timeout: max(c.req.Timeout, doctor.DefaultActiveTimeout)}
-	var given []nats.Option // from --active-creds
+	var given []nats.Option // the options for --active-creds
 	line := 0
 	var err error
 	if c.req.ActiveCreds != "" {

@@ -31,8 +31,8 @@ func Encode(c *contract.Contract, source uint32) ([]byte, error) {
 type encoder struct {
 	out      []byte
 	order    []string       // the strings, in order of first use
-	texts    map[string]int // text → its index in order
-	pointers map[any]int    // pointer → its index
+	texts    map[string]int // the index of each text in order
+	pointers map[any]int    // the index of each pointer
 	err      error
 }
 

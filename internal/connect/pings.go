@@ -17,11 +17,11 @@ type Pings struct {
 	Every time.Duration // the ping interval per server, and the timeout for the reply
 
 	mu      sync.Mutex
-	servers map[string]*pinged // by id
+	servers map[string]*pinged // keyed by server id
 }
 
 type pinged struct {
-	turn    <-chan time.Time // one connection gets each tick
+	turn    <-chan time.Time // each tick goes to one connection
 	doubted chan struct{}
 	doubt   func()
 	users   int
@@ -40,7 +40,7 @@ func (p *Pings) watch(nc *nats.Conn, patience time.Duration) {
 		if id := nc.ConnectedServerId(); id == "" {
 			<-changed
 		} else if p.awaitDoubt(nc, id, changed) && errors.Is(nc.FlushTimeout(patience), nats.ErrTimeout) && len(changed) == 0 {
-			_ = nc.ForceReconnect() // fails only if it is closed
+			_ = nc.ForceReconnect() // fails only if the connection is closed
 		}
 	}
 }

@@ -109,7 +109,7 @@ func tlsOf(o *nats.Options) (*tls.Config, error) {
 type dialer struct {
 	options *nats.Options
 	timeout time.Duration
-	through nats.CustomDialer // nil: dial directly
+	through nats.CustomDialer // nil dials directly
 	secured atomic.Bool       // the last Dial completed a TLS handshake
 }
 

@@ -36,7 +36,7 @@ const SystemAccount = "system"
 // Contract is one wire contract, complete and cross-checked. Maps are keyed by declared id; emit them through [Sorted].
 type Contract struct {
 	Name       string
-	Base       *Base       // the contract that this one extends; nil: none
+	Base       *Base       // the contract that this one extends, or nil
 	ThirdParty *ThirdParty // the record kinds that an overlay may add; nil: none
 	Document   Document
 	Broker     Broker
@@ -53,12 +53,12 @@ type Contract struct {
 	Profiles   map[string]*Profile
 	Lifecycles map[string]*Lifecycle
 	Settings   map[string]*Choice // space-level choices made at provisioning, such as a deployment kind
-	Roles      map[string]string  // Role… constant → the profile that cotalctl uses for that duty
+	Roles      map[string]string  // the profile that cotalctl uses for each Role constant
 	Rows       []*Row             // in declaration order
 	Invariants []*Invariant
-	Waivers    []*Waiver // for findings that belong to no row
-	Fixtures   *Fixtures // nil: the contract declares none
-	Cutover    *Cutover  // nil: it replaces no other contract
+	Waivers    []*Waiver // waivers of findings that belong to no row
+	Fixtures   *Fixtures // nil if the contract declares none
+	Cutover    *Cutover  // nil if this contract replaces no other
 	Policy     bool      // loaded from a policy file
 	Tests      []Test
 	Users      []User      // nil if the policy has no "users" key
@@ -132,7 +132,7 @@ type Topology struct {
 	Default  bool
 	Accounts []string
 	Closed   []string          // accounts in which an overlay may place nothing
-	Place    map[string]string // resource or profile id → account; "*" is the rest
+	Place    map[string]string // the account of each resource or profile id; "*" covers the rest
 }
 
 // Account returns the account of a resource or profile: its entry in Place, else home if the topology has that account, else the entry for
@@ -176,7 +176,7 @@ type Residual struct {
 	Who, Can, Bound string
 	Covers          []string   // codes of the generic checks whose findings on its rows the residual accepts
 	Warn            []string   // topologies in which the residual is a warning instead of a note
-	Reaches         []Template // limits the residual to permissions that reach one of these families; empty: no limit
+	Reaches         []Template // limits the residual to permissions that reach one of these families; empty means no limit
 	Deputy          []string   // the [DeputyClasses] that the residual declares
 	Probe           []string   // the [ProbeActions] that demonstrate the residual
 	Cite            string
@@ -202,7 +202,7 @@ type Choice struct {
 	Name    string
 	Pos     Pos
 	Default string
-	Values  map[string]map[string]string // choice → name → value, every choice binding the same names
+	Values  map[string]map[string]string // the values of each choice, by name; every choice binds the same names
 	Cite    string
 }
 

@@ -21,7 +21,7 @@ type Plane struct {
 // CutNote is a known overlap between old credentials and new subjects that is not an error.
 type CutNote struct {
 	Plane
-	Subscribe bool   // false: the overlap is in publishing
+	Subscribe bool   // false if the overlap is in publishing
 	Of        string // From, or the name of a generation; "" means all
 	Stream    string // id of the stream whose consumers deliver the message, or ""
 	Says      string

@@ -18,9 +18,9 @@ type Fixture struct {
 	Profile  string
 	Topology string         // "" means the default topology
 	Account  string         // "" means the profile's account
-	Params   map[string]any // as in a parameter file, including the space
+	Params   map[string]any // the content of a parameter file, including the space
 	At       map[string]Pos // position of each parameter, by dotted path
-	Refused  bool           // minting must refuse it as too large
+	Refused  bool           // minting must refuse the credential as too large
 	Cite     string
 }
 
@@ -30,7 +30,7 @@ type Payload struct {
 	Pos     Pos
 	Headers map[string]string
 	JSON    any // string, int64, bool, []any, map[string]any
-	Bytes   int // required length of the JSON; 0: not stated
+	Bytes   int // required length of the JSON; 0 if not stated
 	Cite    string
 }
 

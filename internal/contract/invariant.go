@@ -9,7 +9,7 @@ import (
 // ExclusiveWrite is the kind of invariant that names the only profiles that may publish in a family.
 const ExclusiveWrite = "exclusive-write"
 
-// In these kinds of invariant, the families only select what is checked. They do not reserve subjects for a profile.
+// In these kinds of invariant, the families only select the subjects to check. They do not reserve subjects for a profile.
 const (
 	Confined  = "confined"
 	Placement = "placement"
@@ -27,11 +27,11 @@ type Invariant struct {
 	Kind       string
 	Severity   string
 	Cite       string
-	Topologies []string // where the invariant applies; empty: all
+	Topologies []string // topologies in which the invariant applies; empty means all
 	Families   []Template
 	By         []string       // profiles that are allowed or exempt
-	Profiles   []string       // profiles that are checked; empty: all
-	Tokens     map[int]string // token index → parameter
+	Profiles   []string       // profiles that are checked; empty means all
+	Tokens     map[int]string // the parameter at each token index
 	Token      int
 	Pinned     []int  // token indexes that must be literal
 	Direction  string // DirPublish, DirSubscribe or DirBoth; "" means the kind's default
@@ -42,17 +42,17 @@ type Invariant struct {
 	Queue      Template
 	Queued     bool // a queue is required: Queue if set, else the subject's token at index Token
 	Class      string
-	Max        time.Duration // longest lifetime; 0: no limit
+	Max        time.Duration // longest lifetime; 0 means no limit
 	Trust      string        // required trust of profiles with the lifetime class
 	Bytes      int           // size limit of an encoded user JWT
 	Within     []Bound
 	Between    []Side
 	Settings   map[string]any // resource setting by JSON name, or update, delete, closed
 	Protect    []string       // settings that the resource must protect
-	Account    string         // for deny-present, and for a placement with one account
-	Accounts   []string       // for a placement that allows several accounts
+	Account    string         // used by deny-present, and by a placement with one account
+	Accounts   []string       // used by a placement that allows several accounts
 	Exception  string         // permissions that come from a row with this exception pass
-	Classes    []string       // for no-deputy: the [DeputyClasses] to check; empty: all
+	Classes    []string       // the [DeputyClasses] that no-deputy checks; empty means all
 }
 
 // In reports whether the invariant applies to a topology.
@@ -73,7 +73,7 @@ type Bound struct {
 	Each   []Each
 	When   []Cond
 	Family Template
-	Queue  Template // zero: any queue, or none
+	Queue  Template // zero matches any queue, or none
 	Verbs  []string // replaces Family; applies to the resources in On, or to all
 	On     []string
 

@@ -3,7 +3,7 @@ package contract
 // Test is one line under "tests" in a policy. It states what a user must, or must not, be able to do.
 type Test struct {
 	Pos     Pos
-	User    string // as written: "web.alice"
+	User    string // the name in the policy, such as "web.alice"
 	Profile string
 	Values  map[string]string // the profile's parameters
 	Can     bool

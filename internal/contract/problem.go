@@ -11,8 +11,8 @@ type Problem struct {
 	Pos  Pos
 	Row  string // row id, or ""
 	What string
-	Got  string // as found, or ""
-	Want string // as required, or ""
+	Got  string // the value found, or ""
+	Want string // the value required, or ""
 	Hint string // what to do next, or ""
 }
 

@@ -26,7 +26,7 @@ const (
 type Lifetime struct {
 	Class   string
 	Default time.Duration // 0 for LifetimeNone
-	Max     time.Duration // 0: the same as Default
+	Max     time.Duration // 0 means the same as Default
 }
 
 // Profile declares a kind of client. Rows grant it permissions.
@@ -41,14 +41,14 @@ type Profile struct {
 	Derive   []Derive // evaluated in order; each may use the earlier ones
 	Tags     []string // parameters and derived names that a user JWT carries as "name:value" for humans and audits
 	Family   *Family
-	Subs     int64 // user JWT "subs" limit; 0: none stated
+	Subs     int64 // the user JWT's "subs" limit; 0 if not stated
 	Overlay  bool
 	Builtin  bool // supplied by the base contract, for a duty of the tool
 
 	Inbox Template // inbox prefix without ".>"; zero if the contract writes its own inbox rows
 
-	ConnTypes      []string // allowed connection types, as a JWT spells them; empty: STANDARD and WEBSOCKET
-	MaxPayload     int64    // in bytes; 0: no limit
+	ConnTypes      []string // allowed connection types, as a JWT spells them; empty means STANDARD and WEBSOCKET
+	MaxPayload     int64    // in bytes; 0 means no limit
 	SourceNetworks []string // CIDR blocks; empty: any address
 
 	Cite string
@@ -87,8 +87,8 @@ type Lifecycle struct {
 	Name      string
 	Pos       Pos
 	Profile   string // the profile whose parameters its templates use
-	By        string // profile that creates
-	RemovedBy string // profile that removes
+	By        string // the profile that creates the resources
+	RemovedBy string // the profile that removes the resources
 	Once      bool   // a retired lifecycle is never restarted; a successor gets a new identity
 	Durables  []LifecycleDurable
 	Records   []LifecycleRecord

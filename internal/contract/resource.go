@@ -12,10 +12,10 @@ type Resource struct {
 	Home      string         // the resource's account
 	Config    map[string]any // NATS stream configuration by JSON name: bool, int64, string; durations in nanoseconds
 	Protect   []string       // configuration keys that may never be weakened
-	Closed    bool           // an overlay's rows may not reach it
+	Closed    bool           // an overlay's rows may not reach this resource
 	Overlay   bool           // declared by an overlay
 	Update    bool           // provisioning may update it; otherwise it only creates or verifies it
-	Delete    bool           // a row may grant its deletion
+	Delete    bool           // a row may grant deletion of this resource
 	Sync      string         // [SyncAlways], or "": the server syncs to disk at its interval
 	Unmanaged bool           // manage: false; provisioning leaves it alone
 	Domain    string         // the JetStream domain that it is in, or "" for the local one
@@ -65,13 +65,13 @@ type Consumer struct {
 	Pos       Pos
 	Resource  string // stream or bucket id
 	Name      Template
-	Filter    *Template  // nil: the row that creates the consumer states the filter
-	Unpinned  bool       // it has no filter or several, so its create subject cannot name one
+	Filter    *Template  // nil if the row that creates the consumer states the filter
+	Unpinned  bool       // true if the consumer has no filter or several, so its create subject cannot name one
 	Filters   []Template // set only if Unpinned; empty: the whole stream
 	Ephemeral bool
 	Standing  bool           // created with the space, not with a lifecycle
 	Config    map[string]any // NATS consumer configuration by JSON name; durations in nanoseconds
-	Replicas  int            // maximum replica count; 0: use Config
+	Replicas  int            // maximum replica count; 0 leaves it to Config
 	Start     Start
 	Unique    string // explains why different parameter values cannot give the same name
 	Cite      string

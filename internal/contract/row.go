@@ -10,10 +10,10 @@ type Row struct {
 	Builtin    bool     // supplied by the base contract
 	Short      string   // the key of a policy that the row was expanded from, such as "kv"; "" for a row in the long form
 	Profiles   []string // names, or "*" for every profile
-	Except     []string // with "*": the profiles that do not have the row
+	Except     []string // profiles that are excluded from a row for "*"
 	Deny       bool     // the row has "effect: deny"
 	Account    string   // "" means the account of the row's resource, else of the profile
-	Topologies []string // empty: all
+	Topologies []string // empty means all
 	Each       []Each
 	When       []Cond
 	Op         Op
@@ -65,19 +65,19 @@ const (
 type Op struct {
 	Kind     OpKind
 	Subject  Template  // publish, subscribe, serve, system (below $SYS.), api (below $JS.API.), share
-	Queue    Template  // for serve
+	Queue    Template  // the queue group of a serve row
 	Resource string    // consume without a declared consumer, read, kv, stream: stream or bucket id
-	Consumer string    // consume: id of a declared consumer
+	Consumer string    // id of a declared consumer, in a consume row
 	Name     Template  // consume without a declared consumer: the literal consumer name
-	Unnamed  bool      // consume: the client chooses the name, so the row reaches every consumer of the stream
-	Filter   *Template // consume: filter of a create; overrides the consumer's own
-	Verbs    []string  // for consume and stream; kv: put, get or watch; system: request or subscribe
-	How      string    // read: "msg-get", "direct-get"
-	Why      string    // read: "fencing", "cas-pinning", "data", …
-	Key      *Template // for kv, and for direct-get by subject
-	From     string    // share: exporting account
-	To       []string  // share: importing accounts
-	Type     string    // share: "stream" or "service"
+	Unnamed  bool      // the client chooses the consumer's name, so the row reaches every consumer of the stream
+	Filter   *Template // the filter with which a consume row creates its consumer; overrides the consumer's own
+	Verbs    []string  // verbs of a consume or stream row; put, get or watch for kv; request or subscribe for system
+	How      string    // "msg-get" or "direct-get", in a read row
+	Why      string    // the purpose of a read row, such as "fencing", "cas-pinning" or "data"
+	Key      *Template // used by kv, and by direct-get by subject
+	From     string    // the exporting account of a share row
+	To       []string  // the importing accounts of a share row
+	Type     string    // "stream" or "service", in a share row
 }
 
 // Each iterates a row over a list: a list-valued path, or literals.

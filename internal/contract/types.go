@@ -22,7 +22,7 @@ type Grammar struct {
 	Token   *regexp.Regexp // anchored at both ends; matches each segment of a dotted name
 	Source  string         // the expression as written, for messages
 	Dotted  bool
-	Max     int // limit on the total length in bytes; 0: none
+	Max     int // limit on the total length in bytes; 0 means no limit
 	Star    StarRule
 	Tail    bool              // a final ">" is admitted
 	AsToken map[string]string // replacements that turn a dotted name into one token
@@ -63,15 +63,15 @@ const (
 // Type is the type of a parameter or field. Flags, files and capabilities are all checked against it.
 type Type struct {
 	Kind    TypeKind
-	Grammar *Grammar // for a scalar
+	Grammar *Grammar // set for a scalar
 	Enum    []string
-	Elem    *Type    // for a list
-	Unique  string   // for a list of records: a field that must differ between elements, or ""
-	Record  *Record  // for a record
-	Of      string   // member: collection; pattern: resource id
-	Within  *Filter  // pattern: subtrees of these kinds only
-	Never   *Filter  // pattern: no subtree of these kinds
-	Own     []string // pattern: placeholders of the kind's key that must be the holder's own parameters
+	Elem    *Type    // set for a list
+	Unique  string   // a field that must differ between the records of a list, or ""
+	Record  *Record  // set for a record
+	Of      string   // a member's collection, or a pattern's resource id
+	Within  *Filter  // a pattern may name only subtrees of these kinds
+	Never   *Filter  // a pattern may name no subtree of these kinds
+	Own     []string // placeholders of the kind's key that a pattern must fill with the holder's own parameters
 }
 
 // Filter selects members of a collection by a flag.
@@ -88,10 +88,10 @@ type Param struct {
 	Optional bool
 	Default  any    // nil, a string, a bool, or DefaultUserKey
 	From     string // the sibling parameter that supplies the default, or ""
-	Within   string // for a list of strings: the sibling list or "list.field" that must cover every element, or ""
-	Also     string // an alias by which a parameter file may give it, or ""
-	Needs    []Cond // for a boolean: conditions on its siblings that must hold when it is true
-	Hint     string // for a boolean: what to do if Needs does not hold
+	Within   string // the sibling list or "list.field" that must cover every string of this list, or ""
+	Also     string // an alias for this parameter in a parameter file, or ""
+	Needs    []Cond // conditions on sibling fields that must hold when this boolean is true
+	Hint     string // advice for the user if Needs does not hold
 
 	IsUserKey bool // Default is DefaultUserKey, and a credential may have no other value
 }
@@ -109,7 +109,7 @@ type Record struct {
 	Name   string
 	Pos    Pos
 	Fields []*Param
-	Cases  map[string][]*Param // one-of: case → its fields; nil for a plain record
+	Cases  map[string][]*Param // the fields of each case of a one-of record; nil for a plain record
 }
 
 // Variant gives the tokens that each case of a record becomes where it is spliced ("{t...}").

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// Site is what is known about the new space. Only Now is required.
+// Site describes the new space. Only Now is required.
 type Site struct {
 	Space, Topology string
 	Accounts        []*trust.Account // accounts of all spaces in the directory

@@ -24,7 +24,7 @@ const noSpace = "cutover-sample"
 // matcher finds the profiles of one contract that a credential fits, in any topology.
 type matcher struct {
 	placed []*holder.Contract
-	always map[[2]string]map[string][]subject.Grant // by topology and profile, then by account
+	always map[[2]string]map[string][]subject.Grant // keyed by topology and profile, then by account
 }
 
 func newMatcher(c *contract.Contract) (*matcher, error) {

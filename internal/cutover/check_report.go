@@ -20,7 +20,7 @@ type Report struct {
 	Cut           string        `json:"cut"`     // InPlace, Beside, or "" if nothing old was found
 	Assumed       bool          `json:"assumed"` // no directory says which accounts the space has
 	Credentials   []*Credential `json:"credentials"`
-	Mixed         []string      `json:"mixed_accounts"` // with both old and new credentials
+	Mixed         []string      `json:"mixed_accounts"` // accounts that have both old and new credentials
 	Skipped       []string      `json:"skipped"`        // files in no known format
 	Live          bool          `json:"live"`
 	Operations    int           `json:"operations"`
@@ -33,13 +33,13 @@ type Credential struct {
 	File     string     `json:"file"`
 	User     string     `json:"user"`
 	Account  string     `json:"account"`
-	Space    string     `json:"space"` // the space that its permissions name
+	Space    string     `json:"space"` // the space that the credential's permissions name
 	Class    string     `json:"class"`
 	Of       []string   `json:"of"` // contracts or generations
 	Profiles []string   `json:"profiles"`
 	Why      string     `json:"why,omitempty"` // why Class is Unknown
 	Place    string     `json:"place"`
-	Ended    string     `json:"ended,omitempty"` // why it can no longer log in
+	Ended    string     `json:"ended,omitempty"` // why the credential can no longer log in
 	Advice   string     `json:"advice,omitempty"`
 	Errors   []*Overlap `json:"errors"`
 	Notes    []*Overlap `json:"notes"`
@@ -55,7 +55,7 @@ type Overlap struct {
 	How     string `json:"how"` // publish, subscribe or api
 	Witness string `json:"witness"`
 	Says    string `json:"says,omitempty"`
-	Shown   bool   `json:"shown"` // its effect was seen
+	Shown   bool   `json:"shown"` // true if the effect was seen
 
 	op     probe.Op
 	store  *deputy.Store   // the stream that delivers the message

@@ -22,7 +22,7 @@ type target struct {
 	Overlap
 	dir      subject.Dir
 	families []subject.Pattern
-	of       string // for a note: the contract or generation that it applies to
+	of       string // the contract or generation that a note applies to
 }
 
 // surface is everything that is checked for the users of one account of the new space.

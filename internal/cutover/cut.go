@@ -13,7 +13,7 @@ import (
 
 // Locations of a credential, or of the whole cut, relative to the new space.
 const (
-	InPlace = "in place" // in one of its accounts
+	InPlace = "in place" // in an account of the new space
 	Beside  = "beside"   // in the account of another space
 	Foreign = "foreign"  // in an account that the directory does not have
 	System  = "system"

@@ -108,7 +108,7 @@ func TestClassifyWithoutContractTag(t *testing.T) {
 			for u := range placed.Samples(p, 2) {
 				if class == Old {
 					u.Set = nil
-				} else { // as mint does; only a new credential can have a nonce that is not its user key
+				} else { // do the same as mint; only a new credential can have a nonce that is not its user key
 					for i, e := range u.May.Sub.Allow {
 						if strings.HasPrefix(string(e.Pattern), "_INBOX_") {
 							u.May.Sub.Allow[i].Pattern = subject.Pattern("_INBOX_U" + strings.Repeat("A", 55) + ".>")

@@ -62,8 +62,8 @@ type Request struct {
 	space.Request        // describes the new space
 	Beside        string // the old space; "" for a cut in place
 	Servers       int    // servers that must answer; 0 uses the count that they report
-	DirFlag       string // for the printed commands
-	ServerFlags   string // for the printed commands
+	DirFlag       string // added to the printed commands
+	ServerFlags   string // added to the printed commands
 }
 
 type planner struct {

@@ -22,7 +22,7 @@ func (p *planner) planMint() error {
 		p.mint.say("the system credentials of %s; they replace the present ones", p.New.Name)
 		p.mint.run("rotate system --space", p.next.Space, p.everywhere())
 	}
-	users := map[string][]string{} // by profile; a renewed key is on record more than once
+	users := map[string][]string{} // keyed by profile; a renewed key is on record more than once
 	for _, i := range p.issued {
 		users[i.Profile] = deputy.Union(users[i.Profile], i.User)
 	}

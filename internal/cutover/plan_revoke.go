@@ -22,7 +22,7 @@ const (
 
 // Server is the answer of one server.
 type Server struct {
-	Name  string `json:"name"` // or its URL
+	Name  string `json:"name"` // the server's name or URL
 	State string `json:"state"`
 }
 
@@ -106,7 +106,7 @@ func (p *planner) judgeServers() {
 		p.check.say("add the servers that were not asked to --server")
 	}
 	if slices.ContainsFunc(p.plan.Servers, func(s Server) bool { return s.State == Lacking }) {
-		p.check.run("provision space", p.old.Space, p.everywhere()) // it pushes the account; a second revoke would end the new credentials
+		p.check.run("provision space", p.old.Space, p.everywhere()) // this command pushes the account; a second revoke would end the new credentials
 	}
 }
 

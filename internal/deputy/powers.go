@@ -15,7 +15,7 @@ import (
 
 // Power is one class of messages that a publish grant lets its user make the server publish.
 type Power struct {
-	Class   string // one of contract.Deputy…
+	Class   string // one of the contract.Deputy constants
 	Account string // the account in which the server publishes
 	Grant   subject.Grant
 	Request string // an example request that uses the power

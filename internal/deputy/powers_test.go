@@ -48,7 +48,7 @@ func TestDeputiesAsMeasured(t *testing.T) {
 	}
 }
 
-// measuredCells parses the table of ADR 17 into title → store → first two letters of the cell. at selects the topology within a cell.
+// measuredCells returns the first two letters of each cell of ADR 17's table, by title and store. at selects the topology in a cell.
 func measuredCells(t *testing.T, at int) map[string]map[string]string {
 	t.Helper()
 	adr, err := os.ReadFile("../../docs/adr/0017-split-topology.md")

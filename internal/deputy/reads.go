@@ -11,7 +11,7 @@ type Read struct {
 	How      string          // a description, such as "get messages"
 	Filter   subject.Pattern // the stored subjects that can be read this way
 	Usual    bool            // ordinary client calls read this way
-	Consumer string          // for a pull: the consumer's name or a wildcard. That consumer's own filter applies too.
+	Consumer string          // the consumer of a pull: a name or a wildcard. That consumer's own filter applies too.
 }
 
 // readRequests lists the API requests that read messages. The stream name goes between verb and tail. A final ">" is a filter.
@@ -31,7 +31,7 @@ const pullVerb = "CONSUMER.MSG.NEXT."
 
 // Reader finds the ways to read one stream.
 type Reader struct {
-	Requests []subject.Pattern // one for each of readRequests
+	Requests []subject.Pattern // one pattern per element of readRequests
 }
 
 // NewReader takes the prefix of the API, such as "$JS.API.", and the name of a stream or "*".

@@ -41,11 +41,11 @@ type Stores struct {
 	All      []*Store // sorted by id
 	Shares   []Share
 	byStream map[string]*Store
-	routes   map[string][]Route // by account
+	routes   map[string][]Route // keyed by account
 	reaches  map[reachKey]*Reach
 
-	byCapture subject.Index             // positions in All
-	byVia     map[string]*subject.Index // by account, positions in routes
+	byCapture subject.Index             // gives positions in All
+	byVia     map[string]*subject.Index // positions in routes, keyed by account
 }
 
 // NewStores resolves the resources and shares of a contract in the space of a scope.

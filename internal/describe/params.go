@@ -15,7 +15,7 @@ type Param struct {
 	Required bool   `json:"required"`
 	Default  string `json:"default"`
 	Hint     string `json:"hint"`
-	Also     string `json:"also"` // an alias by which a parameter file may give it, or ""
+	Also     string `json:"also"` // an alias for this parameter in a parameter file, or ""
 }
 
 // Params describes the parameters of a profile in declaration order. The family parameter comes first.

@@ -20,10 +20,10 @@ import (
 // Options configure [Start].
 type Options struct {
 	Dir    *trust.Dir
-	Config trust.ServerOptions // port -1: any free port
+	Config trust.ServerOptions // port -1 picks a free port
 	// Announce records the broker in the directory, so that other commands connect to it while it runs.
 	Announce bool
-	Logger   server.Logger // nil: nothing is logged
+	Logger   server.Logger // nil turns logging off
 	// Stopping is called when Shutdown begins, with the number of consumers to close. It may be nil.
 	Stopping func(consumers int)
 }

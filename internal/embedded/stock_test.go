@@ -26,7 +26,7 @@ func pushAndKill(t *testing.T) {
 		t.Errorf("%d messages, want 1", n)
 	}
 
-	late := account(t, d, "late", nil) // not in the configuration: it must be pushed
+	late := account(t, d, "late", nil) // this account is not in the configuration, so it must be pushed
 	// The server asks its cluster for an account that it does not know, for about two seconds.
 	if _, err := nats.Connect(s.URL(), user(t, d, "late"), nats.Timeout(patience)); !errors.Is(err, nats.ErrAuthorization) {
 		t.Errorf("before the push: got %v, want %v", err, nats.ErrAuthorization)
@@ -40,7 +40,7 @@ func pushAndKill(t *testing.T) {
 	push(t, pusher, updated.JWT)
 
 	s.Kill()
-	s.Restart() // with the same configuration, which lacks the pushed account
+	s.Restart() // reuses the configuration, which lacks the pushed account
 	for space, want := range map[string]uint64{"main": 2, "late": 2} {
 		if n := store(t, connect(t, s.URL(), user(t, d, space))); n != want {
 			t.Errorf("%s after kill and restart: %d messages, want %d", space, n, want)

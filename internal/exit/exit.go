@@ -12,11 +12,11 @@ const (
 // Error is an error with an exit code and a hint of its own.
 type Error struct {
 	Code int
-	Err  error // nil: the result was already printed
+	Err  error // nil if the result was already printed
 	Hint string
 }
 
-// Error says what is wrong, without the hint.
+// Error returns the message without the hint.
 func (e *Error) Error() string { return e.Err.Error() }
 
 // Unwrap returns the error without its code.

@@ -26,8 +26,8 @@ const maxInfo = 1 << 20
 
 // Way holds the dialer and TLS settings for reaching servers.
 type Way struct {
-	Dial func(ctx context.Context, network, address string) (net.Conn, error) // nil: dial directly
-	TLS  *tls.Config                                                          // nil: verify with the system's certificate authorities
+	Dial func(ctx context.Context, network, address string) (net.Conn, error) // nil dials directly
+	TLS  *tls.Config                                                          // nil verifies with the system's certificate authorities
 	Name string                                                               // a host name that server certificates may have, if any
 }
 

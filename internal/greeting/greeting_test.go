@@ -47,7 +47,7 @@ func TestOpen(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		edit func(*server.Options)
-		want string // which the server wants first; "": either
+		want string // the greeting that must come first; "" means either
 	}{
 		{"without TLS", func(*server.Options) {}, "INFO"},
 		{"INFO first", func(o *server.Options) { o.TLSConfig = listener }, "INFO"},

@@ -57,7 +57,7 @@ type Holder struct {
 	ofContract bool
 	fresh      string
 	open       *compile.OpenSet
-	powers     map[string][]deputy.Power // by space
+	powers     map[string][]deputy.Power // keyed by space
 }
 
 // ClaimedProfile is the name of the profile that a user states, or "".

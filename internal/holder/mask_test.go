@@ -69,7 +69,7 @@ func TestMaskedForNobody(t *testing.T) {
 	if alike, errors := sameReport(t, audit.Config{Contract: c, Now: Now()}, plain); alike != len(plain)-1 || errors != 0 {
 		t.Errorf("plain holders: %d of %d share a verdict, %d errors, want all but the first, and none", alike, len(plain), errors)
 	}
-	bad := [][]byte{worker("alice", "forge", "forge")} // its name is a word of the contract
+	bad := [][]byte{worker("alice", "forge", "forge")} // this user's name is also a word in the contract
 	for _, letter := range *holder.StandInLetters {
 		for _, n := range []int{3, 5, 7} {
 			standIn := strings.Repeat(string(letter), n)

@@ -11,13 +11,13 @@ import (
 // MaxToken is the size in bytes of the largest token that is read.
 const MaxToken = 64 << 10
 
-// Options set how key sets are cached. A zero field has the default in parentheses.
+// Options set how key sets are cached. A zero field selects the default.
 type Options struct {
-	Refresh  time.Duration // time between background fetches (1m)
-	Cooldown time.Duration // least time between fetches caused by tokens, and longest pause after a failed fetch (10s)
-	Timeout  time.Duration // limit for one fetch, including discovery (10s)
-	MaxWait  time.Duration // how long after the start of a fetch logins still wait for it (1s)
-	MaxAge   time.Duration // how long keys stay valid after the last successful fetch (1h)
+	Refresh  time.Duration // time between background fetches; default 1m
+	Cooldown time.Duration // least time between fetches caused by tokens, and longest pause after a failed fetch; default 10s
+	Timeout  time.Duration // limit for one fetch, including discovery; default 10s
+	MaxWait  time.Duration // how long after the start of a fetch logins still wait for it; default 1s
+	MaxAge   time.Duration // how long keys stay valid after the last successful fetch; default 1h
 
 	OnFetch func(issuer string, err error) // called after each fetch, on the goroutine of that issuer
 }

@@ -17,7 +17,7 @@ type run struct {
 	rules    *Rules
 	identity map[string]string // filled on first use
 	bounds   map[boundsKey][]compile.Boundary
-	sides    map[*Rule][2]checks.Hit // for each disjoint rule, the first entry on each side
+	sides    map[*Rule][2]checks.Hit // the first entry on each side of each disjoint rule
 }
 
 // Run checks a holder's permissions against the rules. Each entry is reported at most once per rule.

@@ -33,7 +33,7 @@ type Estate struct {
 	OperatorByKey map[string]*Operator
 	AccountByKey  map[string]*Account
 
-	KeyOwner map[string]string // signing key → public key of its account; the lowest if several accounts have it
+	KeyOwner map[string]string // maps a signing key to its account's public key; the lowest wins if several accounts have the key
 
 	signers map[string][]*Operator // indexed by identity key and signing keys; may contain superseded JWTs
 }
@@ -46,13 +46,13 @@ type Skipped struct {
 
 // Origin is the name and position of an operator, account, user or server.
 type Origin struct {
-	Name   string       // as findings call it: "alice", "bob (account APP)", "account APP"
+	Name   string       // the name in findings: "alice", "bob (account APP)", "account APP"
 	At     contract.Pos // Line is 0 for a whole file
 	Server *Server      // the server whose configuration defines it, or nil
 
 	// The remaining fields are set only for JWTs.
 	Copies        []string          // other files with the same JWT
-	Misfiled      map[string]string // file in an nsc store → owner of its folder, if the owner is not the signer
+	Misfiled      map[string]string // maps a file in an nsc store to the owner of its folder, if the owner is not the signer
 	UnknownFields []string          // claims that jwt/v2 drops
 }
 
@@ -66,7 +66,7 @@ type Operator struct {
 // Account is an account JWT or an account of a configuration.
 type Account struct {
 	Origin
-	Label    string // its bare name
+	Label    string // the bare name
 	System   bool
 	Users    []*User // the account's users in the input
 	Exports  []Export
@@ -96,7 +96,7 @@ func (a *Account) ID() string {
 
 // Export is a subject that an account offers to others.
 type Export struct {
-	Node       *natsconf.Node // its entry in a configuration
+	Node       *natsconf.Node // the entry in a server configuration
 	At         contract.Pos   // set only for a configuration
 	Subject    subject.Pattern
 	Kind       jwt.ExportType
@@ -105,12 +105,12 @@ type Export struct {
 	JWT        *jwt.Export
 
 	Accounts    []string // the accounts that may import it; set only for a configuration
-	ManyReplies bool     // its response type is stream or chunked
+	ManyReplies bool     // true if the response type is stream or chunked
 }
 
 // Import is a subject that an account takes from another.
 type Import struct {
-	Node           *natsconf.Node  // its entry in a configuration
+	Node           *natsconf.Node  // the entry in a server configuration
 	At             contract.Pos    // set only for a configuration
 	From           string          // the exporter's key, or its name in a configuration
 	Subject, Local subject.Pattern // the subject in the exporting and in the importing account
@@ -122,7 +122,7 @@ type Import struct {
 // User is a user JWT, a user of a configuration, or a compiled set.
 type User struct {
 	Origin
-	Label   string    // its bare name
+	Label   string    // the bare name
 	Account *Account  // nil if the account is not in the input
 	Servers []*Server // the servers in the input that the user can log in to
 	May     *Powers   // nil where the server refuses the user because its template does not expand
@@ -131,9 +131,9 @@ type User struct {
 	Login  Login                          // set only for a user of a configuration
 	Places map[subject.Grant]contract.Pos // position of each entry, for a user of a configuration
 
-	JWT         *jwt.UserClaims           // with the permissions cleared; see May
+	JWT         *jwt.UserClaims           // the claims without their permissions, which are in May
 	Size        int                       // length of the encoded JWT
-	Tags        map[string]string         // its name:value tags
+	Tags        map[string]string         // the JWT's name:value tags
 	DoubledTags []string                  // names of tags with two different values; Tags omits them
 	Limits      *jwt.UserPermissionLimits // effective limits: the user's own, or those of its scoped key
 	Scope       *jwt.UserScope            // scope of the user's signing key, or nil

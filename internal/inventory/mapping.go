@@ -15,10 +15,10 @@ import (
 
 // Mapping is one destination of a subject mapping.
 type Mapping struct {
-	Node *natsconf.Node // its entry in a configuration
+	Node *natsconf.Node // the mapping's entry in a server configuration
 	At   contract.Pos   // set only for a configuration
 	From subject.Pattern
-	To   string // with $1 and {{functions}} as written
+	To   string // the destination, with $1 and {{functions}} unexpanded
 }
 
 var wildcardRef = lazy.Regexp(`^(?:\$\d+|\{\{\s*[wW]ildcard\s*\(\s*\d+\s*\)\s*\}\})$`)

@@ -15,12 +15,12 @@ type Powers struct {
 	Responses bool     // allow_responses
 	Unknown   bool     // the permissions may be in a scoped key of an account that is not in the input
 
-	System      bool // in the system account
+	System      bool // true in the system account
 	SystemKnown bool // the input names the system account
 	NoJetStream bool // no JetStream answers this user
 	MQTTOnly    bool
-	LongAcks    bool   // one of its servers has js_ack_fc_v2
-	Aliases     bool   // its account imports or maps a subject of the server under another name
+	LongAcks    bool   // true if one of the servers has js_ack_fc_v2
+	Aliases     bool   // true if the account imports or maps a subject of the server under another name
 	Domain      string // JetStream domain of the server whose configuration defines the user
 }
 

@@ -32,9 +32,9 @@ type Options struct {
 // reader is the state of one Read.
 type reader struct {
 	*Estate
-	visited map[string]bool               // real path → whether it contained any input
+	visited map[string]bool               // records whether each real path contained any input
 	tokens  map[[sha256.Size]byte]*Origin // the JWTs already added, by hash
-	owners  map[string]string             // folder of an nsc store → the key of its operator or account
+	owners  map[string]string             // maps a folder of an nsc store to the key of its operator or account
 	made    map[string]bool               // the set of Options.Provisioned
 	confs   confState
 

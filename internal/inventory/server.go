@@ -31,16 +31,16 @@ type Server struct {
 	ConnectAt   contract.Pos
 	LongAcks    bool   // js_ack_fc_v2
 	Domain      string // the JetStream domain
-	NoJetStream bool   // it has no jetstream block and joins no other server; the flag -js may still turn JetStream on
+	NoJetStream bool   // true if the server has no jetstream block and joins no other server; the flag -js may still turn JetStream on
 }
 
 // Listener is a port of a server.
 type Listener struct {
 	Kind         string         // "client", "websocket", "mqtt", "leafnodes", "cluster" or "gateway"
-	Block        *natsconf.Node // its settings
+	Block        *natsconf.Node // the listener's settings
 	Logins       []Login        // logins of the listener's authorization block, except the client port's users list
 	Unknown      bool           // the logins depend on an unset variable
-	Certificates bool           // it requires a client certificate
+	Certificates bool           // true if the listener requires a client certificate
 	MapsUsers    bool           // verify_and_map: the certificate names the user
 }
 

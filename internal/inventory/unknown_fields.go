@@ -76,7 +76,7 @@ func appendUnknown(unknown []string, value any, t reflect.Type, path string) []s
 	return unknown
 }
 
-var structFields sync.Map // struct type → its field types by lower-case JSON name
+var structFields sync.Map // caches the field types of each struct type, by lower-case JSON name
 
 // fieldType is the type that a key of an object is decoded into, or nil.
 func fieldType(t reflect.Type, key string) reflect.Type {

@@ -29,18 +29,18 @@ type Order struct {
 	Contract *contract.Contract
 	Topology *contract.Topology
 	Profile  *contract.Profile
-	Account  string // "" is the profile's own
+	Account  string // "" means the profile's own account
 	Input    compile.Input
 	TTL      time.Duration
 	Window   Window            // replaces TTL if Expires is set
-	Gate     int               // bytes; 0 is the profile's own
+	Gate     int               // in bytes; 0 means the profile's own gate
 	Template *compile.Template // the scope of the issuer's key; nil puts the permissions in the credential
 	After    int64             // users issued up to this Unix time are revoked
-	Name     string            // "" is made from the profile and its values
-	Key      string            // the user's public key; "" draws a new one
+	Name     string            // if "", the name is made from the profile and its values
+	Key      string            // the user's public key; "" generates a new key
 	Seed     []byte            // Key's raw seed; nil if only the holder has it
 	Marks    []string          // further tags, which no template reads
-	Judge    *Judge            // nil: the invariants are resolved for this one credential
+	Judge    *Judge            // if nil, the invariants are resolved for this one credential
 	Sample   bool              // Input may be generated, so parameters that grant nothing are no error
 }
 

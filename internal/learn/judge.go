@@ -39,7 +39,7 @@ func NewJudge(p *Policy, h Holder) (*Judge, error) {
 
 // Observe checks one event. Pass it as record.Options.Observe.
 func (j *Judge) Observe(e record.Event) {
-	if e.Subject == e.Folded { // not folded, so it can be checked later from the record
+	if e.Subject == e.Folded { // an unfolded subject can be checked later from the record
 		return
 	}
 	j.mu.Lock()
@@ -89,8 +89,8 @@ type Refusal struct {
 	Profile   string
 	Pos       contract.Pos // position of the profile; no line if the policy lacks it
 	Operation string       // such as "publish a.b"
-	Denied    bool         // a deny refuses it, so no added line can admit it
-	Why, Hint string       // why Learn left it out
+	Denied    bool         // a deny refuses the operation, so no added line can admit it
+	Why, Hint string       // why Learn left the operation out
 }
 
 // Check returns all operations of the record that the policy would refuse.

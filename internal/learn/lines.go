@@ -106,7 +106,7 @@ func (p *program) line(n *need, c calls.Call, comment string) proposal {
 		return scalar(value)
 	})
 	if key == "consume" && strings.Count(value, "{") == 1 {
-		value = strings.Replace(value, ", consumer: "+p.Profile+",", ",", 1) // that name is the default
+		value = strings.Replace(value, ", consumer: "+p.Profile+",", ",", 1) // the consumer's name defaults to the profile's
 	}
 	return proposal{key: key, value: value, comment: comment, store: n.store(), needs: []*need{n}, call: c}
 }

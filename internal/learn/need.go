@@ -18,7 +18,7 @@ type program struct {
 	Holder
 	needs   []*need
 	perms   *subject.Permissions
-	blocked map[string]*contract.Problem // by store: why the policy rejected a line for it
+	blocked map[string]*contract.Problem // why the policy rejected a line, keyed by store
 }
 
 // need is an operation that the profile should admit.
@@ -27,8 +27,8 @@ type need struct {
 	dir     subject.Dir
 	exact   bool // the old policy admitted each of its concrete subjects
 	call    calls.Call
-	comment string            // why its line grants more than was recorded
-	left    *contract.Problem // why it gets no line
+	comment string            // why the line grants more than was recorded
+	left    *contract.Problem // why this need gets no line
 }
 
 func (n *need) leave(why, hint string) { n.left = &contract.Problem{What: why, Hint: hint} }

@@ -28,7 +28,7 @@ type Result struct {
 type Profile struct {
 	Name                      string
 	New                       bool
-	Set                       []string // its placeholders, as NAME=VALUE
+	Set                       []string // placeholder values, as NAME=VALUE
 	Grants, Unused, Wildcards int
 }
 

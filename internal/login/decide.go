@@ -94,7 +94,7 @@ func (r *Rule) refuse(reason string, err error) error {
 		Hint: cmp.Or(hint, "correct the claim at the issuer, or the rule at "+r.Pos.String())}
 }
 
-// SampleConnection stands in for a client in a dry run. Its id is as long as the grammar admits.
+// SampleConnection returns a made-up client for a dry run. Its id is as long as the grammar admits.
 func (r *Rule) SampleConnection() Connection {
 	if !r.ClientID {
 		return Connection{}

@@ -45,7 +45,7 @@ type Rule struct {
 	MaxItems  int            // maximum length of a list claim that fills a parameter
 	MaxBytes  int            // maximum length of a string in such a claim; some grammars have no limit
 	ClientID  bool           // the client chooses the value of [InboxParam]
-	Lifetime  time.Duration  // 0 is the profile's default
+	Lifetime  time.Duration  // 0 means the profile's default
 	Must      []*Must
 }
 

@@ -14,8 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 )
 
-// TestSameBytesAsUpstream compares with jwt/v2 over generated sets. jwt/v2 reads the clock, so both run in a bubble where time
-// stands still.
+// TestSameBytesAsUpstream compares with jwt/v2 over generated sets. jwt/v2 reads the clock, so both run in a bubble with a frozen clock.
 func TestSameBytesAsUpstream(t *testing.T) {
 	seed, identity, pair := accountKey(t, 1)
 	_, other, _ := accountKey(t, 2)

@@ -58,7 +58,7 @@ type GateError struct {
 	Profile string
 	Size    int       // bytes of the encoded JWT, signature included
 	Gate    int       // bytes
-	Widest  []RowCost // every row, by falling cost and then by id
+	Widest  []RowCost // every row, sorted by descending cost and then by id
 	Ways    []string  // changes that would make it fit, the cheapest first; a caller that knows the parameters adds them
 }
 

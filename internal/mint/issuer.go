@@ -19,7 +19,7 @@ type Issuer struct {
 	account  string        // identity key of the account
 	audience string        // name of the account in a server configuration, for an auth callout
 	signer   crypto.Signer // Ed25519
-	pool     sync.Pool     // of *scratch
+	pool     sync.Pool     // holds *scratch
 }
 
 // NewIssuer returns an issuer for a signing seed ("SA…") and the account's public identity key ("A…"). The seed must be the identity key's

@@ -26,9 +26,9 @@ type Request struct {
 	UserPublic string        // instead of UserSeed: a user key ("U…") that the caller does not hold
 	Tags       []string      // written as given, in this order
 	Now        time.Time     // issue time; the fraction of a second is dropped
-	TTL        time.Duration // 0: the profile's default; the fraction of a second is dropped
-	NotBefore  time.Time     // zero: valid at once; the fraction of a second is dropped
-	Gate       int           // bytes; 0: the profile's gate, else DefaultGate
+	TTL        time.Duration // 0 means the profile's default; the fraction of a second is dropped
+	NotBefore  time.Time     // zero means valid at once; the fraction of a second is dropped
+	Gate       int           // in bytes; 0 means the profile's gate, or else DefaultGate
 }
 
 // String names the request without its key material.
@@ -45,7 +45,7 @@ func (r Request) GoString() string { return r.String() }
 // terms are the times (Unix seconds) and limits of a validated request.
 type terms struct {
 	issued, expires int64
-	notBefore       int64 // 0: none
+	notBefore       int64 // 0 if not set
 	gate            int
 	subs            int64
 }

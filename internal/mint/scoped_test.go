@@ -86,7 +86,7 @@ func maxAgent(t *testing.T) map[string]any {
 	if err != nil {
 		t.Fatal(err)
 	}
-	delete(values, "connId") // it defaults to the user's own key
+	delete(values, "connId") // connId defaults to the user's own key
 	return values
 }
 

@@ -24,7 +24,7 @@ type Request struct {
 	Via      string        // folder for the copy; "": in the source's directory
 	Wait     time.Duration // timeout for URL to switch, and again for the target's plane to start
 
-	Switch func(context.Context) error // points URL at the target; nil: the user does it
+	Switch func(context.Context) error // points URL at the target; if nil, the user must do so
 	Served func(dir string) bool       // reports whether a plane runs for the space in a directory
 }
 

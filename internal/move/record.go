@@ -54,7 +54,7 @@ func (f files) lock() (unlock func(), err error) {
 	} else if !ok {
 		return nil, exit.Refused(fmt.Errorf("another command is moving space %s of %s", f.space, show.Path(f.dir)), "wait for it, or end it")
 	}
-	return func() { _ = l.Unlock() }, nil // it closes the file, which releases the lock in any case
+	return func() { _ = l.Unlock() }, nil // Unlock closes the file, which releases the lock even on an error
 }
 
 func (f files) read() (r record, err error) {

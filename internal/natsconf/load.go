@@ -16,10 +16,10 @@ import (
 
 // Limits of one configuration. The server has no such limits, so exceeding one is an error of [Load] and not a refusal.
 const (
-	MaxBytes    = 16 << 20  // per file
+	MaxBytes    = 16 << 20  // limit for one file
 	maxParsed   = 128 << 20 // total bytes passed to the parser
 	maxIncludes = 64
-	maxValues   = 1 << 20 // after variables are expanded
+	maxValues   = 1 << 20 // counted after variables are expanded
 	maxNesting  = 64
 )
 
@@ -81,7 +81,7 @@ type unit struct {
 	path     string
 	mark     string           // starts every placeholder; a digest of the text, so that the text cannot contain it
 	prelude  string           // one line that defines each variable that the text may take from the environment
-	included map[string]*Node // by placeholder
+	included map[string]*Node // keyed by placeholder
 }
 
 func problem(at contract.Pos, what, got, want, hint string) *contract.Problem {

@@ -12,7 +12,7 @@ import (
 
 // Node is one value of a configuration, with includes and variables resolved. Its methods accept a nil Node, which is an absent value.
 type Node struct {
-	Key      string // as written; "" for an element of a list
+	Key      string // the key as written; "" for an element of a list
 	Name     string // the main spelling of Key, in lower case; an element has the name of its list
 	At       contract.Pos
 	Value    any     // string, int64, float64, bool or time.Time; nil for a block or a list

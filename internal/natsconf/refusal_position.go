@@ -66,7 +66,7 @@ func (c *Config) refusal(said string, w *writer, index map[string][]*Node) Refus
 	case badSubject().MatchString(said):
 		entry := findQuoted(said, index, func(n *Node) bool { return w.written[n] && isEntry(n) })
 		r.Node, r.relation = cmp.Or(entry, r.Node, c.Root), entry == nil
-		delete(w.written, entry) // so that a repeat of this error finds the next such entry
+		delete(w.written, entry) // lets a repeat of this error find the next such entry
 	case strings.HasSuffix(said, "import forms a cycle"):
 		r.Node, r.relation = c.locate(r.Reason, index), true
 	case r.Node == nil || lateReason().MatchString(said) || globalReason().MatchString(said):

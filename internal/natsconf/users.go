@@ -18,7 +18,7 @@ type User struct {
 	*Node
 	ID          *Node  // the nkey or the user name
 	Account     string // "" for the global account
-	Permissions *Node  // its own or the default ones; nil if it has none
+	Permissions *Node  // the user's own or the default permissions; nil if there are none
 }
 
 // Accounts returns the entries of the accounts block or list. [AccountName] gives their names.

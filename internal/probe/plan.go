@@ -19,7 +19,7 @@ type User struct {
 	Name     string // the profile, and the account where it has several
 	Profile  *contract.Profile
 	Account  string
-	Input    compile.Input          // with the user's public key
+	Input    compile.Input          // includes the user's public key
 	Seed     []byte                 // the seed of that key; nil for an existing credential
 	Set      *compile.PermissionSet // the permissions that are minted
 	Expected subject.Permissions    // the permissions that predict the verdicts
@@ -36,7 +36,7 @@ type Plan struct {
 
 	rand    io.Reader
 	foreign []Op            // operations on the subjects of all profiles and streams
-	twins   map[string][]Op // by profile: operations of another user, and of the same user in another space
+	twins   map[string][]Op // for each profile, the operations of another user, and of the same user in another space
 }
 
 // NewPlan returns a plan without users. rand is for their keys.

@@ -49,7 +49,7 @@ type Residual struct {
 	ID       string            `json:"id"`
 	Possible bool              `json:"possible"`
 	Tried    bool              `json:"tried"`
-	Shown    map[string]string `json:"shown,omitempty"`     // by action: the user and subject that did it
+	Shown    map[string]string `json:"shown,omitempty"`     // the user and subject that performed each action
 	NotShown []string          `json:"not_shown,omitempty"` // the actions that were not reproduced
 }
 

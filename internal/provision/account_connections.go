@@ -14,7 +14,7 @@ const pageSize = 64 // connections in one answer: each carries its whole JWT
 
 // LiveUser is a user that is connected to an account.
 type LiveUser struct {
-	User, Issuer      string // public keys: of the user, and of the key that signed it
+	User, Issuer      string // the public keys of the user and of its signer
 	Name              string
 	Tags              []string
 	IssuedAt, Expires int64 // Unix seconds; 0: not known, or none

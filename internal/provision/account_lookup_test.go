@@ -24,7 +24,7 @@ func TestLookupAccount(t *testing.T) {
 	for _, s := range servers {
 		nc := s.Connect(t, s.System.User(t, jwt.Permissions{}))
 		natstest.Answering(t, nc, 3)
-		for _, n := range []int{3, 0} { // also where the number is not known
+		for _, n := range []int{3, 0} { // 0 means that the number of servers is unknown
 			held, err := provision.LookupAccount(t.Context(), nc, app.PublicKey(), n)
 			if err != nil {
 				t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 type verdict struct {
 	Action string
 	Diff   []string
-	Named  string // what the reason must name
+	Named  string // text that the reason must contain
 }
 
 func checkVerdict(t *testing.T, a Action, want verdict) {

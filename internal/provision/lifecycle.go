@@ -18,7 +18,7 @@ type lifecycle struct {
 	scope   *compile.Scope
 	profile string           // the profile that does the work
 	input   compile.Input    // parameters of that profile
-	conns   map[string]*Conn // by account; each credential is pinned to this one holder
+	conns   map[string]*Conn // keyed by account; each credential is pinned to this one holder
 }
 
 // PlanLifecycle plans the records and durables of one holder. The records come first because they fix the frontiers at which the durables

@@ -12,7 +12,7 @@ import (
 
 // sharedConn is a connection whose credential is not pinned to a holder.
 type sharedConn struct {
-	grants *jwt.Permissions // nil: the profile cannot be compiled without a holder
+	grants *jwt.Permissions // nil if the profile cannot be compiled without a holder
 	conn   *Conn
 	opened time.Time
 }

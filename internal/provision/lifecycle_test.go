@@ -163,7 +163,7 @@ func TestDurableThatStartsEarlier(t *testing.T) {
 	if err := js.DeleteConsumer("LOG_main", "log_alice"); err != nil {
 		t.Fatal(err)
 	}
-	apply(t, w.activate(t, c)) // control
+	apply(t, w.activate(t, c)) // control case
 }
 
 // A client that can write to the record's subject cannot move the frontier unnoticed.
@@ -197,7 +197,7 @@ func TestHostileRow(t *testing.T) {
 	if refused == 0 {
 		t.Fatal("nothing was refused")
 	}
-	apply(t, w.retire(t, c)) // what the message advises
+	apply(t, w.retire(t, c)) // follow the advice in the error message
 	apply(t, w.activate(t, c))
 	wantNone(t, w.activate(t, c))
 }

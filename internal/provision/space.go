@@ -17,7 +17,7 @@ type Space struct {
 	Topology *contract.Topology
 	Name     string
 	Settings map[string]string // values of the contract's settings, such as a default for an initial record
-	Replicas int               // for every stream; 0 means 1
+	Replicas int               // applies to every stream; 0 means 1
 	Adopt    []string          // policy only: existing streams to take over
 	Single   bool              // policy only: use one replica, whatever is declared
 	Servers  int               // policy only: number of servers; 0 if unknown
@@ -53,9 +53,9 @@ type planner struct {
 // Session holds the connections of its plans, opened when first needed.
 type Session struct {
 	space  *Space
-	conns  map[string]*Conn          // by role and account
+	conns  map[string]*Conn          // keyed by role and account
 	pinned []*Conn                   // each pinned to one holder
-	shared map[[2]string]*sharedConn // by profile and account; nil: see ShareConnections
+	shared map[[2]string]*sharedConn // keyed by profile and account; may be nil, see ShareConnections
 }
 
 // Open returns a session; Close it after the plan is applied.

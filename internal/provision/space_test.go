@@ -189,7 +189,7 @@ func TestDenied(t *testing.T) {
 		t.Errorf("denied after %v, want at once", took)
 	}
 	w.deny = ""
-	w.apply(t, c) // control
+	w.apply(t, c) // control case
 }
 
 // An unanswered request ends at the connection's timeout, not at the caller's deadline.

@@ -18,23 +18,23 @@ type Ownership int
 
 // The kinds of ownership. Only the first two are ever written to.
 const (
-	Owned      Ownership = iota // it has the policy's mark, or is to be created
-	Adopted                     // it gets the mark now
+	Owned      Ownership = iota // the stream has the policy's mark, or is to be created
+	Adopted                     // the stream gets the mark now
 	Unmarked                    // declared, but exists without the mark
 	Unmanaged                   // manage: false
-	Absent                      // manage: false, and it does not exist
-	Remote                      // in another JetStream domain
-	Dropped                     // it has the mark, and is no longer declared
-	Undeclared                  // it has no mark, and is not declared
+	Absent                      // manage: false, and the stream does not exist
+	Remote                      // the stream is in another JetStream domain
+	Dropped                     // the stream has the mark but is no longer declared
+	Undeclared                  // the stream has no mark and is not declared
 )
 
 // Store describes a stream in the plan of a policy.
 type Store struct {
 	Ownership Ownership
 	Messages  uint64
-	Actual    shape.Config // nil if it does not exist
+	Actual    shape.Config // nil if the stream does not exist
 	Changes   []shape.Change
-	Rollups   bool // it is left alone and allows rollups, which the policy forbids
+	Rollups   bool // true if the stream is left alone and allows rollups, which the policy forbids
 }
 
 // policyResources plans the streams of a policy, and lists the other streams of the account.

@@ -83,7 +83,7 @@ func (p *peers) current() (n int64, others []string) {
 // growth tracks a stream whose number of replicas changed, until all are current.
 type growth struct {
 	declared shape.Config
-	want     int64         // replicas
+	want     int64         // the number of replicas
 	patience time.Duration // how long to wait without progress
 	poll     func(context.Context) (*streamInfo, error)
 

@@ -113,7 +113,7 @@ func TestChanging(t *testing.T) {
 		behind:           false, // a busy stream
 		`"leader":"n1","replicas":[{"name":"n2","lag":1001}]`:                true,
 		`"leader":"n1","replicas":[{"name":"n2","lag":1001,"offline":true}]`: false,
-		`"desired":{"origin":{"replicas":3}},` + behind:                      false, // it moves to other servers
+		`"desired":{"origin":{"replicas":3}},` + behind:                      false, // the stream is moving to other servers
 		`"desired":{},` + all: false,
 		all:                   false,
 	} {

@@ -11,7 +11,7 @@ import (
 
 // access records the grants of every profile's samples, across all topologies.
 type access struct {
-	accounts map[rowOf][]string // in which accounts a profile has a row, sorted
+	accounts map[rowOf][]string // the accounts in which a profile has a row, sorted
 	letters  map[cellOf][]byte  // a profile's operation letters in one column, with duplicates
 }
 

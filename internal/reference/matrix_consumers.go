@@ -69,7 +69,7 @@ func consumerSettings(d *contract.Consumer) []string {
 	return out
 }
 
-// lifecycles lists what is made and removed for one holder of a profile.
+// lifecycles lists the resources that are created and removed for one holder of a profile.
 func (p *matrixPage) lifecycles() {
 	var rows [][]string
 	for _, l := range contract.Sorted(p.c.Lifecycles) {

@@ -43,7 +43,7 @@ var requests = []struct {
 
 // stores holds a contract's streams and buckets, with the names that they have in the sample space.
 type stores struct {
-	streams  map[string]string // stream name → resource id
+	streams  map[string]string // resource ids by stream name
 	captured []captured
 }
 

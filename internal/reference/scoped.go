@@ -50,7 +50,7 @@ func Scoped(c *contract.Contract) (string, error) {
 type refusal struct {
 	row    string // the offending row; "" if the whole profile is refused
 	reason string
-	remedy string // which parameters need fixed values for a template to exist, or "none"
+	remedy string // the parameters that need fixed values for a template to exist, or "none"
 }
 
 // leastTemplate compiles a profile's template with as few fixed parameters as possible.

@@ -33,11 +33,11 @@ type Data struct {
 	Partial  bool      `json:"partial,omitempty"`
 	Unsure   bool      `json:"unsure,omitempty"` // there may be users that the files do not show
 	Accounts []string  `json:"accounts"`
-	Things   []*Thing  `json:"things"` // by account, kind and name
-	Groups   []*Group  `json:"groups"` // by account and name
+	Things   []*Thing  `json:"things"` // sorted by account, kind and name
+	Groups   []*Group  `json:"groups"` // sorted by account and name
 }
 
-// Thing is a stream, bucket, object store or subject. One without a name stands for a whole account.
+// Thing is a stream, bucket, object store or subject. A Thing without a name represents a whole account.
 type Thing struct {
 	Account   int      `json:"account"`
 	Kind      string   `json:"kind"` // one of the kinds of who.Thing
@@ -54,8 +54,8 @@ type Group struct {
 	Count      int       `json:"count,omitempty"` // number of members; 0 if Name lists them
 	Profile    bool      `json:"profile,omitempty"`
 	Everything bool      `json:"everything,omitempty"`
-	Unknown    bool      `json:"unknown,omitempty"` // its rights are in no file
-	Refused    bool      `json:"refused,omitempty"` // it cannot log in
+	Unknown    bool      `json:"unknown,omitempty"` // true if no file gives the group's rights
+	Refused    bool      `json:"refused,omitempty"` // true if the group's users cannot log in
 	Members    []*Member `json:"members"`
 	Rights     []Rights  `json:"rights,omitempty"` // one set for each different credential of a member
 	Writes     []*Line   `json:"writes,omitempty"` // sorted by thing
@@ -65,9 +65,9 @@ type Group struct {
 // Member is one user.
 type Member struct {
 	Name string            `json:"name"`           // unique in its account
-	Key  string            `json:"key,omitempty"`  // the end of its public key
+	Key  string            `json:"key,omitempty"`  // the last characters of the public key
 	Ends int64             `json:"ends,omitempty"` // expiry as Unix time, or the constant never or notIssued
-	Why  string            `json:"why,omitempty"`  // why it cannot log in
+	Why  string            `json:"why,omitempty"`  // why the user cannot log in
 	Own  map[string]string `json:"own,omitempty"`
 
 	group *Group

@@ -23,7 +23,7 @@ type decision struct {
 type cause struct {
 	code, severity string
 	variant        string // selects the wording in plainWords
-	users          bool   // it is about users, not about servers or accounts
+	users          bool   // true if the cause is about users, not about servers or accounts
 }
 
 // concern is a finding with the users that it is about.
@@ -100,7 +100,7 @@ func (r *Report) finder() func(*audit.Finding) (users []*user, ofUser bool) {
 			}
 			name := r.clean(s.Contract.NameOf(login.User))
 			if keys[[2]string{name, login.At.File}] = true; login.JWT == nil {
-				keys[[2]string{name, ""}] = true // its entries may be in an included file
+				keys[[2]string{name, ""}] = true // the entries may be in an included file
 			}
 		}
 		for key := range keys {

@@ -15,9 +15,9 @@ const (
 	namesInCell  = 3  // one more is shown if that completes the list
 	namesInPrint = 30 // also the limit when scripts are off
 	rowsInTable  = 60
-	rowsInPart   = 600 // for all accounts together
+	rowsInPart   = 600 // the total for all accounts
 	itemsInList  = 6
-	itemsInPage  = 500 // for one list
+	itemsInPage  = 500 // the limit for one list
 )
 
 // name is a user, group or thing as the page shows it.

@@ -21,7 +21,7 @@ import (
 // Config is the input of a report.
 type Config struct {
 	Site     *site.Site
-	Findings []audit.Finding // from an audit of the same input
+	Findings []audit.Finding // the result of an audit of the same input
 	Title    string          // "" takes the name of the policy or operator
 	Since    *Data           // the data of an earlier report, or nil
 }
@@ -30,7 +30,7 @@ type Config struct {
 type Report struct {
 	*Data
 	Headline string
-	Missing  []string // why it is partial
+	Missing  []string // why the report is partial
 
 	cfg      Config
 	survey   *who.Survey

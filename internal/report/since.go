@@ -9,7 +9,7 @@ import (
 // changes is the page's section "Since the report of DATE".
 type changes struct {
 	Date, Note string
-	Partial    bool // one of the reports lacks rights or files
+	Partial    bool // true if one of the reports lacks rights or files
 	More, Less folded[[]phrase]
 }
 

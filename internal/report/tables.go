@@ -40,9 +40,9 @@ type edge struct {
 // layout is the data in the order of the tables.
 type layout struct {
 	*Data
-	edges  [][2][]edge // by thing and direction
-	things [][]int     // by account
-	groups [][]*Group  // by account
+	edges  [][2][]edge // indexed by thing and direction
+	things [][]int     // indexed by account
+	groups [][]*Group  // indexed by account
 }
 
 func newLayout(d *Data) *layout {

@@ -25,7 +25,7 @@ type Consumer struct {
 
 	start    contract.Start
 	bound    bool // a row names it inline but does not create it
-	lastOnly bool // its stream holds one message per subject, so that "all" and "last per subject" are the same
+	lastOnly bool // true if the stream holds one message per subject, so that "all" and "last per subject" are the same
 	filters  []filter
 }
 

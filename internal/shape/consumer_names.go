@@ -14,7 +14,7 @@ import (
 type namedConsumer struct {
 	id              string
 	account, stream string
-	decl            *contract.Consumer // nil: named by a row
+	decl            *contract.Consumer // nil if a row names the consumer
 	lastOnly, bound bool
 	bindings        []binding
 }

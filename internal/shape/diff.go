@@ -17,7 +17,7 @@ const PolicyMark = "cotalctl.policy"
 // Change is one setting that differs.
 type Change struct {
 	Field    string
-	Old, New any // nil: not set
+	Old, New any // nil if not set
 }
 
 // String renders "field: old → new".
@@ -121,7 +121,7 @@ func significant(field string, v any) any {
 func Weakens(c Change) bool {
 	switch {
 	case strings.HasPrefix(c.Field, "deny_") || c.Field == "sealed" || c.Field == "discard_new_per_subject":
-		return c.New == nil // true → unset
+		return c.New == nil // the protection was on and is now unset
 	case strings.HasPrefix(c.Field, "allow_") || slices.Contains(opening, c.Field):
 		return c.New != nil // these are safest when unset, so removing one is a repair
 	case strings.HasPrefix(c.Field, "max_") || c.Field == "num_replicas" || c.Field == "duplicate_window":

@@ -47,7 +47,7 @@ func sameScalar(a, b *contract.Type) bool {
 type match struct {
 	c       *contract.Contract
 	profile *contract.Profile
-	bound   map[string]string // by path; decoded, so an endpoint keeps its dots
+	bound   map[string]string // keyed by path; the values are decoded, so an endpoint keeps its dots
 	holder  map[string]string // the values of the holder's own parameters
 }
 

@@ -18,8 +18,8 @@ type Stream struct {
 	Name     string          `json:"name"`
 	Config   json.RawMessage `json:"config"`
 	State    State           `json:"state"`
-	Durables []Durable       `json:"durables"` // by name
-	At       time.Time       `json:"at"`       // by the server's clock
+	Durables []Durable       `json:"durables"` // sorted by name
+	At       time.Time       `json:"at"`       // read from the server's clock
 
 	Server  string `json:"server,omitempty"`  // version of the server that took the snapshot
 	Changed bool   `json:"changed,omitempty"` // clients changed the stream during the snapshot

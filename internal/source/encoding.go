@@ -17,7 +17,7 @@ import (
 // marks lists the byte order marks. UTF-32 comes before UTF-16, whose mark is a prefix of it.
 var marks = []struct {
 	mark, name string
-	encoding   encoding.Encoding // nil: UTF-8
+	encoding   encoding.Encoding // nil means UTF-8
 }{
 	{"\xEF\xBB\xBF", "UTF-8", nil},
 	{"\xFF\xFE\x00\x00", "UTF-32", utf32.UTF32(utf32.LittleEndian, utf32.ExpectBOM)},

@@ -161,9 +161,9 @@ func (s *Space) checkNeverCreated(account string) error {
 
 // accountEdit lists the rotations and revocations to apply to a space's accounts. The zero value changes nothing.
 type accountEdit struct {
-	rotations map[string]*trust.Rotation // by account
+	rotations map[string]*trust.Rotation // keyed by account
 	dropOld   bool
-	revoke    map[string][]revocation // by account
+	revoke    map[string][]revocation // keyed by account
 	untrust   map[string][]string     // signing keys to remove, by account
 	outdated  []trust.Issued          // credentials that apply revokes
 	added     []string                // accounts that a policy adds to its space

@@ -15,7 +15,7 @@ import (
 type Batch struct {
 	env       Env
 	contracts *memo[[3]string, loaded]
-	fitness   *memo[[2]any, *Fitness] // by contract and topology
+	fitness   *memo[[2]any, *Fitness] // keyed by contract and topology
 
 	editing sync.Mutex // unlike the directory's lock, this one has no timeout
 

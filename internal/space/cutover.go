@@ -97,8 +97,8 @@ func (s *Space) oldDurables(cut *contract.Cutover) ([]provision.Action, error) {
 
 // Enforced is the JWT that each server applies to an account.
 type Enforced struct {
-	provision.Census                   // its Silent also lists the URLs that did not answer
-	JWTs             map[string]string // by server id
+	provision.Census                   // Census.Silent also lists the URLs that did not answer
+	JWTs             map[string]string // keyed by server id
 	Unasked          []string          // recorded servers that are running but were not reached
 }
 

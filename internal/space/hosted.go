@@ -24,7 +24,7 @@ type hosted struct {
 // Host reads the spaces of a directory, loading each contract once. With anyway, a contract that fails to load is only a warning, and its
 // space is served as provisioned. A half-edited file must not keep a broker from starting.
 func Host(env *Env, d *trust.Dir, anyway bool) (*Hosted, error) {
-	loaded := map[string]*contract.Contract{} // by the contract name or path in the record
+	loaded := map[string]*contract.Contract{} // keyed by the contract name or path in the record
 	names, err := d.Spaces()
 	if err != nil {
 		return nil, err

@@ -13,7 +13,7 @@ import (
 
 // The contract lifecycles that have their own commands.
 const (
-	Principal = "principal" // one (owner, actor, uid, role)
+	Principal = "principal" // one combination of owner, actor, uid and role
 	Endpoint  = "endpoint"  // an endpoint with one instance
 	Instance  = "instance"  // an instance without its endpoint
 )

@@ -34,7 +34,7 @@ func (s *Space) inMemory() (func(provision.Action) bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	whole, within := map[[2]string]bool{}, map[[2]string]bool{} // by account and name
+	whole, within := map[[2]string]bool{}, map[[2]string]bool{} // keyed by account and name
 	for id, r := range s.contract.Resources {
 		if r.Config["storage"] != "memory" {
 			continue

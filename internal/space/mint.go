@@ -23,21 +23,21 @@ import (
 // MintRequest asks for a credential of a profile, signed by the keys of a space.
 type MintRequest struct {
 	Dir     string
-	Space   string // "": the directory's only space
+	Space   string // "" means the directory's only space
 	Profile string
-	Account string // "": the profile's own account
+	Account string // "" means the profile's own account
 	Scoped  string // name of the scoped signing key to use, if any
 	KeyFile string // file with an existing user's seed; "": generate a new user
 	User    string // public key of a user who keeps the seed; KeyFile, if set, must match it
 	Out     string // the file that the caller will write, or ""
 	Params
-	TTL        time.Duration // 0: the profile's default
+	TTL        time.Duration // 0 means the profile's default
 	Window     issue.Window  // replaces TTL if it has an end
 	MaxPayload int64         // bytes; can only lower the profile's limit; 0: no change
 	Gate       *int          // maximum size of the user JWT in bytes; nil: the profile's
 	Server     string        // URLs of servers to run the doctor on first, if any
 	Timeout    time.Duration
-	Options    []nats.Option // for connections to Server
+	Options    []nats.Option // used to connect to Server
 	Fit        FitRequest
 }
 
@@ -72,7 +72,7 @@ type minting struct {
 	profile  *contract.Profile
 	given    *compile.Input // the parameters, once read
 
-	key       string          // from KeyFile or User
+	key       string          // taken from KeyFile or User
 	seed      []byte          // the seed of key, if known
 	earlier   *jwt.UserClaims // the JWT in KeyFile; nil for a seed file
 	briefSeed []byte          // the user's seed for a BriefMinter, which records nothing

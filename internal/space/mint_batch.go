@@ -21,7 +21,7 @@ import (
 // Mints writes many credential files of one space. Repeating a killed run mints no credential twice.
 type Mints struct {
 	opened   *minting
-	accounts func() (map[string]*trust.Account, error) // by public key
+	accounts func() (map[string]*trust.Account, error) // returns the accounts by public key
 	records  func() (map[issuedAt]bool, error)
 }
 

@@ -63,7 +63,7 @@ func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error)
 	if rec, err := Recorded(to.Dir, s.name); err != nil {
 		return nil, err
 	} else if rec.Contract != "" {
-		i.note.Before = &rec.SpaceInfo // its streams already reserve their room
+		i.note.Before = &rec.SpaceInfo // the space's streams already reserve their room
 	}
 	accounts := func() error { _, err := i.compareAccounts(); return err }
 	if err := target.InTurn(i.setReplicas, i.openDir, accounts, i.checkSentinel, i.connect, i.checkServers); err != nil {

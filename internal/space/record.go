@@ -165,7 +165,7 @@ func (s *Space) record(old Record) (trust.SpaceInfo, error) {
 		return info, err
 	}
 	if info.Contract != s.contract.Name {
-		info.Name = s.contract.Name // to notice if another contract later appears at this path
+		info.Name = s.contract.Name // detects another contract that later appears at this path
 	}
 	if s.req.Replicas != 0 {
 		info.Replicas = s.req.Replicas

@@ -75,9 +75,9 @@ func (r *Resident) input(values map[string]any) compile.Input {
 // Duty describes a credential that a service mints.
 type Duty struct {
 	Profile  string
-	Account  string // "": the profile's own account
+	Account  string // "" means the profile's own account
 	Values   map[string]any
-	TTL      time.Duration // 0: the profile's default
+	TTL      time.Duration // 0 means the profile's default
 	KeyParam string        // if set, the parameter that gets the user's public key
 }
 

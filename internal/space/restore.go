@@ -23,7 +23,7 @@ import (
 // ImportRequest says where to restore a backup. Replicas 0 keeps the backup's numbers.
 type ImportRequest struct {
 	Request
-	Mark     string // the Away mark during the import; "": "it is being restored"
+	Mark     string // the Away mark during the import; defaults to "it is being restored"
 	StayShut bool   // the caller ends the import with Reopen
 }
 

@@ -16,7 +16,7 @@ import (
 type keyRotation struct {
 	name     string // the account's name in the topology
 	account  *trust.Account
-	rotation *trust.Rotation // nil if none has begun
+	rotation *trust.Rotation // nil if no rotation has begun
 	seed     bool            // the new key's seed is stored
 	overlap  bool            // the account has both keys
 	dropped  bool            // the account has only the new key

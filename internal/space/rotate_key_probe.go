@@ -32,7 +32,7 @@ type keyProbe struct {
 	public string
 	conns  []*nats.Conn
 	closed []chan struct{}
-	absent []string // servers that refused it
+	absent []string // servers that refused the probe
 }
 
 func (p *keyProbe) close() {

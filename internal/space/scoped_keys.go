@@ -22,8 +22,8 @@ import (
 // ScopedRequest asks for a scoped signing key.
 type ScopedRequest struct {
 	Name    string
-	Profile string // "": the profile called Name
-	Account string // "": the profile's own account
+	Profile string // "" means the profile called Name
+	Account string // "" means the profile's own account
 	Params         // fixed in the template for all of the key's users
 }
 
@@ -84,7 +84,7 @@ func (s *Space) provisionScoped(next trust.ScopedKey) (*Change, error) {
 		}
 		s.drawn = key
 		if had {
-			s.dropped = []string{old.Key} // its seed was lost, or a killed run never stored it
+			s.dropped = []string{old.Key} // the old key's seed was lost, or a killed run never stored it
 		}
 		next.Key, made = public, provision.Create
 		keep = func() error { return s.dir.KeepSigningKey(key) }

@@ -17,7 +17,7 @@ import (
 type Place struct {
 	Dir   string
 	Named bool   // the user gave --dir, so the directory must exist
-	Space string // "": the only space
+	Space string // "" means the only space
 }
 
 // Absence says how LoadFor treats a named space that does not exist.
@@ -25,7 +25,7 @@ type Absence int
 
 // The values of Absence.
 const (
-	MustExist Absence = iota // always an error
+	MustExist Absence = iota // a missing space is always an error
 	MayBeFree                // allowed if the directory has no spaces: the name is only used to compile
 )
 

@@ -23,10 +23,10 @@ import (
 // Request says which space to work on, and where.
 type Request struct {
 	Dir  string
-	Name string // "": the directory's only space
+	Name string // "" means the directory's only space
 	Choice
 	Settings map[string]string // values for the contract's settings, by name
-	Replicas int               // 0: the recorded number, or 1
+	Replicas int               // 0 means the recorded number, or 1
 	Limits   trust.Limits      // zero fields default to the record, then to the contract
 	Server   string            // URLs; "": the broker that runs on the directory, or else an embedded one
 	Timeout  time.Duration     // longest wait for a server
@@ -36,7 +36,7 @@ type Request struct {
 	Streams  bool              // the command needs the servers' streams, so it cannot run offline
 	Offline  bool              // change only the directory, although it has external servers
 	Restart  bool              // an offline change needs a server restart; it cannot be pushed later
-	Fit      *FitRequest       // run the doctor first; nil: do not
+	Fit      *FitRequest       // if set, the doctor runs first
 	CutFrom  string            // the old contract in a cutover
 	Unread   bool              // continue even if the contract fails to load
 	Away     bool              // continue even if the space is away

@@ -47,7 +47,7 @@ type AccountSpec struct {
 	Claims func(*jwt.AccountClaims)
 	// Keep leaves the account as the directory last wrote it, except for signing keys and revocations.
 	Keep     bool
-	Rotation *Rotation // from [Dir.BeginRotation]; adds the new signing key next to the old one
+	Rotation *Rotation // the result of [Dir.BeginRotation]; adds the new signing key next to the old one
 	DropOld  bool      // removes the rotation's old key
 	// Held are the servers' JWTs of the account, with "" for a server that has none. Other writers' changes in them are merged into the
 	// next JWT.

@@ -79,7 +79,7 @@ func (e entries) typed() (*jwt.AccountClaims, error) {
 	if err := json.Unmarshal(text, c); err != nil {
 		return nil, fmt.Errorf("account claims: %w", err)
 	}
-	sort.Sort(c.Exports) // as jwt's own encoder does
+	sort.Sort(c.Exports) // jwt's own encoder sorts too
 	sort.Sort(c.Imports)
 	return c, nil
 }

@@ -244,7 +244,7 @@ func TestEnsureAccountConverges(t *testing.T) {
 			t.Errorf("killed after write %d: %s", kill, diff)
 		}
 	}
-	if kills != 5 { // note, two seeds, merge state, JWT
+	if kills != 5 { // the writes are the note, two seeds, the merge state and the JWT
 		t.Errorf("%d kills, want 5", kills)
 	}
 }

@@ -23,7 +23,7 @@ import (
 type Bundle struct {
 	Info     SpaceInfo         `json:"record"`
 	Accounts map[string]string `json:"accounts"` // JWTs, by [AccountID]
-	Seeds    map[string][]byte `json:"seeds"`    // by public key
+	Seeds    map[string][]byte `json:"seeds"`    // keyed by public key
 	Files    map[string][]byte `json:"files"`    // other files below spaces/NAME, by slash-separated path
 	Issued   map[string][]byte `json:"issued"`   // files below issued/NAME
 }

@@ -20,7 +20,7 @@ const (
 type Callout struct {
 	Schema     string            `json:"schema"`
 	Answer     string            `json:"answer"`  // the key in the callout's account
-	Signers    map[string]string `json:"signers"` // by the account's name in the contract
+	Signers    map[string]string `json:"signers"` // keyed by the account's name in the contract
 	Retired    []string          `json:"retired"` // never trusted again
 	Sentinel   string            `json:"default_sentinel,omitempty"`
 	Unfinished bool              `json:"unfinished"` // the accounts may not name these keys yet

@@ -28,7 +28,7 @@ const pidKey = "pid_file"
 // ServerOptions are the settings of a server configuration. Zero values select the defaults.
 type ServerOptions struct {
 	Host           string
-	Port           int // -1: any free port
+	Port           int // -1 picks a free port
 	ServerName     string
 	MaxControlLine int  // bytes
 	MaxPayload     int  // bytes; 0 takes this and SyncAlways from the directory's server.conf

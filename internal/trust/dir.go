@@ -34,7 +34,7 @@ const (
 // Dir is an open space directory. Methods that write need the lock, except RecordIssued and AppendLog. Readers need no lock, because files
 // are replaced atomically.
 type Dir struct {
-	path     string // absolute
+	path     string // an absolute path
 	operator *jwt.OperatorClaims
 	system   *jwt.AccountClaims
 	held     atomic.Bool

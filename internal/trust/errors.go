@@ -22,7 +22,7 @@ type hinted struct {
 
 func withHint(err error, hint string) error { return &hinted{err: err, hint: hint} }
 
-// Error says what is wrong, without the hint.
+// Error returns the message without the hint.
 func (e *hinted) Error() string { return e.err.Error() }
 
 // Hint says what to do next.

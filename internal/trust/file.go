@@ -158,7 +158,7 @@ func (d *Dir) readNote(rel string, into any) (bool, error) {
 
 func (d *Dir) writeNote(rel string, note any) error {
 	text, err := json.Marshal(note)
-	if len(text) > maxFile { // it could not be read again
+	if len(text) > maxFile { // a larger file could not be read back
 		err = fmt.Errorf("got %d bytes, want at most %d", len(text), maxFile)
 	}
 	if err != nil {

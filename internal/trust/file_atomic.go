@@ -83,7 +83,7 @@ func Stage(path string, data []byte) error {
 	}
 	err := writeTo(tempOf(path), os.O_CREATE|os.O_EXCL, data, false)
 	if err != nil {
-		_ = os.Remove(tempOf(path)) // it may contain part of a seed
+		_ = os.Remove(tempOf(path)) // the temporary file may contain part of a seed
 	}
 	return notWritten(path, err)
 }

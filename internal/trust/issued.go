@@ -24,7 +24,7 @@ const issuedSuffix = ".json"
 type Issued struct {
 	User     string   `json:"user"`    // public key
 	Account  string   `json:"account"` // public key
-	Issuer   string   `json:"issuer"`  // public key that signed it
+	Issuer   string   `json:"issuer"`  // public key that signed the credential
 	Profile  string   `json:"profile"`
 	Name     string   `json:"name,omitempty"`  // a policy user's name, such as web.alice
 	Alias    string   `json:"alias,omitempty"` // for a listed user, the name that mint would give the same values
@@ -146,7 +146,7 @@ func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 			return nil, err
 		}
 		if !there {
-			continue // it expired and was just deleted
+			continue // the record expired and was just deleted
 		}
 		if !strings.Contains(n, "-"+i.User+issuedSuffix) || i.Expires != expires {
 			return nil, fmt.Errorf("%s: record, got one of %s, want that of the user in its name", d.join(rel), i.User)

@@ -37,7 +37,7 @@ func newKey(kind nkeys.PrefixByte, rand io.Reader) (nkeys.KeyPair, string, error
 
 // keepKey writes the seed of a key.
 func (d *Dir) keepKey(key nkeys.KeyPair, public string) error {
-	seed, err := key.Seed() // not a copy: wiping the key clears it
+	seed, err := key.Seed() // seed is not a copy: wiping the key clears it
 	if err != nil {
 		return fmt.Errorf("key %s: %w", public, err)
 	}

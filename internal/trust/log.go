@@ -33,11 +33,11 @@ type LogEntry struct {
 	Event    string     `json:"event"`
 	Server   string     `json:"server"`             // URLs that were connected to
 	User     string     `json:"user,omitempty"`     // public key of the credential that was minted
-	Reason   string     `json:"reason,omitempty"`   // for LogSkipDoctor
-	Skipped  []string   `json:"skipped,omitempty"`  // for LogSkipDoctor: the check ids
-	Servers  int        `json:"servers,omitempty"`  // for LogDoctorPassed: how many answered
-	Versions []string   `json:"versions,omitempty"` // for LogDoctorPassed: their versions
-	Floors   *LogFloors `json:"floors,omitempty"`   // for LogDoctorPassed
+	Reason   string     `json:"reason,omitempty"`   // set for LogSkipDoctor
+	Skipped  []string   `json:"skipped,omitempty"`  // the check ids; set for LogSkipDoctor
+	Servers  int        `json:"servers,omitempty"`  // how many servers answered; set for LogDoctorPassed
+	Versions []string   `json:"versions,omitempty"` // the servers' versions; set for LogDoctorPassed
+	Floors   *LogFloors `json:"floors,omitempty"`   // set for LogDoctorPassed
 }
 
 // LogFloors are the floors that the servers met. A zero field was not checked.

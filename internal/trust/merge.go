@@ -38,7 +38,7 @@ func (m threeWay) merge() merged {
 		maps.Copy(all, e)
 	}
 	for _, p := range all.positions() {
-		if _, whole := out.entries[position{claim: p.claim, name: p.name}]; p.part != "" && !whole { // its entry was removed
+		if _, whole := out.entries[position{claim: p.claim, name: p.name}]; p.part != "" && !whole { // the enclosing entry was removed
 			continue
 		}
 		v, others := m.decide(p)

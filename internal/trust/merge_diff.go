@@ -51,7 +51,7 @@ func printable(path string) string {
 	return path
 }
 
-// flat renders entries as path → value.
+// flat returns the value of each entry, keyed by path.
 func (e entries) flat() map[string]string {
 	out := map[string]string{}
 	for p, v := range e {

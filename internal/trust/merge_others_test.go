@@ -70,7 +70,7 @@ func TestKeepsOthers(t *testing.T) {
 	t.Parallel()
 	d, a := account(t)
 	signer := public(t)
-	for signer > a.Signing { // so that it sorts first
+	for signer > a.Signing { // find a key that sorts first
 		signer = public(t)
 	}
 	service, err := nkeys.CreateUser()
@@ -352,7 +352,7 @@ func TestMergeConverges(t *testing.T) {
 			t.Errorf("killed after write %d: %v\n%s", kill, err, diff)
 		}
 	}
-	if kills != 2 { // the note, the JWT
+	if kills != 2 { // the writes are the note and the JWT
 		t.Errorf("got %d kills, want 2", kills)
 	}
 }

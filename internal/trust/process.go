@@ -13,7 +13,7 @@ import (
 type process struct {
 	alive bool
 	known bool      // began and args are valid
-	began time.Time // to about a second
+	began time.Time // accurate to about a second
 	args  []string  // the command line; empty for a kernel thread
 	cwd   string    // "" where it cannot be read
 }

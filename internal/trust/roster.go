@@ -12,7 +12,7 @@ import (
 
 // Roster lists the credentials that apply has issued to a policy's users (ADR 47).
 type Roster struct {
-	Users map[string]*Member `json:"users"` // by name
+	Users map[string]*Member `json:"users"` // keyed by name
 	Ended []Issued           `json:"ended"` // credentials of former users and former keys, which must be revoked
 	InUse bool               `json:"-"`     // the space has a roster, or needs one
 
@@ -22,10 +22,10 @@ type Roster struct {
 
 // Member is one listed user.
 type Member struct {
-	Seed    []byte            `json:"seed,omitempty"`   // raw; none if the holder keeps it
+	Seed    []byte            `json:"seed,omitempty"`   // the raw seed; empty if the holder keeps it
 	Stored  bool              `json:"stored,omitempty"` // the seed is in the key store of nsc
-	Values  map[string]string `json:"values"`           // the parameters that it was issued with
-	Issued  []Issued          `json:"issued"`           // one for each signing key, the newest last
+	Values  map[string]string `json:"values"`           // the parameters that the credential was issued with
+	Issued  []Issued          `json:"issued"`           // one per signing key, the newest last
 	RenewAt int64             `json:"renew_at"`         // Unix seconds
 	Digest  string            `json:"digest"`           // SHA-256 of the newest credential's file
 	Revoked bool              `json:"revoked"`          // revoked by hand, so apply does not renew it

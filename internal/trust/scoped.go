@@ -15,7 +15,7 @@ type ScopedKey struct {
 	Name    string         `yaml:"name"`
 	Profile string         `yaml:"profile"`
 	Account string         `yaml:"account"` // the account's name in the topology
-	Key     string         `yaml:"key"`     // public
+	Key     string         `yaml:"key"`     // a public key
 	Params  map[string]any `yaml:"params,omitempty"`
 }
 

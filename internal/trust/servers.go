@@ -20,7 +20,7 @@ type Server struct {
 
 type serverList struct {
 	Schema  string   `json:"schema"`
-	Servers []Server `json:"servers"` // by address
+	Servers []Server `json:"servers"` // sorted by address
 }
 
 // Servers returns the recorded external servers, sorted by address.

@@ -22,7 +22,7 @@ type SpaceInfo struct {
 	Name     string            `yaml:"name,omitempty"` // the name of the contract at that path
 	Topology string            `yaml:"topology"`
 	Settings map[string]string `yaml:"settings,omitempty"` // values of the contract's settings
-	Replicas int               `yaml:"replicas"`           // for every stream and bucket, 1 to 5
+	Replicas int               `yaml:"replicas"`           // applies to every stream and bucket; 1 to 5
 	Scoped   []ScopedKey       `yaml:"scoped,omitempty"`   // signing keys with a scope, by name
 	Callout  bool              `yaml:"callout,omitempty"`  // older releases reject this field, which keeps them from signing with the callout's keys
 	Plane    bool              `yaml:"plane,omitempty"`    // only the plane issues credentials to principals; older releases reject this field

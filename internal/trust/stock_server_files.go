@@ -50,7 +50,7 @@ func (d *Dir) claims() ([]claim, error) {
 		}
 		c, err := d.readPorts(e.Name())
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // its server just stopped
+			continue // the server just stopped
 		}
 		if err != nil {
 			return nil, fmt.Errorf("ports file: %w", err)
@@ -107,7 +107,7 @@ type verdict int
 
 const (
 	doubtful verdict = iota // may be true, so no second broker may start
-	stale                   // its process has ended
+	stale                   // the server's process has ended
 	likely                  // true if the server at its URL has the broker's name
 	certain                 // the process was started with a configuration of this directory
 )
@@ -226,7 +226,7 @@ func (d *Dir) namesPIDFile(config string) answer {
 		return no
 	}
 	if strings.Contains(config, "include") || strings.Contains(config, "pid") {
-		return unknown // it may be set in an included file, or in another syntax
+		return unknown // the setting may be in an included file, or in another syntax
 	}
 	return no
 }

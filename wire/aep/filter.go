@@ -22,7 +22,7 @@ type predicate struct {
 	name     string
 	text     int // the index of name in textNames, or -1
 	values   map[any]bool
-	prefixes map[string]bool // from type patterns, each including its final dot
+	prefixes map[string]bool // the prefixes of the type patterns, each including its final dot
 	longest  int             // length of the longest prefix
 }
 

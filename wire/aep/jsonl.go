@@ -24,7 +24,7 @@ var (
 
 // LineError reports a line that is not a valid event. The Reader can continue after it.
 type LineError struct {
-	Line int // from 1
+	Line int // the first line is 1
 	Err  error
 }
 
@@ -36,7 +36,7 @@ func (e *LineError) Unwrap() error { return e.Err }
 
 // Reader reads the JSONL binding (AEP-0003 §3.1). It tolerates blank lines, CRLF and a byte order mark.
 type Reader struct {
-	MaxLine int // in bytes, without the line's end; 0 is DefaultMaxLine
+	MaxLine int // in bytes, without the line ending; 0 means DefaultMaxLine
 	Skipped int // counts the lines of other versions
 
 	in       *bufio.Reader

@@ -15,7 +15,7 @@ const (
 	None     Capture = iota - 1 // the envelope alone
 	Metadata                    // names, counts and states, and no free text
 	Redacted                    // free text that has passed a Redactor
-	Full                        // content as it was
+	Full                        // the unchanged content
 )
 
 // Severity says how much an event matters (AEP-0001 §8.1). The zero value is the protocol's default.

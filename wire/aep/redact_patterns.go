@@ -39,7 +39,7 @@ func find(text string, patterns ...pattern) (spans []span) {
 const (
 	secretName = `(?i:password|passwd|secret|api[_-]?key|token|(?:secret|private)[_-]?(?:access[_-]?)?key)`
 	blank      = `[\s\v\p{Z}]`
-	credential = "([^\\s\"'`$;&|<>(),\\\\]+)" // it ends where a shell or a quotation would end it
+	credential = "([^\\s\"'`$;&|<>(),\\\\]+)" // a credential ends at a shell delimiter or a quote
 )
 
 var (

@@ -21,7 +21,7 @@ type Address struct {
 	Level   string // meta, redacted, full, redacted-cut or full-cut
 	Owner   string // the party that has the session
 	By      string // the party that published
-	Session string // as SessionToken gives it
+	Session string // the result of SessionToken
 	Type    string
 }
 

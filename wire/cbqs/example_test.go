@@ -25,7 +25,7 @@ func ExampleAnswer() {
 }
 
 func ExampleHandshake() {
-	s := snapshot() // from the chain
+	s := snapshot() // a real program reads this from the chain
 
 	// The owner signs a grant for the holder's key.
 	g := cbqs.Grant{

@@ -31,7 +31,7 @@ func (c *coder) payload(v *[]byte) { c.bytes(v, bound{"payload", MaxPayloadBytes
 // Start is where a cursor or a group begins. The zero value is Head: records that are committed later.
 type Start struct {
 	At       bool
-	Sequence uint64 // the first that is delivered, if At is set
+	Sequence uint64 // the first sequence to deliver, if At is set
 }
 
 // At returns the start at a sequence, inclusive.
@@ -50,7 +50,7 @@ func (c *coder) start(s *Start) {
 
 // GroupConfig is a GroupConfigV2 (§9.2).
 type GroupConfig struct {
-	GroupID              uint64 // 0 in CreateGroup: the broker assigns it
+	GroupID              uint64 // 0 in CreateGroup, because the broker assigns the id
 	LaneID               uint64
 	Start                Start
 	VisibilityTimeoutMS  uint64

@@ -9,8 +9,8 @@ import (
 type variant struct {
 	tag    uint8
 	typ    reflect.Type // a pointer
-	verbs  Verbs        // for a request: the grant needs one of these, unless 0
-	answer reflect.Type // for a request: the type of its response
+	verbs  Verbs        // a request needs a grant with one of these verbs; 0 means none is needed
+	answer reflect.Type // the response type of a request
 }
 
 func is[T any](tag uint8) variant { return variant{tag: tag, typ: reflect.TypeFor[*T]()} }

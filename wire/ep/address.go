@@ -67,13 +67,13 @@ func (c Caller) Target() Target {
 type Address struct {
 	Space    Space
 	Rail     Rail
-	Endpoint string // with its dots
-	Instance string // on the rail Inst
+	Endpoint string // the dotted name
+	Instance string // set on the rail Inst
 	Command  string
 	Mode     Mode
 	Target   Target // the fields that the mode pins: the owner, or for Handle all three
 	Caller   Caller
-	Nonce    string // none on the rail Journal
+	Nonce    string // empty on the rail Journal
 }
 
 // ErrNoSender is the error for a malformed subject. The message must not be handled.

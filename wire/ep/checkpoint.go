@@ -11,7 +11,7 @@ import (
 // GoalStatus is the record of a goal's current state, under Key("goal", "status"). It is informational; the [Result] is authoritative.
 type GoalStatus struct {
 	State      State  `json:"state"`
-	Checkpoint *Timer `json:"checkpoint,omitzero"` // with GoalWaiting
+	Checkpoint *Timer `json:"checkpoint,omitzero"` // set in the state GoalWaiting
 	SourceSeq  uint64 `json:"sourceSeq,omitzero"`  // sequence of the last request that the record writer applied
 }
 
@@ -39,7 +39,7 @@ func CheckpointToken(fingerprint string, sourceSeq uint64, name string) string {
 type CheckpointSpec struct {
 	V      int    `json:"v"`
 	Caller Caller `json:"caller"`
-	ID     string `json:"id"` // of the submission
+	ID     string `json:"id"` // the submission's id
 	GoalID string `json:"goalId"`
 	Holder Caller `json:"holder"`
 }
@@ -56,7 +56,7 @@ type CheckpointStatus struct {
 	State                string `json:"state"`
 	Timer                Timer  `json:"timer"`
 	ObservedSpecRevision uint64 `json:"observedSpecRevision,omitzero"`
-	SourceSeq            uint64 `json:"sourceSeq,omitzero"` // as in [GoalStatus]
+	SourceSeq            uint64 `json:"sourceSeq,omitzero"` // see [GoalStatus]
 	ResumeID             string `json:"resumeId,omitzero"`  // id of the request that resumed it
 	SettledAnswerID      string `json:"settledAnswerId,omitzero"`
 	SettledAt            int64  `json:"settledAt,omitzero"`

@@ -49,9 +49,9 @@ type Declaration struct {
 	Effect string `json:"effect,omitzero"` // Read or Write
 	Modes  []Mode `json:"authz,omitempty"` // the modes that a targeted command admits
 	Action bool   `json:"action,omitzero"` // a journal command with a goal
-	Pool   string `json:"pool,omitzero"`   // for a journal command that workers lease
+	Pool   string `json:"pool,omitzero"`   // the pool from which workers lease a journal command
 	Guard  string `json:"guard,omitzero"`  // the endpoint that must allow each effect
-	Priced bool   `json:"priced,omitzero"` // it needs a proof of payment, and leaves a receipt
+	Priced bool   `json:"priced,omitzero"` // the command needs a proof of payment, and leaves a receipt
 
 	Reauthorize bool `json:"reauthorize,omitzero"` // the action fails at a checkpoint if its caller has lost the grant
 
@@ -96,15 +96,15 @@ type Descriptor struct {
 	ClusterDigests []string `json:"clusterDigests"`
 	Protocol       Protocol `json:"protocol"`
 	Public         bool     `json:"public"`
-	Commands       []string `json:"commands"` // unless it is public, only those that the caller may ask for
+	Commands       []string `json:"commands"` // only the commands that the caller may ask for, unless the endpoint is public
 }
 
 // Contract is the whole surface of an endpoint, verified and compiled. It is not changed after [Resolve].
 type Contract struct {
-	Digests  []string // of its clusters
+	Digests  []string // the digests of the contract's clusters
 	Clusters []*Cluster
-	Commands map[string]*Command   // with the reserved ones that it has
-	Events   map[string]*EventType // by topic below "ev": <cluster>.<event>, the cluster's URN as one token
+	Commands map[string]*Command   // includes the reserved commands that the endpoint has
+	Events   map[string]*EventType // keyed by the topic below "ev": <cluster>.<event>, with the cluster's URN as one token
 }
 
 // Resolve fetches the clusters and their schemas, and checks every digest. An invalid document is [ContractInvalid]. An error of fetch is

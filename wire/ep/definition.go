@@ -13,8 +13,8 @@ import (
 // Definition is an endpoint as its author writes it. Only the endpoint and the commands' names are required.
 type Definition struct {
 	Endpoint string              `json:"endpoint"`
-	URN      string              `json:"urn,omitzero"`      // of its cluster; the endpoint's name if empty
-	Revision uint64              `json:"revision,omitzero"` // 1 if 0
+	URN      string              `json:"urn,omitzero"`      // the cluster's URN; defaults to the endpoint's name
+	Revision uint64              `json:"revision,omitzero"` // defaults to 1
 	Commands []CommandDefinition `json:"commands"`
 	Events   []EventDefinition   `json:"events,omitempty"`
 	Schemas  []json.RawMessage   `json:"schemas,omitempty"` // shared schemas, which others refer to by digest

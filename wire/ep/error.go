@@ -58,8 +58,8 @@ const (
 
 // Kinds of [Detail].
 const (
-	BindRefused      = "ai.cotal.ep.bind-refused"      // the request reached another incarnation than it was bound to
-	UnboundResponder = "ai.cotal.ep.unbound-responder" // such an incarnation has handled it
+	BindRefused      = "ai.cotal.ep.bind-refused"      // the request was bound to one incarnation but reached another
+	UnboundResponder = "ai.cotal.ep.unbound-responder" // the request was bound to one incarnation but another has handled it
 )
 
 // Error is a refusal or a failure.
@@ -75,7 +75,7 @@ type Error struct {
 
 // Detail qualifies an error.
 type Detail struct {
-	Kind string          `json:"kind"` // reverse-DNS
+	Kind string          `json:"kind"` // a reverse-DNS name
 	Data json.RawMessage `json:"data,omitzero"`
 }
 

@@ -159,7 +159,7 @@ func (d *Decision) Item() ([]byte, error) {
 type GoalBind struct {
 	V           int    `json:"v"`
 	GoalID      string `json:"goalId"`
-	ID          string `json:"id"` // of that submission
+	ID          string `json:"id"` // the submission's id
 	Fingerprint string `json:"fingerprint"`
 }
 
@@ -190,7 +190,7 @@ type Result struct {
 	GoalID        string          `json:"goalId"`
 	Fingerprint   string          `json:"fingerprint"`
 	State         State           `json:"state"`
-	OutcomeDigest string          `json:"outcomeDigest,omitzero"` // of Data
+	OutcomeDigest string          `json:"outcomeDigest,omitzero"` // the digest of Data
 	Data          json.RawMessage `json:"data,omitzero"`          // after a retirement {"cancelledBy": Retirement}
 	Error         *Error          `json:"error,omitzero"`
 	TS            int64           `json:"ts"`
@@ -230,9 +230,9 @@ type Settlement struct {
 	Caller      Caller          `json:"caller"`
 	SourceSeq   uint64          `json:"sourceSeq"`
 	Disposition string          `json:"disposition"`
-	Data        json.RawMessage `json:"data,omitzero"`    // of a commit
-	Error       *Error          `json:"error,omitzero"`   // of a commit that reports a failure
-	Retired     *Retirement     `json:"retired,omitzero"` // with WorkRetired
+	Data        json.RawMessage `json:"data,omitzero"`    // the result that was committed
+	Error       *Error          `json:"error,omitzero"`   // set if the commit reports a failure
+	Retired     *Retirement     `json:"retired,omitzero"` // set for WorkRetired
 	TS          int64           `json:"ts"`
 }
 

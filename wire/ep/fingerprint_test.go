@@ -11,7 +11,7 @@ import (
 func TestFingerprint(t *testing.T) {
 	uid := strings.Repeat("a", 26)
 	caller := `"caller":{"id":"local.alice","lifecycleUid":"` + uid + `"}`
-	const authDigest = "sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad" // of abc, from FIPS 180
+	const authDigest = "sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad" // the digest of "abc", from FIPS 180
 	for _, c := range []struct {
 		name         string
 		mode         Mode

@@ -31,7 +31,7 @@ type GuardQuestion struct {
 	Request    GuardedRequest `json:"request"`
 	Checkpoint string         `json:"checkpoint,omitzero"` // the token that a hold gets
 	Resumed    bool           `json:"resumed,omitzero"`    // the holder has resumed that checkpoint
-	AnswerID   string         `json:"answerId,omitzero"`   // that it has named then
+	AnswerID   string         `json:"answerId,omitzero"`   // the answer id that the holder gave when it resumed
 }
 
 // The decisions of a guard.
@@ -44,9 +44,9 @@ const (
 // GuardAnswer is the answer of a guard.
 type GuardAnswer struct {
 	Decision    string            `json:"decision"`
-	Reason      string            `json:"reason,omitzero"`       // for the caller
-	Holder      Caller            `json:"holder,omitzero"`       // of a hold: who may resume it
-	HoldMs      uint64            `json:"holdMs,omitzero"`       // of a hold: when it expires
+	Reason      string            `json:"reason,omitzero"`       // shown to the caller
+	Holder      Caller            `json:"holder,omitzero"`       // the caller that may resume a hold
+	HoldMs      uint64            `json:"holdMs,omitzero"`       // how long a hold lasts
 	Obligations []json.RawMessage `json:"obligations,omitempty"` // each a signed [GuardObligation]
 }
 
@@ -61,7 +61,7 @@ type GuardObligation struct {
 	Seal
 	RequestID     string        `json:"requestId"`
 	GoalID        string        `json:"goalId,omitzero"`
-	RequestDigest string        `json:"requestDigest"` // of the [GuardedRequest]: an id alone is unique only for one caller
+	RequestDigest string        `json:"requestDigest"` // the digest of the [GuardedRequest]; an id alone is unique only for one caller
 	Attenuations  []Attenuation `json:"attenuations"`
 	IssuedAt      int64         `json:"iat"`
 	Expires       int64         `json:"exp"`

@@ -52,7 +52,7 @@ func Unreadable(err error) string {
 // Size is the extent of a JSON document, or a bound on it.
 type Size struct {
 	Bytes int `json:"maxBytes"`
-	Depth int `json:"maxDepth"` // of objects and arrays; a scalar has 0
+	Depth int `json:"maxDepth"` // the nesting depth of objects and arrays; 0 for a scalar
 	Items int `json:"maxItems"` // members and elements, at all levels together
 }
 

@@ -10,10 +10,10 @@ const Manager = "manager"
 
 // The commands of [Manager], beside [ListCommand].
 const (
-	SpawnCommand   = "spawn"   // untargeted: [Spawn] → [Process]
-	StopCommand    = "stop"    // self, owner, any: → [Process]
-	DespawnCommand = "despawn" // owner, any: → [Process]
-	AttachCommand  = "attach"  // owner, any: → a session grant
+	SpawnCommand   = "spawn"   // has no target; takes [Spawn] and returns [Process]
+	StopCommand    = "stop"    // modes self, owner and any; returns [Process]
+	DespawnCommand = "despawn" // modes owner and any; returns [Process]
+	AttachCommand  = "attach"  // modes owner and any; returns a session grant
 )
 
 // Spawn asks for an agent that runs a program of the manager's list. Its owner is the caller's.
@@ -38,7 +38,7 @@ const (
 type Process struct {
 	Program  string `json:"program"`
 	Target   Target `json:"target"`
-	Endpoint string `json:"endpoint,omitzero"` // of an instance
+	Endpoint string `json:"endpoint,omitzero"` // set if the process is an instance of an endpoint
 	Epoch    uint64 `json:"epoch"`
 	State    string `json:"state"`
 	Restarts int    `json:"restarts"` // restarts in the window that ends with the latest one
@@ -46,7 +46,7 @@ type Process struct {
 
 // Processes is the answer to list.
 type Processes struct {
-	Programs  []string  `json:"programs"` // that spawn can start
+	Programs  []string  `json:"programs"` // the programs that spawn can start
 	Processes []Process `json:"processes"`
 }
 

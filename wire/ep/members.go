@@ -8,8 +8,8 @@ import (
 
 // ChannelArgs is the arguments of the commands join and leave.
 type ChannelArgs struct {
-	Channel string  `json:"channel"`         // or a pattern of channels
-	Cursor  *uint64 `json:"cursor,omitzero"` // for a join: the last CHAT sequence that the caller saw before it subscribed
+	Channel string  `json:"channel"`         // a channel or a pattern of channels
+	Cursor  *uint64 `json:"cursor,omitzero"` // the last CHAT sequence that a joining caller saw before it subscribed
 }
 
 // Membership is an interval of CHAT in which a lifecycle gets durable copies of a channel (§7). It is the answer to join.

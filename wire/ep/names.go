@@ -12,8 +12,8 @@ type alphabet int
 
 const (
 	hexChars alphabet = iota // 0-9 a-f
-	uidChars                 // and g-z
-	idChars                  // and A-Z _ -
+	uidChars                 // 0-9 a-z
+	idChars                  // 0-9 a-z A-Z _ -
 )
 
 func fits(s string, chars alphabet, least, most int) bool {

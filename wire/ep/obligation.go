@@ -18,8 +18,8 @@ const (
 
 // Classes of an [Obligation]: where it is decided.
 const (
-	ByFact = "epf"  // on the subject of the decision fact
-	BySelf = "self" // on the row itself
+	ByFact = "epf"  // decided on the subject of the decision fact
+	BySelf = "self" // decided on the row itself
 )
 
 // NoTarget replaces the lifecycle UID in the key of an untargeted obligation.
@@ -30,7 +30,7 @@ type Obligation struct {
 	State           string `json:"state"`
 	Decision        string `json:"decision"`
 	OpID            string `json:"opId"`
-	MappingRevision uint64 `json:"mappingRevision,omitzero"` // of the target
+	MappingRevision uint64 `json:"mappingRevision,omitzero"` // the revision of the target's mapping
 	PolicyRevision  uint64 `json:"policyRevision,omitzero"`
 
 	// Of the class ByFact:

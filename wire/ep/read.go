@@ -26,15 +26,15 @@ const (
 type Query struct {
 	Of     string `json:"of"`
 	Name   string `json:"name,omitzero"`
-	After  uint64 `json:"after,omitzero"`  // the Next of the page before
-	Max    int    `json:"max,omitzero"`    // items
+	After  uint64 `json:"after,omitzero"`  // the Next value of the previous page
+	Max    int    `json:"max,omitzero"`    // maximum number of items
 	WaitMs uint64 `json:"waitMs,omitzero"` // how long to wait for a first item
 	Offset int    `json:"offset,omitzero"` // where to continue an item that is too large for one answer
-	Since  int64  `json:"since,omitzero"`  // for a channel: skip messages before this time, in epoch milliseconds
+	Since  int64  `json:"since,omitzero"`  // skip a channel's messages before this time, in epoch milliseconds
 
 	// Answers to items of durables, by their receipts. A query that has answers or Release takes no items unless it sets Max.
 	Ack     []string `json:"ack,omitempty"`
-	Nak     []string `json:"nak,omitempty"`    // to be delivered again
+	Nak     []string `json:"nak,omitempty"`    // items to deliver again
 	Term    []string `json:"term,omitempty"`   // invalid, and never to be delivered again
 	Release bool     `json:"release,omitzero"` // end the waiting reads, and redeliver all unacknowledged items
 }
@@ -58,14 +58,14 @@ type Page struct {
 
 // Stored is a stored message, fact or record.
 type Stored struct {
-	Subject string          `json:"subject"` // for a record, its key
-	Seq     uint64          `json:"seq"`     // for a record, its revision
+	Subject string          `json:"subject"` // the subject, or a record's key
+	Seq     uint64          `json:"seq"`     // the sequence, or a record's revision
 	Data    json.RawMessage `json:"data,omitzero"`
 	Receipt string          `json:"receipt,omitzero"` // set for an item of a durable
 
 	// Set instead of Data if the data is not I-JSON or is too large for one answer:
 	Size int    `json:"size,omitzero"`
-	Part []byte `json:"part,omitzero"` // from Query.Offset on
+	Part []byte `json:"part,omitzero"` // the bytes that start at Query.Offset
 }
 
 // Granted is the answer to a read of [OfGrants] with a name.

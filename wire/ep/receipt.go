@@ -24,12 +24,12 @@ type Receipt struct {
 	ArgsDigest    string         `json:"argsDigest,omitzero"`
 	Outcome       ReceiptOutcome `json:"outcome"`
 	ResultDigest  string         `json:"resultDigest,omitzero"`
-	TS            int64          `json:"ts"` // of the signature
+	TS            int64          `json:"ts"` // the signing time
 }
 
 // Emitter is the instance that signed a receipt. After a crash it may differ from the instance that ran the handler.
 type Emitter struct {
-	ID string `json:"id"` // its principal
+	ID string `json:"id"` // the instance's principal
 	Incarnation
 }
 
@@ -41,7 +41,7 @@ type ReceiptOutcome struct {
 
 // Receipted reports whether an acceptance gets a receipt. A payment counts too, in case the contract has changed since.
 func (d *Decision) Receipted(c *Contract) bool {
-	slot, _ := ParseSlot(d.Request.Auth) // the instance refuses one that is unreadable
+	slot, _ := ParseSlot(d.Request.Auth) // the instance refuses an unreadable slot
 	command := c.Commands[d.Request.Op.Command]
 	return command != nil && command.Priced || slot.Payment != "" || slot.Receipt
 }

@@ -41,9 +41,9 @@ type ServiceSpec struct {
 	EndpointType   string            `json:"endpointType,omitzero"`
 	ClusterDigests []string          `json:"clusterDigests"`
 	Protocol       Protocol          `json:"protocol"`
-	Activation     *Policy           `json:"activation,omitzero"` // of a virtual endpoint
+	Activation     *Policy           `json:"activation,omitzero"` // set for a virtual endpoint
 	Private        bool              `json:"private,omitzero"`    // describe shows a caller only what it may call
-	Removed        bool              `json:"removed,omitzero"`    // the instance is retired: expect no answer of it
+	Removed        bool              `json:"removed,omitzero"`    // the instance is retired and will not answer
 	Attachments    []json.RawMessage `json:"attachments,omitempty"`
 }
 
@@ -80,7 +80,7 @@ func ServiceKey(endpoint, instance, half string) string {
 // Policy governs the admission to an endpoint's pools, and its restarts (§13.6). A stored version never changes.
 type Policy struct {
 	Mode            string `json:"mode,omitzero"` // OnDemand for a virtual endpoint
-	Capacity        uint64 `json:"capacity"`      // of each pool
+	Capacity        uint64 `json:"capacity"`      // the capacity of each pool
 	WorkExpiryMs    uint64 `json:"workExpiryMs,omitzero"`
 	MaxRestarts     uint64 `json:"maxRestarts,omitzero"`
 	RestartWindowMs uint64 `json:"restartWindowMs,omitzero"`
@@ -98,7 +98,7 @@ func PolicyKey(endpoint string, value []byte) string {
 type Govern struct {
 	Endpoint       string              `json:"endpoint"`
 	Owner          string              `json:"owner"`
-	ClusterDigests []string            `json:"clusterDigests"`     // that all instances serve; none until a registration has finished
+	ClusterDigests []string            `json:"clusterDigests"`     // the clusters that all instances serve; empty until a registration has finished
 	Bindings       map[string][]string `json:"bindings,omitempty"` // the governed traits of each command; they only grow
 
 	Traits map[string]Governance `json:"traits,omitempty"` // the traits in force, with their values; only an operator's revision can weaken them
@@ -108,7 +108,7 @@ type Govern struct {
 	PendingPolicyKey       string `json:"pendingPolicyKey,omitzero"`
 	PendingPolicyRevision  uint64 `json:"pendingPolicyRevision,omitzero"`
 
-	Private   bool              `json:"private,omitzero"`    // as in the specs
+	Private   bool              `json:"private,omitzero"`    // matches Private in the specs
 	Instances map[string]string `json:"instances,omitempty"` // instance ids by name, without the removed instances
 	Slot      json.RawMessage   `json:"slot,omitzero"`       // the registration in progress
 }

@@ -15,9 +15,9 @@ import (
 const (
 	maxClusters     = 64
 	maxSchemaParts  = 4096    // objects and booleans in a closure
-	maxPatternBytes = 1024    // of one pattern
-	maxInstructions = 100_000 // of all patterns in a closure
-	maxSteps        = 500_000 // of one validation
+	maxPatternBytes = 1024    // limit for one pattern
+	maxInstructions = 100_000 // limit for all patterns in a closure
+	maxSteps        = 500_000 // limit for one validation
 	bytesPerStep    = 128     // string bytes per step; a pattern multiplies the steps by its instructions
 )
 
@@ -32,7 +32,7 @@ type meter struct {
 	mu   sync.Mutex
 	left int
 
-	weights      map[*jsonschema.Schema]int // of each subschema: its keywords and their entries
+	weights      map[*jsonschema.Schema]int // counts the keywords of each subschema and their entries
 	patterns     map[string]*pattern
 	instructions int
 	exceeded     bool // the patterns have exceeded their budget

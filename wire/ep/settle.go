@@ -4,23 +4,23 @@ import "encoding/json"
 
 // The steps of the command settle, and the fields of [Settle] that each reads beside the endpoint and the incarnation.
 const (
-	StepClaim      = "claim"      // caller, id, run: start to run an acceptance
-	StepKeep       = "keep"       // caller, id, run: go on, and learn of a cancel
-	StepLaunch     = "launch"     // caller, id, run: start the effect that must not start twice
-	StepYield      = "yield"      // caller, id, run: leave the acceptance to another run
-	StepFinish     = "finish"     // caller, id; of an action also state, and data or error
-	StepCancel     = "cancel"     // caller and id of the call, cancel
-	StepCheckpoint = "checkpoint" // caller, id, name, forMs, holder: make a checkpoint, or read it again
-	StepExtend     = "extend"     // timer
-	StepFire       = "fire"       // timer
-	StepResume     = "resume"     // caller and id of the call, resume
-	StepLease      = "lease"      // caller, id, forMs, lease with worker, attempt and delivery
-	StepRenew      = "renew"      // caller, id, forMs, lease with worker, attempt and fencingToken
-	StepCommit     = "commit"     // caller, id, that lease, and data or error
-	StepName       = "name"       // caller, id, name
-	StepUnname     = "unname"     // caller, id, name
-	StepReceipt    = "receipt"    // caller, id, data: the signed form of [Settled.Unsigned]
-	StepChanges    = "changes"    // cursor, forMs: wait for a cancel or for the end of a checkpoint
+	StepClaim      = "claim"      // starts to run an acceptance; uses Caller, ID and Run
+	StepKeep       = "keep"       // continues a run and learns of a cancel; uses Caller, ID and Run
+	StepLaunch     = "launch"     // starts an effect that must not start twice; uses Caller, ID and Run
+	StepYield      = "yield"      // leaves the acceptance to another run; uses Caller, ID and Run
+	StepFinish     = "finish"     // uses Caller and ID; an action adds State, and Data or Error
+	StepCancel     = "cancel"     // uses Cancel, and the Caller and ID of the call
+	StepCheckpoint = "checkpoint" // creates or rereads a checkpoint; uses Caller, ID, Name, ForMs and Holder
+	StepExtend     = "extend"     // uses Timer
+	StepFire       = "fire"       // uses Timer
+	StepResume     = "resume"     // uses Resume, and the Caller and ID of the call
+	StepLease      = "lease"      // uses Caller, ID, ForMs, and Lease with worker, attempt and delivery
+	StepRenew      = "renew"      // uses Caller, ID, ForMs, and Lease with worker, attempt and fencingToken
+	StepCommit     = "commit"     // uses Caller, ID, Lease as in StepRenew, and Data or Error
+	StepName       = "name"       // uses Caller, ID and Name
+	StepUnname     = "unname"     // uses Caller, ID and Name
+	StepReceipt    = "receipt"    // uses Caller and ID; Data is the signed form of [Settled.Unsigned]
+	StepChanges    = "changes"    // waits for a cancel or for the end of a checkpoint; uses Cursor and ForMs
 )
 
 // Superseded is the kind of [Detail] on a refusal of the instance itself. It must stop serving.
@@ -37,7 +37,7 @@ type Settle struct {
 	Step     string `json:"step"`
 	Endpoint string `json:"endpoint"`
 	Incarnation
-	Caller Caller `json:"caller,omitzero"` // with ID, the acceptance
+	Caller Caller `json:"caller,omitzero"` // Caller and ID identify the acceptance
 	ID     string `json:"id,omitzero"`
 
 	Run    string          `json:"run,omitzero"` // a random id for each run of a handler
@@ -82,12 +82,12 @@ type Claim struct {
 	Instance string `json:"instanceId,omitzero"`
 	Run      string `json:"run,omitzero"`
 	Until    int64  `json:"until,omitzero"`    // after this time another instance may take the work
-	Attempt  uint64 `json:"attempt,omitzero"`  // how many runs have had it
+	Attempt  uint64 `json:"attempt,omitzero"`  // the number of runs so far
 	Launched string `json:"launched,omitzero"` // the one run that has started the effect
 	Cancel   string `json:"cancel,omitzero"`   // the mode of a cancel
 	CancelID string `json:"cancelId,omitzero"` // id of the last cancel request
 
-	Ended ReceiptOutcome `json:"ended,omitzero"` // for an effect that gets a receipt; written before the terminal fact
+	Ended ReceiptOutcome `json:"ended,omitzero"` // set for an effect that gets a receipt; written before the terminal fact
 }
 
 // NameClaim is the record of which acceptance has a name, under epname.<endpoint>.<name>. A free name has only V.
@@ -128,7 +128,7 @@ type LeaseTuple struct {
 type LeaseArgs struct {
 	Pool    string      `json:"pool,omitzero"`
 	Renew   *LeaseTuple `json:"renew,omitzero"`
-	WaitMs  uint64      `json:"waitMs,omitzero"`  // for an item
+	WaitMs  uint64      `json:"waitMs,omitzero"`  // how long to wait for an item
 	LeaseMs uint64      `json:"leaseMs,omitzero"` // 30 s if 0, and at most MaxLeaseMs
 }
 

@@ -28,7 +28,7 @@ type Seal struct {
 type Signer struct {
 	Space Space
 	KeyID string
-	Key   nkeys.KeyPair // a user's
+	Key   nkeys.KeyPair // a user key
 }
 
 // Seal is that of the artifacts which s signs.

@@ -32,8 +32,8 @@ type Use struct {
 	Endpoint string
 	Instance string // the instance that received a call; "" for a submission
 	Command  string
-	Mode     Mode    // of a call
-	Target   *Target // as the envelope names it: nil in the mode self
+	Mode     Mode    // set for a call
+	Target   *Target // the target in the envelope; nil in the mode self
 }
 
 // Handle verifies a chain that the caller presents, and that its last handle covers the request. It returns that handle.

@@ -40,12 +40,12 @@ type Inbox interface {
 	CatchUp(context.Context) error
 }
 
-// Config says who is called and when. All instances must have the same. A zero time has the default in parentheses.
+// Config says who is called and when. All instances must have the same. A zero time selects the default.
 type Config struct {
 	People    []Person
 	PublicURL string        // URL of the approval page
-	After     time.Duration // delay before the first call for a request that is not dangerous (20s)
-	Every     time.Duration // minimum time between two calls to a person about one party (1m); one attempt may take a twelfth of this
+	After     time.Duration // delay before the first call for a request that is not dangerous; default 20s
+	Every     time.Duration // minimum time between two calls to a person about one party; default 1m; one attempt may take a twelfth of this
 }
 
 // Caller makes the calls of one instance.

@@ -12,7 +12,7 @@ import (
 // The kinds of webhook.
 const (
 	Slack = "slack" // JSON with the member text, as Slack, Mattermost, Rocket.Chat and Google Chat take it
-	Ntfy  = "ntfy"  // plain text to the URL of a topic
+	Ntfy  = "ntfy"  // posts plain text to the URL of a topic
 )
 
 const maxPeople = 100
@@ -23,7 +23,7 @@ type Person struct {
 	Kind    string   // Slack or Ntfy
 	Parties []string // the parties whose requests go to this person; empty for all
 
-	url *url.URL // a secret
+	url *url.URL // must be kept secret
 }
 
 func (p Person) String() string { return p.Name }

@@ -23,9 +23,9 @@ import (
 
 // Client talks to one endpoint.
 type Client struct {
-	URL   string       // without /events
+	URL   string       // the base URL, without /events
 	Token string       // a bearer, or ""
-	HTTP  *http.Client // nil: http.DefaultClient
+	HTTP  *http.Client // nil means http.DefaultClient
 	// Patience is how long to retry a failing endpoint. Zero means 30 s.
 	Patience time.Duration
 	// Note, if not nil, receives the first error of each series of retries, and a notice for skipped messages.

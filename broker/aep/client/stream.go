@@ -22,7 +22,7 @@ import (
 // Request is a subscription.
 type Request struct {
 	Filter     string       // attr-match JSON; "" for all events
-	Ceiling    *aep.Capture // nil: as stored
+	Ceiling    *aep.Capture // nil delivers events as stored
 	From       []aep.Position
 	All        bool // replay every session
 	ReplayOnly bool

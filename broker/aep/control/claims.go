@@ -39,7 +39,7 @@ func (c *Claim) size() int {
 
 // A peer is a set of claims that expire together: a group on another instance, or one claim of a native NATS client.
 type peer struct {
-	links map[string]map[string]*Claim // by link and session
+	links map[string]map[string]*Claim // keyed by link, then by session
 	heard time.Time
 
 	first, last uint64 // range of message numbers received without a gap

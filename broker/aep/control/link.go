@@ -46,7 +46,7 @@ type Link struct {
 	after    uint64 // the log's head when the link was created; 0 if unknown
 
 	// Guarded by group.mu.
-	claims map[string]*list.Element // of *Claim; nil once closed
+	claims map[string]*list.Element // the elements hold *Claim; nil once the link is closed
 	order  list.List                // most recently claimed last
 
 	commands chan *eventlog.Entry

@@ -28,7 +28,7 @@ type Config struct {
 	Space  aep.Space
 	Conn   *nats.Conn // the relay's connection
 	Log    *eventlog.Log
-	Logger *slog.Logger // nil discards
+	Logger *slog.Logger // nil turns logging off
 
 	// Beat is the time between heartbeats, 1 s by default. All instances need the same.
 	Beat time.Duration

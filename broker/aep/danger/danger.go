@@ -10,8 +10,8 @@ import (
 // Limits of one verdict.
 const (
 	MaxText     = 64 << 10 // bytes that are analysed and shown
-	maxFindings = 16       // per kind
-	maxWords    = 100      // in a command that a group or a rule may approve
+	maxFindings = 16       // limit for each kind
+	maxWords    = 100      // the longest command that a group or a rule may approve
 	maxNames    = 20
 	maxDepth    = 8       // nesting of scripts inside commands
 	maxSteps    = 1 << 16 // words examined; the arguments of a wrapper count again

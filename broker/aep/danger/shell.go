@@ -14,7 +14,7 @@ const maxBrackets = 2000
 type word struct {
 	text       string
 	start, end int
-	computed   bool // a part of it is known only at run time, and is missing in text
+	computed   bool // part of the word is known only at run time, and is missing from text
 	expands    bool // contains a glob, or a substitution whose value is known
 }
 

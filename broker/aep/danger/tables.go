@@ -110,7 +110,7 @@ func (t *table) programs() {
 	t.runners = setOf("docker podman docker-compose kubectl uv poetry pipenv conda pdm hatch fd git")
 	t.shells = setOf("sh bash zsh dash ksh ash fish csh tcsh")
 	t.interpreters = setOf("python pypy node nodejs deno perl ruby php lua osascript pwsh powershell rscript")
-	t.scripted = setOf("awk gawk mawk sed vi vim nvim ex ed emacs gdb expect tar rsync scp") // their arguments can start a program
+	t.scripted = setOf("awk gawk mawk sed vi vim nvim ex ed emacs gdb expect tar rsync scp") // these can run a program from their arguments
 	t.fetchers = setOf("curl wget fetch aria2c http https xh")
 	t.copiers = setOf("cp mv tee install ln rsync sed")
 	t.readers = setOf("cat ls grep egrep rg head tail wc stat file diff echo printf which test [ jq man")

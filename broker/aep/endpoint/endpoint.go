@@ -50,16 +50,16 @@ type Config struct {
 	Limits
 }
 
-// Limits bound the resources that clients can use. A zero field has the default in parentheses.
+// Limits bound the resources that clients can use. A zero field selects the default.
 type Limits struct {
-	Body         int           // bytes of one request (8 MiB)
-	Held         int           // bytes of all bodies at once (128 MiB)
-	PartyHeld    int           // bytes of one party's bodies at once (32 MiB)
-	Streams      int           // open streams (2048)
-	PartyStreams int           // open streams of one party (512)
-	ReadTimeout  time.Duration // for reading one body (30s)
-	WriteTimeout time.Duration // how long a write to a subscriber may block (10m)
-	Ping         time.Duration // interval between pings on a stream (15s)
+	Body         int           // maximum bytes of one request; default 8 MiB
+	Held         int           // maximum bytes of all bodies at once; default 128 MiB
+	PartyHeld    int           // maximum bytes of one party's bodies at once; default 32 MiB
+	Streams      int           // maximum open streams; default 2048
+	PartyStreams int           // maximum open streams of one party; default 512
+	ReadTimeout  time.Duration // time limit for reading one body; default 30s
+	WriteTimeout time.Duration // how long a write to a subscriber may block; default 10m
+	Ping         time.Duration // interval between pings on a stream; default 15s
 }
 
 func (l Limits) withDefaults() Limits {

@@ -33,7 +33,7 @@ func openSSE(ctx context.Context, w http.ResponseWriter, limits Limits) *sse {
 	h := w.Header()
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("Cache-Control", "no-cache, no-store, no-transform")
-	h.Set("X-Accel-Buffering", "no") // for nginx
+	h.Set("X-Accel-Buffering", "no") // stops nginx from buffering the stream
 	ctx, cancel := context.WithCancel(ctx)
 	s := &sse{ctx: ctx, w: w, control: http.NewResponseController(w), timeout: limits.WriteTimeout}
 	var running sync.WaitGroup

@@ -9,7 +9,7 @@ import (
 // routedOwners maps each attention.routed of a batch to the party that stored the request it refers to. If there is no such request, or the
 // writer may not publish in its session, the event is omitted and so goes to the writer's own session.
 func (l *Log) routedOwners(ctx context.Context, w Writer, events []*aep.Event) (map[*aep.Event]string, error) {
-	var sessions map[string]map[string][]*aep.Event // by session, then by request id
+	var sessions map[string]map[string][]*aep.Event // keyed by session, then by request id
 	for _, e := range events {
 		if e.Type != "attention.routed" {
 			continue

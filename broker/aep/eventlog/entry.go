@@ -17,13 +17,13 @@ type Reader interface {
 // Entry is a stored event. Entries are shared and must not be changed.
 type Entry struct {
 	*aep.Event
-	Stored uint64    // its sequence in the stream
-	At     time.Time // when it was stored, by the broker's clock
+	Stored uint64    // the event's sequence in the stream
+	At     time.Time // when the event was stored, by the broker's clock
 	Owner  string    // the party that owns the session
-	By     string    // the party that published it
+	By     string    // the party that published the event
 	Link   string    // the link that a command was routed to, or ""
 
-	topic, copyTopic string // its NATS subject, and that of its cut copy
+	topic, copyTopic string // the NATS subjects of the event and of its cut copy
 	metadata, none   cutOnce
 }
 

@@ -34,8 +34,8 @@ var ErrClosed = errors.New("the event log is closed")
 // Config describes the log of a space. Both connections have the profile relay, and reconnect by themselves.
 type Config struct {
 	Space  aep.Space
-	Conn   *nats.Conn // in the account of the events
-	Ledger *nats.Conn // in the account ledger
+	Conn   *nats.Conn // a connection to the account that stores the events
+	Ledger *nats.Conn // a connection to the account "ledger"
 	Logger *slog.Logger
 }
 
@@ -55,7 +55,7 @@ type Log struct {
 	ready   atomic.Bool
 	evicted atomic.Bool
 
-	skippers sync.Map // by party
+	skippers sync.Map // keyed by party
 
 	life    context.Context
 	end     context.CancelCauseFunc

@@ -14,9 +14,9 @@ type outgoing struct {
 	event              *aep.Event
 	subject, owner, by string
 	hash               uint64
-	followed           bool // not the last event of its round
+	followed           bool // true unless this is the last event of its round
 	arrived            atomic.Bool
-	twin               *outgoing // the next one with this hash
+	twin               *outgoing // the next outgoing event with the same hash
 }
 
 // pending indexes the events that this instance is publishing by the hash of their bytes, so that tail need not parse them again.

@@ -26,7 +26,7 @@ type Query struct {
 	Owner   string
 	Session string
 	Types   string    // a type, or a NATS pattern such as attention.>
-	Since   time.Time // by the broker's clock
+	Since   time.Time // compared with the broker's clock
 	After   uint64
 	UpTo    uint64 // the last sequence to include; 0 means the stream's end when the scan starts
 

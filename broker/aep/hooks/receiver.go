@@ -24,13 +24,13 @@ const storeTimeout = 4 * time.Second
 
 // Config is what a Receiver needs.
 type Config struct {
-	Context context.Context // when it ends, the waiting requests go back to their terminals
+	Context context.Context // when this context ends, the waiting requests go back to their terminals
 	Space   aep.Space
 	Logins  *login.Logins
 	Log     *eventlog.Log
 	Router  *control.Router
 	Rules   *rules.Book  // may be nil
-	Logger  *slog.Logger // nil discards
+	Logger  *slog.Logger // nil turns logging off
 	Policy
 }
 

@@ -89,7 +89,7 @@ func post(ctx context.Context, url, token string, body []byte) response {
 
 // pending is a hook that was posted.
 type pending struct {
-	*eventlog.Entry // the attention.requested that it caused
+	*eventlog.Entry // the attention.requested event that the hook caused
 	hangUp          func()
 	done            chan response
 }

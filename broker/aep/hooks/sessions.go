@@ -26,7 +26,7 @@ type session struct {
 	state
 	read    uint64             // the state includes all entries up to this sequence
 	last    uint64             // sequence of the owner's last message, the precondition for the next append
-	waiters map[string]*waiter // by the id of the request
+	waiters map[string]*waiter // keyed by request id
 
 	// Guarded by sessions.mu.
 	users    int

@@ -14,15 +14,15 @@ import (
 
 // Extension attributes. They let any instance rebuild a session from its events, at any capture level. The inbox reads the exported ones.
 const (
-	ExtElse     = "cotalctlelse"     // on a request: the outcome if it is not answered
-	extHolder   = "cotalctlholder"   // on a request: the instance at which it waits
-	extCall     = "cotalctlcall"     // on a request and a tool event: hook.call
-	extCallID   = "cotalctlcallid"   // on a request and a tool event: the agent's id of the call
-	extSubagent = "cotalctlsubagent" // on the events of a subagent: its id
-	ExtSeen     = "cotalctlseen"     // on an answer: the digest of the prompt that was shown
-	ExtRule     = "cotalctlrule"     // on attention.answered: the rule
-	ExtWhy      = "cotalctlwhy"      // on a dismissal: one of the reasons below
-	extCommand  = "cotalctlcommand"  // on an acknowledgement: command.key
+	ExtElse     = "cotalctlelse"     // the outcome of a request if it is not answered
+	extHolder   = "cotalctlholder"   // the instance at which a request waits
+	extCall     = "cotalctlcall"     // the hook.call of a request or tool event
+	extCallID   = "cotalctlcallid"   // the agent's id for the call of a request or tool event
+	extSubagent = "cotalctlsubagent" // the id of the subagent that caused the event
+	ExtSeen     = "cotalctlseen"     // the digest of the prompt that was shown for an answer
+	ExtRule     = "cotalctlrule"     // the rule behind an attention.answered event
+	ExtWhy      = "cotalctlwhy"      // the reason for a dismissal, from the list below
+	extCommand  = "cotalctlcommand"  // the command.key of an acknowledgement
 )
 
 // Why a request ended without an answer.
@@ -49,9 +49,9 @@ type state struct {
 	started, ended time.Time
 	run            *run
 	endedRuns      []string
-	calls          []*call    // requested, and not ended
-	requests       []*request // not closed
-	commands       []*command // not acknowledged, in stored order
+	calls          []*call    // tool calls that were requested and have not ended
+	requests       []*request // the open requests
+	commands       []*command // the unacknowledged commands, in stored order
 	acks           []*aep.Event
 }
 
@@ -63,7 +63,7 @@ type run struct {
 
 type call struct {
 	what, id, event, subagent string
-	asked                     bool // a permission request belongs to it
+	asked                     bool // true if a permission request belongs to this call
 }
 
 type request struct {
@@ -182,7 +182,7 @@ func (s *state) applyAttention(e *eventlog.Entry) {
 		var data struct {
 			Expires time.Time `json:"expires_at"`
 		}
-		_ = json.Unmarshal(e.Data, &data) // at the level none there is no data
+		_ = json.Unmarshal(e.Data, &data) // an event captured at level "none" has no data
 		r = &request{
 			id: clip(e.ID, maxName), run: clip(e.Run, maxName), asked: e.At, expires: data.Expires, holder: extension(e.Event, extHolder),
 			what: extension(e.Event, extCall), callID: extension(e.Event, extCallID), subagent: extension(e.Event, extSubagent),

@@ -18,7 +18,7 @@ import (
 // agent holds the token that writes the session's events.
 type waiter struct {
 	id, answerID string // event ids of attention.requested and attention.answered
-	seen         string // the digest of its prompt
+	seen         string // the digest of the request's prompt
 	denyOnly     string // if not empty, why the request cannot be allowed
 	expires      time.Time
 	rule         *rules.Rule

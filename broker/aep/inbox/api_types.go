@@ -39,7 +39,7 @@ const (
 	Waiting  State = "waiting"
 	Approved State = "approved"
 	Denied   State = "denied"
-	Answered State = "answered" // with another option or with text, or at the terminal with an answer that is not known
+	Answered State = "answered" // another option or free text was chosen, or the answer was given at the terminal and is unknown
 	Expired  State = "expired"
 	Gone     State = "gone" // the agent ended or withdrew the request
 )
@@ -54,7 +54,7 @@ type Row struct {
 	Asked     int64       `json:"asked"`
 	Expires   int64       `json:"expires,omitzero"`
 	Session   string      `json:"session"`         // the session's key
-	Party     string      `json:"party"`           // owns the session
+	Party     string      `json:"party"`           // the party that owns the session
 	Title     string      `json:"title,omitempty"` // agent text: the session's title, or else its id
 	Host      string      `json:"host,omitempty"`  // agent text
 	Outcome   *Outcome    `json:"outcome,omitempty"`
@@ -99,7 +99,7 @@ type Request struct {
 	Agent   string          `json:"agent,omitempty"` // agent text
 	Cwd     string          `json:"cwd,omitempty"`   // agent text
 	Says    danger.Text     `json:"says,omitempty"`
-	Started int64           `json:"started,omitzero"` // when the session started
+	Started int64           `json:"started,omitzero"` // the start time of the session
 	Warning *danger.Warning `json:"warning,omitempty"`
 	Labels  int             `json:"labels,omitzero"` // number of invisible or look-alike spans in Command
 	Names   []danger.Name   `json:"names,omitempty"`
@@ -158,7 +158,7 @@ type Step struct {
 	At    int64       `json:"at"`
 	Verb  string      `json:"verb"`           // Read, Wrote, Ran, Used
 	Text  danger.Text `json:"text,omitempty"` // the file or command, else the tool's name
-	By    string      `json:"by,omitempty"`   // who approved it
+	By    string      `json:"by,omitempty"`   // who approved the step
 	File  string      `json:"file,omitempty"` // the step's key, if the login can see what was written
 	Named bool        `json:"named,omitzero"` // the step wrote a file that the request mentions
 }
@@ -242,7 +242,7 @@ type Choice struct {
 	Command string `json:"command"` // agent text
 	More    bool   `json:"more,omitzero"`
 	Scope   string `json:"scope"`
-	Would   int    `json:"would"` // how many of Offer.Total it would have answered
+	Would   int    `json:"would"` // how many of Offer.Total the rule would have answered
 }
 
 // Answer answers one request.
@@ -270,7 +270,7 @@ type Seen struct {
 // GroupSent is the result of a GroupAnswer.
 type GroupSent struct {
 	Sent    int                `json:"sent"`
-	Refused map[string]Problem `json:"refused,omitempty"` // by key
+	Refused map[string]Problem `json:"refused,omitempty"` // keyed by the request's key
 }
 
 // NewRule makes one of the Choices of an Offer.

@@ -43,7 +43,7 @@ type session struct {
 	about
 	agent, source, run string
 	phase              string // working, idle, paused, ended
-	hook               bool   // its last request came through the hook receiver
+	hook               bool   // true if the session's last request came through the hook receiver
 	order              struct{ id, phase string }
 	stored             uint64 // sequence of the last event
 	lastType           string

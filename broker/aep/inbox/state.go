@@ -14,7 +14,7 @@ import (
 
 // Memory limits. When one is exceeded, the largest party loses its oldest entries, so a flood only affects its sender.
 const (
-	maxBytes    = 64 << 20 // for requests and their events
+	maxBytes    = 64 << 20 // memory limit for requests and their events
 	entryBytes  = 1 << 10  // estimated overhead per event
 	maxSessions = 10_000
 	lastEvents  = 20_000 // events read in full at startup; of older ones, only requests, commands, sessions and runs are read
@@ -30,8 +30,8 @@ func refOf(e *eventlog.Entry, id string) ref { return ref{e.Owner, e.Session, id
 type state struct {
 	list     danger.List
 	requests []*request       // in stored order
-	asked    map[ref]*request // by the id of the request
-	tapped   map[ref]*request // by the id of an answer to it
+	asked    map[ref]*request // keyed by request id
+	tapped   map[ref]*request // keyed by the id of an answer to the request
 	sessions map[ref]*session
 	bytes    int
 }

@@ -27,7 +27,7 @@ type step struct {
 	stored           uint64
 	at               time.Time
 	tool, verb, text string
-	call             string // a digest of its id, else of the tool's name
+	call             string // a digest of the call's id, or else of the tool's name
 	command          string // a digest of the command
 	content, over    bool
 }

@@ -52,19 +52,19 @@ type Decide func(ctx context.Context, userKey string) (Grant, error)
 // Config describes the logins of an instance.
 type Config struct {
 	Bearer    func(token string) Decide
-	Anonymous Decide // for local requests without a token; nil refuses them
+	Anonymous Decide // decides local requests without a token; nil refuses them
 	Dial      func(context.Context, ...nats.Option) (*nats.Conn, error)
 	Logger    *slog.Logger        // may be nil
 	Count     func(result string) // called with the result of each admission: "admitted", "refused" or "undecided"
 	Limits
 }
 
-// Limits bound the logins of an instance. A zero field has the default in parentheses.
+// Limits bound the logins of an instance. A zero field selects the default.
 type Limits struct {
-	Max        int           // logins at once (4096)
-	Admissions int           // concurrent admissions (64)
-	Timeout    time.Duration // for one admission, including time in the queue (5s)
-	Linger     time.Duration // how long a login is kept after its last Release (1m)
+	Max        int           // maximum logins at once; default 4096
+	Admissions int           // maximum concurrent admissions; default 64
+	Timeout    time.Duration // time limit for one admission, including time in the queue; default 5s
+	Linger     time.Duration // how long a login is kept after its last Release; default 1m
 }
 
 // Logins holds an instance's logins, one per token.

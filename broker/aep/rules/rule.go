@@ -58,10 +58,10 @@ type Rule struct {
 // Request is what an agent asks to run.
 type Request struct {
 	Owner, Session string
-	Host           string // as in the event's source
-	Cwd            string // as in the event: cotalctl.cwd
-	Command        string // as in the event: the prompt, after redaction
-	Shell, Whole   bool   // as in the event; a rule answers only if both are true
+	Host           string // the host in the event's source
+	Cwd            string // the event's cotalctl.cwd
+	Command        string // the event's prompt, after redaction
+	Shell, Whole   bool   // copied from the event; a rule answers only if both are true
 }
 
 // New validates terms, and returns the rule that entry e creates.

@@ -52,7 +52,7 @@ type conn struct {
 	ws        *websocket.Conn
 	transport *transport.Conn
 
-	ctx      context.Context // its cause is always an *ending
+	ctx      context.Context // context.Cause always returns an *ending
 	end      context.CancelCauseFunc
 	work     context.Context // outlives ctx, so that received events are still stored
 	stopWork context.CancelFunc

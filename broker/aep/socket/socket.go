@@ -27,16 +27,16 @@ type Config struct {
 	Limits
 }
 
-// Limits bound the resources that clients can use. A zero field has the default in parentheses.
+// Limits bound the resources that clients can use. A zero field selects the default.
 type Limits struct {
-	Sockets       int           // open sockets (16,384)
-	PartySockets  int           // open sockets of one party (4,096)
-	Subscriptions int           // per socket (64); the limits per party and in total are twice the socket limits
-	Hello         time.Duration // deadline for the client's hello (10s)
-	Ping          time.Duration // between pings; a client that is silent for three of them is closed (30s)
-	Stall         time.Duration // how long a client may stop reading; closing then waits as long again (5m)
-	Patience      time.Duration // how long to retry while the broker is unavailable (15s)
-	Lag           time.Duration // how long a command or roster request waits for claims from other sockets (20ms)
+	Sockets       int           // maximum open sockets; default 16,384
+	PartySockets  int           // maximum open sockets of one party; default 4,096
+	Subscriptions int           // per socket, default 64; the limits per party and in total are twice the socket limits
+	Hello         time.Duration // deadline for the client's hello; default 10s
+	Ping          time.Duration // ping interval; a client that is silent for three intervals is closed; default 30s
+	Stall         time.Duration // how long a client may stop reading; closing then waits as long again; default 5m
+	Patience      time.Duration // how long to retry while the broker is unavailable; default 15s
+	Lag           time.Duration // how long a command or roster request waits for claims from other sockets; default 20ms
 }
 
 func (l Limits) withDefaults() Limits {

@@ -190,7 +190,7 @@ func (r rig) ceiling(t *testing.T) {
 
 func (r rig) resume(t *testing.T) {
 	emitter := open(t, r.a, r.Token("coder"), "emitter", "")
-	for _, seq := range []int{0, 1, 2, 3, 4, 7, 4, 9} { // with gaps and a redelivery
+	for _, seq := range []int{0, 1, 2, 3, 4, 7, 4, 9} { // the sequence has gaps and a redelivery
 		emitter.sync(event("resume", seq))
 	}
 	held := []string{event("resume", 2), event("resume", 3), event("resume", 4), event("resume", 7), event("resume", 9)}

@@ -21,7 +21,7 @@ type sweep struct {
 type tally struct {
 	events   int
 	latest   aep.Position
-	commands map[uint64]bool // by a hash of source and id
+	commands map[uint64]bool // keyed by a hash of source and id
 	apart    bool            // the session must be replayed separately
 	queued   bool
 }

@@ -53,7 +53,7 @@ type Cache struct {
 	first   singleflight.Group
 	warn    rate.Sometimes
 
-	entries  sync.Map // cbqs.ID to *entry
+	entries  sync.Map // maps a cbqs.ID to its *entry
 	newest   atomic.Pointer[cbqs.Snapshot]
 	defaults cbqs.Params
 

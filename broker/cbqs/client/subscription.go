@@ -64,7 +64,7 @@ func (s *Session) SubscribeWindow(ctx context.Context, open cbqs.OpenSubscriptio
 	}
 	if err != nil {
 		if errors.Is(err, ErrUnanswered) {
-			go sub.Close() // it may be open at the broker
+			go sub.Close() // the subscription may be open at the broker
 		} else {
 			sub.end(err)
 		}

@@ -27,7 +27,7 @@ type checker struct {
 	Options
 	snapshot *cbqs.Snapshot
 	header   header
-	anchors  []*Receipt // from Options and from the file
+	anchors  []*Receipt // the anchors of Options and of the file
 	result   Result
 
 	verifier    *cbqs.Verifier // nil before the first receipt

@@ -31,7 +31,7 @@ type state struct {
 
 type cycle struct {
 	state
-	element *list.Element // in Group.order
+	element *list.Element // the position in Group.order
 	index   int           // position in its heap
 }
 

@@ -6,7 +6,7 @@ import "github.com/cotalctl/cotalctl/wire/cbqs"
 type Lease struct {
 	Group    uint64
 	Sequence uint64
-	Attempt  uint16 // from 1
+	Attempt  uint16 // the first attempt is 1
 	Holder   cbqs.Key
 }
 

@@ -106,7 +106,7 @@ func (m *model) update(at group.Moment, config cbqs.GroupConfig) {
 type step struct {
 	Action string
 	N      uint64
-	Config cbqs.GroupConfig // for "update" only
+	Config cbqs.GroupConfig // used only by "update"
 }
 
 var configs = rapid.Custom(func(t *rapid.T) cbqs.GroupConfig {

@@ -78,7 +78,7 @@ func WriteGrant(path string, g *cbqs.Grant) error {
 
 // UserKey returns a public key as that of a NATS user, U….
 func UserKey(key cbqs.Key) string {
-	text, _ := nkeys.Encode(nkeys.PrefixByteUser, key[:]) // it fails only for an unknown prefix
+	text, _ := nkeys.Encode(nkeys.PrefixByteUser, key[:]) // Encode fails only for an unknown prefix
 	return string(text)
 }
 

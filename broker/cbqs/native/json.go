@@ -43,7 +43,7 @@ type (
 	groupConfig struct {
 		GroupID              uint64  `json:"group_id"`
 		LaneID               uint64  `json:"lane_id"`
-		Start                *uint64 `json:"start,omitzero"` // nil is the head
+		Start                *uint64 `json:"start,omitzero"` // nil means the head
 		VisibilityTimeoutMS  uint64  `json:"visibility_timeout_ms"`
 		MaxVisibilityMS      uint64  `json:"max_visibility_ms"`
 		MaxInFlight          uint32  `json:"max_in_flight"`

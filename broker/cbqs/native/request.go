@@ -24,7 +24,7 @@ type request struct {
 	body     cbqs.RequestBody
 	wait     time.Duration // timeout of a read or a lease, or duration of a watch
 	maxBytes uint64        // limit for a read or a lease; 0 asks for one record
-	feed     string        // for a watch, the last token of the feed's subject
+	feed     string        // the last token of the feed's subject, if the request is a watch
 }
 
 // decoder parses one request and remembers the first error.

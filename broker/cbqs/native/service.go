@@ -39,22 +39,22 @@ const (
 
 // Config is what a Service needs.
 type Config struct {
-	Conn   *nats.Conn // with the profile plugin, in the account front
+	Conn   *nats.Conn // a connection to the account "front", with the profile "plugin"
 	Space  string
 	Queues *queue.Queues
 	Chain  *chain.Cache
 	// Fenced closes when this instance is no longer the writer. The Service then stops answering, because the new writer receives the same
 	// requests.
 	Fenced <-chan struct{}
-	Now    func() time.Time // nil is time.Now
-	Log    *slog.Logger     // nil discards
+	Now    func() time.Time // nil means time.Now
+	Log    *slog.Logger     // nil turns logging off
 }
 
 // Stats counts what a Service holds, and what it did since Start.
 type Stats struct {
 	Sessions int    // grants in use
 	Sources  int    // waiting reads and leases, and feeds
-	Requests uint64 // received
+	Requests uint64 // requests received
 	Dropped  uint64 // requests that named no reply below their holder's inbox
 }
 

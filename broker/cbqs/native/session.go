@@ -22,7 +22,7 @@ type session struct {
 	grant          *cbqs.Grant
 	calls, answers chan *call // each has room for all pending calls
 
-	ctx context.Context // for reads, leases and feeds; cancelled when the grant ends
+	ctx context.Context // bounds reads, leases and feeds; cancelled when the grant ends
 	end context.CancelFunc
 
 	// Only run writes these. admitted and queue are set once, before any other goroutine starts.
@@ -30,7 +30,7 @@ type session struct {
 	queue    *queue.Queue
 	feeds    map[string]*feed
 
-	pending, bytes, sources int // under service.mu
+	pending, bytes, sources int // guarded by service.mu
 }
 
 func newSession(s *Service, g *cbqs.Grant) *session {

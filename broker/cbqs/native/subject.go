@@ -24,9 +24,9 @@ const (
 
 // Prefixes are the subject prefixes that a holder uses with its credential.
 type Prefixes struct {
-	Do    string // for requests
-	Live  string // for feeds
-	Inbox string // for answers
+	Do    string // the prefix of requests
+	Live  string // the prefix of feeds
+	Inbox string // the prefix of answers
 }
 
 // PrefixesOf returns the prefixes of a grant in a space.

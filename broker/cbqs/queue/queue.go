@@ -40,8 +40,8 @@ type Queue struct {
 	appended            window
 	holders             map[cbqs.Key]*window
 	newLanes, newGroups creations
-	traffic             map[uint64]*traffic // by lane
-	feeds               map[uint64]*feed    // by group
+	traffic             map[uint64]*traffic // keyed by lane
+	feeds               map[uint64]*feed    // keyed by group
 }
 
 func open(qs *Queues, id cbqs.ID) (*Queue, error) {

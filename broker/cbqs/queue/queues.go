@@ -35,8 +35,8 @@ type Config struct {
 	Store *store.Store
 	Chain Chain
 	Keys  []ed25519.PrivateKey // the provider's signing keys
-	Now   func() time.Time     // nil is time.Now
-	Log   *slog.Logger         // nil discards
+	Now   func() time.Time     // nil means time.Now
+	Log   *slog.Logger         // nil turns logging off
 
 	// Upkeep is how often retention runs, and how long a stream writes no state after a failure. 0 is 1 s.
 	Upkeep time.Duration
@@ -62,7 +62,7 @@ type Stats struct {
 	Unwritable int // streams that write no state now, because their journal failed
 	Lanes      int // active lanes
 	Groups     int
-	InFlight   int    // leases
+	InFlight   int    // current leases
 	Deliveries uint64 // records delivered by cursors and groups
 	Expired    uint64 // delivery cycles that ended without an Ack
 }

@@ -13,8 +13,8 @@ import (
 
 // An entry of the journal is one of these tags, a big-endian u64, and maybe a body.
 const (
-	tagSecret       = 1 // body: the secret of the lease handles
-	tagSettings     = 2 // body: a StreamSettingsV2
+	tagSecret       = 1 // the body is the secret of the lease handles
+	tagSettings     = 2 // the body is a StreamSettingsV2
 	tagFloor        = 3
 	tagLane         = 4 // creates the lane, and raises the high-water mark to it
 	tagLaneClosed   = 5

@@ -37,7 +37,7 @@ type Info struct {
 
 type submission struct {
 	Caller  *cbqs.Address `json:"caller"`
-	Payload string        `json:"payload"` // in hex
+	Payload string        `json:"payload"` // hex-encoded
 }
 
 type outcome struct {

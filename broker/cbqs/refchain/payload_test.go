@@ -13,9 +13,9 @@ import (
 func TestMalformedCostsNothing(t *testing.T) {
 	with := func(in cbqs.Instruction, at int, b byte) []byte { return slices.Replace(encoded(in), at, at+1, b) }
 	payloads := [][]byte{
-		with(bump, 0, 1), with(bump, 0, 3), with(bump, 1, 0), with(bump, 1, 9), // version, tag
-		with(bump, 34, 2), with(bump, 35, 2), // option, bool
-		with(register, 2, 0), with(register, 35, 0xff), with(register, 39, 0xff), // algorithm, count, length
+		with(bump, 0, 1), with(bump, 0, 3), with(bump, 1, 0), with(bump, 1, 9), // wrong version or tag
+		with(bump, 34, 2), with(bump, 35, 2), // invalid option or bool byte
+		with(register, 2, 0), with(register, 35, 0xff), with(register, 39, 0xff), // wrong algorithm, count or length
 		slices.Replace(encoded(registerAt(strings.Repeat("a", 2048))), 42, 43, 1, 'a'), nil,
 	}
 	eight := encoded(registerAt(slices.Repeat([]string{"a"}, 8)...))

@@ -24,7 +24,7 @@ var (
 
 // Remote is a client of a reference chain that is served over HTTP.
 type Remote struct {
-	Info // at the time of Dial
+	Info // fetched by Dial and not updated
 	url  string
 }
 

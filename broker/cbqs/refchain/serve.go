@@ -81,7 +81,7 @@ func open(file string) (*Chain, error) {
 	c, err := load(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		var g Genesis
-		_, _ = rand.Read(g.ChainInstanceID[:]) // it never fails
+		_, _ = rand.Read(g.ChainInstanceID[:]) // rand.Read never fails
 		c, err = New(g)
 	}
 	if err != nil {

@@ -46,7 +46,7 @@ type execution struct {
 
 	read    map[any]bool
 	hashed  []uint64
-	records map[string][]byte // nil deletes
+	records map[string][]byte // a nil value deletes the record
 	native  map[cbqs.Address]cbqs.Amount
 	subject []byte // the payload of the event
 }

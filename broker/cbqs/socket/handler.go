@@ -20,19 +20,19 @@ import (
 type Config struct {
 	Queues *queue.Queues
 	Chain  *chain.Cache
-	Now    func() time.Time // for grants, challenges and the delivered rate; nil is time.Now
-	Log    *slog.Logger     // nil discards
+	Now    func() time.Time // the clock for grants, challenges and the delivered rate; nil means time.Now
+	Log    *slog.Logger     // nil turns logging off
 	Limits
 }
 
-// Limits are the bounds that the chain's parameters leave to the provider. A zero field has the default in parentheses.
+// Limits are the bounds that the chain's parameters leave to the provider. A zero field selects the default.
 type Limits struct {
-	Connections   int           // (4,096)
-	Sessions      int           // total over all connections, including open challenges (65,536)
-	Subscriptions int           // total over all connections (16,384)
-	Ping          time.Duration // ping interval; a peer that is silent for three intervals is disconnected (30s)
-	Stall         time.Duration // how long a peer may stop reading, beyond slow_consumer_timeout_ms (1m)
-	Idle          time.Duration // how long a connection stays open after its last session (5m)
+	Connections   int           // default 4,096
+	Sessions      int           // total over all connections, including open challenges; default 65,536
+	Subscriptions int           // total over all connections; default 16,384
+	Ping          time.Duration // ping interval; a peer that is silent for three intervals is disconnected; default 30s
+	Stall         time.Duration // how long a peer may stop reading, beyond slow_consumer_timeout_ms; default 1m
+	Idle          time.Duration // how long a connection stays open after its last session; default 5m
 }
 
 func (l Limits) withDefaults() Limits {
@@ -42,13 +42,13 @@ func (l Limits) withDefaults() Limits {
 	}
 }
 
-// Stats counts what is open, and what happened since New.
+// Stats has current counts, and totals since New.
 type Stats struct {
 	Connections   int
 	Sessions      int // including open challenges
 	Subscriptions int
 
-	Frames        uint64 // received
+	Frames        uint64 // frames received
 	Errors        uint64 // Error frames that were sent
 	SlowConsumers uint64
 	TurnedAway    uint64 // connections over the limit

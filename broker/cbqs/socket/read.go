@@ -63,7 +63,7 @@ func (c *conn) read() {
 	}
 }
 
-// receive reads a message up to the first byte over the limit. Memory grows with what has arrived, not with what is announced.
+// receive reads a message up to the first byte over the limit. Memory grows with the bytes received, not with the announced length.
 func (c *conn) receive(kind websocket.MessageType, r io.Reader) (message, error) {
 	c.buffer.Reset()
 	size, err := c.buffer.ReadFrom(io.LimitReader(r, headBytes))

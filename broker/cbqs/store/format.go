@@ -20,7 +20,7 @@ const (
 // mark is the position just before a record in a CBQS stream. Every message of a Log starts with a mark, and its fields never decrease.
 type mark struct {
 	Place
-	atMS   uint64 // when its batch was committed
+	atMS   uint64 // the commit time of the batch
 	offset uint64 // the canonical bytes of all earlier records and receipts
 }
 

@@ -32,7 +32,7 @@ type Journal struct {
 
 	mu          sync.Mutex
 	staged      [][]byte
-	replacing   bool // staged is the whole state
+	replacing   bool // true if staged holds the whole state
 	waiting     []func(error)
 	flushing    bool
 	err         error
@@ -113,7 +113,7 @@ func (j *Journal) start() {
 	}
 }
 
-// flush writes what is staged, and reports whether there was anything to do.
+// flush writes the staged changes and reports whether there was anything to do.
 func (j *Journal) flush() bool {
 	j.mu.Lock()
 	entries, replacing, waiting, err := j.staged, j.replacing, j.waiting, j.err

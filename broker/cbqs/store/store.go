@@ -40,7 +40,7 @@ const (
 
 // Config says where the store is.
 type Config struct {
-	Conn     *nats.Conn // with the profile plugin, in the account store
+	Conn     *nats.Conn // a connection to the account "store", with the profile "plugin"
 	Space    string
 	Takeover time.Duration // how long a writer may be silent before a standby takes over; 3 s if 0
 	Log      *slog.Logger  // may be nil

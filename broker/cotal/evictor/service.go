@@ -48,7 +48,7 @@ type Service struct {
 	conn    *nats.Conn
 	config  Config
 	server  *rail.Server
-	handled sync.Map // ep.Address → *Outcome, from the end of its handler until it is observed
+	handled sync.Map // maps ep.Address to *Outcome, from the end of the handler until the outcome is observed
 }
 
 // Serve subscribes on a connection of the profile evictor, and returns when the server has accepted the subscriptions.

@@ -22,7 +22,7 @@ const (
 type waiting struct {
 	key        string
 	revision   uint64
-	completion string // the subject of the fact that ends it, if that is known
+	completion string // the subject of the fact that ends the work, if known
 	due, wait  int    // counted in rounds
 }
 

@@ -215,7 +215,7 @@ func (w world) testQuarantined(t *testing.T) {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
-	s := w.Submission(w.alice, "small", "q") // none of the above has used up the id
+	s := w.Submission(w.alice, "small", "q") // none of the submissions above has used up the id
 	s.Body = []byte(with(`[["9007199254740993",9007199254740991,0.12345678901234567890,100000000000000000000]]`))
 	w.want(t, s, ep.Accepted)
 }

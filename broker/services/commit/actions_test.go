@@ -207,7 +207,7 @@ func testConcurrency(t *testing.T, w *world) {
 	}
 	receive(w, g.started)
 	receive(w, g.started)
-	equal(t, 5, pending()) // none is acknowledged before its fact
+	equal(t, 5, pending()) // no submission is acknowledged before its fact is stored
 	busy, cancel := context.WithTimeout(w.ctx, 50*time.Millisecond)
 	defer cancel()
 	if i.Idle(busy, time.Millisecond) == nil {

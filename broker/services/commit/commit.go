@@ -19,7 +19,7 @@ import (
 
 type service struct {
 	*duty.Env
-	endpoints sync.Map // name → *endpoint
+	endpoints sync.Map // maps a name to its *endpoint
 }
 
 // endpoint commits for one endpoint. Its login cannot write for any other.

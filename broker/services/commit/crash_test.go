@@ -214,7 +214,7 @@ func breakInstance(t *testing.T, servers int, scenario string, freeze bool) {
 		next := old
 		return func() {
 				if freeze {
-					time.Sleep(2200 * time.Millisecond) // wait for its pending pulls to expire
+					time.Sleep(2200 * time.Millisecond) // wait for the pending pulls to expire
 				} else {
 					old.conn.Close()
 				}

@@ -22,7 +22,7 @@ const (
 
 type service struct {
 	*duty.Group
-	conn     *nats.Conn // in the space's account
+	conn     *nats.Conn // connected to the space's account
 	members  *store.Mirror[duty.Member]
 	roster   *store.Mirror[duty.Peer]
 	acls     *store.Cache[*ep.ACL]

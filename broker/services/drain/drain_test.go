@@ -238,7 +238,7 @@ func (w world) testOrder(t *testing.T) {
 	if by := `{"cancelledBy":{"opId":"op1","target":"` + target.UID + `"}}`; string(result.Data) != by || result.OutcomeDigest != ep.Digest([]byte(by)) {
 		t.Errorf("got the result %s with the digest %s", result.Data, result.OutcomeDigest)
 	}
-	again := w.attempt(t) // as after a crash: it must evict the first attempt's principals again
+	again := w.attempt(t) // simulates a crash: the retry must evict the first attempt's principals again
 	ok(t, again.Retire(t.Context(), "op1", target.UID))
 	if slices.Sort(again.events); fmt.Sprint(again.events) != "[evict epapl evict epcan evict epcln evict epexe evict eprec scan]" {
 		t.Errorf("a second attempt: got %v", again.events)

@@ -20,7 +20,7 @@ type Registry struct {
 	Records   store.Store // read with the profile mapping-reader
 	space     ep.Space
 	artifacts *nats.Conn
-	contracts sync.Map // endpoint → *ep.Contract, the last that was resolved
+	contracts sync.Map // maps an endpoint to its last resolved *ep.Contract
 }
 
 // OpenRegistry logs in for the group.

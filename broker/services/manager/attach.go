@@ -27,7 +27,7 @@ type screen struct {
 	reason string // set before ended is closed
 
 	mu      sync.Mutex
-	recent  []byte // at most twice maxScreen
+	recent  []byte // at most 2*maxScreen bytes
 	viewers map[*session.Session]bool
 }
 

@@ -55,7 +55,7 @@ type Plane interface {
 // Process is a running program.
 type Process interface {
 	io.Writer              // the process's input; a write fails once it has exited
-	Done() <-chan struct{} // closed when it has ended and all its output is written
+	Done() <-chan struct{} // closed when the process has ended and all its output is written
 	Err() error            // valid after Done; nil for exit code 0. The text must contain no secret
 	Stop(grace time.Duration)
 }
@@ -79,8 +79,8 @@ type manager struct {
 	spawning sync.Mutex    // serializes spawns, so that Program.Max is never exceeded
 
 	mu        sync.Mutex
-	units     map[string]*unit           // by principal
-	mediators map[string]*lockedMediator // by endpoint
+	units     map[string]*unit           // keyed by principal
+	mediators map[string]*lockedMediator // keyed by endpoint
 }
 
 // Start starts the manager. It is a services.Service.

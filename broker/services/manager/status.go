@@ -145,7 +145,7 @@ func (m *manager) noteRestart(ctx context.Context, med *admission.Mediator, h Ho
 		return err
 	}
 	status, revision, err := m.status(ctx, h)
-	if err != nil || h.Endpoint == "" && !running(status) { // it was stopped meanwhile
+	if err != nil || h.Endpoint == "" && !running(status) { // the process was stopped meanwhile
 		return err
 	}
 	next, err := withRestart(status, epoch, m.Now(), policy)

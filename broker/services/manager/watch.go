@@ -12,7 +12,7 @@ import (
 
 const (
 	readiness = 30 * time.Second // how long an agent has to become present or exit (§13.6)
-	grace     = 10 * time.Second // between asking a process to stop and killing it
+	grace     = 10 * time.Second // time between asking a process to stop and killing it
 	leaveWait = time.Second      // the shorter grace when the manager itself stops, because its successor is waiting
 	renewal   = time.Minute      // a process is restarted this long before its credential expires
 	readWait  = 5 * time.Second

@@ -22,7 +22,7 @@ const (
 type service struct {
 	*duty.Group
 	endpoint       *duty.Delivery
-	mediator       *nats.Conn // in the space's account, for data that all callers may read
+	mediator       *nats.Conn // connected to the space's account; reads the data that all callers may see
 	acls           store.Store
 	facts, records *source
 	roster         *store.Mirror[duty.Peer]
@@ -36,7 +36,7 @@ type call struct {
 	who   ep.Caller
 	acl   *ep.ACL
 	began time.Time
-	until time.Time // the end of its wait
+	until time.Time // when the wait ends
 	page  pager
 }
 

@@ -19,7 +19,7 @@ const parallel = 32
 // intent is the content of a governance head's slot: everything needed to finish a registration.
 type intent struct {
 	Op            string            `json:"opId"`
-	Spec          ep.ServiceSpec    `json:"spec"` // without its name and principal
+	Spec          ep.ServiceSpec    `json:"spec"` // the spec without its name and principal
 	Policy        *ep.Policy        `json:"policy,omitzero"`
 	NameAuthority uint64            `json:"nameAuthorityRevision"`
 	Instances     map[string]string `json:"instances"` // the instances being registered: ids by name

@@ -52,7 +52,7 @@ type Registrar struct {
 	// TraitKey returns a key of the space's trait authority. The same generation must always give the same key.
 	TraitKey func(generation int) (nkeys.KeyPair, error)
 
-	domains sync.Map // domain → *semaphore.Weighted
+	domains sync.Map // maps a domain to its *semaphore.Weighted
 	resumed uint64   // Resume has finished all slots up to this revision
 }
 

@@ -56,7 +56,7 @@ type Space struct {
 	CertFile        string // self-signed certificate of every instance, for 127.0.0.1 and localhost
 	KeyFile         string
 	Policy          dial.Policy  // admits loopback and trusts the certificate
-	HTTP            *http.Client // for the probes
+	HTTP            *http.Client // the client for the probes
 
 	t     testing.TB
 	shift atomic.Int64 // offset of the clock

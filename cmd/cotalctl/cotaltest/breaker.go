@@ -11,15 +11,15 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Breaker stands between a process and the servers, and stops all its connections just before a chosen write. The servers
-// then see what they see of a killed or a frozen process.
+// Breaker is a proxy between a process and the servers. It stops all of the process's connections just before a chosen write, so that the
+// process looks killed or frozen to the servers.
 //
-// A write is any publish but a JetStream read, an answer to a call, and a -NAK or +WPI. An acknowledgement is one.
+// A write is any publish but a JetStream read, an answer to a call, and a -NAK or +WPI. An acknowledgement counts as a write.
 type Breaker struct {
 	mu      sync.Mutex
 	conns   []net.Conn
 	writes  []string
-	left    int // writes until it trips; 0 is never
+	left    int // writes left until the breaker trips; 0 means never
 	freeze  bool
 	tripped chan struct{}
 	thawed  chan struct{}

@@ -15,14 +15,14 @@ import (
 
 // Broker is stock servers in processes of their own, with many spaces of one directory. No plane and no service runs.
 type Broker struct {
-	URL       string // of all servers; it stays when they restart
+	URL       string // lists all servers; a restart does not change it
 	Dir       string
 	Processes []*natstest.Process
-	Spaces    []*space.Resident // s0, s1 and so on
+	Spaces    []*space.Resident // named s0, s1 and so on
 
 	t      testing.TB
 	first  *testspace.Space
-	agents map[int]int // how many a space has
+	agents map[int]int // the number of agents in each space
 }
 
 // NewBroker starts the given number of servers with one space, s0. Every stream has a replica on each server.

@@ -97,7 +97,7 @@ func Run(t testing.TB, service *cotal.Service) (stop func() error) {
 	select {
 	case <-service.Ready():
 	case err := <-ended:
-		ended <- err // for stop
+		ended <- err // put the error back for stop to read
 		t.Fatal(err)
 	}
 	return stop

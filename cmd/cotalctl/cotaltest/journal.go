@@ -18,15 +18,15 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Journal is an endpoint with a command for each route of a submission, and the means to look at what is stored for it.
-// No instance runs. The commands effect, action and job (in the pool "main") have no target; with the prefix "on-" they have one.
+// Journal is an endpoint with a command for each route of a submission, and with access to the endpoint's stored data. No instance runs.
+// The commands effect, action and job (in the pool "main") have no target; with the prefix "on-" they have one.
 type Journal struct {
 	Definition ep.Definition
 	Contract   *ep.Contract
 	Mediator   *admission.Mediator
 
-	Facts, Records store.Store // as admission-mediator
-	Items          store.Store // as canonicalizer
+	Facts, Records store.Store // opened with the profile admission-mediator
+	Items          store.Store // opened with the profile canonicalizer
 	Commit         *nats.Conn
 	Submissions    *store.Durable
 
@@ -89,7 +89,7 @@ type Submission struct {
 	ep.Request
 	Address ep.Address
 	Header  nats.Header
-	Body    []byte // in place of the request, if it is set
+	Body    []byte // if set, it is sent instead of the request
 
 	by Submitter
 }
@@ -112,7 +112,7 @@ func (j *Journal) Submission(by Submitter, command, id string, target ...ep.Call
 	return s
 }
 
-// Bytes is what is sent.
+// Bytes returns the payload to send.
 func (s *Submission) Bytes() []byte {
 	if s.Body != nil {
 		return s.Body

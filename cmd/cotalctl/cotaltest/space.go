@@ -32,7 +32,7 @@ type Options struct {
 
 // Space is a provisioned space with its evictor and its plane. All of it ends with the test.
 type Space struct {
-	URL string // of all servers
+	URL string // lists all servers
 	Dir string
 
 	t        testing.TB
@@ -71,7 +71,7 @@ func New(t testing.TB, o Options) *Space {
 		operator: api.Operator(base.Dir, string(Name))}
 	s.startEvictor()
 	s.startPlane()
-	t.Cleanup(func() { _ = s.plane.Close() }) // its claim goes with the servers
+	t.Cleanup(func() { _ = s.plane.Close() }) // the plane's claim disappears with the servers
 	return s
 }
 
@@ -84,7 +84,7 @@ func (s *Space) startPlane(options ...nats.Option) {
 // RestartPlane ends the plane and starts another, whose connections get the options.
 func (s *Space) RestartPlane(options ...nats.Option) {
 	s.t.Helper()
-	_ = s.plane.Close() // one that a breaker has killed cannot release its claim
+	_ = s.plane.Close() // a plane that a breaker has killed cannot release its claim
 	s.startPlane(options...)
 }
 

@@ -187,7 +187,7 @@ func (d *aepDemo) resume(ctx context.Context) (err error) {
 	}
 	err = cmp.Or(await(ctx, func() bool { return ready() == nil }), d.as("coder", d.b).Post(ctx, after))
 	d.accepted("both start again, and coder posts 50 more at B", "B has found the broker again", err)
-	d.reader.URL = d.b.URL // as a load balancer would; the stream runs only within d.next
+	d.reader.URL = d.b.URL // switch instances like a load balancer; the stream runs only within d.next
 	d.accepted("on-call's stream, which ended with A, resumes at B", "all 100 events, in order", d.reads(append(before, after...)))
 	return nil
 }

@@ -74,7 +74,7 @@ func (d *cbqsDemo) startChain() (source chain.Source, err error) {
 		return nil, err
 	}
 	d.cleanups = append(d.cleanups, d.chain.Close)
-	if err := d.chain.SetParam("cbqs.snapshot_refresh_ms", 100); err != nil { // so that the revocation takes effect quickly
+	if err := d.chain.SetParam("cbqs.snapshot_refresh_ms", 100); err != nil { // makes the revocation take effect quickly
 		return nil, err
 	}
 	return chain.Open(d.chain.URL)

@@ -70,7 +70,7 @@ func play(env *space.Env, text io.Writer, scenario func(*demo) error) (*Document
 type demo struct {
 	env     *space.Env
 	dir     string
-	text    io.Writer // nil: only the document is wanted
+	text    io.Writer // nil if only the document is wanted
 	doc     Document
 	work    *space.Space
 	trust   *trust.Dir
@@ -80,7 +80,7 @@ type demo struct {
 	clients []*participant
 
 	version  version
-	enrolled map[string]principal // by name
+	enrolled map[string]principal // keyed by name
 
 	after    func() error // runs after the summary, if it is set
 	cleanups []func()     // run in reverse, after the clients close and before the broker stops

@@ -29,8 +29,8 @@ type planeDemo struct {
 	operator *api.Client
 	log      serviceLog
 
-	proofs   map[string]string     // by actor: an OIDC token or a secret
-	bearers  map[string]api.Bearer // by actor: the latest
+	proofs   map[string]string     // each actor's OIDC token or secret
+	bearers  map[string]api.Bearer // each actor's latest bearer
 	handle   api.Redemption        // held by the first Bob
 	redeemed api.Bearer
 }
@@ -51,7 +51,7 @@ func (d *planeDemo) signHandle() error {
 	if err != nil {
 		return err
 	}
-	public, _ := key.PublicKey() // a new key has one
+	public, _ := key.PublicKey() // cannot fail for a new key
 	from, until := time.Now().Add(-time.Minute).UnixMilli(), time.Now().Add(time.Hour).UnixMilli()
 	anchor := fmt.Appendf(nil, `{"keyId": "acme", "publicKey": %q, "owner": "com.acme", "roles": ["handles"],
 		"validFrom": %d, "validTo": %d, "scope": {"handles": %s}}`, public, from, until, grants)

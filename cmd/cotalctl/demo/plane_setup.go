@@ -104,7 +104,7 @@ func (d *planeDemo) startPlane() (err error) {
 	if err != nil {
 		return err
 	}
-	d.cleanups = append(d.cleanups, func() { _ = d.plane.Close() }) // its claim goes with the servers
+	d.cleanups = append(d.cleanups, func() { _ = d.plane.Close() }) // the plane's claim disappears with the servers
 	d.operator = api.Operator(d.dir, "main")
 	for _, p := range cast() {
 		if err := d.activate(p); err != nil {

@@ -15,11 +15,11 @@ import (
 type finding struct {
 	answer.Need
 	inbox    bool            // the grant is for receiving replies
-	unlisted bool            // no allow entry admits it
+	unlisted bool            // no allow entry admits the operation
 	allows   []subject.Grant // the allow entries that match
-	denies   []subject.Grant // the deny entries that refuse it
+	denies   []subject.Grant // the deny entries that refuse the operation
 	withheld []subject.Grant // denies that filter an accepted subscription
-	never    string          // why no permission can admit it
+	never    string          // why no permission can admit the operation
 	remark   string
 }
 

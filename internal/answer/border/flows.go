@@ -16,8 +16,8 @@ type flow struct {
 	dir       subject.Dir     // from the caller's point of view
 	near, far subject.Pattern // the subject on the caller's side and on the other side
 	queue     string
-	replies   bool   // it carries only replies, which a service import returns by itself
-	many      bool   // one request has several replies
+	replies   bool   // true if the flow carries only replies, which a service import returns by itself
+	many      bool   // true if one request has several replies
 	only      string // the purpose of an optional flow; "" if the call requires it
 }
 

@@ -45,9 +45,9 @@ type identity struct{ file, kind, name, account string }
 type party struct {
 	identity
 	label   string
-	sets    []*subject.Permissions // one for each credential
+	sets    []*subject.Permissions // one set per credential
 	facts   []fact
-	unknown bool // its permissions are not known
+	unknown bool // true if the permissions are not known
 }
 
 // Compare lists what changes from old to next.

@@ -16,8 +16,8 @@ import (
 type effect int
 
 const (
-	opens   effect = iota // adding it is a gain
-	closes                // removing it is a gain
+	opens   effect = iota // adding the fact is a gain
+	closes                // removing the fact is a gain
 	decides               // any change may be a gain
 )
 
@@ -27,9 +27,9 @@ type fact struct {
 	kind, text string
 	effect     effect
 	key        string          // never printed
-	extent     subject.Pattern // "" is everything
+	extent     subject.Pattern // "" means everything
 	level      int64
-	span       int64 // for an expiry: seconds from issue to expiry
+	span       int64 // seconds from issue to expiry, if the fact is an expiry
 	subjects   bool  // the extent is made of real subjects, so it has a witness
 	usual      bool  // not reported when the whole party is added or removed
 }

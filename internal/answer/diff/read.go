@@ -18,7 +18,7 @@ import (
 
 // Side is one of the two versions being compared. The zero value is empty.
 type Side struct {
-	Unknown []string // what could not be read or worked out
+	Unknown []string // the parts that could not be read or computed
 	Files   []string // the credentials, configurations and includes that were read
 
 	dir       string // the directory that was read; "" for a file

@@ -50,7 +50,7 @@ func overlapping(list []subject.Pattern) func(subject.Pattern) []subject.Pattern
 	}
 }
 
-// subtract removes what is allowed and not denied.
+// subtract removes the subjects that are allowed and not denied.
 func subtract(from []region, allow, deny []subject.Pattern) (rest []region) {
 	allows, denies := overlapping(allow), overlapping(deny)
 	for _, r := range from {

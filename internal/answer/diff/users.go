@@ -72,7 +72,7 @@ func (s *Side) user(u *inventory.User) {
 	p := s.party(id, label)
 	p.note(fact{kind: "account", text: "is in account " + account, key: id.account, usual: u.Account != nil})
 	switch {
-	case u.May == nil && u.JWT != nil: // the server refuses it
+	case u.May == nil && u.JWT != nil: // the server refuses this user
 	case u.May == nil || u.May.Unknown:
 		why := "a variable is not set"
 		if u.JWT != nil {

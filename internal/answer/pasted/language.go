@@ -10,7 +10,7 @@ import (
 type language struct {
 	signs  []string // substrings of its output or code that identify it
 	client calls.Client
-	prefix string // how it sets its inbox prefix
+	prefix string // how the client library sets its inbox prefix
 }
 
 // languages is searched in order; the first matching sign wins. nats.c, nats.py and nats.java were not measured. Their API is closest to

@@ -30,7 +30,7 @@ var (
 // Answer explains one error.
 type Answer struct {
 	answer.Decision
-	Call calls.Call // what the client did, as far as it is known
+	Call calls.Call // the client's call, as far as it is known
 	User string     // the user as named in a server's log, or ""
 
 	refused calls.Call     // the publish or subscription that the text shows as refused
@@ -63,7 +63,7 @@ func Explain(text io.Reader, tried string) ([]Answer, error) {
 		return nil, ErrEmpty
 	}
 	if _, remark, ok := strings.Cut(tried, ";"); ok && len(l.refusals)+len(l.findings) == 0 && !strings.Contains(remark, "(") {
-		l.add(remark) // as in "msg.Ack(); the messages come again and again"
+		l.add(remark) // for example "msg.Ack(); the messages come again and again"
 	}
 	answers := l.answers()
 	if len(answers) == 0 {

@@ -17,7 +17,7 @@ const (
 type refusal struct {
 	dir, subject, queue string
 	pattern             string // the subject with wildcards for the tokens that change from call to call
-	user                string // only the server's log names it
+	user                string // only the server's log names the user
 	inbox               string // the prefix, if the subject is an inbox
 	language            int
 	cut                 bool // the line ends inside the subject

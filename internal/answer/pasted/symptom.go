@@ -18,17 +18,17 @@ import (
 
 // symptom is a row of symptoms/*.yaml. For each line of the text, the first row that matches counts.
 type symptom struct {
-	Text    []string       // the line contains one of these, in lower case,
-	Codes   []string       // or has one of these error codes,
-	Pattern *regexp.Regexp // or matches this
+	Text    []string       // the row matches a line that contains one of these lower-case texts
+	Codes   []string       // a line with one of these error codes also matches
+	Pattern *regexp.Regexp // an alternative to Text and Codes
 	When    *regexp.Regexp // must also match "OPERATION TRIED LINE", in lower case
 	Common  bool           // other programs print this too
-	Topic   string         // of the rows of one topic, only those of the lowest rank are reported
+	Topic   string         // within a topic, only the rows of the lowest rank are reported
 	Rank    int            // higher is vaguer; see consequence
 
 	Decision    answer.Verdict
 	Cause, Mend string
-	Also        [][2]string // cause and mend, the likeliest first
+	Also        [][2]string // pairs of cause and fix, the likeliest first
 	Grants      bool        // the answer lists the grants that the call needs
 }
 

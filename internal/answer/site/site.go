@@ -24,7 +24,7 @@ type Site struct {
 	// lists; see [Site.Profiles] for the rest.
 	Users   []*User
 	Stores  *deputy.Stores // the streams and buckets of the contract; never nil
-	Partial []string       // what could not be read
+	Partial []string       // the parts that could not be read
 	// AnySpace is set if only a contract was given, without a space name. A sample name is used until [Site.UseSpace].
 	AnySpace bool
 }
@@ -84,7 +84,7 @@ func (s *Site) read(cfg audit.Config, paths []string) (err error) {
 		}
 	}
 	for _, server := range s.Estate.Servers {
-		for _, u := range server.Users { // also those whose permissions are an unset variable
+		for _, u := range server.Users { // includes users whose permissions are an unset variable
 			s.Users = append(s.Users, s.configured(u, lines))
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // User is a user of the files or of a policy, or a profile that was compiled for some parameters. Its permissions are in May.
 type User struct {
 	*inventory.User
-	Called      string // its name without the account; "" for a profile
+	Called      string // the name without the account; "" for a profile
 	Profile     string // the profile that the user claims, or ""
 	AccountName string // the account's public key where no file names it
 	AccountID   string // distinguishes accounts with the same name
@@ -39,7 +39,7 @@ func (s *Site) newUser(of *inventory.User) *User {
 		u.AccountName, u.AccountID = of.Login.Account, of.Login.Account
 	}
 	if s.Contract.IsPolicy() && u.Called != of.Name {
-		u.Called = strings.Replace(u.Called, " ", ".", 1) // as a policy writes it
+		u.Called = strings.Replace(u.Called, " ", ".", 1) // the spelling that a policy uses
 	}
 	return u
 }

@@ -130,7 +130,7 @@ type view struct {
 	account string
 	may     *subject.Permissions
 	via     string                          // the kind of link, or ""
-	origin  map[subject.Grant]subject.Grant // the user's own entry for each renamed one
+	origin  map[subject.Grant]subject.Grant // the user's own entry for each renamed entry
 }
 
 func (v view) own(g subject.Grant) subject.Grant { return cmp.Or(v.origin[g], g) }

@@ -28,7 +28,7 @@ type company struct {
 	*natstest.Server
 	billing *natstest.Account
 	dir     string
-	users   map[string]natstest.Creds // by ACCOUNT/name
+	users   map[string]natstest.Creds // keyed by ACCOUNT/name
 }
 
 func may(publish ...string) jwt.Permissions {

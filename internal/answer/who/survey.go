@@ -14,11 +14,11 @@ import (
 type Survey struct {
 	People      []*Person
 	Things      []*Thing // set by FindThings
-	Partial     []string // as in Holders
+	Partial     []string // see Holders.Partial
 	OtherLogins []string // ways to log in that are not among the people
 
 	search *search
-	areas  map[string]*area // by account id
+	areas  map[string]*area // keyed by account id
 	forms  []subject.Pattern
 	verbs  subject.Index // indexes forms
 }
@@ -27,8 +27,8 @@ type Survey struct {
 type Person struct {
 	Name, Account string
 	Logins        []*site.User      // the valid credentials, or one refused credential if none is valid
-	Refused       string            // why it cannot log in, or ""
-	Samples       map[string]string // for a profile: sample value → parameter; nil for a user
+	Refused       string            // why the user cannot log in, or ""
+	Samples       map[string]string // maps a profile's sample values to their parameters; nil for a user
 }
 
 // NewSurvey finds the people of a site.

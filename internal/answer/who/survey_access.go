@@ -15,12 +15,12 @@ type Means uint8
 
 // The means.
 const (
-	Direct    Means = 1 << iota // it publishes, subscribes or reads, also through an import or a mapping
-	Selected                    // it pulls from a consumer whose filter is in no file
-	Deletes                     // it can remove messages, or the stream
-	Changes                     // it can change the stream's settings
-	Copies                      // the server does it for the user
-	Overhears                   // it sees what others read
+	Direct    Means = 1 << iota // the holder publishes, subscribes or reads, also through an import or a mapping
+	Selected                    // the holder pulls from a consumer whose filter is in no file
+	Deletes                     // the holder can remove messages, or the stream
+	Changes                     // the holder can change the stream's settings
+	Copies                      // the server acts on the user's behalf
+	Overhears                   // the holder sees what others read
 	Elsewhere                   // only if a server outside the files has JetStream
 )
 
@@ -29,7 +29,7 @@ type Part []string
 
 // Access is how a person reaches one thing. With zero Means it marks an exception to EveryStream or EverySubject.
 type Access struct {
-	Thing int // its position in Survey.Things
+	Thing int // an index into Survey.Things
 	Means Means
 	Parts []Part // the subjects that Direct reaches; nil for all
 }

@@ -30,10 +30,10 @@ type Row struct {
 	User    string     `json:"user"`
 	Account string     `json:"account"`
 	Profile string     `json:"profile"`
-	Expires *time.Time `json:"expires"` // nil: never, or not issued
-	Refused string     `json:"refused"` // why it cannot log in, or ""
+	Expires *time.Time `json:"expires"` // nil if the credential never expires or was not issued
+	Refused string     `json:"refused"` // why the user cannot log in, or ""
 	Login   string     `json:"login"`
-	Known   bool       `json:"known"`  // the files contain its permissions
+	Known   bool       `json:"known"`  // the files contain the user's permissions
 	Writes  []string   `json:"writes"` // publish grants, without requests that change no stream
 	Denies  []string   `json:"denies"` // publish denies
 	Reads   []string   `json:"reads"`  // stores in its own account: STREAM, kv:BUCKET, object:STORE, or "*" for any

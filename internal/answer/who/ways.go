@@ -44,8 +44,8 @@ type Way struct {
 	Kind    string `json:"kind"`
 	How     string `json:"how"`
 	Grant   string `json:"grant"`   // the user's entry; ">" where it has no allow list
-	Only    string `json:"only"`    // the part that it reaches, or "" for all
-	Account string `json:"account"` // the account in which it takes effect
+	Only    string `json:"only"`    // the part that the user reaches, or "" for all
+	Account string `json:"account"` // the account in which the access takes effect
 
 	grant subject.Grant
 }

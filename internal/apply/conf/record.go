@@ -59,8 +59,8 @@ type login struct {
 	ID        string            `json:"id"`             // public key or user name
 	Hash      string            `json:"hash,omitempty"` // bcrypt hash of a generated password
 	Account   string            `json:"account"`        // the account's name in the configuration
-	Since     int               `json:"since"`          // the first revision that has it
-	Sum       string            `json:"sum,omitempty"`  // checksum of its entry
+	Since     int               `json:"since"`          // the first revision that has this login
+	Sum       string            `json:"sum,omitempty"`  // checksum of the login's entry
 	Expires   int64             `json:"expires,omitempty"`
 	Secret    string            `json:"secret,omitempty"`    // seed or password, only until its file is written
 	Protected bool              `json:"protected,omitempty"` // adopted with a password

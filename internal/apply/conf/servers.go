@@ -31,7 +31,7 @@ type server struct {
 	url, id, name string
 	admits        bool  // the server accepts apply's own logins
 	holds         bool  // the server has loaded the record's digest
-	err           error // why it could not be asked
+	err           error // why the server could not be asked
 	peers         []string
 }
 

@@ -33,8 +33,8 @@ type Planner struct {
 	// For PlanUsers.
 	Roster   *trust.Roster
 	Accounts map[string]*Account // keyed by the account's public key
-	Altered  map[string]bool     // by name: users whose JWT another program has signed again
-	Unfiled  map[string]bool     // by name: users whose JWT the target has yet to store
+	Altered  map[string]bool     // names of the users whose JWT another program has signed again
+	Unfiled  map[string]bool     // names of the users whose JWT the target has yet to store
 	Marks    []string            // further tags for each credential
 
 	// The results.

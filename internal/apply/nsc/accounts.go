@@ -23,8 +23,8 @@ import (
 
 // account is one account of the store during a run.
 type account struct {
-	name    string // its name in the store
-	role    string // its name in the policy; "" if the policy no longer uses it
+	name    string // the account's name in the store
+	role    string // the account's name in the policy; "" if the policy no longer uses it
 	stored  version
 	held    map[string]version // each server's version, by server id; empty if the server does not know the account
 	users   map[string]storedUser

@@ -25,9 +25,9 @@ const (
 
 // servers holds a run's connections and what it knows about the servers.
 type servers struct {
-	links    []link            // one for each group of servers that are connected to each other
+	links    []link            // one link per group of servers that are connected to each other
 	names    map[string]string // server names, by id
-	silent   []string          // names or URLs of those that did not answer
+	silent   []string          // names or URLs of the servers that did not answer
 	expected int
 	pushErr  error
 }

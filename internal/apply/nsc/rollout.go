@@ -33,7 +33,7 @@ type rollout struct {
 	unlock   func()
 
 	drawn     map[string]string // new signing keys, by profile
-	seeds     map[string][]byte // not yet in the key store, by public key
+	seeds     map[string][]byte // seeds that are not yet in the key store, by public key
 	missing   error             // reports a missing key that only Apply needs
 	storesErr error             // why the streams could not be compared
 }

@@ -213,7 +213,7 @@ func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before shap
 	if a.Store.Ownership == provision.Adopted {
 		s.Plan.Add(apply.Item{Mark: apply.Add, Kind: item.Kind, Name: item.Name, Text: "adopted", Effect: apply.Change})
 		before = nil
-	} else if len(a.Store.Changes) == 0 { // its new replicas are still catching up
+	} else if len(a.Store.Changes) == 0 { // the stream's new replicas are still catching up
 		s.Plan.Warn(apply.Change, item.Kind, item.Name, strings.Join(a.Diff, ", "))
 	}
 	drift := shape.Diff(a.Store.Actual, before)

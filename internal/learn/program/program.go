@@ -16,9 +16,9 @@ import (
 
 // Program is a started process.
 type Program struct {
-	Done    <-chan struct{} // closed when it has ended
+	Done    <-chan struct{} // closed when the program has ended
 	cmd     *exec.Cmd
-	allDone chan struct{} // closed when its descendants have ended too
+	allDone chan struct{} // closed when the program's descendants have ended too
 }
 
 // Start starts cmd. If its standard input is a terminal, the terminal's settings are restored when cmd ends.
@@ -95,7 +95,7 @@ func (p *Program) Stop(delay, grace time.Duration, hurry <-chan os.Signal) (kill
 		p.wait(delay, hurry)
 	}
 	for _, process := range family {
-		if process.Signal(syscall.SIGTERM) != nil { // it has ended, or this is Windows
+		if process.Signal(syscall.SIGTERM) != nil { // the process has ended, or this is Windows
 			_ = process.Kill()
 		}
 	}
@@ -134,7 +134,7 @@ func (p *Program) family() []*os.Process {
 			children[string(fields[1])] = append(children[string(fields[1])], pid)
 		}
 	}
-	if p.cmd.Process.Signal(syscall.Signal(0)) != nil { // it has ended, and its id may belong to another process
+	if p.cmd.Process.Signal(syscall.Signal(0)) != nil { // the process has ended, and its id may have been reused
 		return family
 	}
 	for i := 0; i < len(family); i++ {

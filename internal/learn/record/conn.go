@@ -12,7 +12,7 @@ const HeadBytes = 256
 // Conn records the events of one connection. It does not retain the byte slices passed to it.
 type Conn struct {
 	program *program
-	subs    map[string]*open // by subscription id
+	subs    map[string]*open // keyed by subscription id
 }
 
 type open struct {
@@ -23,7 +23,7 @@ type open struct {
 // Message is a message that the server delivered.
 type Message struct {
 	Subject, SID, Reply string
-	Status              int    // of the header, such as 503; 0 without one
+	Status              int    // the header's status, such as 503; 0 if there is none
 	Head                []byte // the first bytes of the payload, after the headers
 	Cut                 bool   // the payload is longer than Head
 }

@@ -37,7 +37,7 @@ func shortAck(t []string) ([]string, bool) {
 	switch n := len(t); {
 	case n < 5 || t[0] != "$JS":
 		return t, false
-	case t[1] == "ACK" && n >= 11, t[1] == "FC" && n >= 7: // with domain and account
+	case t[1] == "ACK" && n >= 11, t[1] == "FC" && n >= 7: // the forms with domain and account
 		return append(t[:2], t[4], t[5], ">"), true
 	case t[1] == "ACK", t[1] == "FC":
 		return append(t[:4], ">"), true

@@ -12,7 +12,7 @@ import (
 const (
 	maxPrograms = 10_000
 	maxWords    = 256      // distinct words after one prefix
-	maxBytes    = 32 << 20 // for operations, and again for open subscriptions
+	maxBytes    = 32 << 20 // applies separately to operations and to open subscriptions
 	maxReasons  = 16
 	maxName     = 256
 	overhead    = 256 // the estimated size of an entry without its strings
@@ -38,8 +38,8 @@ type Record struct {
 	partial            []string
 	bytes, subscribed  int
 	pending            recent[*Operation]   // requests by reply subject
-	received           recent[Subscription] // by the reply subject of a delivered message
-	ephemeralConsumers recent[bool]         // by "STREAM.CONSUMER"; false for a durable one
+	received           recent[Subscription] // keyed by the reply subject of a delivered message
+	ephemeralConsumers recent[bool]         // keyed by "STREAM.CONSUMER"; false for a durable consumer
 }
 
 type program struct {
@@ -49,7 +49,7 @@ type program struct {
 	operations  map[key]*Operation
 	order       []*Operation
 	words       map[string]map[string]bool // the tokens seen after each prefix
-	inboxes     map[string]bool            // prefixes
+	inboxes     map[string]bool            // the set of inbox prefixes
 	dropped     bool                       // beyond maxPrograms: observed, but not kept
 }
 

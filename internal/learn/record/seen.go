@@ -61,15 +61,15 @@ type Operation struct {
 	Example string // the first concrete subject
 	Count   int
 
-	Request bool         // it had a reply subject
+	Request bool         // true if the message had a reply subject
 	Inbox   string       // the inbox prefix of the reply subject, or of Subject for Reply and Inbox; empty if that is no inbox
-	Served  Subscription // for Reply: the subscription that brought the request, folded; empty if it was not seen
+	Served  Subscription // the folded subscription that received the request of a Reply; empty if it was not seen
 	// Body is the JSON that creates or updates a stream or consumer, without free text. Of a consumer it has only "config" with
 	// durable_name, filter_subject, filter_subjects, ack_policy, deliver_subject, deliver_group and flow_control; subjects are folded.
 	Body string
 
 	Answer  Answer
-	Stream  string // the stream that acknowledged it
+	Stream  string // the stream that acknowledged the message
 	ErrCode int    // the JetStream error code of the last answer, or 0
 	Refused int    // how often the server reported a permissions violation
 }

@@ -24,8 +24,8 @@ type Options struct {
 	Server  string // URLs, separated by commas; each connection goes to the first that answers
 	Record  *record.Record
 	Listen  string        // a loopback HOST:PORT, or :PORT; default: a free port
-	TLS     connect.TLS   // for the server side; any setting makes TLS mandatory
-	Timeout time.Duration // for reaching one server; default 10 s
+	TLS     connect.TLS   // settings for connections to the server; any setting makes TLS mandatory
+	Timeout time.Duration // time limit for reaching one server; default 10s
 	Note    func(string)  // called once for each problem; may be nil
 }
 

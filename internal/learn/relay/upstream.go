@@ -132,6 +132,6 @@ func (i serverInfo) forClient() []byte {
 	maps.DeleteFunc(i, func(name string, _ json.RawMessage) bool {
 		return strings.HasPrefix(name, "tls_") || strings.HasSuffix(name, "connect_urls")
 	})
-	text, _ := json.Marshal(i) // it was decoded from JSON
+	text, _ := json.Marshal(i) // cannot fail: i was decoded from JSON
 	return fmt.Appendf(nil, "INFO %s\r\n", text)
 }

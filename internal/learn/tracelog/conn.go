@@ -23,9 +23,9 @@ type conn struct {
 	id     string
 	place  *list.Element
 
-	client     record.Client // from its CONNECT
-	connected  bool          // its CONNECT was seen
-	percent    bool          // one of its names has a "%"
+	client     record.Client // taken from the CONNECT line
+	connected  bool          // true once the CONNECT line was seen
+	percent    bool          // true if one of the connection's names has a "%"
 	identified bool
 	labels     string
 	to         *record.Conn // nil until identified, or if the filter excludes the connection
@@ -241,7 +241,7 @@ func (c *conn) unsubscribe(args string) {
 	if f[0] == c.msg.sid {
 		c.flushMsg(nil)
 	}
-	limit, _ := strconv.Atoi(f[1]) // 0 without one
+	limit, _ := strconv.Atoi(f[1]) // 0 if there is no limit
 	c.to.Unsub(f[0], limit)
 }
 

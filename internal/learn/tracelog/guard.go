@@ -26,7 +26,7 @@ type guard struct {
 	garbled bool // nothing after this line can be trusted
 
 	cutAt   int            // max_traced_msg_len, once a quoted payload has shown it
-	sizes   map[string]int // by MQTT connection: the size of the payload that comes next
+	sizes   map[string]int // the size of the next payload on each MQTT connection
 	scratch []byte
 }
 
@@ -87,10 +87,10 @@ func (g *guard) mqttPayload(l line, text []byte) {
 	}
 	if endsPayload(text) {
 		if g.scratch = unquote(g.scratch[:0], text[:len(text)-2], size+1); len(g.scratch) == size && written(text) >= size {
-			return // all of it is on this line
+			return // the whole payload is on this line
 		}
 	} else if g.cutAt == 0 || size <= g.cutAt {
-		g.split++ // it may also be quoted, and split
+		g.split++ // the payload may also be quoted and split across lines
 	}
 	if g.cutAt > 0 {
 		size = min(size, g.cutAt)

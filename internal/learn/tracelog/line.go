@@ -111,7 +111,7 @@ func escapes(b []byte) (odd bool) {
 // endsPayload reports whether b ends as a quoted payload does.
 func endsPayload(b []byte) bool { return hasSuffix(b, `"]`) && !escapes(b[:len(b)-2]) }
 
-// unquote appends the bytes that quoted stands for, until it has limit bytes or meets a broken escape.
+// unquote appends the decoded bytes of quoted, until it has limit bytes or meets a broken escape.
 func unquote(to, quoted []byte, limit int) []byte {
 	for len(quoted) > 0 && len(to) < limit {
 		if quoted[0] != '\\' {

@@ -58,7 +58,7 @@ func (c *conn) flushMsg(data []byte) {
 	m := record.Message{Subject: h.subject, SID: h.sid, Reply: h.reply, Head: data[min(len(data), h.header):]}
 	m.Cut = len(m.Head) < h.size-h.header
 	if h.header > 0 && len(data) >= len(version)+3 && hasPrefix(data, version) {
-		m.Status, _ = strconv.Atoi(string(data[len(version):][:3])) // 0 if it is no status
+		m.Status, _ = strconv.Atoi(string(data[len(version):][:3])) // 0 if the text is not a status
 	}
 	if m.Cut && len(m.Head) < len(`{"stream":`) && strings.HasPrefix(h.subject, "_INBOX") {
 		c.reader.summary.CutAnswers = true

@@ -67,11 +67,11 @@ type Reader struct {
 	summary Summary
 	guard   guard
 	conns   map[string]*conn
-	byUse   list.List // of *conn, the most recent first
+	byUse   list.List // holds *conn, the most recently used first
 	scratch []byte
 
 	name   string
-	number int // of the current line
+	number int // the current line number
 
 	damaged, suspect, late, cutBodies tally
 }

@@ -26,7 +26,7 @@ const (
 // census polls the servers for the account's connections, and notices a server that comes or goes.
 type census struct {
 	answers  *nats.Subscription // nil if the watcher may not request CONNZ
-	servers  map[string]*member // by id, which changes at a restart
+	servers  map[string]*member // keyed by server id, which changes at a restart
 	expected int
 	cluster  string // the first name of a cluster that was seen
 	polls    int
@@ -36,9 +36,9 @@ type census struct {
 
 type member struct {
 	name      string
-	since     time.Time // time of its first answer, by its own clock
-	answered  int       // the last request that it answered
-	fromStart bool      // it answered the first request
+	since     time.Time // time of the server's first answer, by its own clock
+	answered  int       // the last request that the server answered
+	fromStart bool      // true if the server answered the first request
 	missed    bool      // timed out; do not wait for it until it answers again
 }
 

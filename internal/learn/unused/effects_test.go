@@ -84,7 +84,7 @@ func TestConsumersThatDeliverToTheWatcher(t *testing.T) {
 	noCensus := east.User(t, jwt.Permissions{Pub: jwt.Permission{Allow: []string{"$SYS.REQ.USER.INFO"}}})
 	for _, login := range []nats.Option{admin.Option(), noCensus.Option()} {
 		w := start(t, user.File(t), unused.Options{Servers: 4}, west.URL(), login)
-		subscriptions := w.nc.NumSubscriptions() // two are for answers
+		subscriptions := w.nc.NumSubscriptions() // two of the subscriptions are for answers
 		if r := w.stop(); subscriptions > 2 || r.Complete || !strings.Contains(r.Grants[0].Why, "gateways") {
 			t.Errorf("%d subscriptions; first grant: %+v; partial: %q", subscriptions, r.Grants[0], r.Partial)
 		}

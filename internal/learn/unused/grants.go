@@ -22,7 +22,7 @@ type entry struct {
 	subject.Grant
 	user     *user
 	denied   []subject.Pattern
-	seen     string // the first subject that used it
+	seen     string // the first subject that used the grant
 	own      bool   // the server named this user
 	sharedBy int    // how many users may use the subject that was seen
 	blind    string // why a use could have gone unseen

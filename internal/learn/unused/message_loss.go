@@ -55,7 +55,7 @@ func (w *Watcher) stopTaps(why string) {
 		for _, e := range w.grants.publish.entries[t.Pattern] {
 			e.blind = cmp.Or(e.blind, why)
 		}
-		_ = sub.Unsubscribe() // it fails only if the subscription has ended already
+		_ = sub.Unsubscribe() // fails only if the subscription has already ended
 	}
 	clear(w.taps)
 }

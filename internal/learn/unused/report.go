@@ -57,8 +57,8 @@ type Entry struct {
 // Use is the observed use of a grant or an entry.
 type Use struct {
 	By    UsedBy `json:"used_by"`
-	Why   string `json:"why"`   // for NotKnown
-	Users int    `json:"users"` // for Somebody: how many users in the files could have used it
+	Why   string `json:"why"`   // set if By is NotKnown
+	Users int    `json:"users"` // how many users in the files could have used the grant; set if By is Somebody
 }
 
 // Count returns how many grants have a result.

@@ -52,7 +52,7 @@ func (w *Watcher) identify(ctx context.Context) (identity, error) {
 // tap is the subscription for one granted pattern.
 type tap struct {
 	subject.Entry
-	left int // messages until the server ends it
+	left int // messages left until the server ends the subscription
 }
 
 // subscribe starts the taps. Each is alone in a queue group, so it gets a copy of every message, but a push consumer does not mistake it
@@ -108,7 +108,7 @@ func (w *Watcher) markFiltered() {
 
 // published records a message as a use, and ends the tap once all its entries were used or its message limit is reached.
 func (w *Watcher) published(t *tap, m *nats.Msg) {
-	if !strings.HasPrefix(m.Reply, subject.Ack) { // else a consumer delivers a message that was published earlier
+	if !strings.HasPrefix(m.Reply, subject.Ack) { // an ack subject marks a consumer's delivery of an earlier message
 		w.grants.credit(&w.grants.publish, m.Subject, "")
 	}
 	entries := w.grants.publish.entries[t.Pattern]
@@ -119,5 +119,5 @@ func (w *Watcher) published(t *tap, m *nats.Msg) {
 		e.blind = cmp.Or(e.blind, crowded)
 	}
 	delete(w.taps, m.Sub)
-	_ = m.Sub.Unsubscribe() // it fails only if the subscription has ended already
+	_ = m.Sub.Unsubscribe() // fails only if the subscription has already ended
 }

@@ -164,7 +164,7 @@ const connectionLost = "the watcher lost its connection"
 
 func (w *Watcher) finish() *Report {
 	watched := w.opts.Now().Sub(w.began)
-	w.check() // its answers come after every message that the server had for the watcher
+	w.check() // the replies to this check arrive after every message that the server had for the watcher
 	if w.nc.Stats().Reconnects > 0 {
 		w.gap(connectionLost)
 	}

@@ -32,7 +32,7 @@ var Reasons = []string{Absent, Mismatch, Expired, Marked, Corrupt, FromFuture, S
 // Reader reads rows through one connection. It is safe for concurrent use. A nil Reader can read nothing.
 type Reader struct {
 	nc     *nats.Conn
-	stores sync.Map // bucket name to *ledger.Store
+	stores sync.Map // maps a bucket name to its *ledger.Store
 }
 
 // New returns a reader on a connection of the rules' reader profile.

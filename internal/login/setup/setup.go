@@ -16,8 +16,8 @@ const (
 	ControlLine = 65536 // bytes; the default of 4096 leaves about 3,100 for a token
 	AuthTimeout = 2     // seconds, which is the server's default
 
-	Requests = "$SYS.REQ.USER.AUTH" // all that the service subscribes to
-	Answers  = "$SYS._INBOX.>"      // all that it publishes to
+	Requests = "$SYS.REQ.USER.AUTH" // the service's only subscription
+	Answers  = "$SYS._INBOX.>"      // the only subjects that the service publishes to
 )
 
 // Request asks for a callout. Its Policy may be any contract.

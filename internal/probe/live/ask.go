@@ -33,7 +33,7 @@ type Conn struct {
 	raw     *raw.Conn
 	stop    func() bool
 	token   string   // random, so that no other client uses it
-	anchor  probe.Op // the one real subscription; zero: none yet
+	anchor  probe.Op // the one real subscription; zero until it exists
 	refuses bool     // the server was seen to refuse the reserved reply
 }
 

@@ -190,7 +190,7 @@ func (c *Conn) send(text string) error {
 func (c *Conn) broken(err error) error {
 	var op *net.OpError
 	switch {
-	case err == nil, errors.As(err, &op) && op.Op == "remote error": // a TLS alert says why
+	case err == nil, errors.As(err, &op) && op.Op == "remote error": // a TLS alert gives the reason
 		return err
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return fmt.Errorf("the server did not answer within %s", c.wait)

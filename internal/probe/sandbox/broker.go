@@ -26,7 +26,7 @@ import (
 
 // Options describe a broker.
 type Options struct {
-	Accounts  []string // in addition to contract.SystemAccount
+	Accounts  []string // accounts besides contract.SystemAccount
 	Passages  []jwtplan.Passage
 	JetStream bool
 	Wait      time.Duration // timeout for each answer

@@ -49,7 +49,7 @@ func TestPlantedFaults(t *testing.T) {
 	type set = compile.PermissionSet
 	add := func(list *[]compile.Entry, pattern string) { *list = append(*list, compile.Entry{Pattern: pattern}) }
 	for _, tt := range []struct {
-		want     string // one of the disagreements; "": there is none
+		want     string // one expected disagreement; "" means none
 		plant    func(*set)
 		redirect bool // the acknowledgement can still be redirected
 	}{

@@ -62,7 +62,7 @@ func (st *store) configJSON(fallback string, more shape.Config) string {
 	if len(st.captures) == 0 {
 		config["subjects"] = []string{fallback}
 	}
-	text, _ := json.Marshal(config) // it holds only JSON values
+	text, _ := json.Marshal(config) // cannot fail: config holds only JSON values
 	return string(text)
 }
 

@@ -14,7 +14,7 @@ import (
 
 // trial is an experiment that uses a grant and checks the result.
 type trial struct {
-	form    string   // what the grant must reach: an API verb, a system request, or one of the forms below
+	form    string   // the target of the grant: an API verb, a system request, or one of the forms below
 	actions []string // the contract.ProbeActions that a success demonstrates
 	effect  bool     // the grant's intended effect, which is tried for every grant
 	run     func(*scene)

@@ -20,7 +20,7 @@ func Shipped(t *testing.T) []*contract.Contract {
 	t.Helper()
 	dir := "../testdata/tiny"
 	if _, err := os.Stat(dir); err != nil {
-		dir = "../" + dir // from a package below internal
+		dir = "../" + dir // the test runs in a package below internal
 	}
 	tiny, err := matrix.LoadDir(dir)
 	Must(t, err)

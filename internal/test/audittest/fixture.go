@@ -17,7 +17,7 @@ type Fixture struct {
 	Edit           func(*jwt.UserClaims)
 	Passes         bool     // the code must not be found
 	Also           []string // the other codes that must be found
-	Entry, Witness string   // of the first finding of the code
+	Entry, Witness string   // expected in the first finding with the code
 }
 
 // Excess adds A011, which every extra entry causes when the profile is known.

@@ -20,7 +20,7 @@ type callout struct {
 	serverID                   string                                // server id in the response; "" for the correct one
 	before, after              string                                // extra responses, sent before and after the real one
 	asked                      func(*jwt.AuthorizationRequestClaims) // runs before it answers
-	options                    []nats.Option                         // for the service's connection
+	options                    []nats.Option                         // options of the service's connection
 	refusal                    string
 	userSigner, responseSigner nkeys.KeyPair // nil for the account's key
 	curve                      nkeys.KeyPair // the account's xkey, nil for none

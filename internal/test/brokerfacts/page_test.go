@@ -125,7 +125,7 @@ func TestCitationsLeadToThePage(t *testing.T) {
 	t.Parallel()
 	have, checked := anchors(t), 0
 	eachSource(t, func(path, text string) {
-		if path == "internal/test/brokerfacts/page_test.go" { // its citations are made up
+		if path == "internal/test/brokerfacts/page_test.go" { // the citations in this file are made up
 			return
 		}
 		for _, a := range cited(text) {

@@ -117,7 +117,7 @@ type env struct {
 	url, creds, dir string
 	admin           *nats.Conn
 	adminJS         jetstream.JetStream
-	heard           chan *nats.Msg // what the administrator received
+	heard           chan *nats.Msg // messages that the administrator received
 }
 
 func newEnv(t *testing.T, p jwt.Permissions, ends func(refused grant) bool, edit ...func(*server.Options)) *env {

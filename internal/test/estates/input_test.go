@@ -40,7 +40,7 @@ type estate struct {
 	preload      string
 	opts         *server.Options
 	server, hub  *server.Server
-	wait         time.Duration // for the answer to a request
+	wait         time.Duration // how long to wait for the answer to a request
 	startErr     error
 }
 

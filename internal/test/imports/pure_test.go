@@ -57,7 +57,7 @@ func impurities(t *testing.T, file string, src any) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	local := map[string]string{} // name in this file → import path
+	local := map[string]string{} // import paths by their name in this file
 	for _, spec := range f.Imports {
 		path, err := strconv.Unquote(spec.Path.Value)
 		if err != nil {
@@ -129,7 +129,7 @@ func TestStyle(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, fault := range styleFaults(f, slices.Contains(mains, p.short()) && name == "main.go") {
-				if fault != "func init" || p.short() != "cmd/cotalctl/internal/lategc" { // it must run before the libraries' init
+				if fault != "func init" || p.short() != "cmd/cotalctl/internal/lategc" { // this package's init must run before those of the libraries
 					t.Errorf("%s/%s: %s", p.short(), name, fault)
 				}
 			}

@@ -7,7 +7,7 @@ const (
 	apidiff     = "golang.org/x/exp"
 	cmpM        = "github.com/google/go-cmp"
 	flock       = "github.com/gofrs/flock"
-	highwayhash = "github.com/minio/highwayhash" // for the checksums in the broker's stores
+	highwayhash = "github.com/minio/highwayhash" // computes the checksums in the broker's stores
 	jose        = "github.com/go-jose/go-jose"
 	jsm         = "github.com/nats-io/jsm.go"
 	jsonschema  = "github.com/santhosh-tekuri/jsonschema"

@@ -25,7 +25,7 @@ func (a *Account) Sign(t testing.TB, at time.Time, edit func(*jwt.AccountClaims)
 // SetJWT stores an account's JWT on this server only, even if it is older than the current one. It needs FullResolver.
 func (s *Server) SetJWT(t testing.TB, a *Account, token string) {
 	t.Helper()
-	dir, ok := s.AccountResolver().(interface{ SaveAcc(key, token string) error }) // in a directory or a cache
+	dir, ok := s.AccountResolver().(interface{ SaveAcc(key, token string) error }) // a directory or cache resolver
 	if !ok {
 		t.Fatalf("server %s shares its accounts; hint: start it with FullResolver", s.Name())
 	}

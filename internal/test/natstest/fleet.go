@@ -14,7 +14,7 @@ import (
 
 // Layout says which stock servers StartFleet runs.
 type Layout struct {
-	Clusters []Cluster // more than one are joined by gateways
+	Clusters []Cluster // several clusters are joined by gateways
 	// FullResolver gives each server a resolver directory that accepts pushes. If false, accounts exist only in the configuration.
 	FullResolver bool
 	Accounts     []string // further accounts beside SYS and APP
@@ -26,8 +26,8 @@ type Layout struct {
 
 // Fleet is a set of stock servers, each in a process of its own, with one operator. Account is the account APP, with JetStream.
 type Fleet struct {
-	Clusters [][]*Process // as in the layout
-	Leaf     *Process     // nil without one
+	Clusters [][]*Process // grouped like the layout
+	Leaf     *Process     // nil if there is no leaf node
 	Account  *Account
 	System   *Account
 

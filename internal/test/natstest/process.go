@@ -153,7 +153,7 @@ func (p *Process) end(sig os.Signal) {
 	if p.frozen {
 		p.Thaw() // a stopped process would not handle SIGTERM
 	}
-	_ = p.cmd.Process.Signal(sig) // it may have ended
+	_ = p.cmd.Process.Signal(sig) // the process may have ended
 	select {
 	case <-p.ended:
 	case <-time.After(p.patience()):

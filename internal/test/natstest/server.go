@@ -19,7 +19,7 @@ type Server struct {
 	System  *Account
 
 	operator *operator
-	options  *server.Options // as requested, before the server filled in defaults
+	options  *server.Options // the requested options, before the server filled in defaults
 }
 
 // Start runs one server on a free port of the loopback interface, with JetStream in a temporary directory and a control line

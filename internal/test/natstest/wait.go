@@ -196,7 +196,7 @@ func missingLeader(varz map[string]server.Varz) string {
 	}
 }
 
-// ask returns the answers of n servers by server name, or what is missing.
+// ask returns the answers of n servers by server name, or a description of the missing answers.
 func ask[T any](t testing.TB, nc *nats.Conn, kind string, n int) (map[string]T, string) {
 	t.Helper()
 	out := map[string]T{}

@@ -131,7 +131,7 @@ func (h *thief) created(pattern string) (stream, name, filter string) {
 // create replaces a push consumer with one that delivers to the given subject. refused is the server's error, if any.
 func (h *thief) create(stream, name, filter, deliver, policy string) (refused string) {
 	h.t.Helper()
-	_ = h.js.DeleteConsumer(stream, name) // it may not exist
+	_ = h.js.DeleteConsumer(stream, name) // the consumer may not exist
 	body := fmt.Sprintf(`{"stream_name":%q,"config":{"name":%q,"filter_subject":%q,"deliver_subject":%q,"deliver_policy":%q,"ack_policy":"none",
 		"mem_storage":true,"inactive_threshold":%d}}`, stream, name, filter, deliver, policy, time.Minute.Nanoseconds())
 	answer, err := h.Request("$JS.API.CONSUMER.CREATE."+stream+"."+name+"."+filter, []byte(body), spacetest.Patience)

@@ -41,7 +41,7 @@ type blast struct {
 	*vault
 	hands  []*thief
 	powers map[string]power
-	own    map[string]string // stream → store
+	own    map[string]string // the store that each stream belongs to
 }
 
 func measure(t *testing.T, s *spacetest.Space, profile string, values map[string]any) map[string]power {
@@ -203,7 +203,7 @@ func (b *blast) take(h *thief, store string, got []*nats.Msg) {
 func TestBlastRadius(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
-	cells := map[string]map[string]power{} // title/topology → store
+	cells := map[string]map[string]power{} // keyed by "title/topology", then by store
 	t.Run("measured", func(t *testing.T) {
 		topologies(t, func(t *testing.T, s *spacetest.Space) {
 			for _, who := range suspects {

@@ -170,7 +170,7 @@ func goalWriter(t *testing.T, s *spacetest.Space) {
 	ack := rec.Replace(index, `{"v":1}`, 0) // before the goal binds
 	createOnly(t, facts, "EPF_main", "cotal.main.epf."+v.e+".goal."+v.caller+".g2.bind", `{"v":1,"goalId":"g2"}`)
 	createOnly(t, facts, "EPF_main", "cotal.main.epf."+v.e+".goal."+v.caller+".g2.result", `{"v":1,"state":"succeeded"}`)
-	rec.Replace(index, "", ack.Seq, "KV-Operation: DEL") // when the goal ends
+	rec.Replace(index, "", ack.Seq, "KV-Operation: DEL") // the index row is deleted when the goal ends
 	if row, ok := rec.Read("KV_cotal_records_main", index); !ok || row.Header.Get("KV-Operation") != "DEL" {
 		t.Errorf("index after the terminal: %v, found %t", row, ok)
 	}

@@ -15,7 +15,7 @@ type service struct {
 	name     string // com.acme.x
 	e        string // com_acme_x, the form in subjects and consumer names
 	instance string
-	caller   string // the triple of its caller
+	caller   string // the caller's triple
 }
 
 func newService(label string) service {
@@ -127,7 +127,7 @@ func classRequest(t *testing.T, v service, caller *spacetest.Holder, instances m
 			t.Fatal(err)
 		}
 	}
-	id := "n-" + command + "-0123456789abcdefgh" // one nonce, one call
+	id := "n-" + command + "-0123456789abcdefgh" // each call needs its own nonce
 	replies := caller.Hear("cotal.main.ep.reply.*.*.*."+v.caller+"."+id, "")
 	caller.Say(rail+v.caller+"."+id, callBody)
 	msg := next(t, replies)

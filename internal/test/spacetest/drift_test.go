@@ -187,7 +187,7 @@ func other(key string, now any) any {
 
 // oneWay are the settings that a server cannot change back.
 var oneWay = []string{"allow_msg_ttl", "allow_msg_schedules", "allow_msg_counter", "deny_delete", "deny_purge", "sealed",
-	"subject_delete_marker_ttl"} // which turns allow_msg_ttl on
+	"subject_delete_marker_ttl"} // this setting turns allow_msg_ttl on
 
 // drifts edits every protected setting that the server allows, on all resources at once. Each edit must show as drift, and a plan that
 // includes a create-or-verify resource must be refused whole.

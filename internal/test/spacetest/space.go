@@ -32,7 +32,7 @@ type Space struct {
 	Name     string
 	Servers  []*natstest.Server
 
-	Fleet *natstest.Fleet // in place of Servers, after NewStock
+	Fleet *natstest.Fleet // set instead of Servers by NewStock
 
 	replicas int
 	settings map[string]string

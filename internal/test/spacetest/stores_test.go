@@ -48,7 +48,7 @@ func row(store, name string) string { return fmt.Sprintf(rows[store], name) }
 type vault struct {
 	t  *testing.T
 	s  *spacetest.Space
-	js map[string]nats.JetStreamContext // by account
+	js map[string]nats.JetStreamContext // keyed by account
 	nc map[string]*nats.Conn
 }
 
@@ -66,7 +66,7 @@ func newVault(t *testing.T, s *spacetest.Space) *vault {
 		}
 		v.js[account] = js
 	}
-	for _, id := range []string{"presence", "deliveryLease", "managerLease"} { // or their rows would expire during a test
+	for _, id := range []string{"presence", "deliveryLease", "managerLease"} { // the rows of these buckets would otherwise expire during a test
 		info, err := v.in(id).StreamInfo(s.Stream(t, id))
 		if err != nil {
 			t.Fatal(err)

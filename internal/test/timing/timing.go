@@ -85,7 +85,7 @@ func Rate(t *testing.T, callers, n int, op func() error) func() float64 {
 
 // Figure is a table row with at most one target. AtMost and AtLeast bound Got/Beside; AtMostMore bounds Got-Beside.
 type Figure struct {
-	What                        string // with its unit
+	What                        string // the row's label, including the unit
 	Got, Beside                 float64
 	AtMost, AtLeast, AtMostMore float64
 }

@@ -141,7 +141,7 @@ func (t *tree) use(n name, uses []name) *decl {
 // reader finds the names in a type or value of one file.
 type reader struct {
 	pkg     string
-	imports map[string]string // name in the file → package of this module
+	imports map[string]string // this module's packages by their name in the file
 }
 
 // names returns the names that an expression exposes, skipping unexported fields and function bodies.

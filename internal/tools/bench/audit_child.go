@@ -74,7 +74,7 @@ func (j auditJob) do(ctx context.Context, c *contract.Contract) (result, error) 
 	return r, err
 }
 
-// byteCount counts and discards what is written to it.
+// byteCount is a writer that counts bytes and discards them.
 type byteCount int
 
 func (n *byteCount) Write(p []byte) (int, error) {

@@ -101,7 +101,7 @@ type calloutSite struct {
 	issuer         *local.Issuer
 	constant, real callout.Config
 	users          int                  // users created so far
-	buckets        []jetstream.KeyValue // one for each required row
+	buckets        []jetstream.KeyValue // one bucket per required row
 }
 
 func withCalloutSite(issuer *local.Issuer, c calloutCase, measure func(*calloutSite) error) error {

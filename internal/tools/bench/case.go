@@ -40,7 +40,7 @@ type subject struct {
 func loadCase(data []byte) (*subject, error) {
 	var file struct {
 		Contract, Profile, Space string
-		Settings                 map[string]string // choice → value
+		Settings                 map[string]string // the value of each choice
 		Params                   map[string]any
 		Whole                    wholeCase
 		Audit                    auditCase

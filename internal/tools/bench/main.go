@@ -26,7 +26,7 @@ type options struct {
 	audit   int           // if not 0, measure only the audit, with this many credentials
 	callout int           // if not 0, measure only the auth callout, with this many logins
 	probe   bool          // measure only the probe
-	quick   bool          // for tests: a small space, and no sections that start processes
+	quick   bool          // set by tests: use a small space, and skip sections that start processes
 }
 
 func main() {

@@ -17,7 +17,7 @@ import (
 // Upper limits with many spaces, as ratios.
 const (
 	startTarget  = 1.5 // broker run to a stock server on the same files
-	besideTarget = 1.2 // a command to the same command in a directory with one space
+	besideTarget = 1.2 // maximum ratio of a command's time to its time in a directory with one space
 )
 
 // manyCase is how many spaces one directory has, and how often each way is measured.

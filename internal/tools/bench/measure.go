@@ -11,9 +11,9 @@ import (
 // way is one implementation to be timed.
 type way struct {
 	name   string
-	op     func() error // timed
-	before func() error // not timed, before each block; may be nil
-	after  func() error // not timed, after each block; may be nil
+	op     func() error // the operation that is timed
+	before func() error // runs untimed before each block; may be nil
+	after  func() error // runs untimed after each block; may be nil
 }
 
 // sample holds the measurements of one way.

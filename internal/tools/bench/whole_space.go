@@ -31,7 +31,7 @@ type wholeFigures struct {
 	holder, holder2          sample
 	space, space2            sample
 	holderEntries, entries   int // entries of the holder and of the whole space, at the larger size
-	holderEntries1, entries1 int // the same at the smaller size
+	holderEntries1, entries1 int // the same counts at the smaller size
 	sets                     int // compiled at the larger size
 }
 

@@ -8,7 +8,7 @@ import (
 
 // Book is the conformance data of one specification: its outline and one sheet per covered section.
 type Book struct {
-	Name    string // of the contract that implements the specification
+	Name    string // the name of the contract that implements the specification
 	Outline *Outline
 	Sheets  []*Sheet // in the outline's order
 }

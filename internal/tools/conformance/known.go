@@ -13,8 +13,8 @@ import (
 
 // Known lists the references that exist, by kind of answer.
 type Known struct {
-	refs     map[string]map[string]string // kind → reference → its file, or ""
-	settings map[string]map[string]bool   // "resource X", "consumer Y" → configuration keys
+	refs     map[string]map[string]string // the file of each reference, or "", keyed by kind and reference
+	settings map[string]map[string]bool   // the configuration keys of each "resource X" and "consumer Y"
 }
 
 func (k *Known) add(kind, ref, file string) {

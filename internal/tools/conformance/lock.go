@@ -41,7 +41,7 @@ func ParseLock(file string, data []byte) (*Lock, error) {
 			continue
 		}
 		if m := lockUnshown.FindStringSubmatch(line); m != nil && l.lines["duties"] == 0 {
-			l.unshown, _ = strconv.Atoi(m[1]) // at most four digits
+			l.unshown, _ = strconv.Atoi(m[1]) // cannot fail: at most four digits
 			l.lines["duties"] = n
 			continue
 		}
@@ -49,7 +49,7 @@ func ParseLock(file string, data []byte) (*Lock, error) {
 			if _, twice := l.open[m[1]]; twice {
 				fail(fmt.Sprintf("section %s stands twice", m[1]))
 			}
-			l.open[m[1]], _ = strconv.Atoi(m[2]) // at most four digits
+			l.open[m[1]], _ = strconv.Atoi(m[2]) // cannot fail: at most four digits
 			l.lines[m[1]] = n
 			continue
 		}

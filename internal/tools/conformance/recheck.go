@@ -42,7 +42,7 @@ func (b *Book) extract(text string) ([]Section, error) {
 }
 
 func recheck(had []Entry, has []Sentence) []Difference {
-	places := map[string][]string{} // digest → ids in the book not yet matched to a sentence
+	places := map[string][]string{} // the book's ids that are not yet matched to a sentence, by digest
 	for _, e := range had {
 		places[e.Digest] = append(places[e.Digest], e.ID)
 	}

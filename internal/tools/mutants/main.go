@@ -22,7 +22,7 @@ import (
 )
 
 type options struct {
-	contract, row, class string // "" is all
+	contract, row, class string // "" selects all
 	epoch                string // the name of the parameters and fields that hold an epoch
 	out                  string // file for the whole list, or ""
 	verbose              bool
@@ -73,7 +73,7 @@ func run(o options, stdout, stderr io.Writer) error {
 	}
 	if o.row == "" && o.class == "" {
 		wanted := classes
-		if o.contract != "" { // one contract may have no queue or epoch
+		if o.contract != "" { // a single contract may have no queue or epoch
 			wanted = nil
 		}
 		if err := complete(contracts, wanted, results); err != nil {

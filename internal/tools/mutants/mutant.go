@@ -68,9 +68,9 @@ const (
 type result struct {
 	*mutant
 	verdict string
-	by      []string // codes that killed it
+	by      []string // codes that killed the mutant
 	witness string   // the newly admitted operation, the proof of equivalence, or the compiler's error
-	lawful  string   // for a survivor, another sample of the profile that admits as much, or ""
+	lawful  string   // another sample of the profile that admits as much as this surviving mutant, or ""
 }
 
 // run tries the attempts until one is not equivalent.

@@ -16,7 +16,7 @@ type inContract struct {
 	w        *world
 	gain     string             // describes what the fault itself permits; "" for nothing
 	topology *contract.Topology // nil keeps the world's topology
-	resource *contract.Resource // a changed resource; nil: none
+	resource *contract.Resource // a changed resource, or nil
 	profiles []string           // profiles whose sets may change; the fault is harmless if none of them admits more
 }
 
@@ -58,7 +58,7 @@ func (a inContract) judge(judges) (outcome, error) {
 // wider returns the sets that admit more with the fault than without it, and describes the gain of the first.
 func (a inContract) wider(faulty *world) (sets []heldSet, gain string, err error) {
 	for _, b := range a.w.bases {
-		if !slices.Contains(a.profiles, b.profile.Name) || b.account != a.w.of(b.profile.Name).account { // each sample once
+		if !slices.Contains(a.profiles, b.profile.Name) || b.account != a.w.of(b.profile.Name).account { // take each sample only once
 			continue
 		}
 		bases, err := faulty.sample(b.profile, compile.Sample{Name: b.sample, Input: b.input})

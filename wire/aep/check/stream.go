@@ -16,7 +16,7 @@ import (
 // Stream checks events in the order in which their emitters wrote them. The zero Stream is ready.
 // It keeps a few hashes for each event, and for each field and choice of a form that is still open.
 type Stream struct {
-	contents map[key]key // by source and id
+	contents map[key]key // keyed by source and id
 	sessions map[key]*session
 	happened map[key]bool // the ends of runs and sessions, and acknowledgements
 }

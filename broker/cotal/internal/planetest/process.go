@@ -25,7 +25,7 @@ import (
 type Process struct {
 	*cotal.Plane
 	Config cotal.Config
-	Ctx    context.Context // ends when it is killed
+	Ctx    context.Context // ends when the process is killed
 
 	cancel context.CancelFunc
 	mu     sync.Mutex
@@ -98,7 +98,7 @@ func (p *Process) Kill() {
 	defer p.mu.Unlock()
 	p.cancel()
 	for _, s := range p.socks {
-		_ = s.Close() // it may be closed already
+		_ = s.Close() // s may be closed already
 	}
 	p.socks = nil
 }

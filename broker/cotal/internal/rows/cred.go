@@ -18,7 +18,7 @@ const Root = "root"
 type Cred struct {
 	ID       string   `json:"credentialId"`
 	Holder   string   `json:"holderPrincipal"`
-	UID      string   `json:"lifecycleUid"`       // in an epcred row, the instance id
+	UID      string   `json:"lifecycleUid"`       // an epcred row stores the instance id here
 	Endpoint string   `json:"endpoint,omitempty"` // set only in an epcred row
 	Sources  []string `json:"sourceChain"`        // root, or session.<id>, or handle.<issuerKeyId>.<id> for each link
 	State    string   `json:"state"`

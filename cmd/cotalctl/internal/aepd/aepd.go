@@ -41,28 +41,28 @@ const Contract = "aep-0.1"
 // WatchInterval is how often the logins file is polled. A change takes effect within two intervals.
 const WatchInterval = 200 * time.Millisecond
 
-// Config describes an instance. A zero field has the default in parentheses.
+// Config describes an instance. A zero field selects the default.
 type Config struct {
 	Load    func() (*login.Rules, error) // reads the logins file, at the start and at each reload
 	Signers Signers
 	Server  string        // URLs of the broker
 	Options []nats.Option // added to every broker connection
 
-	Listen      string      // HOST:PORT (127.0.0.1:0)
-	TLS         *tls.Config // for the listener (none)
-	Connections int         // open HTTP connections; further clients wait (20,000)
-	Anonymous   string      // name of the bearer to use for local requests without a token (none)
-	Replay      int         // events replayed per session (10,000)
+	Listen      string      // HOST:PORT; default 127.0.0.1:0
+	TLS         *tls.Config // the listener's TLS settings; optional
+	Connections int         // maximum open HTTP connections; further clients wait; default 20,000
+	Anonymous   string      // name of the bearer to use for local requests without a token; optional
+	Replay      int         // events replayed per session; default 10,000
 
 	HTTPLimits   endpoint.Limits
 	SocketLimits socket.Limits
 	Hooks        hooks.Policy
 
-	Dangerous []string     // the operator's own dangerous names (none)
-	Calls     calls.Config // webhooks to call when a request waits (none)
+	Dangerous []string     // the operator's own dangerous names; optional
+	Calls     calls.Config // webhooks to call when a request waits; optional
 
 	Reload <-chan os.Signal // reloads the logins file at once
-	Log    *slog.Logger     // nil discards
+	Log    *slog.Logger     // nil turns logging off
 	Buffer *service.LogBuffer
 }
 

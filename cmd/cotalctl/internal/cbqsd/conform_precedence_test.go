@@ -48,8 +48,8 @@ func specPick[T any](f specFaults, code cbqs.Code, bad, good T) T {
 type specScene struct {
 	*specStream
 	config   cbqs.GroupConfig
-	leases   map[[2]bool]cbqs.ID      // key: stale, terminal
-	sessions map[[4]bool]*specSession // key: no verb, another lane, another group, another holder
+	leases   map[[2]bool]cbqs.ID      // keyed by {stale, terminal}
+	sessions map[[4]bool]*specSession // keyed by {no verb, another lane, another group, another holder}
 	foreign  cbqs.ID                  // a subscription that belongs to none of these sessions
 }
 

@@ -12,7 +12,7 @@ import (
 type specSession struct {
 	*specConn
 	id     cbqs.ID
-	height uint64 // from SessionOpened
+	height uint64 // copied from SessionOpened
 	grant  *cbqs.Grant
 	key    ed25519.PrivateKey
 }

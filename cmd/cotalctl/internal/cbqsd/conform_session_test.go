@@ -226,7 +226,7 @@ func TestConformSilentChain(t *testing.T) {
 	s.ok(&cbqs.Ack{Lease: s.lease(s.subscribe(specJoin(s.group(func(c *cbqs.GroupConfig) { c.Start = cbqs.At(2) }))), 2)})
 	same(t, "the height of a receipt", s.height, s.receipt(nil).SnapshotHeight)
 
-	s.quiet(short) // its grant has expired, and it has sent nothing since
+	s.quiet(short) // this session's grant has expired, and it has sent nothing since
 	specOneOf(t, "a request after the expiry", st.code(&cbqs.Append{}), cbqs.GrantExpired, cbqs.SessionNotOpen)
 	st.refused(cbqs.SessionNotOpen, &cbqs.Credit{SubscriptionID: short, Bytes: 1})
 

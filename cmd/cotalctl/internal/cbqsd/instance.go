@@ -28,27 +28,27 @@ const Contract = "cbqs-v2"
 // maxConnections is above the limit of sockets, so that the probes answer when that is reached.
 const maxConnections = 20_000
 
-// Config describes an instance. A zero field has the default in parentheses.
+// Config describes an instance. A zero field selects the default.
 type Config struct {
 	Servers  Servers
-	Takeover time.Duration // how long the writer may be silent before a standby takes over (3 s)
+	Takeover time.Duration // how long the writer may be silent before a standby takes over; default 3s
 
 	Chain         chain.Source
 	Keys          []ed25519.PrivateKey // the provider's signing keys
 	Provider      cbqs.Address         // required
-	ChainInstance cbqs.ID              // (the first that is seen)
-	BlockTime     time.Duration        // (measured)
+	ChainInstance cbqs.ID              // defaults to the first chain instance seen
+	BlockTime     time.Duration        // measured if zero
 
-	Listen string      // HOST:PORT (127.0.0.1:0)
-	TLS    *tls.Config // for the listener (none)
+	Listen string      // HOST:PORT; default 127.0.0.1:0
+	TLS    *tls.Config // the listener's TLS settings; optional
 	Limits socket.Limits
 
 	// Became is called when the instance has become the writer or a standby. An error ends the instance.
 	Became func(i *Instance, role Role) error
 
-	Version string           // for /statusz
-	Now     func() time.Time // (time.Now)
-	Log     *slog.Logger     // (none)
+	Version string           // shown in /statusz
+	Now     func() time.Time // defaults to time.Now
+	Log     *slog.Logger     // nil turns logging off
 	Buffer  *service.LogBuffer
 }
 
@@ -57,7 +57,7 @@ type Role string
 
 // The roles.
 const (
-	Starting Role = "starting" // it waits for the servers, or is between two roles
+	Starting Role = "starting" // the instance waits for the servers, or is between two roles
 	Standby  Role = "standby"
 	Writer   Role = "writer"
 )
@@ -70,8 +70,8 @@ type Instance struct {
 	config  Config
 	log     *slog.Logger
 	probes  http.Handler
-	role    atomic.Value         // a Role
-	term    atomic.Pointer[term] // nil unless it is the writer
+	role    atomic.Value         // holds a Role
+	term    atomic.Pointer[term] // nil unless this instance is the writer
 	counts  counts
 	stop    context.CancelFunc
 	stopWeb func()

@@ -39,7 +39,7 @@ func (i *Instance) newProbes() http.Handler {
 		prometheus.CollectorFunc(i.collect))
 	mux := http.NewServeMux()
 	mux.Handle("/", service.Probes(registry, i.alive, func() bool { return i.Ready() == nil }))
-	began, boot := time.Now(), 1+rand.Uint64N(1<<53-1) // not 0, and exact in JavaScript
+	began, boot := time.Now(), 1+rand.Uint64N(1<<53-1) // boot is never 0, and JavaScript can represent it exactly
 	mux.HandleFunc("GET /statusz", func(w http.ResponseWriter, _ *http.Request) {
 		status := i.status()
 		status.UptimeSeconds, status.BootID = uint64(time.Since(began).Seconds()), boot

@@ -111,7 +111,7 @@ func TestServeThroughASilentDay(t *testing.T) {
 
 	first.Stop()
 	second := s.Serve(soonTakeover)
-	s.refusesSession(second, s.stream, cbqs.ChainStateStale) // not StreamUnknownToBroker: it knows the snapshot and its age
+	s.refusesSession(second, s.stream, cbqs.ChainStateStale) // not StreamUnknownToBroker, because the new instance knows the snapshot and its age
 	s.Silence(false)
 	s.appends(s.session(second), 4)
 	s.probes(second, 200, "healthy")
@@ -249,7 +249,7 @@ func TestServeOutlastsItsServerAndChecksItAgain(t *testing.T) {
 	i.AwaitWriter()
 	s.appends(s.session(i), 1)
 
-	natstest.OK(s.t, trust.ReplaceFile(file, s.Creds("plugin", "store", nil))) // with another key, and so another inbox
+	natstest.OK(s.t, trust.ReplaceFile(file, s.Creds("plugin", "store", nil))) // the new credential has another key, and so another inbox
 	s.StopServer(0)
 	s.StartServer(0)
 	s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Counters["takeovers_total"] > 1 })

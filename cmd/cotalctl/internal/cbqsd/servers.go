@@ -47,7 +47,7 @@ type Files struct {
 	Server, Space string
 	Options       []nats.Option
 	Contract      *contract.Contract
-	Plugin        map[string]string // by account
+	Plugin        map[string]string // keyed by account
 	Doctor        string
 }
 

@@ -27,7 +27,7 @@ const (
 
 type credential struct {
 	profile string
-	file    string // for messages; empty if this process minted the credential
+	file    string // named in messages; empty if this process minted the credential
 	path    string // the file's path as given
 	text    []byte
 	claims  *jwt.UserClaims

@@ -9,10 +9,10 @@ import (
 
 // Pool lets the evictors of a process share their two connections in the system account. It is safe for concurrent use.
 type Pool struct {
-	Log *slog.Logger // for the shared connections
+	Log *slog.Logger // the logger of the shared connections
 
 	mu    sync.Mutex
-	conns map[string]*pooled // by servers and credential
+	conns map[string]*pooled // keyed by servers and credential
 }
 
 type pooled struct {

@@ -27,7 +27,7 @@ const (
 type session struct {
 	credentials
 	conns   []*nats.Conn // in the order of credentials.all
-	closers []func()     // one for each of conns
+	closers []func()     // closers[i] closes conns[i]
 	service *evictor.Service
 	closed  chan error // receives an error when a server closes a connection permanently
 }

@@ -90,6 +90,6 @@ func (w Watch) WhileHere(ctx context.Context, serve func(context.Context) error)
 		} else if err != nil && !errors.Is(err, context.Canceled) {
 			w.Log.Warn("not released cleanly", "space", w.Space, "error", err)
 		}
-		_ = r.update(dir, w.Space) // on an error, the next round reads it again
+		_ = r.update(dir, w.Space) // after an error, the next round tries again
 	}
 }

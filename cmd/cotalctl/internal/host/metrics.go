@@ -15,7 +15,7 @@ import (
 type Status struct {
 	Schema  string        `json:"schema"`
 	Waiting bool          `json:"waiting"` // another process serves the directory
-	Spaces  []SpaceStatus `json:"spaces"`  // by name
+	Spaces  []SpaceStatus `json:"spaces"`  // sorted by name
 }
 
 // SpaceStatus says whether a space is served, or why it is not.

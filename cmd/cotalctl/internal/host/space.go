@@ -44,7 +44,7 @@ type Space struct {
 	services *servicesd.Process
 	life     context.Context // ends with the caller's context, or with the failure of a part
 	end      context.CancelCauseFunc
-	stops    []func() error // run in reverse
+	stops    []func() error // called in reverse order
 }
 
 // Serve starts the parts, calls ready, and serves until ctx ends or a part fails. The services stop first and release their lease,

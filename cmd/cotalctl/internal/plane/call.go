@@ -111,7 +111,7 @@ func failureOf(err error) *api.Error {
 	if failure, ok := errors.AsType[*api.Error](err); ok {
 		return failure
 	}
-	if refusal, ok := errors.AsType[*identity.Refusal](err); ok { // its details go only to the log
+	if refusal, ok := errors.AsType[*identity.Refusal](err); ok { // the details of a refusal go only to the log
 		code := map[string]string{identity.Expired: api.Expired, identity.KeysUnavailable: api.Unavailable}[refusal.Reason]
 		return &api.Error{Code: cmp.Or(code, api.Unauthenticated), Message: "the token is refused: " + refusal.Reason,
 			Hint: "get a new one; the plane's log has the details"}

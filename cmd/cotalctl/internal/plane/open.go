@@ -38,7 +38,7 @@ func (s *Server) dial(ctx context.Context, d space.Duty, more ...nats.Option) (*
 	return s.space.Dial(ctx, d, append([]nats.Option{nats.ReconnectBufSize(-1), nats.PingInterval(pingInterval), s.config.Pings,
 		nats.ReconnectHandler(func(*nats.Conn) { log.Info("reconnected") }),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
-			if !errors.Is(err, nats.ErrAuthExpired) { // the reconnect renews it
+			if !errors.Is(err, nats.ErrAuthExpired) { // the reconnect renews an expired credential
 				log.Error("connection error", "error", err)
 			}
 		})}, more...)...)

@@ -121,7 +121,7 @@ func (s *Server) retireFor(ctx context.Context, caller string, target wire.Holde
 		return api.Errorf(api.BadRequest, "", "opId is missing")
 	}
 	if status, err := s.plane.Show(ctx, target.Principal); err == nil && status.Grants[endpointKey] != nil {
-		_, err := s.retire(ctx, api.Operation{Who: api.Who{Name: target.Dot()}, UID: target.LifecycleUID}) // also removes its instance
+		_, err := s.retire(ctx, api.Operation{Who: api.Who{Name: target.Dot()}, UID: target.LifecycleUID}) // also removes the principal's instance
 		return err
 	}
 	// Hash the id, so that a manager cannot occupy the id of the operator's next operation.

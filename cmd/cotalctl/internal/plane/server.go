@@ -45,7 +45,7 @@ type Config struct {
 	People   *identity.Issuer // nil admits only managed agents
 	Lifetime time.Duration    // the lifetime of a bearer; 15 minutes if 0
 	Log      *slog.Logger
-	Buffer   *service.LogBuffer // the one that Log writes to, if any
+	Buffer   *service.LogBuffer // the buffer that Log writes to, if any
 
 	// For a process with many planes:
 	Pings   nats.Option   // overrides the ping interval of reconnecting connections
@@ -85,7 +85,7 @@ type Server struct {
 	end     context.CancelCauseFunc
 	work    sync.WaitGroup
 	calls   sync.RWMutex // read-locked by each call
-	closers []func()     // run in reverse
+	closers []func()     // called in reverse order
 
 	unreleased error // why the claim could not be released
 }

@@ -27,9 +27,9 @@ const (
 
 // How an endpoint's program is run.
 const (
-	runServe = "serve" // through "cotalctl serve"
-	runLines = "lines" // through "cotalctl serve --lines"
-	runSelf  = "self"  // directly: the program reads the credential file itself, like an agent
+	runServe = "serve" // runs through "cotalctl serve"
+	runLines = "lines" // runs through "cotalctl serve --lines"
+	runSelf  = "self"  // runs directly: the program reads the credential file itself, like an agent
 )
 
 var validName = regexp.MustCompile(`^[A-Za-z0-9_]{1,64}$`).MatchString // a program's name is also its default actor

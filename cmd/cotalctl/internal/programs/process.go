@@ -102,7 +102,7 @@ func (p *process) Stop(grace time.Duration) {
 	select {
 	case <-p.done:
 	case <-time.After(grace):
-		_ = p.cmd.Process.Kill() // fails only if it has just exited
+		_ = p.cmd.Process.Kill() // fails only if the process has just exited
 		<-p.done
 	}
 }

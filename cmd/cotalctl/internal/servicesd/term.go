@@ -28,7 +28,7 @@ const (
 type term struct {
 	ep.Incarnation
 	env        duty.Env
-	supervisor *nats.Conn // for the lease; stays open after ctx ends, to release it
+	supervisor *nats.Conn // holds the lease; stays open after ctx ends, to release it
 
 	config Config
 	ctx    context.Context // ends when the incarnation is superseded or the lease is lost

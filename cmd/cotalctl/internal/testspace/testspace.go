@@ -36,9 +36,9 @@ type Options struct {
 
 // Space is a provisioned space with its servers. All of it ends with the test.
 type Space struct {
-	URL       string // of all servers
+	URL       string // lists all servers
 	Dir       string
-	Processes []*natstest.Process // with Options.Processes
+	Processes []*natstest.Process // set only if Options.Processes is
 	Resident  *space.Resident
 	Env       *space.Env
 	Request   space.Request   // names the space and its servers

@@ -44,7 +44,7 @@ func TestRun(t *testing.T) {
 		sheet string
 		args  []string
 		code  int
-		want  string // on stdout or stderr
+		want  string // expected on stdout or stderr
 	}{
 		{"usage", sheet, []string{"-nosuch"}, 2, "flag provided"},
 		{"argument", sheet, []string{"x"}, 2, ""},
@@ -59,7 +59,7 @@ func TestRun(t *testing.T) {
 		{"more duties", duty, []string{"-lock"}, 3, "more duties have neither"},
 		{"no text", sheet, []string{"-text", spec + "x"}, 1, "no such file"},
 	}
-	for _, tt := range tests { // in order: each case uses the files of the previous one
+	for _, tt := range tests { // the order matters: each case uses the files of the previous one
 		put(filepath.Join(dir, "sections.yaml"), outline)
 		put(keys, tt.sheet)
 		var stdout, stderr strings.Builder

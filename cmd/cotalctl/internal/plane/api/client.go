@@ -159,7 +159,7 @@ func (c *Client) unanswered(err error) error {
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return exit.Failed(err, "trust the CA of the plane's certificate")
 	}
-	if strings.Contains(err.Error(), "malformed HTTP") { // net/http has no type for it
+	if strings.Contains(err.Error(), "malformed HTTP") { // net/http has no error type for this case
 		return exit.Failed(fmt.Errorf("%w %s: that port does not speak HTTP", ErrNoPlane, c.where), "give the URL that plane serve prints")
 	}
 	return exit.Failed(fmt.Errorf("the plane %s gave no answer, so the outcome is unknown: %v", c.where, err),

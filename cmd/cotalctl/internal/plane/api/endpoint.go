@@ -47,7 +47,7 @@ type InstanceName struct {
 // InstanceOperation asks for the takeover of an instance. The instance may be omitted if the endpoint has only one.
 type InstanceOperation struct {
 	InstanceName
-	Epoch uint64        `json:"epoch,omitempty"` // as in [Operation]
+	Epoch uint64        `json:"epoch,omitempty"` // see [Operation]
 	Creds bool          `json:"creds,omitempty"`
 	TTL   time.Duration `json:"ttl,omitempty"`
 }

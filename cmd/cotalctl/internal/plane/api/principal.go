@@ -31,7 +31,7 @@ type Who struct {
 type Operation struct {
 	Who
 	ID     string        `json:"opId,omitempty"`         // optional name of a takeover
-	UID    string        `json:"lifecycleUid,omitempty"` // if set, it must be the current one
+	UID    string        `json:"lifecycleUid,omitempty"` // if set, must be the current lifecycle UID
 	Epoch  uint64        `json:"epoch,omitempty"`        // the epoch that a takeover ends; if it has already ended, there is no new takeover
 	Creds  bool          `json:"creds,omitempty"`
 	TTL    time.Duration `json:"ttl,omitempty"` // the lifetime of the credential
@@ -61,8 +61,8 @@ type Principal struct {
 	Epoch       uint64             `json:"epoch"`
 	Gate        string             `json:"gate"`
 	Pending     string             `json:"pending,omitempty"`  // the kind of an unfinished operation
-	Endpoint    string             `json:"endpoint,omitempty"` // the endpoint that it is an instance of
-	Revoked     bool               `json:"revoked,omitempty"`  // true if its root credential is revoked
+	Endpoint    string             `json:"endpoint,omitempty"` // set if the principal is an instance of this endpoint
+	Revoked     bool               `json:"revoked,omitempty"`  // true if the root credential is revoked
 	Credentials []cotal.Credential `json:"credentials"`
 	Grants
 }
@@ -98,5 +98,5 @@ type LoginRevocation struct {
 // RevokedLogins is the result of a completed revocation.
 type RevokedLogins struct {
 	Principal string          `json:"principal,omitempty"`
-	Rows      map[string]bool `json:"rows"` // by key: whether it was active before
+	Rows      map[string]bool `json:"rows"` // whether each row, by key, was active before
 }
