@@ -79,7 +79,7 @@ func (r *run) chooseContract(estate *inventory.Estate) (_ *run, err error) {
 	}
 	why := "judged by contract " + name + ": " + clean(evidence) + "; --contract none judges without one"
 	if evidence == "" {
-		why, cfg.Contract = "judged without a contract: nothing here states a profile of "+name+"; --contract NAME judges by one", nil
+		why, cfg.Contract = "judged without a contract, by the general checks alone; --contract adds those of a policy or contract", nil
 	}
 	if cfg.Contract != r.cfg.Contract {
 		if r, err = newRun(cfg); err != nil {

@@ -46,7 +46,7 @@ func (c *serveCmd) Run(a *app) error {
 	runner, err := program.Start(program.Config{Args: c.Program, Lines: c.Lines, Max: c.Max, Stderr: programLog(a, log),
 		Log: slog.New(slog.NewTextHandler(log, nil))})
 	if err != nil {
-		return exit.Failed(err, "give an executable file after --, such as ./dice.sh")
+		return exit.Failed(err, "give an executable file after --, such as ./dice.sh; a script needs chmod +x")
 	}
 	defer runner.Close()
 	conn, err := c.connect(a)

@@ -27,6 +27,7 @@ const (
 // folder is what the working directory holds. Subfolders are not searched.
 type folder struct {
 	policies, configs, creds []string
+	usersConfig              string   // the first configuration that lists its users itself, without JWTs
 	unreadable               []string // credentials and configurations with errors
 	unopened                 int      // candidates beyond maxOpened
 	contract, nscStore       bool
@@ -92,10 +93,14 @@ func (f *folder) classify(names []string) {
 	found, unreadable := inventory.ReadFound(others...)
 	f.unreadable = unreadable
 	for _, name := range others {
+		server := slices.IndexFunc(found.Servers, func(s *inventory.Server) bool { return s.At.File == name })
 		switch {
 		case slices.Contains(unreadable, name):
-		case slices.ContainsFunc(found.Servers, func(s *inventory.Server) bool { return s.At.File == name }):
+		case server >= 0:
 			f.configs = append(f.configs, name)
+			if f.usersConfig == "" && !found.Servers[server].OperatorMode {
+				f.usersConfig = name
+			}
 		case found.Files[name] && inventory.Ext(name) != ".conf": // a .conf without a server is an include file
 			f.creds = append(f.creds, name)
 		}
@@ -155,8 +160,8 @@ func (f *folder) policyAdvice(a *app) (why, command string) {
 	}
 	apply := "apply " + fileArgs(file)
 	if !slices.Contains(f.spaces, policy.Name) {
-		if policy.Users != nil && len(f.configs) == 1 && f.dir == nil {
-			return "See what the policy would change in the configuration", apply + " --conf " + fileArgs(f.configs[0]) + " --plan"
+		if f.usersConfig != "" {
+			return "See what the policy would change in the configuration", apply + " --conf " + fileArgs(f.usersConfig) + " --plan"
 		}
 		return "Put the policy in force; it shows its plan and asks first", apply
 	}
@@ -164,10 +169,14 @@ func (f *folder) policyAdvice(a *app) (why, command string) {
 	if err != nil || !sameStatements(policy, applied) {
 		return file + " has changed since it was applied. Put it in force", apply
 	}
+	if f.usersConfig != "" {
+		return "The policy is applied in " + localSpaceDir + ", which " + f.usersConfig + " does not use. See what that server allows",
+			"audit --contract none " + fileArgs(f.usersConfig)
+	}
 	if len(f.creds) == 0 && policy.Users == nil {
 		for _, name := range slices.Sorted(maps.Keys(policy.Profiles)) {
 			if p := policy.Profiles[name]; !p.Builtin {
-				return "The policy is in force. Make a credential", mintCommand(p) + f.spaceFlag(policy.Name)
+				return "The policy is applied. Make a credential", mintCommand(p) + f.spaceFlag(policy.Name)
 			}
 		}
 	}
@@ -197,8 +206,10 @@ func (f *folder) spaceAdvice(a *app, name string) (why, command string) {
 	record, _ := space.Recorded(localSpaceDir, name) // doctor reports a broken record
 	servers, err := f.dir.Servers()
 	switch running := f.dir.Announced(a.ctx); {
+	case running != nil && record.Plane:
+		return "A broker runs at " + running.URL + ". See who is in the space", "principal show" + which
 	case running != nil:
-		return "A broker runs at " + running.URL + ". Check that it is fit", "doctor" + which
+		return "A broker runs at " + running.URL + ", and clients can connect. To check it at any time", "doctor" + which
 	case len(servers) > 0 || err != nil || record.Contract == "":
 		return "Check that your servers are fit", "doctor" + which
 	case record.Contract == "aep-0.1":

@@ -58,7 +58,7 @@ func (c *usersCmd) list(a *app) (*who.Users, error) {
 	case len(paths) > 0:
 	case len(s.Users) == 0:
 		return nil, exit.Usage(fmt.Errorf("%s lists no users", s.Contract.Name),
-			"for minted credentials, name their files or directory: cotalctl users .")
+			"for minted credentials, name their files or directory: cotalctl users .; for a Cotal space: cotalctl principal show")
 	case c.ExpiresWithin > 0:
 		return nil, exit.Usage(errors.New("--expires-within: a policy does not say when its credentials expire"), hint)
 	}

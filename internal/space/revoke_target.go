@@ -48,7 +48,10 @@ func (s *Space) findTarget(arg string, accounts []string, named []trust.Issued) 
 	if arg == jwt.All || nkeys.IsValidPublicUserKey(arg) {
 		return revokeTarget{users: []string{arg}}, nil
 	}
-	const hint = "cotalctl mint prints the key, and for a policy the name, of the user that it mints"
+	hint := "cotalctl mint prints the key, and for a policy the name, of the user that it mints"
+	if s.info.Plane {
+		hint = "to remove a principal for good: cotalctl principal retire NAME; to replace its credentials: cotalctl principal takeover NAME"
+	}
 	unknown := exit.Usage(fmt.Errorf("user, got %q, want a public user key, a .creds or .jwt file, \"*\", or a public signing key, "+
 		"or the name of a policy's user", arg), hint)
 	if strings.ContainsAny(arg, "./") {
