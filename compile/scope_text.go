@@ -220,7 +220,7 @@ func (s *Scope) missing(path []string) *contract.Problem {
 	return nil
 }
 
-// fieldsOf returns the path of a record's fields as a file writes it, their declarations and their values.
+// fieldsOf returns a record's path in the parameter file, and the declarations and values of its fields.
 func fieldsOf(v *value, path string) (string, []*contract.Param, map[string]*value) {
 	if v.branch != "" {
 		path += "." + v.branch

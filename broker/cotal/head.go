@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Mapping is the current lifecycle of an alias.
+// Mapping says which lifecycle (UID and epoch) currently has a principal's name.
 type Mapping struct {
 	wire.Holder
 	Epoch    uint64

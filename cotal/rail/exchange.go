@@ -104,7 +104,7 @@ func read(data []byte, id string, by ep.Incarnation, bind *ep.Incarnation) (Answ
 	}
 	switch {
 	case by == *bind && bindRefused:
-		return answer, ep.Errorf(ep.Internal, outcome, "%s has refused a call that was bound to it", by)
+		return answer, ep.Errorf(ep.Internal, outcome, "%s answered that the call is for another instance, but it is the one that was called", by)
 	case by != *bind && !bindRefused:
 		failure := ep.Errorf(ep.FailedPrecondition, outcome, "the call was bound to %s, and %s has handled it", *bind, by)
 		failure.Details = []ep.Detail{{Kind: ep.UnboundResponder}}
