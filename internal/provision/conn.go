@@ -72,7 +72,7 @@ func (c *Conn) request(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 			}
 		}
 	}()
-	reply, err := c.nc.RequestMsgWithContext(ctx, msg)
+	reply, err := c.send(ctx, msg)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil, fmt.Errorf("%s: no answer in time: %w", msg.Subject, err)
 	}
@@ -83,6 +83,36 @@ func (c *Conn) request(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 		return nil, fmt.Errorf("%s: %w", msg.Subject, err)
 	}
 	return reply, nil
+}
+
+// resendEvery is how long an unanswered STREAM.INFO waits before it is sent again.
+const resendEvery = time.Second
+
+// send returns the first answer to msg. It repeats STREAM.INFO, which a cluster silently drops while it elects its JetStream leader.
+// The earlier requests stay open, so a slow server keeps the whole timeout. The caller must cancel ctx.
+func (c *Conn) send(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
+	if !strings.HasPrefix(msg.Subject, "$JS.API.STREAM.INFO.") {
+		return c.nc.RequestMsgWithContext(ctx, msg)
+	}
+	type answer struct {
+		reply *nats.Msg
+		err   error
+	}
+	first := make(chan answer, 1)
+	for {
+		go func() {
+			reply, err := c.nc.RequestMsgWithContext(ctx, msg)
+			select {
+			case first <- answer{reply, err}:
+			default:
+			}
+		}()
+		select {
+		case a := <-first:
+			return a.reply, a.err
+		case <-time.After(resendEvery):
+		}
+	}
 }
 
 // api calls a JetStream API subject, such as "STREAM.INFO.x", and decodes the answer into out. It retries "JetStream not enabled for
