@@ -12,6 +12,7 @@ import (
 
 // namedConsumer is a declared consumer whose name contains parameters.
 type namedConsumer struct {
+	pos             contract.Pos
 	id              string
 	account, stream string
 	decl            *contract.Consumer // nil if a row names the consumer
@@ -89,7 +90,7 @@ func sameValues(a, b map[string]string) bool {
 }
 
 func (n *namedConsumer) consumer(s *Space, name string, params map[string]string) Consumer {
-	c := Consumer{ID: n.id, Account: n.account, Stream: n.stream, Name: name, Params: params, lastOnly: n.lastOnly, bound: n.bound}
+	c := Consumer{ID: n.id, Pos: n.pos, Account: n.account, Stream: n.stream, Name: name, Params: params, lastOnly: n.lastOnly, bound: n.bound}
 	if n.decl != nil {
 		c.Ephemeral, c.start = n.decl.Ephemeral, n.decl.Start
 		c.Config, _ = normalize(settings(n.decl, name)) // cannot fail: a contract's settings are bool, int64 or string
@@ -106,7 +107,7 @@ func (s *Space) lastOnly(d *contract.Consumer) bool {
 // named adds a declared consumer whose name depends on its holder. The possible names come from the rows and lifecycles that create it or,
 // if there are none, from the rows that use it. If nothing refers to it, no name matches.
 func (s *Space) named(d *contract.Consumer) error {
-	n := &namedConsumer{id: d.ID, decl: d, lastOnly: s.lastOnly(d)}
+	n := &namedConsumer{id: d.ID, pos: d.Pos, decl: d, lastOnly: s.lastOnly(d)}
 	var creators, users []site
 	var filters [2][]*contract.Template
 	for _, l := range contract.Sorted(s.c.Lifecycles) {
@@ -148,7 +149,7 @@ func (s *Space) rows() error {
 		}
 		n := byRow[row.ID]
 		if n == nil {
-			n = &namedConsumer{id: row.ID, bound: row.Op.Kind == contract.OpConsume && !slices.Contains(row.Op.Verbs, "create")}
+			n = &namedConsumer{id: row.ID, pos: row.Pos, bound: row.Op.Kind == contract.OpConsume && !slices.Contains(row.Op.Verbs, "create")}
 			byRow[row.ID] = n
 		}
 		filter := row.Op.Filter

@@ -24,8 +24,11 @@ type Space struct {
 // Stream is a declared stream, or the one that backs a bucket.
 type Stream struct {
 	ID      string // resource id
+	Pos     contract.Pos
 	Account string // name in the topology
 	Name    string // name at the broker; KV_<bucket> for a bucket
+	Bucket  bool
+	Update  bool // provisioning may update it; otherwise it only creates or verifies it
 	Config  Config
 	Protect []string // settings that no update may weaken
 }
@@ -44,12 +47,12 @@ func Declare(c *contract.Contract, t *contract.Topology, space string, replicas 
 		}
 		if c.Policy && !r.Unmanaged {
 			config["metadata"] = map[string]any{PolicyMark: c.Name}
-			if filterForm := r.Config["num_replicas"]; filterForm != nil {
-				config["num_replicas"] = json.Number(fmt.Sprint(filterForm))
+			if declared := r.Config["num_replicas"]; declared != nil {
+				config["num_replicas"] = json.Number(fmt.Sprint(declared))
 			}
 		}
-		s.Streams = append(s.Streams, Stream{ID: r.ID, Account: scope.Account(r.ID), Name: config["name"].(string),
-			Config: config, Protect: r.Protect})
+		s.Streams = append(s.Streams, Stream{ID: r.ID, Pos: r.Pos, Account: scope.Account(r.ID), Name: config["name"].(string),
+			Bucket: r.Bucket, Update: r.Update, Config: config, Protect: r.Protect})
 	}
 	for _, d := range contract.Sorted(c.Consumers) {
 		if d.Standing {
@@ -71,8 +74,8 @@ func (s *Space) standing(d *contract.Consumer) error {
 		return err
 	}
 	SetReplicas(config, d, s.replicas)
-	s.Durables = append(s.Durables, Consumer{ID: d.ID, Account: s.scope.Account(d.Resource), Stream: stream, Name: config["name"].(string),
-		Standing: true, Config: config, Filters: filtersOf(config), start: d.Start, lastOnly: s.lastOnly(d)})
+	s.Durables = append(s.Durables, Consumer{ID: d.ID, Pos: d.Pos, Account: s.scope.Account(d.Resource), Stream: stream,
+		Name: config["name"].(string), Standing: true, Config: config, Filters: filtersOf(config), start: d.Start, lastOnly: s.lastOnly(d)})
 	return nil
 }
 

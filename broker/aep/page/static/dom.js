@@ -44,7 +44,8 @@ export function icon(name) {
 const identity = node => node.nodeName + (node instanceof Element ? node.getAttribute('data-key') ?? '' : '');
 
 /**
- * Updates the children of `live` to match `fresh`. Nodes with the same tag and data-key are reused, so focus, selection and scrolling survive.
+ * Updates the children of `live` to match `fresh`. Nodes with the same tag and data-key are reused,
+ * so focus, selection and scrolling survive.
  * @param {Node} live @param {Node} fresh
  */
 export function patch(live, fresh) {
