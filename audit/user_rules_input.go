@@ -86,7 +86,7 @@ type InputInvariant struct {
 	Cite     string `json:"cite"`
 	// Restated is false if the invariant has keys that this document leaves out, such as an exception.
 	Restated bool         `json:"restated"`
-	Families []string     `json:"families"` // subject patterns, in the directions that the kind checks
+	Families []string     `json:"families"` // its publish patterns; if it has none, its subscribe patterns
 	By       []string     `json:"by"`
 	Profiles []string     `json:"profiles"`
 	Tokens   []InputToken `json:"tokens"`

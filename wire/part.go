@@ -42,7 +42,7 @@ func (p Part) Validate() error {
 		return nil
 	case PartData:
 		if !json.Valid(p.Data) {
-			return fmt.Errorf("data part, got no JSON value, want one")
+			return fmt.Errorf("data part: the data is missing or not valid JSON")
 		}
 		return nil
 	case PartArtifact:

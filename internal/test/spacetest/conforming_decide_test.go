@@ -157,7 +157,8 @@ func activator(t *testing.T, s *spacetest.Space) {
 		"PUB cotal.main.epw."+v.e+".jobs."+v.caller+".r9")
 }
 
-// commit writes terminals once and records by compare-and-set (§13.9 Result facts, Claim / action / checkpoint commits).
+// commit checks that the profile commit creates each result fact only once, and updates its records by compare-and-set
+// (§13.9 Result facts, Claim / action / checkpoint commits).
 func commit(t *testing.T, s *spacetest.Space) { commits(t, s, "commit", newService("commit")) }
 
 // goalWriter is commit plus the goal binding and index of an endpoint that accepts actions itself (§13.7 goalidx).

@@ -50,8 +50,8 @@ func loadKeys(path string) (k exchangeKeys, err error) {
 		return k, err
 	}
 	if json.Unmarshal(text, &k) != nil || k.Schema != keysSchema || len(k.Bearers) != keyBytes || len(k.Secrets) != keyBytes {
-		return k, exit.Failed(fmt.Errorf("%s: want keys of the form %s", show.Path(path), keysSchema),
-			"restore it from a backup; or remove it, which ends all bearers and the secrets of all agents")
+		return k, exit.Failed(fmt.Errorf("%s: the key file is damaged, or not in the format %s", show.Path(path), keysSchema),
+			"restore it from a backup; or remove it to get new keys, which invalidates all bearer tokens and the secrets of all agents")
 	}
 	return k, nil
 }
