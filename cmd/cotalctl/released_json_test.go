@@ -86,13 +86,20 @@ func jsonText(v any) string {
 	return strings.TrimSpace(b.String())
 }
 
-// fields FILE NAME: the JSON in FILE has every field that the release printed, with the same type.
+// fields FILE NAME: the JSON in FILE has every field that the release printed, with the same type. FILE may hold several documents.
 func fields(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: fields FILE NAME")
 	}
 	now := map[string]bool{}
-	fieldLines("", readJSON(ts, args[0]), now)
+	for documents := json.NewDecoder(strings.NewReader(ts.ReadFile(args[0]))); documents.More(); {
+		var v any
+		ts.Check(documents.Decode(&v))
+		fieldLines("", v, now)
+	}
+	if len(now) == 0 {
+		ts.Fatalf("%s holds no field", args[0])
+	}
 	released, err := recorded(filepath.Join(ts.Getenv("RELEASE"), "fields", args[1]+".txt"), now)
 	ts.Check(err)
 	for _, line := range released {

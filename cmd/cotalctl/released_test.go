@@ -45,9 +45,11 @@ func TestReleased(t *testing.T) {
 				RequireUniqueNames:  true,
 				Cmds: map[string]func(*testscript.TestScript, bool, []string){
 					"broker": broker, "exits": exits, "fields": fields, "holds": holds, "messages": messages, "plans": plans,
-					"unpack": unpack,
+					"unpack": unpack, "edit": edit, "job": releasedJob, "starts": startService, "natsserver": natsServer, "reloads": reloads,
+					"request": requestAs, "visitor": visitor, "configured": configuredServer,
 				},
 				Setup: func(env *testscript.Env) error {
+					env.Values["T"] = env.T()
 					env.Setenv("RELEASE", release)
 					if dir := os.Getenv("COTALCTL_DIR"); dir != "" {
 						env.Setenv("PATH", dir+string(filepath.ListSeparator)+env.Getenv("PATH"))

@@ -1,0 +1,3 @@
+policy: office
+profiles:
+  printer: {subscribe: jobs}
