@@ -8,14 +8,21 @@ FUZZTIME ?= 10s
 export CGO_ENABLED := 0
 export GOFLAGS     := $(shell $(GO) env GOFLAGS) -trimpath
 
+# As abspath, for one path that may have spaces.
+absolute = $(if $1,$(if $(filter /%,$(firstword $1)),,$(CURDIR)/)$1)
+
 PAGE := internal/report/testdata/browser
 
 .DEFAULT_GOAL := build
-.PHONY: build test test-services test-long doctor-faults lint platforms release installed fuzz bench mutants demo interop clients browser fixtures drift api check clean
+.PHONY: build tour test test-services test-long doctor-faults lint platforms release installed fuzz bench mutants demo interop clients browser fixtures drift api check clean
 
 # Leaves out the debugger's symbols, which are a quarter of the size. Stack traces and profiles keep their function names.
 build:
-	$(GO) build -ldflags='-s -w' -o $(BIN) ./cmd/cotalctl
+	$(GO) build -ldflags='-s -w' -o "$(BIN)" ./cmd/cotalctl
+
+# The main job in a temporary folder: matrix, provision, audit, doctor, mint.
+tour: build
+	@bash examples/tour.sh "$(call absolute,$(BIN))"
 
 # The slowest tests of -short: they kill processes, break clusters or wait for timeouts. test leaves them to test-services, which runs
 # more of them at a time.
@@ -89,12 +96,12 @@ installed:
 	GO="$(GO)" .ci/installed
 
 demo: build
-	./$(BIN) demo
-	./$(BIN) demo --contract cotal-v0.3
-	./$(BIN) demo --login
-	./$(BIN) demo --plane
-	./$(BIN) aep demo
-	./$(BIN) cbqs demo
+	"$(call absolute,$(BIN))" demo
+	"$(call absolute,$(BIN))" demo --contract cotal-v0.3
+	"$(call absolute,$(BIN))" demo --login
+	"$(call absolute,$(BIN))" demo --plane
+	"$(call absolute,$(BIN))" aep demo
+	"$(call absolute,$(BIN))" cbqs demo
 
 # The stock nats client lives in a module of its own, so that its dependencies stay out of go.mod.
 interop: build
@@ -118,9 +125,9 @@ clients: $(JS)/node_modules browser
 # SHOTS=DIR also saves screenshots and PDFs of every size.
 browser: $(PAGE)/node_modules
 	cd $(PAGE) && npm run --silent lint
-	$(GO) test -count=1 -vet=off -v ./internal/report -run TestBrowser -node node -shots "$(abspath $(SHOTS))"
+	$(GO) test -count=1 -vet=off -v ./internal/report -run TestBrowser -node node -shots "$(call absolute,$(SHOTS))"
 	cd broker/aep/page && export PATH="$(CURDIR)/$(PAGE)/node_modules/.bin:$$PATH" && tsc -p testdata/browser && eslint -c testdata/browser/eslint.config.js .
-	$(GO) test -count=1 -vet=off -v ./broker/aep/page -run TestBrowser -node node -shots "$(abspath $(SHOTS))"
+	$(GO) test -count=1 -vet=off -v ./broker/aep/page -run TestBrowser -node node -shots "$(call absolute,$(SHOTS))"
 
 %/node_modules: %/package-lock.json
 	cd $* && npm ci
