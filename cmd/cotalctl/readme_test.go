@@ -17,27 +17,64 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
+// readmeURL is where the README's broker listens.
+const readmeURL = "nats://127.0.0.1:4222"
+
 // readmeConf is the configuration whose audit the README shows.
 const readmeConf = `authorization { users: [
   {user: old-laptop, password: "$2a$11$x"}
   {user: orders, password: "$2a$11$x", permissions: {publish: "orders.>", subscribe: "_INBOX_orders.>"}}
 ] }`
 
-// TestReadme runs the README's policy and commands unchanged in an empty folder, and then three clients.
-func TestReadme(t *testing.T) {
+// readme returns the README's policy, which is its first YAML block, and the cotalctl commands above and below that block.
+func readme(t *testing.T) (policy []byte, above, below []shownLine) {
 	page, err := readPage("README.md")
 	natstest.OK(t, err)
-	policy := []byte(page.blocks[1].text)
-	t.Chdir(t.TempDir())
-	natstest.OK(t, errors.Join(os.WriteFile("policy.yaml", policy, 0o600), os.WriteFile("nats.conf", []byte(readmeConf), 0o600)))
-	began, commands, url := time.Now(), slices.DeleteFunc(page.lines, func(l shownLine) bool { return !l.isCotalctl() }), ""
+	block := page.blocks[slices.IndexFunc(page.blocks, func(b fencedBlock) bool { return b.language == "yaml" })]
+	commands := slices.DeleteFunc(page.lines, func(l shownLine) bool { return !l.isCotalctl() })
+	split := slices.IndexFunc(commands, func(l shownLine) bool { return l.number > block.number })
+	return []byte(block.text), commands[:split], commands[split:]
+}
+
+// runShown runs commands in the working directory, and compares their output with the page. It returns the URL of the broker that they
+// start, which listens on a free port instead of the default one.
+func runShown(t *testing.T, commands []shownLine) (url string) {
 	for _, line := range commands {
+		var stdout string
 		if serve, ok := strings.CutSuffix(line.text, "&"); ok {
 			url = runBroker(t, ".", serve+"--listen 127.0.0.1:-1")
-		} else if stdout, _ := command(t, line.exit, strings.Fields(line.text)[1:]...); !outputPattern(line.output).MatchString(stdout) {
+			stdout = readmeURL
+		} else {
+			stdout, _ = command(t, line.exit, strings.Fields(strings.ReplaceAll(line.text, readmeURL, url))[1:]...)
+		}
+		if !outputPattern(line.output).MatchString(stdout) {
 			t.Errorf("%s: got\n%s\nthe README shows\n%s", line.text, stdout, line.output)
 		}
 	}
+	return url
+}
+
+// TestReadmeMainJob runs the README's commands above the policy in an empty folder, and connects with the credential that they mint.
+func TestReadmeMainJob(t *testing.T) {
+	_, commands, _ := readme(t)
+	t.Chdir(t.TempDir())
+	natstest.OK(t, os.WriteFile("nats.conf", []byte(readmeConf), 0o600))
+	url := runShown(t, commands)
+	if url == "" {
+		t.Fatal("the README starts no broker")
+	}
+	nc, err := nats.Connect(url, nats.UserCredentials("observer.creds"))
+	natstest.OK(t, err)
+	nc.Close()
+}
+
+// TestReadme runs the README's policy and its commands unchanged in an empty folder, and then three clients.
+func TestReadme(t *testing.T) {
+	policy, _, commands := readme(t)
+	t.Chdir(t.TempDir())
+	natstest.OK(t, os.WriteFile("policy.yaml", policy, 0o600))
+	began := time.Now()
+	url := runShown(t, commands)
 	web, orders, billing := shopClient(t, url, "web"), shopClient(t, url, "orders"), shopClient(t, url, "billing")
 	shopWorks(t, web, orders, billing)
 	shopRefuses(t, web, "orders.events.created", "$KV.sessions.bob.cart", "billing.events.alice.invoiced",
