@@ -14,8 +14,8 @@ import (
 )
 
 type workflowStep struct {
-	If, Run, Uses string
-	With          map[string]string
+	Name, If, Run, Uses string
+	With                map[string]string
 }
 
 // TestCIWorkflow runs the shell steps of the GitHub workflow in docs/ci.md, and checks the job's verdict and what it would upload.
@@ -49,7 +49,7 @@ func runWorkflow(t *testing.T, steps []workflowStep) (passes bool, alerts map[st
 	for _, step := range steps {
 		switch file := step.With["sarif_file"]; {
 		case !passes && !strings.HasPrefix(step.If, "always()"):
-		case strings.HasPrefix(step.Run, "go install "): // TestMain put the command on the PATH
+		case step.Name == "install cotalctl": // TestMain put the command on the PATH
 		case step.Run != "":
 			passes = exec.Command("sh", "-ec", step.Run).Run() == nil && passes
 		case step.Uses == "github/codeql-action/upload-sarif@v4":
