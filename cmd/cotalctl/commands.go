@@ -14,34 +14,34 @@ import (
 //   - brief is its text there. A group without these texts takes a line or two of names.
 //   - next, on every command that runs, lists the commands with which its help ends.
 type cli struct {
+	Matrix    matrixCmd    `cmd:"" group:"Provision, check, mint" brief:"check or show a contract" help:"Check a policy or contract, or show its rows."`
+	Provision provisionCmd `cmd:"" group:"Provision, check, mint" brief:"create accounts and streams" help:"Create or verify a space, or what one principal or endpoint owns in it."`
+	Audit     auditCmd     `cmd:"" group:"Provision, check, mint" brief:"find dangerous permissions" next:"explain,who-can,report" help:"Find what a policy, contract, credential or server configuration allows and should not."`
+	Broker    brokerCmd    `cmd:"" group:"Provision, check, mint" brief:"run or configure a server" help:"Run a broker on a space directory, or print its configuration."`
+	Doctor    doctorCmd    `cmd:"" group:"Provision, check, mint" brief:"check running servers" next:"explain,broker config" help:"Check that running servers are fit for a policy or contract."`
+	Mint      mintCmd      `cmd:"" group:"Provision, check, mint" brief:"make a credential" next:"explain,revoke" help:"Make a credential for a profile of a policy or contract."`
+	Fixtures  fixturesCmd  `cmd:"" group:"Provision, check, mint" brief:"verify sample credentials" help:"Verify or write the sample credentials of a contract, which are reproducible to the byte."`
+
+	Revoke  revokeCmd  `cmd:"" group:"Manage users and spaces" brief:"end a user's credentials" next:"users,mint" help:"Revoke the credentials of a user, and disconnect it."`
+	Callout calloutCmd `cmd:"" group:"Manage users and spaces" brief:"admit by token, certificate" help:"Let clients log in with an OIDC token, a service account, a certificate or a bearer."`
+	Login   loginCmd   `cmd:"" group:"Manage users and spaces" brief:"list or revoke such logins" help:"List the logins through a callout, revoke one, or audit them."`
+	Batch   batchCmd   `cmd:"" group:"Manage users and spaces" brief:"mint or revoke in bulk" next:"audit,principal show" help:"Make many spaces, principals, endpoints, credentials and revocations from JSON lines."`
+	Rotate  rotateCmd  `cmd:"" group:"Manage users and spaces" brief:"replace signing keys" help:"Replace the signing key of a space, of the system account or of the operator."`
+	Space   spaceCmd   `cmd:"" group:"Manage users and spaces" brief:"back up, restore or move" help:"Back up a space, restore it, or move it to another broker."`
+
 	Init    initCmd    `cmd:"" group:"State a policy" brief:"write a first policy" next:"matrix check,apply,learn" help:"Write a policy file to start from, or a contract directory."`
 	Learn   learnCmd   `cmd:"" group:"State a policy" brief:"add what a program needs" next:"diff,apply" help:"Watch a program, or read a server's log, and write the policy lines that it needs."`
 	Apply   applyCmd   `cmd:"" group:"State a policy" brief:"put a policy into force" next:"mint,broker run,audit" help:"Put a policy file into force: plan, confirm, apply."`
 	Probe   probeCmd   `cmd:"" group:"State a policy" brief:"test it on a real broker" next:"apply,explain" help:"Try what profiles may and may not do on a real broker, and compare with the prediction."`
-	Diff    diffCmd    `cmd:"" group:"State a policy" brief:"compare two versions" next:"apply,audit" help:"Show what access is gained and lost between two versions."`
 	Compile compileCmd `cmd:"" group:"State a policy" brief:"list a profile's permissions" next:"mint,probe" help:"Print the permissions of a profile, each with the rows that give it."`
 
-	Audit   auditCmd   `cmd:"" group:"See what is allowed" brief:"find dangerous permissions" next:"explain,who-can,report" help:"Find what a policy, contract, credential or server configuration allows and should not."`
 	Explain explainCmd `cmd:"" group:"See what is allowed" brief:"explain an error or a call" next:"learn,apply" help:"Explain an error, what a call needs, a credential, a rule or a page of the documentation."`
 	WhoCan  whoCanCmd  `cmd:"" group:"See what is allowed" brief:"list who may use a subject" next:"explain,revoke" help:"List who can publish or subscribe to a subject, or read or write a stream or bucket."`
 	Users   usersCmd   `cmd:"" group:"See what is allowed" brief:"list users and their expiry" next:"audit,mint,revoke" help:"List users with their expiry, what they write and read, and their worst finding."`
+	Diff    diffCmd    `cmd:"" group:"See what is allowed" brief:"compare two versions" next:"apply,audit" help:"Show what access is gained and lost between two versions."`
 	Report  reportCmd  `cmd:"" group:"See what is allowed" brief:"write it as one HTML page" next:"audit,diff" help:"Write one HTML page that shows who may do what, for people who use no terminal."`
 
-	Mint    mintCmd    `cmd:"" group:"Let people in" brief:"make a credential" next:"explain,revoke" help:"Make a credential for a profile of a policy or contract."`
-	Revoke  revokeCmd  `cmd:"" group:"Let people in" brief:"end a user's credentials" next:"users,mint" help:"Revoke the credentials of a user, and disconnect it."`
-	Callout calloutCmd `cmd:"" group:"Let people in" brief:"admit by token, certificate" help:"Let clients log in with an OIDC token, a service account, a certificate or a bearer."`
-	Login   loginCmd   `cmd:"" group:"Let people in" brief:"list or revoke such logins" help:"List the logins through a callout, revoke one, or audit them."`
-	Batch   batchCmd   `cmd:"" group:"Let people in" brief:"mint or revoke in bulk" next:"audit,principal show" help:"Make many spaces, principals, endpoints, credentials and revocations from JSON lines."`
-
-	Broker brokerCmd `cmd:"" group:"Keep a broker fit" brief:"run or configure a server" help:"Run a broker on a space directory, or print its configuration."`
-	Doctor doctorCmd `cmd:"" group:"Keep a broker fit" brief:"check running servers" next:"explain,broker config" help:"Check that running servers are fit for a policy or contract."`
-	Rotate rotateCmd `cmd:"" group:"Keep a broker fit" brief:"replace signing keys" help:"Replace the signing key of a space, of the system account or of the operator."`
-	Space  spaceCmd  `cmd:"" group:"Keep a broker fit" brief:"back up, restore or move" help:"Back up a space, restore it, or move it to another broker."`
-
-	Provision   provisionCmd   `cmd:"" group:"Wire contracts" help:"Create or verify a space, or what one principal or endpoint owns in it."`
 	Deprovision deprovisionCmd `cmd:"" group:"Wire contracts" help:"Remove what one principal or endpoint owns in a space."`
-	Matrix      matrixCmd      `cmd:"" group:"Wire contracts" help:"Check a policy or contract, or show its rows."`
-	Fixtures    fixturesCmd    `cmd:"" group:"Wire contracts" help:"Verify or write the sample credentials of a contract, which are reproducible to the byte."`
 	Cutover     cutoverCmd     `cmd:"" group:"Wire contracts" help:"Move from an old contract to its successor, and check what old credentials still reach."`
 	AEP         aepCmd         `cmd:"" group:"Wire contracts" help:"Keep the events of agents, and answer their prompts from a page (AEP 0.1)."`
 	CBQS        cbqsCmd        `cmd:"" group:"Wire contracts" help:"Run and use a queue whose provider signs for what it stored (CBQS v2)."`

@@ -72,7 +72,7 @@ func commandGroups(root *kong.Node) (groups []commandGroup) {
 
 // printOverview prints all commands on one screen. The groups whose commands have a brief text come first, in two columns.
 func printOverview(w io.Writer, root *kong.Node) {
-	fmt.Fprintf(w, "Usage: cotalctl <command> [flags]\n%s Start with: %s\n\n", tagline, policyStart[0])
+	fmt.Fprintf(w, "Usage: cotalctl <command> [flags]\n%s Start with: %s\n", tagline, exampleStart[0])
 	groups := commandGroups(root)
 	for ; len(groups) > 1 && groups[0].commands[0].Tag.Has("brief"); groups = groups[2:] {
 		left, right := groups[0], groups[1]
@@ -95,7 +95,7 @@ func (g commandGroup) row(n int) string {
 	case n > len(g.commands):
 		return ""
 	}
-	return fmt.Sprintf("  %-8s %s", g.commands[n-1].Name, g.commands[n-1].Tag.Get("brief"))
+	return fmt.Sprintf("  %-9s %s", g.commands[n-1].Name, g.commands[n-1].Tag.Get("brief"))
 }
 
 // names returns the heading, followed by the names of the commands on as many lines as they need.

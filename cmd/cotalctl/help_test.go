@@ -34,6 +34,17 @@ func TestHelpFitsOneScreen(t *testing.T) {
 	}
 }
 
+func TestHelpBeginsWithTheMainJob(t *testing.T) {
+	t.Parallel()
+	help, _ := command(t, 0, "--help")
+	rows := strings.Split(help, "\n")[3:] // below the usage, the tagline and the first heading
+	for i, name := range []string{"matrix", "provision", "audit", "broker", "doctor", "mint", "fixtures"} {
+		if words := strings.Fields(rows[i][:min(len(rows[i]), helpWidth/2)]); len(words) < 3 || words[0] != name {
+			t.Errorf("got %q, want %s and what it does", rows[i], name)
+		}
+	}
+}
+
 func TestEveryHelpNamesTheNextCommand(t *testing.T) {
 	t.Parallel()
 	root := kong.Must(&cli{}).Model.Node
