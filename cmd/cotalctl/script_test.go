@@ -70,6 +70,7 @@ func scriptParams(t *testing.T, dir string) testscript.Params {
 			"encode":      encode,
 			"plane":       servePlane,
 			"refchain":    serveRefchain,
+			"publicdir":   publicDir,
 		},
 		Condition: func(name string) (bool, error) {
 			if name != "root" {
@@ -86,6 +87,18 @@ func scriptParams(t *testing.T, dir string) testscript.Params {
 			return nil
 		},
 	}
+}
+
+// publicdir: continue in a new directory that every user can reach. Both $REPO and $WORK may lie below a private directory, whose mode a
+// test must not change. That is why it is in /tmp and not in TMPDIR.
+func publicDir(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) > 0 {
+		ts.Fatalf("usage: publicdir")
+	}
+	dir, err := os.MkdirTemp("/tmp", "cotalctl-public-")
+	ts.Check(err)
+	ts.Defer(func() { _ = os.RemoveAll(dir) })
+	ts.Check(errors.Join(os.Chmod(dir, 0o755), ts.Chdir(dir)))
 }
 
 // exits N command args: run and compare the exit code.
