@@ -101,7 +101,7 @@ func testCalloutPages(t *testing.T, built programs) {
 		if r := finish(t, exec.Command("go", "build", "-o", program, program+".go")); r.code != 0 {
 			t.Fatal(r.stderr)
 		}
-		testRenewingClient(t, built, program)
+		testRenewingClient(t, built, "'"+program+"'")
 	})
 }
 
@@ -114,7 +114,7 @@ func TestScriptClients(t *testing.T) {
 	t.Run("JavaScript", func(t *testing.T) {
 		dir := saveSnippet(t, built, "JavaScript")
 		check(t, os.Symlink(*nodeModules, filepath.Join(dir, "node_modules")))
-		testRenewingClient(t, built, "node "+filepath.Join(dir, "client.mjs"))
+		testRenewingClient(t, built, "node '"+filepath.Join(dir, "client.mjs")+"'")
 	})
 	t.Run("Python", func(t *testing.T) {
 		if _, err := exec.LookPath("python3"); err != nil {
@@ -130,7 +130,7 @@ func TestScriptClients(t *testing.T) {
 		if r.code != 0 {
 			t.Skip("only the syntax was checked: nats-py[nkeys] is not installed")
 		}
-		testRenewingClient(t, built, strings.TrimSpace(r.stdout)+" "+file)
+		testRenewingClient(t, built, strings.TrimSpace(r.stdout)+" '"+file+"'")
 	})
 }
 

@@ -283,7 +283,7 @@ func testContexts(t *testing.T, built programs) {
 		t.Fatal(err)
 	}
 	for name, text := range map[string][]byte{"sys.creds": creds, "sys.jwt": []byte(s.user.JWT), "sys.nk": []byte(s.user.Seed + "\n"), "user.nk": s.nkey,
-		"bin/op": []byte("#!/bin/sh\ncase $2 in *none*) exit 1;; esac\nexec cat " + h.path("sys.creds") + "\n")} {
+		"bin/op": []byte("#!/bin/sh\ncase $2 in *none*) exit 1;; esac\nexec cat '" + h.path("sys.creds") + "'\n")} {
 		h.write(t, name, text)
 	}
 	socks, dialed := proxy(t)

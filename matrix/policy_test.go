@@ -99,10 +99,10 @@ func TestPolicySchema(t *testing.T) {
 	}
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(data))
 	c := jsonschema.NewCompiler()
-	if err := errors.Join(err, c.AddResource("policy.schema.json", doc)); err != nil {
+	if err := errors.Join(err, c.AddResource(schemaBase+"policy.schema.json", doc)); err != nil {
 		t.Fatal(err)
 	}
-	schema := c.MustCompile("policy.schema.json")
+	schema := c.MustCompile(schemaBase + "policy.schema.json")
 	for name, text := range policyExamples(t) {
 		if err := validate(t, schema, []byte(text)); err != nil {
 			t.Errorf("%s: %v", name, err)

@@ -21,6 +21,10 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
+// schemaBase makes the name of a schema a URL. The library would resolve a bare name in the working directory, and then fail to follow a
+// reference if that path has a space.
+const schemaBase = "test:///"
+
 // schemas caches the results of schemaFor by definition, because compiling takes as long as many validations.
 var schemas sync.Map
 
@@ -35,10 +39,10 @@ func schemaFor(t *testing.T, def string) *jsonschema.Schema {
 		t.Fatal(err)
 	}
 	c := jsonschema.NewCompiler()
-	if err := c.AddResource("contract.schema.json", doc); err != nil {
+	if err := c.AddResource(schemaBase+"contract.schema.json", doc); err != nil {
 		t.Fatal(err)
 	}
-	url := "contract.schema.json"
+	url := schemaBase + "contract.schema.json"
 	if def != "" {
 		url += "#/$defs/" + def
 	}

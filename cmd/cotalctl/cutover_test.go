@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -32,7 +33,11 @@ func (s *oldSite) path(name string) string { return filepath.Join(s.root, name) 
 // run runs a command line. $URL is the servers, and @ the site's folder.
 func (s *oldSite) run(code int, line string) string {
 	s.Helper()
-	out, _ := command(s, code, strings.Fields(strings.NewReplacer("$URL", s.url, "@", s.root).Replace(line+" --dir @/d"))...)
+	args := strings.Fields(line + " --dir @/d")
+	for i, arg := range args { // after the split, as the folder may have a space
+		args[i] = strings.NewReplacer("$URL", s.url, "@", s.root).Replace(arg)
+	}
+	out, _ := command(s, code, args...)
 	return out
 }
 
@@ -75,7 +80,13 @@ func (s *oldSite) start() string {
 func (s *oldSite) follow(plan string) {
 	for line := range strings.Lines(plan) {
 		if line, ok := strings.CutPrefix(line, "     cotalctl "); ok {
-			command(s, 0, strings.Fields(strings.NewReplacer("'", "", " -f ", " -f "+s.root+"/", " -o ", " -o "+s.root+"/").Replace(line))...)
+			args := regexp.MustCompile(`(?:'[^']*'|[^\s'])+`).FindAllString(line, -1)
+			for i, arg := range args {
+				if args[i] = strings.ReplaceAll(arg, "'", ""); i > 0 && (args[i-1] == "-f" || args[i-1] == "-o") {
+					args[i] = s.path(args[i])
+				}
+			}
+			command(s, 0, args...)
 		}
 	}
 }

@@ -102,7 +102,7 @@ func TestFullDiskCredential(t *testing.T) {
 func TestFullDiskEndsUp(t *testing.T) {
 	s := newPlaneShell(t)
 	disk := smallDisk(t, 16<<10)
-	dir, fill := " --dir "+filepath.Join(disk, "D"), filepath.Join(disk, "fill")
+	dir, fill := " --dir '"+filepath.Join(disk, "D")+"'", filepath.Join(disk, "fill")
 	start := func() shellJob {
 		up := s.start("cotalctl up --broker 127.0.0.1:-1" + dir)
 		s.await(`is ready on`, up.output)

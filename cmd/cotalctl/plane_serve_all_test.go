@@ -201,7 +201,7 @@ func TestHostTiming(t *testing.T) {
 	const rest, watch = 12 * time.Second, 10 * time.Second // an idle pull is long after 10 s
 	s, b := &planeShell{loginSite: newLoginSite(t)}, cotaltest.NewBroker(t, 1)
 	b.Grow(*hostSpaces, *hostAgents)
-	server, flags := b.Processes[0], fmt.Sprintf("--dir %s --server %s --exchange 127.0.0.1:0", b.Dir, b.URL)
+	server, flags := b.Processes[0], fmt.Sprintf("--dir '%s' --server %s --exchange 127.0.0.1:0", b.Dir, b.URL)
 	serve := func() (h hostJob, seconds float64) {
 		began := time.Now()
 		h = s.startHost(flags)
@@ -212,7 +212,7 @@ func TestHostTiming(t *testing.T) {
 		}
 		return h, time.Since(began).Seconds()
 	}
-	enable := "cotalctl plane enable --dir " + b.Dir
+	enable := "cotalctl plane enable --dir '" + b.Dir + "'"
 	for _, r := range b.Spaces {
 		enable += " " + r.Name
 	}

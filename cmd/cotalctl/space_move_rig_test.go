@@ -70,7 +70,7 @@ func (s *moveSite) forward(file string) (address string) {
 
 // switchTo returns the shell command that points the proxies for broker and plane to a directory's.
 func switchTo(work, dir string) string {
-	return "cd " + work + " && cp " + dir + ".name n && mv n name && { ! cp " + dir + ".plane n 2>/dev/null || mv n plane; }"
+	return `cd "` + work + `" && cp ` + dir + ".name n && mv n name && { ! cp " + dir + ".plane n 2>/dev/null || mv n plane; }"
 }
 
 func (s *moveSite) moveLine(from, to string) string {
