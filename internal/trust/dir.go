@@ -20,6 +20,7 @@ const (
 	operatorFile = "operator.jwt"
 	systemFile   = "system.jwt"
 	serverFile   = "server.conf"
+	ignoreFile   = ".gitignore"
 	lockFile     = "lock"
 	brokerLock   = "jetstream.lock"
 	brokerFile   = "broker.json"
@@ -48,7 +49,17 @@ func Open(path string) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
+	d.hideFromGit()
 	return d, d.checkKeys()
+}
+
+const ignoreAll = "# This directory holds private keys.\n*\n"
+
+// hideFromGit keeps git from staging the seeds. It leaves an existing .gitignore alone, and does nothing in a read-only directory.
+func (d *Dir) hideFromGit() {
+	if there, err := d.exists(ignoreFile); !there && err == nil {
+		_ = ReplaceFile(d.join(ignoreFile), []byte(ignoreAll))
+	}
 }
 
 // OpenRecords is Open without the check of every seed file, for callers that only read records.

@@ -69,6 +69,7 @@ func Ensure(ctx context.Context, path string, o Options) (d *Dir, made bool, err
 	if err != nil {
 		return nil, false, err
 	}
+	d.hideFromGit()
 	return d, !done, d.checkKeys()
 }
 
@@ -104,6 +105,9 @@ func (d *Dir) make(o Options) error {
 	if _, err := d.write(makingFile, []byte("being made; remove the directory or run again\n")); err != nil {
 		return err
 	}
+	if _, err := d.write(ignoreFile, []byte(ignoreAll)); err != nil {
+		return err
+	}
 	if err := d.remove("keys", "creds", systemFile); err != nil {
 		return err
 	}
@@ -131,7 +135,7 @@ func (d *Dir) unmake(cause error) error {
 	if errors.As(cause, &stopped) {
 		return cause
 	}
-	return errors.Join(cause, d.remove("keys", "creds", systemFile, makingFile))
+	return errors.Join(cause, d.remove("keys", "creds", systemFile, ignoreFile, makingFile))
 }
 
 // makeSystem writes the system account and its credentials, and drops the seeds that could sign more of them.

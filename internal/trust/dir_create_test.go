@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-var made = []string{"creds/doctor.creds", "creds/pusher.creds", "keys/keys/O", "operator.jwt", "system.jwt"}
+var made = []string{".gitignore", "creds/doctor.creds", "creds/pusher.creds", "keys/keys/O", "operator.jwt", "system.jwt"}
 
 func TestEnsureMakesOnce(t *testing.T) {
 	t.Parallel()
