@@ -156,6 +156,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if err != nil {
 		return a.report(result.complete(hookUsage(a, args, exit.Usage(err, "cotalctl --help, or cotalctl COMMAND --help"))))
 	}
+	warnRepeated(stderr, command.Path)
 	a.given, a.values = map[string]bool{}, map[string]string{}
 	for _, p := range command.Path {
 		switch {
