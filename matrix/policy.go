@@ -194,6 +194,7 @@ func (p *policy) expand(l *loader) {
 		pr.protectConsumers()
 		pr.answer(c)
 		pr.warnUnserved()
+		pr.warnIdleDenies()
 	}
 	c.Warnings = p.warnings
 	slices.SortStableFunc(p.rows, func(a, b policyRow) int { return a.node.Pos().Compare(b.node.Pos()) })

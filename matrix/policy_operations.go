@@ -66,6 +66,29 @@ func (pr *policyProfile) deny(n source.Node) {
 	pr.row(n, source.Object{"effect": "deny", "subscribe": s.text})
 }
 
+// warnIdleDenies warns of a deny that takes nothing away. It is probably mistyped, and leaves open what it was meant to close.
+func (pr *policyProfile) warnIdleDenies() {
+	granted := []subject.Pattern{"$SYS.REQ.USER.INFO"}
+	for _, s := range pr.subjects {
+		granted = append(granted, s.reach)
+	}
+	for _, s := range pr.services {
+		granted = append(granted, s.patterns...)
+	}
+	const idle = "deny %q overlaps no grant of the profile, so it denies nothing"
+	for _, s := range pr.denies {
+		switch {
+		case strings.ContainsAny(s.text, ";|"):
+			pr.warn(s, "deny %q is one subject, so it denies none of its parts", "several are written deny: [a, b]")
+		case slices.ContainsFunc(granted, s.overlaps) || pr.m.Has("rows"):
+		case s.text[0] == '-':
+			pr.warn(s, idle, "an item of a list needs a space after its dash: - "+s.text[1:])
+		default:
+			pr.warn(s, idle, "check its spelling, its case and its number of tokens; what no line grants is refused anyway")
+		}
+	}
+}
+
 // rawRowKeys are the keys of a row that a profile may write below "rows".
 var rawRowKeys = []string{"publish", "subscribe", "serve", "consume", "read", "kv", "stream", "system", "api", "effect", "each", "when",
 	"cite", "waivers"}
