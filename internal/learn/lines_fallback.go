@@ -28,6 +28,17 @@ func (l *learner) addBound(p *program, n *need) {
 	if !n.is("consume") || n.call.Consumer == "*" || n.store().name == "" || n.admittedBy(p.perms) {
 		return
 	}
+	if filters := p.filtersOf(n.call); filters != nil {
+		exact := p.line(n, n.call, "")
+		if filters[0] != ">" {
+			exact.value = withField(exact.value, "filter: "+list(filters))
+		}
+		exact.value = withField(exact.value, "create: false")
+		if _, err := l.try(p, exact); err == nil { // another line may describe the consumer, or the stream may be in another domain
+			l.propose(p, exact)
+			return
+		}
+	}
 	pr := p.line(n, n.call, "add the consumer's filter, if it has one")
 	pr.value = withField(pr.value, "create: false")
 	denies := slices.ContainsFunc(l.policy.Contract.Statements, func(s contract.Statement) bool {
@@ -40,6 +51,19 @@ func (l *learner) addBound(p *program, n *need) {
 			scalar(p.consumerName(n.call.Consumer)))
 	}
 	l.propose(p, pr)
+}
+
+// filtersOf returns the filters that the server reported for the consumer of a call, or nil if there are none that a policy can state.
+func (p *program) filtersOf(c calls.Call) (filters []string) {
+	for _, n := range p.needs {
+		if n.Filters != nil && n.call.Stream == c.Stream && n.call.Consumer == c.Consumer && writable(strings.Join(n.Filters, ".")) {
+			for _, filter := range n.Filters {
+				filters = append(filters, openEnd(filter))
+			}
+			break
+		}
+	}
+	return filters
 }
 
 func (l *learner) addInfo(p *program, n *need) {

@@ -9,6 +9,11 @@ import (
 // HeadBytes is how much of a delivered payload the record looks at.
 const HeadBytes = 256
 
+// DescribesConsumer reports whether a payload that begins with head is an answer to CONSUMER.INFO. The record looks at all of those.
+func DescribesConsumer(head []byte) bool {
+	return bytes.HasPrefix(head, []byte(`{"type":"io.nats.jetstream.api.v1.consumer_info_response"`))
+}
+
 // Conn records the events of one connection. It does not retain the byte slices passed to it.
 type Conn struct {
 	program *program
@@ -139,7 +144,7 @@ func (p *program) answer(op *Operation, m Message) {
 	case m.Status == 503:
 		answer = Nobody
 	case strings.HasPrefix(op.Subject, "$JS."):
-		p.apiAnswer(op, head)
+		p.apiAnswer(op, m.Head)
 	case m.Cut && len(head) < len(ack) && strings.HasPrefix(ack, string(head)):
 		answer = Unknown
 	case bytes.HasPrefix(head, []byte(ack)) && (field(head, `"seq":`) != nil || m.Cut && len(head) < HeadBytes),

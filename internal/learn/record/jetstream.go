@@ -99,13 +99,19 @@ func (p *program) ephemeral(stream, name string) bool {
 	return Classify(id) == NUID && !p.record.keep[name]
 }
 
-// apiAnswer reads the error code of an API call, and the name that the server chose for a consumer.
+// apiAnswer reads the error code of an API call, the filters of an existing consumer, and the name that the server chose for a consumer.
 func (p *program) apiAnswer(op *Operation, head []byte) {
 	call := apiCall(op.Subject)
 	if !bytes.HasPrefix(head, []byte(`{"type":"io.nats.jetstream.`)) || strings.HasPrefix(call, "DIRECT.") {
 		return
 	}
-	op.ErrCode = errCode(head)
+	op.ErrCode = errCode(head[:min(len(head), HeadBytes)])
+	var info consumerRequest
+	if DescribesConsumer(head) && json.Unmarshal(head, &info) == nil && info.Config.Durable != "" && op.Filters == nil && p.reserve(len(head)) {
+		if op.Filters = info.Config.Filters; op.Filters == nil {
+			op.Filters = []string{cmp.Or(info.Config.Filter, ">")}
+		}
+	}
 	if stream, ok := strings.CutPrefix(call, "CONSUMER.CREATE."); ok && !strings.Contains(stream, ".") {
 		p.record.ephemeralConsumers.put(p, stream+"."+string(field(head, `"name":"`)), true)
 	}

@@ -69,9 +69,10 @@ type Operation struct {
 	Body string
 
 	Answer  Answer
-	Stream  string // the stream that acknowledged the message
-	ErrCode int    // the JetStream error code of the last answer, or 0
-	Refused int    // how often the server reported a permissions violation
+	Filters []string // the filters in the server's answer to CONSUMER.INFO; ">" if the consumer has none
+	Stream  string   // the stream that acknowledged the message
+	ErrCode int      // the JetStream error code of the last answer, or 0
+	Refused int      // how often the server reported a permissions violation
 }
 
 // Fold is a token that was replaced by "*".

@@ -201,7 +201,10 @@ func (t *tap) message(s *stream, line []byte, args []string, headers bool) error
 	if err := s.pass(f.header); err != nil {
 		return err
 	}
-	if m.Head, err = s.in.Peek(min(f.payload, record.HeadBytes)); err != nil {
+	if m.Head, err = s.in.Peek(min(f.payload, record.HeadBytes)); record.DescribesConsumer(m.Head) && err == nil {
+		m.Head, err = s.in.Peek(min(f.payload, bufferSize))
+	}
+	if err != nil {
 		return err
 	}
 	if conn := t.conn.Load(); conn != nil {
