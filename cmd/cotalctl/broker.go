@@ -168,7 +168,7 @@ func (c *brokerConfigCmd) Run(a *app) error {
 	if _, err := a.stdout.Write(text); err != nil {
 		return err
 	}
-	if err := space.RecordConfig(a.env(), d, c.Listen); err != nil { // for example, a read-only directory
+	if err := space.RecordConfig(a.env(), d, c.Listen, c.Store); err != nil { // for example, a read-only directory
 		fmt.Fprintf(a.stderr, "cotalctl: warning: cannot record in the space directory that a server runs elsewhere: %s\n", err)
 	}
 	return nil

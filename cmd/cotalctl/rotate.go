@@ -108,9 +108,11 @@ func (c *rotateSystemCmd) Run(a *app) error {
 }
 
 type rotateOperatorCmd struct {
+	Server  string   `group:"Connection:" help:"Running servers, to keep the revocations that only they know. Restart them afterwards." placeholder:"URL[,URL…]"`
 	Offline bool     `help:"Change the directory even if it has servers elsewhere. Restart them afterwards."`
 	Timeout waitFlag `default:"10s" help:"Longest wait for another command that edits the directory. Default: ${default}." placeholder:"DURATION"`
 	dirFlag
+	tlsFlags
 	planFlags
 }
 
@@ -121,7 +123,12 @@ func (rotateOperatorCmd) Help() string {
 }
 
 func (c *rotateOperatorCmd) Run(a *app) error {
-	change, release, err := space.RotateOperator(a.env(), space.Request{Dir: c.Dir, Offline: c.Offline, PlanOnly: c.Plan, Restart: true, Timeout: c.Timeout.duration()})
+	req, err := serverFlags{c.Server, c.Offline, c.Timeout, c.tlsFlags}.request(c.Dir, "")
+	if err != nil {
+		return err
+	}
+	req.PlanOnly, req.Restart = c.Plan, true
+	change, release, err := space.RotateOperator(a.env(), req)
 	if err != nil {
 		return err
 	}

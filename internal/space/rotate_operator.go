@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/show"
@@ -31,34 +32,46 @@ func RotateOperator(env *Env, req Request) (*Change, func(), error) {
 		err = exit.Refused(fmt.Errorf("a broker runs on %s: %s", show.Path(req.Dir), connect.Redacted(running.URL)),
 			"stop it first: it would go on trusting the old operator, and refuse every account that the new one signs")
 	}
-	if err == nil {
-		err = errors.Join(s.checkNoRemoteServers(""), allHere(d))
+	if err == nil && req.Server == "" {
+		err = s.checkNoRemoteServers("")
+	}
+	var change *Change
+	if err = errors.Join(err, allHere(d)); err == nil {
+		change, err = s.planOperator()
 	}
 	if err != nil {
 		s.unlock()
 		return nil, nil, err
 	}
-	plan, err := operatorPlan(d)
-	return &Change{Plan: plan, Told: func() []string { return nil }, Apply: func() error {
-		if err := d.RotateOperator(env.Now(), env.Rand); err != nil {
-			return err
-		}
-		return s.writeConfig()
-	}}, s.unlock, err
+	return change, s.unlock, nil
 }
 
-func operatorPlan(d *trust.Dir) (*provision.Plan, error) {
-	accounts, err := d.Accounts()
+func (s *Space) planOperator() (*Change, error) {
+	accounts, err := s.dir.Accounts()
 	if err != nil {
 		return nil, err
 	}
-	signed := func(name string) provision.Action {
-		return provision.Action{Kind: provision.KindAccount, Name: name, Action: provision.Update, Diff: []string{"signed by the new operator"}}
+	held, warning, err := s.serverAccounts(accounts)
+	if err != nil {
+		return nil, err
 	}
 	actions := []provision.Action{{Kind: provision.KindKey, Name: "operator key", Action: provision.Create,
-		Diff: []string{d.OperatorKey() + " → a new one; the old seed is removed"}}, signed(contract.SystemAccount)}
-	for _, a := range accounts {
-		actions = append(actions, signed(a.Name))
+		Diff: []string{s.dir.OperatorKey() + " → a new one; the old seed is removed"}}}
+	if warning != "" {
+		actions[0].Diff = append(actions[0].Diff, "warning: "+warning)
 	}
-	return newPlan("", actions...), nil
+	onServers := trust.Revocations(held, s.env.Now())
+	for _, a := range append([]*trust.Account{{Name: contract.SystemAccount, Claims: s.dir.SystemClaims()}}, accounts...) {
+		diff := []string{"signed by the new operator"}
+		if n := trust.KeepRevocations(a.Claims, onServers); n > 0 {
+			diff = append(diff, "keeps "+describe.Count(n, "revocation")+" that only the servers had")
+		}
+		actions = append(actions, provision.Action{Kind: provision.KindAccount, Name: a.Name, Action: provision.Update, Diff: diff})
+	}
+	return &Change{Plan: newPlan("", actions...), Told: func() []string { return nil }, Apply: func() error {
+		if err := s.dir.RotateOperator(s.env.Now(), s.env.Rand, held...); err != nil {
+			return err
+		}
+		return s.writeConfig()
+	}}, nil
 }

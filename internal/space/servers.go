@@ -186,8 +186,8 @@ func (s *Space) checkNoRemoteServers(by string) error {
 		"cotalctl provision space "+s.name+" --server URL")
 }
 
-// RecordConfig records that a configuration was printed for a server with the given listen address.
-func RecordConfig(env *Env, d *trust.Dir, address string) error {
+// RecordConfig records that a configuration was printed for a server with the given listen address and store.
+func RecordConfig(env *Env, d *trust.Dir, address, store string) error {
 	ctx, cancel := context.WithTimeout(env.Context, recordWait)
 	defer cancel()
 	unlock, err := d.Lock(ctx)
@@ -195,7 +195,7 @@ func RecordConfig(env *Env, d *trust.Dir, address string) error {
 		return err
 	}
 	defer unlock()
-	return d.RecordServers(trust.Server{Address: address, By: "broker config"})
+	return d.RecordServers(trust.Server{Address: address, By: "broker config", Store: store})
 }
 
 // recordWait is how long RecordConfig waits for the directory's lock.

@@ -1,6 +1,7 @@
 package trust
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -16,7 +17,10 @@ import (
 //
 // The new key first becomes a signing key of the old operator. Then the accounts are signed with it, server.conf is rewritten, and the
 // operator is replaced. Both operators accept the new key, so a server can start after a kill at any step, and the next run resumes.
-func (d *Dir) RotateOperator(now time.Time, rand io.Reader) error {
+//
+// The accounts keep the revocations in held, the JWTs that servers have. They keep nothing else of those, because whoever stole the old key
+// may have signed them.
+func (d *Dir) RotateOperator(now time.Time, rand io.Reader, held ...string) error {
 	if !d.held.Load() {
 		return ErrNotLocked
 	}
@@ -25,7 +29,7 @@ func (d *Dir) RotateOperator(now time.Time, rand io.Reader) error {
 		return err
 	}
 	defer key.Wipe()
-	if err := d.signAll(key, now); err != nil {
+	if err := d.signAll(key, now, held); err != nil {
 		return err
 	}
 	if d.CopiedFrom() == "" { // a copied server.conf must stay: only it names the old location
@@ -89,19 +93,64 @@ func (d *Dir) nextOperator(now time.Time, rand io.Reader) (nkeys.KeyPair, string
 	return key, public, d.sign(operatorFile, &c, old, later(now, c.IssuedAt))
 }
 
+// Resolved returns the JWTs of accounts in the resolver folder of a server's store. The store "" is the directory itself.
+func (d *Dir) Resolved(store string, accounts []string) (tokens []string) {
+	for _, key := range accounts {
+		if text, err := readRegular(filepath.Join(cmp.Or(store, d.path), "resolver", key+".jwt")); err == nil {
+			tokens = append(tokens, string(text))
+		}
+	}
+	return tokens
+}
+
+// Revocations returns the revocations in account JWTs, by account. A revocation of all users is dated now at the latest, so that it cannot
+// close an account for the future.
+func Revocations(tokens []string, now time.Time) map[string]jwt.RevocationList {
+	out := map[string]jwt.RevocationList{}
+	for _, token := range tokens {
+		c, err := jwt.DecodeAccountClaims(token)
+		if err != nil {
+			continue // "" stands for a server that lacks the account
+		}
+		if out[c.Subject] == nil {
+			out[c.Subject] = jwt.RevocationList{}
+		}
+		for user, at := range c.Revocations {
+			if user == jwt.All {
+				at = min(at, now.Unix())
+			}
+			out[c.Subject].Revoke(user, time.Unix(at, 0))
+		}
+	}
+	return out
+}
+
+// KeepRevocations adds to an account those of its revocations that it lacks, and returns their number.
+func KeepRevocations(c *jwt.AccountClaims, byAccount map[string]jwt.RevocationList) (added int) {
+	for user, at := range byAccount[c.Subject] {
+		if at > c.Revocations[user] {
+			c.RevokeAt(user, time.Unix(at, 0))
+			added++
+		}
+	}
+	return added
+}
+
 // signAll signs the system account and the accounts of every space with a key of the operator.
-func (d *Dir) signAll(key nkeys.KeyPair, now time.Time) error {
+func (d *Dir) signAll(key nkeys.KeyPair, now time.Time, held []string) error {
 	accounts, err := d.Accounts()
 	if err != nil {
 		return err
 	}
+	onServers := Revocations(held, now)
+	KeepRevocations(d.system, onServers)
 	if err := d.sign(systemFile, d.system, key, later(now, d.system.IssuedAt)); err != nil {
 		return fmt.Errorf("%s: %w", systemFile, err)
 	}
 	for _, a := range accounts {
 		rel := accountRel(a.Space, a.Account)
 		err := d.writeMerged(a, a.follow(nil)) // servers still hold the JWT that is replaced
-		if err == nil {
+		if KeepRevocations(a.Claims, onServers); err == nil {
 			err = d.sign(rel, a.Claims, key, later(now, a.Claims.IssuedAt))
 		}
 		if err != nil {

@@ -14,8 +14,9 @@ const serversSchema = "cotalctl/servers/v1"
 
 // Server is an external server that uses the directory's keys.
 type Server struct {
-	Address string `json:"address"` // HOST:PORT, or a URL without user information
-	By      string `json:"by"`      // how it was recorded: "--server" or "broker config"
+	Address string `json:"address"`         // HOST:PORT, or a URL without user information
+	By      string `json:"by"`              // how it was recorded: "--server" or "broker config"
+	Store   string `json:"store,omitempty"` // the --store of broker config
 }
 
 type serverList struct {
@@ -52,7 +53,7 @@ func (d *Dir) RecordServers(servers ...Server) error {
 		return nil
 	}
 	slices.SortFunc(list, func(a, b Server) int {
-		return cmp.Or(strings.Compare(a.Address, b.Address), strings.Compare(a.By, b.By))
+		return cmp.Or(strings.Compare(a.Address, b.Address), strings.Compare(a.By, b.By), strings.Compare(a.Store, b.Store))
 	})
 	return d.writeNote(serversFile, serverList{serversSchema, list})
 }
