@@ -95,7 +95,9 @@ func judgeUndeclaredConsumers(j *judging) []Result {
 		var f finding
 		n := 0
 		f.unseen = h.eachConsumer(j.known(h), func(c seenConsumer) {
-			switch {
+			switch excess := j.excess(h, c); {
+			case excess != nil:
+				f.rows = append(f.rows, *excess)
 			case c.push() != "" || len(j.expect.Shape.Recognize(h.account, c.stream, c.Name)) > 0:
 			case j.expect.Shape.Unmanaged(h.account, c.stream):
 			case slices.Contains(j.open, c.stream) && !c.durable():
@@ -117,17 +119,25 @@ func judgeUndeclaredConsumers(j *judging) []Result {
 	})
 }
 
+// excess returns a result if a consumer gives a user of a policy more than its lines grant. D034 compares a pull consumer that a line
+// names.
+func (j *judging) excess(h *seenAccount, c seenConsumer) *Result {
+	existing := shape.Existing{Account: h.account, Stream: h.config(c.stream), Config: c.Config}
+	part := j.expect.Shape.Excess(existing)
+	if part == "" || c.push() == "" && len(j.expect.Shape.Names(existing)) > 0 {
+		return nil
+	}
+	return &Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: "delivers " + string(part) + ", which is more than the policy grants",
+		Hint: "cotalctl apply --plan says whose it may be, and how to remove it"}
+}
+
 // filters describes which subjects a consumer reads.
 func filters(c shape.Config) string {
 	var out []string
-	if s, _ := c["filter_subject"].(string); s != "" {
-		out = append(out, s)
+	for _, filter := range c.Filters() {
+		out = append(out, string(filter))
 	}
-	list, _ := c["filter_subjects"].([]any)
-	for _, v := range list {
-		out = append(out, fmt.Sprint(v))
-	}
-	if len(out) == 0 {
+	if out[0] == ">" {
 		return "reads everything"
 	}
 	return "reads " + strings.Join(out, ", ")

@@ -2,6 +2,7 @@ package matrix
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -174,6 +175,9 @@ func complete(cfg map[string]any, bucket bool) {
 		if v, ok := bucketDefaults[k.Name]; ok && bucket {
 			cfg[k.Name] = v
 		}
+	}
+	if cfg["sealed"] == true { // the server sets these when it seals a stream
+		maps.Copy(cfg, map[string]any{"deny_delete": true, "deny_purge": true, "allow_rollup_hdrs": false, "discard": "new", "max_age": int64(0)})
 	}
 }
 

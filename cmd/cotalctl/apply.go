@@ -17,12 +17,14 @@ import (
 type applyCmd struct {
 	File     string   `arg:"" optional:"" help:"Policy file. With --previous it only names the policy." placeholder:"FILE"`
 	Yes      bool     `short:"y" help:"Apply without asking."`
-	Force    bool     `help:"With --yes: also make changes that cannot be undone, which lose messages, delete an adopted password or revoke most users."`
+	Force    bool     `help:"With --yes: also make changes that can lose messages, widen access unseen, delete an adopted password or revoke most users."`
 	Out      string   `default:"creds" help:"Directory for the credentials of the listed users." placeholder:"DIR"`
 	Renew    []string `help:"Replace the credential of a listed user, or of all of a profile (with --force also the revoked ones); repeatable." placeholder:"NAME"`
-	Adopt    []string `help:"Take over a declared stream or bucket that this policy did not make; repeatable." placeholder:"NAME"`
+	Adopt    []string `help:"Take over a declared stream, bucket or STREAM/CONSUMER that this policy did not make; repeatable." placeholder:"NAME"`
 	Creds    string   `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
 	Previous bool     `help:"Return to the policy that the last change replaced."`
+
+	DeleteConsumers bool `help:"Delete the consumers of the policy's users that deliver more than it grants."`
 	planFlags
 	dirFlag
 	nscFlags
@@ -53,6 +55,8 @@ func (c *applyCmd) Run(a *app) error {
 		if err = askYes(a, "apply?", plan.Lines(), !c.json()); err == nil {
 			req.PlanOnly = false
 			plan, err = c.attempt(a, into, req, plan)
+		} else {
+			err = c.stillAdmitted(plan, err)
 		}
 	}
 	if plan != nil && c.json() {
@@ -89,11 +93,16 @@ func (c *applyCmd) attempt(a *app, into target.Target, req target.Request, confi
 	}
 	defer rollout.Close()
 	plan := rollout.Plan()
+	if c.Yes && !c.Force && !c.Plan {
+		plan.LeaveStores(apply.Refused, apply.Deletes, apply.Widens, apply.Revokes)
+	} else if !c.Plan {
+		plan.LeaveStores(apply.Refused)
+	}
 	if confirmed == nil && !c.json() {
 		printLines(a.stdout, plan.Lines()...)
 	}
 	if err := c.refusal(plan, confirmed); err != nil || plan.Pending() && req.PlanOnly {
-		return plan, err
+		return plan, c.stillAdmitted(plan, err)
 	}
 	if plan.Pending() {
 		err := rollout.Apply()
@@ -108,7 +117,7 @@ func (c *applyCmd) attempt(a *app, into target.Target, req target.Request, confi
 	if err = rollout.Conclude(); err == nil && !c.Plan {
 		err = target.State{Home: into.Home(), Policy: plan.Policy}.Settle()
 	}
-	if !c.json() && len(plan.With(apply.Unmet)) == 0 {
+	if !c.json() && len(plan.With(apply.Unmet))+len(plan.Undone) == 0 {
 		printLines(a.stdout, plan.Outcome(c.noServer(a)))
 	}
 	return plan, err
@@ -128,10 +137,12 @@ func (c *applyCmd) noServer(a *app) string {
 
 // refusal returns the reason why the plan must not be applied (exit code 3), or nil.
 func (c *applyCmd) refusal(plan, confirmed *apply.Plan) error {
-	refused, repairs, deletes := plan.With(apply.Refused), plan.With(apply.Repair), plan.With(apply.Deletes)
+	const force = "add --force if that is meant"
+	refused, repairs, deletes, widens := plan.With(apply.Refused), plan.With(apply.Repair), plan.With(apply.Deletes), plan.With(apply.Widens)
 	switch {
 	case confirmed != nil && !plan.Same(confirmed):
 		return planChanged()
+	case len(plan.Undone) > 0:
 	case len(refused) > 0:
 		return exit.Refused(fmt.Errorf("%s cannot be applied; nothing was changed", apply.Names(refused)), "the lines with ! say why")
 	case c.Plan && len(repairs) > 0:
@@ -141,12 +152,26 @@ func (c *applyCmd) refusal(plan, confirmed *apply.Plan) error {
 		return exit.Refused(errors.New("an adopted login would be deleted with its password; nothing was changed"),
 			"move its line outside the marks to keep it, or add --force")
 	case len(plan.With(apply.Revokes)) > 0:
-		return exit.Refused(errors.New("more than half of the users would be revoked; nothing was changed"), "add --force if that is meant")
+		return exit.Refused(errors.New("more than half of the users would be revoked; nothing was changed"), force)
+	case len(widens) > 0:
+		return exit.Refused(fmt.Errorf("the change widens access through %s; nothing was changed", apply.Names(widens)), force)
 	case len(deletes) > 0:
-		return exit.Refused(fmt.Errorf("the new settings of %s can delete messages; nothing was changed", apply.Names(deletes)),
-			"add --force if that is meant")
+		return exit.Refused(fmt.Errorf("the new settings of %s can delete messages or cannot be undone; nothing was changed", apply.Names(deletes)), force)
 	}
 	return nil
+}
+
+// stillAdmitted adds to the refusal of a whole run that its revocations were not made, and how to make them. err may be nil.
+func (c *applyCmd) stillAdmitted(plan *apply.Plan, err error) error {
+	refusal, ok := errors.AsType[*exit.Error](err)
+	if !ok || c.Plan || !plan.Revokes() {
+		return err
+	}
+	how := "cotalctl revoke NAME shuts one out now"
+	if c.Nsc != "" || c.Conf != "" {
+		how = "cotalctl revoke needs a space directory, so to revoke one now, apply the last policy without that user"
+	}
+	return exit.Refused(refusal.Err, refusal.Hint+". No user was revoked: "+how)
 }
 
 func planChanged() error {

@@ -84,7 +84,8 @@ func (c *applyCmd) load(a *app, into target.Target) (req target.Request, err err
 	if err := compiles(req.Policy); err != nil {
 		return req, err
 	}
-	req.Adopt, err = target.Adopted(req.Policy, c.Adopt)
+	req.DeleteConsumers = c.DeleteConsumers
+	req.Adopt, err = target.Adopted(req.Policy, c.Adopt, c.DeleteConsumers)
 	if err := cmp.Or(err, target.CheckRenew(c.Renew, req.Policy), apply.CheckUsers(req.Policy), apply.RunTests(req.Policy)); err != nil {
 		return req, err
 	}

@@ -3,6 +3,7 @@ package apply
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/describe"
@@ -80,6 +81,41 @@ func clientFilters(c *contract.Contract) map[string]string {
 	return out
 }
 
+// Place identifies the account of a target with JWTs into which an account of a policy goes. The first goes by its position, and its
+// place is ""; the others go by their names.
+func Place(c *contract.Contract, account string) string {
+	if account == c.Topologies[0].Accounts[0] {
+		return ""
+	}
+	return strings.ToLower(account)
+}
+
+// Moves returns an item for each profile that lands in another account of the target, where the same grants reach other messages. was and
+// is map the accounts of the two policies to those of the target.
+func Moves(old, next *contract.Contract, was, is func(account string) string) (items []Item) {
+	if old == nil {
+		return nil
+	}
+	before := old.Topologies[0]
+	for _, p := range Profiles(next) {
+		to := next.Topologies[0].Account(p.Name, p.Home)
+		from, text := to, "lands in another account, because account "+to+" changed its place in the list of accounts"
+		if q := old.Profiles[p.Name]; q != nil && before.Account(q.Name, q.Home) != to {
+			from = before.Account(q.Name, q.Home)
+			text = "moves from account " + from + " to " + to
+		}
+		if (from == contract.SystemAccount || slices.Contains(before.Accounts, from)) && was(from) != is(to) {
+			items = append(items, Item{Mark: Look, Kind: KindProfile, Name: p.Name, Effect: Widens, Text: text + ": its grants reach the messages there"})
+		}
+	}
+	return items
+}
+
+// MovesByPlace is Moves for a target with JWTs.
+func MovesByPlace(old, next *contract.Contract) []Item {
+	return Moves(old, next, func(account string) string { return Place(old, account) }, func(account string) string { return Place(next, account) })
+}
+
 // NoteRemoved asks for confirmation if a run removes more than half of the users.
 func (p *Plan) NoteRemoved(removed, before int) {
 	if 2*removed > before {
@@ -90,4 +126,11 @@ func (p *Plan) NoteRemoved(removed, before int) {
 // NoteUnlisted reports n users of earlier runs that stay as they are, because the policy has no "users" key.
 func (p *Plan) NoteUnlisted(n int) {
 	p.Warn(Note, KindPolicy, p.Policy, describe.Count(n, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
+}
+
+func filterText(filter *contract.Template) string {
+	if filter == nil {
+		return ">"
+	}
+	return filter.Source
 }

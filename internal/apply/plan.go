@@ -40,10 +40,11 @@ const (
 	Note    Effect = "note"    // information only
 	Change  Effect = "change"  // the policy file has changed
 	Repair  Effect = "repair"  // the target differs from the policy as it was last applied
-	Deletes Effect = "deletes" // a setting that can delete stored messages
+	Deletes Effect = "deletes" // a change that can lose stored messages, or that cannot be undone
+	Widens  Effect = "widens"  // a change that gives access which no line of the policy shows
 	Revokes Effect = "revokes" // more than half of the users are taken out, or a user loses a password for good
 	Unmet   Effect = "unmet"   // apply cannot change it, and the policy is not in force while it lasts
-	Refused Effect = "refused" // impossible, so nothing is applied
+	Refused Effect = "refused" // impossible; see LeaveStores
 )
 
 // Item is one line of a plan.
@@ -53,11 +54,14 @@ type Item struct {
 	Name     string  `json:"name"`
 	Text     string  `json:"text"` // "" if the whole profile, stream or user is added or removed
 	Effect   Effect  `json:"effect"`
-	Messages *uint64 `json:"messages,omitempty"` // number of messages in the stream or bucket
+	Messages *uint64 `json:"messages,omitempty"` // number of messages in the stream or bucket, or that wait for the consumer
+	Ends     bool    `json:"-"`                  // it removes a profile
 }
 
-// AboutStore reports whether an item of [Diff] concerns a stream, bucket or object store.
-func (i Item) AboutStore() bool { return i.Kind != KindProfile && i.Kind != KindPolicy }
+// AboutStore reports whether an item concerns a stream, bucket, object store or consumer.
+func (i Item) AboutStore() bool {
+	return slices.Contains([]string{KindStream, KindBucket, KindObjects, KindConsumer}, i.Kind)
+}
 
 // Reissue names a profile whose credentials must be minted and handed out again.
 type Reissue struct {
@@ -88,6 +92,7 @@ type Plan struct {
 	Reissue   []Reissue      `json:"reissue"`
 	Reconnect map[string]int `json:"reconnect"` // connected users, by profile
 	Written   []Credential   `json:"written"`
+	Undone    []string       `json:"undone"` // the stores and consumers whose changes the run leaves out
 	Applied   bool           `json:"applied"`
 	Servers   []string       `json:"servers"` // the servers on which the policy is in force
 	Counted   bool           `json:"counted"` // true if Servers is known to be complete
@@ -96,7 +101,7 @@ type Plan struct {
 // NewPlan returns an empty plan.
 func NewPlan(policy, target string) *Plan {
 	return &Plan{Schema: Schema, Policy: policy, Target: target, Items: []Item{}, Reissue: []Reissue{}, Reconnect: map[string]int{},
-		Written: []Credential{}, Servers: []string{}}
+		Written: []Credential{}, Undone: []string{}, Servers: []string{}}
 }
 
 // Add adds items, keeping the list sorted and free of duplicates.
@@ -127,15 +132,46 @@ func (p *Plan) With(effects ...Effect) []string {
 	return names
 }
 
+// Work reports whether the item is a difference between the target and the policy that apply is to remove.
+func (i Item) Work() bool { return i.Effect != Note && i.Effect != Unmet }
+
 // Pending reports whether the target differs from the policy.
-func (p *Plan) Pending() bool {
-	return len(p.With(Change, Repair, Deletes, Revokes, Refused))+len(p.Reissue) > 0
+func (p *Plan) Pending() bool { return slices.ContainsFunc(p.Items, Item.Work) || len(p.Reissue) > 0 }
+
+// Revokes reports whether the plan ends a credential.
+func (p *Plan) Revokes() bool {
+	return slices.ContainsFunc(p.Reissue, func(r Reissue) bool { return r.Ended }) ||
+		slices.ContainsFunc(p.Items, func(i Item) bool { return i.Work() && (i.Ends || i.Kind == KindUser && i.Mark != Add) })
+}
+
+// Urgent reports whether the plan has work that no store may hold up: it ends or renews a credential, or repairs something other than a
+// store, such as a server that lacks a revocation.
+func (p *Plan) Urgent() bool {
+	return p.Revokes() || slices.ContainsFunc(p.Items, func(i Item) bool {
+		return i.Effect == Repair && !i.AboutStore() || i.Work() && i.Kind == KindUser && i.Text != ""
+	})
+}
+
+// LeaveStores lets an urgent plan go ahead without its changes of stores and consumers, if only those have one of the blocking effects.
+// It leaves them all out, because they depend on each other.
+func (p *Plan) LeaveStores(blocking ...Effect) {
+	blocks := func(i Item) bool { return slices.Contains(blocking, i.Effect) }
+	if !p.Urgent() || !slices.ContainsFunc(p.Items, blocks) || slices.ContainsFunc(p.Items, func(i Item) bool { return blocks(i) && !i.AboutStore() }) {
+		return
+	}
+	for _, item := range p.Items {
+		if item.Work() && item.AboutStore() && !slices.Contains(p.Undone, item.Name) {
+			p.Undone = append(p.Undone, item.Name)
+		}
+	}
 }
 
 // Same reports whether two plans do the same. The numbers of messages and of connected users, and clients' consumers, may differ.
 func (p *Plan) Same(q *Plan) bool {
 	steps := func(items []Item) []Item {
-		return slices.DeleteFunc(slices.Clone(items), func(i Item) bool { return i.Effect == Unmet })
+		return slices.DeleteFunc(slices.Clone(items), func(i Item) bool {
+			return i.Effect == Unmet || i.Kind == KindConsumer && i.Mark == Remove && i.Effect == Change
+		})
 	}
 	return slices.Equal(p.Reissue, q.Reissue) && slices.EqualFunc(steps(p.Items), steps(q.Items), func(a, b Item) bool {
 		a.Messages, b.Messages = nil, nil

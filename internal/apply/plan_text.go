@@ -38,6 +38,9 @@ func (p *Plan) Lines() []string {
 			out = append(out, line)
 		}
 	}
+	if len(p.Undone) > 0 {
+		out = append(out, "left undone, so that the rest can be applied: "+strings.Join(p.Undone, ", "))
+	}
 	return append(out, p.users()...)
 }
 

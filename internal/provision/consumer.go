@@ -1,10 +1,11 @@
 package provision
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -13,6 +14,7 @@ import (
 
 // consumers plans the durables that are created with the space.
 func (p *planner) consumers(ctx context.Context) error {
+	first := len(p.actions)
 	for _, d := range contract.Sorted(p.space.Contract.Consumers) {
 		if !d.Standing || !p.here(d.Resource) {
 			continue
@@ -21,6 +23,7 @@ func (p *planner) consumers(ctx context.Context) error {
 			return fmt.Errorf("%s: consumer %s: %w", d.Pos, d.ID, err)
 		}
 	}
+	orderDurables(p.actions[first:])
 	return nil
 }
 
@@ -43,23 +46,25 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 		p.actions = append(p.actions, a)
 		return nil
 	}
-	var actual shape.Config
+	var actual *ConsumerInfo
 	if p.conn != nil {
-		if actual, err = p.conn.consumerConfig(ctx, stream, name); err != nil {
+		if actual, err = p.conn.consumer(ctx, stream, name); err != nil {
 			return err
 		}
 	}
 	verb := "create"
-	if actual != nil {
-		verb = "update"
-		decideConsumer(&a, shape.DiffConsumer(actual, declared), p.space.Contract.Policy)
-	}
 	a.apply = func(ctx context.Context) error {
 		c, err := p.lazy(ctx)
 		if err != nil {
 			return err
 		}
 		return writeConsumer(ctx, c, verb, stream, name, declared)
+	}
+	if p.space.Contract.Policy {
+		p.policyDurable(&a, stream, declared, actual)
+	} else if actual != nil {
+		verb = "update"
+		decideConsumer(&a, shape.DiffConsumer(actual.Config, declared))
 	}
 	p.actions = append(p.actions, a)
 	return nil
@@ -88,12 +93,12 @@ func (p *planner) setReplicas(ctx context.Context, d *contract.Consumer, declare
 	return nil
 }
 
-// decideConsumer turns a difference into an action. In a policy a filter is a grant, so refilter lets it change.
-func decideConsumer(a *Action, changes []shape.Change, refilter bool) {
+// decideConsumer turns a difference into an action.
+func decideConsumer(a *Action, changes []shape.Change) {
 	a.Action = None
 	for _, c := range changes {
 		a.Diff = append(a.Diff, c.String())
-		if !slices.Contains(mutable, c.Field) && !(refilter && strings.HasPrefix(c.Field, "filter_subject")) {
+		if !slices.Contains(mutable, c.Field) {
 			a.Action, a.Reason = Refuse, c.Field+" of a durable cannot be changed in place: that would make it a different consumer"
 		} else if a.Action != Refuse {
 			a.Action = Update
@@ -105,20 +110,18 @@ func decideConsumer(a *Action, changes []shape.Change, refilter bool) {
 // after a broker restart does not show the configuration in force (measured).
 func writeConsumer(ctx context.Context, c *Conn, verb, stream, name string, declared shape.Config) error {
 	body := map[string]any{"stream_name": stream, "config": declared, "action": verb}
-	var made struct {
-		Config shape.Config `json:"config"`
-	}
+	made := &ConsumerInfo{}
 	tail := "CONSUMER.CREATE." + stream + "." + name
 	if filter, ok := declared["filter_subject"].(string); ok {
 		tail += "." + filter
 	}
-	if err := c.api(ctx, tail, body, &made); err != nil {
+	if err := c.api(ctx, tail, body, made); err != nil {
 		return err
 	}
 	if verb == "update" {
 		var err error
-		if made.Config, err = c.consumerConfig(ctx, stream, name); err != nil {
-			return err
+		if made, err = c.consumer(ctx, stream, name); made == nil {
+			return cmp.Or(err, errors.New("another program deleted it meanwhile"))
 		}
 	}
 	if left := shape.DiffConsumer(made.Config, declared); len(left) > 0 {
@@ -127,29 +130,54 @@ func writeConsumer(ctx context.Context, c *Conn, verb, stream, name string, decl
 	return nil
 }
 
-// consumerConfig reads a consumer's configuration; a missing consumer or stream is (nil, nil).
-func (c *Conn) consumerConfig(ctx context.Context, stream, name string) (shape.Config, error) {
-	var info struct {
-		Config shape.Config `json:"config"`
-	}
-	err := c.api(ctx, "CONSUMER.INFO."+stream+"."+name, nil, &info)
-	if isCode(err, codeConsumerNotFound) || isCode(err, codeStreamNotFound) {
+// consumer reads a consumer; a missing consumer or stream is (nil, nil).
+func (c *Conn) consumer(ctx context.Context, stream, name string) (*ConsumerInfo, error) {
+	info := &ConsumerInfo{}
+	switch err := c.api(ctx, "CONSUMER.INFO."+stream+"."+name, nil, info); {
+	case isCode(err, codeConsumerNotFound) || isCode(err, codeStreamNotFound):
 		return nil, nil
+	case err != nil:
+		return nil, err
 	}
-	return info.Config, err
+	return info, nil
 }
 
-// Consumers reads the configuration of every consumer of a declared stream.
-func (s *Session) Consumers(ctx context.Context, account, stream string) ([]shape.Config, error) {
-	c, err := s.connAs(ctx, account, contract.RoleInspect)
+// consumerRole is the role that lists or deletes consumers. In a policy that is the provisioner, see [WithConsumerGrants].
+func (s *Session) consumerRole(usual string) string {
+	if s.space.Contract.Policy {
+		return contract.RoleProvision
+	}
+	return usual
+}
+
+// WithConsumerGrants returns a policy whose provisioner may list the consumers of all streams and, with deletes, delete them. Consumers
+// outlive the lines of a policy, so its own rows cannot name them all.
+func WithConsumerGrants(policy *contract.Contract, deletes bool) *contract.Contract {
+	requests, out := []string{"CONSUMER.LIST.>"}, *policy
+	if deletes {
+		requests = append(requests, "CONSUMER.DELETE.>")
+	}
+	topology, _ := policy.Topology("")
+	for _, account := range topology.Accounts {
+		for _, request := range requests {
+			out.Rows = append(slices.Clip(out.Rows), &contract.Row{ID: "BASE-CONSUMERS", Builtin: true, Account: account,
+				Profiles: []string{policy.Roles[contract.RoleProvision]}, Op: contract.Op{Kind: contract.OpAPI, Subject: contract.Lit(request)}})
+		}
+	}
+	return &out
+}
+
+// Consumers reads every consumer of a stream.
+func (s *Session) Consumers(ctx context.Context, account, stream string) ([]ConsumerInfo, error) {
+	c, err := s.connAs(ctx, account, s.consumerRole(contract.RoleInspect))
 	if err != nil {
 		return nil, err
 	}
-	var out []shape.Config
+	var out []ConsumerInfo
 	for {
 		var page struct {
 			Total     int
-			Consumers []struct{ Config shape.Config }
+			Consumers []ConsumerInfo
 			Missing   []string
 		}
 		if err := c.api(ctx, "CONSUMER.LIST."+stream, map[string]int{"offset": len(out)}, &page); err != nil {
@@ -158,9 +186,7 @@ func (s *Session) Consumers(ctx context.Context, account, stream string) ([]shap
 		if len(page.Missing) > 0 {
 			return nil, fmt.Errorf("consumers %q of stream %s do not answer: a server that holds them may be down", page.Missing, stream)
 		}
-		for _, info := range page.Consumers {
-			out = append(out, info.Config)
-		}
+		out = append(out, page.Consumers...)
 		if len(page.Consumers) == 0 || len(out) >= page.Total {
 			return out, nil
 		}
@@ -171,7 +197,7 @@ func (s *Session) Consumers(ctx context.Context, account, stream string) ([]shap
 func (s *Session) DeleteConsumer(account, stream, name string) Action {
 	a := Action{Kind: KindConsumer, Name: stream + "/" + name, Account: account, Action: Delete, Diff: []string{}}
 	a.apply = func(ctx context.Context) error {
-		c, err := s.connAs(ctx, account, contract.RoleTeardown)
+		c, err := s.connAs(ctx, account, s.consumerRole(contract.RoleTeardown))
 		if err != nil {
 			return err
 		}

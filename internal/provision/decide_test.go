@@ -91,7 +91,7 @@ func TestDecideConsumer(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a := Action{Diff: []string{}}
-			decideConsumer(&a, c.changes, false)
+			decideConsumer(&a, c.changes)
 			checkVerdict(t, a, c.want)
 		})
 	}

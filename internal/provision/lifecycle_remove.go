@@ -51,7 +51,7 @@ func (l *lifecycle) removeDurable(ctx context.Context, remover *lifecycle, c *co
 	if err != nil {
 		return Action{}, err
 	}
-	actual, err := conn.consumerConfig(ctx, stream, name)
+	actual, err := conn.consumer(ctx, stream, name)
 	if err != nil {
 		return Action{}, err
 	}

@@ -36,9 +36,18 @@ type Action struct {
 	Diff    []string `json:"diff"`
 	Reason  string   `json:"reason,omitempty"` // why the action is refused, and what to do
 	Store   *Store   `json:"-"`                // set for streams in the plan of a policy
+	Durable *Durable `json:"-"`                // set for consumers in the plan of a policy
+	Risks   []Risk   `json:"-"`                // set only in the plan of a policy
 
 	apply  func(context.Context) error
 	growth *growth // set if replicas must catch up after apply
+}
+
+// Risk is harm that a step can do, and that the user must agree to.
+type Risk struct {
+	Text     string
+	Widens   bool    // it gives somebody more access; otherwise it can lose messages
+	Messages *uint64 // the number of messages at stake, or nil
 }
 
 // Plan is what would change, in the order in which it would be applied.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
 // Space is what provisioning works on: a contract bound to one space, and a way to reach its accounts.
@@ -18,9 +19,11 @@ type Space struct {
 	Name     string
 	Settings map[string]string // values of the contract's settings, such as a default for an initial record
 	Replicas int               // applies to every stream; 0 means 1
-	Adopt    []string          // policy only: existing streams to take over
+	Adopt    []string          // policy only: existing streams, and consumers as STREAM/NAME, to take over
 	Single   bool              // policy only: use one replica, whatever is declared
 	Servers  int               // policy only: number of servers; 0 if unknown
+	// MadeUnmarked reports whether a policy made the consumer STREAM/NAME before cotalctl marked its consumers. It may be nil.
+	MadeUnmarked func(name string, actual shape.Config) bool
 	// Standstill is how long to wait for new replicas without progress. 0 means a minute, or the connect timeout if that is longer.
 	Standstill time.Duration
 	// Connect opens a connection to an account with a credential of a profile, compiled and minted for this one use.

@@ -10,10 +10,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/shape"
-	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Ownership says whether a policy may change a stream.
+// Ownership says whether a policy may change a stream or consumer.
 type Ownership int
 
 // The kinds of ownership. Only the first two are ever written to.
@@ -33,8 +32,34 @@ type Store struct {
 	Ownership Ownership
 	Messages  uint64
 	Actual    shape.Config // nil if the stream does not exist
+	Declared  shape.Config // nil if the stream is left alone
 	Changes   []shape.Change
 	Rollups   bool // true if the stream is left alone and allows rollups, which the policy forbids
+}
+
+// Next is the configuration of the stream after the run.
+func (s *Store) Next() shape.Config {
+	if s.Declared != nil {
+		return s.Declared
+	}
+	return s.Actual
+}
+
+// risks lists the changes of an existing stream that can lose messages or cannot be undone.
+func (s *Store) risks() (out []Risk) {
+	limits := []string{"max_age", "max_bytes", "max_msgs", "max_msgs_per_subject"}
+	for _, c := range s.Changes {
+		switch {
+		case c.Field == "sealed" && c.New != nil:
+			out = append(out, Risk{Text: "sealing cannot be undone: the stream will never store or remove a message again", Messages: &s.Messages})
+		case s.Messages > 0 && (slices.Contains(limits, c.Field) && shape.Weakens(c) || c.Field == "retention" && c.New != "limits"):
+			out = append(out, Risk{Text: "the new " + c.Field + " can delete messages", Messages: &s.Messages})
+		}
+	}
+	if lost := shape.Uncovered(s.Actual.Patterns("subjects"), s.Declared.Patterns("subjects")); lost != "" && s.Ownership == Adopted {
+		out = append(out, Risk{Text: "would no longer store all of " + string(lost)})
+	}
+	return out
 }
 
 // policyResources plans the streams of a policy, and lists the other streams of the account.
@@ -75,7 +100,7 @@ func (p *planner) orderUpdates(declared map[string]shape.Config) {
 	for rest := p.actions; len(rest) > 0 && rest[0].Action == Update; rest = rest[1:] {
 		next := slices.IndexFunc(rest, func(a Action) bool {
 			return a.Action == Update && !slices.ContainsFunc(rest, func(b Action) bool {
-				return b.Action == Update && b.Name != a.Name && overlap(declared[a.Name], b.Store.Actual)
+				return b.Action == Update && b.Name != a.Name && sharesSubjects(declared[a.Name], b.Store.Actual)
 			})
 		})
 		if next < 0 {
@@ -101,7 +126,10 @@ func (p *planner) policyResource(r *contract.Resource, declared shape.Config, ac
 	default:
 		store := p.complete(r, declared, actual)
 		a := p.streamAction(r, declared, actual)
-		a.Store = store
+		a.Store, a.Risks = store, store.risks()
+		if actual == nil && declared["sealed"] == true {
+			a.Action, a.Reason = Refuse, "the server seals only a stream that exists: apply it without sealed first"
+		}
 		want, have := shape.Number(declared[replicas]), int64(p.space.Servers)
 		if have > 0 && want > have && want > shape.Number(store.Actual[replicas]) {
 			a.Action, a.Reason = Refuse, fmt.Sprintf("%d replicas need as many servers, got %d: lower replicas, or add servers", want, have)
@@ -114,7 +142,7 @@ func (p *planner) policyResource(r *contract.Resource, declared shape.Config, ac
 func (p *planner) complete(r *contract.Resource, declared shape.Config, actual *streamInfo) *Store {
 	metadata := map[string]any{}
 	if actual != nil {
-		maps.Copy(metadata, actual.metadata())
+		maps.Copy(metadata, actual.Config.Metadata())
 	}
 	metadata[shape.PolicyMark] = p.space.Contract.Name
 	declared["metadata"] = metadata
@@ -124,12 +152,12 @@ func (p *planner) complete(r *contract.Resource, declared shape.Config, actual *
 		declared[replicas] = json.Number(fmt.Sprint(stated))
 	}
 	if actual == nil {
-		return &Store{}
+		return &Store{Declared: declared}
 	}
 	if r.Config[replicas] == nil {
 		declared[replicas] = actual.Config[replicas]
 	}
-	store := &Store{Messages: actual.State.Messages, Actual: actual.Config, Changes: shape.Diff(actual.Config, declared)}
+	store := &Store{Messages: actual.State.Messages, Actual: actual.Config, Declared: declared, Changes: shape.Diff(actual.Config, declared)}
 	if !p.marked(actual) {
 		store.Ownership = Adopted
 	}
@@ -137,12 +165,7 @@ func (p *planner) complete(r *contract.Resource, declared shape.Config, actual *
 }
 
 func (p *planner) marked(info *streamInfo) bool {
-	return info.metadata()[shape.PolicyMark] == p.space.Contract.Name
-}
-
-func (s *streamInfo) metadata() map[string]any {
-	m, _ := s.Config["metadata"].(map[string]any)
-	return m
+	return info.Config.Metadata()[shape.PolicyMark] == p.space.Contract.Name
 }
 
 // leave lists a stream that is left alone.
@@ -168,24 +191,15 @@ func (p *planner) refuseOverlaps(declared map[string]shape.Config) {
 	for i := range p.actions {
 		a := &p.actions[i]
 		for _, other := range p.actions {
-			if a.Action != None && other.apply == nil && overlap(declared[a.Name], other.Store.Actual) {
+			if a.Action != None && other.apply == nil && sharesSubjects(declared[a.Name], other.Store.Actual) {
 				a.Action, a.Reason = Refuse, "its subjects overlap those of stream "+other.Name+": change or remove that one first"
 			}
 		}
 	}
 }
 
-func overlap(a, b shape.Config) bool {
-	ours, _ := a["subjects"].([]any)
-	theirs, _ := b["subjects"].([]any)
-	for _, x := range ours {
-		for _, y := range theirs {
-			if subject.Overlaps(subject.Pattern(fmt.Sprint(x)), subject.Pattern(fmt.Sprint(y))) {
-				return true
-			}
-		}
-	}
-	return false
+func sharesSubjects(a, b shape.Config) bool {
+	return shape.Overlap(a.Patterns("subjects"), b.Patterns("subjects"))
 }
 
 // streams reads every stream of the account, by name. It returns none if c is nil, which means that the account does not exist yet.

@@ -34,6 +34,12 @@ func Unmarshal(data []byte, out any) error {
 	return nil
 }
 
+// Metadata returns the metadata of a stream or consumer, which may be nil.
+func (c Config) Metadata() map[string]any {
+	m, _ := c["metadata"].(map[string]any)
+	return m
+}
+
 // Number returns a setting as an integer, or 0.
 func Number(v any) int64 {
 	n, _ := v.(json.Number)

@@ -19,6 +19,8 @@ type Space struct {
 	scope          *compile.Scope
 	replicas       int
 	namedConsumers []*namedConsumer
+	readers        map[string]*reader // of a policy, by profile
+	profiles       []string           // the keys of readers, sorted
 }
 
 // Stream is a declared stream, or the one that backs a bucket.
@@ -63,6 +65,9 @@ func Declare(c *contract.Contract, t *contract.Topology, space string, replicas 
 		if err != nil {
 			return nil, fmt.Errorf("%s: consumer %s: %w", d.Pos, d.ID, err)
 		}
+	}
+	if c.Policy {
+		s.addReaders()
 	}
 	return s, s.rows()
 }

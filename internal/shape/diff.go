@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// PolicyMark is the metadata key under which a stream names the policy that manages it.
+// PolicyMark is the metadata key under which a stream or consumer names the policy that manages it.
 const PolicyMark = "cotalctl.policy"
 
 // Change is one setting that differs.
@@ -80,6 +80,9 @@ func DiffConsumer(actual, declared Config) []Change {
 	})
 }
 
+// unsetTexts are values that mean the same as leaving the setting out.
+var unsetTexts = map[string]string{"persist_mode": "default", "pause_until": "0001-01-01T00:00:00Z"}
+
 // significant maps zero values to nil, so that "unset" and "set to nothing" compare equal.
 func significant(field string, v any) any {
 	switch v := v.(type) {
@@ -88,7 +91,7 @@ func significant(field string, v any) any {
 			return nil
 		}
 	case string:
-		if v == "" || field == "persist_mode" && v == "default" { // the broker leaves the default mode out
+		if v == "" || v == unsetTexts[field] {
 			return nil
 		}
 	case json.Number:

@@ -3,7 +3,12 @@ package shape
 import (
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
 )
+
+// Contract returns what the space was declared from.
+func (s *Space) Contract() *contract.Contract { return s.c }
 
 // Policy reports whether the contract is a policy.
 func (s *Space) Policy() bool { return s.c != nil && s.c.Policy }
@@ -26,20 +31,19 @@ func (s *Space) StreamDiff(st Stream, actual Config) []Change {
 	if s.Unmanaged(st.Account, st.Name) {
 		return nil
 	}
-	metadata, _ := actual["metadata"].(map[string]any)
 	declared := st.Config
 	if s.c != nil {
 		declared = Keeping(s.c.Resources[st.ID], declared, actual)
 	}
 	return slices.DeleteFunc(Diff(actual, declared), func(c Change) bool {
-		return s.Policy() && (c.Field == "metadata" && metadata[PolicyMark] == s.c.Name ||
+		return s.Policy() && (c.Field == "metadata" && actual.Metadata()[PolicyMark] == s.c.Name ||
 			c.Field == "num_replicas" && s.c.Resources[st.ID].Config[c.Field] == nil)
 	})
 }
 
-// LeftToClient reports whether a consumer's setting is the choice of the client that creates it. A policy decides only its filter.
+// LeftToClient reports whether a consumer's setting is the choice of its client or its operator. A policy decides only its filter.
 func (s *Space) LeftToClient(c *Consumer, field string) bool {
-	return s.Policy() && !c.Standing && (!strings.HasPrefix(field, "filter_subject") || len(c.Filters) == 0)
+	return s.Policy() && (!strings.HasPrefix(field, "filter_subject") || !c.Standing && len(c.Filters) == 0)
 }
 
 // IsInbox reports whether a subject is below _INBOX…, or below the inbox prefix of a profile.

@@ -167,6 +167,7 @@ type accountEdit struct {
 	untrust   map[string][]string     // signing keys to remove, by account
 	outdated  []trust.Issued          // credentials that apply revokes
 	added     []string                // accounts that a policy adds to its space
+	rekeyed   []string                // profiles that get a new key in the system account
 }
 
 // accountSpec returns the desired state of an account: the contract's settings with s.edit applied.

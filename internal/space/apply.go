@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -80,6 +81,8 @@ func (r *Rollout) Close() {
 
 // applied reports whether apply manages the space. The record then names the directory's copy of the policy by a relative path.
 func (r Record) applied() bool { return r.Contract == filepath.ToSlash(trust.PolicyFile(r.Space)) }
+
+func (s *Space) applied() bool { return Record{SpaceInfo: s.info, Space: s.name}.applied() }
 
 // readRecord reads the previously applied policy. The directory is locked by now, so no other run can change it.
 func (r *Rollout) readRecord() error {
@@ -152,20 +155,24 @@ func (r *Rollout) connect() error {
 }
 
 func (r *Rollout) planStores() (err error) {
+	if r.stores, err = target.NewStores(r.req, r.state, r.plan, r.old); err != nil {
+		return err
+	}
 	s, sp := r.s, r.s.space()
+	if s.dialer != nil {
+		s.dialer.contract = provision.WithConsumerGrants(s.contract, r.req.DeleteConsumers)
+	}
 	offline := s.dir == nil || s.broker != nil // only the directory's own stores change
-	sp.Adopt, sp.Single, sp.Servers = r.req.Adopt, offline, len(s.servers)
-	r.stores = &target.Stores{Plan: r.plan, Old: r.old, Space: sp}
+	sp.Single, sp.Servers = offline, len(s.servers)
 	if offline {
 		if r.stores.Fleeting, err = s.inMemory(); err != nil {
 			return err
 		}
 	}
-	fresh := s.freshAccounts()
-	if err = r.stores.Compare(s.env.Context, fresh); err == nil && !r.stores.Exist() {
+	if err = r.stores.Compare(sp, s.freshAccounts()); err == nil && !r.stores.Exist() {
 		s.info.Replicas = sp.Replicas
 	}
-	return err
+	return r.stores.Refuse(err)
 }
 
 // planRecord plans changes that affect only the directory.
@@ -189,10 +196,9 @@ func (r *Rollout) Apply() error {
 	s := r.s
 	begin := func() error { return r.state.Begin(r.req) }
 	policy := func() error { return r.state.Record(r.req) }
-	stores := func() error { return r.stores.Apply(s.env.Context) }
 	system := func() error { return s.applySystem(r.system) }
 	err := target.InTurn(r.planner.PrepareOut, s.fitness.record, begin, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord,
-		s.writeConfig, s.recordServers, r.push, r.issueUsers, system, stores)
+		s.writeConfig, s.recordServers, r.push, r.issueUsers, system, r.stores.Apply)
 	r.plan.Applied = err == nil
 	return err
 }
@@ -240,11 +246,6 @@ func (r *Rollout) push() error {
 // a consumer delivers more than the policy grants.
 func (r *Rollout) Conclude() error {
 	s := r.s
-	if r.plan.Applied {
-		if err := r.stores.CheckConsumers(s.env.Context); err != nil {
-			return err
-		}
-	}
 	r.plan.Servers = append(r.plan.Servers, s.told()...)
 	if len(s.servers) > 0 {
 		others, err := s.missedServers()
@@ -256,5 +257,5 @@ func (r *Rollout) Conclude() error {
 		}
 		r.plan.Counted = true
 	}
-	return r.stores.Unmet()
+	return r.stores.Conclude()
 }

@@ -51,6 +51,14 @@ func (r *Rollout) planAccounts() error {
 
 // planSystem plans the keys of the profiles in the system account.
 func (r *Rollout) planSystem() (err error) {
+	usersOf := func(profile string) []trust.Issued {
+		return r.planner.Credentials(func(i trust.Issued) bool { return i.Profile == profile && r.s.signedBySystemKey(i) })
+	}
+	for _, p := range apply.Profiles(r.s.contract) {
+		if hasSystemKey(r.s.contract, r.s.topology, p) && r.planner.Revived(p.Name, usersOf(p.Name)) != "" {
+			r.s.edit.rekeyed = append(r.s.edit.rekeyed, p.Name)
+		}
+	}
 	if r.system, err = r.s.systemKeys(); err != nil {
 		return err
 	}
@@ -59,8 +67,7 @@ func (r *Rollout) planSystem() (err error) {
 		if !r.planner.Edited(apply.KindProfile, name) {
 			r.plan.Warn(apply.Repair, apply.KindProfile, name, "its key in the system account differs from the policy: "+a.Action+"d")
 		}
-		users := r.planner.Credentials(func(i trust.Issued) bool { return i.Profile == name && r.s.signedBySystemKey(i) })
-		if a.Action != provision.Update {
+		if users := usersOf(name); a.Action != provision.Update {
 			r.planner.Reissue(users, true, "the profile gets another signing key")
 		} else if added := apply.NewParams(r.old, r.s.contract, name); added != "" {
 			r.planner.Reissue(users, false, "the profile has the new parameter "+added)

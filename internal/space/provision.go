@@ -38,6 +38,7 @@ func (s *Space) Provision() (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.refuseRisks(plan)
 	moved, err := s.copyOf().actions()
 	if err != nil {
 		return nil, err
@@ -49,6 +50,15 @@ func (s *Space) Provision() (*Change, error) {
 	head = append(append(head, moved...), system.actions...)
 	plan.Actions = append(head, plan.Actions...)
 	return s.newChange(plan, func() error { return s.provision(plan, system) }), nil
+}
+
+// refuseRisks keeps provision from making a change of an applied policy that apply makes only with --force.
+func (s *Space) refuseRisks(plan *provision.Plan) {
+	for i, a := range plan.Actions {
+		if len(a.Risks) > 0 && s.applied() {
+			plan.Actions[i].Action, plan.Actions[i].Reason = provision.Refuse, a.Risks[0].Text+": make this change with cotalctl apply"
+		}
+	}
 }
 
 // provision writes the accounts, pushes them to the broker, and applies the plan.

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/embedded"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/shape"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -267,6 +268,9 @@ func (s *Space) space() *provision.Space {
 	}
 	sp := &provision.Space{Contract: Limited(s.contract, s.info.Limits), Topology: s.topology, Name: s.name, Settings: settings,
 		Replicas: s.info.Replicas}
+	if !s.applied() { // only provision has run here, so the policy's consumers are its own
+		sp.MadeUnmarked = func(string, shape.Config) bool { return true }
+	}
 	if s.dialer != nil {
 		sp.Connect = s.dialer.connect
 	}

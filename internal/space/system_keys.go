@@ -140,7 +140,7 @@ func (s *Space) planSystemKey(e *systemEdit, p *contract.Profile) error {
 	if err != nil {
 		return err
 	}
-	if !usable {
+	if !usable || slices.Contains(s.edit.rekeyed, p.Name) {
 		key, public, err := trust.NewSigningKey(s.env.Rand)
 		if err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -84,6 +85,22 @@ func (r *Report) match(old, next *Side) {
 	}
 	for _, key := range keysOf(old.profiles, next.profiles) {
 		r.profiles(old.profiles[key], next.profiles[key])
+	}
+	for _, b := range next.contracts {
+		for _, a := range old.contracts {
+			if a.Policy && b.Policy && a.Name == b.Name {
+				r.moves(a, b)
+			}
+		}
+	}
+}
+
+// moves adds the profiles that keep the name of their account, but land in another one. A new name makes them other parties anyway.
+func (r *Report) moves(old, next *contract.Contract) {
+	for _, item := range apply.MovesByPlace(old, next) {
+		if was := old.Profiles[item.Name]; was != nil && was.Home == next.Profiles[item.Name].Home {
+			r.add("profile "+item.Name, []Change{{Kind: "account", What: item.Text}}, nil)
+		}
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
-	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
@@ -53,6 +52,10 @@ func (r *rollout) chooseAccounts() error {
 		r.accounts[name] = free[at]
 		free = slices.Delete(free, at, at+1)
 	}
+	was := func(name string) string {
+		return cmp.Or(r.rec.Accounts[name], r.accounts[name], r.accounts[r.topology.Accounts[0]])
+	}
+	r.plan.Add(apply.Moves(r.old, r.Policy, was, func(name string) string { return r.accounts[name] })...)
 	return nil
 }
 
@@ -92,10 +95,6 @@ func (r *rollout) checkAccounts() error {
 			slices.ContainsFunc(delegated, func(n *natsconf.Node) bool { return n.Unknown() || n.Text() == account })) {
 			return refusal(callout.At, "the callout service decides on the logins of account "+account+", and ignores its list of users",
 				"use an account that allowed_accounts of the callout leaves out")
-		}
-		if js := r.site.block(account).Get("jetstream"); !global && target.HasStores(r.Policy, name) && !js.Enabled() && !js.Unknown() {
-			return refusal(r.site.block(account).At, "account "+account+" has no JetStream for the policy's streams and buckets",
-				"add jetstream: enabled to it")
 		}
 	}
 	if callout != nil && slices.ContainsFunc(apply.Profiles(r.Policy), (*contract.Profile).Leaf) {

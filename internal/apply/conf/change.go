@@ -30,9 +30,11 @@ func (r *rollout) changeTo(revision int, kept map[place][]string) (c change, err
 // planChange edits the configuration in memory, if it differs from the draft, and proves the result.
 func (r *rollout) planChange() error {
 	kept := r.keptVariables()
+	r.rec.Deletes = r.rec.Deletes || r.DeleteConsumers
 	if c, err := r.changeTo(r.rec.Revision, kept); err != nil || len(c.texts) == 0 && !r.drifted && c.digest == r.rec.Digest {
 		return err
 	}
+	r.rec.Deletes = r.DeleteConsumers
 	var c change
 	var err error
 	for again := true; again; again = r.keep(kept, unused(r.site, c.after, c.draft)) {

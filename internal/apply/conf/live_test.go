@@ -94,7 +94,7 @@ func TestKilledAfterEachStep(t *testing.T) {
 		}))
 		if !errors.Is(err, killed) {
 			f.check(err)
-			f.equal(steps, 11)
+			f.equal(steps, 12)
 			return
 		}
 		for range 2 { // check before and after the server reloads what the killed run left

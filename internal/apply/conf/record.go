@@ -49,6 +49,7 @@ type record struct {
 
 	Leaving []login `json:"leaving,omitempty"` // logins that this revision ends; kept only until the sections are written
 	Reached bool    `json:"reached,omitempty"` // a server has answered in some run
+	Deletes bool    `json:"deletes,omitempty"` // apply's own login may delete consumers, until the sections change again
 }
 
 // login records how one listed user authenticates.

@@ -88,7 +88,7 @@ func (r *rollout) Conclude() error {
 			return err
 		}
 	}
-	return target.InTurn(r.checkServers, (&target.Stores{Plan: r.plan}).Unmet)
+	return target.InTurn(r.checkServers, r.stores.Conclude)
 }
 
 // checkServers adds the servers that have loaded the policy to the plan, and fails if any has not.

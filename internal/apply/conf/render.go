@@ -206,6 +206,9 @@ func (r *rollout) withOwnLogins(revision int, kept map[place][]string) (d draft,
 			return d, "", err
 		}
 		perms.Pub.Allow.Add(append([]string{userInfo}, lookups...)...)
+		if r.rec.Deletes {
+			perms.Pub.Allow.Add("$JS.API.CONSUMER.DELETE.*.*")
+		}
 		if r.site.takesLeaves() {
 			perms.Pub.Allow.Add(connections)
 		}

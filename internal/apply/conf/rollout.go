@@ -35,6 +35,7 @@ type rollout struct {
 	now      int64
 	unlock   func()
 	plan     *apply.Plan
+	stores   *target.Stores
 	items    []apply.Item // added to the plan in one call, because every Plan.Add sorts
 
 	site            *site
@@ -127,7 +128,10 @@ func (r *rollout) finishPlan() error {
 func (r *rollout) Plan() *apply.Plan { return r.plan }
 
 // Close implements target.Rollout.
-func (r *rollout) Close() { r.unlock() }
+func (r *rollout) Close() {
+	r.stores.Close()
+	r.unlock()
+}
 
 // Apply implements target.Rollout. New secrets are on record before the configuration names them, and stay there until their files
 // are written, so the next run can finish a killed one.

@@ -13,41 +13,57 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
 
-// compareStores adds to a plan how the server at a URL differs. Accounts without stores are not asked: they may lack JetStream.
-func (r *rollout) compareStores(plan *apply.Plan, url string) (*target.Stores, error) {
-	stores := &target.Stores{Plan: plan, Old: r.old, Space: &provision.Space{
-		Contract: r.Policy, Topology: r.topology, Name: r.Policy.Name, Adopt: r.Adopt, Replicas: 1, Servers: len(r.servers),
+// compareStores adds to the plan of the stores how the server at a URL differs. Accounts without stores are not asked: they may lack
+// JetStream.
+func (r *rollout) compareStores(url string) error {
+	space := &provision.Space{Contract: r.Policy, Topology: r.topology, Name: r.Policy.Name, Replicas: 1, Servers: len(r.servers),
 		Connect: func(_ context.Context, account, _ string, _ compile.Input) (*provision.Conn, error) {
 			return r.dial(url, r.accounts[account])
-		}}}
+		}}
 	unasked := slices.DeleteFunc(slices.Clone(r.topology.Accounts), func(name string) bool {
-		return r.rec.Accounts[name] == r.accounts[name] && (target.HasStores(r.Policy, name) || target.HasStores(r.old, name))
+		return slices.Contains(contract.Sorted(r.rec.Accounts), r.accounts[name]) && r.stores.Concern(name)
 	})
-	err := stores.Compare(r.Context, unasked)
-	if errors.Is(err, nats.ErrNoResponders) {
-		if len(r.Policy.Resources) == 0 { // only the last policy had stores, and they were never made
-			err = stores.Compare(r.Context, r.topology.Accounts)
-		} else {
-			err = fmt.Errorf("JetStream is not enabled on the server: %w", err)
+	err := r.stores.Compare(space, unasked)
+	switch {
+	case !errors.Is(err, nats.ErrNoResponders):
+		return err
+	case len(r.Policy.Resources) == 0: // only an earlier policy had stores, and they were never made
+		return r.stores.Compare(space, r.topology.Accounts)
+	}
+	return fmt.Errorf("JetStream is not enabled on the server: %w", err)
+}
+
+// checkJetStream refuses stores in an account without JetStream.
+func (r *rollout) checkJetStream() error {
+	for _, name := range r.topology.Accounts {
+		account := r.accounts[name]
+		js := r.site.block(account).Get("jetstream")
+		if account != natsconf.GlobalAccount && target.HasStores(r.Policy, name) && !js.Enabled() && !js.Unknown() {
+			return refusal(r.site.block(account).At, "account "+account+" has no JetStream for the policy's streams and buckets",
+				"add jetstream: enabled to it")
 		}
 	}
-	if err != nil {
-		stores.Close()
-		return nil, err
-	}
-	return stores, nil
+	return nil
 }
 
 // planStores compares streams and buckets with a server. If none accepts apply's login yet, it shows only the policy's changes. A JetStream
 // failure must not block the removal of grants, so it fails the run only after the reload.
-func (r *rollout) planStores() error {
+func (r *rollout) planStores() (err error) {
+	r.plan.Add(r.items...)
+	if r.stores, err = target.NewStores(r.Request, r.state, r.plan, r.old); err != nil {
+		return err
+	}
+	if err := r.checkJetStream(); err != nil {
+		return r.stores.Refuse(err)
+	}
 	if url := r.serverThat(func(s server) bool { return s.admits }); url != "" {
-		stores, err := r.compareStores(r.plan, url)
-		if stores.Close(); err == nil {
+		if err = r.compareStores(url); err == nil {
 			return nil
 		} else if r.change == nil && len(r.lacking()) == 0 {
 			return r.storesFailed(err)
@@ -86,7 +102,7 @@ func (r *rollout) printLine(line string) {
 
 func (r *rollout) applyStores() error {
 	url := r.serverThat(func(s server) bool { return s.holds })
-	if url == "" {
+	if url == "" || len(r.plan.Undone) > 0 {
 		return nil
 	}
 	if err := r.applyShownStores(url); err != nil {
@@ -98,11 +114,11 @@ func (r *rollout) applyStores() error {
 // applyShownStores compares again, now that apply's login has its new permissions. It changes existing streams only as the plan showed.
 func (r *rollout) applyShownStores(url string) error {
 	found, news := apply.NewPlan(r.Policy.Name, r.plan.Target), apply.NewPlan(r.Policy.Name, r.plan.Target)
-	stores, err := r.compareStores(found, url)
-	if err != nil {
+	r.stores.Plan = found
+	err := r.compareStores(url)
+	if r.stores.Plan = r.plan; err != nil {
 		return err
 	}
-	defer stores.Close()
 	for _, item := range found.Items {
 		shown := slices.ContainsFunc(r.plan.Items, func(i apply.Item) bool { return i.Name == item.Name && i.Text == item.Text })
 		if !shown && item.Text != "" {
@@ -117,8 +133,9 @@ func (r *rollout) applyShownStores(url string) error {
 	if refused := news.With(apply.Refused); len(refused) > 0 {
 		return exit.Refused(fmt.Errorf("%s cannot be applied", apply.Names(refused)), "the lines with ! say why")
 	}
-	postponed := stores.Postpone(news.With(apply.Change, apply.Repair, apply.Deletes))
-	if err = stores.Apply(r.Context); len(postponed) == 0 {
+	postponed := r.stores.Postpone(news.With(apply.Change, apply.Repair, apply.Deletes, apply.Widens))
+	postponed = slices.Compact(slices.Sorted(slices.Values(append(postponed, news.With(apply.Deletes)...)))) // and consumers to delete
+	if err = r.stores.Apply(); len(postponed) == 0 {
 		return err
 	} else if err != nil { // a new stream may need subjects that a postponed change frees
 		r.printLine("! " + err.Error())

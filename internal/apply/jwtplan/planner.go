@@ -50,7 +50,7 @@ type Planner struct {
 // New starts a plan. old is nil if the policy was never applied.
 func New(req target.Request, plan *apply.Plan, old *contract.Contract) *Planner {
 	topology, _ := req.Policy.Topology("")
-	plan.Add(apply.Notes(old, req.Policy)...)
+	plan.Add(append(apply.Notes(old, req.Policy), apply.MovesByPlace(old, req.Policy)...)...)
 	return &Planner{Req: req, Plan: plan, Topology: topology, Old: old, Diff: apply.Diff(old, req.Policy), Roster: &trust.Roster{},
 		Accounts: map[string]*Account{}, Altered: map[string]bool{}, Unfiled: map[string]bool{}, files: map[string][]byte{}}
 }

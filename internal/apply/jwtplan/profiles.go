@@ -3,6 +3,7 @@ package jwtplan
 import (
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply"
@@ -16,7 +17,7 @@ func (r *Planner) PlanProfiles() error {
 	for _, item := range r.Diff {
 		if item.Kind == apply.KindProfile && item.Mark == apply.Remove && item.Text == "" {
 			n := len(r.Credentials(func(i trust.Issued) bool { return i.Profile == item.Name }))
-			item.Text = "profile removed: " + describe.Count(n, "credential") + " will be refused for good"
+			item.Text, item.Ends = "profile removed: "+describe.Count(n, "credential")+" will be refused for good", true
 		}
 		if !item.AboutStore() {
 			r.Plan.Add(item)
@@ -86,6 +87,9 @@ func (r *Planner) reviewKey(k trust.ScopedKey) error {
 	if reason == "" && !hasSeed {
 		reason = "the seed of the profile's signing key is lost"
 	}
+	if reason == "" {
+		reason = r.Revived(k.Profile, users)
+	}
 	if reason != "" {
 		r.setKey(k.Name, nil)
 		r.Dropped = append(r.Dropped, k.Key)
@@ -99,6 +103,33 @@ func (r *Planner) reviewKey(k trust.ScopedKey) error {
 		r.Reissue(users, false, "the profile uses other parameters")
 	}
 	return nil
+}
+
+// Revived returns why a profile needs a new key, or "": one of its credentials has a tag that the profile did not read and now does. The
+// credential got the tag for a parameter that was removed since, and its old value would fill the new lines.
+func (r *Planner) Revived(profile string, users []trust.Issued) string {
+	p := r.Req.Policy.Profiles[profile]
+	k := trust.ScopedKey{Profile: profile, Account: r.Topology.Account(p.Name, p.Home)}
+	was := r.OldTemplate(k)
+	is, err := Template(r.Req.Policy, k)
+	if was == nil || err != nil {
+		return ""
+	}
+	names := strings.Split(apply.NewParams(r.Old, r.Req.Policy, profile), ", ")
+	for _, tag := range is.Tags {
+		if tag.Param == "" && !slices.ContainsFunc(was.Tags, func(t *compile.Tag) bool { return t.Name == tag.Name }) {
+			names = append(names, tag.Name)
+		}
+	}
+	for _, name := range names {
+		has := func(tag string) bool { return strings.HasPrefix(strings.ToLower(tag), strings.ToLower(name)+":") }
+		if slices.ContainsFunc(users, func(i trust.Issued) bool { return slices.ContainsFunc(i.Tags, has) }) {
+			r.Plan.Warn(apply.Widens, apply.KindProfile, profile,
+				"old credentials still carry a value for "+name+", which would fill the new lines: the profile gets a new key")
+			return "it carries an old value for " + name
+		}
+	}
+	return ""
 }
 
 // OldTemplate is the template of a key under the policy as last applied, or nil.

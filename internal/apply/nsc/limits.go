@@ -26,7 +26,10 @@ func (r *rollout) checkLimits(a *account) {
 	}
 	const jetStream = "--js-disk-storage -1 --js-mem-storage -1"
 	limits := a.stored.Limits
-	refuse(target.HasStores(r.Req.Policy, a.role) && !limits.IsJSEnabled(), "it has no JetStream, which streams and buckets need", jetStream)
+	if target.HasStores(r.Req.Policy, a.role) && !limits.IsJSEnabled() { // about the streams, so that it blocks no revocation
+		r.Plan().Warn(apply.Refused, apply.KindStream, a.name,
+			"refused: it has no JetStream, which streams and buckets need: nsc edit account "+show.Arg(a.name)+" "+jetStream)
+	}
 	for _, p := range r.profilesIn(a.role) {
 		needs := fmt.Sprintf(", which profile %s at %s needs", p.Name, p.Pos)
 		refuse(a.stored.Expires > 0 && a.stored.Expires < r.Req.Now().Unix(), "it has expired", "--expiry 0")

@@ -29,7 +29,7 @@ type rollout struct {
 	operator *jwt.OperatorClaims
 	accounts []*account // the policy's accounts, followed by those that it no longer uses
 	servers  servers
-	stores   *target.Stores // nil if no server is asked
+	stores   *target.Stores
 	unlock   func()
 
 	drawn     map[string]string // new signing keys, by profile
@@ -207,13 +207,8 @@ func (r *rollout) removeSeeds() error {
 
 // Conclude implements target.Rollout.
 func (r *rollout) Conclude() error {
-	if err := r.proveInForce("policy", "apply"); err != nil || r.stores == nil {
-		return cmp.Or(err, r.storesErr)
+	if err := cmp.Or(r.proveInForce("policy", "apply"), r.storesErr); err != nil {
+		return err
 	}
-	if r.Plan().Applied {
-		if err := r.stores.CheckConsumers(r.Req.Context); err != nil {
-			return err
-		}
-	}
-	return r.stores.Unmet()
+	return r.stores.Conclude()
 }

@@ -19,9 +19,9 @@ import (
 )
 
 // planStores logs in only to the accounts in which the policy has or had streams or buckets.
-func (r *rollout) planStores() error {
-	if len(r.Plan().With(apply.Refused)) > 0 {
-		return nil
+func (r *rollout) planStores() (err error) {
+	if r.stores, err = target.NewStores(r.Req, r.state, r.Plan(), r.Old); err != nil || len(r.Plan().With(apply.Refused)) > 0 {
+		return err
 	}
 	var unasked []string
 	for _, role := range r.Topology.Accounts {
@@ -34,30 +34,28 @@ func (r *rollout) planStores() error {
 			return nil
 		case needed && key == "":
 			r.skipStores("a key of account " + a.name)
-			if r.missing = r.noPlainKey(a, "streams and buckets"); r.Req.PlanOnly {
+			if r.missing = r.stores.Refuse(r.noPlainKey(a, "streams and buckets")); r.Req.PlanOnly {
 				return nil
 			}
 			return r.missing
-		case !known || key == "" || !a.stored.Limits.IsJSEnabled() || !needed && !target.HasStores(r.Old, role):
+		case !known || key == "" || !a.stored.Limits.IsJSEnabled() || !r.stores.Concern(role):
 			unasked = append(unasked, role)
 		}
 	}
 	if len(r.servers.links) == 0 {
 		return nil
 	}
-	r.stores = &target.Stores{Plan: r.Plan(), Old: r.Old, Space: &provision.Space{Contract: r.Req.Policy, Topology: r.Topology,
-		Name: r.state.Policy, Replicas: 1, Adopt: r.Req.Adopt, Servers: len(r.servers.links[0].ids), Connect: r.dialAccount}}
 	return r.compareStores(unasked)
 }
 
 // compareStores compares streams and buckets. It defers a failure to Conclude, so that an unavailable stream cannot block a revocation.
 func (r *rollout) compareStores(unasked []string) error {
-	err := r.stores.Compare(r.Req.Context, unasked)
+	err := r.stores.Compare(&provision.Space{Contract: r.Req.Policy, Topology: r.Topology, Name: r.state.Policy, Replicas: 1,
+		Servers: len(r.servers.links[0].ids), Connect: r.dialAccount}, unasked)
 	if err == nil || r.Old == nil || r.Req.Context.Err() != nil {
 		return err
 	}
-	r.stores.Close()
-	r.stores, r.storesErr = nil, fmt.Errorf("the grants are in force, but streams and buckets were not compared: %w", err)
+	r.storesErr = fmt.Errorf("the grants are in force, but streams and buckets were not compared: %w", err)
 	r.Plan().Warn(apply.Unmet, apply.KindPolicy, r.state.Policy, "streams and buckets are neither compared nor changed: "+err.Error())
 	return nil
 }
@@ -75,11 +73,7 @@ func (r *rollout) skipStores(lacking string) {
 
 // applyStores creates and updates streams and buckets. The servers only need to know the accounts, not their latest version.
 func (r *rollout) applyStores() error {
-	if r.stores == nil {
-		return nil
-	}
-	err := r.stores.Apply(r.Req.Context)
-	if err != nil {
+	if err := r.stores.Apply(); err != nil {
 		return cmp.Or(r.proveInForce("policy", "apply"), err)
 	}
 	return nil
@@ -91,7 +85,8 @@ func (r *rollout) dialAccount(ctx context.Context, role, profile string, in comp
 	if err != nil {
 		return nil, err
 	}
-	cred, err := r.Minter().Issue(issue.Order{Contract: r.Req.Policy, Topology: r.Topology, Profile: r.Req.Policy.Profiles[profile],
+	policy := provision.WithConsumerGrants(r.Req.Policy, r.Req.DeleteConsumers)
+	cred, err := r.Minter().Issue(issue.Order{Contract: policy, Topology: r.Topology, Profile: policy.Profiles[profile],
 		Account: role, Input: in, After: signer.Revoked[jwt.All]}, signer.Issuer)
 	if err != nil {
 		return nil, err

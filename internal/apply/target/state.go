@@ -80,22 +80,27 @@ func (s State) Applied() (*contract.Contract, error) {
 }
 
 // Begin must be called before a run's first change. If the run is then killed, --previous undoes it, or finishes it if it was itself a
-// --previous run.
+// --previous run. The next run also knows under which policy the existing consumers were made.
 func (s State) Begin(req Request) error {
-	old, err := s.Read(appliedFile)
+	h, err := s.readHistory(req)
 	switch {
-	case err != nil || old == nil || bytes.Equal(old, req.Text):
+	case err != nil || bytes.Equal(h.applied, req.Text):
 		return err
-	case req.Returning:
-		return s.Write(req, returningFile, req.Text)
+	case h.applied != nil && req.Returning:
+		err = s.Write(req, returningFile, req.Text)
+	case h.applied != nil:
+		err = s.Write(req, returningFile, h.applied)
 	}
-	return s.Write(req, returningFile, old)
+	if err != nil {
+		return err
+	}
+	return s.writeHistory(req, h)
 }
 
 // Snapshot returns a function that undoes Begin and the writes of the named files, for a run that is refused after them.
 func (s State) Snapshot(req Request, names ...string) (restore func() error, err error) {
 	var steps []func() error
-	for _, name := range append(names, returningFile) {
+	for _, name := range append(names, returningFile, historyFile) {
 		data, err := s.Read(name)
 		if err != nil {
 			return nil, err
@@ -113,8 +118,11 @@ func (s State) Snapshot(req Request, names ...string) (restore func() error, err
 // Record keeps the policy of the request as the applied one, and the one that it replaces as the previous one.
 func (s State) Record(req Request) error {
 	old, err := s.Read(appliedFile)
+	if err == nil {
+		err = s.Begin(req)
+	}
 	if err == nil && old != nil && !bytes.Equal(old, req.Text) {
-		err = InTurn(func() error { return s.Begin(req) }, func() error { return s.Write(req, previousFile, old) })
+		err = s.Write(req, previousFile, old)
 	}
 	if err != nil {
 		return err

@@ -2,19 +2,16 @@ package target
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/shape"
 	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // clusterReplicas is the replica count of a new stream on a broker with at least that many servers.
@@ -31,84 +28,110 @@ func storeName(stream string) (kind, name string) {
 	return apply.KindStream, stream
 }
 
-// managed returns the configurations of the streams and consumers that a policy makes, by the names of their actions.
-func managed(c *contract.Contract) (map[string]shape.Config, error) {
+// managed returns the configurations of the streams and consumers that a policy makes, by the names of their actions. declared may be nil.
+func managed(declared *shape.Space) map[string]shape.Config {
 	out := map[string]shape.Config{}
-	if c == nil {
-		return out, nil
+	if declared == nil {
+		return out
 	}
-	topology, _ := c.Topology("")
-	scope, err := compile.NewScope(c, topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: c.Name}})
-	if err != nil {
-		return nil, err
-	}
-	for _, res := range contract.Sorted(c.Resources) {
-		if !res.Unmanaged && res.Domain == "" {
-			config, err := shape.StreamConfig(scope, res, 1)
-			if err != nil {
-				return nil, err
-			}
-			out[fmt.Sprint(config["name"])] = config
+	for _, st := range declared.Streams {
+		if !declared.Unmanaged(st.Account, st.Name) {
+			out[st.Name] = st.Config
 		}
 	}
-	for _, d := range contract.Sorted(c.Consumers) {
-		if d.Standing {
-			stream, config, err := shape.ConsumerConfig(scope, d, 0)
-			if err != nil {
-				return nil, err
-			}
-			out[fmt.Sprint(stream, "/", config["name"])] = config
-		}
+	for _, d := range declared.Durables {
+		out[d.Stream+"/"+d.Name] = d.Config
 	}
-	return out, nil
+	return out
 }
 
-// Adopted returns the streams behind the names given with --adopt.
-func Adopted(policy *contract.Contract, names []string) ([]string, error) {
-	all, err := managed(policy)
-	var known, streams []string
-	for _, stream := range contract.SortedKeys(all) {
-		if _, name := storeName(stream); !strings.Contains(name, "/") {
-			if known = append(known, name); slices.Contains(names, name) {
-				streams = append(streams, stream)
-			}
-		}
+// Adopted returns the streams and consumers behind the names given with --adopt. A run that deletes consumers may name any consumer.
+func Adopted(policy *contract.Contract, names []string, deleting bool) (adopted []string, err error) {
+	declared, err := declare(policy)
+	known := map[string]string{}
+	for action := range managed(declared) {
+		_, name := storeName(action)
+		known[name] = action
 	}
 	for _, name := range names {
-		if err == nil && !slices.Contains(known, name) {
-			err = exit.Usage(fmt.Errorf("--adopt, got %q, want a stream or bucket that the policy manages", name),
-				cmp.Or(source.Suggest(name, known), "declare it in the policy, without manage: false"))
+		if err == nil && known[name] == "" && !(deleting && strings.Contains(name, "/")) {
+			err = exit.Usage(fmt.Errorf("--adopt, got %q, want a stream, bucket or STREAM/CONSUMER that the policy manages", name),
+				cmp.Or(source.Suggest(name, contract.SortedKeys(known)), "declare it in the policy, without manage: false"))
 		}
+		adopted = append(adopted, cmp.Or(known[name], name))
 	}
-	return streams, err
+	return adopted, err
 }
 
-// Stores is the part of a rollout that concerns streams, buckets and consumers.
+// Stores is the part of a rollout that concerns streams, buckets and consumers. Until Compare has succeeded, it changes nothing.
 type Stores struct {
 	Plan     *apply.Plan
-	Old      *contract.Contract          // the policy as last applied, or nil
-	Space    *provision.Space            // the new policy, and how to connect to its accounts
 	Fleeting func(provision.Action) bool // reports a store in the memory of a broker that ends with this run; may be nil
 
-	diff    []apply.Item
-	session *provision.Session
-	steps   *provision.Plan
+	req        Request
+	state      State
+	history    *history
+	old, shape *shape.Space // the policy as last applied, which may be nil, and the new one
+	diff       []apply.Item
+
+	session   *provision.Session
+	steps     *provision.Plan
+	consumers []*consumer
+	blind     bool // the consumers of some stream could not be read
+}
+
+// NewStores reads the history of a policy. old is the policy as last applied, or nil.
+func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contract) (s *Stores, err error) {
+	s = &Stores{Plan: plan, req: req, state: state, diff: apply.Diff(old, req.Policy)}
+	var errs [3]error
+	s.history, errs[0] = state.readHistory(req)
+	s.old, errs[1] = declare(old)
+	s.shape, errs[2] = declare(req.Policy)
+	if err = cmp.Or(errs[:]...); err == nil && s.history.load(s.old) != nil {
+		err = state.damagedHistory()
+	}
+	return s, err
+}
+
+// Concern reports whether an account may have stores of the policy, or consumers from an earlier version of it.
+func (s *Stores) Concern(account string) bool {
+	return HasStores(s.req.Policy, account) || slices.ContainsFunc(s.history.Versions, func(v *version) bool {
+		return v.shape != nil && slices.ContainsFunc(v.shape.Streams, func(st shape.Stream) bool {
+			return !v.shape.Remote(st) && (st.Account == account || apply.Place(v.shape.Contract(), st.Account) == apply.Place(s.req.Policy, account))
+		})
+	})
 }
 
 // Compare adds to the plan how the servers differ from the policy. The accounts in fresh are not asked, and count as empty.
-func (s *Stores) Compare(ctx context.Context, fresh []string) (err error) {
+func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	s.Close()
-	if s.Space.Servers >= clusterReplicas {
-		s.Space.Replicas = max(s.Space.Replicas, clusterReplicas)
+	if space.Servers >= clusterReplicas {
+		space.Replicas = max(space.Replicas, clusterReplicas)
 	}
-	s.diff, s.session = apply.Diff(s.Old, s.Space.Contract), s.Space.Open()
-	if s.steps, err = s.session.Plan(ctx, fresh); err != nil {
+	space.Adopt, space.MadeUnmarked = s.req.Adopt, s.madeUnmarked
+	s.session = space.Open()
+	if s.steps, err = s.session.Plan(s.req.Context, fresh); err != nil {
 		return err
 	}
-	if err := s.describe(); err != nil {
+	planned := map[string]*provision.Durable{}
+	for _, a := range s.steps.Actions {
+		planned[a.Name] = a.Durable
+	}
+	s.readConsumers(planned)
+	s.checkWorkQueues()
+	s.report(s.req.DeleteConsumers)
+	s.describe()
+	return s.req.Context.Err()
+}
+
+// Refuse returns err, which keeps the stores from being changed. If the plan is urgent, it becomes an item instead.
+func (s *Stores) Refuse(err error) error {
+	if err == nil || !s.Plan.Urgent() || s.req.Context.Err() != nil {
 		return err
 	}
-	return s.CheckConsumers(ctx)
+	s.steps = nil
+	s.Plan.Warn(apply.Refused, apply.KindStream, "streams and buckets", "refused: "+err.Error())
+	return nil
 }
 
 // Exist reports whether Compare found any store.
@@ -137,8 +160,49 @@ func (s *Stores) Postpone(names []string) (postponed []string) {
 }
 
 // Apply creates and updates what Compare found.
-func (s *Stores) Apply(ctx context.Context) error {
-	return s.steps.Apply(ctx, nil)
+func (s *Stores) Apply() error {
+	if s.steps == nil || len(s.Plan.Undone) > 0 {
+		return nil
+	}
+	return s.steps.Apply(s.req.Context, nil)
+}
+
+// Conclude fails if a change was left undone, or if a consumer or a store allows more than the policy grants. Call it once all servers
+// enforce the policy: until then, clients can make consumers with their old grants.
+func (s *Stores) Conclude() error {
+	if len(s.Plan.Undone) > 0 {
+		return exit.Refused(fmt.Errorf("the users and grants are applied, but the changes of %s are left undone", apply.Names(s.Plan.Undone)),
+			"the lines with ! say why; correct the policy, or add --force for a change that is meant")
+	}
+	if err := s.settleConsumers(); err != nil {
+		return err
+	}
+	first := slices.IndexFunc(s.Plan.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet })
+	if first < 0 {
+		return nil
+	}
+	hint := "the lines with ! say why; change that on the server, or take the stream or bucket over with --adopt"
+	if s.Plan.Items[first].Kind == apply.KindConsumer {
+		hint = "have its client update the filter, or delete it with --delete-consumers or nats consumer rm STREAM NAME; then run apply again"
+	}
+	return exit.Refused(fmt.Errorf("the grants are applied, but the policy is not in force for %s", apply.Names(s.Plan.With(apply.Unmet))), hint)
+}
+
+// settleConsumers looks at the consumers again after a change, deletes those that it is told to, and updates the history.
+func (s *Stores) settleConsumers() (err error) {
+	if s.steps == nil || s.req.PlanOnly {
+		return nil
+	}
+	if s.Plan.Applied {
+		if s.readConsumers(nil); s.req.DeleteConsumers {
+			err = s.deleteExcess()
+		}
+		s.report(false)
+	}
+	if err := cmp.Or(err, s.req.Context.Err()); err != nil || s.blind || s.req.Offline {
+		return err
+	}
+	return s.remember()
 }
 
 // Close ends the connections. s may be nil.
@@ -148,15 +212,15 @@ func (s *Stores) Close() {
 	}
 }
 
-func (s *Stores) describe() error {
-	before, err := managed(s.Old)
-	if err != nil {
-		return err
-	}
+func (s *Stores) describe() {
+	before := managed(s.old)
 	for _, a := range s.steps.Actions {
 		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: a.Name, Effect: apply.Change}
 		if a.Store != nil {
 			item.Kind, item.Name = storeName(a.Name)
+		}
+		for _, risk := range a.Risks {
+			s.Plan.Add(risky(item, risk))
 		}
 		switch {
 		case a.Action == provision.Refuse:
@@ -165,7 +229,10 @@ func (s *Stores) describe() error {
 			s.describeNew(item, before[a.Name] != nil, s.Fleeting != nil && s.Fleeting(a))
 		case a.Action == provision.Update && a.Store != nil:
 			s.describeUpdate(item, a, before[a.Name])
-		case a.Action == provision.Update:
+		case a.Action == provision.Update && a.Durable.Ownership == provision.Adopted:
+			item.Mark, item.Text = apply.Add, strings.Join(append([]string{"adopted"}, a.Diff...), ", ")
+			s.Plan.Add(item)
+		case a.Action == provision.Update && len(a.Diff) > 0: // without a difference it only gets its mark, along with other work
 			if len(s.diff) == 0 {
 				item.Effect = apply.Repair
 			}
@@ -179,7 +246,13 @@ func (s *Stores) describe() error {
 			s.Plan.Warn(apply.Note, item.Kind, item.Name, a.Reason)
 		}
 	}
-	return nil
+}
+
+func risky(item apply.Item, risk provision.Risk) apply.Item {
+	if item.Effect, item.Text, item.Messages = apply.Deletes, risk.Text, risk.Messages; risk.Widens {
+		item.Effect = apply.Widens
+	}
+	return item
 }
 
 // describeNew adds a store or consumer that is created. A fleeting one is in the memory of the broker in this process.
@@ -226,33 +299,7 @@ func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before shap
 		case before == nil || !edited:
 			s.Plan.Warn(apply.Change, item.Kind, item.Name, c.String())
 		}
-		if lost := lostSubject(c); lost != "" && a.Store.Ownership == provision.Adopted {
-			s.Plan.Warn(apply.Deletes, item.Kind, item.Name, "would no longer store all of "+lost)
-		}
-		if deletesMessages(c) && a.Store.Messages > 0 {
-			item.Effect, item.Text, item.Messages = apply.Deletes, "the new "+c.Field+" can delete messages", &a.Store.Messages
-			s.Plan.Add(item)
-		}
 	}
-}
-
-// lostSubject returns an old subject of a stream that its new subjects do not cover, or "".
-func lostSubject(c shape.Change) string {
-	var kept []subject.Pattern
-	for _, text := range configTexts(shape.Config{c.Field: c.New}, "subjects") {
-		kept = append(kept, subject.Pattern(text))
-	}
-	for _, text := range configTexts(shape.Config{c.Field: c.Old}, "subjects") {
-		if _, lost := subject.WitnessOutside(subject.Pattern(text), kept); lost {
-			return text
-		}
-	}
-	return ""
-}
-
-func deletesMessages(c shape.Change) bool {
-	limits := []string{"max_age", "max_bytes", "max_msgs", "max_msgs_per_subject"}
-	return slices.Contains(limits, c.Field) && shape.Weakens(c) || c.Field == "retention" && c.New != "limits"
 }
 
 func leftAlone(item apply.Item, store *provision.Store) apply.Item {

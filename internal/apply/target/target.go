@@ -42,11 +42,13 @@ type Request struct {
 	Policy    *contract.Contract
 	Text      []byte   // the source of Policy
 	Returning bool     // true for --previous
-	Adopt     []string // streams to take over, see Adopted
+	Adopt     []string // streams and consumers to take over, see Adopted
 	Out       Out
 	Renew     []string // users, or profiles, whose credentials are replaced
 	Force     bool     // also renew users revoked by hand when Renew names their profile, and recreate lost records
 	PlanOnly  bool     // nothing may be written
+
+	DeleteConsumers bool // delete the consumers that are in the way, unless they may be another program's
 
 	Server  string        // comma-separated URLs; "" uses the target's default
 	Servers int           // expected number of servers; 0 if not given

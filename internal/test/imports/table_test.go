@@ -132,7 +132,7 @@ var table = map[string]rule{
 		mayNotName: pureIO,
 	},
 	"internal/shape": {
-		may:        []string{"compile", "internal/contract"},
+		may:        []string{"compile", "internal/contract", "internal/subject"},
 		never:      map[string]string{yaml: whyNoYAML, opa: whyNoOPA, natsServer: whyNoServer, natsGo: whyPureIO, "os/exec": whyPureIO},
 		mayNotName: pureIO,
 	},
@@ -245,7 +245,7 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyNoOPA, natsServer: whyNoServer, "os/exec": "a check of a live cluster starts nothing"},
 	},
 	"internal/provision": {
-		may: []string{"internal/contract", "internal/mint", "internal/shape", "internal/subject", "internal/trust",
+		may: []string{"internal/contract", "internal/mint", "internal/shape", "internal/trust",
 			"compile", "matrix", jwt, nkeys, natsGo},
 		never: map[string]string{opa: whyNoOPA, natsServer: "it speaks to a broker over its API, embedded or not",
 			"os/exec": "it speaks to a broker over its API, embedded or not"},
@@ -297,7 +297,7 @@ var table = map[string]rule{
 	},
 	"internal/apply/target": {
 		may: []string{"compile", "internal/apply", "internal/contract", "internal/exit", "internal/provision", "internal/shape", "internal/show",
-			"internal/source", "internal/subject", "internal/trust", "matrix", flock, natsGo, "golang.org/x/sync/errgroup"},
+			"internal/source", "internal/trust", "matrix", flock, natsGo, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/login": {
