@@ -141,7 +141,9 @@ func (p *Plan) Pending() bool { return slices.ContainsFunc(p.Items, Item.Work) |
 // Revokes reports whether the plan ends a credential.
 func (p *Plan) Revokes() bool {
 	return slices.ContainsFunc(p.Reissue, func(r Reissue) bool { return r.Ended }) ||
-		slices.ContainsFunc(p.Items, func(i Item) bool { return i.Work() && (i.Ends || i.Kind == KindUser && i.Mark != Add) })
+		slices.ContainsFunc(p.Items, func(i Item) bool {
+			return i.Ends || i.Kind == KindUser && i.Mark != Add && i.Work() && i.Effect != Refused
+		})
 }
 
 // Urgent reports whether the plan has work that no store may hold up: it ends or renews a credential, or repairs something other than a

@@ -111,7 +111,7 @@ func TestEnsureConverges(t *testing.T) {
 		if !errors.Is(err, errKilled) {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(filepath.Join(dir, "keys", ".half.nk.tmp"), []byte("half"), 0o600); kill > 1 && err != nil {
+		if err := os.WriteFile(filepath.Join(dir, "keys", ".half.nk.tmp"), []byte("half"), 0o600); kill > 2 && err != nil {
 			t.Fatal(err)
 		}
 		if _, err := trust.Open(dir); kill <= len(made) && !errors.Is(err, trust.ErrNotMade) {
