@@ -46,7 +46,7 @@ func (c *applyCmd) Run(a *app) error {
 	}
 	req, err := c.load(a, into)
 	if err != nil {
-		return err
+		return c.stillAdmitted(dropsUsers(into, req), err)
 	}
 	req.PlanOnly = c.Plan || !c.Yes
 	plan, err := c.attempt(a, into, req, nil)
@@ -56,7 +56,7 @@ func (c *applyCmd) Run(a *app) error {
 			req.PlanOnly = false
 			plan, err = c.attempt(a, into, req, plan)
 		} else {
-			err = c.stillAdmitted(plan, err)
+			err = c.stillAdmitted(plan.Revokes(), err)
 		}
 	}
 	if plan != nil && c.json() {
@@ -89,7 +89,7 @@ func (c *applyCmd) suggest(a *app, policy *contract.Contract) {
 func (c *applyCmd) attempt(a *app, into target.Target, req target.Request, confirmed *apply.Plan) (*apply.Plan, error) {
 	rollout, err := into.Plan(req)
 	if err != nil {
-		return nil, err
+		return nil, c.stillAdmitted(dropsUsers(into, req), err)
 	}
 	defer rollout.Close()
 	plan := rollout.Plan()
@@ -102,7 +102,7 @@ func (c *applyCmd) attempt(a *app, into target.Target, req target.Request, confi
 		printLines(a.stdout, plan.Lines()...)
 	}
 	if err := c.refusal(plan, confirmed); err != nil || plan.Pending() && req.PlanOnly {
-		return plan, c.stillAdmitted(plan, err)
+		return plan, c.stillAdmitted(plan.Revokes(), err)
 	}
 	if plan.Pending() {
 		err := rollout.Apply()
@@ -114,11 +114,16 @@ func (c *applyCmd) attempt(a *app, into target.Target, req target.Request, confi
 			return plan, err
 		}
 	}
+	shown := slices.Clone(plan.Items)
 	if err = rollout.Conclude(); err == nil && !c.Plan {
 		err = target.State{Home: into.Home(), Policy: plan.Policy}.Settle()
 	}
-	if !c.json() && len(plan.With(apply.Unmet))+len(plan.Undone) == 0 {
-		printLines(a.stdout, plan.Outcome(c.noServer(a)))
+	lines := plan.LinesSince(shown)
+	if len(plan.With(apply.Unmet))+len(plan.Undone) == 0 {
+		lines = append(lines, plan.Outcome(c.noServer(a)))
+	}
+	if !c.json() {
+		printLines(a.stdout, lines...)
 	}
 	return plan, err
 }
@@ -162,16 +167,28 @@ func (c *applyCmd) refusal(plan, confirmed *apply.Plan) error {
 }
 
 // stillAdmitted adds to the refusal of a whole run that its revocations were not made, and how to make them. err may be nil.
-func (c *applyCmd) stillAdmitted(plan *apply.Plan, err error) error {
-	refusal, ok := errors.AsType[*exit.Error](err)
-	if !ok || c.Plan || !plan.Revokes() {
+func (c *applyCmd) stillAdmitted(revokes bool, err error) error {
+	if err == nil || c.Plan || !revokes || codeOf(err) != exit.CodeFindings {
 		return err
 	}
 	how := "cotalctl revoke NAME shuts one out now"
 	if c.Nsc != "" || c.Conf != "" {
 		how = "cotalctl revoke needs a space directory, so to revoke one now, apply the last policy without that user"
 	}
-	return exit.Refused(refusal.Err, refusal.Hint+". No user was revoked: "+how)
+	return errors.Join(err, exit.Refused(errors.New("no user was revoked"), how))
+}
+
+// dropsUsers reports, without a plan, whether the policy lacks a user that the applied one lists.
+func dropsUsers(into target.Target, req target.Request) bool {
+	if req.Policy == nil || req.Policy.Users == nil {
+		return false
+	}
+	listed := map[string]bool{}
+	for _, u := range req.Policy.Users {
+		listed[u.Name] = true
+	}
+	old, _ := target.State{Home: into.Home(), Policy: req.Policy.Name}.Applied() // nil if it cannot be read
+	return old != nil && slices.ContainsFunc(old.Users, func(u contract.User) bool { return !listed[u.Name] })
 }
 
 func planChanged() error {

@@ -81,9 +81,9 @@ func clientFilters(c *contract.Contract) map[string]string {
 	return out
 }
 
-// Place identifies the account of a target with JWTs into which an account of a policy goes. The first goes by its position, and its
+// place identifies the account of a target with JWTs into which an account of a policy goes. The first goes by its position, and its
 // place is ""; the others go by their names.
-func Place(c *contract.Contract, account string) string {
+func place(c *contract.Contract, account string) string {
 	if account == c.Topologies[0].Accounts[0] {
 		return ""
 	}
@@ -113,7 +113,7 @@ func Moves(old, next *contract.Contract, was, is func(account string) string) (i
 
 // MovesByPlace is Moves for a target with JWTs.
 func MovesByPlace(old, next *contract.Contract) []Item {
-	return Moves(old, next, func(account string) string { return Place(old, account) }, func(account string) string { return Place(next, account) })
+	return Moves(old, next, func(account string) string { return place(old, account) }, func(account string) string { return place(next, account) })
 }
 
 // NoteRemoved asks for confirmation if a run removes more than half of the users.

@@ -112,7 +112,7 @@ func (p *Plan) Add(items ...Item) {
 		return cmp.Or(strings.Index(marks, a.Mark)-strings.Index(marks, b.Mark), slices.Index(kinds, a.Kind)-slices.Index(kinds, b.Kind),
 			cmp.Compare(a.Name, b.Name), cmp.Compare(a.Text, b.Text))
 	})
-	p.Items = slices.Compact(p.Items)
+	p.Items = slices.CompactFunc(p.Items, Item.Same)
 }
 
 // Warn adds an item marked "!".
@@ -130,6 +130,12 @@ func (p *Plan) With(effects ...Effect) []string {
 		}
 	}
 	return names
+}
+
+// Same reports whether two items differ at most in their number of messages.
+func (i Item) Same(other Item) bool {
+	i.Messages, other.Messages = nil, nil
+	return i == other
 }
 
 // Work reports whether the item is a difference between the target and the policy that apply is to remove.
@@ -175,8 +181,5 @@ func (p *Plan) Same(q *Plan) bool {
 			return i.Effect == Unmet || i.Kind == KindConsumer && i.Mark == Remove && i.Effect == Change
 		})
 	}
-	return slices.Equal(p.Reissue, q.Reissue) && slices.EqualFunc(steps(p.Items), steps(q.Items), func(a, b Item) bool {
-		a.Messages, b.Messages = nil, nil
-		return a == b
-	})
+	return slices.Equal(p.Reissue, q.Reissue) && slices.EqualFunc(steps(p.Items), steps(q.Items), Item.Same)
 }

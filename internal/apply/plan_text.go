@@ -44,6 +44,20 @@ func (p *Plan) Lines() []string {
 	return append(out, p.users()...)
 }
 
+// LinesSince is the text of the items about consumers that were found after an earlier state of the plan.
+func (p *Plan) LinesSince(earlier []Item) (out []string) {
+	shown := map[[2]string]bool{}
+	for _, item := range earlier {
+		shown[[2]string{item.Name, item.Text}] = true
+	}
+	for _, item := range p.Items {
+		if item.Kind == KindConsumer && !shown[[2]string{item.Name, item.Text}] {
+			out = append(out, item.Mark+" "+item.Name+"  "+item.Text)
+		}
+	}
+	return out
+}
+
 // folded merges user items that differ only in the name into one item.
 func (p *Plan) folded() []Item {
 	var out []Item

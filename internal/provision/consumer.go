@@ -150,10 +150,10 @@ func (s *Session) consumerRole(usual string) string {
 	return usual
 }
 
-// WithConsumerGrants returns a policy whose provisioner may list the consumers of all streams and, with deletes, delete them. Consumers
+// WithConsumerGrants returns a policy whose provisioner may inspect all streams and their consumers and, with deletes, delete those. Consumers
 // outlive the lines of a policy, so its own rows cannot name them all.
 func WithConsumerGrants(policy *contract.Contract, deletes bool) *contract.Contract {
-	requests, out := []string{"CONSUMER.LIST.>"}, *policy
+	requests, out := []string{"CONSUMER.LIST.>", "STREAM.INFO.>"}, *policy
 	if deletes {
 		requests = append(requests, "CONSUMER.DELETE.>")
 	}

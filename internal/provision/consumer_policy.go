@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// narrowedMark is the metadata key for the last stream sequence that a consumer delivered under a wider filter.
+// narrowedMark is the metadata key for the last stream sequence that a consumer delivered under wider filters, followed by those.
 const narrowedMark = "cotalctl.narrowed"
 
 // ConsumerInfo is an answer to CONSUMER.INFO.
@@ -33,11 +33,16 @@ type position struct {
 // Waiting is the number of messages that the consumer has yet to deliver or to get acknowledged.
 func (c *ConsumerInfo) Waiting() uint64 { return c.Pending + c.Unacked }
 
-// Redelivers reports whether messages from before a narrowing still wait for their acknowledgement. The server delivers them again
-// whatever the filter is.
-func (c *ConsumerInfo) Redelivers() bool {
-	last, _ := strconv.ParseUint(fmt.Sprint(c.Config.Metadata()[narrowedMark]), 10, 64)
-	return c.Unacked > 0 && c.AckFloor.Seq < last
+// Redelivers returns the filters from before a narrowing, as long as messages from then wait for their acknowledgement. The server
+// delivers those again whatever the filter is.
+func (c *ConsumerInfo) Redelivers() (filters []any) {
+	seq, rest, _ := strings.Cut(fmt.Sprint(c.Config.Metadata()[narrowedMark]), " ")
+	if last, _ := strconv.ParseUint(seq, 10, 64); c.Unacked > 0 && c.AckFloor.Seq < last {
+		for filter := range strings.FieldsSeq(rest) {
+			filters = append(filters, filter)
+		}
+	}
+	return filters
 }
 
 // Durable describes a consumer in the plan of a policy.
@@ -50,7 +55,8 @@ type Durable struct {
 
 // policyDurable plans a consumer of a policy. A policy states only filters, so an update keeps all other settings. actual may be nil.
 func (p *planner) policyDurable(a *Action, stream string, declared shape.Config, actual *ConsumerInfo) {
-	d, retention := &Durable{Declared: declared}, p.retention(stream)
+	store := p.actions[slices.IndexFunc(p.actions, func(a Action) bool { return a.Name == stream })].Store
+	d, retention := &Durable{Declared: declared}, store.Next()["retention"]
 	a.Durable, declared["metadata"] = d, map[string]any{shape.PolicyMark: p.space.Contract.Name}
 	if retention == "workqueue" {
 		d.rank = 3
@@ -82,7 +88,7 @@ func (p *planner) policyDurable(a *Action, stream string, declared shape.Config,
 		d.rank = 1
 	}
 	if d.Narrows && retention != "limits" {
-		a.Risks = append(a.Risks, Risk{Text: narrowingRisks[retention], Messages: new(actual.Waiting())})
+		a.Risks = append(a.Risks, Risk{Text: narrowingRisks[retention], Messages: &store.Messages})
 	}
 	if gained != "" && d.Ownership == Adopted {
 		a.Risks = append(a.Risks, Risk{Text: "its present readers would also get " + string(gained), Widens: true})
@@ -91,14 +97,8 @@ func (p *planner) policyDurable(a *Action, stream string, declared shape.Config,
 }
 
 var narrowingRisks = map[any]string{
-	"interest":  "the narrower filter can delete messages, because the stream keeps only what a consumer wants",
-	"workqueue": "the narrower filter can strand messages in the work queue, where its limits can delete messages",
-}
-
-// retention is the retention of a stream after the steps for streams.
-func (p *planner) retention(stream string) any {
-	a := p.actions[slices.IndexFunc(p.actions, func(a Action) bool { return a.Name == stream })]
-	return a.Store.Next()["retention"]
+	"interest":  "the narrower filter can delete messages of the interest stream",
+	"workqueue": "the narrower filter leaves subjects without a consumer, and limits can delete messages of the work queue",
 }
 
 // orderDurables lets an interest stream get its new consumers and wider filters first, so that no subject is without a consumer in
@@ -139,7 +139,11 @@ func (p *planner) refilter(ctx context.Context, stream string, d *Durable, plann
 	}
 	next := refiltered(now.Config, d.Declared)
 	if d.Narrows {
-		next.Metadata()[narrowedMark] = fmt.Sprint(now.Delivered.Seq)
+		words := append([]any{now.Delivered.Seq}, now.Redelivers()...)
+		for _, filter := range now.Config.Filters() {
+			words = append(words, filter)
+		}
+		next.Metadata()[narrowedMark] = strings.TrimSpace(fmt.Sprintln(words...))
 	}
 	return writeConsumer(ctx, c, "update", stream, name, next)
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -224,4 +225,25 @@ func (c *Conn) streams(ctx context.Context) (map[string]*streamInfo, error) {
 		more = len(page.Streams) > 0 && offset < page.Total
 	}
 	return out, nil
+}
+
+// HoldsOthers reports whether a stream has messages on other subjects than its configuration gives, as it does after it has lost a subject.
+// An error counts as yes.
+func (s *Session) HoldsOthers(ctx context.Context, account string, config shape.Config) bool {
+	c, err := s.conn(ctx, account)
+	all, within := math.MaxInt, 0
+	for _, filter := range config.Patterns("subjects") {
+		var info struct {
+			Total int
+			State struct {
+				Subjects int `json:"num_subjects"`
+			}
+		}
+		request := map[string]any{"subjects_filter": filter, "offset": math.MaxInt32} // past the end, so that only the number is sent
+		if err != nil || c.api(ctx, fmt.Sprint("STREAM.INFO.", config["name"]), request, &info) != nil {
+			return true
+		}
+		all, within = min(all, info.State.Subjects), within+info.Total
+	}
+	return within < all
 }

@@ -12,6 +12,7 @@ import (
 // more than a policy now grants.
 type Existing struct {
 	Account string // name in the topology
+	First   bool   // Account is the first one, which an earlier version of the policy may have called otherwise
 	Stream  Config
 	Config  Config
 	Pulled  bool // pull requests of the policy's users are open, and the server answers them without looking at permissions
@@ -73,25 +74,46 @@ func (s *Space) Declares(stream string) *Stream {
 	return nil
 }
 
+// declaration returns the declaration of a consumer's stream, or nil.
+func (s *Space) declaration(c Existing) *Stream {
+	if st := s.Declares(c.stream()); st != nil && s.isIn(*st, c.Account, c.First) {
+		return st
+	}
+	return nil
+}
+
+// HasStreams reports whether a stream is declared in an account. first is as in Existing.
+func (s *Space) HasStreams(account string, first bool) bool {
+	return slices.ContainsFunc(s.Streams, func(st Stream) bool { return s.isIn(st, account, first) })
+}
+
+func (s *Space) isIn(st Stream, account string, first bool) bool {
+	return !s.Remote(st) && (st.Account == account || first && st.Account == s.t.Accounts[0])
+}
+
 // Names returns the declarations that have the consumer's name.
 func (s *Space) Names(c Existing) []Consumer {
-	if st := s.Declares(c.stream()); st != nil {
+	if st := s.declaration(c); st != nil {
 		return s.Recognize(st.Account, st.Name, fmt.Sprint(c.Config["name"]))
 	}
 	return nil
 }
 
-// parts returns the subjects of a filter that the consumer's stream stores, or stored as this version of the policy declares it.
-func (s *Space) parts(c Existing, filter subject.Pattern) (out []subject.Pattern) {
+// ClientMade reports whether a line lets its client create the consumer, with its name and its filters.
+func (s *Space) ClientMade(c Existing) bool {
+	lines := s.Names(c)
+	return len(lines) > 0 && !lines[0].Standing &&
+		!slices.ContainsFunc(c.Config.Filters(), func(filter subject.Pattern) bool { return outside(lines, filter) })
+}
+
+// parts returns the subjects of a filter that the consumer's stream stores.
+func (c Existing) parts(filter subject.Pattern) (out []subject.Pattern) {
 	stored := c.Stream.Patterns("subjects")
 	if len(stored) == 0 || c.Stream["sources"] != nil || c.Stream["subject_transform"] != nil {
 		return []subject.Pattern{filter}
 	}
-	if st := s.Declares(c.stream()); st != nil {
-		stored = append(stored, st.Config.Patterns("subjects")...)
-	}
 	for _, p := range stored {
-		if part, ok := subject.Intersect(filter, p); ok && !slices.Contains(out, part) {
+		if part, ok := subject.Intersect(filter, p); ok {
 			out = append(out, part)
 		}
 	}
@@ -120,12 +142,12 @@ func outside(lines []Consumer, part subject.Pattern) bool {
 // Excess returns subjects that a user of the policy can get from a consumer although no line grants them, or "". It judges only the
 // consumers of declared streams.
 func (s *Space) Excess(c Existing) subject.Pattern {
-	if st := s.Declares(c.stream()); !s.Policy() || st == nil || st.Account != c.Account || s.Remote(*st) {
+	if !s.Policy() || s.declaration(c) == nil {
 		return ""
 	}
 	lines := s.Names(c)
 	for _, filter := range c.Config.Filters() {
-		for _, part := range s.parts(c, filter) {
+		for _, part := range c.parts(filter) {
 			if outside(lines, part) || s.leaks(c, len(lines) > 0, part) {
 				return part
 			}
@@ -167,9 +189,9 @@ func (s *Space) leaks(c Existing, named bool, part subject.Pattern) (reached boo
 // and is no longer granted. The server does not say who created a consumer, so it counts if any such user could have.
 func (s *Space) Lost(former *Space, c Existing) subject.Pattern {
 	lines := s.Names(c)
-	c.Pulled = c.Pulled && len(former.Names(c)) > 0
+	c.Pulled = c.Pulled && (!c.Durable() || len(former.Names(c)) > 0)
 	for _, filter := range c.Config.Filters() {
-		for _, part := range former.parts(c, filter) {
+		for _, part := range c.parts(filter) {
 			lost := func(name string) bool {
 				return s.readers[name].lost(former.readers[name], c, len(lines) > 0, filter, part)
 			}
@@ -190,9 +212,7 @@ func (r *reader) lost(was *reader, c Existing, named bool, filter, part subject.
 	switch to := c.deliverTo(); {
 	case to != "": // whoever created it, the user got the part
 		receivers, filter = r.matching(r.hears, to, nil, true), part
-	case c.Pulled && !named:
-		filter = part
-	case named || !r.pulls[stream]:
+	case named || !r.pulls[stream] && !c.Pulled:
 		return false
 	}
 	for _, receiver := range receivers {

@@ -3,12 +3,7 @@ package shape
 import (
 	"slices"
 	"strings"
-
-	"github.com/cotalctl/cotalctl/internal/contract"
 )
-
-// Contract returns what the space was declared from.
-func (s *Space) Contract() *contract.Contract { return s.c }
 
 // Policy reports whether the contract is a policy.
 func (s *Space) Policy() bool { return s.c != nil && s.c.Policy }

@@ -16,7 +16,7 @@ type values map[string][]string
 type reader struct {
 	account string
 	admin   bool
-	rows    []string // its rows in the long form, as text: they can grant consumers in ways that filters does not show
+	rows    []string // its rows in the long form that may grant consumers in ways that filters does not show
 	inbox   string
 	hears   []string            // its inbox and its subscriptions
 	filters map[string][]string // by stream
@@ -47,11 +47,6 @@ func (s *Space) addReaders() {
 			s.addRow(byName[row.Profiles[0]], row, streams)
 		}
 	}
-	for _, line := range s.c.Statements {
-		if line.Section == "profiles" && line.Key == "rows" {
-			byName[line.Name].rows = append(byName[line.Name].rows, line.Value)
-		}
-	}
 	for _, u := range s.c.Users {
 		byName[u.Profile].addUser(u)
 	}
@@ -63,6 +58,11 @@ func (s *Space) addRow(r *reader, row *contract.Row, streams map[string]string) 
 	switch op := row.Op; {
 	case row.Short == "admin":
 		r.admin = true
+	case row.Short == "" && op.Kind == contract.OpKV && op.Key != nil:
+		r.rows = append(r.rows, op.Resource+" "+op.Key.Source)
+	case row.Short == "" && (op.Kind == contract.OpAPI && reachesConsumers("$JS.API."+op.Subject.Source) ||
+		op.Kind == contract.OpPublish && reachesConsumers(op.Subject.Source)):
+		r.rows = append(r.rows, op.Subject.Source)
 	case op.Kind == contract.OpSubscribe:
 		r.hears = append(r.hears, op.Subject.Source)
 	case op.Kind == contract.OpConsume:
@@ -81,6 +81,10 @@ func (s *Space) addRow(r *reader, row *contract.Row, streams map[string]string) 
 		}
 		r.pulls[stream] = r.pulls[stream] || op.Unnamed && slices.Contains(op.Verbs, "next")
 	}
+}
+
+func reachesConsumers(publish string) bool {
+	return Overlap([]subject.Pattern{subject.Pattern(publish)}, []subject.Pattern{"$JS.API.CONSUMER.CREATE.>", "$JS.API.CONSUMER.DURABLE.>"})
 }
 
 func (r *reader) addUser(u contract.User) {

@@ -1,22 +1,29 @@
 package target
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // consumer is a consumer on a server, as the policy judges it.
 type consumer struct {
 	shape.Existing
 	info         provision.ConsumerInfo
+	store        *provision.Store
 	stream, name string
+	named        bool       // a line of the policy names it
+	ours         bool       // apply or a user of the policy made it
 	excess       string     // why it is in the way of the policy, or ""
-	deletable    bool       // the policy or one of its users made it, and apply would not have to make it again
+	deletable    bool       // it is ours, and apply would not have to make it again
 	madeUnder    []*version // the versions that explain the excess
 }
 
@@ -38,9 +45,9 @@ func (s *Stores) madeUnmarked(id string, actual shape.Config) bool {
 		})
 }
 
-// readConsumers judges the consumers of the streams that the policy's users can or could read. The consumers in planned are judged as
-// the plan leaves them.
-func (s *Stores) readConsumers(planned map[string]*provision.Durable) {
+// readConsumers judges the consumers of the streams that the policy's users can or could read. The consumers in planned, by account and
+// name, are judged as the plan leaves them.
+func (s *Stores) readConsumers(planned map[[2]string]*provision.Durable) {
 	s.Plan.Items = slices.DeleteFunc(s.Plan.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet && i.Kind == apply.KindConsumer })
 	s.consumers, s.blind = nil, false
 	for _, a := range s.steps.Actions {
@@ -53,57 +60,73 @@ func (s *Stores) readConsumers(planned map[string]*provision.Durable) {
 			s.blind = true
 			s.Plan.Warn(apply.Unmet, apply.KindConsumer, a.Name, "its consumers cannot be checked: "+err.Error())
 		}
+		holdsOthers := sync.OnceValue(func() bool { return s.session.HoldsOthers(s.req.Context, a.Account, a.Store.Next()) })
 		for _, info := range found {
-			c := &consumer{Existing: shape.Existing{Account: a.Account, Stream: a.Store.Actual, Config: info.Config}, info: info,
-				stream: a.Name, name: fmt.Sprint(info.Config["name"])}
-			if d := planned[c.id()]; d != nil && d.Ownership != provision.Unmarked {
+			c := &consumer{info: info, store: a.Store, stream: a.Name, name: fmt.Sprint(info.Config["name"]),
+				Existing: shape.Existing{Account: a.Account, First: s.isFirst(a.Account), Stream: a.Store.Next(), Config: info.Config}}
+			if d := planned[[2]string{a.Account, c.id()}]; d != nil && d.Ownership != provision.Unmarked {
 				c.Config = d.Declared
 			}
-			s.judge(c)
+			s.judge(c, holdsOthers)
 			s.consumers = append(s.consumers, c)
 		}
 	}
 }
 
 // judge finds out whether a consumer is in the way, and whether apply may delete it.
-func (s *Stores) judge(c *consumer) {
-	standing := func(d shape.Consumer) bool { return d.Standing }
-	clientMade := func(lines []shape.Consumer) bool { return len(lines) > 0 && !slices.ContainsFunc(lines, standing) }
+func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	versions := slices.DeleteFunc(slices.Clone(s.history.Versions), func(v *version) bool {
 		return v.shape == nil || !v.unchecked() && !slices.Contains(v.Suspects, c.key())
 	})
-	lines := s.shape.Names(c.Existing)
 	ours := c.Config.Metadata()[shape.PolicyMark] == s.req.Policy.Name || s.madeUnmarked(c.id(), c.Config) ||
-		slices.Contains(s.req.Adopt, c.id()) || clientMade(lines) || s.shape.ToOwnInbox(c.Existing) ||
-		slices.ContainsFunc(versions, func(v *version) bool { return clientMade(v.shape.Names(c.Existing)) })
-	c.Pulled = ours && c.info.Pulls > 0
-	excess := s.shape.Excess(c.Existing)
-	for _, v := range versions {
-		if lost := s.shape.Lost(v.shape, c.Existing); lost != "" {
-			excess, ours, c.madeUnder = lost, ours || !c.Durable(), append(c.madeUnder, v)
-		} else if excess != "" && len(v.shape.Names(c.Existing)) > 0 {
-			c.madeUnder = append(c.madeUnder, v)
+		slices.Contains(s.req.Adopt, c.id()) || slices.Contains(s.history.Own, c.key()) || s.shape.ToOwnInbox(c.Existing) ||
+		slices.ContainsFunc(versions, func(v *version) bool { return v.shape.ClientMade(c.Existing) })
+	c.Pulled = c.info.Pulls > 0 && (ours || !c.Durable())
+	excess, under := s.excess(c.Existing, versions)
+	if excess == "" && c.store.Messages > 0 { // asking the server is costly, so only if its answer matters
+		unbounded := c.Existing
+		unbounded.Stream = shape.Config{"name": c.stream}
+		if wider, widerUnder := s.excess(unbounded, versions); wider != "" && holdsOthers() {
+			excess, under = wider, widerUnder
 		}
 	}
 	if excess != "" {
-		c.excess = fmt.Sprintf("still delivers %s, which is more than the policy grants", excess)
+		c.excess, c.madeUnder = fmt.Sprintf("still delivers %s, which is more than the policy grants", excess), under
+	} else if filters := c.info.Redelivers(); filters != nil {
+		before := c.Existing
+		before.Config = maps.Clone(c.info.Config)
+		if before.Config["filter_subjects"] = filters; s.shape.Excess(before) != "" {
+			c.excess = "can deliver messages of its old filter again, until they are acknowledged"
+		}
 	}
-	c.deletable = ours && !slices.ContainsFunc(lines, standing)
+	lines := s.shape.Names(c.Existing)
+	c.named, c.ours = len(lines) > 0, ours || len(under) > 0 && !c.Durable()
+	c.deletable = c.ours && !(c.named && lines[0].Standing)
 }
 
-// loses returns the number of messages that an interest stream may delete together with the consumer.
+// excess returns subjects that a consumer delivers without a grant, and the versions under which a user may have been granted them.
+func (s *Stores) excess(c shape.Existing, versions []*version) (excess subject.Pattern, under []*version) {
+	for _, v := range versions {
+		if lost := s.shape.Lost(v.shape, c); lost != "" {
+			excess, under = lost, append(under, v)
+		}
+	}
+	return cmp.Or(s.shape.Excess(c), excess), under
+}
+
+// loses returns the number of messages of an interest stream, which can go with a consumer even if it no longer counts them as waiting.
 func (c *consumer) loses() uint64 {
 	if c.Stream["retention"] != "interest" {
 		return 0
 	}
-	return c.info.Waiting()
+	return max(c.store.Messages, c.info.Waiting())
 }
 
 // deletion is the item for deleting a consumer.
 func (c *consumer) deletion(why string) apply.Item {
 	item := apply.Item{Mark: apply.Remove, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Change, Text: "deleted, because it " + why}
 	if n := c.loses(); n > 0 {
-		item.Effect, item.Messages, item.Text = apply.Deletes, &n, item.Text+"; that can delete messages"
+		item.Effect, item.Messages, item.Text = apply.Deletes, &n, item.Text+"; that can delete messages of the interest stream"
 	}
 	return item
 }
@@ -114,19 +137,18 @@ func (s *Stores) report(deleting bool) {
 	for _, c := range s.consumers {
 		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Unmet, Text: "this consumer " + c.excess}
 		switch {
-		case c.excess != "" && c.deletable && deleting:
-			item = c.deletion(c.excess)
-		case c.excess != "" && c.deletable:
-			item.Text += "; --delete-consumers deletes it"
-		case c.excess != "" && len(s.shape.Names(c.Existing)) == 0:
-			item.Text += "; it may be another program's, so name it in a consume line or ask its owner to delete it"
-		case c.excess != "":
-		case c.info.Redelivers():
-			item.Text += "can deliver messages of its old filter again until they are acknowledged"
-		case c.deletable && c.Config.Metadata()[shape.PolicyMark] != nil && len(s.shape.Names(c.Existing)) == 0:
+		case c.excess == "" && c.deletable && !c.named && c.Config.Metadata()[shape.PolicyMark] != nil:
 			item.Effect, item.Text, item.Messages = apply.Note, "no longer in the policy: not deleted", new(c.info.Waiting())
-		default:
+		case c.excess == "":
 			continue
+		case c.deletable && deleting:
+			item = c.deletion(c.excess)
+		case c.deletable:
+			item.Text += "; --delete-consumers deletes it"
+		case !c.ours && !c.named:
+			item.Text += "; it may be another program's: name it in a consume line with create: false, or give it to --adopt and --delete-consumers"
+		case !c.ours:
+			item.Text += "; it may be another program's: widen the line, or give it to --adopt"
 		}
 		items = append(items, item)
 	}
@@ -137,15 +159,17 @@ func (s *Stores) report(deleting bool) {
 // middle of the run. If the other consumer is left over, and the request allows it, a step that deletes it goes first.
 func (s *Stores) checkWorkQueues() {
 	var steps []provision.Action
-	queues := map[string][]*consumer{} // the consumers of each work queue, as the steps so far leave them
+	queues := map[[2]string][]*consumer{} // the consumers of each work queue, as the steps so far leave them
 	for _, a := range s.steps.Actions {
+		stream, name, _ := strings.Cut(a.Name, "/")
+		queue := [2]string{a.Account, stream}
 		if a.Store != nil && a.Store.Next()["retention"] == "workqueue" {
-			queues[a.Name] = slices.DeleteFunc(append([]*consumer{}, s.consumers...), func(c *consumer) bool { return c.stream != a.Name })
+			queues[queue] = slices.DeleteFunc(append([]*consumer{}, s.consumers...), func(c *consumer) bool { return c.store != a.Store })
 		}
-		if stream, name, _ := strings.Cut(a.Name, "/"); a.Durable != nil && a.Action != provision.None && queues[stream] != nil {
+		if a.Durable != nil && a.Action != provision.None && queues[queue] != nil {
 			left := []*consumer{{stream: stream, name: name, info: provision.ConsumerInfo{Config: a.Durable.Declared}}}
-			for _, c := range queues[stream] {
-				leftOver := c.deletable && (c.excess != "" || len(s.shape.Names(c.Existing)) == 0)
+			for _, c := range queues[queue] {
+				leftOver := c.deletable && (c.excess != "" || !c.named)
 				switch {
 				case c.name == name:
 				case !shape.Overlap(c.info.Config.Filters(), a.Durable.Declared.Filters()):
@@ -157,10 +181,12 @@ func (s *Stores) checkWorkQueues() {
 					a.Action, a.Reason = provision.Refuse, "a work queue gives each subject to one consumer, and its filter overlaps that of "+c.name
 					if left = append(left, c); leftOver {
 						a.Reason += "; --delete-consumers deletes that one"
+					} else {
+						a.Reason += "; change that one first, in a run of its own"
 					}
 				}
 			}
-			queues[stream] = left
+			queues[queue] = left
 		}
 		steps = append(steps, a)
 	}
@@ -170,6 +196,8 @@ func (s *Stores) checkWorkQueues() {
 // deleteExcess deletes the consumers in the way that it may. One that takes messages with it must have been in the plan.
 func (s *Stores) deleteExcess() error {
 	announced := s.Plan.With(apply.Deletes)
+	var deleted []apply.Item
+	defer func() { s.Plan.Add(deleted...) }()
 	for _, c := range s.consumers {
 		if c.excess == "" || !c.deletable || c.loses() > 0 && !slices.Contains(announced, c.id()) {
 			continue
@@ -178,10 +206,7 @@ func (s *Stores) deleteExcess() error {
 		if err := step.Apply(s.req.Context, nil); err != nil {
 			return err
 		}
-		if item := c.deletion(c.excess); item.Effect == apply.Change && !slices.Contains(s.Plan.Items, item) {
-			s.Plan.Add(item)
-			fmt.Fprintf(s.req.Notes, "cotalctl: note: also deleted the consumer %q, which was made after the plan\n", c.id())
-		}
+		deleted = append(deleted, c.deletion(c.excess))
 		c.excess, c.deletable, c.madeUnder = "", false, nil
 	}
 	return nil
@@ -199,6 +224,11 @@ func (s *Stores) remember() error {
 		}
 		if kept.Suspects != nil {
 			h.Versions = append(h.Versions, kept)
+		}
+	}
+	for _, c := range s.consumers {
+		if c.excess != "" && c.deletable {
+			h.Own = append(h.Own, c.key())
 		}
 	}
 	for _, a := range s.steps.Actions {

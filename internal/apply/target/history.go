@@ -26,6 +26,7 @@ type history struct {
 	Schema   string     `json:"schema"`
 	Versions []*version `json:"versions"` // replaced versions of the policy, the oldest first
 	Foreign  []string   `json:"foreign"`  // consumers that the policy declares, but that apply found and did not make
+	Own      []string   `json:"own"`      // consumers in the way that a run has found to be the policy's, each with its filters
 
 	applied []byte // the policy as last applied
 }
@@ -69,7 +70,7 @@ func (s State) damagedHistory() error {
 }
 
 func (s State) writeHistory(req Request, h *history) error {
-	if len(h.Versions)+len(h.Foreign) == 0 {
+	if len(h.Versions)+len(h.Foreign)+len(h.Own) == 0 {
 		return os.RemoveAll(s.Path(historyFile))
 	}
 	return s.WriteJSON(req, historyFile, h)

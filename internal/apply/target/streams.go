@@ -95,11 +95,12 @@ func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contrac
 
 // Concern reports whether an account may have stores of the policy, or consumers from an earlier version of it.
 func (s *Stores) Concern(account string) bool {
-	return HasStores(s.req.Policy, account) || slices.ContainsFunc(s.history.Versions, func(v *version) bool {
-		return v.shape != nil && slices.ContainsFunc(v.shape.Streams, func(st shape.Stream) bool {
-			return !v.shape.Remote(st) && (st.Account == account || apply.Place(v.shape.Contract(), st.Account) == apply.Place(s.req.Policy, account))
-		})
-	})
+	had := func(v *version) bool { return v.shape != nil && v.shape.HasStreams(account, s.isFirst(account)) }
+	return HasStores(s.req.Policy, account) || slices.ContainsFunc(s.history.Versions, had)
+}
+
+func (s *Stores) isFirst(account string) bool {
+	return account == s.req.Policy.Topologies[0].Accounts[0]
 }
 
 // Compare adds to the plan how the servers differ from the policy. The accounts in fresh are not asked, and count as empty.
@@ -113,9 +114,9 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	if s.steps, err = s.session.Plan(s.req.Context, fresh); err != nil {
 		return err
 	}
-	planned := map[string]*provision.Durable{}
+	planned := map[[2]string]*provision.Durable{}
 	for _, a := range s.steps.Actions {
-		planned[a.Name] = a.Durable
+		planned[[2]string{a.Account, a.Name}] = a.Durable
 	}
 	s.readConsumers(planned)
 	s.checkWorkQueues()
@@ -183,7 +184,7 @@ func (s *Stores) Conclude() error {
 	}
 	hint := "the lines with ! say why; change that on the server, or take the stream or bucket over with --adopt"
 	if s.Plan.Items[first].Kind == apply.KindConsumer {
-		hint = "have its client update the filter, or delete it with --delete-consumers or nats consumer rm STREAM NAME; then run apply again"
+		hint = "the lines with ! say what helps; nats consumer rm STREAM NAME deletes any consumer. Then run apply again"
 	}
 	return exit.Refused(fmt.Errorf("the grants are applied, but the policy is not in force for %s", apply.Names(s.Plan.With(apply.Unmet))), hint)
 }

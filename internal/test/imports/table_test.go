@@ -297,7 +297,7 @@ var table = map[string]rule{
 	},
 	"internal/apply/target": {
 		may: []string{"compile", "internal/apply", "internal/contract", "internal/exit", "internal/provision", "internal/shape", "internal/show",
-			"internal/source", "internal/trust", "matrix", flock, natsGo, "golang.org/x/sync/errgroup"},
+			"internal/source", "internal/subject", "internal/trust", "matrix", flock, natsGo, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/login": {
