@@ -57,10 +57,13 @@ func (s *Space) askServers(keys []string) (tokens []string, err error) {
 		return nil, err
 	}
 	s.dialer = &dialer{env: s.env, dir: s.dir, contract: s.contract, url: s.req.Server, opts: s.req.Options, timeout: s.req.Timeout}
+	if err := s.connectSystem(); err != nil {
+		return nil, err
+	}
+	defer s.system.Close()
 	if err := s.findServers(0); err != nil || s.unproven != nil {
 		return nil, cmp.Or(err, s.unproven)
 	}
-	defer func() { s.system.Close() }()
 	for _, key := range keys {
 		held, err := s.heldByServers(key)
 		if err != nil {
