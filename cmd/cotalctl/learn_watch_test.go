@@ -53,6 +53,8 @@ func watchedStep(nc *nats.Conn, step string) (err error) {
 		_, err = js.CreateKeyValue(&nats.KeyValueConfig{Bucket: arg})
 	case "consumer":
 		_, err = js.ConsumerInfo("ORDERS", arg)
+	case "pull": // from an existing durable
+		_, err = orPanic(js.PullSubscribe("", arg, nats.Bind("ORDERS", arg), nats.SkipConsumerLookup())).Fetch(1)
 	case "say":
 		fmt.Println(arg)
 	case "signal": // signals learn, and waits to be stopped
