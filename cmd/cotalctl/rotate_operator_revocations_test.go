@@ -12,7 +12,7 @@ import (
 // A colleague revokes eve from a copy of the directory, so only the server knows of it when the operator is replaced.
 func TestRotateOperatorKeepsTheServersRevocations(t *testing.T) {
 	t.Parallel()
-	for _, source := range []string{"store", "neither"} {
+	for _, source := range []string{"store", "server", "neither"} {
 		t.Run(source, func(t *testing.T) {
 			t.Parallel()
 			p, home := newPolicyDir(t), t.TempDir()
