@@ -46,7 +46,7 @@ func (c *applyCmd) Run(a *app) error {
 	}
 	req, err := c.load(a, into)
 	if err != nil {
-		return c.stillAdmitted(dropsUsers(into, req), err)
+		return c.stillAdmitted(a, dropsUsers(into, req), err)
 	}
 	req.PlanOnly = c.Plan || !c.Yes
 	plan, err := c.attempt(a, into, req, nil)
@@ -56,7 +56,7 @@ func (c *applyCmd) Run(a *app) error {
 			req.PlanOnly = false
 			plan, err = c.attempt(a, into, req, plan)
 		} else {
-			err = c.stillAdmitted(plan.Revokes(), err)
+			err = c.stillAdmitted(a, plan.Revokes(), err)
 		}
 	}
 	if plan != nil && c.json() {
@@ -89,7 +89,7 @@ func (c *applyCmd) suggest(a *app, policy *contract.Contract) {
 func (c *applyCmd) attempt(a *app, into target.Target, req target.Request, confirmed *apply.Plan) (*apply.Plan, error) {
 	rollout, err := into.Plan(req)
 	if err != nil {
-		return nil, c.stillAdmitted(dropsUsers(into, req), err)
+		return nil, c.stillAdmitted(a, dropsUsers(into, req), err)
 	}
 	defer rollout.Close()
 	plan := rollout.Plan()
@@ -102,7 +102,7 @@ func (c *applyCmd) attempt(a *app, into target.Target, req target.Request, confi
 		printLines(a.stdout, plan.Lines()...)
 	}
 	if err := c.refusal(plan, confirmed); err != nil || plan.Pending() && req.PlanOnly {
-		return plan, c.stillAdmitted(plan.Revokes(), err)
+		return plan, c.stillAdmitted(a, plan.Revokes(), err)
 	}
 	if plan.Pending() {
 		err := rollout.Apply()
@@ -166,8 +166,8 @@ func (c *applyCmd) refusal(plan, confirmed *apply.Plan) error {
 	return nil
 }
 
-// stillAdmitted adds to the refusal of a whole run that its revocations were not made, and how to make them. err may be nil.
-func (c *applyCmd) stillAdmitted(revokes bool, err error) error {
+// stillAdmitted warns, if err refuses a whole run, that its revocations were not made, and says how to make them. It returns err.
+func (c *applyCmd) stillAdmitted(a *app, revokes bool, err error) error {
 	if err == nil || c.Plan || !revokes || codeOf(err) != exit.CodeFindings {
 		return err
 	}
@@ -175,7 +175,8 @@ func (c *applyCmd) stillAdmitted(revokes bool, err error) error {
 	if c.Nsc != "" || c.Conf != "" {
 		how = "cotalctl revoke needs a space directory, so to revoke one now, apply the last policy without that user"
 	}
-	return errors.Join(err, exit.Refused(errors.New("no user was revoked"), how))
+	fmt.Fprintln(a.stderr, "cotalctl: warning: this run revokes no user; "+how)
+	return err
 }
 
 // dropsUsers reports, without a plan, whether the policy lacks a user that the applied one lists.

@@ -130,7 +130,7 @@ func (d *deployment) handOut(user, inbox string) {
 // as connects as a user, does one of the things below, and returns the result as text.
 //
 //	publish SUBJECT
-//	request SUBJECT                       the answer
+//	request SUBJECT [BODY]                the answer
 //	store SUBJECT…                        publish to a stream, and wait for each acknowledgement
 //	durable STREAM NAME FILTERS [FIELDS]  create or update a consumer; FILTERS has commas, FIELDS are more settings in JSON
 //	watch BUCKET NAME KEYS                create a watcher that delivers to the user's inbox
@@ -152,7 +152,7 @@ func (d *deployment) as(user, verb string, args ...string) (string, error) {
 	case "publish":
 		return "", cmp.Or(nc.Publish(args[0], nil), c.refusal())
 	case "request":
-		return c.request(args[0], "")
+		return c.request(args[0], strings.Join(args[1:], ""))
 	case "store":
 		for _, subject := range args {
 			if _, err := c.request(subject, ""); err != nil {

@@ -30,8 +30,14 @@ type position struct {
 	Seq uint64 `json:"stream_seq"`
 }
 
-// Waiting is the number of messages that the consumer has yet to deliver or to get acknowledged.
-func (c *ConsumerInfo) Waiting() uint64 { return c.Pending + c.Unacked }
+// Waiting is the number of messages that a stream may be keeping for the consumer. One with max_deliver does not count those that it has
+// given up on, so any of the stream's may be among them.
+func (c *ConsumerInfo) Waiting(in *Store) uint64 {
+	if shape.Number(c.Config["max_deliver"]) > 0 && c.Delivered.Seq > 0 {
+		return max(in.Messages, c.Pending+c.Unacked)
+	}
+	return c.Pending + c.Unacked
+}
 
 // Redelivers returns the filters from before a narrowing, as long as messages from then wait for their acknowledgement. The server
 // delivers those again whatever the filter is.
@@ -88,7 +94,7 @@ func (p *planner) policyDurable(a *Action, stream string, declared shape.Config,
 		d.rank = 1
 	}
 	if d.Narrows && retention != "limits" {
-		a.Risks = append(a.Risks, Risk{Text: narrowingRisks[retention], Messages: &store.Messages})
+		a.Risks = append(a.Risks, Risk{Text: narrowingRisks[retention], Messages: new(actual.Waiting(store))})
 	}
 	if gained != "" && d.Ownership == Adopted {
 		a.Risks = append(a.Risks, Risk{Text: "its present readers would also get " + string(gained), Widens: true})
@@ -97,8 +103,8 @@ func (p *planner) policyDurable(a *Action, stream string, declared shape.Config,
 }
 
 var narrowingRisks = map[any]string{
-	"interest":  "the narrower filter can delete messages of the interest stream",
-	"workqueue": "the narrower filter leaves subjects without a consumer, and limits can delete messages of the work queue",
+	"interest":  "the narrower filter can delete messages, because the stream keeps only what a consumer wants",
+	"workqueue": "the narrower filter can strand messages in the work queue, where its limits can delete messages",
 }
 
 // orderDurables lets an interest stream get its new consumers and wider filters first, so that no subject is without a consumer in

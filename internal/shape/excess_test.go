@@ -122,6 +122,10 @@ func TestLost(t *testing.T) {
 		{"a narrowed consume line", `c: {consume: S}`, euConsumer, durable("c"), "s.>"},
 		{"a narrowed reader", ownReader, narrowed(ownReader), temporary("s.ann.>"), "s.ann.>"},
 		{"a reader who can no longer pull", ownReader, `r: {publish: "a.{user}"}`, temporary("s.ann.>"), ""},
+		{"a reader with an open pull", ownReader, `r: {publish: "a.{user}"}`, pulled(temporary("s.ann.>")), "s.ann.>"},
+		{"a row that reaches consumers", `w: {rows: {api: CONSUMER.CREATE.>}}`, `w: {publish: a}`, watcher("_INBOX_w", ">"), "$KV.b.>"},
+		{"a row that does not", `w: {rows: {publish: old.x}}`, `w: {publish: a}`, watcher("_INBOX_w", ">"), ""},
+		{"the same names in another account", `c: {consume: S}`, euConsumer, elsewhere(durable("c")), ""},
 		{"a renamed consumer", `c: {consume: S}`, `c: {consume: {stream: S, consumer: d, filter: s.eu.>}}`, durable("c"), ""},
 		{"a renamed consumer with an open pull", `c: {consume: S}`, `c: {consume: {stream: S, consumer: d, filter: s.eu.>}}`, pulled(durable("c")), "s.>"},
 	} {

@@ -114,19 +114,19 @@ func (s *Stores) excess(c shape.Existing, versions []*version) (excess subject.P
 	return cmp.Or(s.shape.Excess(c), excess), under
 }
 
-// loses returns the number of messages of an interest stream, which can go with a consumer even if it no longer counts them as waiting.
+// loses returns the number of messages that an interest stream may delete together with the consumer.
 func (c *consumer) loses() uint64 {
 	if c.Stream["retention"] != "interest" {
 		return 0
 	}
-	return max(c.store.Messages, c.info.Waiting())
+	return c.info.Waiting(c.store)
 }
 
 // deletion is the item for deleting a consumer.
 func (c *consumer) deletion(why string) apply.Item {
 	item := apply.Item{Mark: apply.Remove, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Change, Text: "deleted, because it " + why}
 	if n := c.loses(); n > 0 {
-		item.Effect, item.Messages, item.Text = apply.Deletes, &n, item.Text+"; that can delete messages of the interest stream"
+		item.Effect, item.Messages, item.Text = apply.Deletes, &n, item.Text+"; that can delete messages"
 	}
 	return item
 }
@@ -138,7 +138,7 @@ func (s *Stores) report(deleting bool) {
 		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Unmet, Text: "this consumer " + c.excess}
 		switch {
 		case c.excess == "" && c.deletable && !c.named && c.Config.Metadata()[shape.PolicyMark] != nil:
-			item.Effect, item.Text, item.Messages = apply.Note, "no longer in the policy: not deleted", new(c.info.Waiting())
+			item.Effect, item.Text, item.Messages = apply.Note, "no longer in the policy: not deleted", new(c.info.Waiting(c.store))
 		case c.excess == "":
 			continue
 		case c.deletable && deleting:
