@@ -158,8 +158,12 @@ func writable(table []ConfigKey) []string {
 
 // complete fills in the broker's defaults of a stream (or bucket) for the keys that cfg does not hold.
 func complete(cfg map[string]any, bucket bool) {
-	if _, given := cfg["allow_rollup_hdrs"]; !given && cfg["allow_msg_schedules"] == true {
-		cfg["allow_rollup_hdrs"] = true // the server turns it on for schedules
+	markers, _ := cfg["subject_delete_marker_ttl"].(int64)
+	if _, given := cfg["allow_rollup_hdrs"]; !given && (cfg["allow_msg_schedules"] == true || markers > 0) {
+		cfg["allow_rollup_hdrs"] = true // the server turns it on for schedules and markers
+	}
+	if _, given := cfg["allow_msg_ttl"]; !given && markers > 0 {
+		cfg["allow_msg_ttl"] = true
 	}
 	if _, given := cfg["duplicate_window"]; !given {
 		cfg["duplicate_window"] = 2 * minutes

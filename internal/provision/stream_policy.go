@@ -32,6 +32,7 @@ const (
 type Store struct {
 	Ownership Ownership
 	Messages  uint64
+	Consumers int64
 	Actual    shape.Config // nil if the stream does not exist
 	Declared  shape.Config // nil if the stream is left alone
 	Changes   []shape.Change
@@ -158,7 +159,8 @@ func (p *planner) complete(r *contract.Resource, declared shape.Config, actual *
 	if r.Config[replicas] == nil {
 		declared[replicas] = actual.Config[replicas]
 	}
-	store := &Store{Messages: actual.State.Messages, Actual: actual.Config, Declared: declared, Changes: shape.Diff(actual.Config, declared)}
+	store := &Store{Messages: actual.State.Messages, Consumers: actual.State.Consumers, Actual: actual.Config, Declared: declared,
+		Changes: shape.Diff(actual.Config, declared)}
 	if !p.marked(actual) {
 		store.Ownership = Adopted
 	}
@@ -173,7 +175,7 @@ func (p *planner) marked(info *streamInfo) bool {
 func (p *planner) leave(name string, why Ownership, info *streamInfo) *Store {
 	store := &Store{Ownership: why}
 	if info != nil {
-		store.Messages, store.Actual = info.State.Messages, info.Config
+		store.Messages, store.Consumers, store.Actual = info.State.Messages, info.State.Consumers, info.Config
 	}
 	p.actions = append(p.actions, Action{Kind: KindStream, Name: name, Account: p.account, Action: None, Diff: []string{"left alone"},
 		Store: store})

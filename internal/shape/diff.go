@@ -62,7 +62,7 @@ func Diff(actual, declared Config) []Change {
 	slices.Sort(fields)
 	for _, f := range slices.Compact(fields) {
 		old, want := significant(f, actual[f]), significant(f, declared[f])
-		if !reflect.DeepEqual(old, want) {
+		if !reflect.DeepEqual(old, want) && (f != "mirror_direct" || declared["mirror"] == nil) { // a mirror takes that from its origin
 			out = append(out, Change{Field: f, Old: old, New: want})
 		}
 	}
@@ -139,6 +139,8 @@ func Irreversible(c Change) bool {
 	switch c.Field {
 	case "storage", "persist_mode", "allow_msg_counter":
 		return true
+	case "mirror":
+		return c.New != nil
 	case "retention":
 		return c.Old == "workqueue" || c.New == "workqueue"
 	case "sealed", "deny_delete", "deny_purge", "allow_msg_ttl", "allow_msg_schedules":

@@ -193,6 +193,25 @@ func (s *Stores) checkWorkQueues() {
 	s.steps.Actions = steps
 }
 
+// checkLimits refuses to create a consumer that its stream has no room for.
+func (s *Stores) checkLimits() {
+	room := map[[2]string]int64{}
+	for i, a := range s.steps.Actions {
+		stream, _, _ := strings.Cut(a.Name, "/")
+		key := [2]string{a.Account, stream}
+		switch left, limited := room[key]; {
+		case a.Store != nil && shape.Number(a.Store.Next()["max_consumers"]) > 0:
+			room[key] = shape.Number(a.Store.Next()["max_consumers"]) - a.Store.Consumers
+		case limited && a.Action == provision.Delete:
+			room[key]++
+		case limited && a.Action == provision.Create && left > 0:
+			room[key]--
+		case limited && a.Action == provision.Create:
+			s.steps.Actions[i].Action, s.steps.Actions[i].Reason = provision.Refuse, "its stream is at max_consumers: raise that, or delete a consumer"
+		}
+	}
+}
+
 // deleteExcess deletes the consumers in the way that it may. One that takes messages with it must have been in the plan.
 func (s *Stores) deleteExcess() error {
 	announced := s.Plan.With(apply.Deletes)

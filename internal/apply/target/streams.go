@@ -120,6 +120,7 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	}
 	s.readConsumers(planned)
 	s.checkWorkQueues()
+	s.checkLimits()
 	s.report(s.req.DeleteConsumers)
 	s.describe()
 	return s.req.Context.Err()
