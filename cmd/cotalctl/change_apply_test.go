@@ -225,8 +225,8 @@ func (w *changeWorld) applyOnce(p changePolicy, flags []string) changeResult {
 func changeReason(stderr string) string {
 	_, text, _ := strings.Cut(stderr, "error: ")
 	text, _, _ = strings.Cut(text, "\n")
-	if setting := regexp.MustCompile(`(\w+): \S+ →`).FindStringSubmatch(text); setting != nil {
-		return "the server stored another " + setting[1]
+	if strings.Contains(text, "→") {
+		return "the server stored other settings"
 	}
 	text, _, _ = strings.Cut(text, "; ")
 	parts := strings.Split(text, ": ")

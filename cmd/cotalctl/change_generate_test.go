@@ -11,8 +11,7 @@ import (
 
 type changeDice struct {
 	*rand.Rand
-	versions []changePolicy   // the policies drawn so far, to which an edit can go back
-	foreign  []changeStranger // what the stranger has tried to make, which an edit can name
+	versions []changePolicy // the policies drawn so far, to which an edit can go back
 }
 
 func changePick[T any](d *changeDice, from ...T) T { return from[d.IntN(len(from))] }
@@ -54,8 +53,8 @@ func (d *changeDice) policy(admin bool) changePolicy {
 	return p
 }
 
-// edited returns the policy after one to three edits.
-func (d *changeDice) edited(p changePolicy) changePolicy {
+// edited returns the policy after one to three edits, which may name what the stranger has made.
+func (d *changeDice) edited(p changePolicy, foreign []changeStranger) changePolicy {
 	for range 1 + d.IntN(3) {
 		d.try(&p, func(p *changePolicy) {
 			switch n := d.IntN(100); {
@@ -67,10 +66,12 @@ func (d *changeDice) edited(p changePolicy) changePolicy {
 				d.addProfile(p)
 			case n < 27:
 				d.goBack(p)
-			case n < 32 && len(d.foreign) > 0 && len(p.Profiles) > 0:
-				d.nameForeign(p, changePick(d, d.foreign...))
-			case n < 48 && len(p.Stores) > 0:
+			case n < 35 && len(foreign) > 0 && len(p.Profiles) > 0:
+				d.nameForeign(p, changePick(d, foreign...))
+			case n < 50 && len(p.Stores) > 0:
 				d.editStore(p, d.IntN(len(p.Stores)))
+			case n < 62:
+				d.refilter(p)
 			case len(p.Profiles) > 0:
 				d.editProfile(p, d.IntN(len(p.Profiles)))
 			}
@@ -108,6 +109,9 @@ func (d *changeDice) store(p changePolicy, name string) changeStore {
 	s := changeStore{Name: name, Account: d.account(p), Settings: map[string]string{}}
 	if name != strings.ToLower(name) {
 		s.Subjects = d.subjects(name)
+		if d.chance(20) {
+			s.Settings["retention"] = "interest" // here a change of a consumer can delete messages
+		}
 	}
 	for range d.IntN(3) {
 		d.setting(&s)
@@ -237,10 +241,28 @@ func (d *changeDice) line(p changePolicy, f changeProfile) changeLine {
 		}
 	}
 	if l.Op == "consume" {
-		l.Consumer, l.NoCreate = d.consumerName(), d.chance(30)
+		l.Consumer, l.NoCreate = d.consumerName(), d.chance(40)
 	}
 	d.filter(p, f, &l)
 	return l
+}
+
+// refilter narrows or widens a line that can have consumers. It prefers those that apply creates, because apply then changes them.
+func (d *changeDice) refilter(p *changePolicy) {
+	var edits []func()
+	for _, f := range p.Profiles {
+		for i, l := range f.Lines {
+			edit := func() { d.filter(*p, f, &f.Lines[i]) }
+			if l.provided() {
+				edits = append(edits, edit, edit, edit)
+			} else if l.reads() {
+				edits = append(edits, edit)
+			}
+		}
+	}
+	if len(edits) > 0 {
+		changePick(d, edits...)()
+	}
 }
 
 func (d *changeDice) consumerName() string { return changePick(d, "", "", "", "w", "w", "z", "w__{u}") }
@@ -297,7 +319,8 @@ func (d *changeDice) nameForeign(p *changePolicy, of changeStranger) {
 		}
 	}
 	if of.Consumer != "" && name == of.Stream {
-		f, l := &p.Profiles[d.IntN(len(p.Profiles))], changeLine{Op: "consume", Store: name, Consumer: of.Consumer, NoCreate: d.chance(60)}
+		f := &p.Profiles[d.IntN(len(p.Profiles))]
+		l := changeLine{Op: "consume", Store: name, Consumer: of.Consumer, NoCreate: d.chance(60)}
 		d.filter(*p, *f, &l)
 		f.Lines = append(f.Lines, l)
 	}

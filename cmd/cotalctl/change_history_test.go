@@ -88,7 +88,7 @@ func (d *changeDice) activity(p changePolicy) (steps []changeStep) {
 			}
 		}
 	}
-	if d.chance(50) {
+	if d.chance(70) {
 		steps = append(steps, changeStep{Publish: true})
 	}
 	return steps
@@ -118,7 +118,6 @@ func (d *changeDice) stranger(p changePolicy) *changeStranger {
 		s.Consumer, s.Filter = changePick(d, "w", "w", "z", "p", "q", "ops"), changePick(d, "", root+".x.>", root+".y.>")
 		s.Style = changeStyle{Push: d.chance(30), Durable: d.chance(75)}
 	}
-	d.foreign = append(d.foreign, *s)
 	return s
 }
 

@@ -152,13 +152,12 @@ func (p *changeProbe) checkGranted(l *changeLogin, r changeRights) {
 				p.fail("control: a consumer that apply must create is missing or too narrow", "%s, consume %s", l, line.yaml())
 			}
 		case !line.provided():
-			for _, tail := range r.expand(line.consumer(r.profile.Name) + "." + line.patterns()[0]) {
-				if line.Op != "consume" {
-					tail = "new" + tail[strings.Index(tail, "."):]
-				}
-				if line.Op == "consume" || !strings.Contains(line.consumer(""), "{") {
-					p.compare(l, "create a consumer", s.name()+"."+tail, l.conn.ask(changeCreateRequest(s.name() + "." + tail))[0] != nil, true)
-				}
+			name := "new"
+			if line.Op == "consume" {
+				name = line.consumer(r.profile.Name)
+			}
+			for _, tail := range r.expand(s.name() + "." + name + "." + line.patterns()[0]) {
+				p.compare(l, "create a consumer", tail, l.conn.ask(changeCreateRequest(tail))[0] != nil, true)
 			}
 		}
 	}

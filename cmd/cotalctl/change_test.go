@@ -103,7 +103,8 @@ func (w *changeWorld) playRandom(seed uint64) {
 		for _, step := range d.activity(w.inForce) {
 			w.do(step)
 		}
-		w.do(d.apply(d.edited(changePick(d, w.inForce, w.inForce, w.inForce, w.inForce, w.attempted))))
+		from := changePick(d, w.inForce, w.inForce, w.inForce, w.inForce, w.attempted)
+		w.do(d.apply(d.edited(from, w.foreign)))
 	}
 }
 
@@ -129,7 +130,7 @@ func changeReport(t *testing.T, counts map[string]int, took time.Duration) {
 			t.Errorf("%s: got 0, want some", name)
 		}
 	}
-	if inForce := counts["changes that end in force"]; 2*inForce < changes {
-		t.Errorf("got %d of %d changes in force, want at least half", inForce, changes)
+	if inForce := counts["changes that end in force"]; 3*inForce < changes {
+		t.Errorf("got %d of %d changes in force, want at least a third", inForce, changes)
 	}
 }

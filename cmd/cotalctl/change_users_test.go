@@ -21,7 +21,6 @@ type changeUser struct {
 	subscriptions []string
 	consumers     map[string]string // its consumers by id, with the deliver subject of those that push
 	account       string            // the server's account after the last successful run
-	accountKey    string            // the profile's key "account" at that time
 }
 
 // changeLogin is one credential of a user. Old credentials are kept and tried again.
@@ -90,7 +89,7 @@ func (w *changeWorld) mint(m changeMint) {
 	w.counts["credentials minted"]++
 	w.note("%s is minted with %v", l, f.values(m.Values).pairs())
 	if w.connect(l, w.inForce); l.conn != nil {
-		u.account, u.accountKey = l.conn.account, f.Account
+		u.account = l.conn.account
 	}
 }
 
@@ -203,7 +202,7 @@ func (w *changeWorld) checkLogins(p changePolicy, admitted []*changeLogin, force
 		case !in && l.current():
 			w.failLogin(l, "control: a user cannot log in", "%s", l)
 		case in:
-			w.checkAccount(l, r.profile, forced)
+			w.checkAccount(l, forced)
 			account := p.account(r.profile.Account)
 			for _, name := range slices.Sorted(maps.Keys(first)) {
 				if other := first[name]; (name == account) != (other.conn.account == l.conn.account) {
@@ -215,15 +214,15 @@ func (w *changeWorld) checkLogins(p changePolicy, admitted []*changeLogin, force
 	}
 }
 
-// checkAccount checks that a user stays in its account. An edit of the profile's own key "account" asks for the move, as --force does.
-func (w *changeWorld) checkAccount(l *changeLogin, f changeProfile, forced bool) {
+// checkAccount checks that a user stays in its account. Only --force may move it.
+func (w *changeWorld) checkAccount(l *changeLogin, forced bool) {
 	u := l.user
 	if l.replaced {
 		return
 	}
-	if u.account != "" && u.account != l.conn.account && u.accountKey == f.Account && !forced {
-		w.fail("a user moves to another server account without --force", "%s goes from server account %d to %d", l,
+	if u.account != "" && u.account != l.conn.account && !forced {
+		w.fail("a user moves to another server account without --force, with --"+w.target.name, "%s goes from server account %d to %d", l,
 			w.accountIndex(u.account), w.accountIndex(l.conn.account))
 	}
-	u.account, u.accountKey = l.conn.account, f.Account
+	u.account = l.conn.account
 }

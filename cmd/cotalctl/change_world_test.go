@@ -22,6 +22,7 @@ type changeWorld struct {
 	outsiders []*changeConn // one for each account of the server; the test observes through them, and the stranger acts through them
 	logins    []*changeLogin
 	made      map[string]changeMade // the streams and consumers that clients and the stranger made, by id
+	foreign   []changeStranger      // the steps in which the stranger made something
 	serial    int                   // makes names and messages unique
 
 	inForce   changePolicy // the policy of the last run that exited with 0
@@ -185,6 +186,9 @@ func (w *changeWorld) openConsumer(l *changeLogin, o changeOpen, name, filter st
 	if w.serial++; o.Line.Op != "consume" {
 		name = fmt.Sprint("own", w.serial)
 	}
+	if strings.Contains(name, ".") { // a dotted value
+		return ""
+	}
 	if filter == ">" {
 		filter = ""
 	}
@@ -256,6 +260,7 @@ func (w *changeWorld) stranger(s changeStranger) {
 	}
 	if c := w.outsiders[s.Account]; s.Consumer == "" && w.strangerStream(c, s) || s.Consumer != "" && w.strangerConsumer(c, s) {
 		w.note("%s", s)
+		w.foreign = append(w.foreign, s)
 		w.counts["stranger's streams and consumers"]++
 	}
 }

@@ -129,7 +129,9 @@ func (p *planner) policyResource(r *contract.Resource, declared shape.Config, ac
 		store := p.complete(r, declared, actual)
 		a := p.streamAction(r, declared, actual)
 		a.Store, a.Risks = store, store.risks()
-		if actual == nil && declared["sealed"] == true {
+		if conflict := shape.Conflict(declared); conflict != "" && a.Action != None {
+			a.Action, a.Reason = Refuse, "the server takes no stream with "+conflict
+		} else if actual == nil && declared["sealed"] == true {
 			a.Action, a.Reason = Refuse, "the server seals only a stream that exists: apply it without sealed first"
 		}
 		want, have := shape.Number(declared[replicas]), int64(p.space.Servers)
