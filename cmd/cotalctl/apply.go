@@ -24,7 +24,7 @@ type applyCmd struct {
 	Creds    string   `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
 	Previous bool     `help:"Return to the policy that the last change replaced."`
 
-	DeleteConsumers bool `help:"Delete the consumers of the policy's users that deliver more than it grants."`
+	DeleteConsumers bool `help:"Delete consumers that deliver more than the policy grants, if its users may have made them."`
 	planFlags
 	dirFlag
 	nscFlags
@@ -173,9 +173,9 @@ func (c *applyCmd) stillAdmitted(a *app, revokes bool, err error) error {
 	}
 	how := "cotalctl revoke NAME shuts one out now"
 	if c.Nsc != "" || c.Conf != "" {
-		how = "cotalctl revoke needs a space directory, so to revoke one now, apply the last policy without that user"
+		how = "cotalctl revoke needs a space directory, so to revoke one now, apply the last policy with only that user removed"
 	}
-	fmt.Fprintln(a.stderr, "cotalctl: warning: this run revokes no user; "+how)
+	fmt.Fprintln(a.stderr, "cotalctl: warning: the credentials that this run would end are still valid; "+how)
 	return err
 }
 

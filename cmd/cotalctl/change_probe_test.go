@@ -146,8 +146,9 @@ func (p *changeProbe) checkGranted(l *changeLogin, r changeRights) {
 			p.fail("control: a declared stream is missing", "%s finds no %s", l, line.stream())
 		case line.provided() && !p.made[s.id("")].stranger:
 			c, ok := s.consumer(line.consumer(r.profile.Name))
+			_, byClient := p.made[s.id(c.Name)] // apply widens no consumer that it did not make
 			if !ok || slices.ContainsFunc(changeSubjectsIn(s.Config.Subjects...), func(subject string) bool {
-				return changeMatches(subject, line.patterns()...) && !changeAdmits(c, subject) && !p.made[s.id(c.Name)].stranger
+				return changeMatches(subject, line.patterns()...) && !changeAdmits(c, subject) && !byClient
 			}) {
 				p.fail("control: a consumer that apply must create is missing or too narrow", "%s, consume %s", l, line.yaml())
 			}

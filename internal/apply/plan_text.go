@@ -32,7 +32,9 @@ func (p *Plan) Lines() []string {
 				continue
 			}
 			line := fmt.Sprintf("%s %-*s  %s", mark, width, item.Name, item.Text)
-			if item.Messages != nil {
+			if item.Messages != nil && item.Kind == KindConsumer {
+				line += " (at stake: up to " + describe.Count(*item.Messages, "message") + ")"
+			} else if item.Messages != nil {
 				line += " (it holds " + describe.Count(*item.Messages, "message") + ")"
 			}
 			out = append(out, line)

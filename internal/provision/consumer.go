@@ -41,16 +41,17 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 	}
 	name := declared["name"].(string)
 	a := Action{Kind: KindConsumer, Name: stream + "/" + name, Account: p.account, Action: Create, Diff: []string{}}
-	if !p.takesConsumers(stream) {
-		a.Action, a.Reason = None, "consumer not made, because its stream is left alone"
-		p.actions = append(p.actions, a)
-		return nil
-	}
+	owner := p.ownership(stream)
 	var actual *ConsumerInfo
-	if p.conn != nil {
+	if p.conn != nil && owner != Remote && owner != Absent {
 		if actual, err = p.conn.consumer(ctx, stream, name); err != nil {
 			return err
 		}
+	}
+	if actual == nil && !owner.TookConsumers() && owner != Adopted {
+		a.Action, a.Reason = None, "consumer not made, because its stream is left alone"
+		p.actions = append(p.actions, a)
+		return nil
 	}
 	verb := "create"
 	a.apply = func(ctx context.Context) error {

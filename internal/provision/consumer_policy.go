@@ -33,7 +33,7 @@ type position struct {
 // Waiting is the number of messages that a stream may be keeping for the consumer. One with max_deliver does not count those that it has
 // given up on, so any of the stream's may be among them.
 func (c *ConsumerInfo) Waiting(in *Store) uint64 {
-	if shape.Number(c.Config["max_deliver"]) > 0 && c.Delivered.Seq > 0 {
+	if shape.Number(c.Config["max_deliver"]) > 0 && c.Delivered.Seq > 0 && in.Next()["retention"] != "limits" {
 		return max(in.Messages, c.Pending+c.Unacked)
 	}
 	return c.Pending + c.Unacked
@@ -72,7 +72,7 @@ func (p *planner) policyDurable(a *Action, stream string, declared shape.Config,
 	}
 	marked := actual.Config.Metadata()[shape.PolicyMark] == p.space.Contract.Name
 	switch {
-	case marked || p.space.MadeUnmarked != nil && p.space.MadeUnmarked(a.Name, actual.Config):
+	case marked || store.Ownership.TookConsumers() && p.space.MadeUnmarked != nil && p.space.MadeUnmarked(a.Name, actual.Config):
 	case slices.Contains(p.space.Adopt, a.Name):
 		d.Ownership = Adopted
 	default:

@@ -28,6 +28,9 @@ const (
 	Undeclared                  // the stream has no mark and is not declared
 )
 
+// TookConsumers reports whether earlier runs made the policy's consumers on such a stream.
+func (o Ownership) TookConsumers() bool { return o == Owned || o == Unmanaged || o == Dropped }
+
 // Store describes a stream in the plan of a policy.
 type Store struct {
 	Ownership Ownership
@@ -133,6 +136,8 @@ func (p *planner) policyResource(r *contract.Resource, declared shape.Config, ac
 			a.Action, a.Reason = Refuse, "the server takes no stream with "+conflict
 		} else if actual == nil && declared["sealed"] == true {
 			a.Action, a.Reason = Refuse, "the server seals only a stream that exists: apply it without sealed first"
+		} else if store.Actual["sealed"] == true && declared["sealed"] != true {
+			a.Action, a.Reason = Refuse, "it is sealed, which cannot be undone: give it sealed: true in the policy"
 		}
 		want, have := shape.Number(declared[replicas]), int64(p.space.Servers)
 		if have > 0 && want > have && want > shape.Number(store.Actual[replicas]) {
@@ -184,11 +189,12 @@ func (p *planner) leave(name string, why Ownership, info *streamInfo) *Store {
 	return store
 }
 
-// takesConsumers reports whether the consumers of a policy can be made on a stream.
-func (p *planner) takesConsumers(stream string) bool {
-	return !slices.ContainsFunc(p.actions, func(a Action) bool {
-		return a.Name == stream && a.Store != nil && !slices.Contains([]Ownership{Owned, Adopted, Unmanaged}, a.Store.Ownership)
-	})
+// ownership returns that of a planned stream. All streams of a contract are Owned.
+func (p *planner) ownership(stream string) Ownership {
+	if i := slices.IndexFunc(p.actions, func(a Action) bool { return a.Name == stream && a.Store != nil }); i >= 0 {
+		return p.actions[i].Store.Ownership
+	}
+	return Owned
 }
 
 // refuseOverlaps refuses subjects that belong to a stream which is left alone. The server would refuse them in the middle of the run.

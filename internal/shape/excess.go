@@ -120,6 +120,16 @@ func (c Existing) parts(filter subject.Pattern) (out []subject.Pattern) {
 	return out
 }
 
+// Starved returns subjects of the consumer that its stream stored under an earlier configuration and no longer does, or "".
+func (c Existing) Starved(before Config) subject.Pattern {
+	for _, filter := range c.Config.Filters() {
+		if lost := Uncovered(Existing{Stream: before}.parts(filter), c.parts(filter)); lost != "" {
+			return lost
+		}
+	}
+	return ""
+}
+
 // outside reports whether the lines that name a consumer leave out a subject of part.
 func outside(lines []Consumer, part subject.Pattern) bool {
 	var granted []subject.Pattern

@@ -180,7 +180,8 @@ func (s *Space) checkNoRemoteServers(by string) error {
 		return nil
 	}
 	if s.req.Restart {
-		return exit.Refused(err, "with --offline the directory is changed; start every server anew then, on what cotalctl broker config prints")
+		return exit.Refused(err, "name them with --server URL[,URL…]; or change the directory alone with --offline, and then start every server "+
+			"anew on what cotalctl broker config prints")
 	}
 	return exit.Refused(err, "name them with --server URL[,URL…]; or change the directory alone with --offline, and tell them later: "+
 		"cotalctl provision space "+s.name+" --server URL")

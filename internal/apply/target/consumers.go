@@ -24,7 +24,7 @@ type consumer struct {
 	ours         bool       // apply or a user of the policy made it
 	excess       string     // why it is in the way of the policy, or ""
 	deletable    bool       // it is ours, and apply would not have to make it again
-	madeUnder    []*version // the versions that explain the excess
+	madeUnder    []*version // the versions that explain the excess, or an excess that may return
 }
 
 func (c *consumer) id() string { return c.stream + "/" + c.name }
@@ -78,7 +78,8 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	versions := slices.DeleteFunc(slices.Clone(s.history.Versions), func(v *version) bool {
 		return v.shape == nil || !v.unchecked() && !slices.Contains(v.Suspects, c.key())
 	})
-	ours := c.Config.Metadata()[shape.PolicyMark] == s.req.Policy.Name || s.madeUnmarked(c.id(), c.Config) ||
+	ours := c.Config.Metadata()[shape.PolicyMark] == s.req.Policy.Name ||
+		c.store.Ownership.TookConsumers() && s.madeUnmarked(c.id(), c.Config) ||
 		slices.Contains(s.req.Adopt, c.id()) || slices.Contains(s.history.Own, c.key()) || s.shape.ToOwnInbox(c.Existing) ||
 		slices.ContainsFunc(versions, func(v *version) bool { return v.shape.ClientMade(c.Existing) })
 	c.Pulled = c.info.Pulls > 0 && (ours || !c.Durable())
@@ -98,6 +99,10 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 		if before.Config["filter_subjects"] = filters; s.shape.Excess(before) != "" {
 			c.excess = "can deliver messages of its old filter again, until they are acknowledged"
 		}
+	}
+	if dormant := c.Existing; excess == "" && !c.Durable() { // a later version may let its creator pull from the stream again
+		dormant.Pulled = true
+		_, c.madeUnder = s.excess(dormant, versions)
 	}
 	lines := s.shape.Names(c.Existing)
 	c.named, c.ours = len(lines) > 0, ours || len(under) > 0 && !c.Durable()
@@ -139,6 +144,8 @@ func (s *Stores) report(deleting bool) {
 		switch {
 		case c.excess == "" && c.deletable && !c.named && c.Config.Metadata()[shape.PolicyMark] != nil:
 			item.Effect, item.Text, item.Messages = apply.Note, "no longer in the policy: not deleted", new(c.info.Waiting(c.store))
+		case c.excess == "" && !c.ours && c.Starved(c.store.Actual) != "":
+			item.Effect, item.Text = apply.Note, "its stream will no longer store all of "+string(c.Starved(c.store.Actual))
 		case c.excess == "":
 			continue
 		case c.deletable && deleting:
@@ -231,7 +238,7 @@ func (s *Stores) deleteExcess() error {
 	return nil
 }
 
-// remember keeps of the history only what the consumers in the way still need, so that a later run finds them again.
+// remember keeps of the history only what the consumers that are or may get in the way still need, so that a later run finds them again.
 func (s *Stores) remember() error {
 	h := &history{Schema: historySchema}
 	for _, v := range s.history.Versions {
@@ -251,7 +258,7 @@ func (s *Stores) remember() error {
 		}
 	}
 	for _, a := range s.steps.Actions {
-		if a.Durable != nil && a.Durable.Ownership == provision.Unmarked {
+		if a.Kind == provision.KindConsumer && a.Action == provision.None && (a.Durable == nil || a.Durable.Ownership == provision.Unmarked) {
 			h.Foreign = append(h.Foreign, a.Name)
 		}
 	}

@@ -25,7 +25,7 @@ const (
 type history struct {
 	Schema   string     `json:"schema"`
 	Versions []*version `json:"versions"` // replaced versions of the policy, the oldest first
-	Foreign  []string   `json:"foreign"`  // consumers that the policy declares, but that apply found and did not make
+	Foreign  []string   `json:"foreign"`  // consumers that the policy declares, but that apply did not make
 	Own      []string   `json:"own"`      // consumers in the way that a run has found to be the policy's, each with its filters
 
 	applied []byte // the policy as last applied

@@ -185,7 +185,7 @@ func (s *Stores) Conclude() error {
 	}
 	hint := "the lines with ! say why; change that on the server, or take the stream or bucket over with --adopt"
 	if s.Plan.Items[first].Kind == apply.KindConsumer {
-		hint = "the lines with ! say what helps; nats consumer rm STREAM NAME deletes any consumer. Then run apply again"
+		hint = "the lines with ! say what helps, then run apply again; nats consumer rm deletes any consumer, on an interest stream with its messages"
 	}
 	return exit.Refused(fmt.Errorf("the grants are applied, but the policy is not in force for %s", apply.Names(s.Plan.With(apply.Unmet))), hint)
 }
@@ -298,6 +298,8 @@ func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before shap
 		case c.Field == "metadata":
 		case before != nil && drifted && !(edited && c.Field == "num_replicas"): // if the policy stated no replica count, any count was valid
 			s.Plan.Warn(apply.Repair, item.Kind, item.Name, "differs from the policy as last applied: "+c.String())
+		case a.Store.Ownership == provision.Adopted:
+			s.Plan.Warn(apply.Change, item.Kind, item.Name, c.String()+"; if other programs need the old value, write it into the policy")
 		case before == nil || !edited:
 			s.Plan.Warn(apply.Change, item.Kind, item.Name, c.String())
 		}
