@@ -195,6 +195,8 @@ func (w *changeWorld) applyOnce(p changePolicy, flags []string) changeResult {
 
 	if !forced {
 		w.checkMessages(before, after)
+	} else {
+		w.giveUp(before, after)
 	}
 	w.checkForeign(old, now, flags)
 	for id := range old {
@@ -248,6 +250,9 @@ func (w *changeWorld) checkSuccess(p changePolicy, r changeResult, state changeS
 	w.noteSuccess(p)
 	admitted := w.connectAll(p)
 	w.checkLogins(p, admitted, w.forced)
+	if w.target.name == "conf" && !slices.Equal(p.Accounts, w.inForce.Accounts) {
+		defer w.expireLeftBehind(state, admitted)
+	}
 	w.inForce, w.settled, w.forced = p, true, false
 	probe := changeProbe{changeWorld: w, policy: p, result: r, streams: state}
 	probe.subjects(admitted)
@@ -256,6 +261,19 @@ func (w *changeWorld) checkSuccess(p changePolicy, r changeResult, state changeS
 		if leak.consumer != "" { // it would leak again after every later run
 			w.note("(the test deletes %s/%s, which leaked)", leak.stream.name(), leak.consumer)
 			w.deleteConsumer(leak.stream, leak.consumer)
+		}
+	}
+}
+
+// expireLeftBehind deletes the clients' temporary consumers in the accounts that the policy has left. apply does not find them if the
+// policy returns there, which the manual says.
+func (w *changeWorld) expireLeftBehind(state changeState, admitted []*changeLogin) {
+	for _, s := range state {
+		inUse := slices.ContainsFunc(admitted, func(l *changeLogin) bool { return l.conn.account == s.account })
+		for _, c := range s.consumers {
+			if !inUse && c.Config.Durable == "" && !w.made[s.id(c.Name)].stranger {
+				w.deleteConsumer(s, c.Name)
+			}
 		}
 	}
 }

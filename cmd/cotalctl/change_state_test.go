@@ -110,6 +110,17 @@ func (w *changeWorld) files() (text string) {
 	return text
 }
 
+// giveUp notes the messages of a stream that --force has changed to interest retention. The server removes some of them only at the next
+// change of a consumer.
+func (w *changeWorld) giveUp(before, after changeState) {
+	for _, old := range before {
+		now, ok := after.stream(old.account, old.name())
+		if ok && now.Config.Retention == server.InterestPolicy && old.Config.Retention != server.InterestPolicy {
+			w.givenUp[old.id("")] = old.State.LastSeq
+		}
+	}
+}
+
 // checkMessages checks a run without --force: no message is gone or will expire earlier, and no stream is sealed.
 func (w *changeWorld) checkMessages(before, after changeState) {
 	for _, old := range before {
@@ -119,7 +130,7 @@ func (w *changeWorld) checkMessages(before, after changeState) {
 			continue
 		}
 		gone := 0
-		for seq := old.State.FirstSeq; seq <= old.State.LastSeq; seq++ {
+		for seq := max(old.State.FirstSeq, w.givenUp[old.id("")]+1); seq <= old.State.LastSeq; seq++ {
 			if old.holds(seq) && !old.consumed(seq) && !now.holds(seq) {
 				gone++
 			}
@@ -153,12 +164,17 @@ func (w *changeWorld) checkForeign(before, after map[string]string, flags []stri
 		if strings.Contains(name, "/") {
 			what = made.style.String()
 		}
-		switch {
+		made.lent = made.lent || slices.ContainsFunc(w.inForce.Profiles, func(p changeProfile) bool {
+			return slices.ContainsFunc(p.Lines, func(l changeLine) bool {
+				return l.Op == "consume" && !l.provided() && l.Store+"/"+l.consumer(p.Name) == name
+			})
+		})
+		switch w.made[id] = made; {
 		case before[id] == after[id]:
 			continue
 		case slices.Contains(flags, changeAdopt+"="+strings.TrimPrefix(name, "KV_")), slices.Contains(flags, changeAdopt+"="+name):
 			w.counts["adopted"]++
-		case after[id] == "" && what != "stream" && !made.style.Durable && slices.Contains(flags, changeDeleteConsumers):
+		case after[id] == "" && what != "stream" && (!made.style.Durable || made.lent) && slices.Contains(flags, changeDeleteConsumers):
 		case after[id] == "":
 			w.fail("the stranger's "+what+" is deleted", "%s", name)
 		default:

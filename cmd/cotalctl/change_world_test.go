@@ -22,6 +22,7 @@ type changeWorld struct {
 	outsiders []*changeConn // one for each account of the server; the test observes through them, and the stranger acts through them
 	logins    []*changeLogin
 	made      map[string]changeMade // the streams and consumers that clients and the stranger made, by id
+	givenUp   map[string]uint64     // by stream, the last message whose loss a forced run has accepted
 	foreign   []changeStranger      // the steps in which the stranger made something
 	serial    int                   // makes names and messages unique
 
@@ -42,6 +43,7 @@ type changeWorld struct {
 type changeMade struct {
 	stranger bool
 	style    changeStyle
+	lent     bool // a policy let its clients create a consumer of this name, and the server does not say who did
 }
 
 type changeFailure struct {
@@ -54,7 +56,7 @@ type changeFailure struct {
 func changePlay(t testing.TB, target string, counts map[string]int, play func(*changeWorld)) (failures []changeFailure) {
 	scope := newChangeScope(t)
 	defer scope.close()
-	w := &changeWorld{made: map[string]changeMade{}, counts: counts}
+	w := &changeWorld{made: map[string]changeMade{}, givenUp: map[string]uint64{}, counts: counts}
 	defer func() {
 		switch reason := recover().(type) {
 		case nil:

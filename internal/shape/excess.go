@@ -239,6 +239,19 @@ func (r *reader) lost(was *reader, c Existing, named bool, filter, part subject.
 	return false
 }
 
+// Outlives reports whether a temporary or push consumer may have been made under a grant that has ended. Even if nobody can reach it
+// now, a later version can give its creator the inbox or the pulls back.
+func (s *Space) Outlives(former *Space, c Existing) bool {
+	return (!c.Durable() || c.deliverTo() != "") && slices.ContainsFunc(former.profiles, func(name string) bool {
+		now := s.readers[name]
+		return slices.ContainsFunc(c.Config.Filters(), func(filter subject.Pattern) bool {
+			return slices.ContainsFunc(former.readers[name].reads(c.stream(), filter, nil, true), func(creator values) bool {
+				return now == nil || now.reads(c.stream(), filter, creator, false) == nil
+			})
+		})
+	})
+}
+
 // lostRows reports whether the profile has lost grants that may have reached any stream.
 func (r *reader) lostRows(was *reader) bool {
 	return was != nil && !r.admin && (was.admin || slices.ContainsFunc(was.rows, func(row string) bool { return !slices.Contains(r.rows, row) }))

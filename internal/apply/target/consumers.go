@@ -100,9 +100,8 @@ func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 			c.excess = "can deliver messages of its old filter again, until they are acknowledged"
 		}
 	}
-	if dormant := c.Existing; excess == "" && !c.Durable() { // a later version may let its creator pull from the stream again
-		dormant.Pulled = true
-		_, c.madeUnder = s.excess(dormant, versions)
+	if excess == "" {
+		c.madeUnder = slices.DeleteFunc(versions, func(v *version) bool { return !s.shape.Outlives(v.shape, c.Existing) })
 	}
 	lines := s.shape.Names(c.Existing)
 	c.named, c.ours = len(lines) > 0, ours || len(under) > 0 && !c.Durable()
