@@ -52,6 +52,11 @@ func (r *rollout) chooseAccounts() error {
 		r.accounts[name] = free[at]
 		free = slices.Delete(free, at, at+1)
 	}
+	return nil
+}
+
+// planMoves adds the profiles that land in another of the configuration's accounts.
+func (r *rollout) planMoves() error {
 	was := func(name string) string {
 		return cmp.Or(r.rec.Accounts[name], r.accounts[name], r.accounts[r.topology.Accounts[0]])
 	}
