@@ -43,7 +43,7 @@ type changeWorld struct {
 type changeMade struct {
 	stranger bool
 	style    changeStyle
-	lent     bool // a policy let its clients create a consumer of this name, and the server does not say who did
+	lent     bool // it has a name or an inbox that a policy gave its clients, and the server does not say who created it
 }
 
 type changeFailure struct {
@@ -300,5 +300,5 @@ func (w *changeWorld) strangerConsumer(c *changeConn, s changeStranger) bool {
 	if s.Tuned && s.Style.Durable {
 		config.Description, config.AckWait, config.MaxDeliver, config.MaxAckPending = "the stranger's", time.Hour, 7, 900
 	}
-	return w.createConsumer(c, s.Stream, config, changeMade{stranger: true, style: s.Style})
+	return w.createConsumer(c, s.Stream, config, changeMade{stranger: true, style: s.Style, lent: s.Style.Push && inbox != "_INBOX"})
 }
