@@ -165,7 +165,7 @@ func TestReadBack(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "joint")
 	// A marker TTL turns roll-up on and deny_purge off, whatever the request says.
-	c := load(t, edit{"resources.yaml", "deny_delete: true,", "deny_delete: true, allow_msg_ttl: true, subject_delete_marker_ttl: 60s,"})
+	c := load(t, edit{"resources.yaml", "deny_delete: true,", "deny_delete: true, allow_rollup_hdrs: false, subject_delete_marker_ttl: 60s,"})
 	err := w.plan(t, c).Apply(bounded(t), nil)
 	if err == nil || !strings.Contains(err.Error(), "create stream LOG_main: the broker stored other settings than were sent: [allow_rollup_hdrs: true → false") {
 		t.Errorf("got %v, want a read-back error", err)
