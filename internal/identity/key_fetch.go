@@ -79,7 +79,7 @@ func discover(ctx context.Context, client *http.Client, issuer Issuer) (string, 
 		// An API server advertises its external address, and serves the same keys under every name.
 		return strings.TrimSuffix(issuer.URL, "/") + "/openid/v1/jwks", nil
 	}
-	return "", fmt.Errorf("discovery: the key set %s is not on the issuer's host; to trust it, set it as jwks_url",
+	return "", fmt.Errorf("discovery: the key set %s is not on the issuer's host; to trust it, set it as jwks_url or --oidc-keys",
 		quote(document.Keys))
 }
 

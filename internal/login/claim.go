@@ -33,6 +33,9 @@ func ParsePath(text string) (Path, error) {
 }
 
 func (p Path) String() string {
+	if plain, encoded := p.Plain(); encoded {
+		return plain.String()
+	}
 	names := slices.Clone(p)
 	for i, name := range names {
 		if strings.ContainsAny(name, ". ") {
@@ -42,8 +45,16 @@ func (p Path) String() string {
 	return strings.Join(names, ".")
 }
 
-// Lookup returns the claim, or nil if it is absent. A null is an error: it is neither a value nor absent.
+// Lookup returns the claim, or nil if it is absent. A null is an error: it is neither a value nor absent. So is a
+// claim that the issuer has withheld.
 func (p Path) Lookup(claims map[string]any) (any, error) {
+	if plain, encoded := p.Plain(); encoded {
+		v, err := plain.Lookup(claims)
+		if err != nil {
+			return nil, err
+		}
+		return plain.toToken(v)
+	}
 	var v any = claims
 	for i, name := range p {
 		object, ok := v.(map[string]any)
@@ -51,13 +62,29 @@ func (p Path) Lookup(claims map[string]any) (any, error) {
 			return nil, p[:i].wrong(v, "an object")
 		}
 		if v, ok = object[name]; !ok {
-			return nil, nil
+			return nil, p.withheld(claims)
 		}
 	}
 	if v == nil {
 		return nil, p.wrong(v, "a value")
 	}
 	return v, nil
+}
+
+// withheld returns an error if the token says that a missing claim exists elsewhere (OpenID Connect Core §5.6.2). Entra does so for a user
+// in many groups.
+func (p Path) withheld(claims map[string]any) error {
+	var marker string
+	switch names, _ := claims["_claim_names"].(map[string]any); {
+	case names[p[0]] != nil:
+		marker = "_claim_names"
+	case p[0] == "groups" && claims["hasgroups"] != nil && claims["hasgroups"] != false:
+		marker = "hasgroups"
+	default:
+		return nil
+	}
+	return &contract.Problem{What: fmt.Sprintf("the issuer has withheld claim %s, and sends %s in its place", p, marker),
+		Hint: "have the issuer send the claim itself; in Entra, send only the groups assigned to the application, or use app roles"}
 }
 
 func (p Path) wrong(v any, want string) *contract.Problem {
@@ -90,7 +117,7 @@ func (p Path) Put(claims map[string]any, v any) map[string]any {
 	if claims == nil {
 		claims = map[string]any{}
 	}
-	if len(p) > 1 {
+	if p, _ = p.Plain(); len(p) > 1 {
 		inner, _ := claims[p[0]].(map[string]any)
 		v = p[1:].Put(inner, v)
 	}

@@ -87,7 +87,7 @@ func (r *Rule) refuse(reason string, err error) error {
 	if p := (*contract.Problem)(nil); errors.As(err, &p) && !strings.Contains(p.Hint, "-f FILE") { // a hint about command-line flags does not apply to a login
 		hint = p.Hint
 		if r.Kind == identity.OIDC && hint != "" && strings.Contains(p.What, "grammar") {
-			hint += "; or fill the parameter from a claim that always fits, such as a UUID in {sub}"
+			hint += "; or " + fitHint("CLAIM")
 		}
 	}
 	return &identity.Refusal{Reason: reason, Detail: "rule " + r.ID + ": " + contract.Redact(err.Error()),

@@ -14,10 +14,13 @@ import (
 // maxSearched limits the length of a list claim that a "has" condition searches.
 const maxSearched = 1024
 
+// CondWord tests for a word of a text such as scope, or for an item of a list: providers send both.
+const CondWord contract.CondKind = "word"
+
 // Condition is a test of one claim.
 type Condition struct {
 	Claim  Path
-	Kind   contract.CondKind // present, absent, in or has
+	Kind   contract.CondKind // present, absent, in, has or [CondWord]
 	Values []any             // all string, all bool or all json.Number
 }
 
@@ -32,6 +35,8 @@ func (c Condition) String() string {
 	verb := " is "
 	if c.Kind == contract.CondHas {
 		verb = " has "
+	} else if c.Kind == CondWord {
+		verb = " has the word "
 	}
 	return c.Claim.String() + verb + strings.Join(values, " or ")
 }
@@ -49,7 +54,9 @@ func (c Condition) Holds(claims map[string]any) (bool, error) {
 		return c.Kind == contract.CondPresent, nil
 	}
 	items := []any{v}
-	if c.Kind == contract.CondHas {
+	if text, ok := v.(string); ok && c.Kind == CondWord {
+		return slices.Contains(strings.Split(text, " "), c.Values[0].(string)), nil // only a space separates (RFC 6749 §3.3)
+	} else if c.Kind == contract.CondHas || c.Kind == CondWord {
 		var ok bool
 		if items, ok = v.([]any); !ok || len(items) > maxSearched {
 			return false, c.Claim.wrong(v, fmt.Sprintf("a list of at most %d", maxSearched))

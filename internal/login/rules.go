@@ -38,6 +38,7 @@ type Rule struct {
 	Kind      identity.Kind // the issuer's kind
 	When      []Condition
 	Refuses   bool // if set, Profile, Account and Params are empty
+	Anyone    bool // the rule is meant to admit every holder of a public issuer's tokens
 	Profile   *contract.Profile
 	Account   string
 	Params    map[string]any // values are [Template], string, bool, []any or map[string]any

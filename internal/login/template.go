@@ -16,7 +16,7 @@ type Template struct {
 	Claims []Path
 }
 
-// ParseTemplate reads a text such as "staff-{sub}".
+// ParseTemplate reads a text such as "staff-{sub}" or "ci-{sub|token}".
 func ParseTemplate(text string) (t Template, err error) {
 	for {
 		before, rest, open := strings.Cut(text, "{")
@@ -30,9 +30,12 @@ func ParseTemplate(text string) (t Template, err error) {
 		if before == "" && len(t.Claims) > 0 {
 			return t, errors.New("put a separator between the claims, or two identities can get the same value")
 		}
+		name, encoded := strings.CutSuffix(name, tokenSuffix)
 		path, err := ParsePath(name)
 		if err != nil {
 			return t, err
+		} else if encoded {
+			path = append(path, tokenStep)
 		}
 		t.Claims, text = append(t.Claims, path), after
 	}
@@ -107,7 +110,9 @@ func (f filler) join(t Template) (string, error) {
 		}
 		text, _ := v.(string)
 		if text == "" || strings.Contains(text, ".") {
-			return "", p.wrong(v, "a text without dots")
+			problem := p.wrong(v, "a text without dots")
+			problem.Hint = fitHint(p.String())
+			return "", problem
 		}
 		next := t.Texts[i+1]
 		if i+1 < len(t.Claims) && strings.Index(text+next, next) < len(text) {
@@ -126,7 +131,9 @@ func (f filler) checkValue(p Path, v any) error {
 	case bool:
 	case string:
 		if len(v) > f.rule.MaxBytes {
-			return p.wrong(v, fmt.Sprintf("at most %d bytes (max_bytes)", f.rule.MaxBytes))
+			problem := p.wrong(v, fmt.Sprintf("at most %d bytes (max_bytes)", f.rule.MaxBytes))
+			problem.Hint = "raise max_bytes, or " + fitHint(p.String())
+			return problem
 		}
 		if strings.ContainsAny(v, "*>") && !slices.Contains(f.rule.Wildcards, f.param) {
 			problem := p.wrong(v, "no wildcard")

@@ -109,7 +109,11 @@ func (r *Rule) claimsIn(name string) (claims map[string]any) {
 			return nil
 		}
 		for k, p := range t.Claims {
-			claims = p.Put(claims, values[k])
+			if _, encoded := p.Plain(); encoded {
+				claims = p.Put(claims, tokenForm(values[k]))
+			} else {
+				claims = p.Put(claims, values[k])
+			}
 		}
 	}
 	return claims

@@ -151,7 +151,9 @@ func (c *checker) settings(rule *login.Rule) {
 	if rule.Kind == identity.Bearers {
 		return
 	}
-	if len(rule.When) == 0 && rule.Profile.Trust != contract.TrustUntrusted {
+	if message, hint := c.Unbounded(rule); message != "" {
+		c.report.add(rule, audit.Error, "public_issuer", message, hint)
+	} else if len(rule.When) == 0 && rule.Profile.Trust != contract.TrustUntrusted {
 		warn("unconditional", "every identity of "+rule.Issuer+" gets the trusted profile "+rule.Profile.Name, "add when:")
 	}
 	for _, s := range slotsOf(rule) {

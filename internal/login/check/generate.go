@@ -145,7 +145,7 @@ func (g *generator) build(choices [][]any, round int) {
 	g.rowClaims()
 	for _, c := range g.rule.When {
 		list, _ := g.get(c.Claim).([]any)
-		if c.Kind == contract.CondHas && !slices.Contains(list, c.Values[0]) {
+		if (c.Kind == contract.CondHas || c.Kind == login.CondWord) && !slices.Contains(list, c.Values[0]) {
 			g.set(c.Claim, slices.Concat(c.Values, list[:min(len(list), g.rule.MaxItems-1)]))
 		} else if c.Kind == contract.CondPresent && g.get(c.Claim) == nil {
 			g.set(c.Claim, "x")

@@ -115,7 +115,7 @@ func (c *checker) forms(rule *login.Rule, param string) (out []form) {
 	}
 	known, static := c.bearers(rule)
 	for _, cond := range rule.When {
-		if !static && cond.Kind == contract.CondIn && len(t.Claims) == 1 && slices.Equal(cond.Claim, t.Claims[0]) {
+		if !static && cond.Kind == contract.CondIn && len(t.Claims) == 1 && cond.Claim.String() == t.Claims[0].String() {
 			for _, v := range cond.Values {
 				known = append(known, token{claims: cond.Claim.Put(nil, v)})
 			}

@@ -38,6 +38,11 @@ func (r *Rules) load(files []string) error {
 		next.waitForKeys() // logins use the old rules meanwhile
 	}
 	r.current.Store(next)
+	for _, rule := range rules.List {
+		if message, hint := rules.Unbounded(rule); message != "" {
+			r.config.Log.Warn("public issuer", "rule", rule.ID, "detail", message, "hint", hint)
+		}
+	}
 	return nil
 }
 

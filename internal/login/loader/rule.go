@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/compile"
@@ -19,7 +20,7 @@ import (
 const largestBound = 1024
 
 var (
-	grantKeys = []string{"profile", "account", "params", "wildcards", "max_items", "max_bytes", "lifetime", "must"}
+	grantKeys = []string{"profile", "account", "params", "wildcards", "max_items", "max_bytes", "lifetime", "must", "anyone"}
 	ruleKeys  = append([]string{"id", "issuer", "when", "refuse"}, grantKeys...)
 )
 
@@ -58,7 +59,7 @@ func (l *loader) rule(n source.Node) *login.Rule {
 		return r
 	}
 	l.params(r, m)
-	r.Must = l.must(m.Get("must"))
+	r.Must, r.Anyone = l.must(m.Get("must")), m.Get("anyone").Bool()
 	return r
 }
 
@@ -107,14 +108,19 @@ func condition(f source.Field) login.Condition {
 		n.Fail("condition is ambiguous", strconv.Quote(word), "", "write {is: "+word+"} or {equals: "+word+"}")
 	}
 	if n.IsMap() {
-		switch m := n.Map("is", "equals", "in", "has"); {
+		switch m := n.Map("is", "equals", "in", "has", "word"); {
 		case n.Len() != 1:
-			n.Fail("condition", strconv.Itoa(n.Len())+" tests", "one of is, equals, in, has", "")
+			n.Fail("condition", strconv.Itoa(n.Len())+" tests", "one of is, equals, in, has, word", "")
 			return c
 		case n.Has("is"):
 			c.Kind, items = contract.CondKind(m.Get("is").OneOf("present", "absent")), nil
 		case n.Has("has"):
 			c.Kind, items[0] = contract.CondHas, m.Get("has")
+		case n.Has("word"):
+			word := m.Get("word").Text()
+			if c.Kind, c.Values, items = login.CondWord, []any{word}, nil; strings.Contains(word, " ") {
+				m.Get("word").Fail("word", strconv.Quote(word), "one word", "")
+			}
 		case n.Has("equals"):
 			items[0] = m.Get("equals")
 		default:

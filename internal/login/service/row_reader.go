@@ -149,7 +149,7 @@ func (s *Service) connectReader(ctx context.Context, rules *login.Rules) error {
 	if err != nil {
 		return failed(err)
 	}
-	same := bytes.Equal(text, r.text) && !r.conn.IsClosed()
+	same := r.conn != nil && bytes.Equal(text, r.text) && !r.conn.IsClosed()
 	if same && rules == r.rules && (r.expires.IsZero() || time.Now().Before(r.expires)) {
 		return nil
 	}

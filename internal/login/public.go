@@ -1,0 +1,23 @@
+package login
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/identity"
+)
+
+// Unbounded reports a rule that admits strangers without saying so: anybody can get a token from its issuer, and neither a condition nor
+// a required row ties the token to an owner. It returns empty texts for any other rule.
+func (r *Rules) Unbounded(rule *Rule) (message, hint string) {
+	issuer := r.Issuers[slices.IndexFunc(r.Issuers, func(is identity.Issuer) bool { return is.Name == rule.Issuer })]
+	owners := issuer.OwnerClaims()
+	isOwner := func(p Path) bool { return slices.Contains(owners, p[0]) }
+	if owners == nil || rule.Refuses || rule.Anyone ||
+		slices.ContainsFunc(rule.When, func(c Condition) bool { return len(c.Values) > 0 && isOwner(c.Claim) }) ||
+		slices.ContainsFunc(rule.Must, func(m *Must) bool { return slices.ContainsFunc(m.Key.Claims, isOwner) }) {
+		return "", ""
+	}
+	return "anybody can get a token from " + issuer.URL + ", and the rule names no owner",
+		"under when, give the value of one of " + strings.Join(owners, ", ") + "; or write anyone: true if strangers are meant"
+}

@@ -1,0 +1,64 @@
+package login
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"strings"
+)
+
+const (
+	tokenSuffix = "|token"  // as a template has it
+	tokenStep   = "{token}" // the last step of such a claim's Path; no name of a claim has braces
+	tokenBytes  = 48        // leaves 16 bytes of a value for a prefix
+)
+
+// tokenForm is a value that is already encoded. No JSON document can have this type.
+type tokenForm string
+
+// toToken encodes a text, or each text of a list, in lower-case letters, digits and single underscores inside. Each other byte becomes "_"
+// and two hexadecimal digits. If the result would be too long or start with "_", it is a part of the text's SHA-256 after "h_x", which no
+// escape gives.
+func (p Path) toToken(v any) (_ any, err error) {
+	switch v := v.(type) {
+	case nil:
+		return nil, nil
+	case tokenForm:
+		return string(v), nil
+	case []any:
+		out := make([]any, len(v))
+		for i, item := range v {
+			if out[i], err = p.toToken(item); err != nil {
+				return nil, err
+			}
+		}
+		return out, nil
+	case string:
+		var out strings.Builder
+		for _, c := range []byte(v[:min(len(v), tokenBytes+1)]) {
+			if 'a' <= c && c <= 'z' || '0' <= c && c <= '9' {
+				out.WriteByte(c)
+			} else {
+				fmt.Fprintf(&out, "_%02x", c)
+			}
+		}
+		if out.Len() <= tokenBytes && !strings.HasPrefix(out.String(), "_") {
+			return out.String(), nil
+		}
+		sum := sha256.Sum256([]byte(v))
+		return ("h_x" + hex.EncodeToString(sum[:]))[:tokenBytes], nil
+	}
+	return nil, p.wrong(v, "a text or a list of texts")
+}
+
+// Plain returns the path without "|token", and whether it had that.
+func (p Path) Plain() (plain Path, encoded bool) {
+	if n := len(p) - 1; n > 0 && p[n] == tokenStep {
+		return p[:n], true
+	}
+	return p, false
+}
+
+func fitHint(claim string) string {
+	return "write {" + claim + tokenSuffix + "}, which encodes any text as one token"
+}
