@@ -218,10 +218,11 @@ func (w *writer) ask(h *hook, s shown, waiter *waiter, o Options) {
 	if s.widens {
 		e.Severity = aep.Warning
 	}
-	data := object{
-		"kind": "permission", "prompt": s.prompt, "respond_via": []string{"oob"},
-		"cotalctl": object{"shell": s.shell, "whole": s.whole, "cwd": s.cwd, "says": s.says},
+	own := object{"shell": s.shell, "whole": s.whole, "cwd": s.cwd, "says": s.says}
+	if s.mayWiden {
+		own["unconfined"] = true
 	}
+	data := object{"kind": "permission", "prompt": s.prompt, "respond_via": []string{"oob"}, "cotalctl": own}
 	if waiter != nil {
 		e.ID, e.Extensions[extHolder], e.Extensions[ExtElse] = waiter.id, w.id, o.silence()
 		data["options"] = []object{{"id": allow, "label": "Allow"}, {"id": deny, "label": "Deny"}}

@@ -2,6 +2,7 @@ package hooks
 
 import (
 	"cmp"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -17,7 +18,8 @@ type shown struct {
 	prompt, cwd, says string
 	shell             bool
 	whole             bool // the prompt shows everything that the tool acts on
-	widens            bool // the command asks to leave the agent's sandbox
+	widens            bool // the command asks to leave the agent's sandbox, or for the network
+	mayWiden          bool // the request does not show that the command stays within the sandbox, so only a person answers it
 }
 
 // show returns what a permission request shows at a level.
@@ -25,7 +27,12 @@ func (c capture) show(h *hook) shown {
 	command, shell := h.command()
 	says, _ := h.input["description"].(string)
 	s := shown{shell: shell, says: c.text(text(says)), cwd: c.text(text(h.folder()))}
-	s.widens = h.input["dangerouslyDisableSandbox"] == true || h.input["additional_permissions"] != nil
+	asks := h.extras()
+	s.widens = slices.ContainsFunc(asks, func(name string) bool { return slices.Contains(widening, name) }) ||
+		h.agent == Codex && strings.HasPrefix(says, "network-access ")
+	if s.mayWiden = shell && (len(asks) > 0 || h.agent == Codex); shell && len(asks) > 0 {
+		s.says = c.text(text("Asks for " + strings.Join(asks, ", ") + ". " + says))
+	}
 	switch {
 	case c.level < aep.Redacted:
 		s.prompt = c.prompt("", h.agent, "permission", h.tool())
@@ -38,6 +45,20 @@ func (c capture) show(h *hook) shown {
 	s.whole = s.whole && len(s.prompt) <= MaxCommand && h.Input.IsValid() // invalid UTF-8 would be shown as U+FFFD, so it is not whole
 	s.prompt = clip(s.prompt, MaxCommand)
 	return s
+}
+
+// Members of a shell tool's input. Codex has none of the widening ones: it sends the same for a run within and outside its sandbox.
+var (
+	harmless = []string{"command", "description", "timeout", "run_in_background", "dir_path", "is_background", "delay_ms"}
+	widening = []string{"dangerouslyDisableSandbox", "allowed_domains", "additional_permissions"}
+)
+
+// extras returns the sorted members of the tool's input that have a value and are not known to be harmless.
+func (h *hook) extras() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(h.input)), func(name string) bool {
+		list, isList := h.input[name].([]any)
+		return slices.Contains(harmless, name) || h.input[name] == nil || h.input[name] == false || isList && len(list) == 0
+	})
 }
 
 // folder returns the tool's working directory. Gemini CLI's shell tool can override it with dir_path.

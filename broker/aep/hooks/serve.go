@@ -171,7 +171,7 @@ func (a adapter) raiseRequest(ctx context.Context, s *session, h *hook, o Option
 		unwatch()
 		giveBack()
 	}
-	if waiter.denyOnly == "" && !shown.widens {
+	if waiter.denyOnly == "" && !shown.widens && !shown.mayWiden {
 		asked := rules.Request{Owner: s.party, Session: s.name, Host: a.host, Cwd: shown.cwd,
 			Command: shown.prompt, Shell: shown.shell, Whole: true}
 		if rule, ok := a.config.Rules.Match(ctx, asked); ok {

@@ -44,6 +44,8 @@ type ask struct {
 			Whole bool   `json:"whole"`
 			Cwd   string `json:"cwd"`
 			Says  string `json:"says"`
+
+			Unconfined bool `json:"unconfined"`
 		} `json:"cotalctl"`
 	}
 	wants    rules.Request
@@ -64,7 +66,11 @@ func newAsk(e *eventlog.Entry, toolsAt uint64, list danger.List) *ask {
 		a.wants.Shell, a.wants.Whole, a.wants.Cwd = hook.Shell, hook.Whole, hook.Cwd
 	}
 	a.verdict = sync.OnceValue(func() *danger.Verdict {
-		return list.Judge(danger.Request{Text: a.data.Prompt, Shell: a.wants.Shell, Tool: e.Subject, Cwd: a.wants.Cwd, Severe: a.severe()})
+		v := list.Judge(danger.Request{Text: a.data.Prompt, Shell: a.wants.Shell, Tool: e.Subject, Cwd: a.wants.Cwd, Severe: a.severe()})
+		if a.data.Hook != nil && a.data.Hook.Unconfined {
+			v.Alone = cmp.Or(v.Alone, "May leave the sandbox")
+		}
+		return v
 	})
 	a.short = sync.OnceValue(func() danger.Text { return a.verdict().Short(rowBytes) })
 	return a

@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 var errNoToken = fmt.Errorf("%w: the request has no token", ErrRefused)
@@ -33,12 +35,20 @@ func (l *Logins) Of(r *http.Request) (*Login, error) {
 	return l.get(r.Context(), "")
 }
 
+// proxyHeader matches the headers by which proxies and tunnels name themselves or their client.
+var proxyHeader = lazy.Regexp(`(?i)^via$|forwarded|(real|client|connecting|originating)-ip|^(cf|cdn|tailscale|ngrok|x-envoy|x-original)-`)
+
 // local reports whether a request comes directly from this machine, and not through a proxy or from another site's page. Checking the Host
 // header defeats DNS rebinding.
 func local(r *http.Request) bool {
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil || !peer.Addr().IsLoopback() || r.Header.Get("Forwarded") != "" || r.Header.Get("X-Forwarded-For") != "" {
+	if err != nil || !peer.Addr().IsLoopback() {
 		return false
+	}
+	for name := range r.Header {
+		if proxyHeader().MatchString(name) {
+			return false
+		}
 	}
 	for _, origin := range r.Header.Values("Origin") {
 		if u, err := url.Parse(origin); err != nil || !Loopback(u.Hostname()) {

@@ -61,7 +61,7 @@ type Config struct {
 
 // Limits bound the logins of an instance. A zero field selects the default.
 type Limits struct {
-	Max        int           // maximum logins at once; default 4096
+	Max        int           // maximum logins at once; default 4096. One party can have a quarter of them, or 16
 	Admissions int           // maximum concurrent admissions; default 64
 	Timeout    time.Duration // time limit for one admission, including time in the queue; default 5s
 	Linger     time.Duration // how long a login is kept after its last Release; default 1m
@@ -192,16 +192,10 @@ func (l *Logins) add(login *Login, reviews int) error {
 	if l.life.Err() != nil {
 		return errClosed
 	}
-	for hash, other := range l.byHash {
-		if len(l.byHash) < l.config.Max {
-			break
-		}
-		if other.users == 0 {
-			other.end(errIdle)
-			delete(l.byHash, hash)
-		}
+	if share := max(l.config.Max/4, leastShare); !l.makeRoom(share, func(other *Login) bool { return other.Party() == login.Party() }) {
+		return fmt.Errorf("all %d logins of party %s are in use", share, login.Party())
 	}
-	if len(l.byHash) >= l.config.Max {
+	if !l.makeRoom(l.config.Max, func(*Login) bool { return true }) {
 		return fmt.Errorf("all %d logins of this instance are in use", l.config.Max)
 	}
 	if reviews != l.reviews {
@@ -210,6 +204,22 @@ func (l *Logins) add(login *Login, reviews int) error {
 	l.byHash[login.hash], login.released = login, time.Now()
 	l.keepers.Go(login.keep)
 	return nil
+}
+
+const leastShare = 16
+
+// makeRoom ends idle logins until fewer than most of a kind are left, and reports whether that was possible.
+func (l *Logins) makeRoom(most int, ofKind func(*Login) bool) bool {
+	kind := slices.DeleteFunc(slices.Collect(maps.Values(l.byHash)), func(other *Login) bool { return !ofKind(other) })
+	left := len(kind)
+	for _, other := range kind {
+		if left >= most && other.users == 0 {
+			other.end(errIdle)
+			delete(l.byHash, other.hash)
+			left--
+		}
+	}
+	return left < most
 }
 
 func (l *Logins) failed(err error) error {

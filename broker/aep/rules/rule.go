@@ -8,12 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json"
 
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 // The types of the events. Add has [Terms] as its data; the subject of Remove is the id of the Add.
@@ -109,7 +111,24 @@ func (r Rule) Covers(q Request, v *danger.Verdict) bool {
 	case r.Scope == Session && q.Session != r.Session, r.Scope == Folder && q.Cwd != r.Cwd:
 		return false
 	case r.More:
-		return len(v.Words) >= len(r.words) && slices.Equal(v.Words[:len(r.words)], r.words)
+		return len(v.Words) >= len(r.words) && slices.Equal(v.Words[:len(r.words)], r.words) &&
+			(r.Scope != Folder || !slices.ContainsFunc(v.Words[len(r.words):], r.leavesFolder))
 	}
 	return slices.Equal(v.Words, r.words)
+}
+
+// outward matches what can name a place outside the working directory: a step "..", a home, a Windows drive, a URL, or an absolute path at
+// the start of a word, after a flag's letters, or after a separator.
+var outward = lazy.Regexp(`(^|[^.\pL\pN]|^-\pL+)\.\.($|[^.\pL\pN])|(^-*|^-\pL+|[=:,;@"'\s])[/\\~]`)
+
+// leavesFolder reports whether an argument can name a place outside the rule's folder. It cannot see symbolic links.
+func (r Rule) leavesFolder(word string) bool {
+	flag, value, hasValue := strings.Cut(word, "=")
+	if !hasValue || !strings.HasPrefix(flag, "-") {
+		flag, value = "", word
+	}
+	if rest, inside := strings.CutPrefix(value+"/", strings.TrimSuffix(r.Cwd, "/")+"/"); inside {
+		value = "./" + rest
+	}
+	return outward().MatchString(flag) || outward().MatchString(value)
 }
