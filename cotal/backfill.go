@@ -92,7 +92,7 @@ func (b *backfill) pop(r *receiver) *Message {
 	b.page = b.page[1:]
 	if b.historical && b.of.isPattern() { // each matching channel has its own replay window, and only the sender's timestamp is available here
 		m, err := r.conn.open(item)
-		if err != nil || !b.configs[m.Channel].Replay || m.TS < float64(horizon(b.configs[m.Channel])) {
+		if err == nil && (!b.configs[m.Channel].Replay || m.TS < float64(horizon(b.configs[m.Channel]))) {
 			return nil
 		}
 	}

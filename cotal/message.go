@@ -3,6 +3,7 @@ package cotal
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"strings"
 	"time"
@@ -51,20 +52,27 @@ func (m *Message) answer(answer string) error {
 	return m.receiver.answer(m.state, answer)
 }
 
-// open validates a stored message before a reader sees it (§3 to §5). An error is permanent. It refuses the owner "local" as sender or
-// recipient, because only open mode allows that owner (§2).
+// open validates a stored message before a reader sees it (§3 to §5). An error is permanent. Like the reference
+// implementation, it accepts the owner "local": the broker has authenticated the subject that names it.
 func (c *Conn) open(item ep.Stored) (*Message, error) {
-	d, err := wire.Receive(item.Subject, item.Data)
+	d, err := wire.Boundary{Open: true}.Receive(item.Subject, item.Data)
 	if err != nil {
-		return nil, err
+		return nil, discarded(item, err)
 	} else if d.Subject.Space != string(c.space) || d.Message.ID == "" {
-		return nil, errors.New("it has no id, or is of another space")
+		return nil, discarded(item, errors.New("it has no id, or is of another space"))
 	}
 	m := &Message{CotalMessage: d.Message, Kind: d.Kind}
 	if m.Channel, m.To, m.ToService = d.Subject.Channel, "", d.Subject.Role; d.Kind == wire.DeliveryDM {
 		m.To = d.Subject.Recipient.Dot()
 	}
 	return m, nil
+}
+
+// ErrDiscarded is wrapped by the report of a message that is not valid, and that no reader gets (§4).
+var ErrDiscarded = errors.New("a message was discarded")
+
+func discarded(item ep.Stored, why error) error {
+	return fmt.Errorf("%w: on %.200q: %.200q", ErrDiscarded, item.Subject, why)
 }
 
 // History yields what the space has kept of a channel, or of a pattern of channels, oldest first. since may be the zero time.

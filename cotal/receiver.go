@@ -64,8 +64,8 @@ func newReceiver(c *Conn) *receiver {
 // Messages yields the messages of joined channels, direct messages, and the tasks of the principal's role, each id once. It also yields the
 // durable copies of channels that the principal joined on an earlier connection and has not left.
 //
-// The loop may continue after an error, which reports dropped live messages ([ep.ResourceExhausted]), an unreadable durable, or
-// [ErrNoBackstop]. The sequence ends with ctx or with the connection, and the last error says which. Concurrent loops each get a share of
+// The loop may continue after an error, which reports dropped live messages ([ep.ResourceExhausted]), an unreadable durable,
+// [ErrDiscarded] or [ErrNoBackstop]. The sequence ends with ctx or with the connection, and the last error says which. Concurrent loops each get a share of
 // the messages.
 func (c *Conn) Messages(ctx context.Context) iter.Seq2[*Message, error] {
 	return func(yield func(*Message, error) bool) {
@@ -141,6 +141,7 @@ func (r *receiver) admit(item durableItem) *Message {
 	m, err := r.conn.open(item.Stored)
 	if err != nil {
 		r.answerLater(answer{item.of, item.Receipt, store.Term})
+		r.notify(err)
 		return nil
 	}
 	sum := sha256.Sum256([]byte(item.Subject + " " + m.ID)) // include the subject, so that a sender cannot suppress another's message by reusing its id

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -60,9 +61,10 @@ func (s *service) fanOut(ctx context.Context, batch []*store.Delivery) error {
 func (s *service) posts(ctx context.Context, batch []*store.Delivery) (posts []*post, err error) {
 	classes := map[string]wire.DeliveryClass{}
 	for _, m := range batch {
-		d, err := wire.Receive(m.Subject, m.Data)
+		d, err := wire.Boundary{Open: true}.Receive(m.Subject, m.Data)
 		channel := d.Subject.Channel
-		if err != nil || ep.CheckChannel(channel) != nil {
+		if err = cmp.Or(err, ep.CheckChannel(channel)); err != nil {
+			s.Log.Warn("discarded", "service", "fanout", "subject", ep.Cut(m.Subject, 200), "seq", m.Seq, "error", ep.Cut(err.Error(), 200))
 			continue
 		}
 		if classes[channel] == "" {
