@@ -43,6 +43,7 @@ var (
 // conn is one WebSocket.
 type conn struct {
 	*Handler
+	peer      string // the address without its port
 	ws        *websocket.Conn
 	transport *transport.Conn
 	ctx       context.Context
@@ -73,15 +74,16 @@ type conn struct {
 }
 
 func newConn(h *Handler) *conn {
-	return &conn{
+	c := &conn{
 		Handler: h, window: semaphore.NewWeighted(windowBytes), wake: make(chan struct{}, 1), budget: budget{held: map[*session][]item{}},
 		challenges: map[cbqs.ID]*challenge{}, bySession: map[cbqs.ID]*session{}, subscribed: map[cbqs.ID]*subscription{},
 	}
+	c.ctx, c.end = context.WithCancelCause(context.Background())
+	return c
 }
 
 // serve runs the connection until it is closed and its resources are released.
 func (c *conn) serve() {
-	c.ctx, c.end = context.WithCancelCause(context.Background())
 	c.ws.SetReadLimit(-1) // with a limit, the library would close the connection before FrameTooLarge is sent
 	c.unproven.Set()
 	c.workers.Go(c.read)

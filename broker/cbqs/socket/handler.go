@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -59,8 +61,10 @@ type Handler struct {
 	config Config
 	ctx    context.Context
 	stop   context.CancelFunc
-	mu     sync.Mutex // orders open.Add before open.Wait
+	mu     sync.Mutex // orders open.Add before open.Wait, and guards strangers
 	open   sync.WaitGroup
+
+	strangers map[string][]*conn // by address, the connections that have had no session, oldest first
 
 	connections, sessions, subscriptions      slots
 	frames, errors, slowConsumers, turnedAway atomic.Uint64
@@ -88,6 +92,7 @@ func New(c Config) *Handler {
 	}
 	h := &Handler{
 		config: c, connections: make(slots, c.Connections), sessions: make(slots, c.Sessions), subscriptions: make(slots, c.Subscriptions),
+		strangers: map[string][]*conn{},
 	}
 	h.ctx, h.stop = context.WithCancel(context.Background())
 	return h
@@ -112,42 +117,66 @@ func (h *Handler) Stats() Stats {
 
 // ServeHTTP upgrades the connection and returns at once, so that the HTTP request can be freed.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if refusal := h.admit(); refusal != "" {
+	c := newConn(h)
+	c.peer, _, _ = net.SplitHostPort(r.RemoteAddr)
+	if refusal := h.admit(c); refusal != "" {
 		w.Header().Set("Retry-After", "1")
 		w.Header().Set("Connection", "close")
 		http.Error(w, refusal, http.StatusServiceUnavailable)
 		return
 	}
-	c := newConn(h)
 	upgrade := &transport.Upgrade{ResponseWriter: w}
 	// Any Origin may connect: a session needs the holder's key, which no browser adds by itself.
 	ws, err := websocket.Accept(upgrade, r, &websocket.AcceptOptions{InsecureSkipVerify: true, OnPingReceived: c.onPing, OnPongReceived: c.onPong})
 	if err != nil { // Accept has answered
-		h.leave()
+		h.leave(c)
 		return
 	}
 	c.ws, c.transport = ws, upgrade.Conn
 	go func() {
-		defer h.leave()
+		defer h.leave(c)
 		c.serve()
 	}()
 }
 
-func (h *Handler) admit() (refusal string) {
+func (h *Handler) admit(c *conn) (refusal string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.ctx.Err() != nil {
 		return stopping.reason
+	}
+	if own := h.strangers[c.peer]; len(own) >= max(h.config.Connections/4, leastShare) {
+		if own[0].unproven.Age() < handshakeGrace {
+			h.turnedAway.Add(1)
+			return "this address has too many connections without a session"
+		}
+		own[0].end(noSession)
+		h.strangers[c.peer] = own[1:]
 	}
 	if !h.connections.take() {
 		h.turnedAway.Add(1)
 		return "the broker has too many connections"
 	}
 	h.open.Add(1)
+	h.strangers[c.peer] = append(h.strangers[c.peer], c)
 	return ""
 }
 
-func (h *Handler) leave() {
+// One address can have a quarter of the connections without a session, or leastShare. A further one replaces its oldest, unless that is
+// younger than handshakeGrace. So idle peers cannot keep out others, not even those behind the same proxy.
+const leastShare, handshakeGrace = 16, time.Second
+
+// know takes a connection from those without a session.
+func (h *Handler) know(c *conn) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.strangers[c.peer] = slices.DeleteFunc(h.strangers[c.peer], func(other *conn) bool { return other == c }); len(h.strangers[c.peer]) == 0 {
+		delete(h.strangers, c.peer)
+	}
+}
+
+func (h *Handler) leave(c *conn) {
+	h.know(c)
 	h.connections.give()
 	h.open.Done()
 }

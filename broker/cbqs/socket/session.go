@@ -117,6 +117,7 @@ func (c *conn) prove(open *challenge, f *cbqs.CompleteSession, snapshot *cbqs.Sn
 	}
 	c.unproven.Clear() // loading the stream does not count against the client's deadline
 	c.unused.Clear()
+	c.know(c)
 	q, err := c.config.Queues.Get(c.ctx, open.stream)
 	if err != nil {
 		c.mu.Lock()
