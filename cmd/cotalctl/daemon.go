@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/net/netutil"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -30,6 +32,8 @@ func withServiceLog(a *app, serve func(*app, *service.LogBuffer) error) error {
 	return err
 }
 
+const probeConnections = 512
+
 // listenForProbes serves the address of --metrics, if there is one. The attributes are for the log line "ready".
 func listenForProbes(address string, handler http.Handler, log *slog.Logger) (attrs []any, stop func(), err error) {
 	if address == "" {
@@ -39,9 +43,10 @@ func listenForProbes(address string, handler http.Handler, log *slog.Logger) (at
 	if err != nil {
 		return nil, nil, exit.Failed(err, "give --metrics a free address, such as 127.0.0.1:9464")
 	}
-	web := &http.Server{Handler: handler, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second,
-		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
-	go web.Serve(listener)
+	web := &http.Server{Handler: handler, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10,
+		ConnState: daemon.Shed(probeConnections),
+		ErrorLog:  slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
+	go web.Serve(netutil.LimitListener(listener, probeConnections))
 	return []any{"metrics", listener.Addr().String()}, func() { web.Close() }, nil
 }
 
@@ -90,7 +95,7 @@ func serviceServers(ctx context.Context, server, path string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerWait)
 	defer cancel()
 	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
-		if running := dir.Announced(ctx); running != nil {
+		if running := dir.Serving(ctx); running != nil {
 			return running.URL, nil
 		}
 	}

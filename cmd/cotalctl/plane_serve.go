@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,11 +29,13 @@ type planeServeCmd struct {
 	OIDC         string   `name:"oidc" help:"Issuer whose tokens identify people." placeholder:"URL"`
 	Audience     string   `help:"Audience that those tokens must have." placeholder:"NAME"`
 	OIDCCA       string   `name:"oidc-ca" help:"CA certificates that the issuer is checked against. Default: the system's." placeholder:"FILE"`
+	OIDCKeys     string   `name:"oidc-keys" help:"Address of the issuer's key set, if it is on another host, as Google's is." placeholder:"URL"`
 	TTL          waitFlag `aliases:"lifetime" default:"15m" help:"Lifetime of a bearer, and of a connection with it. Default: ${default}." placeholder:"DURATION"`
 	Server       string   `group:"Connection:" help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
 	Metrics      string   `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Timeout      waitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
 	tlsFlags
+	fitFlags
 
 	Commands  []string     `help:"Serve file of an endpoint whose commands handles may grant; repeatable." placeholder:"FILE" sep:"none"`
 	MaxSturdy lifetimeFlag `help:"Longest lifetime of a sturdy handle. Default: 30d." placeholder:"DURATION"`
@@ -130,8 +133,11 @@ func (c *planeServeCmd) config(a *app, buffer *service.LogBuffer) (config plane.
 	if c.All {
 		sample.URL = strings.ReplaceAll(c.URL, plane.SpaceName, "main")
 	}
-	if err := sample.Check(); err != nil {
+	if err := cmp.Or(sample.Check(), c.check(a)); err != nil {
 		return config, err
+	}
+	if config.Fit = c.before(a, "plane serve", c.Timeout); c.SkipDoctor != "" {
+		config.Log.Warn("the servers are not checked before anything is issued", "reason", c.SkipDoctor)
 	}
 	config.MaxSturdy = time.Duration(c.MaxSturdy)
 	if config.Commands, err = a.readRegistry(c.Commands); err != nil {
@@ -145,10 +151,10 @@ func (c *planeServeCmd) config(a *app, buffer *service.LogBuffer) (config plane.
 }
 
 func (c *planeServeCmd) people() (issuer *identity.Issuer, err error) {
-	if c.OIDC+c.Audience+c.OIDCCA == "" {
+	if c.OIDC+c.Audience+c.OIDCCA+c.OIDCKeys == "" {
 		return nil, nil
 	}
-	issuer = &identity.Issuer{Name: "people", Kind: identity.OIDC, URL: c.OIDC, Audience: c.Audience}
+	issuer = &identity.Issuer{Name: "people", Kind: identity.OIDC, URL: c.OIDC, Audience: c.Audience, KeysURL: c.OIDCKeys}
 	if c.OIDCCA != "" {
 		if issuer.CA, err = source.ReadFile(c.OIDCCA); err != nil {
 			return nil, err

@@ -147,6 +147,16 @@ func (d *Dir) Announced(ctx context.Context) *Running {
 	return &r
 }
 
+// Serving returns the built-in or stock server that answers on the directory, or nil. Unlike [Dir.RunningBroker], it takes no lock, so it
+// cannot get in the way of a server that is starting.
+func (d *Dir) Serving(ctx context.Context) *Running {
+	running := d.Announced(ctx)
+	if running == nil {
+		running, _ = d.findStockServer(ctx) // an error means that none is identified yet
+	}
+	return running
+}
+
 // askServer reads the INFO of the server at HOST:PORT, without sending a credential.
 func askServer(ctx context.Context, address string) (greeting.Info, error) {
 	ctx, cancel := context.WithTimeout(ctx, infoTimeout)

@@ -32,6 +32,7 @@ type Web struct {
 
 	listener net.Listener
 	tls      *tls.Config
+	most     int // connections
 	open     atomic.Int64
 }
 
@@ -41,7 +42,7 @@ func Listen(address string, config *tls.Config, connections int) (*Web, error) {
 	if err != nil {
 		return nil, exit.Failed(err, "give --listen a free address, such as 127.0.0.1:8788")
 	}
-	return &Web{URL: urlOf(listener.Addr().String(), config), listener: netutil.LimitListener(listener, connections), tls: config}, nil
+	return &Web{URL: urlOf(listener.Addr().String(), config), listener: netutil.LimitListener(listener, connections), tls: config, most: connections}, nil
 }
 
 // Close frees the address.
@@ -94,7 +95,7 @@ func leafOf(config *tls.Config) *x509.Certificate {
 // bound each of their writes.
 func (w *Web) Serve(handler http.Handler, log *slog.Logger) (stop func()) {
 	requests, cancel := context.WithCancel(context.Background())
-	web := &http.Server{TLSConfig: w.tls, MaxHeaderBytes: headerBytes,
+	web := &http.Server{TLSConfig: w.tls, MaxHeaderBytes: headerBytes, ConnState: Shed(w.most),
 		ReadHeaderTimeout: headerWait, ReadTimeout: bodyWait, IdleTimeout: idleWait,
 		ErrorLog:    slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 		BaseContext: func(net.Listener) context.Context { return requests },

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/nats-io/nkeys"
 
@@ -44,12 +45,22 @@ func ownerToken(name string) string {
 	return wire.DeriveOwner("", name)
 }
 
+// lockOf orders "endpoint add" and the manager's takeovers. The manager takes an instance over as soon as it is registered, which would
+// end the epoch whose credential the addition is about to issue.
+func (s *Server) lockOf(endpoint string) *sync.RWMutex {
+	lock, _ := s.adding.LoadOrStore(endpoint, new(sync.RWMutex))
+	return lock.(*sync.RWMutex)
+}
+
 func (s *Server) addEndpoint(ctx context.Context, in api.Registration) (out api.Registered, err error) {
 	endpoint := in.Definition.Endpoint
 	note(ctx, "endpoint", ep.Cut(endpoint, 80))
 	if in.Params, err = s.withCalls(ctx, in.Params, in.Calls); err != nil {
 		return out, err
 	}
+	lock := s.lockOf(endpoint)
+	lock.Lock()
+	defer lock.Unlock()
 	result, err := s.registrar.Register(ctx, registration.Request{Definition: in.Definition, Instance: in.Instance, Owner: ownerToken(in.Owner),
 		NewOwner: wire.DeriveOwner("", registration.Domain(endpoint)), Revise: in.Revise,
 		Grants: func(who wire.Principal, c *ep.Contract, kept cotal.Params, named bool) (cotal.Params, error) {
@@ -80,6 +91,9 @@ func (s *Server) instanceGrants(ctx context.Context, in api.Registration, who wi
 			return nil, api.Errorf(api.Conflict, hint, "instance %s may not call the guard %s", who.Actor, guard)
 		}
 		grants = withCapability(grants, capability)
+	}
+	if err := s.checkFit(kept == nil); err != nil {
+		return nil, err
 	}
 	if kept != nil {
 		if named && len(in.Params) > 0 && fingerprint(grants) != fingerprint(kept) {

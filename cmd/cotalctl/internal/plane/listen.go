@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"strings"
-	"sync"
-	"time"
 
+	"golang.org/x/net/netutil"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/exit"
@@ -44,20 +47,21 @@ func (w Web) Check() error {
 }
 
 func (w Web) listen(log *slog.Logger) (listener net.Listener, url string, err error) {
-	cert := &certificate{files: w, failed: func(err error) { log.Error("the old certificate stays in use", "error", err) }}
+	var config *tls.Config
 	if w.Cert != "" {
-		if err := cert.load(); err != nil {
-			return nil, "", exit.Failed(err, "--https-cert and --https-key name a certificate and its key in PEM")
+		if config, err = daemon.ServerTLS(w.Cert, w.Key, "--https-cert and --https-key", log); err != nil {
+			return nil, "", err
 		}
 	}
 	if listener, err = net.Listen("tcp", w.Address); err != nil {
 		return nil, "", exit.Failed(err, "give --exchange a free address")
 	}
+	listener = netutil.LimitListener(listener, maxConnections)
 	host, _, _ := net.SplitHostPort(w.Address)
 	_, port, _ := net.SplitHostPort(listener.Addr().String())
 	scheme := "http://"
 	if w.Cert != "" {
-		scheme, listener = "https://", tls.NewListener(listener, &tls.Config{GetCertificate: cert.get})
+		scheme, listener = "https://", tls.NewListener(listener, config)
 	}
 	if w.URL != "" {
 		return listener, strings.TrimSuffix(w.URL, "/"), nil
@@ -65,32 +69,25 @@ func (w Web) listen(log *slog.Logger) (listener net.Listener, url string, err er
 	return listener, scheme + net.JoinHostPort(host, port), nil
 }
 
-// certificate reads its files again once a minute, so that renewing them needs no restart.
-type certificate struct {
-	files  Web
-	failed func(error)
+// Limits of the exchange. A holder is known only after its request has been read, because a proof signs the body.
+const (
+	maxConnections = 8192
+	smallBody      = 16 << 10
+	largeBodies    = 16 // how many larger ones are read at a time
+)
 
-	mu      sync.Mutex
-	current *tls.Certificate
-	read    time.Time
-}
-
-func (c *certificate) load() error {
-	c.read = time.Now()
-	pair, err := tls.LoadX509KeyPair(c.files.Cert, c.files.Key)
-	if err == nil {
-		c.current = &pair
-	}
-	return err
-}
-
-func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if time.Since(c.read) > time.Minute {
-		if err := c.load(); err != nil {
-			c.failed(err)
+// boundBodies limits the memory that callers can fill before they are known.
+func boundBodies(next http.Handler) http.Handler {
+	turns := semaphore.NewWeighted(largeBodies)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		small := 0 <= r.ContentLength && r.ContentLength <= smallBody
+		if small || r.Header.Get("Authorization") == "" || strings.HasSuffix(r.URL.Path, string(api.Exchange)) {
+			r.Body = http.MaxBytesReader(w, r.Body, smallBody)
+		} else if turns.Acquire(r.Context(), 1) == nil {
+			defer turns.Release(1)
+		} else {
+			return
 		}
-	}
-	return c.current, nil
+		next.ServeHTTP(w, r)
+	})
 }

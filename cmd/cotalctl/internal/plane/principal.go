@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -56,6 +57,11 @@ func (s *Server) activate(ctx context.Context, in api.Activation) (none api.Outc
 	if err := s.rehearse(ctx, in.Operation, who, grants); err != nil {
 		return none, err
 	}
+	if who != registration.Services { // they are part of the plane's start
+		if err := s.checkFit(!exists); err != nil {
+			return none, err
+		}
+	}
 	if exists {
 		return s.issueInstance(ctx, in.Operation, h, status, false)
 	}
@@ -75,6 +81,11 @@ func (s *Server) takeover(ctx context.Context, in api.Operation) (none api.Outco
 	}
 	if err := s.rehearse(ctx, in, h.Principal, status.Grants); err != nil {
 		return none, err
+	}
+	if in.Creds || in.Secret { // otherwise it only revokes
+		if err := s.checkFit(false); err != nil {
+			return none, err
+		}
 	}
 	if instances, err := s.instancesOf(ctx, h, status); err != nil {
 		return none, err

@@ -37,13 +37,13 @@ func (s *Server) routes() {
 
 	api.RegisterHandle.Handle(s.holders, s.registerHandle(s.ownKey))
 	api.RevokeHandle.Handle(s.holders, s.revokeHandle(s.ownKey))
-	api.Redeem.Handle(s.holders, s.redeem)
-	api.OpenSession.Handle(s.holders, s.openSession)
-	api.AcceptSession.Handle(s.holders, s.acceptSession)
+	api.Redeem.Handle(s.holders, behind(s.fitForHolders, s.redeem))
+	api.OpenSession.Handle(s.holders, behind(s.fitForHolders, s.openSession))
+	api.AcceptSession.Handle(s.holders, behind(s.fitForHolders, s.acceptSession))
 	api.CloseSession.Handle(s.holders, s.closeOwnSession)
 	api.SessionEnd.Handle(s.holders, s.sessionEnd)
 
-	api.Exchange.Handle(s.holders, s.exchange)
+	api.Exchange.Handle(s.holders, behind(s.fitForHolders, s.exchange))
 	s.holders.Handle("GET /"+keySetName, document(json.RawMessage(s.keySet)))
 	s.holders.Handle("GET /.well-known/openid-configuration", document(map[string]any{
 		"issuer": s.url, "jwks_uri": s.url + "/" + keySetName, "id_token_signing_alg_values_supported": []string{"EdDSA"},

@@ -22,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
 	"github.com/cotalctl/cotalctl/broker/services/drain"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -44,6 +45,7 @@ type Config struct {
 	Shared   *Shared          // if set, the plane uses this listener instead of opening Web
 	People   *identity.Issuer // nil admits only managed agents
 	Lifetime time.Duration    // the lifetime of a bearer; 15 minutes if 0
+	Fit      space.FitRequest // how the servers are checked before anything is issued
 	Log      *slog.Logger
 	Buffer   *service.LogBuffer // the buffer that Log writes to, if any
 
@@ -67,6 +69,8 @@ type Server struct {
 	registrar  *registration.Registrar
 	registered atomic.Pointer[chan struct{}]
 	services   servicesState
+	adding     sync.Map // a *sync.RWMutex for each endpoint; see lockOf
+	fitness    fitness
 
 	url             string
 	keys            exchangeKeys
@@ -110,7 +114,7 @@ func Start(c Config) (*Server, error) {
 	if c.Shared != nil {
 		s.onClose(c.Shared.add(s))
 	} else {
-		s.webs[s.port] = serveHTTP(s.port, http.HandlerFunc(s.serveHolder), s.log, s.end)
+		s.webs[s.port] = serveHTTP(s.port, boundBodies(http.HandlerFunc(s.serveHolder)), s.log, s.end)
 	}
 	s.sweep("operations", s.plane.Resume)
 	s.sweep("registrations", s.registrar.Resume)
@@ -188,7 +192,7 @@ func (s *Server) listen(ctx context.Context) (err error) {
 
 func serveHTTP(listener net.Listener, handler http.Handler, log *slog.Logger, failed func(error)) *http.Server {
 	web := &http.Server{Handler: handler, ReadTimeout: 10 * time.Second, WriteTimeout: api.CallTime + closeWait,
-		MaxHeaderBytes: 2 * identity.MaxToken, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
+		ConnState: daemon.Shed(maxConnections), MaxHeaderBytes: 2 * identity.MaxToken, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
 	go func() {
 		if err := web.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 			failed(err)

@@ -187,6 +187,12 @@ func (s *Server) manage(ctx context.Context, in api.Management) (none api.Outcom
 	case o.Name == registration.Services.Dot() || o.Name == registration.Services.Actor:
 		return none, api.Errorf(api.PermissionDenied, "", "the services cannot take over or retire their own principal")
 	case in.Do == api.DoTakeover && in.Epoch != 0:
+		_, status, _ := s.find(ctx, o) // takeover reports an error
+		if endpoint, ok := status.Grants[endpointKey].(string); ok {
+			lock := s.lockOf(endpoint).RLocker()
+			lock.Lock()
+			defer lock.Unlock()
+		}
 		return s.takeover(ctx, o)
 	case in.Do == api.DoRetire:
 		return s.retire(ctx, o)

@@ -43,7 +43,7 @@ func Share(w Web, log *slog.Logger, failed func(error)) (*Shared, error) {
 		return nil, err
 	}
 	e := &Shared{url: url, editing: make(chan struct{}, 1), planes: map[string]*Server{}}
-	e.web = serveHTTP(listener, e, log, failed)
+	e.web = serveHTTP(listener, boundBodies(e), log, failed)
 	return e, nil
 }
 

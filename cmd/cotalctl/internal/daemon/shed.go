@@ -1,0 +1,37 @@
+package daemon
+
+import (
+	"container/list"
+	"net"
+	"net/http"
+	"sync"
+)
+
+// maxWaiting is the most connections of a server that may be without a request.
+const maxWaiting = 2048
+
+// Shed returns a ConnState hook for a server that accepts the given number of connections. If too many wait for a request, it closes the
+// one that has waited longest, so that idle peers cannot keep others out.
+func Shed(connections int) func(net.Conn, http.ConnState) {
+	var mu sync.Mutex
+	var waiting list.List
+	places := map[net.Conn]*list.Element{}
+	forget := func(c net.Conn) {
+		if place := places[c]; place != nil {
+			waiting.Remove(place)
+			delete(places, c)
+		}
+	}
+	return func(c net.Conn, state http.ConnState) {
+		mu.Lock()
+		defer mu.Unlock()
+		if forget(c); state == http.StateNew || state == http.StateIdle {
+			places[c] = waiting.PushBack(c)
+		}
+		if waiting.Len() > min(maxWaiting, (connections+1)/2) {
+			oldest := waiting.Front().Value.(net.Conn)
+			forget(oldest)
+			go oldest.Close() // with TLS, Close can wait for the peer
+		}
+	}
+}
