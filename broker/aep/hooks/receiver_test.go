@@ -26,6 +26,7 @@ func TestReceiver(t *testing.T) {
 		"parallel": parallel, "expiry": expiry, "cancel": cancelRun, "own login": ownLogin,
 		"real sessions": realSessions, "ceilings": ceilings, "resume": resume, "forms": forms, "rules": byRule, "bad input": badInput,
 		"limits": limits, "anonymous": anonymous, "stop": stop, "lost holder": lostHolder, "first hooks": firstHooks,
+		"who answers": whoAnswers,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -52,8 +53,11 @@ func fixtures(t *testing.T, r rig) {
 		p := s.ask(r.a, fixture(t, c.request))
 		data := decode(p.Data)
 		aeptest.Equal(t, "source", "aep://build-7/agent/"+c.agent+"/session/"+s.name, p.Source)
-		aeptest.Equal(t, "request",
-			[]any{aep.Redacted, "permission", c.prompt, "ask", object{"shell": true, "whole": true, "cwd": c.cwd, "says": c.says}},
+		own := object{"shell": true, "whole": true, "cwd": c.cwd, "says": c.says}
+		if c.agent == "codex" {
+			own["unconfined"] = true
+		}
+		aeptest.Equal(t, "request", []any{aep.Redacted, "permission", c.prompt, "ask", own},
 			[]any{p.Capture, data["kind"], data["prompt"], p.Extensions["cotalctlelse"], data["cotalctl"]})
 		expires, err := time.Parse(time.RFC3339, data["expires_at"].(string))
 		natstest.OK(t, err)
