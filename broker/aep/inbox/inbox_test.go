@@ -27,7 +27,7 @@ type rig struct {
 }
 
 func (r rig) as(name string, at *aeptest.Instance) user {
-	return user{r.T, at, name, r.space.Token(name)}
+	return user{t: r.T, at: at, name: name, token: r.space.Token(name)}
 }
 
 func configure(c *aeptest.Config) {
@@ -46,7 +46,7 @@ func TestInbox(t *testing.T) {
 		"one of two answers counts": twoAnswers, "the server refuses": refusals, "a login sees its cut": cuts, "a group": group,
 		"the terminal": terminal, "steps": steps, "stop": stop, "other emitters": otherEmitters, "forgeries": forgeries,
 		"history": history, "the feed ends with its login": revoked, "rules": rulesFromThePage, "native rules": nativeRules,
-		"a rule ends with its maker": ruleOfALeaver,
+		"a rule ends with its maker": ruleOfALeaver, "what may leave the sandbox is approved alone": unconfined,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -31,6 +31,7 @@ type user struct {
 	at    *aeptest.Instance
 	name  string
 	token string
+	agent string // whose hooks it posts; empty for Claude Code
 }
 
 func (u user) open(ctx context.Context, method, path string, body any) (*http.Response, error) {
@@ -137,10 +138,10 @@ func (u user) waiting(session string) inbox.Request {
 	return u.request(key)
 }
 
-// hook posts a hook of Claude Code, and returns the decision: allow, deny, or "" for none.
+// hook posts a hook of the user's agent, and returns the decision: allow, deny, or "" for none.
 func (u user) hook(ctx context.Context, session, event string, more object) string {
 	more["session_id"], more["hook_event_name"], more["cwd"] = session, event, cmp.Or[any](more["cwd"], "/srv/"+session)
-	response, err := u.open(ctx, "POST", "/hooks/claude-code?host=build-7&else=deny", more)
+	response, err := u.open(ctx, "POST", "/hooks/"+cmp.Or(u.agent, "claude-code")+"?host=build-7&else=deny", more)
 	if err != nil {
 		return ""
 	}
