@@ -1,0 +1,64 @@
+package rules_test
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/broker/aep/danger"
+	"github.com/cotalctl/cotalctl/broker/aep/rules"
+)
+
+// covered reports whether a rule for "go test" with any arguments answers a request in cwd.
+func covered(t *testing.T, scope, cwd, arguments string) bool {
+	t.Helper()
+	edited := terms
+	if edited.Scope = scope; scope == rules.Folder {
+		edited.Cwd = cwd
+	}
+	rule, err := rules.New(made, edited, list)
+	if err != nil {
+		t.Fatal(err)
+	}
+	q := rules.Request{Owner: "coder", Session: "s", Cwd: cwd, Command: "go test " + arguments, Shell: true, Whole: true}
+	return rule.Covers(q, list.Judge(danger.Request{Text: q.Command, Shell: true, Cwd: cwd}))
+}
+
+func TestFolderRuleStaysInItsFolder(t *testing.T) {
+	type coverage struct{ Folder, Party bool }
+	// A party's rule is the control: it shows that the folder alone is the reason for a refusal.
+	stays, leaves, never := coverage{true, true}, coverage{false, true}, coverage{}
+	for _, c := range []struct {
+		cwd       string
+		want      coverage
+		arguments []string
+	}{
+		{"/srv/shop", stays, []string{
+			"", ".", "./...", "./a/b", "./a/...", "a/b", "example.com/shop/...", "-run TestA/sub", "-run=TestA/sub", "-run 'A|B'", "-count=1 -v",
+			"v1..v2", "v1...v2", "HEAD~1", "a..b/c", "-C a", "-C=./a", "-o bin/x", "-coverpkg=./a,./b", "-tags a,b", "./süß/a",
+			"/srv/shop", "/srv/shop/", "/srv/shop/a/b", "/srv/shop/...", "-C /srv/shop/a", "-o=/srv/shop/x", "--out=/srv/shop/x",
+		}},
+		{"/srv/shop", leaves, []string{
+			"-C /other", "-C/other", "-C=/other", "--dir=/other", "-vC/other", "-o /usr/local/bin/x", "-o=/x", "./... -o /x", "/", "//other",
+			"..", "../x", "../...", "./..", "a/../../x", "-C ..", "-C..", "-C../x", "-C=..", "'../x'", `"/other"`, `.''./x`, `\/other`,
+			"'~/x'", "-o=~/x", `'C:\x'`, "C:/x", `'-o=C:\x'`, `'..\x'`, `'\\host\share'`,
+			"/srv/shop2", "/srv/shop-old/a", "/srv/shop.bak", "-o=/srv/shopping/x", "/srv", "/srv/shop/..", "/srv/shop/../billing",
+			"-coverpkg=./a,../b", "-coverpkg=/srv/shop/a,/other", "/srv/shop/a:/other", "OUT=/x", "@/other/args", "file:///other",
+			"-args '-o /x'", "-opt=-o=/x",
+		}},
+		{"/srv/shop", never, []string{"$HOME/x", "{.,..}/x", ".?/x", "./... > /x"}},
+		{"/srv/shop/", stays, []string{"/srv/shop/a"}},
+		{"/srv/shop/", leaves, []string{"/srv/shop2"}},
+		{"~/shop", stays, []string{"./...", "~/shop/a"}},
+		{"~/shop", leaves, []string{"~", "~/x", "~ann/shop", "~/shop2", "~/shop/../x", "/shop"}},
+		{`C:\shop`, stays, []string{"./...", `'.\a'`}},
+		{`C:\shop`, leaves, []string{`'C:\x'`, `'C:\shop2'`, `'D:\shop'`, `'C:\shop\..\x'`}},
+	} {
+		for _, arguments := range c.arguments {
+			got := coverage{covered(t, rules.Folder, c.cwd, arguments), covered(t, rules.Party, c.cwd, arguments)}
+			if diff := cmp.Diff(c.want, got); diff != "" {
+				t.Errorf("go test %s in %s: %s", arguments, c.cwd, diff)
+			}
+		}
+	}
+}
