@@ -23,22 +23,24 @@ var permissions = jwt.Permissions{
 	Sub: jwt.Permission{Allow: []string{"ev.>", "work.* queue", "_INBOX.>"}, Deny: []string{"ev.secret.*", "ev.jobs queue"}},
 }
 
-// site returns Logins that admit every token that decide accepts. decide may also block.
+// site returns Logins that admit every token that decide accepts. decide may also block. The party is the token up to its first slash.
+// The anonymous login is that of the token "anonymous".
 func site(t *testing.T, limits login.Limits, decide func(ctx context.Context, token string) error) *login.Logins {
 	server := natstest.Start(t)
-	logins := login.New(login.Config{Limits: limits,
+	bearer := func(token string) login.Decide {
+		return func(ctx context.Context, userKey string) (login.Grant, error) {
+			party, _, _ := strings.Cut(token, "/")
+			return login.Grant{Name: token, Party: party, Permissions: permissions, Sign: func(context.Context) (string, time.Time, error) {
+				claims := jwt.NewUserClaims(userKey)
+				claims.Permissions = permissions
+				signed, err := claims.Encode(server.Account.Key)
+				return signed, time.Now().Add(time.Hour), err
+			}}, decide(ctx, token)
+		}
+	}
+	logins := login.New(login.Config{Limits: limits, Bearer: bearer, Anonymous: bearer("anonymous"),
 		Dial: func(_ context.Context, options ...nats.Option) (*nats.Conn, error) {
 			return nats.Connect(server.ClientURL(), options...)
-		},
-		Bearer: func(token string) login.Decide {
-			return func(ctx context.Context, userKey string) (login.Grant, error) {
-				return login.Grant{Name: token, Permissions: permissions, Sign: func(context.Context) (string, time.Time, error) {
-					claims := jwt.NewUserClaims(userKey)
-					claims.Permissions = permissions
-					signed, err := claims.Encode(server.Account.Key)
-					return signed, time.Now().Add(time.Hour), err
-				}}, decide(ctx, token)
-			}
 		}})
 	t.Cleanup(logins.Close)
 	return logins
