@@ -46,6 +46,7 @@ func TestFolderRuleStaysInItsFolder(t *testing.T) {
 			"-coverpkg=./a,../b", "-coverpkg=/srv/shop/a,/other", "/srv/shop/a:/other", "OUT=/x", "@/other/args", "file:///other",
 			"-args '-o /x'", "-opt=-o=/x",
 		}},
+		{"/srv/shop", leaves, []string{"-j4C/other", "-4o../x", "-Wl,-L/other"}},
 		{"/srv/shop", never, []string{"$HOME/x", "{.,..}/x", ".?/x", "./... > /x"}},
 		{"/srv/shop/", stays, []string{"/srv/shop/a"}},
 		{"/srv/shop/", leaves, []string{"/srv/shop2"}},
@@ -53,6 +54,7 @@ func TestFolderRuleStaysInItsFolder(t *testing.T) {
 		{"~/shop", leaves, []string{"~", "~/x", "~ann/shop", "~/shop2", "~/shop/../x", "/shop"}},
 		{`C:\shop`, stays, []string{"./...", `'.\a'`}},
 		{`C:\shop`, leaves, []string{`'C:\x'`, `'C:\shop2'`, `'D:\shop'`, `'C:\shop\..\x'`}},
+		{`C:\shop`, leaves, []string{`C:\x`, `..\x`, `-o=C:\x`, "D:x"}}, // PowerShell keeps a backslash without quotes
 	} {
 		for _, arguments := range c.arguments {
 			got := coverage{covered(t, rules.Folder, c.cwd, arguments), covered(t, rules.Party, c.cwd, arguments)}
