@@ -52,8 +52,8 @@ func TestFolderRuleStaysInItsFolder(t *testing.T) {
 		{"/srv/shop/", leaves, []string{"/srv/shop2"}},
 		{"~/shop", stays, []string{"./...", "~/shop/a"}},
 		{"~/shop", leaves, []string{"~", "~/x", "~ann/shop", "~/shop2", "~/shop/../x", "/shop"}},
-		{`C:\shop`, stays, []string{"./...", `'.\a'`}},
-		{`C:\shop`, leaves, []string{`'C:\x'`, `'C:\shop2'`, `'D:\shop'`, `'C:\shop\..\x'`}},
+		{`C:\shop`, stays, []string{"./...", "./a"}},
+		{`C:\shop`, leaves, []string{`'.\a'`, `'C:\x'`, `'C:\shop2'`, `'D:\shop'`, `'C:\shop\..\x'`}},
 		{`C:\shop`, leaves, []string{`C:\x`, `..\x`, `-o=C:\x`, "D:x"}}, // PowerShell keeps a backslash without quotes
 	} {
 		for _, arguments := range c.arguments {

@@ -112,14 +112,15 @@ func (r Rule) Covers(q Request, v *danger.Verdict) bool {
 		return false
 	case r.More:
 		return len(v.Words) >= len(r.words) && slices.Equal(v.Words[:len(r.words)], r.words) &&
-			(r.Scope != Folder || !slices.ContainsFunc(v.Words[len(r.words):], r.leavesFolder))
+			(r.Scope != Folder || !slices.ContainsFunc(v.Words[len(r.words):], r.leavesFolder) &&
+				!strings.Contains(q.Command, `\`)) // it may be a Windows path, whose separators the words have lost
 	}
 	return slices.Equal(v.Words, r.words)
 }
 
-// outward matches what can name a place outside the working directory: a step "..", a home, a Windows drive, a URL, or an absolute path at
-// the start of a word, after a flag's letters, or after a separator.
-var outward = lazy.Regexp(`(^|[^.\pL\pN]|^-\pL+)\.\.($|[^.\pL\pN])|(^-*|^-\pL+|[=:,;@"'\s])[/\\~]`)
+// outward matches what can name a place outside the working directory: a step "..", or a root, a home or a drive. Those count at the start
+// of a word, after a separator as in a URL or a list, and after the letters of a flag.
+var outward = lazy.Regexp(`(^|[^.\pL\pN]|-[\pL\pN]+)\.\.($|[^.\pL\pN])|(^|[=:,;@<>"'\s])((-+[\pL\pN]*)?[/~]|\pL:)`)
 
 // leavesFolder reports whether an argument can name a place outside the rule's folder. It cannot see symbolic links.
 func (r Rule) leavesFolder(word string) bool {

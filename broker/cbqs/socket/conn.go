@@ -44,6 +44,7 @@ var (
 type conn struct {
 	*Handler
 	peer      string // the address without its port
+	replaced  bool   // another connection has taken its slot; written only while it is among Handler.strangers
 	ws        *websocket.Conn
 	transport *transport.Conn
 	ctx       context.Context
@@ -79,13 +80,13 @@ func newConn(h *Handler) *conn {
 		challenges: map[cbqs.ID]*challenge{}, bySession: map[cbqs.ID]*session{}, subscribed: map[cbqs.ID]*subscription{},
 	}
 	c.ctx, c.end = context.WithCancelCause(context.Background())
+	c.unproven.Set()
 	return c
 }
 
 // serve runs the connection until it is closed and its resources are released.
 func (c *conn) serve() {
 	c.ws.SetReadLimit(-1) // with a limit, the library would close the connection before FrameTooLarge is sent
-	c.unproven.Set()
 	c.workers.Go(c.read)
 	c.workers.Go(c.write)
 	c.watch()

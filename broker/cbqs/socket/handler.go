@@ -117,6 +117,11 @@ func (h *Handler) Stats() Stats {
 
 // ServeHTTP upgrades the connection and returns at once, so that the HTTP request can be freed.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.ContentLength != 0 { // the upgrade would wait for the body
+		w.Header().Set("Connection", "close")
+		http.Error(w, "an upgrade has no body", http.StatusBadRequest)
+		return
+	}
 	c := newConn(h)
 	c.peer, _, _ = net.SplitHostPort(r.RemoteAddr)
 	if refusal := h.admit(c); refusal != "" {
@@ -145,25 +150,28 @@ func (h *Handler) admit(c *conn) (refusal string) {
 	if h.ctx.Err() != nil {
 		return stopping.reason
 	}
-	if own := h.strangers[c.peer]; len(own) >= max(h.config.Connections/4, leastShare) {
-		if own[0].unproven.Age() < handshakeGrace {
+	crowd := c.peer
+	if len(h.strangers[crowd]) >= max(h.config.Connections/4, leastShare) || !h.connections.take() {
+		for peer, own := range h.strangers {
+			if len(own) > len(h.strangers[crowd]) {
+				crowd = peer
+			}
+		}
+		own := h.strangers[crowd]
+		if len(own) == 0 || own[0].unproven.Age() < handshakeGrace {
 			h.turnedAway.Add(1)
-			return "this address has too many connections without a session"
+			return "the broker has too many connections"
 		}
 		own[0].end(noSession)
-		h.strangers[c.peer] = own[1:]
-	}
-	if !h.connections.take() {
-		h.turnedAway.Add(1)
-		return "the broker has too many connections"
+		own[0].replaced, h.strangers[crowd] = true, own[1:]
 	}
 	h.open.Add(1)
 	h.strangers[c.peer] = append(h.strangers[c.peer], c)
 	return ""
 }
 
-// One address can have a quarter of the connections without a session, or leastShare. A further one replaces its oldest, unless that is
-// younger than handshakeGrace. So idle peers cannot keep out others, not even those behind the same proxy.
+// One address can have a quarter of the connections without a session, or leastShare. Beyond that, or if all are in use, a new one replaces
+// the oldest of the address that has most, unless that is younger than handshakeGrace. So idle peers cannot keep out others.
 const leastShare, handshakeGrace = 16, time.Second
 
 // know takes a connection from those without a session.
@@ -176,8 +184,9 @@ func (h *Handler) know(c *conn) {
 }
 
 func (h *Handler) leave(c *conn) {
-	h.know(c)
-	h.connections.give()
+	if h.know(c); !c.replaced {
+		h.connections.give()
+	}
 	h.open.Done()
 }
 

@@ -11,7 +11,7 @@ import (
 
 // The same limits are tested over real WebSockets in package cbqsd. Here the clock stands still, so the grace is exact.
 func TestShareOfAnAddress(t *testing.T) {
-	const tooMany = "this address has too many connections without a session"
+	const tooMany = "the broker has too many connections"
 	type outcome struct {
 		Refusals   []string // of two further connections
 		Replaced   []int    // indexes of the first connections
@@ -33,6 +33,8 @@ func TestShareOfAnAddress(t *testing.T) {
 		"old, below the share":  {80, 18, time.Second, nil, "a", outcome{Refusals: admitted}},
 		"another address":       {80, 20, 0, nil, "b", outcome{Refusals: admitted}},
 		"another address, late": {80, 20, time.Second, nil, "b", outcome{Refusals: admitted}},
+		"all in use":            {10, 10, 0, nil, "b", outcome{[]string{tooMany, tooMany}, nil, 2}},
+		"all in use, late":      {10, 10, time.Second, nil, "b", outcome{admitted, []int{0, 1}, 0}},
 		"one has left":          {80, 20, 0, (*Handler).leave, "a", outcome{[]string{"", tooMany}, nil, 1}},
 		"one has a session":     {80, 20, time.Second, (*Handler).know, "a", outcome{admitted, []int{1}, 0}},
 	} {
@@ -42,7 +44,6 @@ func TestShareOfAnAddress(t *testing.T) {
 				connect := func(peer string) (*conn, string) {
 					next := newConn(h)
 					next.peer = peer
-					defer next.unproven.Set()
 					return next, h.admit(next)
 				}
 				var held []*conn

@@ -2,6 +2,7 @@ package cbqsd_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/coder/websocket"
@@ -54,6 +55,23 @@ func TestSocketReplacesTheOldestWithoutASession(t *testing.T) {
 	}
 	for _, p := range holders {
 		p.ok(&cbqs.GetStreamSettings{})
+	}
+}
+
+func TestSocketRefusesAnUpgradeWithABody(t *testing.T) {
+	t.Parallel()
+	r, _ := newShareRig(t, 0)
+	for body, want := range map[string]int{"": http.StatusUpgradeRequired, "x": http.StatusBadRequest} {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http"+strings.TrimPrefix(r.broker.Endpoint, "ws"), strings.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		answer, err := r.HTTP.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		answer.Body.Close()
+		same(t, "the status with the body "+body, want, answer.StatusCode)
 	}
 }
 
