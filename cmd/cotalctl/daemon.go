@@ -25,6 +25,7 @@ import (
 func withServiceLog(a *app, serve func(*app, *service.LogBuffer) error) error {
 	signal.Ignore(syscall.SIGPIPE) // otherwise a closed log pipe kills the process
 	buffer := service.NewLogBuffer(a.stderr)
+	slog.SetDefault(slog.New(slog.NewJSONHandler(buffer, nil)))
 	err := serve(a, buffer)
 	if !buffer.Close(time.Second) {
 		a.stderr = io.Discard // printing err would block too
@@ -43,7 +44,11 @@ func listenForProbes(address string, handler http.Handler, log *slog.Logger) (at
 	if err != nil {
 		return nil, nil, exit.Failed(err, "give --metrics a free address, such as 127.0.0.1:9464")
 	}
-	web := &http.Server{Handler: handler, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10,
+	unread := func(w http.ResponseWriter, r *http.Request) {
+		daemon.SkipBody(w, r)
+		handler.ServeHTTP(w, r)
+	}
+	web := &http.Server{Handler: http.HandlerFunc(unread), ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10,
 		ConnState: daemon.Shed(probeConnections),
 		ErrorLog:  slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
 	go web.Serve(netutil.LimitListener(listener, probeConnections))

@@ -161,7 +161,7 @@ func (c *planeServeCmd) people() (issuer *identity.Issuer, err error) {
 		}
 	}
 	if err := issuer.Check(); err != nil {
-		return nil, exit.Usage(err, "for example --oidc https://sso.example.com/realms/staff --audience cotal")
+		return nil, exit.Usage(err, "for example --oidc https://sso.example.com/realms/staff --audience cotal; --oidc-keys is such a URL too")
 	}
 	return issuer, nil
 }

@@ -37,6 +37,12 @@ func (f TLS) Options() ([]nats.Option, error) {
 	if f.First {
 		opts = append(opts, nats.TLSHandshakeFirst())
 	}
+	if f.CA+f.Cert != "" {
+		opts = append(opts, func(o *nats.Options) error {
+			o.RootCAsCB, o.TLSCertCB = LastGood(o.RootCAsCB), LastGood(o.TLSCertCB)
+			return nil
+		})
+	}
 	return opts, nil
 }
 

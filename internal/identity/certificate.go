@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"bytes"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -92,6 +93,8 @@ func (i Issuer) roots() (*x509.CertPool, error) {
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(i.CA) {
 		return nil, errors.New("the CA holds no certificate in PEM format")
+	} else if bytes.Count(i.CA, []byte("-----BEGIN")) != bytes.Count(i.CA, []byte("-----END")) {
+		return nil, errors.New("the CA's file ends inside a certificate")
 	}
 	return pool, nil
 }

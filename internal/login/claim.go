@@ -23,6 +23,9 @@ func ParsePath(text string) (Path, error) {
 	if text == "" || strings.Join(path, ".") != text {
 		return nil, errors.New("write a claim as realm_access.roles, and a name with dots or blanks in brackets: [kubernetes.io].namespace")
 	}
+	if strings.HasSuffix(text, tokenSuffix) {
+		return nil, errors.New(tokenSuffix + " works only between braces, and once: test the claim as the issuer sends it")
+	}
 	if path[0] == "connect" {
 		return nil, errors.New("the client chooses this value: it may only fill the inbox id, under the key connection")
 	}
@@ -75,8 +78,8 @@ func (p Path) Lookup(claims map[string]any) (any, error) {
 // in many groups.
 func (p Path) withheld(claims map[string]any) error {
 	var marker string
-	switch names, _ := claims["_claim_names"].(map[string]any); {
-	case names[p[0]] != nil:
+	switch names, readable := claims["_claim_names"].(map[string]any); {
+	case names[p[0]] != nil, !readable && claims["_claim_names"] != nil:
 		marker = "_claim_names"
 	case p[0] == "groups" && claims["hasgroups"] != nil && claims["hasgroups"] != false:
 		marker = "hasgroups"

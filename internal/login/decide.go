@@ -86,8 +86,8 @@ func (r *Rule) refuse(reason string, err error) error {
 	hint := ""
 	if p := (*contract.Problem)(nil); errors.As(err, &p) && !strings.Contains(p.Hint, "-f FILE") { // a hint about command-line flags does not apply to a login
 		hint = p.Hint
-		if r.Kind == identity.OIDC && hint != "" && strings.Contains(p.What, "grammar") {
-			hint += "; or " + fitHint("CLAIM")
+		if hint != "" && strings.Contains(p.What, "grammar") {
+			hint += "; or " + anyFitHint
 		}
 	}
 	return &identity.Refusal{Reason: reason, Detail: "rule " + r.ID + ": " + contract.Redact(err.Error()),

@@ -115,7 +115,7 @@ func (f filler) key(t Template) (string, error) {
 	if err == nil && !ValidKey(key) {
 		err = &contract.Problem{What: "key of a required row", Got: describe(key),
 			Want: fmt.Sprintf("at most %d letters, digits and - _ / = between dots", MaxKeyBytes),
-			Hint: fitHint("CLAIM")}
+			Hint: anyFitHint}
 	}
 	return key, err
 }

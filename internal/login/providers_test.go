@@ -163,7 +163,7 @@ func TestSubjectsOfProviders(t *testing.T) {
 					t.Error(tt.rule, diff, err)
 				}
 				refusal, refused := errors.AsType[*identity.Refusal](err)
-				if refused && name != "kubernetes" && !strings.Contains(refusal.Hint, "|token}") { // only an OIDC issuer gets this hint
+				if refused && !strings.Contains(refusal.Hint, "|token}") {
 					t.Errorf("%s: the hint does not offer the encoding: %s", tt.rule, refusal.Hint)
 				}
 			}

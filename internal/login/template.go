@@ -111,7 +111,7 @@ func (f filler) join(t Template) (string, error) {
 		text, _ := v.(string)
 		if text == "" || strings.Contains(text, ".") {
 			problem := p.wrong(v, "a text without dots")
-			problem.Hint = fitHint(p.String())
+			problem.Hint = p.fitHint()
 			return "", problem
 		}
 		next := t.Texts[i+1]
@@ -132,7 +132,7 @@ func (f filler) checkValue(p Path, v any) error {
 	case string:
 		if len(v) > f.rule.MaxBytes {
 			problem := p.wrong(v, fmt.Sprintf("at most %d bytes (max_bytes)", f.rule.MaxBytes))
-			problem.Hint = "raise max_bytes, or " + fitHint(p.String())
+			problem.Hint = p.fitHint()
 			return problem
 		}
 		if strings.ContainsAny(v, "*>") && !slices.Contains(f.rule.Wildcards, f.param) {

@@ -59,6 +59,13 @@ func (p Path) Plain() (plain Path, encoded bool) {
 	return p, false
 }
 
-func fitHint(claim string) string {
-	return "write {" + claim + tokenSuffix + "}, which encodes any text as one token"
+// anyFitHint is the hint for a value that does not fit, if its claim is not known.
+const anyFitHint = "write {CLAIM|token}, which encodes any text as one token"
+
+// fitHint returns the hint for a claim that does not fit, or "" if it is encoded already.
+func (p Path) fitHint() string {
+	if _, encoded := p.Plain(); encoded {
+		return ""
+	}
+	return strings.Replace(anyFitHint, "CLAIM", p.String(), 1)
 }

@@ -127,7 +127,8 @@ func samples(rules *login.Rules, rule *login.Rule, s slot) (values []any) {
 
 func (g *generator) build(choices [][]any, round int) {
 	for _, c := range g.rule.When {
-		if c.Kind == contract.CondIn {
+		isList := func(s slot) bool { return s.of != nil && s.of.Elem != nil && s.Claims[0].String() == c.Claim.String() }
+		if c.Kind == contract.CondIn || c.Kind == login.CondWord && !slices.ContainsFunc(g.slots, isList) {
 			g.set(c.Claim, c.Values[round%len(c.Values)])
 		}
 	}
@@ -145,7 +146,7 @@ func (g *generator) build(choices [][]any, round int) {
 	g.rowClaims()
 	for _, c := range g.rule.When {
 		list, _ := g.get(c.Claim).([]any)
-		if (c.Kind == contract.CondHas || c.Kind == login.CondWord) && !slices.Contains(list, c.Values[0]) {
+		if (c.Kind == contract.CondHas || c.Kind == login.CondWord && list != nil) && !slices.Contains(list, c.Values[0]) {
 			g.set(c.Claim, slices.Concat(c.Values, list[:min(len(list), g.rule.MaxItems-1)]))
 		} else if c.Kind == contract.CondPresent && g.get(c.Claim) == nil {
 			g.set(c.Claim, "x")

@@ -1,16 +1,20 @@
 package inforce
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -27,7 +31,8 @@ func (r *Rules) load(files []string) error {
 		return err
 	}
 	old, next := r.current.Load(), &ruleset{rules: rules}
-	if err := r.config.Check(old.rules, rules); err != nil {
+	text, err := r.readWhole(old.rules, rules)
+	if err := cmp.Or(err, r.config.Check(old.rules, rules)); err != nil {
 		return err
 	}
 	if next.verifier, err = old.verifier.Reload(rules.Issuers); err != nil {
@@ -38,6 +43,7 @@ func (r *Rules) load(files []string) error {
 		next.waitForKeys() // logins use the old rules meanwhile
 	}
 	r.current.Store(next)
+	r.text = text
 	for _, rule := range rules.List {
 		if message, hint := rules.Unbounded(rule); message != "" {
 			r.config.Log.Warn("public issuer", "rule", rule.ID, "detail", message, "hint", hint)
@@ -46,12 +52,35 @@ func (r *Rules) load(files []string) error {
 	return nil
 }
 
+// readWhole returns the text of the logins file. It fails if that is the old text cut short inside a rule, which can still be valid and
+// admit more. A file that has lost only whole rules at its end admits fewer, and may be meant as a revocation.
+func (r *Rules) readWhole(old, next *login.Rules) ([]byte, error) {
+	if len(next.Files) == 0 {
+		return nil, nil
+	}
+	text, err := source.ReadFile(next.Files[0])
+	last := len(next.List) - 1
+	if err != nil || len(text) >= len(r.text) || !bytes.HasPrefix(r.text, text) || last < 0 || last >= len(old.List) {
+		return text, err
+	}
+	was, is := *old.List[last], *next.List[last]
+	if was.Profile = is.Profile; !reflect.DeepEqual(was, is) {
+		return nil, fmt.Errorf("%s seems cut short inside rule %s; if that is meant, send SIGHUP or add a comment", next.Files[0], is.ID)
+	}
+	return text, nil
+}
+
 // Reload reads rules and contract again and logs the result. After an error the old rules stay in force.
 func (r *Rules) Reload() error {
 	r.reloading.Lock()
 	defer r.reloading.Unlock()
-	r.failure = ""
-	return r.reload()
+	text := r.text
+	r.failure, r.text = "", nil
+	err := r.reload()
+	if err != nil {
+		r.text = text
+	}
+	return err
 }
 
 func (r *Rules) reload() error {

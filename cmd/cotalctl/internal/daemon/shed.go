@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"time"
 )
 
 // maxWaiting is the most connections of a server that may be without a request.
@@ -33,5 +34,13 @@ func Shed(connections int) func(net.Conn, http.ConnState) {
 			forget(oldest)
 			go oldest.Close() // with TLS, Close can wait for the peer
 		}
+	}
+}
+
+// SkipBody keeps the server from waiting for a request's body. Reading it then fails, and the connection ends after the answer.
+func SkipBody(w http.ResponseWriter, r *http.Request) {
+	if r.ContentLength != 0 {
+		w.Header().Set("Connection", "close")
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now()) // fails only if the connection is gone
 	}
 }

@@ -19,18 +19,25 @@ const recordInterval = 200 * time.Millisecond
 // record is a space's record as it was last read.
 type record struct {
 	trust.SpaceInfo
-	file os.FileInfo
+	file    os.FileInfo
+	damaged bool // the last update failed
 }
 
-// update reads the record again if its file has changed. On an error it keeps the old record.
-func (r *record) update(dir *trust.Dir, name string) error {
+// update reads the record again if its file has changed. On an error it keeps the old record, and logs that once.
+func (r *record) update(dir *trust.Dir, name string, log *slog.Logger) (err error) {
+	defer func() {
+		if err != nil && r.file != nil && !r.damaged {
+			log.Error("the space's record cannot be read again", "space", name, "error", err)
+		}
+		r.damaged = err != nil
+	}()
 	file, err := os.Stat(filepath.Join(dir.Path(), "spaces", name, "space.yaml"))
 	if err != nil || r.file != nil && os.SameFile(file, r.file) && file.ModTime().Equal(r.file.ModTime()) && file.Size() == r.file.Size() {
 		return err
 	}
 	info, err := dir.Space(name)
 	if err == nil {
-		*r = record{info, file}
+		*r = record{SpaceInfo: info, file: file}
 	}
 	return err
 }
@@ -53,7 +60,7 @@ func (w Watch) WhileHere(ctx context.Context, serve func(context.Context) error)
 	var r record
 	await := func(ctx context.Context, away bool) bool {
 		for {
-			if r.update(dir, w.Space) == nil && (r.Away != "") == away {
+			if r.update(dir, w.Space, w.Log) == nil && (r.Away != "") == away {
 				return true
 			} else if store.Sleep(ctx, recordInterval) != nil {
 				return false
@@ -85,11 +92,11 @@ func (w Watch) WhileHere(ctx context.Context, serve func(context.Context) error)
 		}()
 		err := serve(here)
 		leave()
-		if away := <-left || errors.Is(err, space.ErrAway) || r.update(dir, w.Space) == nil && r.Away != ""; !away || ctx.Err() != nil {
+		if away := <-left || errors.Is(err, space.ErrAway) || r.update(dir, w.Space, w.Log) == nil && r.Away != ""; !away || ctx.Err() != nil {
 			return err
 		} else if err != nil && !errors.Is(err, context.Canceled) {
 			w.Log.Warn("not released cleanly", "space", w.Space, "error", err)
 		}
-		_ = r.update(dir, w.Space) // after an error, the next round tries again
+		_ = r.update(dir, w.Space, w.Log) // after an error, the next round tries again
 	}
 }

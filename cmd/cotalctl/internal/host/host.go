@@ -143,7 +143,7 @@ func (h *Host) scan(ctx context.Context, serving *sync.WaitGroup) (tried bool) {
 	}
 	tried = true
 	for name, e := range h.spaces {
-		err := e.update(h.dir, name)
+		err := e.update(h.dir, name, h.log)
 		gone := errors.Is(err, fs.ErrNotExist)
 		switch wanted := !gone && e.Plane && e.Away == ""; {
 		case wanted && e.stop == nil:

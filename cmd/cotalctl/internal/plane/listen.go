@@ -82,7 +82,11 @@ func boundBodies(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		small := 0 <= r.ContentLength && r.ContentLength <= smallBody
 		if small || r.Header.Get("Authorization") == "" || strings.HasSuffix(r.URL.Path, string(api.Exchange)) {
-			r.Body = http.MaxBytesReader(w, r.Body, smallBody)
+			if r.Body = http.MaxBytesReader(w, r.Body, smallBody); r.ContentLength > smallBody {
+				daemon.SkipBody(w, r)
+				refuse(w, api.Error{Code: api.BadRequest, Message: "the body is too large: a login, or a call without a caller, may have 16 KiB"})
+				return
+			}
 		} else if turns.Acquire(r.Context(), 1) == nil {
 			defer turns.Release(1)
 		} else {

@@ -89,8 +89,12 @@ func (e *Shared) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.serveHolder(w, r)
 		return
 	}
-	failure := api.Error{Code: api.Unavailable, Message: "the request matches none of the spaces that are currently served here",
-		Hint: "try again, or name the space: " + spacePath("NAME") + " follows host and port in the plane's URL"}
+	refuse(w, api.Error{Code: api.Unavailable, Message: "the request matches none of the spaces that are currently served here",
+		Hint: "try again, or name the space: " + spacePath("NAME") + " follows host and port in the plane's URL"})
+}
+
+// refuse answers a request that reaches no route.
+func refuse(w http.ResponseWriter, failure api.Error) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(failure.Status())
 	_ = json.NewEncoder(w).Encode(failure) // fails only if the client has disconnected
