@@ -16,6 +16,7 @@ func TestIdleConnectionsKeepNoProbeOut(t *testing.T) {
 	for name, sent := range map[string]string{
 		"silent":          "",
 		"half a header":   "GET /healthz HTTP/1.1\r\nHo",
+		"half a body":     "POST /healthz HTTP/1.1\r\nHost: probe\r\nContent-Length: 100\r\n\r\nx",
 		"after a request": "GET /healthz HTTP/1.1\r\nHost: probe\r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {

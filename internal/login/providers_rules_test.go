@@ -49,6 +49,7 @@ func TestWithheldClaimIsNotAbsent(t *testing.T) {
 		{"entra-app", "", banned, fallback, ""},
 		{"entra-app", `"hasgroups": false`, banned, fallback, ""},
 		{"entra-app", `"hasgroups": "true"`, banned, bad, byFlag},
+		{"entra-app", `"_claim_names": "groups"`, banned, bad, byNames},
 		{"entra-app", `"_claim_names": {"wids": "src1"}`, banned, fallback, ""},
 		{"entra-app", "", guestIf("groups: {is: absent}"), "guest", ""},
 		{"entra-v2", "", guestIf("groups: {is: absent}"), fallback, ""},

@@ -135,3 +135,31 @@ func TestDamagedTokenFileLeavesTheFetchedKeys(t *testing.T) {
 		}
 	}
 }
+
+// Without its last lines, the rule is still valid and admits a stranger. Reload stands for the signal that confirms it.
+func TestLoginsFileCutInsideARule(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, false, rowsPolicy, rowsLogins)
+	whole, stranger := fmt.Sprintf(rowsLogins, r.issuer.URL), r.token("bob")
+	ticks := make(chan time.Time)
+	go r.rules.Watch(t.Context(), nil, ticks)
+	saved := func(text string) string {
+		r.save("logins.yaml", text)
+		for range 3 { // the second tick reloads, and the third waits for that
+			ticks <- time.Time{}
+		}
+		return r.logged()
+	}
+	const last = "- {id: LAST, issuer: staff, refuse: true}\n"
+	saved(whole + last)
+	if log := saved(whole); !strings.Contains(log, `"reloaded"`) {
+		t.Errorf("without its last rule: got the log %s, want a reload", log)
+	}
+	cut, _, _ := strings.Cut(whole, "  must:")
+	if log := saved(cut); !strings.Contains(log, "seems cut short inside rule WEB") || r.admitsToken(stranger) {
+		t.Errorf("cut short: got the log %s, want a failed reload and the stranger refused", log)
+	}
+	if must(0, r.rules.Reload()); !r.admitsToken(stranger) {
+		t.Error("the confirmed change is not in force")
+	}
+}

@@ -24,6 +24,12 @@ func TestDamagedCertificateLeavesTheLastGoodOne(t *testing.T) {
 		"empty":     func(path string) error { return os.Truncate(path, 0) },
 		"cut short": func(path string) error { return os.Truncate(path, 100) },
 		"removed":   os.Remove,
+		"cut in a second block": func(path string) error {
+			if filepath.Base(path) == "key.pem" {
+				return os.Remove(path)
+			}
+			return os.WriteFile(path, append(natstest.Must(os.ReadFile(path))(t), "-----BEGIN CERTIFICATE-----\nMIIB"...), 0o600)
+		},
 	} {
 		for _, file := range []string{"cert.pem", "key.pem"} {
 			synctest.Test(t, func(t *testing.T) {

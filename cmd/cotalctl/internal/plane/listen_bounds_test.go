@@ -59,9 +59,9 @@ func testBounds(t *testing.T, url, secret, services string) {
 	}{
 		{"login at the limit", login, secret, smallBody, smallBody, ""},
 		{"login above the limit", login, secret, smallBody + 1, smallBody + 1, api.BadRequest},
-		{"login that is not read to its end", login, secret, api.MaxRequest, smallBody + 1, api.BadRequest},
+		{"login that is not read", login, secret, api.MaxRequest, 2, api.BadRequest},
 		{"no caller at the limit", join, "", smallBody, smallBody, api.Unauthenticated},
-		{"no caller, not read to its end", join, "", api.MaxRequest, smallBody + 1, api.BadRequest},
+		{"no caller, not read", join, "", api.MaxRequest, 2, api.BadRequest},
 		{"large request of a holder", join, services, api.MaxRequest, api.MaxRequest, ""},
 	} {
 		conn := sendRaw(t, address, head(c.route, c.token, c.length)+"{"+strings.Repeat(" ", c.sent-2)+"}")
