@@ -29,6 +29,8 @@ type room struct {
 	alice *cotal.Conn
 	bob   []byte
 	reads string
+
+	skipDiscarded bool // next passes over ErrDiscarded
 }
 
 func newRoom(t *testing.T, s *cotaltest.Space, name, reads string) *room {
@@ -58,7 +60,9 @@ func (r *room) next(c *cotal.Conn) (*cotal.Message, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), 40*time.Second) // below ack_wait
 	defer cancel()
 	for m, err := range c.Messages(ctx) {
-		return m, err
+		if !r.skipDiscarded || !errors.Is(err, cotal.ErrDiscarded) {
+			return m, err
+		}
 	}
 	return nil, errors.New("the messages have ended without an error")
 }
@@ -125,6 +129,7 @@ func TestChat(t *testing.T) {
 			run  func(*room)
 		}{
 			{"each message once", chatOnce}, {"kinds", chatKinds}, {"away", chatAway}, {"answers", chatAnswers}, {"tasks", chatTasks},
+			{"owner local", chatLocal}, {"discarded", chatDiscarded},
 			{"leave", chatLeave}, {"refusals", chatRefusals}, {"history", chatHistory}, {"replay", chatReplay}, {"mentions", chatMentions},
 			{"roster", chatRoster}, {"largest", chatLargest}, {"junk", chatJunk}, {"slow reader", chatSlow}, {"successor", chatSuccessor},
 		} {
@@ -356,6 +361,7 @@ func chatJunk(r *room) {
 	r.send(cotal.Channel(r.name+".far"), "copy")
 	r.send(cotal.Peer(r.name+"b"), "direct")
 	r.send(cotal.Role(r.name), "task")
+	r.skipDiscarded = true
 	r.hear(bob, "odd \ufffd", "copy", "direct", "task")
 	own := r.space.Caller(bob.Self()).Conn
 	for stream, name := range map[string]string{"DM_main": "dm_", "DLV_main": "dlv_"} {
