@@ -2,6 +2,7 @@ package cotal_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -54,7 +55,8 @@ func chatDiscarded(r *room) {
 		}
 		for _, reason := range []string{"malformed-json", "sender-mismatch"} {
 			m, err := r.next(bob)
-			if m != nil || !errors.Is(err, cotal.ErrDiscarded) || !strings.Contains(err.Error(), reason) || !strings.Contains(err.Error(), way.subject) {
+			text := fmt.Sprint(err)
+			if m != nil || !errors.Is(err, cotal.ErrDiscarded) || !strings.Contains(text, reason) || !strings.Contains(text, way.subject) {
 				r.Fatalf("%s: got %v, %v, want it discarded for %s", way.subject, m, err, reason)
 			}
 		}
