@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"log/slog"
 	"strings"
 	"time"
 
@@ -76,7 +77,7 @@ func discarded(item ep.Stored, why error) error {
 }
 
 // History yields what the space has kept of a channel, or of a pattern of channels, oldest first. since may be the zero time.
-// It needs no membership. An error is the last thing yielded.
+// It needs no membership. An error is the last thing yielded, so a message that is discarded is only logged, with [slog.Default].
 func (c *Conn) History(ctx context.Context, channel string, since time.Time) iter.Seq2[*Message, error] {
 	return func(yield func(*Message, error) bool) {
 		q := ep.Query{Of: ep.OfChannel, Name: channel}
@@ -94,10 +95,10 @@ func (c *Conn) History(ctx context.Context, channel string, since time.Time) ite
 				return
 			}
 			for _, item := range page.Items {
-				if m, err := c.open(item); err == nil {
-					if m.Historical = true; !yield(m, nil) {
-						return
-					}
+				if m, err := c.open(item); err != nil {
+					slog.Warn(err.Error())
+				} else if m.Historical = true; !yield(m, nil) {
+					return
 				}
 			}
 			q.After, more = page.Next, page.Next != 0

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -84,6 +85,8 @@ func TestLongPlaneBelowTheFloor(t *testing.T) {
 	}
 
 	setControlLine(trust.DefaultMaxControlLine)
+	time.Sleep(time.Second) // until then, a login goes by the last verdict
+	s.run(s.tokenLine("ann.secret") + " -o ann.token")
 	s.run("cotalctl principal activate new -o new.creds")
 	s.online("new.creds")
 	s.run("cotalctl endpoint add com.acme.new roll -o endpoint.creds")
@@ -92,8 +95,11 @@ func TestLongPlaneBelowTheFloor(t *testing.T) {
 
 	setControlLine(belowFloor)
 	plane = s.replacePlane(plane, "--skip-doctor 'n1 is mended tonight'")
-	s.await(`"level":"WARN".*"reason":"n1 is mended tonight"`, plane.output)
 	s.run("cotalctl principal activate late -o late.creds")
+	s.await(`"level":"WARN".*n1 is mended tonight`, plane.output)
+	s.await(`"plane serve".*n1 is mended tonight`, func() string {
+		return string(natstest.Must(os.ReadFile(filepath.Join(s.work, ".cotal", "spaces", "main", "log.jsonl")))(s))
+	})
 	s.run("cotalctl endpoint add com.acme.late roll -o endpoint.creds")
 	s.run(s.tokenLine("ann.secret") + " -o ann.token")
 	s.ends(s.start("cotalctl plane serve --exchange 127.0.0.1:0 --skip-doctor why"), 2, "--skip-doctor")

@@ -136,9 +136,7 @@ func (c *planeServeCmd) config(a *app, buffer *service.LogBuffer) (config plane.
 	if err := cmp.Or(sample.Check(), c.check(a)); err != nil {
 		return config, err
 	}
-	if config.Fit = c.before(a, "plane serve", c.Timeout); c.SkipDoctor != "" {
-		config.Log.Warn("the servers are not checked before anything is issued", "reason", c.SkipDoctor)
-	}
+	config.Fit = c.before(a, "plane serve", c.Timeout)
 	config.MaxSturdy = time.Duration(c.MaxSturdy)
 	if config.Commands, err = a.readRegistry(c.Commands); err != nil {
 		return config, err

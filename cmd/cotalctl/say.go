@@ -70,7 +70,7 @@ func (c *sayCmd) Run(a *app) error {
 // destination reads #channel, @peer or %role. The # may be left out.
 func destination(word string) (cotal.Destination, error) {
 	if peer, ok := strings.CutPrefix(word, "@"); ok {
-		if p, err := wire.ParsePrincipal(wire.FullID(peer)); err != nil || !wire.ValidOwner(p.Owner) {
+		if p, err := wire.ParsePrincipal(wire.FullID(peer)); err != nil || !wire.ValidOpenOwner(p.Owner) {
 			return cotal.Destination{}, fmt.Errorf("peer, got %.140q, want a name such as bob, or owner.actor", peer)
 		}
 		return cotal.Peer(peer), nil

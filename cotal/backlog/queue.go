@@ -2,6 +2,7 @@ package backlog
 
 import (
 	"context"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -146,6 +147,7 @@ func (q *Queue) hold(d *durable, batch []*store.Delivery) {
 	for _, m := range batch {
 		item, ok := d.open(m)
 		if !ok {
+			slog.Warn("a durable copy was discarded", "subject", ep.Cut(m.Subject, 200))
 			_ = q.conn.Publish(m.Reply, []byte(store.Term)) // if this is lost, the junk is redelivered
 			continue
 		}

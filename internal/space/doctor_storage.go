@@ -62,7 +62,8 @@ func judgeStorage(results []doctor.Result, floors doctor.Floors, contractName st
 // Fit runs the checks that precede mint. unfit names the checks that a server fails. unsure says why some server could not be judged.
 func (r *Resident) Fit(ctx context.Context, req FitRequest) (unfit, unsure error) {
 	if req.SkipDoctor != "" {
-		return nil, nil
+		skipped, _ := r.dialer(ctx).askDoctor(req) // a skip cannot fail
+		return nil, skipped.record()
 	}
 	floors, err := FloorsFor(r.Dir.Path(), r.Contract, r.Topology)
 	if err != nil {

@@ -39,6 +39,7 @@ func (s *service) handOne(ctx context.Context, m *store.Delivery, members map[st
 	message, isCopy := backlog.OpenCopy(s.Space, m.Msg)
 	if !named || !isCopy {
 		s.Count("reader", "junk")
+		s.Log.Warn("discarded", "service", "reader", "subject", ep.Cut(m.Subject, 200), "seq", m.Seq)
 		return m.Answer(ctx, store.Term)
 	}
 	origin, _ := wire.ParseSubject(message.Subject) // OpenCopy has checked it

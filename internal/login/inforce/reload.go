@@ -58,10 +58,10 @@ func (r *Rules) readWhole(old, next *login.Rules) ([]byte, error) {
 	if len(next.Files) == 0 {
 		return nil, nil
 	}
-	text, err := source.ReadFile(next.Files[0])
+	text, _ := source.ReadFile(next.Files[0]) // it has just been loaded
 	last := len(next.List) - 1
-	if err != nil || len(text) >= len(r.text) || !bytes.HasPrefix(r.text, text) || last < 0 || last >= len(old.List) {
-		return text, err
+	if len(text) == 0 || len(text) >= len(r.text) || !bytes.HasPrefix(r.text, text) || last < 0 || last >= len(old.List) {
+		return text, nil
 	}
 	was, is := *old.List[last], *next.List[last]
 	if was.Profile = is.Profile; !reflect.DeepEqual(was, is) {

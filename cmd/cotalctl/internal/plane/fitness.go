@@ -1,7 +1,9 @@
 package plane
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -12,6 +14,9 @@ import (
 
 // verdictLife is the age up to which the plane issues by a verdict of the doctor (§13.12).
 const verdictLife = 30 * time.Second
+
+// retryUnfit is how soon a login makes the plane look whether an unfit server has been mended.
+const retryUnfit = time.Second
 
 // verdict is what the doctor found.
 type verdict struct {
@@ -36,17 +41,23 @@ func (s *Server) askDoctor() (any, error) {
 // would end every login within minutes. That departs from §13.12.
 func (s *Server) checkFit(isNew bool) error {
 	v := s.fitness.last.Load()
-	if v == nil || time.Since(v.at) > verdictLife || isNew && (v.unfit != nil || v.unsure != nil) {
+	if v != nil && v.unsure == nil && s.config.Fit.SkipDoctor != "" { // the skip is in the space's log
+		return nil
+	}
+	if v == nil || time.Since(v.at) > verdictLife || v.unfit != nil && time.Since(v.at) > retryUnfit || isNew && cmp.Or(v.unfit, v.unsure) != nil {
 		fresh, _, _ := s.fitness.asking.Do("", s.askDoctor)
 		v = fresh.(*verdict)
 	} else if time.Since(v.at) > verdictLife/2 { // so that logins do not wait for a silent server
 		s.fitness.asking.DoChan("", s.askDoctor)
 	}
-	const hint = "cotalctl doctor says more; mend that, or restart the plane with --skip-doctor REASON"
+	hint := "cotalctl doctor says more; mend that, or restart the plane with --skip-doctor REASON"
 	switch {
 	case v.unfit != nil:
 		return api.Errorf(api.FailedPrecondition, hint, "nothing is issued: %v", v.unfit)
 	case v.unsure != nil && isNew:
+		if hinted := (interface{ Hint() string })(nil); errors.As(v.unsure, &hinted) {
+			hint = cmp.Or(hinted.Hint(), hint)
+		}
 		return api.Errorf(api.Unavailable, hint, "nothing new is issued: %v", v.unsure)
 	}
 	return nil

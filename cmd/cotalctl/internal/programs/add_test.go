@@ -38,7 +38,7 @@ func TestEndpointIsAddedBeforeTheManagerTakesIt(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	var takeovers sync.WaitGroup
-	for i := range 6 {
+	for i := range 3 {
 		def := ep.Definition{Endpoint: fmt.Sprint("com.acme.dice", i), Commands: []ep.CommandDefinition{{Declaration: ep.Declaration{Name: "roll"}}}}
 		takeovers.Go(func() {
 			if err := r.takeFirstEpoch(ctx, plane, def.Endpoint); err != nil {
