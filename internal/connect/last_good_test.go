@@ -40,13 +40,17 @@ func TestDamagedTLSFilesLeaveTheLastGoodOnes(t *testing.T) {
 		dir := t.TempDir()
 		natstest.OK(t, natstest.WriteCertificate(dir, "test"))
 		files := connect.TLS{CA: filepath.Join(dir, "cert.pem"), Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem")}
-		var o nats.Options
-		for _, set := range natstest.Must(files.Options())(t) {
-			natstest.OK(t, set(&o))
+		options := natstest.Must(files.Options())(t)
+		connection := func() (o nats.Options) {
+			for _, set := range options {
+				natstest.OK(t, set(&o))
+			}
+			return o
 		}
+		o := connection()
 		roots, pair := natstest.Must(o.RootCAsCB())(t), natstest.Must(o.TLSCertCB())(t)
 		natstest.OK(t, damage(files.Cert))
-		if !natstest.Must(o.RootCAsCB())(t).Equal(roots) || !natstest.Must(o.TLSCertCB())(t).Leaf.Equal(pair.Leaf) {
+		if o = connection(); !natstest.Must(o.RootCAsCB())(t).Equal(roots) || !natstest.Must(o.TLSCertCB())(t).Leaf.Equal(pair.Leaf) {
 			t.Errorf("%s: got other certificates than before", name)
 		}
 	}

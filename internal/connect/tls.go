@@ -1,7 +1,9 @@
 package connect
 
 import (
+	"cmp"
 	"errors"
+	"slices"
 
 	"github.com/nats-io/nats.go"
 
@@ -34,16 +36,25 @@ func (f TLS) Options() ([]nats.Option, error) {
 	if f.Cert != "" {
 		opts = append(opts, nats.ClientCert(f.Cert, f.Key))
 	}
+	opts = keepingFiles(opts)
 	if f.First {
 		opts = append(opts, nats.TLSHandshakeFirst())
 	}
-	if f.CA+f.Cert != "" {
-		opts = append(opts, func(o *nats.Options) error {
-			o.RootCAsCB, o.TLSCertCB = LastGood(o.RootCAsCB), LastGood(o.TLSCertCB)
-			return nil
-		})
-	}
 	return opts, nil
+}
+
+// keepingFiles lets all connections share the last good content of the files that opts read. If those cannot be read now, it returns opts,
+// so that connecting reports it.
+func keepingFiles(opts []nats.Option) []nats.Option {
+	var files nats.Options
+	if len(opts) == 0 || slices.ContainsFunc(opts, func(set nats.Option) bool { return set(&files) != nil }) {
+		return opts
+	}
+	roots, pair := LastGood(files.RootCAsCB), LastGood(files.TLSCertCB)
+	return []nats.Option{func(o *nats.Options) error {
+		o.Secure, o.TLSConfig, o.RootCAsCB, o.TLSCertCB = true, cmp.Or(o.TLSConfig, files.TLSConfig.Clone()), roots, pair
+		return nil
+	}}
 }
 
 // Way returns these settings for dials without nats.go.

@@ -74,7 +74,7 @@ func (r *Resident) Fit(ctx context.Context, req FitRequest) (unfit, unsure error
 		return nil, err
 	}
 	defer nc.Close()
-	judge, err := consult(r.within(ctx), nc, doctor.DefaultTimeout, doctor.Expect{Servers: req.Servers, Clusters: req.Cluster})
+	judge, err := consult(r.within(ctx), nc, cmp.Or(req.Wait, doctor.DefaultTimeout), doctor.Expect{Servers: req.Servers, Clusters: req.Cluster})
 	if err != nil {
 		return nil, err
 	}

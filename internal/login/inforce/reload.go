@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
@@ -52,8 +53,11 @@ func (r *Rules) load(files []string) error {
 	return nil
 }
 
+// onlyItems matches whole lines that are plain items of a YAML list.
+var onlyItems = lazy.Regexp(`^(\r?\n\s*- ("[^"\n]*"|([^{:\n]|:\S)*))+\s*$`)
+
 // readWhole returns the text of the logins file. It fails if that is the old text cut short inside a rule, which can still be valid and
-// admit more. A file that has lost only whole rules at its end admits fewer, and may be meant as a revocation.
+// admit more. A file that has lost only whole rules or items of a list admits fewer, and may be meant as a revocation.
 func (r *Rules) readWhole(old, next *login.Rules) ([]byte, error) {
 	if len(next.Files) == 0 {
 		return nil, nil
@@ -64,7 +68,10 @@ func (r *Rules) readWhole(old, next *login.Rules) ([]byte, error) {
 		return text, nil
 	}
 	was, is := *old.List[last], *next.List[last]
-	if was.Profile = is.Profile; !reflect.DeepEqual(was, is) {
+	if was.Profile != nil && is.Profile != nil && was.Profile.Name == is.Profile.Name {
+		was.Profile = is.Profile // each load has its own contract
+	}
+	if !reflect.DeepEqual(was, is) && !onlyItems().Match(r.text[len(bytes.TrimSuffix(text, []byte("\n"))):]) {
 		return nil, fmt.Errorf("%s seems cut short inside rule %s; if that is meant, send SIGHUP or add a comment", next.Files[0], is.ID)
 	}
 	return text, nil

@@ -155,6 +155,12 @@ func TestLoginsFileCutInsideARule(t *testing.T) {
 	if log := saved(whole); !strings.Contains(log, `"reloaded"`) {
 		t.Errorf("without its last rule: got the log %s, want a reload", log)
 	}
+	const listed = "- id: LAST\n  issuer: staff\n  refuse: true\n  when:\n    sub:\n      in:\n      - ann\n"
+	saved(whole + listed + "      - repo:bob\n")
+	if log := saved(whole + listed); !strings.Contains(log, `"reloaded"`) {
+		t.Errorf("without the last item of a list: got the log %s, want a reload", log)
+	}
+	saved(whole)
 	cut, _, _ := strings.Cut(whole, "  must:")
 	if log := saved(cut); !strings.Contains(log, "seems cut short inside rule WEB") || r.admitsToken(stranger) {
 		t.Errorf("cut short: got the log %s, want a failed reload and the stranger refused", log)

@@ -1,13 +1,16 @@
 package plane
 
 import (
+	"bytes"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"strings"
+	"time"
 
 	"golang.org/x/net/netutil"
 	"golang.org/x/sync/semaphore"
@@ -74,6 +77,7 @@ const (
 	maxConnections = 8192
 	smallBody      = 16 << 10
 	largeBodies    = 16 // how many larger ones are read at a time
+	largeBodyWait  = 5 * time.Second
 )
 
 // boundBodies limits the memory that callers can fill before they are known.
@@ -88,7 +92,10 @@ func boundBodies(next http.Handler) http.Handler {
 				return
 			}
 		} else if turns.Acquire(r.Context(), 1) == nil {
-			defer turns.Release(1)
+			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(largeBodyWait)) // the wait for a turn does not count
+			body, _ := io.ReadAll(io.LimitReader(r.Body, api.MaxRequest+1))
+			r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(body), r.Body)) // the route meets a failed read again
+			turns.Release(1)
 		} else {
 			return
 		}
