@@ -10,8 +10,10 @@ import (
 const (
 	tokenSuffix = "|token"  // as a template has it
 	tokenStep   = "{token}" // the last step of such a claim's Path; no name of a claim has braces
-	tokenBytes  = 48        // leaves 16 bytes of a value for a prefix
 )
+
+// TokenBytes is the longest result of "|token". It leaves 16 bytes of a value for a prefix.
+const TokenBytes = 48
 
 // tokenForm is a value that is already encoded. No JSON document can have this type.
 type tokenForm string
@@ -35,18 +37,18 @@ func (p Path) toToken(v any) (_ any, err error) {
 		return out, nil
 	case string:
 		var out strings.Builder
-		for _, c := range []byte(v[:min(len(v), tokenBytes+1)]) {
+		for _, c := range []byte(v[:min(len(v), TokenBytes+1)]) {
 			if 'a' <= c && c <= 'z' || '0' <= c && c <= '9' {
 				out.WriteByte(c)
 			} else {
 				fmt.Fprintf(&out, "_%02x", c)
 			}
 		}
-		if out.Len() <= tokenBytes && !strings.HasPrefix(out.String(), "_") {
+		if out.Len() <= TokenBytes && !strings.HasPrefix(out.String(), "_") {
 			return out.String(), nil
 		}
 		sum := sha256.Sum256([]byte(v))
-		return ("h_x" + hex.EncodeToString(sum[:]))[:tokenBytes], nil
+		return ("h_x" + hex.EncodeToString(sum[:]))[:TokenBytes], nil
 	}
 	return nil, p.wrong(v, "a text or a list of texts")
 }

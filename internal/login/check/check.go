@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
@@ -157,6 +158,17 @@ func (c *checker) settings(rule *login.Rule) {
 		warn("unconditional", "every identity of "+rule.Issuer+" gets the trusted profile "+rule.Profile.Name, "add when:")
 	}
 	for _, s := range slotsOf(rule) {
+		longest := len(strings.Join(s.Texts, ""))
+		for _, claim := range s.Claims {
+			if _, encoded := claim.Plain(); encoded {
+				longest += login.TokenBytes
+			} else if strings.Contains(claim.String(), "|") {
+				warn("odd_claim", "no provider is known to send a claim named "+claim.String(), "the only encoding is |token")
+			}
+		}
+		if t := s.element(); t != nil && t.Kind == contract.TypeScalar && t.Grammar.Max > 0 && longest > t.Grammar.Max {
+			warn("too_long", fmt.Sprintf("parameter %s can get %d bytes, and takes %d", s.path, longest, t.Grammar.Max), "shorten the text around it")
+		}
 		if t := s.element(); t != nil && (t.Kind == contract.TypeRecord || t.Kind == contract.TypePattern) {
 			warn("unsized", "parameter "+s.path+" is tried with samples, not with its largest values", hintUnsized)
 		}

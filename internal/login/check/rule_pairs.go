@@ -70,7 +70,7 @@ func (c *checker) sharedPrincipal(a, b *login.Rule) {
 		what = strings.Join(names, " and ")
 	}
 	message := fmt.Sprintf("issuers %s (rule %s) and %s can claim the same %s", a.Issuer, a.ID, b.Issuer, what)
-	c.report.add(b, severity, "shared_principal", message, `give each issuer's values their own prefix, as in "`+b.Issuer+`_{sub}"`)
+	c.report.add(b, severity, "shared_principal", message, `give each issuer's values their own prefix, as in "`+b.Issuer+`_{sub|token}"`)
 }
 
 // naming returns the parameters that make up a rule's principal names. Two rules can produce the same principal only if their kind is
