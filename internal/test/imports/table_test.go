@@ -254,7 +254,7 @@ var table = map[string]rule{
 	"internal/show": {never: map[string]string{yaml: whyLeaf, jwt: whyLeaf, natsServer: whyLeaf, natsGo: whyLeaf, opa: whyLeaf}},
 	"internal/connect": {
 		may: []string{"internal/exit", "internal/greeting", "internal/mint", "internal/show", "internal/source", "internal/subject", "doctor",
-			jwt, natsGo, semver},
+			jwt, natsGo, nkeys, semver},
 		never: map[string]string{opa: whyNoOPA, natsServer: whyNoServer, "os/exec": "a connection starts nothing"},
 	},
 	"internal/answer": {may: []string{"internal/contract", textM}, mayNotName: offline},
@@ -427,7 +427,7 @@ var table = map[string]rule{
 	"broker/cbqs/socket": {may: []string{"broker/cbqs/chain", "broker/cbqs/queue", "broker/internal/transport", "wire/cbqs",
 		"github.com/coder/websocket", "golang.org/x/sync/semaphore"}},
 	"broker/aep/login": {
-		may:   []string{"internal/subject", "wire/aep", jwt, nkeys, natsGo, "golang.org/x/sync/singleflight"},
+		may:   []string{"internal/lazy", "internal/subject", "wire/aep", jwt, nkeys, natsGo, "golang.org/x/sync/singleflight"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
 	"broker/callout": {
@@ -520,7 +520,7 @@ var table = map[string]rule{
 
 	"broker/aep/page":   {},
 	"broker/aep/danger": {may: []string{"mvdan.cc/sh/v3/syntax"}, mayNotName: pureIO},
-	"broker/aep/rules":  {may: []string{"broker/aep/danger", "broker/aep/eventlog", "wire/aep", "github.com/go-json-experiment/json"}},
+	"broker/aep/rules":  {may: []string{"internal/lazy", "broker/aep/danger", "broker/aep/eventlog", "wire/aep", "github.com/go-json-experiment/json"}},
 	"broker/aep/calls":  {may: []string{"broker/aep/eventlog", "wire/aep"}},
 	"broker/aep/inbox": {may: []string{"internal/lazy", "broker/aep/internal/quota", "broker/aep/calls", "broker/aep/control", "broker/aep/danger",
 		"broker/aep/eventlog", "broker/aep/hooks", "broker/aep/login",
@@ -543,7 +543,7 @@ var table = map[string]rule{
 	"cmd/cotalctl/aeptest":       {may: []string{all}, test: true},
 	"cmd/cotalctl/internal/aepd": {may: []string{all}, never: map[string]string{opa: whyAuthPath}},
 	"internal/login/inforce": {
-		may:   []string{"internal/identity", "internal/login", "internal/login/rows", "internal/mint", "internal/source"},
+		may:   []string{"internal/identity", "internal/lazy", "internal/login", "internal/login/rows", "internal/mint", "internal/source"},
 		never: map[string]string{opa: whyAuthPath},
 	},
 
@@ -591,7 +591,8 @@ var table = map[string]rule{
 			"internal/contract", "internal/exit", "internal/identity", "internal/login", "internal/login/keys", "internal/login/loader",
 			"internal/login/service", "internal/login/setup", "cmd/cotalctl/internal/plane/api",
 			"broker/services/duty", "broker/services/registration", "compile", "cotal/creds", "internal/shape", "cotal/session", "cotal/exchange", "wire/ep",
-			"broker/services/drain", "cotal/rail", jwt,
+			"broker/services/drain", "cotal/rail", jwt, "cmd/cotalctl/internal/daemon",
+			"golang.org/x/net/netutil", "golang.org/x/sync/semaphore", "golang.org/x/sync/singleflight",
 			"internal/mint", "internal/provision", "internal/show", "internal/source",
 			"internal/space", "internal/trust", "wire", jose, natsGo, nkeys, "github.com/prometheus/client_golang", "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath},
