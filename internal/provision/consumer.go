@@ -168,8 +168,17 @@ func WithConsumerGrants(policy *contract.Contract, deletes bool) *contract.Contr
 	return &out
 }
 
-// Consumers reads every consumer of a stream.
-func (s *Session) Consumers(ctx context.Context, account, stream string) ([]ConsumerInfo, error) {
+// Consumers reads the configuration of every consumer of a stream.
+func (s *Session) Consumers(ctx context.Context, account, stream string) (configs []shape.Config, err error) {
+	all, err := s.ConsumerInfos(ctx, account, stream)
+	for _, info := range all {
+		configs = append(configs, info.Config)
+	}
+	return configs, err
+}
+
+// ConsumerInfos reads every consumer of a stream.
+func (s *Session) ConsumerInfos(ctx context.Context, account, stream string) ([]ConsumerInfo, error) {
 	c, err := s.connAs(ctx, account, s.consumerRole(contract.RoleInspect))
 	if err != nil {
 		return nil, err

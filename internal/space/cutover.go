@@ -79,13 +79,13 @@ func (s *Space) oldDurables(cut *contract.Cutover) ([]provision.Action, error) {
 			return nil, &contract.Problem{Pos: cut.Pos, What: fmt.Sprintf("consumer %q is not declared by %s", id, old.Name)}
 		}
 		stream := declared.Streams[slices.IndexFunc(declared.Streams, func(st shape.Stream) bool { return st.ID == d.Resource })]
-		consumers, err := s.session.Consumers(s.env.Context, stream.Account, stream.Name)
+		configs, err := s.session.Consumers(s.env.Context, stream.Account, stream.Name)
 		if err != nil {
 			return nil, fmt.Errorf("list the durables of %s: %w", stream.Name, err)
 		}
-		for _, consumer := range consumers {
-			name, _ := consumer.Config["durable_name"].(string)
-			filter, _ := consumer.Config["filter_subject"].(string)
+		for _, config := range configs {
+			name, _ := config["durable_name"].(string)
+			filter, _ := config["filter_subject"].(string)
 			isOld := func(c shape.Consumer) bool { return c.ID == id && slices.Contains(c.Filters, filter) }
 			if slices.ContainsFunc(declared.Recognize(stream.Account, stream.Name, name), isOld) {
 				actions = append(actions, s.session.DeleteConsumer(stream.Account, stream.Name, name))

@@ -69,7 +69,7 @@ func (s *Space) planOperator() (*Change, error) {
 		actions = append(actions, provision.Action{Kind: provision.KindAccount, Name: a.Name, Action: provision.Update, Diff: diff})
 	}
 	return &Change{Plan: newPlan("", actions...), Told: func() []string { return nil }, Apply: func() error {
-		if err := s.dir.RotateOperator(s.env.Now(), s.env.Rand, held...); err != nil {
+		if err := s.dir.RotateOperatorKeeping(s.env.Now(), s.env.Rand, held); err != nil {
 			return err
 		}
 		return s.writeConfig()

@@ -17,10 +17,13 @@ import (
 //
 // The new key first becomes a signing key of the old operator. Then the accounts are signed with it, server.conf is rewritten, and the
 // operator is replaced. Both operators accept the new key, so a server can start after a kill at any step, and the next run resumes.
-//
-// The accounts keep the revocations in held, the JWTs that servers have. They keep nothing else of those, because whoever stole the old key
-// may have signed them.
-func (d *Dir) RotateOperator(now time.Time, rand io.Reader, held ...string) error {
+func (d *Dir) RotateOperator(now time.Time, rand io.Reader) error {
+	return d.RotateOperatorKeeping(now, rand, nil)
+}
+
+// RotateOperatorKeeping is [Dir.RotateOperator] that keeps the revocations in held, the JWTs that servers have. It keeps nothing else of
+// those, because whoever stole the old key may have signed them.
+func (d *Dir) RotateOperatorKeeping(now time.Time, rand io.Reader, held []string) error {
 	if !d.held.Load() {
 		return ErrNotLocked
 	}

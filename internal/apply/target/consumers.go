@@ -55,7 +55,7 @@ func (s *Stores) readConsumers(planned map[[2]string]*provision.Durable) {
 		if a.Store == nil || a.Store.Actual == nil || s.shape.Declares(a.Name) == nil && !slices.ContainsFunc(s.history.Versions, read) {
 			continue
 		}
-		found, err := s.session.Consumers(s.req.Context, a.Account, a.Name)
+		found, err := s.session.ConsumerInfos(s.req.Context, a.Account, a.Name)
 		if err != nil { // a busy or broken consumer must not block the removal of grants
 			s.blind = true
 			s.Plan.Warn(apply.Unmet, apply.KindConsumer, a.Name, "its consumers cannot be checked: "+err.Error())
