@@ -41,7 +41,7 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 	}
 	name := declared["name"].(string)
 	a := Action{Kind: KindConsumer, Name: stream + "/" + name, Account: p.account, Action: Create, Diff: []string{}}
-	owner := p.ownership(stream)
+	owner := p.store(stream).Ownership
 	var actual *ConsumerInfo
 	if p.conn != nil && owner != Remote && owner != Absent {
 		if actual, err = p.conn.consumer(ctx, stream, name); err != nil {

@@ -61,7 +61,7 @@ type Durable struct {
 
 // policyDurable plans a consumer of a policy. A policy states only filters, so an update keeps all other settings. actual may be nil.
 func (p *planner) policyDurable(a *Action, stream string, declared shape.Config, actual *ConsumerInfo) {
-	store := p.actions[slices.IndexFunc(p.actions, func(a Action) bool { return a.Name == stream })].Store
+	store := p.store(stream)
 	d, retention := &Durable{Declared: declared}, store.Next()["retention"]
 	a.Durable, declared["metadata"] = d, map[string]any{shape.PolicyMark: p.space.Contract.Name}
 	if retention == "workqueue" {

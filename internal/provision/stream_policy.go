@@ -189,12 +189,12 @@ func (p *planner) leave(name string, why Ownership, info *streamInfo) *Store {
 	return store
 }
 
-// ownership returns that of a planned stream. All streams of a contract are Owned.
-func (p *planner) ownership(stream string) Ownership {
+// store returns the planned store of a stream. A contract plans none, and all its streams are Owned.
+func (p *planner) store(stream string) *Store {
 	if i := slices.IndexFunc(p.actions, func(a Action) bool { return a.Name == stream && a.Store != nil }); i >= 0 {
-		return p.actions[i].Store.Ownership
+		return p.actions[i].Store
 	}
-	return Owned
+	return &Store{Ownership: Owned}
 }
 
 // refuseOverlaps refuses subjects that belong to a stream which is left alone. The server would refuse them in the middle of the run.

@@ -97,8 +97,8 @@ func (r *reader) addUser(u contract.User) {
 	}
 }
 
-// listed returns the parameters of the listed users who had all the known values when the profile was was. If there are none, the user
-// may be a minted one, of whom only these values are known.
+// listed returns the parameters of the listed users who had all the known values in was, the profile's former version. If there are none,
+// the user may be a minted one, of whom only these values are known.
 func (r *reader) listed(known values, was *reader) (users []values) {
 	var candidates [][]string
 	for param, value := range known {

@@ -23,7 +23,10 @@ func (s *Space) serverAccounts(accounts []*trust.Account) (tokens []string, warn
 	tokens = s.dir.Resolved("", keys)
 	var read, unread []string
 	for _, server := range known {
-		if found := s.dir.Resolved(server.Store, keys); server.Store != "" && len(found) > 0 {
+		if server.Store == "" { // that is the directory's own store, which is read above
+			continue
+		}
+		if found := s.dir.Resolved(server.Store, keys); len(found) > 0 {
 			tokens, read = append(tokens, found...), append(read, server.Address)
 		}
 	}

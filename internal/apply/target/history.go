@@ -18,7 +18,7 @@ import (
 const (
 	historyFile   = "consumers.json"
 	historySchema = "cotalctl/consumers/v1"
-	maxVersions   = 16 // only runs that reach no server, or that leave consumers in the way, make the list grow
+	maxVersions   = 16 // the list grows with runs that reach no server, and while consumers outlive their grants
 )
 
 // history is what apply remembers about consumers, which outlive the policy that they were made under. Usually it is empty.
@@ -34,8 +34,8 @@ type history struct {
 // version is a replaced version of the policy.
 type version struct {
 	Text []byte `json:"policy"` // nil stands for the time before the first run
-	// Suspects are the consumers that may have been made under this version and were in the way when its successor was in force,
-	// each with its filters. It is nil until a run has looked, and any consumer may then be one.
+	// Suspects are the consumers that may have been made under a grant of this version that has since ended, each with its
+	// filters. It is nil until a run has looked, and any consumer may then be one.
 	Suspects []string `json:"suspects"`
 
 	shape *shape.Space // nil if Text is

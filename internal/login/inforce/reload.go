@@ -2,7 +2,6 @@ package inforce
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -33,7 +32,10 @@ func (r *Rules) load(files []string) error {
 	}
 	old, next := r.current.Load(), &ruleset{rules: rules}
 	text, err := r.readWhole(old.rules, rules)
-	if err := cmp.Or(err, r.config.Check(old.rules, rules)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := r.config.Check(old.rules, rules); err != nil {
 		return err
 	}
 	if next.verifier, err = old.verifier.Reload(rules.Issuers); err != nil {
