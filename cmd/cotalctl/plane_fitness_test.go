@@ -134,3 +134,14 @@ func TestPlaneFindsAStockServer(t *testing.T) {
 	s.run("cotalctl principal activate ann -o ann.creds")
 	s.online("ann.creds")
 }
+
+func TestLongPlaneWithoutTheDoctorsCredential(t *testing.T) {
+	s := newPlaneShell(t)
+	s.node()
+	s.service("cotalctl plane serve --server " + s.broker)
+	path := natstest.Must(filepath.Glob(filepath.Join(s.work, ".cotal", "creds", "*doctor*")))(t)[0]
+	natstest.OK(t, os.Rename(path, path+".aside"))
+	s.ends(s.start("cotalctl principal activate ann -o ann.creds"), 1, "cotalctl rotate system")
+	natstest.OK(t, os.Rename(path+".aside", path))
+	s.run("cotalctl principal activate ann -o ann.creds")
+}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
 // verdictLife is the age up to which the plane issues by a verdict of the doctor (§13.12).
@@ -55,8 +56,8 @@ func (s *Server) checkFit(isNew bool) error {
 	case v.unfit != nil:
 		return api.Errorf(api.FailedPrecondition, hint, "nothing is issued: %v", v.unfit)
 	case v.unsure != nil && isNew:
-		if hinted := (interface{ Hint() string })(nil); errors.As(v.unsure, &hinted) {
-			hint = cmp.Or(hinted.Hint(), hint)
+		if failure, ok := errors.AsType[*exit.Error](v.unsure); ok {
+			hint = cmp.Or(failure.Hint, hint)
 		}
 		return api.Errorf(api.Unavailable, hint, "nothing new is issued: %v", v.unsure)
 	}
