@@ -13,7 +13,6 @@ const (
 	jsonschema  = "github.com/santhosh-tekuri/jsonschema"
 	jwt         = "github.com/nats-io/jwt"
 	kong        = "github.com/alecthomas/kong"
-	modfile     = "golang.org/x/mod/modfile"
 	natsGo      = "github.com/nats-io/nats.go"
 	natsConf    = "github.com/nats-io/nats-server/v2/conf"   // the configuration parser; needs only the standard library
 	natsServer  = "github.com/nats-io/nats-server/v2/server" // the broker
@@ -559,10 +558,9 @@ var table = map[string]rule{
 		never: map[string]string{"testing": "a program of its own; the testing package would bring its flags"},
 	},
 	"internal/tools/apicheck": {
-		may: []string{modfile},
+		may: []string{apidiff, "golang.org/x/tools"},
 		never: map[string]string{opa: whyNoOPA, natsServer: whyNoServer, natsGo: whyNoServer, yaml: whyNoYAML,
 			module + "/compile": "it judges the source of any version, and so links none of it"},
-		mayNotName: map[string]string{"os/exec": "it reads a report and a source tree; .ci/api runs apidiff"},
 	},
 	"internal/tools/mutants": {
 		may: []string{"audit", "internal/contract", "internal/subject", "compile", "matrix"},
@@ -647,8 +645,8 @@ var everywhere = []struct {
 	{rapid, "property tests only", nil},
 	{testscript, "script tests only", nil},
 	{staticcheck, "a tool, never a library", nil},
-	{apidiff, "a tool, never a library", nil},
-	{"golang.org/x/tools", "it reads source for tests", nil},
+	{apidiff, "it compares source", []string{"internal/tools/apicheck"}},
+	{"golang.org/x/tools", "it reads source", []string{"internal/tools/apicheck"}},
 	{"plugin", "no code is loaded at run time", nil},
 	{"testing", whyTestServer, []string{"internal/test/audittest", "internal/test/natstest", "internal/test/spacetest", "broker/cotal/internal/planetest",
 		"cmd/cotalctl/cotaltest", "cmd/cotalctl/aeptest", "cmd/cotalctl/cbqstest", "cmd/cotalctl/internal/testspace", "internal/test/timing",

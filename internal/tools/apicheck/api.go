@@ -1,77 +1,135 @@
 package main
 
 import (
-	"go/ast"
+	"fmt"
+	"go/types"
+	"iter"
+	"maps"
 	"regexp"
-	"strings"
+	"slices"
+
+	"golang.org/x/exp/apidiff"
 )
 
-// api is the part of the module that outside programs can use.
-type api struct {
-	module   string
-	packages map[string]bool // paths below the module
-	types    map[name]bool   // internal types that the public packages expose
-}
+// exposed maps each internal type that the older API hands out to the types that stand in its places in the newer one.
+type exposed map[*types.TypeName][]*types.TypeName
 
-// api collects the public packages and every internal type reachable from their exported declarations.
-func (t *tree) api() api {
-	a := api{module: t.module, packages: map[string]bool{}, types: map[name]bool{}}
-	var todo []name
-	for n := range t.decls {
-		if !t.commands[n.pkg] && !internal(n.pkg) && ast.IsExported(n.id) {
-			a.packages[n.pkg] = true
-			todo = append(todo, n)
-		}
-	}
-	seen := map[name]bool{}
-	for len(todo) > 0 {
-		n := todo[len(todo)-1]
-		todo = todo[:len(todo)-1]
-		d := t.decls[n]
-		if d == nil || seen[n] {
+// compare returns what breaks a program written against old, and the number of internal types that such a program can hold.
+func compare(old, current api) (breaks []string, internalTypes int) {
+	moved := exposed{}
+	for _, path := range slices.Sorted(maps.Keys(old)) {
+		before, after := old[path], current[path]
+		if after == nil {
+			breaks = append(breaks, "package "+path+": removed")
 			continue
 		}
-		seen[n] = true
-		if d.isType && internal(n.pkg) {
-			a.types[n] = true
+		for _, message := range incompatible(before, after) {
+			breaks = append(breaks, path+": "+message)
 		}
-		todo = append(todo, d.uses...)
+		for _, name := range before.Scope().Names() {
+			moved.followObject(before.Scope().Lookup(name), after.Scope().Lookup(name))
+		}
 	}
-	return a
+	count := 0
+	for before, places := range moved {
+		if before.Pkg().Path() == internalPath {
+			count++
+			breaks = append(breaks, compareInternal(before, places)...)
+		}
+	}
+	slices.Sort(breaks)
+	return breaks, count
 }
 
-// internal reports whether only this module can import a package.
-func internal(pkg string) bool { return strings.Contains("/"+pkg+"/", "/internal/") }
+// changedName is the name with which a message of apidiff begins: "T.Field: removed", "(*T).Method: removed".
+var changedName = regexp.MustCompile(`^\(?\*?(\w+)`)
 
-var (
-	changed = regexp.MustCompile(`^- \./([\w/-]+)\.\(?\*?(\w+)`) // "- ./pkg.Type.Field: removed", "- ./pkg.(*Type).Method: …"
-	removed = regexp.MustCompile(`^- package (\S+): removed$`)
-)
-
-// breaks returns the lines of apidiff's report that concern the api. Unrecognized lines are included.
-func (a api) breaks(report string) []string {
-	var out []string
-	for line := range strings.Lines(report) {
-		line = strings.TrimRight(line, "\n")
-		if m := changed.FindStringSubmatch(line); m != nil && !a.packages[m[1]] && !a.types[name{m[1], m[2]}] {
-			continue
-		}
-		if m := removed.FindStringSubmatch(line); m != nil && !a.within(strings.TrimPrefix(m[1], a.module+"/")) {
-			continue
-		}
-		if line != "" {
-			out = append(out, line)
+// compareInternal returns the changes to one internal type. The rest of its package is free to change.
+func compareInternal(before *types.TypeName, places []*types.TypeName) (breaks []string) {
+	prefix := "internal package " + before.Pkg().Name() + ": "
+	if len(places) > 1 {
+		return []string{fmt.Sprintf("%s%s: split into %d types, so a value of one no longer fits another", prefix, before.Name(), len(places))}
+	}
+	for _, message := range incompatible(before.Pkg(), places[0].Pkg()) {
+		if m := changedName.FindStringSubmatch(message); m == nil || m[1] == before.Name() {
+			breaks = append(breaks, prefix+message)
 		}
 	}
-	return out
+	return breaks
 }
 
-// within reports whether a package declares any part of the api.
-func (a api) within(pkg string) bool {
-	for n := range a.types {
-		if n.pkg == pkg {
-			return true
+func incompatible(before, after *types.Package) (messages []string) {
+	for _, c := range apidiff.Changes(before, after).Changes {
+		if !c.Compatible {
+			messages = append(messages, c.Message)
 		}
 	}
-	return a.packages[pkg]
+	return messages
+}
+
+// followObject follows a declaration, field or method that other modules can name. apidiff reports one that is gone.
+func (e exposed) followObject(before, after types.Object) {
+	if after != nil && before.Exported() {
+		e.follow(before.Type(), after.Type())
+	}
+}
+
+// follow walks two versions of a type side by side, and pairs the named types in them. apidiff reports where their shapes differ.
+func (e exposed) follow(before, after types.Type) {
+	after = types.Unalias(after)
+	switch before := types.Unalias(before).(type) {
+	case *types.Named:
+		if after, ok := after.(*types.Named); ok {
+			e.followNamed(before, after)
+		}
+	case *types.Map:
+		if after, ok := after.(*types.Map); ok {
+			e.follow(before.Key(), after.Key())
+			e.follow(before.Elem(), after.Elem())
+		}
+	case interface{ Elem() types.Type }: // pointer, slice, array or channel
+		if after, ok := after.(interface{ Elem() types.Type }); ok {
+			e.follow(before.Elem(), after.Elem())
+		}
+	case *types.Signature:
+		if after, ok := after.(*types.Signature); ok {
+			e.followTuple(before.Params(), after.Params())
+			e.followTuple(before.Results(), after.Results())
+		}
+	case *types.Struct:
+		for field := range before.Fields() {
+			now, _, _ := types.LookupFieldOrMethod(after, true, field.Pkg(), field.Name())
+			if now != nil && (field.Exported() || field.Embedded()) {
+				e.follow(field.Type(), now.Type())
+			}
+		}
+	case *types.Interface:
+		e.followMethods(before.Methods(), after)
+	}
+}
+
+func (e exposed) followNamed(before, after *types.Named) {
+	for i := range min(before.TypeArgs().Len(), after.TypeArgs().Len()) {
+		e.follow(before.TypeArgs().At(i), after.TypeArgs().At(i))
+	}
+	old, now := before.Obj(), after.Obj()
+	if old.Pkg() == nil || now.Pkg() == nil || slices.Contains(e[old], now) { // error and comparable have no package
+		return
+	}
+	e[old] = append(e[old], now)
+	e.follow(before.Underlying(), after.Underlying())
+	e.followMethods(before.Methods(), after)
+}
+
+func (e exposed) followMethods(methods iter.Seq[*types.Func], after types.Type) {
+	for method := range methods {
+		now, _, _ := types.LookupFieldOrMethod(after, true, method.Pkg(), method.Name())
+		e.followObject(method, now)
+	}
+}
+
+func (e exposed) followTuple(before, after *types.Tuple) {
+	for i := range min(before.Len(), after.Len()) {
+		e.follow(before.At(i).Type(), after.At(i).Type())
+	}
 }

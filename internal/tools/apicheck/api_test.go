@@ -1,123 +1,154 @@
 package main
 
 import (
-	"maps"
-	"slices"
+	"bytes"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
-	"testing/fstest"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/rogpeppe/go-internal/txtar"
+	"golang.org/x/tools/txtar"
 )
 
-// sample is a module with a package that programs import, a command, and an internal package.
-const sample = `
+// released is a module with a package that programs import, a command, and an internal package.
+const released = `
 -- go.mod --
 module example.org/m
+
+go 1.26
 -- cmd/main.go --
 package main
 
-import "example.org/m/internal/in"
-
-func Main() in.Command { return in.Command{} }
+func Main() {}
+func main() {}
 -- pub/pub.go --
 package pub
 
-import other "example.org/m/internal/in"
-
-type Holder struct {
-	Field  map[string]*other.Field
-	hidden other.Hidden
-}
-
-type unused struct{ Field other.Hidden }
-
-var Value = other.Made()
-
-func Walk(each func(in other.Param) iter.Seq[*other.Result]) { var _ other.Hidden }
--- pub/pub_test.go --
-package pub
-
 import "example.org/m/internal/in"
 
-var Test in.Hidden
+type Box struct {
+	Field  map[string]*in.Field
+	hidden in.Hidden
+}
+
+type Seq[T any] func(T)
+
+const First = in.First
+
+var Value = in.Made()
+
+func Walk(each func(in.Param) Seq[*in.Result]) {}
+func Take(in.Result) {}
 -- internal/in/in.go --
 package in
 
 type (
-	Command struct{}
-	Done    struct{}
-	Field   struct {
+	Done  struct{ InDone int }
+	Field struct {
 		embedded
 		Inner  []Inner
 		hidden Hidden
 	}
-	Hidden   struct{}
+	Hidden   struct{ InHidden int }
 	Inner    interface{ Do() Done }
-	Method   struct{}
+	Kind     int
+	Method   struct{ InMethod int }
 	Param    struct{}
-	Promoted int
-	Result   struct{}
-	Value    struct{}
+	Promoted struct{ InPromoted int }
+	Result   struct{ InResult int }
+	Value    struct{ InValue int }
 	embedded struct{ Promoted Promoted }
 )
 
-func Made() *Value               { return nil }
-func (Param) Exported() Method   { return Method{} }
-func (*Param) unexported(Hidden) {}
+const First Kind = 1
+
+func Made() *Value              { return nil }
+func Unused()                   {}
+func (*Param) Exported() Method { return Method{} }
 `
 
-func parseSample(t *testing.T) api {
+// module writes released, with pairs of old and new text replaced, to a new folder.
+func module(t *testing.T, edits ...string) string {
 	t.Helper()
-	fsys := fstest.MapFS{}
-	for _, f := range txtar.Parse([]byte(sample)).Files {
-		fsys[f.Name] = &fstest.MapFile{Data: f.Data}
+	text := released
+	for i := 0; i < len(edits); i += 2 {
+		if !strings.Contains(text, edits[i]) {
+			t.Fatalf("the sample has no %q", edits[i])
+		}
+		text = strings.ReplaceAll(text, edits[i], edits[i+1])
 	}
-	src, err := parseTree(fsys)
+	dir := filepath.Join(t.TempDir(), "v")
+	fsys, err := txtar.FS(txtar.Parse([]byte(text)))
+	if err == nil {
+		err = os.CopyFS(dir, fsys)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	return src.api()
+	return dir
 }
 
-// TestAPI checks that exactly the internal types reachable from exported declarations are part of the API.
-func TestAPI(t *testing.T) {
-	got := parseSample(t)
-	var types []string
-	for n := range got.types {
-		types = append(types, strings.TrimPrefix(n.pkg, "internal/")+"."+n.id)
+func TestCompare(t *testing.T) {
+	old, err := load(module(t))
+	if err != nil {
+		t.Fatal(err)
 	}
-	slices.Sort(types)
-	want := strings.Fields("in.Done in.Field in.Inner in.Method in.Param in.Promoted in.Result in.Value in.embedded")
-	if diff := cmp.Diff(want, types); diff != "" {
-		t.Errorf("types of internal packages (-want +got):\n%s", diff)
-	}
-	if diff := cmp.Diff([]string{"pub"}, slices.Sorted(maps.Keys(got.packages))); diff != "" {
-		t.Errorf("packages (-want +got):\n%s", diff)
-	}
-}
-
-// TestBreaks checks that a line of apidiff's report is kept if it concerns the API or is not recognized.
-func TestBreaks(t *testing.T) {
-	a := parseSample(t)
-	for line, want := range map[string]bool{
-		"- ./pub.Walk: removed":                                   true,
-		"- ./pub.(*Holder).Do: removed":                           true,
-		"- ./internal/in.Field.Inner: removed":                    true,
-		"- ./internal/in.(*Param).Exported: changed from A to B":  true,
-		"- ./internal/in.Param.Exported, method set of *Param: x": true,
-		"- ./internal/in.Hidden: removed":                         false,
-		"- ./internal/in.Made: removed":                           false,
-		"- ./cmd.Main: removed":                                   false,
-		"- package example.org/m/pub: removed":                    true,
-		"- package example.org/m/internal/in: removed":            true,
-		"- package example.org/m/cmd: removed":                    false,
-		"something that a later apidiff writes":                   true,
-		"":                                                        false,
+	const moved = "internal/base/other"
+	oneMoves := []string{"Result   struct{ InResult int }", "Result = other.Result", "package in\n",
+		"package other\n\ntype Result struct{ InResult int }\n-- internal/in/types.go --\npackage in\n\nimport \"example.org/m/" + moved + "\"\n",
+		"internal/in/in.go", moved + "/other.go"}
+	for name, c := range map[string]struct {
+		edits []string
+		want  []string
+	}{
+		"nothing changes":         {},
+		"a function is added":     {edits: []string{"func Take", "func More() {}\nfunc Take"}},
+		"hidden things change":    {edits: []string{"InHidden", "Other", "Unused", "Another", "func Main", "func Next"}},
+		"the package moves":       {edits: []string{"internal/in", "internal/core/in"}},
+		"one type moves":          {edits: oneMoves},
+		"a function is removed":   {[]string{"func Take", "func take"}, []string{"example.org/m/pub: Take: removed"}},
+		"a package is removed":    {[]string{"pub/pub.go", "lib/pub.go"}, []string{"package example.org/m/pub: removed"}},
+		"one type moves, changed": {append(oneMoves[:6:6], "InResult", "X"), []string{"internal package in: Result.InResult: removed"}},
+		"a type is split": {append(oneMoves[:6:6], "Result = other.Result", "Result struct{ InResult int }\nTwin = other.Result", "Take(in.Result", "Take(in.Twin"),
+			[]string{"internal package in: Result: split into 2 types, so a value of one no longer fits another"}},
+		"a moved constant changes": {[]string{"internal/in", "internal/core/in", "Kind = 1", "Kind = 2"},
+			[]string{"example.org/m/pub: First: value changed from 1 to 2"}},
+		"a moved method is removed": {[]string{"internal/in", "internal/core/in", "Exported()", "unexported()"},
+			[]string{"internal package in: (*Param).Exported: removed"}},
+		"every moved type loses a field": {[]string{"internal/in", "internal/core/in", "{ In", "{ Now"}, []string{
+			"internal package in: Done.InDone: removed", "internal package in: Method.InMethod: removed",
+			"internal package in: Promoted.InPromoted: removed", "internal package in: Result.InResult: removed",
+			"internal package in: Value.InValue: removed"}},
 	} {
-		if got := len(a.breaks(line+"\n")) == 1; got != want {
-			t.Errorf("%q: got %v, want %v", line, got, want)
+		t.Run(name, func(t *testing.T) {
+			current, err := load(module(t, c.edits...))
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, _ := compare(old, current)
+			if diff := cmp.Diff(c.want, got); diff != "" {
+				t.Errorf("breaks (-want +got):\n%s", diff)
+			}
+		})
+	}
+}
+
+// A change fails the check, whichever release it breaks.
+func TestExitCodes(t *testing.T) {
+	one, two := module(t), module(t, "func Take", "func More() {}\nfunc Take")
+	for _, c := range []struct {
+		dirs []string
+		want int
+	}{
+		{[]string{two, one, two}, 0},
+		{[]string{one, one, two, one}, 3},
+		{[]string{one, module(t, "package pub", "package pub\nvar X missing")}, 1},
+		{[]string{one}, 2},
+	} {
+		var out bytes.Buffer
+		if got := run(c.dirs, &out, &out); got != c.want {
+			t.Errorf("exit %d, want %d:\n%s", got, c.want, &out)
 		}
 	}
 }

@@ -1,48 +1,43 @@
-// Command apicheck finds, in what apidiff reports of two versions of a module, the changes that break a program which was written
-// against the older one. Such a program imports the packages outside internal/, and through them it holds values whose types are
-// declared in internal packages: these types count, and the rest of internal/ does not.
+// Command apicheck finds the changes of a module that break a program which was written against an older version. Such a program imports
+// the packages outside internal/, and through them it holds values whose types are declared in internal packages. These types count, in
+// whichever package they are now. The rest of internal/ does not. apidiff judges each change.
 //
-// Usage: apidiff -m -allow-internal -incompatible OLD NEW | apicheck DIR
+// Usage: apicheck NEW OLD...
 //
-// DIR is the source of the older version. Exit codes: 0 nothing breaks, 1 could not run, 2 usage, 3 something breaks.
+// Each argument is a folder with the source of one version. Exit codes: 0 nothing breaks, 1 could not run, 2 usage, 3 something breaks.
 package main
 
 import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 )
 
-func main() { os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
+func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
 
-func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	if len(args) != 1 {
-		fmt.Fprintln(stderr, "usage: apidiff -m -allow-internal -incompatible OLD NEW | apicheck DIR")
+func run(dirs []string, stdout, stderr io.Writer) int {
+	if len(dirs) < 2 {
+		fmt.Fprintln(stderr, "usage: apicheck NEW OLD...")
 		return 2
 	}
-	report, err := io.ReadAll(stdin)
-	if err != nil {
-		fmt.Fprintln(stderr, "apicheck:", err)
-		return 1
+	versions := make([]api, len(dirs))
+	for i, dir := range dirs {
+		var err error
+		if versions[i], err = load(dir); err != nil {
+			fmt.Fprintln(stderr, "apicheck:", err)
+			return 1
+		}
 	}
-	src, err := parseTree(os.DirFS(args[0]))
-	if err != nil {
-		fmt.Fprintln(stderr, "apicheck:", err)
-		return 1
+	code := 0
+	for i, old := range versions[1:] {
+		breaks, internalTypes := compare(old, versions[0])
+		for _, line := range breaks {
+			fmt.Fprintln(stdout, line)
+			code = 3
+		}
+		fmt.Fprintf(stdout, "against %s: %d packages and %d types of internal packages compared, %d incompatible changes\n",
+			filepath.Base(dirs[i+1]), len(old), internalTypes, len(breaks))
 	}
-	api := src.api()
-	if len(api.packages) == 0 {
-		fmt.Fprintf(stderr, "apicheck: %s has no package that a program can import\n", args[0])
-		return 1
-	}
-	breaks := api.breaks(string(report))
-	for _, line := range breaks {
-		fmt.Fprintln(stdout, line)
-	}
-	fmt.Fprintf(stdout, "%d packages and %d types of internal packages compared, %d incompatible changes\n",
-		len(api.packages), len(api.types), len(breaks))
-	if len(breaks) > 0 {
-		return 3
-	}
-	return 0
+	return code
 }
