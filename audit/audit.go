@@ -22,6 +22,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -47,7 +49,7 @@ type Config struct {
 }
 
 // Paths audits files and directories: .creds files, JWTs, nsc stores, server configurations, ConfigMaps and compiled sets. Their order does
-// not matter. Other files in a directory are skipped. Unreadable files are returned as [contract.Problems], together with a report on the
+// not matter. Other files in a directory are skipped. Unreadable files are returned as [problem.Problems], together with a report on the
 // rest. If no file could be read, the report is nil.
 func Paths(cfg Config, paths []string) (*Report, error) {
 	r, err := newRun(cfg)
@@ -70,7 +72,7 @@ func Paths(cfg Config, paths []string) (*Report, error) {
 // it, else none. It returns a run for that contract.
 func (r *run) chooseContract(estate *inventory.Estate) (_ *run, err error) {
 	cfg, name := r.cfg, r.Contract.Name
-	evidence := contract.Redact(r.Contract.Evidence(estate))
+	evidence := problem.Redact(r.Contract.Evidence(estate))
 	if stated := holder.StatedContract(estate); stated != name && slices.Contains(matrix.EmbeddedNames(), stated) {
 		name, evidence, cfg.Topology = stated, "the credentials state it", ""
 		if cfg.Contract, err = matrix.Embedded(stated); err != nil {
@@ -101,7 +103,7 @@ func Bytes(cfg Config, name string, data []byte) (*Report, error) {
 }
 
 // Contract compiles every profile of cfg.Contract, for several samples of its parameters and two identities, and audits each set. Compile
-// errors are returned as [contract.Problems], together with a report on the rest. If nothing was audited, the report is nil.
+// errors are returned as [problem.Problems], together with a report on the rest. If nothing was audited, the report is nil.
 func Contract(cfg Config) (*Report, error) {
 	r, err := newContractRun("audit", cfg)
 	if err != nil {
@@ -110,7 +112,7 @@ func Contract(cfg Config) (*Report, error) {
 	r.report.whole = true
 	r.addHits(noOwner, r.declared())
 	var samples []*holder.Holder
-	for _, profile := range contract.Sorted(cfg.Contract.Profiles) {
+	for _, profile := range sorted.Values(cfg.Contract.Profiles) {
 		if profile.Builtin && cfg.Contract.Policy { // the author of a policy cannot change a built-in profile
 			continue
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
@@ -38,7 +38,7 @@ func TestContractProblems(t *testing.T) {
 	c.Invariants[0].Kind = "no-such-kind"
 	c.Invariants[5].Verb = "stream.fold"
 	r, err := audit.Contract(audit.Config{Contract: c, Space: "main"})
-	var probs contract.Problems
+	var probs problem.Problems
 	if !errors.As(err, &probs) || len(probs) != 2 || r == nil || r.Checked.Profiles != 6 {
 		t.Errorf("got %v and %v, want two problems and a report", err, r)
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -124,17 +124,17 @@ func (r *Report) Known(b *Baseline) {
 	left := r.markKnown(b)
 	read := map[string]bool{"": r.whole}
 	for file := range r.files {
-		read[contract.Redact(fileKey(b.dir, file))] = true
+		read[problem.Redact(fileKey(b.dir, file))] = true
 	}
 	for _, f := range r.filter(func(f *Finding) bool { return f.who().abridged }) {
-		delete(read, contract.Redact(fileKey(b.dir, f.File))) // an omitted finding must not be reported as fixed
+		delete(read, problem.Redact(fileKey(b.dir, f.File))) // an omitted finding must not be reported as fixed
 	}
 	for i, e := range b.entries {
 		if left[i] == 0 || !read[e.File] && !b.gone(e.File) {
 			continue
 		}
 		r.Findings = append(r.Findings, newFinding(nil, checks.Lookup(checks.StaleBaseline).Complete(checks.Hit{Subject: cmp.Or(e.Subject, e.File, e.Code),
-			Grant: subject.Allow(0, subject.Pattern(e.Entry)), Rows: []string{}, At: contract.Pos{File: b.file, Line: e.line},
+			Grant: subject.Allow(0, subject.Pattern(e.Entry)), Rows: []string{}, At: problem.Pos{File: b.file, Line: e.line},
 			Says: fmt.Sprintf("%d of %d findings of %s in the baseline no longer occur", left[i], e.Count, e.Code),
 			Was:  fmt.Sprintf("%d of %d findings of %s that the baseline knows are no more", left[i], e.Count, e.Code)})))
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -28,9 +28,9 @@ func ReadBaseline(file string, rules ...Rule) (*Baseline, error) {
 	info, err := os.Stat(file)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, &contract.Problem{What: "baseline " + file, Got: "no such file", Want: "a baseline", Hint: "--write-baseline " + file + " makes one"}
+		return nil, &problem.Problem{What: "baseline " + file, Got: "no such file", Want: "a baseline", Hint: "--write-baseline " + file + " makes one"}
 	case err == nil && !info.Mode().IsRegular(): // a pipe has no directory for the relative paths of the entries
-		return nil, &contract.Problem{What: "baseline " + file, Got: "no regular file", Want: "a baseline", Hint: "name a file that --write-baseline wrote"}
+		return nil, &problem.Problem{What: "baseline " + file, Got: "no regular file", Want: "a baseline", Hint: "name a file that --write-baseline wrote"}
 	}
 	data, err := source.ReadFileUpTo(file, maxBaseline)
 	if err != nil {
@@ -53,7 +53,7 @@ func BaselineTarget(file string) error {
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular():
-		return &contract.Problem{What: "baseline " + file, Got: "no regular file", Want: "a name that is free, or a baseline to replace"}
+		return &problem.Problem{What: "baseline " + file, Got: "no regular file", Want: "a name that is free, or a baseline to replace"}
 	}
 	data, err := source.ReadFileUpTo(file, maxBaseline)
 	if err != nil {
@@ -62,7 +62,7 @@ func BaselineTarget(file string) error {
 	var head struct{ Schema string }
 	text, _ := source.Text(file, data) // invalid text fails as JSON below
 	if err := json.Unmarshal(text, &head); err != nil || !strings.HasPrefix(head.Schema, baselineFamily) {
-		return &contract.Problem{What: "baseline " + file, Got: "a file that holds something else", Want: "a name that is free, or a baseline to replace",
+		return &problem.Problem{What: "baseline " + file, Got: "a file that holds something else", Want: "a name that is free, or a baseline to replace",
 			Hint: "name another file, or remove it first"}
 	}
 	return nil
@@ -72,7 +72,7 @@ const hintBaseline = "write it again with --write-baseline"
 
 func (b *Baseline) read(data []byte, rules []Rule) error {
 	fail := func(at int64, what, got, want string) error {
-		return &contract.Problem{Pos: source.At(b.file, data, int(at)), What: "baseline: " + what, Got: got, Want: want, Hint: hintBaseline}
+		return &problem.Problem{Pos: source.At(b.file, data, int(at)), What: "baseline: " + what, Got: got, Want: want, Hint: hintBaseline}
 	}
 	var whole json.RawMessage
 	var syntax *json.SyntaxError

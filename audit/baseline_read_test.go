@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // docs/files.md states the same limits as the code.
@@ -69,14 +69,14 @@ func TestBaselineRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := ReadBaseline(file, Rules(nil)...)
-		var p *contract.Problem
+		var p *problem.Problem
 		if !errors.As(err, &p) || !strings.Contains(err.Error(), tt.want) || p.Pos.File != file || p.Pos.Line < 1 || p.Pos.Col < 1 ||
 			p.Hint == "" {
 			t.Errorf("%s: got %v, want %q with a position", tt.text, err, tt.want)
 		}
 	}
 	none := filepath.Join(dir, "none.json")
-	var p *contract.Problem
+	var p *problem.Problem
 	if _, err := ReadBaseline(none); !errors.As(err, &p) || p.Hint != "--write-baseline "+none+" makes one" {
 		t.Errorf("a baseline that is not there: got %v", err)
 	}

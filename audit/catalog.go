@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/invariants"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -49,7 +50,7 @@ const (
 )
 
 // Kinds lists the kinds of invariant, sorted.
-func Kinds() []string { return contract.SortedKeys(invariants.Kinds) }
+func Kinds() []string { return sorted.Keys(invariants.Kinds) }
 
 // GenericFamily is the [Rule.Family] of the generic checks.
 const GenericFamily = "generic"

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -97,7 +97,7 @@ func (r *Report) groups() (groups []*group) {
 // causesByOwner returns one group for each owner and cause. A consequence whose cause is waived or in the baseline gets its own group.
 func (r *Report) causesByOwner() (groups []*group) {
 	type key struct {
-		at             contract.Pos
+		at             problem.Pos
 		subject, cause string
 	}
 	byKey := map[key]*group{}
@@ -149,7 +149,7 @@ type userCount struct {
 }
 
 type userPlace struct {
-	at   contract.Pos
+	at   problem.Pos
 	name string
 }
 

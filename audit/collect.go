@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -19,7 +19,7 @@ type owner struct {
 	inventory.Origin
 	holder         *holder.Holder // nil unless the owner is a user
 	label, account string         // a user's bare name, and the name of its account
-	places         map[subject.Grant]contract.Pos
+	places         map[subject.Grant]problem.Pos
 	profile        string
 	identity       string // identifies the owner in baselines, even after a key change
 	nonce          string // the inbox nonce, which changes each time the credential is issued
@@ -44,7 +44,7 @@ func (r *run) ownerOf(u *inventory.User, h *holder.Holder) *owner {
 }
 
 // show removes secrets from a text about the owner.
-func (o *owner) show(text string) string { return contract.Redact(o.Server.Hide(text)) }
+func (o *owner) show(text string) string { return problem.Redact(o.Server.Hide(text)) }
 
 // newFinding converts a hit to a finding. h is the holder of the hit's grant, or nil.
 func newFinding(h *holder.Holder, hit checks.Hit) Finding {
@@ -142,7 +142,7 @@ func (l *findings) addHits(o *owner, hits []checks.Hit) {
 // add sets the owner and position of a finding, and keeps it unless it is a duplicate.
 func (l *findings) add(o *owner, f Finding) {
 	f.owner, f.Subject = o, cmp.Or(f.Subject, o.Name)
-	at := cmp.Or(contract.Pos{File: f.File, Line: f.Line}, o.places[f.grant], o.At, l.declaredAt(o, f.Rows))
+	at := cmp.Or(problem.Pos{File: f.File, Line: f.Line}, o.places[f.grant], o.At, l.declaredAt(o, f.Rows))
 	f.File, f.Line = at.File, at.Line
 	key := findingKey{code: f.Code, file: f.File, subject: f.Subject, about: f.Entry, dir: f.grant.Dir}
 	switch {
@@ -182,13 +182,13 @@ func (l *findings) remember(key findingKey, f *Finding) *Finding {
 }
 
 // declaredAt returns the position of the first row, or else of the owner's profile.
-func (l *findings) declaredAt(o *owner, rows []string) contract.Pos {
+func (l *findings) declaredAt(o *owner, rows []string) problem.Pos {
 	if l.of != nil && len(rows) > 0 && l.of.Row[rows[0]] != nil {
 		return l.of.Row[rows[0]].Pos
 	} else if o.profile != "" {
 		return l.of.Profiles[o.profile].Pos
 	}
-	return contract.Pos{}
+	return problem.Pos{}
 }
 
 // finish returns the findings with secrets removed. read is the set of input files.
@@ -207,9 +207,9 @@ func (l *findings) finish(read map[string]bool) []Finding {
 			f.Message += fmt.Sprintf(" (and %d more entries of the row)", f.more)
 		}
 		f.edit(o.show)
-		f.File = contract.Redact(f.File)
+		f.File = problem.Redact(f.File)
 		for i, file := range f.Also {
-			f.Also[i] = contract.Redact(file)
+			f.Also[i] = problem.Redact(file)
 		}
 		out[i] = *f
 	}

@@ -5,10 +5,11 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Deputy is one class of messages that a user can make the server publish on subjects that the user has no grant for. This is possible
@@ -29,13 +30,13 @@ type Deputy struct {
 }
 
 // Deputies lists the deputy powers of every profile of cfg.Contract, sorted by profile, account and class. Compile errors are returned as
-// [contract.Problems], together with the rest of the list.
+// [problem.Problems], together with the rest of the list.
 func Deputies(cfg Config) ([]Deputy, error) {
 	r, err := newContractRun("deputies", cfg)
 	if err != nil {
 		return nil, err
 	}
-	for _, profile := range contract.Sorted(cfg.Contract.Profiles) {
+	for _, profile := range sorted.Values(cfg.Contract.Profiles) {
 		for n := range 2 {
 			for u, h := range r.Contract.Samples(profile, n) {
 				r.deputies.add(r.ownerOf(u, h), deputiesOf(h))
@@ -87,7 +88,7 @@ type deputyTable map[[4]string]*Deputy
 
 func (t deputyTable) add(o *owner, lines []Deputy) {
 	for _, d := range lines {
-		d.Subject, d.File, d.Profile = o.show(o.Name), contract.Redact(o.At.File), o.profile
+		d.Subject, d.File, d.Profile = o.show(o.Name), problem.Redact(o.At.File), o.profile
 		key := [4]string{d.Subject, d.File, d.Account, d.Class}
 		if old := t[key]; old != nil {
 			d.Rows, d.Residuals = deputy.Union(old.Rows, d.Rows...), deputy.Union(old.Residuals, d.Residuals...)

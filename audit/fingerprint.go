@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -51,7 +52,7 @@ func (f *Finding) known(dir string) known {
 	}
 	k := known{Code: f.Code, Subject: stableName(f.Subject), Entry: f.stable(f.Entry), Dir: f.Dir}
 	if f.read {
-		k.File = contract.Redact(fileKey(dir, f.File))
+		k.File = problem.Redact(fileKey(dir, f.File))
 		k.Subject = stableName(f.identity)
 		if f.identity == "" && userKey().FindString(f.Subject) != f.Subject {
 			k.Subject = stableName(f.Subject)
@@ -65,12 +66,12 @@ func (f *Finding) known(dir string) known {
 
 // stableName replaces keys and times in a name by placeholders.
 func stableName(text string) string {
-	return timestamp().ReplaceAllString(userKey().ReplaceAllString(contract.Redact(text), "{user}"), "{time}")
+	return timestamp().ReplaceAllString(userKey().ReplaceAllString(problem.Redact(text), "{user}"), "{time}")
 }
 
 // stable replaces secrets, keys, times and the inbox nonce in a text by placeholders.
 func (f *Finding) stable(text string) string {
-	text = userKey().ReplaceAllString(contract.Redact(text), "{user}")
+	text = userKey().ReplaceAllString(problem.Redact(text), "{user}")
 	if f.nonce != "" && !userKey().MatchString(f.nonce) {
 		tokens := strings.Split(text, ".")
 		for i, t := range tokens {

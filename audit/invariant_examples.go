@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/invariants"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -50,7 +51,7 @@ func Studies(cfg Config) ([]Study, error) {
 			return nil, err
 		}
 		var samples []*holder.Holder
-		for _, profile := range contract.Sorted(cfg.Contract.Profiles) {
+		for _, profile := range sorted.Values(cfg.Contract.Profiles) {
 			for _, h := range r.Contract.Samples(profile, 0) {
 				samples = append(samples, h)
 			}
@@ -67,7 +68,7 @@ func Studies(cfg Config) ([]Study, error) {
 		}
 	}
 	for i := range studies {
-		for _, profile := range contract.SortedKeys(rows[i]) {
+		for _, profile := range sorted.Keys(rows[i]) {
 			studies[i].Holders = append(studies[i].Holders, Holding{profile, rows[i][profile]})
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -71,7 +72,7 @@ func TestDoctorCredentials(t *testing.T) {
 			}
 		}
 	}
-	if d := cmp.Diff(contract.SortedKeys(doctorRisks), contract.SortedKeys(judged)); d != "" {
+	if d := cmp.Diff(sorted.Keys(doctorRisks), sorted.Keys(judged)); d != "" {
 		t.Errorf("credentials (-want +judged):\n%s", d)
 	}
 }

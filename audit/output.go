@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // The output formats. Each has a file output_NAME.go, a case in [Report.Write], and its name in the flag -o of cmd/cotalctl/audit.go.
@@ -45,7 +45,7 @@ func (o Render) shows(f *Finding) bool {
 
 // skipped describes the skipped files, naming up to most of them.
 func (r *Report) skipped(most int) string {
-	return "skipped " + describe.Count(r.Skipped, "file") + " of no known format: " + describe.Some(r.SkippedFiles, most)
+	return "skipped " + textfmt.Count(r.Skipped, "file") + " of no known format: " + textfmt.Some(r.SkippedFiles, most)
 }
 
 // Write writes the report.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/deputy"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // WriteDeputies writes the whole table of deputies: the stores of each account, then every holder with its classes of messages.
@@ -89,6 +89,6 @@ func (t *textWriter) deputies(r *Report) {
 	}
 	if len(holders) > 0 && r.Omitted == 0 && (!r.policy || t.Verbose) {
 		fmt.Fprintf(t, "confused deputy%s: %s can make the server publish (--deputies says what and where)\n",
-			inTopology(r.Deputies), describe.Count(len(holders), "holder"))
+			inTopology(r.Deputies), textfmt.Count(len(holders), "holder"))
 	}
 }

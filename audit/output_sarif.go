@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -232,8 +232,8 @@ func (r *Report) sarifInvocation(o Render) sarifInvocation {
 	out := sarifInvocation{Successful: len(r.problems) == 0, Notifications: []sarifNotification{}}
 	for _, p := range r.problems {
 		n := sarifNotification{Level: Error, Message: sarifText{clean(p.Error())}}
-		if p.Pos != (contract.Pos{}) {
-			n.Locations = []sarifLocation{{Physical: physical(o.Dir, contract.Redact(p.Pos.File), p.Pos.Line, p.Pos.Col)}}
+		if p.Pos != (problem.Pos{}) {
+			n.Locations = []sarifLocation{{Physical: physical(o.Dir, problem.Redact(p.Pos.File), p.Pos.Line, p.Pos.Col)}}
 		}
 		out.Notifications = append(out.Notifications, n)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 var updateReports = flag.Bool("update-reports", false, "rewrite testdata/report.*")
@@ -21,7 +21,7 @@ func fixedReport() *Report {
 	r := sampleReport()
 	r.now = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 	r.Skipped, r.SkippedFiles = 3, []string{"creds/README", "creds/a.nk", "creds/logo.png"}
-	r.problems = contract.Problems{{Pos: contract.Pos{File: "c/rows.yaml", Line: 4, Col: 7}, What: "row X does not compile"},
+	r.problems = problem.Problems{{Pos: problem.Pos{File: "c/rows.yaml", Line: 4, Col: 7}, What: "row X does not compile"},
 		{What: "bad.creds: JWT", Got: "none", Want: "one"}}
 	r.Findings = append(r.Findings,
 		Finding{Code: "A004", Severity: Error, Subject: "bob", Entry: "$JS.API.>", Rows: []string{}, Cite: "J4",

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/deputy"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // Limits of the text report. With Render.Verbose only textWidth applies.
@@ -49,7 +49,7 @@ func (r *Report) writeText(w io.Writer, o Render) error {
 	t.accepted(r)
 	t.deputies(r)
 	if r.Skipped > 0 && r.policy && !t.Verbose {
-		t.line("", "  ", "skipped "+describe.Count(r.Skipped, "file")+" of no known format; -v names them")
+		t.line("", "  ", "skipped "+textfmt.Count(r.Skipped, "file")+" of no known format; -v names them")
 	} else if r.Skipped > 0 {
 		t.line("", "  ", r.skipped(t.most(maxNames)))
 	}
@@ -74,11 +74,11 @@ func (r *Report) headline(groups []*group) string {
 	case r.whole:
 		says = kind + r.Contract + " has no errors."
 	case r.users.everything > 0:
-		says = fmt.Sprintf("%d of %s may do everything.", r.users.everything, describe.Count(len(r.users.seen), "user"))
+		says = fmt.Sprintf("%d of %s may do everything.", r.users.everything, textfmt.Count(len(r.users.seen), "user"))
 	case len(r.users.seen) == 0:
 		says = "These files hold no user."
 	case r.users.unknown > 0:
-		says = fmt.Sprintf("What %d of %s may do is not known.", r.users.unknown, describe.Count(len(r.users.seen), "user"))
+		says = fmt.Sprintf("What %d of %s may do is not known.", r.users.unknown, textfmt.Count(len(r.users.seen), "user"))
 	}
 	if r.unread > 0 {
 		return says + fmt.Sprintf(" %d of %d files could not be read, so this report is incomplete.", r.unread, r.unread+len(r.files))
@@ -161,7 +161,7 @@ func (t *textWriter) details(roots []*Finding, messages []string) {
 func (t *textWriter) where(found []*Finding) string {
 	some := func(label string, of func(*Finding) string) string {
 		if list := distinct(found, of); list != nil {
-			return label + describe.Some(list, maxDetails) + "; "
+			return label + textfmt.Some(list, maxDetails) + "; "
 		}
 		return ""
 	}
@@ -176,7 +176,7 @@ func (t *textWriter) where(found []*Finding) string {
 		rows = deputy.Union(rows, f.Rows...)
 	}
 	if rows != nil && !t.policy {
-		text += "row " + describe.Some(rows, maxDetails) + "; "
+		text += "row " + textfmt.Some(rows, maxDetails) + "; "
 	}
 	if first := found[0]; first.Code != checks.AllowAll {
 		text += some("", func(f *Finding) string { return strings.TrimSpace(f.Dir + " " + f.Entry) })
@@ -202,7 +202,7 @@ func (t *textWriter) consequences(g *group) string {
 		broken[0] += " (" + t.rules[broken[0]].Title + ")"
 	}
 	if broken != nil {
-		phrases = append(phrases, "breaks "+describe.Some(broken, 2*maxDetails))
+		phrases = append(phrases, "breaks "+textfmt.Some(broken, 2*maxDetails))
 	}
 	return strings.Join(phrases, "; ")
 }
@@ -227,12 +227,12 @@ func (t *textWriter) summary(r *Report) {
 	c := r.Checked
 	if t.Verbose {
 		fmt.Fprintf(t, "checked %d invariants, %d profiles, %d entries, %d files; judged %s\n",
-			c.Invariants, c.Profiles, c.Entries, c.Files, describe.Count(r.sets, "permission set"))
+			c.Invariants, c.Profiles, c.Entries, c.Files, textfmt.Count(r.sets, "permission set"))
 		return
 	}
-	what := describe.Count(len(r.users.seen), "user") + " in " + describe.Count(len(r.files), "file")
+	what := textfmt.Count(len(r.users.seen), "user") + " in " + textfmt.Count(len(r.files), "file")
 	if r.whole {
-		what = describe.Count(c.Profiles, "profile")
+		what = textfmt.Count(c.Profiles, "profile")
 	}
 	fmt.Fprintf(t, "Checked %s. -v shows every finding and note; cotalctl explain CODE says why.\n", what)
 }
@@ -250,7 +250,7 @@ func (r *Report) Verdict(o Render) string {
 	if r.Failing(cmp.Or(o.FailOn, Error)) > 0 || len(r.problems) > 0 {
 		says = "failed: "
 	}
-	says += describe.Count(count[Error], Error) + ", " + describe.Count(count[Warning], Warning) + ", " + describe.Count(count[Note], Note)
+	says += textfmt.Count(count[Error], Error) + ", " + textfmt.Count(count[Warning], Warning) + ", " + textfmt.Count(count[Note], Note)
 	for i, n := range []int{len(r.waived()), len(r.baselined()), len(r.problems)} {
 		if n > 0 {
 			says += fmt.Sprintf("; %d %s", n, []string{"waived", "known to the baseline", "could not be judged"}[i])

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // byResidual groups findings by residual, most severe first. All residuals of a row share one finding, so the copy for a residual without
@@ -31,7 +31,7 @@ func (r *Report) byResidual() map[string][]*Finding {
 // residuals prints each risk that the contract accepts once, with its rows and holders.
 func (t *textWriter) residuals(r *Report) {
 	by := r.byResidual()
-	ids := contract.SortedKeys(by)
+	ids := sorted.Keys(by)
 	slices.SortStableFunc(ids, func(a, b string) int { return rank(by[a][0].Severity) - rank(by[b][0].Severity) })
 	for _, id := range ids {
 		var codes, rows, holders []string
@@ -42,9 +42,9 @@ func (t *textWriter) residuals(r *Report) {
 				files[file] = true
 			}
 		}
-		held := describe.Some(holders, t.most(maxNames))
+		held := textfmt.Some(holders, t.most(maxNames))
 		if len(files) > 0 {
-			held += " and in " + describe.Count(len(files), "more file")
+			held += " and in " + textfmt.Count(len(files), "more file")
 		}
 		text := id // a report built by a caller has no residuals
 		if residual := r.residuals[id]; residual != nil {
@@ -52,7 +52,7 @@ func (t *textWriter) residuals(r *Report) {
 		}
 		if severity := by[id][0].Severity; severity != Note || t.notes() {
 			t.heading(severity, "accepted risk "+text+" ["+strings.Join(codes, ", ")+"]")
-			t.field("rows", describe.Some(rows, t.most(maxNames)))
+			t.field("rows", textfmt.Some(rows, t.most(maxNames)))
 			t.field("who", held)
 		}
 	}

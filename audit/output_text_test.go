@@ -8,12 +8,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 func TestText(t *testing.T) {
 	r := sampleReport()
-	r.Skipped, r.SkippedFiles, r.problems = 2, []string{"a.nk", "b.png"}, contract.Problems{{What: "x"}}
+	r.Skipped, r.SkippedFiles, r.problems = 2, []string{"a.nk", "b.png"}, problem.Problems{{What: "x"}}
 	r.Findings = append(r.Findings, Finding{Code: "A016", Severity: Note, Subject: "server", Entry: "y", Rows: []string{"R", "Q"},
 		Cite: "J4", declaredBy: "ECHO"})
 	r.sort()

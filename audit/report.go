@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -113,7 +114,7 @@ type Report struct {
 	Omitted int `json:"omitted"`
 
 	why       string
-	problems  contract.Problems
+	problems  problem.Problems
 	rules     []Rule
 	policy    bool            // the contract is a policy file
 	whole     bool            // the contract itself was judged
@@ -137,7 +138,7 @@ func (r *Report) Failing(severity string) int {
 }
 
 // Failed returns the problems that kept some input from being audited. The audit returns the same problems as its error.
-func (r *Report) Failed() contract.Problems { return slices.Clone(r.problems) }
+func (r *Report) Failed() problem.Problems { return slices.Clone(r.problems) }
 
 func (r *Report) filter(want func(*Finding) bool) []*Finding {
 	var out []*Finding

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/invariants"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // run is the state of one audit. It passes the input to the checks and invariants, and collects their hits.
@@ -42,7 +43,7 @@ func newRun(cfg Config) (r *run, err error) {
 
 func newContractRun(what string, cfg Config) (*run, error) {
 	if cfg.Contract == nil {
-		return nil, &contract.Problem{What: what, Got: "no contract", Want: "one"}
+		return nil, &problem.Problem{What: what, Got: "no contract", Want: "one"}
 	}
 	return newRun(cfg)
 }
@@ -193,7 +194,7 @@ func (r *run) done() (*Report, error) {
 	}
 	if out.Checked.Files == 0 && out.Checked.Profiles == 0 {
 		if len(out.problems) == 0 {
-			out.problems = contract.Problems{{What: "nothing to audit", Want: "a contract with profiles, credentials or compiled sets"}}
+			out.problems = problem.Problems{{What: "nothing to audit", Want: "a contract with profiles, credentials or compiled sets"}}
 		}
 		return nil, out.problems.Err()
 	}

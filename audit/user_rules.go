@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -28,7 +28,7 @@ type PolicyRule struct {
 	Check
 	Twin bool   // the rule copies a built-in check, so its findings are ignored
 	Kind string // the kind of invariant that the rule copies, if Twin is set
-	Pos  contract.Pos
+	Pos  problem.Pos
 }
 
 // PolicyRules lists the rules of a ruler, which may be nil.
@@ -74,19 +74,19 @@ func checkCodes(cfg Config) error {
 	for _, rule := range Rules(cfg.Contract) {
 		taken[rule.Code] = "an invariant of the contract has it"
 	}
-	var probs contract.Problems
+	var probs problem.Problems
 	for _, r := range cfg.Rules.Rules() {
 		switch {
 		case r.Twin:
 			continue
 		case !rulesCode().MatchString(r.Code):
-			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code of the rule", Got: strconv.Quote(r.Code),
+			probs = append(probs, &problem.Problem{Pos: r.Pos, What: "code of the rule", Got: strconv.Quote(r.Code),
 				Want: "upper case letters, digits and -, such as R001"})
 		case genericCode().MatchString(r.Code):
-			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code " + r.Code + ": codes of the form A001 are reserved for the generic checks",
+			probs = append(probs, &problem.Problem{Pos: r.Pos, What: "code " + r.Code + ": codes of the form A001 are reserved for the generic checks",
 				Hint: "take another letter, such as R001"})
 		case taken[r.Code] != "":
-			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code " + r.Code + " is taken: " + taken[r.Code], Hint: "a code is never reused"})
+			probs = append(probs, &problem.Problem{Pos: r.Pos, What: "code " + r.Code + " is taken: " + taken[r.Code], Hint: "a code is never reused"})
 		}
 		taken[r.Code] = "another rule has it"
 	}
@@ -124,7 +124,7 @@ func (r *ruleRun) flush() {
 	for _, f := range found {
 		if fault := r.addFinding(f); fault != "" {
 			r.report.problems = append(r.report.problems,
-				&contract.Problem{Pos: f.Rule.Pos, What: "rule " + cmp.Or(f.Code, f.Rule.Code) + ": finding: " + fault})
+				&problem.Problem{Pos: f.Rule.Pos, What: "rule " + cmp.Or(f.Code, f.Rule.Code) + ": finding: " + fault})
 		}
 	}
 	for _, o := range r.batch {

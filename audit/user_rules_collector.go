@@ -5,7 +5,7 @@ import (
 	"io"
 	"reflect"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Collector is a [Ruler] that records its input, so that authors of rules can print it.
@@ -54,10 +54,10 @@ func (in *Input) withoutSecrets() (*Input, error) {
 	if err := json.Unmarshal(data, out); err != nil {
 		return nil, err
 	}
-	hide := contract.Redact
+	hide := problem.Redact
 	for i := range out.Principals {
 		shown := in.Principals[i].shown
-		eachText(reflect.ValueOf(&out.Principals[i]), func(text string) string { return contract.Redact(shown(text)) })
+		eachText(reflect.ValueOf(&out.Principals[i]), func(text string) string { return problem.Redact(shown(text)) })
 		before := hide
 		if len(in.Principals[i].Spaces) > 0 {
 			hide = func(text string) string { return before(shown(text)) }

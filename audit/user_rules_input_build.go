@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/invariants"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -30,7 +31,7 @@ func describeContract(c *holder.Contract) *InputContract {
 		return out
 	}
 	out.Name, out.Topology, out.Accounts = c.Name, c.Placed.Name, nonNil(c.Placed.Accounts)
-	for _, p := range contract.Sorted(c.Profiles) {
+	for _, p := range sorted.Values(c.Profiles) {
 		out.Profiles = append(out.Profiles, InputProfile{Name: p.Name, Account: c.Placed.Account(p.Name, p.Home), Trust: p.Trust,
 			Lifetime: p.Lifetime.Class, Default: int64(p.Lifetime.Default.Seconds()), Max: int64(p.Lifetime.Max.Seconds()), Cite: p.Cite})
 	}
@@ -40,14 +41,14 @@ func describeContract(c *holder.Contract) *InputContract {
 		}
 		row := InputRow{ID: r.ID, Profiles: []string{}, Op: string(r.Op.Kind), Verbs: nonNil(r.Op.Verbs), Resource: r.Op.Resource, Class: r.Class,
 			Deny: r.Deny, Cite: r.Cite, Residuals: nonNil(r.Residuals), File: r.Pos.File, Line: r.Pos.Line}
-		for _, name := range contract.SortedKeys(c.Profiles) {
+		for _, name := range sorted.Keys(c.Profiles) {
 			if r.Holds(name) {
 				row.Profiles = append(row.Profiles, name)
 			}
 		}
 		out.Rows = append(out.Rows, row)
 	}
-	for _, r := range contract.Sorted(c.Residuals) {
+	for _, r := range sorted.Values(c.Residuals) {
 		out.Residuals = append(out.Residuals, InputResidual{ID: r.ID, Who: r.Who, Can: r.Can, Bound: r.Bound})
 	}
 	return out

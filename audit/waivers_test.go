@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
@@ -65,7 +66,7 @@ func TestWaivers(t *testing.T) {
 	t.Parallel()
 	at := time.Date(2031, 5, 10, 23, 59, 59, 0, time.UTC)
 	row := func(code, until string) *contract.Waiver {
-		return &contract.Waiver{Pos: contract.Pos{File: "rows.yaml", Line: 2, Col: 9}, Code: code, Reason: "soon", Until: day(t, until)}
+		return &contract.Waiver{Pos: problem.Pos{File: "rows.yaml", Line: 2, Col: 9}, Code: code, Reason: "soon", Until: day(t, until)}
 	}
 	about := func(code, name, until string) *contract.Waiver {
 		w := row(code, until)

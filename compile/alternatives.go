@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Alternative is an input with one change that may make the permission set smaller.
@@ -69,7 +70,7 @@ func Shorter(in Input, list string, n int) (Input, string) {
 	slices.SortStableFunc(order, func(a, b int) int { return len(fmt.Sprint(have[b])) - len(fmt.Sprint(have[a])) })
 	largest := fmt.Sprint(have[order[0]])
 	if record, ok := have[order[0]].(map[string]any); ok { // name a record by its first string field
-		for _, key := range contract.SortedKeys(record) {
+		for _, key := range sorted.Keys(record) {
 			if text, ok := record[key].(string); ok {
 				largest = text
 				break

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // binder checks values against their declared types and collects the problems.
@@ -15,12 +17,12 @@ type binder struct {
 	params  []*contract.Param // the profile's parameters
 	input   Input
 	holes   holes // a hole's mark is accepted by every grammar
-	probs   contract.Problems
+	probs   problem.Problems
 	scratch []byte // buffer for value.identity
 }
 
 // bind checks every parameter of p and returns them by name. Problems name the parameter by its path.
-func bind(c *contract.Contract, p *contract.Profile, in Input, hs holes) (map[string]*value, contract.Problems) {
+func bind(c *contract.Contract, p *contract.Profile, in Input, hs holes) (map[string]*value, problem.Problems) {
 	params := parameters(c, p)
 	b := &binder{c: c, params: params, input: in, holes: hs}
 	out := make(map[string]*value, len(params))
@@ -59,18 +61,18 @@ func (b *binder) fail(path, what, got, want, hint string) {
 	if len(b.probs) >= maxProblems {
 		return
 	}
-	b.probs = append(b.probs, &contract.Problem{Pos: b.pos(path), What: "parameter " + path + ": " + what, Got: got, Want: want, Hint: hint})
+	b.probs = append(b.probs, &problem.Problem{Pos: b.pos(path), What: "parameter " + path + ": " + what, Got: got, Want: want, Hint: hint})
 }
 
 // pos returns the file position of a value, or of its nearest parent if the value is missing.
-func (b *binder) pos(path string) contract.Pos {
+func (b *binder) pos(path string) problem.Pos {
 	for {
 		if pos, ok := b.input.Pos[path]; ok {
 			return pos
 		}
 		at := strings.LastIndexByte(path, '.')
 		if at < 0 {
-			return contract.Pos{}
+			return problem.Pos{}
 		}
 		path = path[:at]
 	}
@@ -85,7 +87,7 @@ func (b *binder) unknown(given map[string]any, known []*contract.Param, prefix, 
 		for i, p := range known {
 			names[i] = p.Name
 		}
-		b.probs = append(b.probs, &contract.Problem{Pos: b.input.Pos[prefix+name],
+		b.probs = append(b.probs, &problem.Problem{Pos: b.input.Pos[prefix+name],
 			What: "unknown " + noun, Got: quote(prefix + name), Want: "one of " + strings.Join(names, ", "), Hint: listParameters})
 	}
 }
@@ -180,7 +182,7 @@ func (b *binder) list(t *contract.Type, given any, path string) *value {
 	items, ok := given.([]any)
 	if !ok {
 		hint := ""
-		if given == (contract.Null{}) {
+		if given == (problem.Null{}) {
 			hint = "omit it, or give a list; [] is the empty list"
 		}
 		b.fail(path, "is not a list", show(given), "a list of "+describe(t.Elem), hint)
@@ -217,7 +219,7 @@ func (b *binder) unique(field string, e *value, before []*value) bool {
 	for _, f := range before {
 		if have := f.fields[field]; have != nil && have.text == text {
 			what := "is given twice"
-			if f.pos != (contract.Pos{}) {
+			if f.pos != (problem.Pos{}) {
 				what += ", also at " + f.pos.String()
 			}
 			b.fail(e.path+"."+field, what, quote(text), "each "+field+" once in the list", "merge the two elements, or remove one")
@@ -236,7 +238,7 @@ func (b *binder) recordValue(r *contract.Record, given any, path string) *value 
 			fields, ok = r.Cases[branch]
 		}
 		if !ok {
-			b.fail(path, "is no case of "+r.Name, show(given), "one of "+strings.Join(contract.SortedKeys(r.Cases), ", "), "")
+			b.fail(path, "is no case of "+r.Name, show(given), "one of "+strings.Join(sorted.Keys(r.Cases), ", "), "")
 			return nil
 		}
 		path += "." + branch

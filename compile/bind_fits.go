@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Fits reports whether text is a valid value of type t in profile p. If t is a subtree that must belong to the holder, it is checked
@@ -30,7 +31,7 @@ func Fits(c *contract.Contract, p *contract.Profile, t *contract.Type, text stri
 		return len(b.probs) == 0
 	}
 	got := strings.Split(text, ".")
-	return slices.ContainsFunc(contract.Sorted(c.Kinds), func(k *contract.Kind) bool {
+	return slices.ContainsFunc(sorted.Values(c.Kinds), func(k *contract.Kind) bool {
 		mine := maps.Clone(values)
 		for i, token := range k.Tokens() {
 			name := strings.Trim(token, "{}")

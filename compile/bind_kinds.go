@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -15,7 +16,7 @@ func (b *binder) member(t *contract.Type, name, path string) *value {
 		return &value{text: name, kind: k, grammar: k.Grammar}
 	}
 	var names []string
-	for _, k := range contract.Sorted(b.c.Kinds) {
+	for _, k := range sorted.Values(b.c.Kinds) {
 		if t.Within.Holds(k) {
 			names = append(names, k.Name)
 		}
@@ -32,7 +33,7 @@ func (b *binder) subtree(t *contract.Type, text, path string) *value {
 		return nil
 	}
 	within := t.Within == nil
-	for _, k := range contract.Sorted(b.c.Kinds) {
+	for _, k := range sorted.Values(b.c.Kinds) {
 		forbidden := !k.Admitted(t)
 		for _, tree := range kindTrees(k) {
 			switch {
@@ -131,7 +132,7 @@ func (b *binder) ownTree(t *contract.Type, k *contract.Kind) string {
 // allowedTrees lists, for a hint, one covering pattern for each kind that t allows.
 func (b *binder) allowedTrees(t *contract.Type) string {
 	var out []string
-	for _, k := range contract.Sorted(b.c.Kinds) {
+	for _, k := range sorted.Values(b.c.Kinds) {
 		if k.Admitted(t) {
 			trees := kindTrees(k)
 			out = append(out, string(trees[len(trees)-1]))

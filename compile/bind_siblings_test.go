@@ -10,6 +10,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // capable returns an agent with one capability on the endpoint "build", with the given commands, whole flag and registered commands.
@@ -26,15 +28,15 @@ func capable(commands []string, whole any, registered []string) compile.Input {
 		capability["registered"] = anys(registered)
 	}
 	return compile.Input{Values: map[string]any{"space": "main", "owner": owner, "actor": "alice", "uid": uid, "capabilities": []any{capability}},
-		Pos: map[string]contract.Pos{"capabilities.0.whole": {File: "f", Line: 1}, "capabilities.0.registered.0": {File: "f", Line: 2},
+		Pos: map[string]problem.Pos{"capabilities.0.whole": {File: "f", Line: 1}, "capabilities.0.registered.0": {File: "f", Line: 2},
 			"capabilities.0.registered.1": {File: "f", Line: 3}, "capabilities.0.registered.2": {File: "f", Line: 4}}}
 }
 
-func bindCapable(t testing.TB, c *contract.Contract, in compile.Input) contract.Problems {
+func bindCapable(t testing.TB, c *contract.Contract, in compile.Input) problem.Problems {
 	t.Helper()
 	topology, _ := c.Topology("")
 	_, err := compile.NewScope(c, topology, c.Profiles["agent"], in)
-	var probs contract.Problems
+	var probs problem.Problems
 	if err != nil && !errors.As(err, &probs) {
 		t.Fatal(err)
 	}
@@ -118,9 +120,9 @@ func TestJoin(t *testing.T) {
 	t.Parallel()
 	p := embedded(t).Profiles["endpoint-serve"]
 	file := func(name string, keys ...string) compile.Input {
-		in := compile.Input{Values: map[string]any{}, Pos: map[string]contract.Pos{}}
+		in := compile.Input{Values: map[string]any{}, Pos: map[string]problem.Pos{}}
 		for i, k := range keys {
-			in.Values[k], in.Pos[k], in.Pos[k+".0.x"] = name, contract.Pos{File: name, Line: i + 1, Col: 1}, contract.Pos{File: name, Line: i + 1, Col: 9}
+			in.Values[k], in.Pos[k], in.Pos[k+".0.x"] = name, problem.Pos{File: name, Line: i + 1, Col: 1}, problem.Pos{File: name, Line: i + 1, Col: 9}
 		}
 		return in
 	}
@@ -153,11 +155,11 @@ func TestJoin(t *testing.T) {
 			if err != nil {
 				return
 			}
-			if d := cmp.Diff(tt.keys, contract.SortedKeys(got.Values)); d != "" && len(tt.keys)+len(got.Values) > 0 {
+			if d := cmp.Diff(tt.keys, sorted.Keys(got.Values)); d != "" && len(tt.keys)+len(got.Values) > 0 {
 				t.Errorf("keys (-want +got):\n%s", d)
 			}
 			for _, k := range tt.keys {
-				if got.Pos[k] == (contract.Pos{}) || got.Pos[k+".0.x"] == (contract.Pos{}) {
+				if got.Pos[k] == (problem.Pos{}) || got.Pos[k+".0.x"] == (problem.Pos{}) {
 					t.Errorf("%s has no position", k)
 				}
 			}

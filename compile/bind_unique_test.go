@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // TestUnique checks that two elements with the same unique field are refused even if they differ otherwise (§13.6 "A command name is
@@ -53,7 +53,7 @@ func TestUnique(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			tt.values["space"] = "main"
-			in := compile.Input{Values: tt.values, Pos: map[string]contract.Pos{
+			in := compile.Input{Values: tt.values, Pos: map[string]problem.Pos{
 				"commands.0": {File: "f", Line: 1}, "commands.1": {File: "f", Line: 2}, "commands.2": {File: "f", Line: 3}}}
 			topology, _ := c.Topology("")
 			got := ""

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -23,8 +23,8 @@ func closeInPlace(grants []Grant) ([]Grant, error) {
 }
 
 // addClosing appends the closing denies. check returns the problem that forbids the closing deny d of grant i, or nil.
-func addClosing(kept []Grant, check func(grants []Grant, i int, d subject.Pattern) *contract.Problem) ([]Grant, error) {
-	var probs contract.Problems
+func addClosing(kept []Grant, check func(grants []Grant, i int, d subject.Pattern) *problem.Problem) ([]Grant, error) {
+	var probs problem.Problems
 	out := kept // appending does not change kept
 	for i := range kept {
 		g := &kept[i]
@@ -72,7 +72,7 @@ func dropCovered(kept []Grant) []Grant {
 }
 
 // soundClosing returns the problem that makes the closing deny d of grant i unsound, or nil.
-func soundClosing(grants []Grant, i int, d subject.Pattern) *contract.Problem {
+func soundClosing(grants []Grant, i int, d subject.Pattern) *problem.Problem {
 	g := &grants[i]
 	for j := range grants {
 		e := &grants[j]
@@ -90,8 +90,8 @@ func soundClosing(grants []Grant, i int, d subject.Pattern) *contract.Problem {
 	return nil
 }
 
-func closingProblem(g, other *Grant, why string) *contract.Problem {
-	return &contract.Problem{
+func closingProblem(g, other *Grant, why string) *problem.Problem {
+	return &problem.Problem{
 		Pos: g.Row.Pos, Row: g.Row.ID,
 		What: "subscribe ends in *, and its closing deny " + why + " of row " + other.Row.ID + " (" + other.Row.Pos.String() + ")",
 		Got:  quote(g.Entry.String()),

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
@@ -152,7 +153,7 @@ func TestRefusedClosingHarms(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
 	open := "{P}.inst.{owner}.*"
-	c.Rows = append(c.Rows, &contract.Row{ID: "OPEN-DM", Pos: contract.Pos{File: "extra.yaml", Line: 1, Col: 1}, Profiles: []string{"agent"},
+	c.Rows = append(c.Rows, &contract.Row{ID: "OPEN-DM", Pos: problem.Pos{File: "extra.yaml", Line: 1, Col: 1}, Profiles: []string{"agent"},
 		Op: contract.Op{Kind: contract.OpSubscribe, Subject: template(t, open)}, Class: contract.ClassDirect})
 	topology, _ := c.Topology("single")
 	scope, err := compile.NewScope(c, topology, c.Profiles["agent"], compile.Input{Values: agentValues()})

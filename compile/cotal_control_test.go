@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // held lists all entries of one credential in one account, apart from its inbox.
@@ -96,7 +97,7 @@ func TestControlProfiles(t *testing.T) {
 	if cases < 2*len(controls) || cases == 0 {
 		t.Errorf("checked %d cases, want %d lines in each topology", cases, len(controls))
 	}
-	for _, name := range contract.SortedKeys(c.Profiles) {
+	for _, name := range sorted.Keys(c.Profiles) {
 		if !tabled[name] && !slices.Contains([]string{"agent", "observer", "admin"}, name) { // TestAppendixB covers these
 			t.Errorf("profile %s stands in no table", name)
 		}

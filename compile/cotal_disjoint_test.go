@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -42,7 +43,7 @@ func writesOf(set *compile.PermissionSet) []subject.Pattern {
 func holdersOf(t rapid.TB, c *contract.Contract, topology *contract.Topology, profiles []string, self, other identity) []credential {
 	t.Helper()
 	var out []credential
-	for _, p := range contract.Sorted(c.Profiles) {
+	for _, p := range sorted.Values(c.Profiles) {
 		if p.Home == contract.SystemAccount || len(profiles) > 0 && !slices.Contains(profiles, p.Name) {
 			continue
 		}
@@ -215,7 +216,7 @@ func (id identity) inputs(c *contract.Contract, p *contract.Profile, other ident
 	switch {
 	case p.Family != nil:
 		var kinds []any
-		for _, k := range contract.Sorted(c.Kinds) {
+		for _, k := range sorted.Values(c.Kinds) {
 			if k.Split && k.Readable {
 				kinds = append(kinds, k.Name)
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
@@ -66,7 +67,7 @@ func TestLongestNamesOnTheBroker(t *testing.T) {
 			longest = name
 		}
 	}
-	for _, r := range contract.Sorted(c.Resources) {
+	for _, r := range sorted.Values(c.Resources) {
 		name, err := scope.StreamName(r.ID)
 		if err != nil {
 			t.Fatal(err)
@@ -95,7 +96,7 @@ func TestLongestNamesOnTheBroker(t *testing.T) {
 		}
 		created = append(created, k.name)
 	}
-	for _, d := range contract.Sorted(c.Consumers) {
+	for _, d := range sorted.Values(c.Consumers) {
 		if !slices.ContainsFunc(created, func(name string) bool { return strings.HasPrefix(name, d.Name.Parts[0].Lit) }) {
 			t.Errorf("no consumer %s was created", d.ID)
 		}

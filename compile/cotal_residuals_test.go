@@ -5,12 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nats-io/jwt/v2"
+
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
-
-	"github.com/nats-io/jwt/v2"
 )
 
 // residualRule derives a residual from a publish grant's subject, regardless of what the row declares.
@@ -100,9 +101,9 @@ func TestRowsNameTheirResiduals(t *testing.T) {
 			ruled[id] = true
 		}
 	}
-	for _, id := range contract.SortedKeys(rows) {
+	for _, id := range sorted.Keys(rows) {
 		row := rows[id]
-		for _, want := range contract.SortedKeys(need[id]) {
+		for _, want := range sorted.Keys(need[id]) {
 			if !slices.Contains(row.Residuals, want) {
 				t.Errorf("%s: row %s: lacks residual %s: %s", row.Pos, id, want, need[id][want])
 			}
@@ -128,7 +129,7 @@ func set(m map[string]map[string]string, a, b, v string) {
 // eachGrant resolves every sample of every profile in every account that it has rows in.
 func eachGrant(t *testing.T, c *contract.Contract, topology *contract.Topology, visit func(account string, g compile.Grant)) {
 	t.Helper()
-	for _, p := range contract.Sorted(c.Profiles) {
+	for _, p := range sorted.Values(c.Profiles) {
 		for _, sample := range compile.Samples(c, p, "main", 0) {
 			s, err := compile.NewScope(c, topology, p, sample.Input)
 			if err != nil {
@@ -155,7 +156,7 @@ func capturing(t *testing.T, c *contract.Contract, topology *contract.Topology, 
 		t.Fatal(err)
 	}
 	var by capture
-	for _, r := range contract.Sorted(c.Resources) {
+	for _, r := range sorted.Values(c.Resources) {
 		if topology.Account(r.ID, r.Home) != account || r.Config["no_ack"] == true {
 			continue
 		}

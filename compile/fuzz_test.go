@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -17,7 +18,7 @@ var hostile = []string{"*", ">", "a.b", "", " ", "a b", "local", "u_aaaaaaaaaaaa
 // the server and keep the literal prefix of its row.
 func FuzzParams(f *testing.F) {
 	all := contracts(f)
-	names := contract.SortedKeys(all)
+	names := sorted.Keys(all)
 	for _, text := range hostile {
 		f.Add(uint8(0), uint8(0), uint8(1), "owner="+text+"\nactor="+text+"\nspace="+text, `{"role":`+string(must(json.Marshal(text)))+`}`)
 		f.Add(uint8(0), uint8(0), uint8(2), "allowPublish="+text+",x\nallowSubscribe="+text, "")
@@ -26,7 +27,7 @@ func FuzzParams(f *testing.F) {
 	f.Add(uint8(1), uint8(4), uint8(0), "kind=goal", `{"subtrees":["svc.x.>",">","oblig.>"]}`)
 	f.Fuzz(func(t *testing.T, which, profile, n uint8, flags, file string) {
 		c := all[names[int(which)%len(names)]]
-		profiles := contract.SortedKeys(c.Profiles)
+		profiles := sorted.Keys(c.Profiles)
 		p := c.Profiles[profiles[int(profile)%len(profiles)]]
 		samples := compile.Samples(c, p, "main", int(n))
 		values := maps.Clone(samples[int(n)%len(samples)].Input.Values)

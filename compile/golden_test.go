@@ -19,6 +19,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -110,7 +111,7 @@ func compileInput(t *testing.T, c *contract.Contract, data []byte) (*compile.Per
 // render is one line per entry with its rows, or one per problem with its hint.
 func render(set *compile.PermissionSet, err error) string {
 	var b strings.Builder
-	var problems contract.Problems
+	var problems problem.Problems
 	switch {
 	case errors.As(err, &problems):
 		for _, p := range problems {

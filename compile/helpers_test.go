@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -52,7 +53,7 @@ type sampleSet struct {
 func sampleSets(t testing.TB, c *contract.Contract, topology *contract.Topology, n int) []sampleSet {
 	t.Helper()
 	var out []sampleSet
-	for _, p := range contract.Sorted(c.Profiles) {
+	for _, p := range sorted.Values(c.Profiles) {
 		for _, sample := range compile.Samples(c, p, "main", n) {
 			for _, account := range compile.Accounts(c, topology, p) {
 				s, err := compile.NewScope(c, topology, p, sample.Input)

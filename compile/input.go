@@ -6,13 +6,15 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Input holds the values of a profile's parameters: string, bool, []any and map[string]any, as read from a parameter file or by [ParseSet].
 type Input struct {
 	Values  map[string]any
-	Pos     map[string]contract.Pos // file positions by dotted path; nil for a sample, whose problems are the contract's
-	UserKey string                  // public user key for parameters that default to it; "" leaves them at PlaceholderKey
+	Pos     map[string]problem.Pos // file positions by dotted path; nil for a sample, whose problems are the contract's
+	UserKey string                 // public user key for parameters that default to it; "" leaves them at PlaceholderKey
 }
 
 // PlaceholderKey replaces the user's key in a compile that mints nothing. It is as long as a real public key, so sizes are exact.
@@ -29,7 +31,7 @@ func ParseSet(p *contract.Profile, flags []string) (map[string]any, error) {
 		types[param.Name] = param.Type
 	}
 	out := make(map[string]any, len(flags))
-	var probs contract.Problems
+	var probs problem.Problems
 	for _, f := range flags {
 		name, text, ok := strings.Cut(f, "=")
 		t := types[name]
@@ -38,13 +40,13 @@ func ParseSet(p *contract.Profile, flags []string) (map[string]any, error) {
 			if contract.IsName(name) {
 				what += " " + name
 			}
-			probs = append(probs, &contract.Problem{What: what, Got: quote(f),
-				Want: "name=value with name one of " + strings.Join(contract.SortedKeys(types), ", ")})
+			probs = append(probs, &problem.Problem{What: what, Got: quote(f),
+				Want: "name=value with name one of " + strings.Join(sorted.Keys(types), ", ")})
 			continue
 		}
 		v, err := flagValue(t, text)
 		if err != nil {
-			probs = append(probs, &contract.Problem{What: "--set " + name + ": " + err.Error(), Got: quote(text), Want: describe(t)})
+			probs = append(probs, &problem.Problem{What: "--set " + name + ": " + err.Error(), Got: quote(text), Want: describe(t)})
 			continue
 		}
 		out[name] = v
@@ -55,15 +57,15 @@ func ParseSet(p *contract.Profile, flags []string) (map[string]any, error) {
 // Join merges the parameters of several files under their declared names. A parameter given twice, in two files or under both of its keys,
 // is an error: the order of flags must not decide which value wins.
 func Join(p *contract.Profile, files ...Input) (Input, error) {
-	out := Input{Values: map[string]any{}, Pos: map[string]contract.Pos{}}
+	out := Input{Values: map[string]any{}, Pos: map[string]problem.Pos{}}
 	type source struct {
 		key string
-		pos contract.Pos
+		pos problem.Pos
 	}
 	given := map[string]source{} // keyed by parameter
-	var probs contract.Problems
+	var probs problem.Problems
 	for _, f := range files {
-		keys := contract.SortedKeys(f.Values)
+		keys := sorted.Keys(f.Values)
 		slices.SortStableFunc(keys, func(a, b string) int { return f.Pos[a].Compare(f.Pos[b]) })
 		for _, key := range keys {
 			name := declaredName(p, key)
@@ -72,7 +74,7 @@ func Join(p *contract.Profile, files ...Input) (Input, error) {
 				if first.key != key {
 					what += ", as " + first.key + " and as " + key
 				}
-				probs = append(probs, &contract.Problem{Pos: f.Pos[key], What: what + ", also at " + first.pos.String(), Want: "once", Hint: "leave one of them out"})
+				probs = append(probs, &problem.Problem{Pos: f.Pos[key], What: what + ", also at " + first.pos.String(), Want: "once", Hint: "leave one of them out"})
 				continue
 			}
 			given[name], out.Values[name] = source{key, f.Pos[key]}, f.Values[key]

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // TestNode checks that values keep their type, absent values are omitted, and a record cannot be used as text.
@@ -60,7 +61,7 @@ func TestParseSet(t *testing.T) {
 		t.Errorf("the member of a family: got %v, %v", got, err)
 	}
 	_, err = compile.ParseSet(c.Profiles["porter"], []string{"nobody=1", "user", "loud=yes", "deals=x", "aim=own"})
-	var probs contract.Problems
+	var probs problem.Problems
 	if !errors.As(err, &probs) || len(probs) != 5 {
 		t.Fatalf("bad flags: got %v, want five problems", err)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/probe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
@@ -36,7 +37,7 @@ func TestLiveProfiles(t *testing.T) {
 		}
 	}
 	total := 0
-	for _, name := range contract.SortedKeys(c.Profiles) {
+	for _, name := range sorted.Keys(c.Profiles) {
 		n := counts[name]
 		if name == "sentinel" { // the sentinel has no entry to probe, not even an inbox
 			continue

@@ -6,9 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/subject"
-	"pgregory.net/rapid"
 )
 
 // universe is every subject of up to four tokens over {a, b}, and every SUB subject of up to three over {a, b, *, >}.

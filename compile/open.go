@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -64,7 +65,7 @@ func (e *Evaluator) Open(p *contract.Profile, space string, stated map[string]st
 			continue
 		}
 		if err := CheckGrammar(t.Grammar, text); err != nil {
-			return nil, &contract.Problem{What: "parameter " + param.Name + " does not fit its grammar", Want: err.Want, Hint: err.Hint}
+			return nil, &problem.Problem{What: "parameter " + param.Name + " does not fit its grammar", Want: err.Want, Hint: err.Hint}
 		}
 		late[param.Name], key = token, fmt.Appendf(key, " %s", param.Name)
 	}

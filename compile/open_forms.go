@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Site is the context of a template: a row or a lifecycle, and one profile.
@@ -116,7 +117,7 @@ func (r *formRun) unknown(h Hole) *value {
 			break
 		}
 		v.open.branch = func() (*value, error) { return r.branch(h.Name, record) }
-		h.Type = &contract.Type{Kind: contract.TypeEnum, Enum: contract.SortedKeys(record.Cases)}
+		h.Type = &contract.Type{Kind: contract.TypeEnum, Enum: sorted.Keys(record.Cases)}
 	}
 	v.text = r.holes.mark(h)
 	return v
@@ -124,7 +125,7 @@ func (r *formRun) unknown(h Hole) *value {
 
 // cases returns the cases of a record that the site's conditions admit.
 func (r *formRun) cases(name string, record *contract.Record) []string {
-	out := contract.SortedKeys(record.Cases)
+	out := sorted.Keys(record.Cases)
 	for _, c := range r.When {
 		if strings.Join(c.Path, ".") == name && (c.Kind == contract.CondEqual || c.Kind == contract.CondIn) {
 			out = slices.DeleteFunc(out, func(branch string) bool { return !slices.Contains(c.Values, branch) })

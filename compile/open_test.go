@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -30,7 +31,7 @@ func TestOpenIsExact(t *testing.T) {
 	compared, shared := 0, 0
 	for _, c := range contracts(t) {
 		for _, topology := range c.Topologies {
-			for _, p := range contract.Sorted(c.Profiles) {
+			for _, p := range sorted.Values(c.Profiles) {
 				e := compile.NewEvaluator(c, topology)
 				for n := range 3 {
 					stated := statedOf(compile.Samples(c, p, "main", n+2)[0].Input)

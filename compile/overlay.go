@@ -6,18 +6,20 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // checkOverlayGrants runs the overlay guard on the grants of an overlay's rows, and on all grants of an overlay's profile.
-func (s *Scope) checkOverlayGrants(grants []Grant, account string) contract.Problems {
+func (s *Scope) checkOverlayGrants(grants []Grant, account string) problem.Problems {
 	if s.c.Base == nil || !s.profile.Overlay && !slices.ContainsFunc(grants, func(g Grant) bool { return g.Row.Overlay }) {
 		return nil
 	}
 	g, err := s.newGuard()
 	if err != nil {
-		return contract.Problems{{Pos: s.profile.Pos, What: err.Error()}}
+		return problem.Problems{{Pos: s.profile.Pos, What: err.Error()}}
 	}
-	var probs contract.Problems
+	var probs problem.Problems
 	for i := range grants {
 		if grants[i].Row.Overlay || s.profile.Overlay {
 			if p := g.check(&grants[i], account); p != nil {
@@ -30,21 +32,21 @@ func (s *Scope) checkOverlayGrants(grants []Grant, account string) contract.Prob
 
 // checkResourceNames checks that no overlay resource has the name of a base resource in this space. Provisioning would mix up their permissions and
 // configurations.
-func (s *Scope) checkResourceNames() contract.Problems {
+func (s *Scope) checkResourceNames() problem.Problems {
 	if s.c.Base == nil {
 		return nil
 	}
-	var probs contract.Problems
+	var probs problem.Problems
 	taken := map[string]*contract.Resource{}
 	base := slices.DeleteFunc(slices.Clone(s.resources()), func(r *contract.Resource) bool { return r.Overlay })
 	overlay := slices.DeleteFunc(slices.Clone(s.resources()), func(r *contract.Resource) bool { return !r.Overlay })
 	for _, r := range append(base, overlay...) {
 		name, err := s.StreamName(r.ID)
 		if err != nil {
-			return contract.Problems{{Pos: r.Pos, What: fmt.Sprintf("resource %q: %s", r.ID, err)}}
+			return problem.Problems{{Pos: r.Pos, What: fmt.Sprintf("resource %q: %s", r.ID, err)}}
 		}
 		if first := taken[name]; first != nil {
-			probs = append(probs, &contract.Problem{Pos: r.Pos, What: fmt.Sprintf("resource %q has the name of %q (%s)", r.ID, first.ID, first.Pos), Got: quote(name), Want: "a name of its own"})
+			probs = append(probs, &problem.Problem{Pos: r.Pos, What: fmt.Sprintf("resource %q has the name of %q (%s)", r.ID, first.ID, first.Pos), Got: quote(name), Want: "a name of its own"})
 		}
 		taken[name] = r
 	}
@@ -54,10 +56,10 @@ func (s *Scope) checkResourceNames() contract.Problems {
 // CheckOverlay rejects an overlay that reaches too far, before it is used. It compiles the samples of every profile that the overlay
 // declares or extends, in every account of every topology. A contract without a base always passes.
 func CheckOverlay(c *contract.Contract, space string) error {
-	var probs contract.Problems
+	var probs problem.Problems
 	reported := map[string]bool{}
 	for _, t := range c.Topologies {
-		for _, p := range contract.Sorted(c.Profiles) {
+		for _, p := range sorted.Values(c.Profiles) {
 			given := func(row *contract.Row) bool { return row.Overlay && row.Holds(p.Name) }
 			if c.Base == nil || !p.Overlay && p.Family == nil && !slices.ContainsFunc(c.Rows, given) {
 				continue
@@ -75,17 +77,17 @@ func CheckOverlay(c *contract.Contract, space string) error {
 }
 
 // compileSample compiles one input in all accounts and returns the problems.
-func compileSample(c *contract.Contract, t *contract.Topology, p *contract.Profile, in Input) (probs contract.Problems) {
+func compileSample(c *contract.Contract, t *contract.Topology, p *contract.Profile, in Input) (probs problem.Problems) {
 	add := func(err error) {
-		var several contract.Problems
-		var one *contract.Problem
+		var several problem.Problems
+		var one *problem.Problem
 		switch {
 		case errors.As(err, &several):
 			probs = append(probs, several...)
 		case errors.As(err, &one):
 			probs = append(probs, one)
 		case err != nil:
-			probs = append(probs, &contract.Problem{Pos: p.Pos, What: fmt.Sprintf("profile %s, topology %s: %s", p.Name, t.Name, err)})
+			probs = append(probs, &problem.Problem{Pos: p.Pos, What: fmt.Sprintf("profile %s, topology %s: %s", p.Name, t.Name, err)})
 		}
 	}
 	s, err := NewScope(c, t, p, in)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -101,7 +102,7 @@ func (g *guard) families() error {
 }
 
 // check returns the first problem with a grant, or nil.
-func (g *guard) check(grant *Grant, account string) *contract.Problem {
+func (g *guard) check(grant *Grant, account string) *problem.Problem {
 	s := g.s
 	if grant.Deny && s.profile.Overlay {
 		return nil // a deny grants nothing
@@ -156,7 +157,7 @@ func (g *guard) ownAck(p subject.Pattern) bool {
 }
 
 // rail checks a grant against the base's subjects that are stored in an open resource or in none.
-func (g *guard) rail(grant *Grant, p subject.Pattern) *contract.Problem {
+func (g *guard) rail(grant *Grant, p subject.Pattern) *problem.Problem {
 	base, overlay := g.s.c.Base.Name, g.s.profile.Overlay
 	for _, root := range g.roots {
 		hit, ok := subject.Intersect(p, root)
@@ -178,7 +179,7 @@ func (g *guard) rail(grant *Grant, p subject.Pattern) *contract.Problem {
 	return nil
 }
 
-func (g *guard) store(grant *Grant, p subject.Pattern, r *store) *contract.Problem {
+func (g *guard) store(grant *Grant, p subject.Pattern, r *store) *problem.Problem {
 	closed := r.Closed || !g.s.profile.Overlay
 	what := fmt.Sprintf("reaches %s (%s)", r.ID, r.Pos)
 	switch {
@@ -230,7 +231,7 @@ func overlapping(p subject.Pattern, patterns []subject.Pattern) (subject.Pattern
 	return "", false
 }
 
-func (g *guard) problem(grant *Grant, what, hit, want string) *contract.Problem {
+func (g *guard) problem(grant *Grant, what, hit, want string) *problem.Problem {
 	got := quote(grant.Entry.String())
 	if hit != "" {
 		got += ", which reaches " + quote(subject.Pattern(hit).Witness())
@@ -238,6 +239,6 @@ func (g *guard) problem(grant *Grant, what, hit, want string) *contract.Problem 
 	if !grant.Row.Overlay {
 		what = fmt.Sprintf("held by profile %s (%s): %s", g.s.profile.Name, g.s.profile.Pos, what)
 	}
-	return &contract.Problem{Pos: grant.Row.Pos, Row: grant.Row.ID, What: what, Got: got, Want: want,
+	return &problem.Problem{Pos: grant.Row.Pos, Row: grant.Row.ID, What: what, Got: got, Want: want,
 		Hint: "an overlay adds resources, profiles and rows of its own beside " + g.s.c.Base.Name + "; record kinds are registered, not granted"}
 }

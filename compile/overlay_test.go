@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -233,7 +234,7 @@ func TestOverlayKeepsBase(t *testing.T) {
 	with, alone := overlayWith(t, ""), embedded(t)
 	compared := 0
 	for _, topology := range alone.Topologies {
-		for _, p := range contract.Sorted(alone.Profiles) {
+		for _, p := range sorted.Values(alone.Profiles) {
 			if p.Name == "provisioner" {
 				continue
 			}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -60,7 +61,7 @@ func TestPolicyGrants(t *testing.T) {
 		for _, w := range c.Warnings {
 			t.Errorf("warning: %v", w)
 		}
-		for _, p := range contract.Sorted(c.Profiles) {
+		for _, p := range sorted.Values(c.Profiles) {
 			if p.Builtin {
 				continue
 			}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -57,7 +58,7 @@ func Resolve(s *Scope, account string) ([]Grant, error) {
 		r.row, r.rows, r.from = row, nil, nil
 		if err := s.bindings(row.Each, r.binding); err != nil {
 			if errors.Is(err, errTooMany) {
-				return nil, &contract.Problem{Pos: row.Pos, Row: row.ID, What: "the credential grew too large", Got: fmt.Sprintf("more than %d grants", MaxGrants), Want: "less",
+				return nil, &problem.Problem{Pos: row.Pos, Row: row.ID, What: "the credential grew too large", Got: fmt.Sprintf("more than %d grants", MaxGrants), Want: "less",
 					Hint: "shorten the lists that the row iterates"}
 			}
 			r.fail(err)
@@ -78,7 +79,7 @@ type resolver struct {
 	row      *contract.Row
 	rows     []string // the row's id, shared by its grants
 	grants   []Grant
-	probs    contract.Problems
+	probs    problem.Problems
 	bindings int    // bindings tried so far, including those that failed their conditions
 	from     *value // innermost list element of the current binding that came from a file
 }
@@ -93,9 +94,9 @@ func (r *resolver) fail(err error) {
 		r.probs = append(r.probs, &p)
 		return
 	}
-	p, ok := err.(*contract.Problem)
+	p, ok := err.(*problem.Problem)
 	if !ok {
-		p = &contract.Problem{What: err.Error()}
+		p = &problem.Problem{What: err.Error()}
 	}
 	p.Pos, p.Row = r.row.Pos, r.row.ID
 	if r.from != nil {
@@ -116,7 +117,7 @@ func (r *resolver) binding(s *Scope) error {
 		return err
 	}
 	for i := range s.frames {
-		if v := s.frames[i].v; v.pos != (contract.Pos{}) {
+		if v := s.frames[i].v; v.pos != (problem.Pos{}) {
 			r.from = v
 		}
 	}
@@ -138,7 +139,7 @@ func (r *resolver) binding(s *Scope) error {
 func (r *resolver) add(dir Dir, text, queue string, stored ...subject.Pattern) error {
 	p, err := subject.ParseStrict(text)
 	if err != nil {
-		return &contract.Problem{What: "subject is not valid: " + err.Error(), Got: quote(text), Want: "tokens, * and a final >"}
+		return &problem.Problem{What: "subject is not valid: " + err.Error(), Got: quote(text), Want: "tokens, * and a final >"}
 	}
 	if err := checkBounds(text); err != nil {
 		return err
@@ -164,14 +165,14 @@ func (r *resolver) add(dir Dir, text, queue string, stored ...subject.Pattern) e
 
 func checkBounds(text string) error {
 	if len(text) > MaxSubjectBytes {
-		return &contract.Problem{What: "subject is too long", Got: fmt.Sprintf("%d bytes", len(text)), Want: fmt.Sprintf("at most %d", MaxSubjectBytes)}
+		return &problem.Problem{What: "subject is too long", Got: fmt.Sprintf("%d bytes", len(text)), Want: fmt.Sprintf("at most %d", MaxSubjectBytes)}
 	}
 	most := MaxSubjectTokens
 	if strings.HasPrefix(text, "$JS.") {
 		most += apiTokens
 	}
 	if n := strings.Count(text, ".") + 1; n > most {
-		return &contract.Problem{What: "subject has too many tokens", Got: fmt.Sprint(n), Want: fmt.Sprintf("at most %d", most)}
+		return &problem.Problem{What: "subject has too many tokens", Got: fmt.Sprint(n), Want: fmt.Sprintf("at most %d", most)}
 	}
 	return nil
 }
@@ -179,7 +180,7 @@ func checkBounds(text string) error {
 // checkTail rejects an API subject that ends in "*". It would also admit ">", and no deny can remove only that (broker-facts J1, J4b).
 func checkTail(text string) error {
 	if strings.HasPrefix(text, apiPrefix) && strings.HasSuffix(text, ".*") {
-		return &contract.Problem{What: "API tail ends in *, which also admits every deeper subject and cannot be closed",
+		return &problem.Problem{What: "API tail ends in *, which also admits every deeper subject and cannot be closed",
 			Got: quote(text), Want: "a literal last token, or >", Hint: "list the names, or use > where the whole subtree is meant"}
 	}
 	return nil

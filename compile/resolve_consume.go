@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -91,6 +92,6 @@ func (r *resolver) create(c consumer, id string) error {
 	case c.unpinned:
 		return r.add(Pub, apiPrefix+"CONSUMER.CREATE."+id, "")
 	}
-	return &contract.Problem{What: "consumer create without a filter", Got: quote(id),
+	return &problem.Problem{What: "consumer create without a filter", Got: quote(id),
 		Want: "a filter, which the broker pins to the request body", Hint: "give the row or the consumer a filter:"}
 }

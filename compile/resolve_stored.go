@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -79,7 +81,7 @@ func mayMatch(token string, r *contract.Resource) bool {
 // resources returns the contract's resources, sorted by id.
 func (s *Scope) resources() []*contract.Resource {
 	if s.memo.resources == nil {
-		s.memo.resources = contract.Sorted(s.c.Resources)
+		s.memo.resources = sorted.Values(s.c.Resources)
 	}
 	return s.memo.resources
 }
@@ -94,7 +96,7 @@ func (s *Scope) captured(r *contract.Resource, stream string) ([]subject.Pattern
 	for _, t := range r.Subjects {
 		text, err := s.outer().Text(t)
 		if err != nil {
-			return nil, &contract.Problem{Pos: r.Pos, What: "resource " + r.ID + ": " + err.Error()}
+			return nil, &problem.Problem{Pos: r.Pos, What: "resource " + r.ID + ": " + err.Error()}
 		}
 		out = append(out, subject.Pattern(text))
 	}
@@ -105,7 +107,7 @@ func (s *Scope) captured(r *contract.Resource, stream string) ([]subject.Pattern
 func (s *Scope) Captured(resource string) (stream string, stored []subject.Pattern, err error) {
 	if stream, err = s.StreamName(resource); err != nil {
 		if r := s.c.Resources[resource]; r != nil {
-			err = &contract.Problem{Pos: r.Pos, What: "resource " + r.ID + ": " + err.Error()}
+			err = &problem.Problem{Pos: r.Pos, What: "resource " + r.ID + ": " + err.Error()}
 		}
 		return "", nil, err
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 func template(t testing.TB, text string) contract.Template {
@@ -84,7 +86,7 @@ func TestRefusedRows(t *testing.T) {
 			want: "each [owner] is not a list"},
 	}
 	for _, tc := range cases {
-		row := &contract.Row{ID: "THE-ROW", Pos: contract.Pos{File: "rows.yaml", Line: 7, Col: 3}, Profiles: []string{"agent"}, Op: tc.op, When: tc.when, Each: tc.each}
+		row := &contract.Row{ID: "THE-ROW", Pos: problem.Pos{File: "rows.yaml", Line: 7, Col: 3}, Profiles: []string{"agent"}, Op: tc.op, When: tc.when, Each: tc.each}
 		want := tc.want
 		if want != "" {
 			want = "rows.yaml:7:3: row THE-ROW: " + want
@@ -204,7 +206,7 @@ func TestAccounts(t *testing.T) {
 		"scanner": {"authority", "space"}, "doctor": {"system", "authority"}, "record-writer": {"authority"}}
 	topology, _ := c.Topology("split")
 	rows := map[string]map[string]bool{}
-	for _, name := range contract.SortedKeys(want) {
+	for _, name := range sorted.Keys(want) {
 		if diff := cmp.Diff(want[name], compile.Accounts(c, topology, c.Profiles[name])); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Sample is a generated input of a profile. An audit compiles samples when it has only the contract.
@@ -98,7 +99,7 @@ func hasChoices(t *contract.Type) bool {
 
 func choiceName(v any) string {
 	if m, ok := v.(map[string]any); ok {
-		return contract.SortedKeys(m)[0] // the map has one key, the case
+		return sorted.Keys(m)[0] // the map has one key, the case
 	}
 	return fmt.Sprint(v)
 }
@@ -128,7 +129,7 @@ func (s sampler) text(g *contract.Grammar, i, of int) string {
 // members repeats the samples for each member of a family.
 func (s sampler) members(f *contract.Family, samples []Sample) []Sample {
 	var out []Sample
-	for _, k := range contract.Sorted(s.c.Kinds) {
+	for _, k := range sorted.Values(s.c.Kinds) {
 		if !k.Has(f.Where) {
 			continue
 		}
@@ -259,7 +260,7 @@ func (s sampler) combinations(fields []*contract.Param) (all, most int) {
 
 func (s sampler) record(r *contract.Record, pick int) any {
 	if r.Cases != nil {
-		name := contract.SortedKeys(r.Cases)[pick%len(r.Cases)]
+		name := sorted.Keys(r.Cases)[pick%len(r.Cases)]
 		return map[string]any{name: s.fields(r.Cases[name], 0)}
 	}
 	return s.fields(r.Fields, pick)
@@ -315,7 +316,7 @@ func Idle(c *contract.Contract, p *contract.Profile, row *contract.Row) bool {
 
 // allowed returns the kinds that a member or subtree type admits.
 func (s sampler) allowed(t *contract.Type) []*contract.Kind {
-	return slices.DeleteFunc(contract.Sorted(s.c.Kinds), func(k *contract.Kind) bool {
+	return slices.DeleteFunc(sorted.Values(s.c.Kinds), func(k *contract.Kind) bool {
 		return !k.Admitted(t)
 	})
 }
@@ -324,7 +325,7 @@ func (s sampler) allowed(t *contract.Type) []*contract.Kind {
 // the error. The first error that do returns ends the loop.
 func EachSample(c *contract.Contract, t *contract.Topology, do func(p *contract.Profile, s *Scope, err error) error) error {
 	space := SampleText(c.Grammars[SpaceParam], 0)
-	for _, p := range contract.Sorted(c.Profiles) {
+	for _, p := range sorted.Values(c.Profiles) {
 		for _, sample := range Samples(c, p, space, 0) {
 			s, err := NewScope(c, t, p, sample.Input)
 			if err := do(p, s, err); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -100,7 +101,7 @@ func TestSamplesReachEveryRow(t *testing.T) {
 func grantsOf(t *testing.T, c *contract.Contract, topology *contract.Topology) []string {
 	t.Helper()
 	var out []string
-	for _, p := range contract.Sorted(c.Profiles) {
+	for _, p := range sorted.Values(c.Profiles) {
 		for _, sample := range compile.Samples(c, p, "main", 0) {
 			for _, account := range compile.Accounts(c, topology, p) {
 				s, err := compile.NewScope(c, topology, p, sample.Input)
@@ -125,7 +126,7 @@ func TestSampleTextFitsDeclared(t *testing.T) {
 	t.Parallel()
 	texts := 0
 	for name, c := range contracts(t) {
-		for _, g := range contract.Sorted(c.Grammars) {
+		for _, g := range sorted.Values(c.Grammars) {
 			seen := map[string]bool{}
 			for n := range 500 {
 				text := compile.SampleText(g, n)

@@ -39,7 +39,7 @@ type memo struct {
 }
 
 // NewScope binds the parameters of a profile (nil: only the space) in a topology. Input that does not fit the declared types
-// gives [contract.Problems].
+// gives [problem.Problems].
 func NewScope(c *contract.Contract, topology *contract.Topology, profile *contract.Profile, in Input) (*Scope, error) {
 	return bindScope(c, topology, profile, in, nil)
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Node evaluates a JSON value with templates. A string that is exactly one placeholder takes the placeholder's own type (a list,
@@ -17,7 +18,7 @@ func (s *Scope) node(n contract.Node) (v any, given bool, err error) {
 	switch {
 	case n.Map != nil:
 		out := make(map[string]any, len(n.Map))
-		for _, k := range contract.SortedKeys(n.Map) {
+		for _, k := range sorted.Keys(n.Map) {
 			v, given, err := s.node(n.Map[k])
 			if err != nil {
 				return nil, false, err

@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // openKey returns the wildcards for a placeholder in a kind's key that the row leaves unbound. A name derived from several tokens gets as
 // many: "{owner}.{actor}.{uid}" becomes "*.*.*". A nil value means one token.
 func (s *Scope) openKey(name string) (*value, error) {
 	shape := ""
-	for _, p := range contract.Sorted(s.c.Profiles) {
+	for _, p := range sorted.Values(s.c.Profiles) {
 		for i := range p.Derive {
 			if p.Derive[i].Name != name {
 				continue

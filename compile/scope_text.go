@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // path resolves {a.b.c}. A nil value is an absent optional.
@@ -180,7 +181,7 @@ func (s *Scope) splice(part *contract.Part) error {
 // user who left the parameter out.
 type absentError struct {
 	name    string
-	missing *contract.Problem // nil for sample input, or if the placeholder is no parameter
+	missing *problem.Problem // nil for sample input, or if the placeholder is no parameter
 }
 
 func (e *absentError) Error() string {
@@ -193,11 +194,11 @@ func (s *Scope) absent(path []string) error {
 
 // missing returns a problem that names the first parameter or field on the path without a value. Its position is that of the enclosing list
 // element.
-func (s *Scope) missing(path []string) *contract.Problem {
+func (s *Scope) missing(path []string) *problem.Problem {
 	if !s.given || s.profile == nil {
 		return nil
 	}
-	pos, at, params, values := contract.Pos{}, "", parameters(s.c, s.profile), s.params
+	pos, at, params, values := problem.Pos{}, "", parameters(s.c, s.profile), s.params
 	for i := len(s.frames) - 1; i >= 0; i-- {
 		if v := s.frames[i].v; s.frames[i].name == path[0] {
 			at, params, values = fieldsOf(v, v.path)
@@ -213,7 +214,7 @@ func (s *Scope) missing(path []string) *contract.Problem {
 		at = strings.TrimPrefix(at+"."+name, ".")
 		v := values[name]
 		if v == nil {
-			return &contract.Problem{Pos: pos, What: "parameter " + at + ": missing", Got: "nothing", Want: describe(params[i].Type)}
+			return &problem.Problem{Pos: pos, What: "parameter " + at + ": missing", Got: "nothing", Want: describe(params[i].Type)}
 		}
 		at, params, values = fieldsOf(v, at)
 	}

@@ -6,9 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/subject"
-	"pgregory.net/rapid"
 )
 
 // drawStored draws stored subjects from the universe of [drawGrants].

@@ -7,6 +7,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Template is a profile's permission set as the scope of a signing key. Values that differ between users appear as "{{tag(x)}}", and the
@@ -41,7 +43,7 @@ func fixHint(names ...string) string {
 }
 
 // NewTemplate compiles a profile as the scope of a signing key in one account ("" for the profile's own). The values in fixed become part
-// of the template, and contract.Null fixes an optional parameter as absent. Parameters that decide which rows apply, such as the space,
+// of the template, and problem.Null fixes an optional parameter as absent. Parameters that decide which rows apply, such as the space,
 // families and enums, must be fixed or have a default. All others are left to the users' tags. Rows that the server would not enforce
 // correctly in a template are refused.
 func NewTemplate(c *contract.Contract, topology *contract.Topology, profile *contract.Profile, fixed Input, account string) (*Template, error) {
@@ -50,7 +52,7 @@ func NewTemplate(c *contract.Contract, topology *contract.Topology, profile *con
 		return nil, err
 	}
 	if name := contract.KeyParam(profile); name != "" && fixed.Values[name] != nil {
-		return nil, contract.Problems{{Pos: fixed.Pos[name], What: "parameter " + name + " is each user's own key: a template cannot fix it",
+		return nil, problem.Problems{{Pos: fixed.Pos[name], What: "parameter " + name + " is each user's own key: a template cannot fix it",
 			Hint: "leave it out"}}
 	}
 	t := &templater{c: c, topology: topology, profile: profile, tags: newTags(c, topology, profile, fixed)}
@@ -68,7 +70,7 @@ func NewTemplate(c *contract.Contract, topology *contract.Topology, profile *con
 	set := &PermissionSet{Contract: c.Name, Profile: profile.Name, Space: space, Topology: topology.Name, Account: account}
 	set.Pub, set.Sub = templateList(grants, Pub), templateList(grants, Sub)
 	out := &Template{Set: set, Tags: t.used(set), Keys: []string{}, row: map[string]*contract.Row{}}
-	for _, name := range contract.SortedKeys(t.tags.open) {
+	for _, name := range sorted.Keys(t.tags.open) {
 		if t.tags.open[name].op == subjectOperation {
 			out.Keys = append(out.Keys, name)
 		}
@@ -114,7 +116,7 @@ func (t *templater) used(set *PermissionSet) []*Tag {
 		}
 	}
 	out := []*Tag{}
-	for _, name := range contract.SortedKeys(t.tags.byName) {
+	for _, name := range sorted.Keys(t.tags.byName) {
 		if named[tagOperation(name)] {
 			out = append(out, t.tags.byName[name])
 		}
@@ -124,8 +126,8 @@ func (t *templater) used(set *PermissionSet) []*Tag {
 
 // queues refuses queue entries in a list that contains a template. The server drops them from an allow list, and rejects every user if one
 // is in a deny list (broker-facts "Scoped signing keys").
-func (t *templater) queues(out *Template) contract.Problems {
-	var probs contract.Problems
+func (t *templater) queues(out *Template) problem.Problems {
+	var probs problem.Problems
 	reported := map[string]bool{}
 	for _, list := range out.Set.lists() {
 		at := slices.IndexFunc(list, func(e Entry) bool { return len(operations(e.String())) > 0 })
@@ -135,7 +137,7 @@ func (t *templater) queues(out *Template) contract.Problems {
 			}
 			reported[e.Rows[0]] = true
 			row := out.row[e.Rows[0]]
-			probs = append(probs, &contract.Problem{Pos: row.Pos, Row: row.ID,
+			probs = append(probs, &problem.Problem{Pos: row.Pos, Row: row.ID,
 				What: "the broker drops the queue entry, because another entry of its list holds a template",
 				Got:  quote(e.String()) + " beside " + quote(list[at].String()) + " of row " + list[at].Rows[0], Want: "no template in the list",
 				Hint: "mint without a template; or fix every parameter that its list names, so that the template is for one holder: " +
@@ -213,7 +215,7 @@ func Fixed(p *contract.Profile, values map[string]any, fix Fix) Input {
 	return Input{Values: out}
 }
 
-// fixAbsent gives each parameter without a value its default, an empty list or contract.Null.
+// fixAbsent gives each parameter without a value its default, an empty list or problem.Null.
 func fixAbsent(p *contract.Profile, values map[string]any) {
 	for _, param := range p.Params {
 		if _, given := values[param.Name]; given || param.Default == contract.DefaultUserKey {
@@ -225,7 +227,7 @@ func fixAbsent(p *contract.Profile, values map[string]any) {
 		case param.Type.Kind == contract.TypeList:
 			values[param.Name] = []any{}
 		case param.Optional:
-			values[param.Name] = contract.Null{}
+			values[param.Name] = problem.Null{}
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // openParam is a parameter that a template leaves to its users.
@@ -148,7 +149,7 @@ func (t *templater) scope(fixed Input) (*Scope, error) {
 	bound := map[string]*value{}
 	for _, p := range params {
 		switch o := t.tags.open[p.Name]; {
-		case p.Optional && fixed.Values[p.Name] == (contract.Null{}): // fixed to be absent
+		case p.Optional && fixed.Values[p.Name] == (problem.Null{}): // fixed to be absent
 		case o == nil:
 			if v := b.param(p, fixed.Values[p.Name], p.Name); v != nil {
 				bound[p.Name] = v

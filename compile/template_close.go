@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -18,7 +18,7 @@ func (t *templater) close(grants []Grant) ([]Grant, error) {
 }
 
 // soundClosing is like the function soundClosing, for every value that the tags may have.
-func (t *templater) soundClosing(grants []Grant, i int, d subject.Pattern) *contract.Problem {
+func (t *templater) soundClosing(grants []Grant, i int, d subject.Pattern) *problem.Problem {
 	g, denied := &grants[i], t.tokens(d)
 	for j := range grants {
 		e := &grants[j]

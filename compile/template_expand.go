@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -19,7 +19,7 @@ func (t *Template) UserTags(s *Scope) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var probs contract.Problems
+	var probs problem.Problems
 	for _, tag := range t.Tags {
 		values, err := tag.values(s)
 		if err != nil {
@@ -27,13 +27,13 @@ func (t *Template) UserTags(s *Scope) ([]string, error) {
 		}
 		if len(values) == 0 && tag.Required != "" {
 			row := t.row[tag.Required]
-			probs = append(probs, &contract.Problem{Pos: row.Pos, Row: row.ID,
+			probs = append(probs, &problem.Problem{Pos: row.Pos, Row: row.ID,
 				What: "the template gives this row to every user, and the user has no tag " + tag.Name,
 				Got:  "no value of " + tag.about(), Want: "at least one", Hint: "give it one, or mint without a template"})
 		}
 		for _, v := range values {
 			if strings.ContainsAny(v, " \t\r\n\f{}") {
-				probs = append(probs, &contract.Problem{What: "tag " + tag.Name + ": its value would change how the broker reads the template", Got: quote(v),
+				probs = append(probs, &problem.Problem{What: "tag " + tag.Name + ": its value would change how the broker reads the template", Got: quote(v),
 					Want: "no white space and no braces"})
 			}
 			tags = append(tags, tag.Name+":"+v)
@@ -107,7 +107,7 @@ func (t *Template) Expand(tags []string, userKey string) (*PermissionSet, error)
 			}
 		}
 		if n := len(grants) - before; n > MaxExpansions {
-			return nil, &contract.Problem{What: "the template becomes too many entries", Got: fmt.Sprint(n),
+			return nil, &problem.Problem{What: "the template becomes too many entries", Got: fmt.Sprint(n),
 				Want: fmt.Sprintf("at most %d in each list, or the broker refuses the user", MaxExpansions),
 				Hint: "shorten the lists, or mint without a template"}
 		}
@@ -162,7 +162,7 @@ func (t *Template) Same(s *Scope, tags []string, userKey string) error {
 	}
 	flat := &PermissionSet{}
 	flat.Pub, flat.Sub = Minimize(grants)
-	var probs contract.Problems
+	var probs problem.Problems
 	name := [4]string{"publish allow", "publish deny", "subscribe allow", "subscribe deny"}
 	got, want := set.lists(), flat.lists()
 	for i := range got {
@@ -174,21 +174,21 @@ func (t *Template) Same(s *Scope, tags []string, userKey string) error {
 
 // differs reports the entries of list that from does not cover. A queue entry needs an identical entry; a plain one must lie within the
 // union of the plain entries.
-func (t *Template) differs(what string, list, from []Entry) contract.Problems {
+func (t *Template) differs(what string, list, from []Entry) problem.Problems {
 	var plain []subject.Pattern
 	for _, f := range from {
 		if f.Queue == "" {
 			plain = append(plain, subject.Pattern(f.Pattern))
 		}
 	}
-	var probs contract.Problems
+	var probs problem.Problems
 	for _, e := range list {
 		same := slices.ContainsFunc(from, func(f Entry) bool { return f.Pattern == e.Pattern && f.Queue == e.Queue })
 		if same || e.Queue == "" && subject.CoveredBy(subject.Pattern(e.Pattern), plain) {
 			continue
 		}
 		row := t.row[e.Rows[0]]
-		probs = append(probs, &contract.Problem{Pos: row.Pos, Row: row.ID, What: "the template " + what, Got: quote(e.String()),
+		probs = append(probs, &problem.Problem{Pos: row.Pos, Row: row.ID, What: "the template " + what, Got: quote(e.String()),
 			Want: "the same authority in both forms",
 			Hint: "mint without a template"})
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // rowsContract is the base contract with these rows alone.
@@ -49,7 +50,7 @@ func TestTemplateRefusals(t *testing.T) {
 			want: `row ROW: asks for the value of parameter role, in which users of one template differ, got role equal`},
 		{name: "a value asked for and fixed", row: `when: {role: boss}, publish: "{P}.x.{role}"`, fixed: map[string]any{"role": "boss"}},
 		{name: "absence", row: `when: {role: absent}, publish: "{P}.x.{owner}"`, want: `row ROW: asks for the value of parameter role`},
-		{name: "absence fixed", row: `when: {role: absent}, publish: "{P}.x.{owner}"`, fixed: map[string]any{"role": contract.Null{}}},
+		{name: "absence fixed", row: `when: {role: absent}, publish: "{P}.x.{owner}"`, fixed: map[string]any{"role": problem.Null{}}},
 		{name: "presence in the entry", row: `when: {role: present}, publish: "{P}.x.{role}"`},
 		{name: "a closing deny that a tag could meet", row: `subscribe: "{P}.in.{owner}.*"`},
 		{name: "a closing deny that a channel could meet", row: `subscribe: "{P}.in.*"}` + "\n" +

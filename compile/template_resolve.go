@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // templater compiles one template.
@@ -78,7 +79,7 @@ func (t *templater) opened(row *contract.Row) (own *contract.Row, guards []strin
 		case cond.Kind == contract.CondPresent && o.op != "" && len(cond.Path) == 1:
 			guards = append(guards, o.op)
 		default:
-			return nil, nil, &contract.Problem{What: "asks for the value of parameter " + o.param.Name + ", in which users of one template differ",
+			return nil, nil, &problem.Problem{What: "asks for the value of parameter " + o.param.Name + ", in which users of one template differ",
 				Got: strings.Join(cond.Path, ".") + " " + string(cond.Kind), Want: "a value of the template", Hint: fixHint(o.param.Name)}
 		}
 	}
@@ -94,7 +95,7 @@ func (t *templater) spliced(own *contract.Row, j *joinedRow) error {
 		}
 	}
 	if len(j.span.Parts) == 0 {
-		return &contract.Problem{What: "iterates " + strings.Join(lists, ", ") + " into several subjects, which one tag cannot stand for",
+		return &problem.Problem{What: "iterates " + strings.Join(lists, ", ") + " into several subjects, which one tag cannot stand for",
 			Got: string(own.Op.Kind), Want: "publish, subscribe, a kv put or a keyed direct-get", Hint: fixHint(lists...)}
 	}
 	at := opTemplate(&own.Op)
@@ -120,7 +121,7 @@ func (t *templater) entry(g *Grant, guards []string) error {
 		}
 	}
 	if len(several) > 1 {
-		return &contract.Problem{What: "holds two tags that may have several values each, which the broker multiplies", Got: quote(text), Want: "one",
+		return &problem.Problem{What: "holds two tags that may have several values each, which the broker multiplies", Got: quote(text), Want: "one",
 			Hint: fixHint(t.tagOf(several[0]).Param)}
 	}
 	for _, op := range guards {

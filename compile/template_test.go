@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/probe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
@@ -30,7 +31,7 @@ type templateCase struct {
 // templateCases compiles every sample in both forms, with every [compile.Fix] that gives a template, for a holder with this key.
 func templateCases(t *testing.T, c *contract.Contract, topology *contract.Topology, n int, userKey string, do func(templateCase)) {
 	t.Helper()
-	for _, p := range contract.Sorted(c.Profiles) {
+	for _, p := range sorted.Values(c.Profiles) {
 		for _, sample := range compile.Samples(c, p, "main", n) {
 			for _, by := range []compile.Fix{compile.FixLeast, compile.FixLists, compile.FixAll} {
 				in := compile.Input{Values: map[string]any{}, UserKey: userKey}

@@ -6,30 +6,32 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Unused reports the records in list parameters that granted nothing in the last compile, because they met the conditions of no row that
 // iterates over them. In a user's input such a record is almost certainly a mistake.
 func (s *Scope) Unused() error {
-	var probs contract.Problems
-	for _, name := range contract.SortedKeys(s.params) {
+	var probs problem.Problems
+	for _, name := range sorted.Keys(s.params) {
 		probs = s.unused(probs, s.params[name])
 	}
 	return probs.Err()
 }
 
-func (s *Scope) unused(probs contract.Problems, v *value) contract.Problems {
+func (s *Scope) unused(probs problem.Problems, v *value) problem.Problems {
 	switch {
 	case v == nil || len(probs) >= maxProblems:
 	case v.record != nil && v.path != "" && v.iterated && !v.used:
-		return append(probs, &contract.Problem{Pos: v.pos, What: "parameter " + v.path + " grants nothing",
+		return append(probs, &problem.Problem{Pos: v.pos, What: "parameter " + v.path + " grants nothing",
 			Hint: cmp.Or(s.nearest(v), "it meets the conditions of no row")})
 	case v.isList:
 		for _, e := range v.list {
 			probs = s.unused(probs, e)
 		}
 	default:
-		for _, name := range contract.SortedKeys(v.fields) {
+		for _, name := range sorted.Keys(v.fields) {
 			probs = s.unused(probs, v.fields[name])
 		}
 	}
@@ -68,7 +70,7 @@ func (s *Scope) nearest(v *value) string {
 			try(row.ID, row.Each, row.When)
 		}
 	}
-	for _, l := range contract.SortedKeys(s.c.Lifecycles) {
+	for _, l := range sorted.Keys(s.c.Lifecycles) {
 		for _, d := range s.c.Lifecycles[l].Durables {
 			if s.c.Lifecycles[l].Profile == s.profile.Name {
 				try("durable "+d.Consumer, d.Each, d.When)

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // TestGrantsNothing checks the hint for a record that grants nothing: it names the conditions of the nearest rows. Each case has a
@@ -54,7 +54,7 @@ func TestGrantsNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := map[string]string{}
-			var probs contract.Problems
+			var probs problem.Problems
 			if err := s.Unused(); err != nil && !errors.As(err, &probs) {
 				t.Fatal(err)
 			}

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // value is a bound parameter, field, list element, resource or collection member. A nil *value is absent.
@@ -17,7 +18,7 @@ type value struct {
 	resource *contract.Resource
 	kind     *contract.Kind // set for a member
 	path     string         // dotted path of a list element
-	pos      contract.Pos   // file position of a list element
+	pos      problem.Pos    // file position of a list element
 	isList   bool
 	number   bool       // text is a JSON number
 	boolean  bool       // text is "true" or "false" of a boolean

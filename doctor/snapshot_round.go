@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Round is one request to every server with all of its answers.
@@ -215,7 +215,7 @@ func malformed(body []byte, reason string) *Malformed {
 // evidence returns the start of an untrusted text. It stops before anything like a JWT and redacts anything like a seed.
 func evidence(text string) string {
 	text, _, _ = strings.Cut(text, "eyJ")
-	text = contract.Redact(text) // redact before truncating, or part of a seed could survive
+	text = problem.Redact(text) // redact before truncating, or part of a seed could survive
 	return strings.ToValidUTF8(text[:min(len(text), shown)], "\uFFFD")
 }
 

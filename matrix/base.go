@@ -9,6 +9,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -66,7 +68,7 @@ func (l *loader) baseParts(n source.Node) {
 // addBase adds what the contract asked for. It runs after the contract's own profiles, rows and roles are read.
 func (l *loader) addBase() {
 	l.inboxRows()
-	if own := contract.SortedKeys(l.c.Profiles); l.asks(partUserInfo) && len(own) > 0 {
+	if own := sorted.Keys(l.c.Profiles); l.asks(partUserInfo) && len(own) > 0 {
 		l.addRow("USER-INFO", l.builtin("duties").Pos(), own,
 			contract.Op{Kind: contract.OpSystem, Verbs: []string{"request"}, Subject: contract.Lit("USER.INFO")})
 	}
@@ -79,10 +81,10 @@ func (l *loader) addBase() {
 var notInRowID = lazy.Regexp(`[^A-Z0-9]+`)
 
 // addRow adds a row of the base contract. The id is derived from name, with a number appended if that id is taken.
-func (l *loader) addRow(name string, at contract.Pos, holders []string, op contract.Op) *contract.Row {
+func (l *loader) addRow(name string, at problem.Pos, holders []string, op contract.Op) *contract.Row {
 	stem := "BASE-" + strings.Trim(notInRowID().ReplaceAllString(strings.ToUpper(name), "-"), "-")
 	row := &contract.Row{ID: stem, Pos: at, Builtin: true, Profiles: holders, Op: op, Class: contract.ClassDirect}
-	for n := 2; l.rowAt[row.ID] != (contract.Pos{}); n++ {
+	for n := 2; l.rowAt[row.ID] != (problem.Pos{}); n++ {
 		row.ID = fmt.Sprintf("%s-%d", stem, n)
 	}
 	l.rowAt[row.ID], l.c.Rows = at, append(l.c.Rows, row)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 	"github.com/cotalctl/cotalctl/profiles"
@@ -53,7 +54,7 @@ func (l *loader) duty(role string, m source.Map) {
 		l.provisionConsumers(d.Profile)
 	case contract.RoleInspect:
 		d.Gate = l.c.Broker.MostGate()
-		for _, r := range contract.Sorted(l.c.Resources) {
+		for _, r := range sorted.Values(l.c.Resources) {
 			l.storeRequest("INSPECT-"+r.ID, d.Profile, r.ID, "STREAM.INFO")
 			l.storeRequest("INSPECT-CONSUMERS-"+r.ID, d.Profile, r.ID, "CONSUMER.LIST")
 		}
@@ -84,7 +85,7 @@ func (l *loader) provisionAccounts(p *contract.Profile) {
 }
 
 func (l *loader) provisionStores(p *contract.Profile) {
-	for _, r := range contract.Sorted(l.c.Resources) {
+	for _, r := range sorted.Values(l.c.Resources) {
 		add := func(name string, op contract.Op) *contract.Row {
 			op.Resource = r.ID
 			return l.addRow(name+"-"+r.ID, p.Pos, []string{p.Name}, op)
@@ -116,7 +117,7 @@ func (l *loader) initialKey(key contract.Template) *contract.Template {
 }
 
 func (l *loader) provisionConsumers(p *contract.Profile) {
-	for _, c := range contract.Sorted(l.c.Consumers) {
+	for _, c := range sorted.Values(l.c.Consumers) {
 		if !c.Standing || c.Resource == "" {
 			continue
 		}

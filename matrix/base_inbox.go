@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 	"github.com/cotalctl/cotalctl/profiles"
@@ -106,6 +107,6 @@ func (l *loader) inboxRows() {
 	}
 }
 
-func (l *loader) inboxRow(p *contract.Profile, at contract.Pos) {
+func (l *loader) inboxRow(p *contract.Profile, at problem.Pos) {
 	l.addRow(partInbox+"-"+p.Name, at, []string{p.Name}, contract.Op{Kind: contract.OpSubscribe, Subject: joinTemplate(p.Inbox.Source, ".>")})
 }

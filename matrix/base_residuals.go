@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -81,7 +82,7 @@ var redirectable = map[string][]subject.Pattern{
 }
 
 func (l *loader) redirectedBy(published []subject.Pattern) (classes []string) {
-	for _, class := range contract.SortedKeys(redirectable) {
+	for _, class := range sorted.Keys(redirectable) {
 		if anyOverlap(published, redirectable[class]) {
 			classes = append(classes, class)
 		}
@@ -104,7 +105,7 @@ func publishClasses(r *contract.Resource) (classes []string) {
 
 // storing lists the streams and buckets whose subjects may overlap the patterns.
 func (l *loader) storing(published []subject.Pattern) []*contract.Resource {
-	return slices.DeleteFunc(contract.Sorted(l.c.Resources), func(r *contract.Resource) bool {
+	return slices.DeleteFunc(sorted.Values(l.c.Resources), func(r *contract.Resource) bool {
 		stored := r.Subjects
 		if r.Bucket {
 			stored = []contract.Template{joinTemplate("$KV.", r.Name.Source, ".>")}

@@ -2,6 +2,7 @@ package matrix
 
 import (
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -30,7 +31,7 @@ func (l *loader) cutover(n source.Node) {
 		}
 		note := f.Value.Map(append(others, key)...)
 		c.Notes = append(c.Notes, contract.CutNote{Plane: contract.Plane{Name: f.Name, Subject: l.cutSubject(note.Need(key))},
-			Subscribe: key == "subscribe", Of: note.Get("of").OneOf(append(contract.SortedKeys(c.Generations), c.From)...),
+			Subscribe: key == "subscribe", Of: note.Get("of").OneOf(append(sorted.Keys(c.Generations), c.From)...),
 			Stream: declared(note.Get("stream"), l.c.Resources, "stream"), Says: note.Need("says").Text()})
 	}
 	l.c.Cutover = c

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -76,7 +77,7 @@ func (l *loader) broker(n source.Node) {
 // the tighter of the two".
 func (l *loader) gates() {
 	most := l.c.Broker.MostGate()
-	for _, p := range contract.Sorted(l.c.Profiles) {
+	for _, p := range sorted.Values(l.c.Profiles) {
 		if p.Gate > most && most > 0 && p.Overlay == l.overlay {
 			l.fail(p.Pos, "", fmt.Sprintf("gate of profile %s is too large for max_control_line", p.Name), fmt.Sprint(p.Gate),
 				fmt.Sprintf("at most %d: max_control_line %d less the margin of %d and the %d bytes of a client", most, l.c.Broker.MaxControlLine,
@@ -155,7 +156,7 @@ func (l *loader) choices(n source.Node) {
 		var first []string
 		for i, v := range m.Need("values").Fields() {
 			names := l.choiceValues(v, f.Name)
-			keys := contract.SortedKeys(names)
+			keys := sorted.Keys(names)
 			if i == 0 {
 				first = keys
 			} else if !slices.Equal(first, keys) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 	"github.com/cotalctl/cotalctl/profiles"
@@ -42,7 +43,7 @@ func (l *loader) kindKey(n source.Node, key contract.Template) {
 	for _, path := range key.Paths() {
 		if name := strings.Join(path, "."); !l.names()[name] {
 			n.Fail(fmt.Sprintf("placeholder {%s} is not declared", name), "", "a grammar, parameter, derived name or record field",
-				source.Suggest(name, contract.SortedKeys(l.names())))
+				source.Suggest(name, sorted.Keys(l.names())))
 		}
 	}
 	if malformed(n, samplesOf(key)...) {
@@ -107,7 +108,7 @@ func fitsDotted(g *contract.Grammar, name string) bool {
 func (l *loader) thirdPartyKind(f source.Field, m source.Map, k *contract.Kind) {
 	k.ThirdParty, k.Grammar = true, l.c.ThirdParty.Kinds
 	where := l.c.ThirdParty.Where
-	for _, flag := range contract.SortedKeys(where) {
+	for _, flag := range sorted.Keys(where) {
 		if k.Has(map[string]bool{flag: where[flag]}) {
 			continue
 		}
@@ -125,7 +126,7 @@ func (l *loader) thirdPartyKind(f source.Field, m source.Map, k *contract.Kind) 
 
 // kindsApart checks that no two kinds share a key. Otherwise a grant on one kind would reach the other.
 func (l *loader) kindsApart() {
-	kinds := contract.Sorted(l.c.Kinds)
+	kinds := sorted.Values(l.c.Kinds)
 	for i, a := range kinds {
 		for _, b := range kinds[i+1:] {
 			first, second := a, b // the error goes to second: the overlay's kind, else the later one

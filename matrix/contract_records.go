@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -77,7 +78,7 @@ func (l *loader) fields(entries []source.Field) []*contract.Param {
 // siblings checks the references between the fields of a record. It runs after all records are read.
 func (l *loader) siblings(n source.Node, r *contract.Record) {
 	all := [][]*contract.Param{r.Fields}
-	for _, name := range contract.SortedKeys(r.Cases) {
+	for _, name := range sorted.Keys(r.Cases) {
 		all = append(all, r.Cases[name])
 	}
 	for _, fields := range all {
@@ -102,7 +103,7 @@ func (l *loader) needs(siblings []*contract.Param) {
 		for _, q := range siblings {
 			e.names[q.Name] = paramBinding(q, q.Name)
 		}
-		known := contract.SortedKeys(e.names)
+		known := sorted.Keys(e.names)
 		for _, f := range n.Entries() {
 			if name, _, _ := strings.Cut(f.Name, "."); contract.IsName(name) && !slices.Contains(known, name) {
 				e.names[name] = binding{} // hide a resource of the same name
@@ -116,7 +117,7 @@ func (l *loader) needs(siblings []*contract.Param) {
 // containsRecord reports whether r reaches target through its fields.
 func containsRecord(r, target *contract.Record, seen map[*contract.Record]bool) bool {
 	params := slices.Clone(r.Fields)
-	for _, name := range contract.SortedKeys(r.Cases) {
+	for _, name := range sorted.Keys(r.Cases) {
 		params = append(params, r.Cases[name]...)
 	}
 	for _, p := range params {
@@ -145,7 +146,7 @@ func (l *loader) variant(f source.Field) {
 	r, ok := l.c.Records[f.Name]
 	switch {
 	case !ok:
-		f.Key.Fail(fmt.Sprintf("record %q is not declared", f.Name), "", "", source.Suggest(f.Name, contract.SortedKeys(l.c.Records)))
+		f.Key.Fail(fmt.Sprintf("record %q is not declared", f.Name), "", "", source.Suggest(f.Name, sorted.Keys(l.c.Records)))
 		return
 	case r.Cases == nil:
 		f.Key.Fail(fmt.Sprintf("record %q has no cases", f.Name), "", "a record with one-of", "")
@@ -157,19 +158,19 @@ func (l *loader) variant(f source.Field) {
 	v := &contract.Variant{Name: f.Name, Pos: f.Key.Pos(), Cases: map[string][]contract.Template{}}
 	for _, c := range f.Value.Fields() {
 		if _, known := r.Cases[c.Name]; !known {
-			c.Key.Fail(fmt.Sprintf("case %q is not one of record %s", c.Name, f.Name), "", "", source.Suggest(c.Name, contract.SortedKeys(r.Cases)))
+			c.Key.Fail(fmt.Sprintf("case %q is not one of record %s", c.Name, f.Name), "", "", source.Suggest(c.Name, sorted.Keys(r.Cases)))
 			continue
 		}
 		v.Cases[c.Name] = l.variantTokens(c.Value, r.Cases[c.Name])
 	}
 	var missing []string
-	for _, name := range contract.SortedKeys(r.Cases) {
+	for _, name := range sorted.Keys(r.Cases) {
 		if _, ok := v.Cases[name]; !ok {
 			missing = append(missing, name)
 		}
 	}
 	if len(missing) > 0 && f.Value.IsMap() {
-		f.Value.Fail(fmt.Sprintf("variant %s leaves out cases", f.Name), strings.Join(contract.SortedKeys(v.Cases), ", "), "also "+strings.Join(missing, ", "), "")
+		f.Value.Fail(fmt.Sprintf("variant %s leaves out cases", f.Name), strings.Join(sorted.Keys(v.Cases), ", "), "also "+strings.Join(missing, ", "), "")
 	}
 	l.c.Variants[f.Name] = v
 }

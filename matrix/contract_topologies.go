@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -86,7 +87,7 @@ func (l *loader) places(t *contract.Topology, m source.Map) {
 		_, resource := l.c.Resources[f.Name]
 		_, profile := l.c.Profiles[f.Name]
 		if f.Name != "*" && !resource && !profile {
-			known := slices.Concat(contract.SortedKeys(l.c.Resources), contract.SortedKeys(l.c.Profiles))
+			known := slices.Concat(sorted.Keys(l.c.Resources), sorted.Keys(l.c.Profiles))
 			f.Key.Fail(fmt.Sprintf("resource or profile %q is not declared", f.Name), "", "", source.Suggest(f.Name, known))
 		}
 		t.Place[f.Name] = accountIn(f.Value, t)

@@ -5,6 +5,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -18,7 +20,7 @@ func (l *loader) waivers(n source.Node, top bool) []*contract.Waiver {
 		keys = append(keys, "about")
 	}
 	var out []*contract.Waiver
-	first := map[[2]string]contract.Pos{}
+	first := map[[2]string]problem.Pos{}
 	for _, item := range n.Items() {
 		m := item.Map(keys...)
 		if !item.IsMap() {
@@ -56,7 +58,7 @@ func (l *loader) waivedAbout(n source.Node) string {
 	switch {
 	case name == "":
 	case profile == nil && resource == nil:
-		known := append(contract.SortedKeys(l.c.Profiles), contract.SortedKeys(l.c.Resources)...)
+		known := append(sorted.Keys(l.c.Profiles), sorted.Keys(l.c.Resources)...)
 		n.Fail(fmt.Sprintf("about, got %q", name), "", "a profile or resource", source.Suggest(name, known))
 	case l.overlay && (profile == nil || !profile.Overlay) && (resource == nil || !resource.Overlay):
 		n.Fail(fmt.Sprintf("%q belongs to %s", name, l.c.Base.Name), "", "a profile or resource of the overlay", "an overlay waives nothing of its base")

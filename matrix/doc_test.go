@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // docs/contract-format.md names every key that the loader knows.
@@ -16,7 +16,7 @@ func TestDocNamesEveryKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := string(data)
-	words := slices.Concat(rowKeys, streamOwn, bucketOwn, consumerOwn, consumeVerbs, streamVerbs, contract.SortedKeys(ruleKinds),
+	words := slices.Concat(rowKeys, streamOwn, bucketOwn, consumerOwn, consumeVerbs, streamVerbs, sorted.Keys(ruleKinds),
 		writable(streamKeys), writable(consumerKeys))
 	for _, k := range streamKeys {
 		words = append(words, k.Enum...)

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -57,12 +58,12 @@ func placeholderGrammar(c *contract.Contract, path []string) *contract.Grammar {
 		return g
 	}
 	var params []*contract.Param
-	for _, p := range contract.Sorted(c.Profiles) {
+	for _, p := range sorted.Values(c.Profiles) {
 		params = append(params, p.Params...)
 	}
-	for _, r := range contract.Sorted(c.Records) {
+	for _, r := range sorted.Values(c.Records) {
 		params = append(params, r.Fields...)
-		for _, name := range contract.SortedKeys(r.Cases) {
+		for _, name := range sorted.Keys(r.Cases) {
 			params = append(params, r.Cases[name]...)
 		}
 	}
@@ -103,7 +104,7 @@ func namesOf(t *testing.T, c *contract.Contract, parts []contract.Part, name, tu
 		values = []string{"main"} // a stream belongs to one space
 	case part.Path[0] == "kind":
 		values = nil
-		for _, k := range contract.Sorted(c.Kinds) {
+		for _, k := range sorted.Values(c.Kinds) {
 			values = append(values, k.Token())
 		}
 	case literalsOf(c, part.Path[0]) != nil:
@@ -143,7 +144,7 @@ func TestConsumerNamesAreInjective(t *testing.T) {
 		contracts = append(contracts, c, extended)
 	}
 	for _, c := range contracts {
-		for _, d := range contract.Sorted(c.Consumers) {
+		for _, d := range sorted.Values(c.Consumers) {
 			seen := map[string]string{}
 			namesOf(t, c, d.Name.Parts, "", "", func(name, tuple string) {
 				if first, taken := seen[name]; taken && first != tuple {
@@ -180,7 +181,7 @@ func TestThirdPartyTokens(t *testing.T) {
 		if w, shared := l.sharedKey(first, second); shared != (a == b) {
 			t.Fatalf("%q and %q share keys: %t (%s)", a, b, shared, w)
 		}
-		for _, k := range contract.Sorted(c.Kinds) {
+		for _, k := range sorted.Values(c.Kinds) {
 			if w, shared := l.sharedKey(first, k); shared || k.Name == first.Token() {
 				t.Fatalf("%q and kind %s share the key %s", a, k.Name, w)
 			}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -16,7 +16,7 @@ func TestCoreRailsAreNotCaptured(t *testing.T) {
 	}
 	captured := map[subject.Pattern]string{}
 	patterns := 0
-	for _, r := range contract.Sorted(c.Resources) {
+	for _, r := range sorted.Values(c.Resources) {
 		for _, s := range r.Subjects {
 			patterns++
 			p := subject.Pattern(strings.NewReplacer("{P}", "cotal.main", "{space}", "main").Replace(s.Source))

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -198,5 +199,5 @@ func reason(err error) string {
 }
 
 func (b *bundle) fail(file, what, want string) {
-	b.r.Add(source.Error{Pos: contract.Pos{File: file, Line: 1, Col: 1}, What: what, Want: want})
+	b.r.Add(source.Error{Pos: problem.Pos{File: file, Line: 1, Col: 1}, What: what, Want: want})
 }

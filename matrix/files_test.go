@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -80,7 +80,7 @@ func TestUnreadFileAlone(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, err = matrix.LoadDir(dir)
-			var list contract.Problems
+			var list problem.Problems
 			if !errors.As(err, &list) || len(list) != 1 || !strings.HasPrefix(list[0].What, change.want) || list[0].Pos.File != filepath.ToSlash(file) {
 				t.Fatalf("got %v, want one error in %s: %s", err, name, change.want)
 			}

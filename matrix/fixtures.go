@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -26,7 +27,7 @@ func (l *loader) fixtures(n source.Node) {
 	m := n.Map("epoch", "credentials", "payloads", "tables")
 	f := &contract.Fixtures{Pos: n.Pos(), Epoch: m.Need("epoch").Date()}
 	l.c.Fixtures = f
-	taken := map[string]contract.Pos{}
+	taken := map[string]problem.Pos{}
 	name := func(m source.Map) string {
 		at := m.Need("name")
 		name := matching(at, fixtureName(), fixtureWant)
@@ -58,7 +59,7 @@ func (l *loader) fixture(n source.Node, byName map[string]*contract.Fixture, nam
 	if !n.IsMap() {
 		return nil
 	}
-	f := &contract.Fixture{Name: name(m), Pos: n.Pos(), Params: map[string]any{}, At: map[string]contract.Pos{}, Cite: profiles.Cite(m.Get("cite"))}
+	f := &contract.Fixture{Name: name(m), Pos: n.Pos(), Params: map[string]any{}, At: map[string]problem.Pos{}, Cite: profiles.Cite(m.Get("cite"))}
 	if like := m.Get("like"); like.Given() {
 		if base := byName[declared(like, byName, "fixture")]; base != nil {
 			f.Profile, f.Topology, f.Account = base.Profile, base.Topology, base.Account

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -46,7 +47,7 @@ func FuzzLoad(f *testing.F) {
 // FuzzLoadOverlay is FuzzLoad for an overlay. The rows and kinds of the base must survive any input.
 func FuzzLoadOverlay(f *testing.F) {
 	fsys := overlayBase(f)
-	files := contract.SortedKeys(fsys)
+	files := sorted.Keys(fsys)
 	for i, name := range files {
 		f.Add(uint8(i), fsys[name].Data)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -72,7 +73,7 @@ func ruleKeys(kind string) []string {
 		add(k)
 		return keys
 	}
-	for _, name := range contract.SortedKeys(ruleKinds) {
+	for _, name := range sorted.Keys(ruleKinds) {
 		add(ruleKinds[name])
 	}
 	return keys
@@ -85,7 +86,7 @@ func (l *loader) invariants(files []source.Node) {
 			kind := item.Peek("kind")
 			k := ruleKinds[kind]
 			m := item.Map(ruleKeys(kind)...)
-			inv := &contract.Invariant{Pos: item.Pos(), Overlay: l.overlay, Kind: m.Need("kind").OneOf(contract.SortedKeys(ruleKinds)...),
+			inv := &contract.Invariant{Pos: item.Pos(), Overlay: l.overlay, Kind: m.Need("kind").OneOf(sorted.Keys(ruleKinds)...),
 				Severity: m.Need("severity").OneOf("error", "warning", "note"), Cite: profiles.Cite(l.stated(m, "cite"))}
 			inv.Code = matching(m.Need("code"), ruleCode(), `a letter and three digits, such as "C101"`)
 			if checkCode().MatchString(inv.Code) {
@@ -165,7 +166,7 @@ func (l *loader) queue(inv *contract.Invariant, n source.Node) {
 		inv.Queue = t
 		for _, path := range t.Paths() {
 			if name := path[0]; !l.names()[name] {
-				n.Fail(fmt.Sprintf("placeholder {%s} is not declared", name), "", "", source.Suggest(name, contract.SortedKeys(l.names())))
+				n.Fail(fmt.Sprintf("placeholder {%s} is not declared", name), "", "", source.Suggest(name, sorted.Keys(l.names())))
 			}
 		}
 	}

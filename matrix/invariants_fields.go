@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -104,7 +105,7 @@ func (l *loader) declaredException(n source.Node) string {
 		}
 	}
 	if name != "" && !known[name] {
-		n.Fail(fmt.Sprintf("no row has the exception %q", name), "", "an exception that a row states", source.Suggest(name, contract.SortedKeys(known)))
+		n.Fail(fmt.Sprintf("no row has the exception %q", name), "", "an exception that a row states", source.Suggest(name, sorted.Keys(known)))
 	}
 	return name
 }
@@ -154,7 +155,7 @@ func (l *loader) withinVerbs(inv *contract.Invariant, m source.Map) contract.Bou
 func (l *loader) holderEnvs(holders []string) []*env {
 	var envs []*env
 	if len(holders) == 0 {
-		holders = contract.SortedKeys(l.c.Profiles)
+		holders = sorted.Keys(l.c.Profiles)
 	}
 	for _, name := range holders {
 		if e := l.envs[name]; e != nil {
@@ -257,7 +258,7 @@ func (l *loader) ruleSettings(inv *contract.Invariant, m source.Map) {
 	}
 	n.Fields() // reports an empty map
 	fixed := append(slices.Clone(contract.AbsentKeys), "subjects")
-	given := n.MapRefusing(refused(streamKeys, fixed), slices.Concat(resourceFlags, []string{"sync"}, fixed, contract.SortedKeys(bucketAliases), writable(streamKeys))...)
+	given := n.MapRefusing(refused(streamKeys, fixed), slices.Concat(resourceFlags, []string{"sync"}, fixed, sorted.Keys(bucketAliases), writable(streamKeys))...)
 	inv.Settings = settings(given, streamKeys, bucketAliases)
 	for _, flag := range resourceFlags {
 		if v := given.Get(flag); v.Given() {

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -18,9 +19,9 @@ type loader struct {
 	// symbolText holds sample expansions of each symbol.
 	symbolText   map[string][]string
 	overlay      bool // true while an overlay's files are read
-	rowAt        map[string]contract.Pos
-	ruleAt       map[string]contract.Pos // keyed by invariant code
-	symbolAt     map[string]contract.Pos
+	rowAt        map[string]problem.Pos
+	ruleAt       map[string]problem.Pos // keyed by invariant code
+	symbolAt     map[string]problem.Pos
 	bound        map[string]string // the setting that binds each name
 	kindAt       map[string]source.Node
 	taken        map[string]bool // names that the base's templates use; nil outside an overlay
@@ -34,8 +35,8 @@ type loader struct {
 func (l *loader) later(check func()) { l.deferred = append(l.deferred, check) }
 
 func newLoader() *loader {
-	l := &loader{envs: map[string]*env{}, symbolText: map[string][]string{}, rowAt: map[string]contract.Pos{}, ruleAt: map[string]contract.Pos{},
-		symbolAt: map[string]contract.Pos{}, bound: map[string]string{}, kindAt: map[string]source.Node{}}
+	l := &loader{envs: map[string]*env{}, symbolText: map[string][]string{}, rowAt: map[string]problem.Pos{}, ruleAt: map[string]problem.Pos{},
+		symbolAt: map[string]problem.Pos{}, bound: map[string]string{}, kindAt: map[string]source.Node{}}
 	l.c = &contract.Contract{
 		Space:   spaceName,
 		Symbols: map[string]contract.Template{}, Grammars: map[string]*contract.Grammar{}, Records: map[string]*contract.Record{},
@@ -161,6 +162,6 @@ func (l *loader) roles(n source.Node) {
 }
 
 // fail reports an error in a declaration that has already been read.
-func (l *loader) fail(pos contract.Pos, row, what, got, want, hint string) {
+func (l *loader) fail(pos problem.Pos, row, what, got, want, hint string) {
 	l.r.Add(source.Error{Pos: pos, Row: row, What: what, Got: got, Want: want, Hint: hint})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -55,40 +56,40 @@ func TestLoadRows(t *testing.T) {
 		t.Fatalf("rows, got %d, want %d", got, want)
 	}
 	want := []*contract.Row{
-		{ID: "INBOX", Pos: contract.Pos{File: "c/rows-a.yaml", Line: 1, Col: 3}, Profiles: []string{"*"}, Class: "direct", Cite: "§1 item 1",
+		{ID: "INBOX", Pos: problem.Pos{File: "c/rows-a.yaml", Line: 1, Col: 3}, Profiles: []string{"*"}, Class: "direct", Cite: "§1 item 1",
 			Op: contract.Op{Kind: contract.OpSubscribe, Subject: tmpl(t, "_INBOX_{connId}.>")}},
-		{ID: "DENY", Pos: contract.Pos{File: "c/rows-a.yaml", Line: 3, Col: 3}, Profiles: []string{"porter"}, Deny: true, Class: "direct", Cite: "App. B",
+		{ID: "DENY", Pos: problem.Pos{File: "c/rows-a.yaml", Line: 3, Col: 3}, Profiles: []string{"porter"}, Deny: true, Class: "direct", Cite: "App. B",
 			Each: []contract.Each{
 				{As: "s", Literals: []contract.Literal{{Resource: "GOODS"}, {Resource: "QUEUE"}}},
 				{As: "tail", Literals: []contract.Literal{{Text: tmpl(t, "CREATE.{s.name}")}, {Text: tmpl(t, "CREATE.{s.name}.>")}, {Text: tmpl(t, "INFO")}}}},
 			Op: contract.Op{Kind: contract.OpAPI, Subject: tmpl(t, "CONSUMER.{tail}")}},
-		{ID: "ORDER", Pos: contract.Pos{File: "c/rows-a.yaml", Line: 4, Col: 3}, Profiles: []string{"porter"}, Class: "direct", Cite: "§3",
+		{ID: "ORDER", Pos: problem.Pos{File: "c/rows-a.yaml", Line: 4, Col: 3}, Profiles: []string{"porter"}, Class: "direct", Cite: "§3",
 			Each: []contract.Each{{As: "d", Path: []string{"deals"}}, {As: "o", Path: []string{"d", "orders"}}, {As: "a", Path: []string{"o", "aims"}}},
 			When: []contract.Cond{{Path: []string{"d", "whole"}, Kind: contract.CondEqual, Values: []string{"false"}},
 				{Path: []string{"o", "class"}, Kind: contract.CondEqual, Values: []string{"fast"}},
 				{Path: []string{"o", "ways"}, Kind: contract.CondHas, Values: []string{"air"}}},
 			Op: contract.Op{Kind: contract.OpPublish, Subject: tmpl(t, "{P}.order.{d.site}.{o.name}.{a...}.{me}.*")}},
-		{ID: "URGENT", Pos: contract.Pos{File: "c/rows-a.yaml", Line: 12, Col: 3}, Profiles: []string{"porter"}, Class: "direct", Cite: "§3",
+		{ID: "URGENT", Pos: problem.Pos{File: "c/rows-a.yaml", Line: 12, Col: 3}, Profiles: []string{"porter"}, Class: "direct", Cite: "§3",
 			Each: []contract.Each{{As: "d", Path: []string{"deals"}}},
 			When: []contract.Cond{{Path: []string{"d", "orders"}, Kind: contract.CondAny,
 				Sub: []contract.Cond{{Path: []string{"urgent"}, Kind: contract.CondEqual, Values: []string{"true"}}}}},
 			Op: contract.Op{Kind: contract.OpSubscribe, Subject: tmpl(t, "{P}.urgent.{d.site}.{me}.>")}},
-		{ID: "SERVE", Pos: contract.Pos{File: "c/rows-a.yaml", Line: 14, Col: 3}, Profiles: []string{"clerk", "keeper"}, Class: "direct", Cite: "§3",
+		{ID: "SERVE", Pos: problem.Pos{File: "c/rows-a.yaml", Line: 14, Col: 3}, Profiles: []string{"clerk", "keeper"}, Class: "direct", Cite: "§3",
 			Op: contract.Op{Kind: contract.OpServe, Subject: tmpl(t, "{P}.order.>"), Queue: tmpl(t, "depot")}},
-		{ID: "KEEP-PUT", Pos: contract.Pos{File: "c/rows-b.yaml", Line: 1, Col: 3}, Profiles: []string{"keeper"}, Class: "mediated", Cite: "§5", Unbound: "*",
+		{ID: "KEEP-PUT", Pos: problem.Pos{File: "c/rows-b.yaml", Line: 1, Col: 3}, Profiles: []string{"keeper"}, Class: "mediated", Cite: "§5", Unbound: "*",
 			Each: []contract.Each{{As: "half", Literals: []contract.Literal{{Text: tmpl(t, "spec")}, {Text: tmpl(t, "status")}}}},
 			Op:   contract.Op{Kind: contract.OpKV, Resource: "shelf", Verbs: []string{"put"}, Key: new(tmpl(t, "{kind.key}.{half}"))}},
-		{ID: "CLERK-DIRECT", Pos: contract.Pos{File: "c/rows-b.yaml", Line: 6, Col: 3}, Profiles: []string{"clerk"}, Class: "mediated", Cite: "§5",
+		{ID: "CLERK-DIRECT", Pos: problem.Pos{File: "c/rows-b.yaml", Line: 6, Col: 3}, Profiles: []string{"clerk"}, Class: "mediated", Cite: "§5",
 			Account: "back", Topologies: []string{"deep"},
 			Op: contract.Op{Kind: contract.OpRead, Resource: "GOODS", How: "direct-get", Why: "data", Key: new(tmpl(t, "{P}.goods.>"))}},
-		{ID: "CLERK-TREES", Pos: contract.Pos{File: "c/rows-b.yaml", Line: 7, Col: 3}, Profiles: []string{"clerk"}, Class: "mediated", Cite: "§5", Exception: "trees",
+		{ID: "CLERK-TREES", Pos: problem.Pos{File: "c/rows-b.yaml", Line: 7, Col: 3}, Profiles: []string{"clerk"}, Class: "mediated", Cite: "§5", Exception: "trees",
 			Each: []contract.Each{{As: "tree", Path: []string{"trees"}}},
 			Op:   contract.Op{Kind: contract.OpConsume, Resource: "shelf", Name: tmpl(t, "scan"), Filter: new(tmpl(t, "$KV.{shelf.bucket}.{tree}")), Verbs: []string{"create"}}},
-		{ID: "CLERK-SYS", Pos: contract.Pos{File: "c/rows-b.yaml", Line: 9, Col: 3}, Profiles: []string{"doctor"}, Class: "mediated", Cite: "§6",
+		{ID: "CLERK-SYS", Pos: problem.Pos{File: "c/rows-b.yaml", Line: 9, Col: 3}, Profiles: []string{"doctor"}, Class: "mediated", Cite: "§6",
 			Op: contract.Op{Kind: contract.OpSystem, Subject: tmpl(t, "SERVER.PING.VARZ"), Verbs: []string{"request"}}},
-		{ID: "SHARE", Pos: contract.Pos{File: "c/rows-b.yaml", Line: 11, Col: 3}, Class: "mediated", Cite: "§6", Topologies: []string{"deep"},
+		{ID: "SHARE", Pos: problem.Pos{File: "c/rows-b.yaml", Line: 11, Col: 3}, Class: "mediated", Cite: "§6", Topologies: []string{"deep"},
 			Op: contract.Op{Kind: contract.OpShare, Type: "service", Subject: tmpl(t, "{P}.order.>"), From: "front", To: []string{"back"}}},
-		{ID: "HEAR", Pos: contract.Pos{File: "c/rows-b.yaml", Line: 12, Col: 3}, Profiles: []string{"*"}, Except: []string{"scanner", "doctor"}, Class: "direct", Cite: "§7",
+		{ID: "HEAR", Pos: problem.Pos{File: "c/rows-b.yaml", Line: 12, Col: 3}, Profiles: []string{"*"}, Except: []string{"scanner", "doctor"}, Class: "direct", Cite: "§7",
 			Op: contract.Op{Kind: contract.OpSubscribe, Subject: tmpl(t, "{P}.bell")}},
 	}
 	for _, w := range want {
@@ -119,7 +120,7 @@ func TestLoadResources(t *testing.T) {
 		{goods.Protect, []string{"deny_delete", "mirror"}},
 		{goods.Home, "front"},
 		{shelf.Bucket, true},
-		{shelf.Initial, []contract.Initial{{Pos: contract.Pos{File: "c/resources.yaml", Line: 8, Col: 74}, Key: tmpl(t, "=defaults"),
+		{shelf.Initial, []contract.Initial{{Pos: problem.Pos{File: "c/resources.yaml", Line: 8, Col: 74}, Key: tmpl(t, "=defaults"),
 			Value: contract.Node{Map: map[string]contract.Node{"retain": {Text: new(tmpl(t, "{retain}"))}, "where": {Text: new(tmpl(t, "{GOODS}"))}}}}}},
 		{c.Consumers["goodsD"].Start, contract.StartAfterFrontier},
 		{c.Consumers["goodsD"].Config["ack_wait"], 60 * secs},

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -28,7 +29,7 @@ func (l *loader) extend(b *bundle) {
 	base := l.baseState()
 	l.overlay, l.r, l.taken = true, b.r, base.names
 	l.types.ConnID = nil // an overlay declares all parameters of its profiles
-	l.c.Base = &contract.Base{Name: l.c.Name, Symbols: contract.SortedKeys(l.c.Symbols)}
+	l.c.Base = &contract.Base{Name: l.c.Name, Symbols: sorted.Keys(l.c.Symbols)}
 	l.c.Name = matching(root.Need("contract"), contractName(), `a name such as "acme-v1"`)
 	if slices.Contains(EmbeddedNames(), l.c.Name) {
 		root.Get("contract").Fail(fmt.Sprintf("contract %q ships with the tool", l.c.Name), "", "a name of the overlay's own", "")
@@ -62,8 +63,8 @@ func (l *loader) extend(b *bundle) {
 }
 
 func (l *loader) baseState() baseState {
-	base := baseState{names: l.names(), derivable: map[string]bool{}, consumers: contract.SortedKeys(l.c.Consumers),
-		lifecycles: contract.SortedKeys(l.c.Lifecycles), rows: slices.Clone(l.c.Rows)}
+	base := baseState{names: l.names(), derivable: map[string]bool{}, consumers: sorted.Keys(l.c.Consumers),
+		lifecycles: sorted.Keys(l.c.Lifecycles), rows: slices.Clone(l.c.Rows)}
 	for name := range l.c.Resources {
 		base.names[name] = true
 	}
@@ -134,7 +135,7 @@ func entriesOf(n source.Node, key string) []source.Field {
 
 // overlayProfiles checks that an overlay's profiles shadow no name of the base, and declare the parameters that the base's "*" rows need.
 func (l *loader) overlayProfiles(base baseState) {
-	for _, p := range contract.Sorted(l.c.Profiles) {
+	for _, p := range sorted.Values(l.c.Profiles) {
 		if !p.Overlay {
 			continue
 		}
@@ -165,7 +166,7 @@ func (l *loader) overlayProfiles(base baseState) {
 // overlayResources checks that an overlay stores neither the base's subjects nor replies, and adds no consumer to a store of the base. A
 // stream has one namespace of consumers, so a create could hit an existing one (docs/broker-facts.md#j4).
 func (l *loader) overlayResources(base baseState) {
-	for _, r := range contract.Sorted(l.c.Resources) {
+	for _, r := range sorted.Values(l.c.Resources) {
 		if !r.Overlay {
 			continue
 		}
@@ -173,7 +174,7 @@ func (l *loader) overlayResources(base baseState) {
 			l.overlaySubject(r, t)
 		}
 	}
-	for _, c := range contract.Sorted(l.c.Consumers) {
+	for _, c := range sorted.Values(l.c.Consumers) {
 		r := l.c.Resources[c.Resource]
 		if r != nil && !r.Overlay && !slices.Contains(base.consumers, c.ID) {
 			l.fail(c.Pos, "", fmt.Sprintf("consumer %q is on %s, which belongs to %s (%s)", c.ID, r.ID, l.c.Base.Name, r.Pos), "", "a stream or bucket of the overlay", "")
@@ -221,7 +222,7 @@ func (l *loader) spaceText(t contract.Template) string {
 // overlayLifecycles checks that an overlay's lifecycles use only the overlay's resources. Provisioning runs with a credential of the base,
 // which reaches further than an overlay may.
 func (l *loader) overlayLifecycles(base baseState) {
-	for _, c := range contract.Sorted(l.c.Lifecycles) {
+	for _, c := range sorted.Values(l.c.Lifecycles) {
 		if slices.Contains(base.lifecycles, c.Name) {
 			continue
 		}

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -18,7 +20,7 @@ func (l *loader) overlayPlaces(n source.Node) {
 	for _, f := range n.Fields() {
 		t := known[f.Name]
 		if t == nil {
-			f.Key.Fail(fmt.Sprintf("topology %q is not one of %s", f.Name, l.c.Base.Name), "", "one of "+strings.Join(contract.SortedKeys(known), ", "), source.Suggest(f.Name, contract.SortedKeys(known)))
+			f.Key.Fail(fmt.Sprintf("topology %q is not one of %s", f.Name, l.c.Base.Name), "", "one of "+strings.Join(sorted.Keys(known), ", "), source.Suggest(f.Name, sorted.Keys(known)))
 			continue
 		}
 		for _, p := range f.Value.Map("place").Need("place").Fields() {
@@ -36,7 +38,7 @@ func (l *loader) overlayPlaces(n source.Node) {
 
 // overlayAccounts checks that an overlay places nothing in the system account or in a closed account.
 func (l *loader) overlayAccounts() {
-	check := func(pos contract.Pos, row, what string, t *contract.Topology, account string) {
+	check := func(pos problem.Pos, row, what string, t *contract.Topology, account string) {
 		if account != contract.SystemAccount && !slices.Contains(t.Closed, account) {
 			return
 		}
@@ -45,12 +47,12 @@ func (l *loader) overlayAccounts() {
 			"place it elsewhere: topologies: {"+t.Name+": {place: {…}}}")
 	}
 	for _, t := range l.c.Topologies {
-		for _, r := range contract.Sorted(l.c.Resources) {
+		for _, r := range sorted.Values(l.c.Resources) {
 			if r.Overlay {
 				check(r.Pos, "", fmt.Sprintf("resource %q", r.ID), t, t.Account(r.ID, r.Home))
 			}
 		}
-		for _, p := range contract.Sorted(l.c.Profiles) {
+		for _, p := range sorted.Values(l.c.Profiles) {
 			if p.Overlay {
 				check(p.Pos, "", fmt.Sprintf("profile %q", p.Name), t, t.Account(p.Name, p.Home))
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -65,7 +66,7 @@ type policy struct {
 	profiles  []*policyProfile
 	consumers []*policyConsumer
 	rows      []policyRow
-	warnings  []*contract.Problem
+	warnings  []*problem.Problem
 	rowCount  map[string]int    // rows so far, by id without its number
 	rowOwner  map[string]string // how messages name the owner of each row id, such as "profile web"
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -150,7 +150,7 @@ func (p *policy) standingConsumers() []source.Field {
 		}
 		byID[c.id()] = source.Field{Key: c.at, Name: c.id(), Value: c.at.Build(d)}
 	}
-	return contract.Sorted(byID)
+	return sorted.Values(byID)
 }
 
 // protectConsumers denies a reader access to the named consumers of its stream. Its grant for any consumer name would otherwise reach them.

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -117,7 +119,7 @@ func (p *policy) answers(account string, request phrase) bool {
 
 func (pr *policyProfile) warn(s phrase, format, hint string) {
 	what := "profile " + pr.name + ": " + fmt.Sprintf(format, s.text)
-	pr.policy.warnings = append(pr.policy.warnings, &contract.Problem{Pos: s.at.Pos(), What: what, Hint: hint})
+	pr.policy.warnings = append(pr.policy.warnings, &problem.Problem{Pos: s.at.Pos(), What: what, Hint: hint})
 }
 
 // checkInboxes refuses a custom inbox prefix that overlaps a subject or another inbox.
@@ -136,7 +138,7 @@ func (p *policy) checkInboxes(c *contract.Contract) {
 // warnCommonInbox warns if a custom prefix omits a parameter, so that different holders share one inbox.
 func (pr *policyProfile) warnCommonInbox() {
 	s := phrase{at: pr.inbox(), text: textOf(pr.inbox())}
-	for _, name := range contract.SortedKeys(pr.params) {
+	for _, name := range sorted.Keys(pr.params) {
 		if token := "{" + name + "}"; pr.params[name].oneToken() && !strings.Contains(s.text, token) {
 			pr.warn(s, "inbox %q is the same for every "+token+", so they can read each other's answers", "write inbox: "+s.text+"."+token)
 			return

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -99,7 +100,7 @@ func readWrite(n source.Node) (read, write bool) {
 }
 
 func doHint(word string) string {
-	calls := contract.SortedKeys(partOf)
+	calls := sorted.Keys(partOf)
 	near := source.Suggest(word, append([]string{"read", "write"}, calls...))
 	for _, call := range calls {
 		if word == call || partOf[word] == "" && strings.Contains(near, strconv.Quote(call)) {
@@ -210,7 +211,7 @@ func (pr *policyProfile) manage(n source.Node) {
 	}
 	st := pr.open(n, m.Get(key), map[string]*storeKind{"stream": kindStream, "bucket": kindBucket, "object": kindObject}[key])
 	for _, item := range m.Need("do").OneOrMore() {
-		word := item.OneOf(contract.SortedKeys(manageVerbs)...)
+		word := item.OneOf(sorted.Keys(manageVerbs)...)
 		switch {
 		case word == "" || st == nil:
 			continue

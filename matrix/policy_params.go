@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -132,7 +133,7 @@ func (pr *policyProfile) iterate(row source.Object) []string {
 // needOwnInbox refuses a line whose replies differ between holders if all holders share one private inbox.
 func (pr *policyProfile) needOwnInbox(s phrase) {
 	private := cmp.Or(textOf(pr.inbox()), inboxPrivate) == inboxPrivate
-	if private && len(s.params) > 0 && !slices.ContainsFunc(contract.Sorted(pr.params), (*policyParam).oneToken) {
+	if private && len(s.params) > 0 && !slices.ContainsFunc(sorted.Values(pr.params), (*policyParam).oneToken) {
 		s.fail("differs between holders, but they all have the same inbox", "add user: token to params, which gives each an inbox")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -48,7 +49,7 @@ func (p *policy) readProfile(f source.Field) {
 	if !wantMap(f.Value, "profile "+f.Name, "leave out the dashes; several subjects are publish: [a, b]") {
 		return
 	}
-	m := f.Value.InRow("profile "+f.Name).MapRefusing(serverWords, slices.Concat(contract.SortedKeys(policyOps), policySettings)...)
+	m := f.Value.InRow("profile "+f.Name).MapRefusing(serverWords, slices.Concat(sorted.Keys(policyOps), policySettings)...)
 	pr := &policyProfile{policy: p, key: f.Key, m: m, name: f.Name, account: p.account(m.Get("account")), admin: m.Get("admin").Bool(),
 		params: map[string]*policyParam{}}
 	p.profiles = append(p.profiles, pr)
@@ -86,7 +87,7 @@ func (pr *policyProfile) inbox() source.Node {
 func (pr *policyProfile) declaration() source.Field {
 	var params []source.Field
 	var tags []string
-	for _, name := range contract.SortedKeys(pr.params) {
+	for _, name := range sorted.Keys(pr.params) {
 		p := pr.params[name]
 		params = append(params, source.Field{Key: p.at, Name: name, Value: p.longForm()})
 		if p.kind != paramList {

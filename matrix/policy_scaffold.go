@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 //go:embed policy.yaml.tmpl
@@ -24,7 +24,7 @@ var policySchemaPart []byte
 // ScaffoldPolicy writes a small, commented policy to path, and policy.schema.json for editors beside it. It replaces neither file.
 func ScaffoldPolicy(path string) error {
 	if _, err := os.Lstat(path); err == nil {
-		return &contract.Problem{What: path + " exists already", Hint: "choose another name, or remove it"}
+		return &problem.Problem{What: path + " exists already", Hint: "choose another name, or remove it"}
 	}
 	schema, err := PolicySchema()
 	if err != nil {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -99,7 +101,7 @@ func (p *policy) capture(st *policyStore, n source.Node) {
 	if !ok || !s.fixed() || !subject.Covers("$JS.EVENT.>", s.reach) && !s.ordinary() {
 		return
 	}
-	for _, other := range contract.Sorted(p.stores) {
+	for _, other := range sorted.Values(p.stores) {
 		for _, t := range other.subjects {
 			if other.account == st.account && other.domain == st.domain && s.overlaps(t.reach) {
 				s.fail(fmt.Sprintf("overlaps %s of stream %s", t.text, other.name),
@@ -112,7 +114,7 @@ func (p *policy) capture(st *policyStore, n source.Node) {
 
 // checkAges refuses durations that the server would reject, which would otherwise fail only after the grants are pushed.
 func (p *policy) checkAges(c *contract.Contract) {
-	for _, st := range contract.Sorted(p.stores) {
+	for _, st := range sorted.Values(p.stores) {
 		age, _ := c.Resources[st.name].Config["max_age"].(int64)
 		window, _ := c.Resources[st.name].Config["duplicate_window"].(int64)
 		switch what := st.kind.noun + " " + st.name; {
@@ -127,7 +129,7 @@ func (p *policy) checkAges(c *contract.Contract) {
 // storedIn lists the subjects that the streams of an account capture.
 func (p *policy) storedIn(account string) []phrase {
 	var out []phrase
-	for _, st := range contract.Sorted(p.stores) {
+	for _, st := range sorted.Values(p.stores) {
 		if st.account == account {
 			out = append(out, st.subjects...)
 		}
@@ -138,7 +140,7 @@ func (p *policy) storedIn(account string) []phrase {
 // resources builds the long form's resources.yaml.
 func (p *policy) resources() source.Node {
 	sections := source.Object{"consumers": p.standingConsumers()}
-	for _, st := range contract.Sorted(p.stores) {
+	for _, st := range sorted.Values(p.stores) {
 		d := maps.Clone(st.implied)
 		d["name"], d["account"] = st.name, st.account
 		for key, n := range st.stated {
@@ -176,7 +178,7 @@ func (pr *policyProfile) open(item, n source.Node, kind *storeKind) *policyStore
 func (p *policy) undeclared(op string, n source.Node, kind *storeKind) {
 	name, stream := n.Text(), "NAME"
 	var known []string
-	for _, st := range contract.Sorted(p.stores) {
+	for _, st := range sorted.Values(p.stores) {
 		if st.kind == kind {
 			known = append(known, st.name)
 		}
@@ -184,7 +186,7 @@ func (p *policy) undeclared(op string, n source.Node, kind *storeKind) {
 			stream = st.name
 		}
 	}
-	written := contract.Redact(name)
+	written := problem.Redact(name)
 	if !plainValue().MatchString(name) {
 		written = strconv.Quote(written)
 	}

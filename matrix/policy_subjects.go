@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -85,7 +86,7 @@ func (s phrase) spelled() bool {
 	case strings.Contains(s.text, ","):
 		return s.fail("holds a comma", fmt.Sprintf("several are written %s: [a, b]", key))
 	case len(words) == 2 && slices.Contains([]string{"serve", "subscribe", "subject"}, key):
-		return s.fail("holds a space", fmt.Sprintf("write %s: %s; it admits every queue group", key, contract.Redact(words[0])))
+		return s.fail("holds a space", fmt.Sprintf("write %s: %s; it admits every queue group", key, problem.Redact(words[0])))
 	case strings.ContainsFunc(s.text, unicode.IsSpace):
 		return s.fail("holds a space", fmt.Sprintf("join tokens with dots; several are written %s: [a, b]", key))
 	case strings.ContainsAny(s.text, "\"'“”‘’"):

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -111,7 +111,7 @@ func missingQuotes(file string, text []byte) *source.Error {
 		}
 		if what != "" {
 			hint := fmt.Sprintf("write %s%q", key, strings.Trim(word, `"'`))
-			return &source.Error{Pos: source.At(file, text, at[0]), What: what, Hint: contract.Redact(hint)}
+			return &source.Error{Pos: source.At(file, text, at[0]), What: what, Hint: problem.Redact(hint)}
 		}
 		if key = ""; strings.HasSuffix(word, ":") && word[0] != '#' {
 			key = word + " "

@@ -13,7 +13,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -116,8 +116,8 @@ func TestPolicySchema(t *testing.T) {
 		}
 	}
 	for path, keys := range map[string][]string{"properties": policyKeys,
-		"$defs profile properties": slices.Concat(contract.SortedKeys(policyOps), policySettings)} {
-		got := contract.SortedKeys(objectAt(doc.(jsonObject), strings.Fields(path)...))
+		"$defs profile properties": slices.Concat(sorted.Keys(policyOps), policySettings)} {
+		got := sorted.Keys(objectAt(doc.(jsonObject), strings.Fields(path)...))
 		if diff := cmp.Diff(slices.Sorted(slices.Values(keys)), got); diff != "" {
 			t.Errorf("%s (-loader +schema):\n%s", path, diff)
 		}
@@ -141,7 +141,7 @@ func TestOverlayCannotCopyItsBase(t *testing.T) {
 
 // FuzzPolicy checks that every error has a position and a hint, and that no short subject reaches JetStream or an inbox.
 func FuzzPolicy(f *testing.F) {
-	for _, text := range contract.Sorted(policyExamples(f)) {
+	for _, text := range sorted.Values(policyExamples(f)) {
 		f.Add(text)
 	}
 	for _, tt := range badPolicies(f) {

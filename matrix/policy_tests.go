@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -72,7 +73,7 @@ func testLine(n source.Node, test contract.Test, c *contract.Contract) contract.
 	}
 	args := words[min(length, len(words)):]
 	test.Op, test.Target = strings.Join(words[:len(words)-len(args)], " "), strings.Join(args, " ")
-	form, ops := testForms[test.Op], contract.SortedKeys(testForms)
+	form, ops := testForms[test.Op], sorted.Keys(testForms)
 	switch {
 	case form == "":
 		fail("one of "+strings.Join(ops, ", ")+" first", cmp.Or(source.Suggest(test.Op, ops), "such as publish a.b, or kv read sessions alice.>"))
@@ -97,7 +98,7 @@ func testLine(n source.Node, test contract.Test, c *contract.Contract) contract.
 func testStore(n source.Node, test contract.Test, name string, c *contract.Contract) string {
 	kind := strings.ToLower(strings.Fields(testForms[test.Op])[0])
 	var known []string
-	for _, r := range contract.Sorted(c.Resources) {
+	for _, r := range sorted.Values(c.Resources) {
 		if r.Bucket != (kind == "bucket") {
 			continue
 		}

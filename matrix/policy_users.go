@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -82,7 +83,7 @@ func listedUsers(n source.Node) []source.Field {
 
 func readUser(f source.Field, p *contract.Profile) contract.User {
 	u := contract.User{Pos: f.Key.Pos(), Name: p.Name + "." + f.Name, Profile: p.Name}
-	if !userName().MatchString(f.Name) || contract.Redact(f.Name) != f.Name {
+	if !userName().MatchString(f.Name) || problem.Redact(f.Name) != f.Name {
 		f.Key.Fail("the name of a user", fmt.Sprintf("%q", f.Name), "a letter or digit, then up to 63 of these or '_', '.', '-'", "")
 		return u
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -42,7 +44,7 @@ func oneOfList(n source.Node, words []string) []string {
 func declared[V any](n source.Node, known map[string]V, noun string) string {
 	name := n.Text()
 	if _, ok := known[name]; name != "" && !ok {
-		n.Fail(fmt.Sprintf("%s %q is not declared", noun, name), "", "", source.Suggest(name, contract.SortedKeys(known)))
+		n.Fail(fmt.Sprintf("%s %q is not declared", noun, name), "", "", source.Suggest(name, sorted.Keys(known)))
 		return ""
 	}
 	return name
@@ -73,9 +75,9 @@ func id[V any](f source.Field, known map[string]V, noun string) bool {
 }
 
 // again reports a duplicate declaration. first is the position of the earlier one, or zero if unknown.
-func again(n source.Node, what, want string, first contract.Pos) {
+func again(n source.Node, what, want string, first problem.Pos) {
 	hint := ""
-	if first != (contract.Pos{}) {
+	if first != (problem.Pos{}) {
 		what += ", also at " + first.String()
 		if own := n.Pos().File; rootOf(first.File) != rootOf(own) {
 			hint = "an overlay adds to its base and redefines nothing"
@@ -88,7 +90,7 @@ func again(n source.Node, what, want string, first contract.Pos) {
 func rootOf(file string) string { return strings.TrimSuffix(path.Dir(file), "/profiles") }
 
 // declaredAt returns the position of a declaration, or zero if its type records none.
-func declaredAt(v any) contract.Pos {
+func declaredAt(v any) problem.Pos {
 	switch v := v.(type) {
 	case *contract.Grammar:
 		return v.Pos
@@ -106,10 +108,10 @@ func declaredAt(v any) contract.Pos {
 		return v.Pos
 	case *contract.Choice:
 		return v.Pos
-	case contract.Pos:
+	case problem.Pos:
 		return v
 	}
-	return contract.Pos{}
+	return problem.Pos{}
 }
 
 // knownList is declaredList for a fixed set of words.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -42,7 +43,7 @@ func (l *loader) resources(n source.Node) {
 
 // storeDefaults reads the settings that apply to every stream, or every bucket, that does not state its own.
 func storeDefaults(n source.Node, aliases map[string]string) map[string]any {
-	keys := slices.Concat(contract.SortedKeys(aliases), writable(streamKeys))
+	keys := slices.Concat(sorted.Keys(aliases), writable(streamKeys))
 	return settings(n.MapRefusing(refused(streamKeys, nil), keys...), streamKeys, aliases)
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -97,7 +98,7 @@ func (r *rowReader) profiles() {
 	case textOf(n) == "*":
 		r.row.Profiles = []string{"*"}
 		r.row.Except = declaredList(r.m.Get("except"), r.l.c.Profiles, "profile")
-		for _, name := range contract.SortedKeys(r.l.envs) {
+		for _, name := range sorted.Keys(r.l.envs) {
 			if !slices.Contains(r.row.Except, name) {
 				r.open(name)
 			}

@@ -62,9 +62,9 @@ func (r *rowReader) each(n source.Node, over, as string) (contract.Each, bool) {
 		n.Fail("each item", fmt.Sprintf("%q", over), eachForm, "")
 		return e, false
 	}
-	report(n, "", r.envs, func(env *env) []problem {
+	report(n, "", r.envs, func(env *env) []templateFault {
 		if _, p := env.element(e.Path); p.found() {
-			return []problem{p}
+			return []templateFault{p}
 		}
 		return nil
 	})
@@ -76,7 +76,7 @@ func (r *rowReader) each(n source.Node, over, as string) (contract.Each, bool) {
 }
 
 // element returns the binding of one element of the list at path.
-func (e *env) element(path []string) (binding, problem) {
+func (e *env) element(path []string) (binding, templateFault) {
 	b, p := e.resolve(path)
 	switch {
 	case p.found():
@@ -84,7 +84,7 @@ func (e *env) element(path []string) (binding, problem) {
 	case b.broken():
 		return b, none
 	case b.typ == nil || b.typ.Kind != contract.TypeList:
-		return binding{}, problem{what: fmt.Sprintf("each: %s is not a list", strings.Join(path, "."))}
+		return binding{}, templateFault{what: fmt.Sprintf("each: %s is not a list", strings.Join(path, "."))}
 	}
 	return binding{typ: b.typ.Elem}, none
 }

@@ -120,10 +120,10 @@ func (r *rowReader) needFilter(n source.Node, filter *contract.Template) {
 // checkConsumer checks that the name of a declared consumer, and its filter if that is used, can be evaluated in every scope of the row.
 func (r *rowReader) checkConsumer(n source.Node, c *contract.Consumer, usesFilter bool) {
 	prefix := fmt.Sprintf("consumer %q: ", c.ID)
-	if report(n, prefix, r.envs, func(e *env) []problem { return e.text(c.Name) }) {
+	if report(n, prefix, r.envs, func(e *env) []templateFault { return e.text(c.Name) }) {
 		r.l.checkName(n, c.Name, r.envs...)
 	}
-	if usesFilter && c.Filter != nil && report(n, prefix+"filter: ", r.envs, func(e *env) []problem { return e.text(*c.Filter) }) {
+	if usesFilter && c.Filter != nil && report(n, prefix+"filter: ", r.envs, func(e *env) []templateFault { return e.text(*c.Filter) }) {
 		r.l.checkSubject(n, *c.Filter, r.envs...)
 	}
 }

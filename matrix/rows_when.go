@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -31,9 +32,9 @@ func conditions(n source.Node, envs []*env) []contract.Cond {
 			f.Key.Fail("condition", fmt.Sprintf("%q", f.Name), "a path such as c.endpoint", "")
 			continue
 		}
-		report(f.Key, "", envs, func(e *env) []problem {
+		report(f.Key, "", envs, func(e *env) []templateFault {
 			if _, p := e.resolve(path); p.found() {
-				return []problem{p}
+				return []templateFault{p}
 			}
 			return nil
 		})
@@ -98,13 +99,13 @@ func test(n source.Node, c contract.Cond, envs []*env) (contract.Cond, bool) {
 // elementEnvs returns scopes that contain only the fields of a list's elements.
 func elementEnvs(n source.Node, path []string, envs []*env) ([]*env, bool) {
 	var out []*env
-	ok := report(n, "", envs, func(e *env) []problem {
+	ok := report(n, "", envs, func(e *env) []templateFault {
 		b, p := e.resolve(path)
 		if p.found() || b.broken() {
 			return nil // conditions has reported the path
 		}
 		if b.typ == nil || b.typ.Kind != contract.TypeList || b.typ.Elem.Kind != contract.TypeRecord {
-			return []problem{{what: fmt.Sprintf("condition any: %s is not a list of records", strings.Join(path, "."))}}
+			return []templateFault{{what: fmt.Sprintf("condition any: %s is not a list of records", strings.Join(path, "."))}}
 		}
 		inner := &env{l: e.l, holder: e.holder, names: map[string]binding{}}
 		for _, f := range b.typ.Elem.Record.Fields {
@@ -118,7 +119,7 @@ func elementEnvs(n source.Node, path []string, envs []*env) ([]*env, bool) {
 
 // compared checks the values of a condition against the type of its path.
 func compared(n source.Node, c contract.Cond, boolean bool, envs []*env) bool {
-	return report(n, "", envs, func(e *env) []problem {
+	return report(n, "", envs, func(e *env) []templateFault {
 		b, p := e.resolve(c.Path)
 		if p.found() || b.broken() || b.typ == nil && c.Kind != contract.CondHas {
 			return nil // already reported, or untyped text, which may equal anything
@@ -126,7 +127,7 @@ func compared(n source.Node, c contract.Cond, boolean bool, envs []*env) bool {
 		t, name := b.typ, strings.Join(c.Path, ".")
 		switch {
 		case c.Kind == contract.CondHas && (t == nil || t.Kind != contract.TypeList):
-			return []problem{{what: fmt.Sprintf("condition has: %s is not a list", name)}}
+			return []templateFault{{what: fmt.Sprintf("condition has: %s is not a list", name)}}
 		case c.Kind == contract.CondHas:
 			t = t.Elem
 		}
@@ -136,7 +137,7 @@ func compared(n source.Node, c contract.Cond, boolean bool, envs []*env) bool {
 				if boolean {
 					got = v
 				}
-				return []problem{{what: "condition on " + name, got: got, want: want}}
+				return []templateFault{{what: "condition on " + name, got: got, want: want}}
 			}
 		}
 		return nil
@@ -165,7 +166,7 @@ func mismatch(l *loader, t *contract.Type, v string, boolean bool) string {
 		fits, want = false, "has or any, as it is a list"
 	case contract.TypeRecord:
 		_, fits = t.Record.Cases[v]
-		want = "one of " + strings.Join(contract.SortedKeys(t.Record.Cases), ", ")
+		want = "one of " + strings.Join(sorted.Keys(t.Record.Cases), ", ")
 		if t.Record.Cases == nil {
 			want = "a test of one of its fields, as it is a record"
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"gopkg.in/yaml.v3"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
@@ -191,7 +191,7 @@ func properties(t *testing.T, doc any, keys ...string) []string {
 	if !ok {
 		t.Fatalf("schema has no %v", keys)
 	}
-	return contract.SortedKeys(m)
+	return sorted.Keys(m)
 }
 
 // The schema and the loader know the same keys.

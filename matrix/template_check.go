@@ -6,21 +6,22 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// problem is an error in a template or condition within one scope. The same problem in several scopes is reported once.
-type problem struct {
+// templateFault is an error in a template or condition within one scope. The same problem in several scopes is reported once.
+type templateFault struct {
 	what, got, want, hint string
 }
 
-var none problem
+var none templateFault
 
-func (p problem) found() bool { return p != none }
+func (p templateFault) found() bool { return p != none }
 
 // text lists the problems with the placeholders of a template that expands to text.
-func (e *env) text(t contract.Template) []problem {
-	var out []problem
+func (e *env) text(t contract.Template) []templateFault {
+	var out []templateFault
 	for _, part := range t.Parts {
 		if part.Path == nil {
 			continue
@@ -40,16 +41,16 @@ func (e *env) text(t contract.Template) []problem {
 }
 
 // guarded returns a problem if a template uses an optional value without a condition.
-func (e *env) guarded(path []string, b binding) problem {
+func (e *env) guarded(path []string, b binding) templateFault {
 	if b.optional == "" || e.conditional || e.unbound {
 		return none
 	}
-	return problem{what: fmt.Sprintf("placeholder {%s} may be absent", strings.Join(path, ".")),
+	return templateFault{what: fmt.Sprintf("placeholder {%s} may be absent", strings.Join(path, ".")),
 		hint: fmt.Sprintf("%s is optional: add a condition, such as when: {%s: present}", b.optional, b.optional)}
 }
 
 // placeholder returns a problem if the value cannot be expanded to text.
-func (e *env) placeholder(part contract.Part, b binding) problem {
+func (e *env) placeholder(part contract.Part, b binding) templateFault {
 	name := strings.Join(part.Path, ".")
 	kind := contract.TypeScalar
 	if b.typ != nil {
@@ -60,30 +61,30 @@ func (e *env) placeholder(part contract.Part, b binding) problem {
 	case b.broken(), kind == contract.TypeRecord && b.typ.Record.Fields == nil && !oneOf:
 		return none // already reported at the declaration
 	case b.stream:
-		return problem{what: fmt.Sprintf("placeholder {%s} names no stream", name), want: fmt.Sprintf("{%s.ID}", name)}
+		return templateFault{what: fmt.Sprintf("placeholder {%s} names no stream", name), want: fmt.Sprintf("{%s.ID}", name)}
 	case part.Splice && !oneOf:
-		return problem{what: fmt.Sprintf("splice {%s...} is not a record with cases", name)}
+		return templateFault{what: fmt.Sprintf("splice {%s...} is not a record with cases", name)}
 	case part.Splice:
 		return e.splice(name, b.typ.Record)
 	case b.key != nil:
 		return e.kindKeys(name, b.key)
 	case kind == contract.TypeList:
-		return problem{what: fmt.Sprintf("placeholder {%s} is a list", name), want: "each, to iterate it"}
+		return templateFault{what: fmt.Sprintf("placeholder {%s} is a list", name), want: "each, to iterate it"}
 	case kind == contract.TypeRecord && !oneOf:
-		return problem{what: fmt.Sprintf("placeholder {%s} is a record", name), want: "one of its fields"}
+		return templateFault{what: fmt.Sprintf("placeholder {%s} is a record", name), want: "one of its fields"}
 	case kind == contract.TypeBool:
-		return problem{what: fmt.Sprintf("placeholder {%s} is a boolean", name), want: "text"}
+		return templateFault{what: fmt.Sprintf("placeholder {%s} is a boolean", name), want: "text"}
 	}
 	return none
 }
 
 // splice checks the tokens of each case. Their placeholders resolve to the case's fields first, then to the scope.
-func (e *env) splice(name string, r *contract.Record) problem {
+func (e *env) splice(name string, r *contract.Record) templateFault {
 	v, ok := e.l.c.Variants[r.Name]
 	if !ok {
-		return problem{what: fmt.Sprintf("splice {%s...}: record %s has no variant", name, r.Name)}
+		return templateFault{what: fmt.Sprintf("splice {%s...}: record %s has no variant", name, r.Name)}
 	}
-	for _, c := range contract.SortedKeys(v.Cases) {
+	for _, c := range sorted.Keys(v.Cases) {
 		inner := e
 		for _, f := range r.Cases[c] {
 			inner = inner.with(f.Name, binding{typ: f.Type})
@@ -99,24 +100,24 @@ func (e *env) splice(name string, r *contract.Record) problem {
 }
 
 // kindKeys checks that the key template of each kind can be evaluated in this scope.
-func (e *env) kindKeys(name string, kinds []*contract.Kind) problem {
+func (e *env) kindKeys(name string, kinds []*contract.Kind) templateFault {
 	if e.unbound {
 		return none
 	}
 	for _, k := range kinds {
 		for _, p := range e.text(k.Key) {
-			return problem{what: fmt.Sprintf("{%s} of kind %s: %s", name, k.Name, p.what), want: `all of its placeholders bound, or unbound: "*"`}
+			return templateFault{what: fmt.Sprintf("{%s} of kind %s: %s", name, k.Name, p.what), want: `all of its placeholders bound, or unbound: "*"`}
 		}
 	}
 	return none
 }
 
 // report reports each problem once, naming the profiles that have it. It returns true if there was none.
-func report(n source.Node, prefix string, envs []*env, problems func(*env) []problem) bool {
-	holders := map[problem][]string{}
+func report(n source.Node, prefix string, envs []*env, problems func(*env) []templateFault) bool {
+	holders := map[templateFault][]string{}
 	for _, e := range envs {
 		for _, p := range problems(e) {
-			key := problem{what: p.what, got: p.got, want: p.want} // hints differ by scope
+			key := templateFault{what: p.what, got: p.got, want: p.want} // hints differ by scope
 			if first, ok := sameButHint(holders, key); ok {
 				p = first
 			}
@@ -131,7 +132,7 @@ func report(n source.Node, prefix string, envs []*env, problems func(*env) []pro
 	return len(holders) == 0
 }
 
-func sameButHint(holders map[problem][]string, key problem) (problem, bool) {
+func sameButHint(holders map[templateFault][]string, key templateFault) (templateFault, bool) {
 	for p := range holders {
 		if p.what == key.what && p.got == key.got && p.want == key.want {
 			return p, true
@@ -153,7 +154,7 @@ func inProfiles(names []string) string {
 
 // checkText checks the placeholders of a template in every scope.
 func (l *loader) checkText(n source.Node, t contract.Template, envs ...*env) bool {
-	return report(n, "", envs, func(e *env) []problem { return e.text(t) })
+	return report(n, "", envs, func(e *env) []templateFault { return e.text(t) })
 }
 
 // checkSubject checks the placeholders of a subject template, and that its sample expansions are valid subjects.
@@ -204,7 +205,7 @@ func (l *loader) checkNode(n source.Node, t contract.Template, envs ...*env) {
 		l.checkText(n, t, envs...)
 		return
 	}
-	report(n, "", envs, func(e *env) []problem {
+	report(n, "", envs, func(e *env) []templateFault {
 		b, p := e.resolve(t.Parts[0].Path)
 		if !p.found() && b.typ != nil && b.typ.Kind == contract.TypeRecord {
 			p = e.placeholder(t.Parts[0], b)
@@ -212,6 +213,6 @@ func (l *loader) checkNode(n source.Node, t contract.Template, envs ...*env) {
 		if !p.found() {
 			return nil
 		}
-		return []problem{p}
+		return []templateFault{p}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -66,7 +67,7 @@ func (e *env) spliceSamples(b binding) []string {
 	}
 	var out []string
 	cases := e.l.c.Variants[b.typ.Record.Name].Cases
-	for _, name := range contract.SortedKeys(cases) {
+	for _, name := range sorted.Keys(cases) {
 		tokens := make([]string, len(cases[name]))
 		for i, t := range cases[name] {
 			tokens[i] = samplesOf(t)[0]

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/profiles"
 )
@@ -130,11 +131,11 @@ func (e *env) lookup(name string) (binding, bool) {
 }
 
 // resolve returns the binding of a path.
-func (e *env) resolve(path []string) (b binding, p problem) {
+func (e *env) resolve(path []string) (b binding, p templateFault) {
 	b, ok := e.lookup(path[0])
 	if !ok {
-		known := slices.Concat(contract.SortedKeys(e.names), contract.SortedKeys(e.l.c.Resources))
-		return b, problem{what: fmt.Sprintf("placeholder {%s} is not declared", path[0]), hint: source.Suggest(path[0], known)}
+		known := slices.Concat(sorted.Keys(e.names), sorted.Keys(e.l.c.Resources))
+		return b, templateFault{what: fmt.Sprintf("placeholder {%s} is not declared", path[0]), hint: source.Suggest(path[0], known)}
 	}
 	for i, field := range path[1:] {
 		if b, p = e.field(b, field, path[:i+2]); p.found() {
@@ -144,12 +145,12 @@ func (e *env) resolve(path []string) (b binding, p problem) {
 	return b, none
 }
 
-func (e *env) field(b binding, field string, path []string) (binding, problem) {
-	missing := problem{what: fmt.Sprintf("{%s} has no field %q", strings.Join(path[:len(path)-1], "."), field)}
+func (e *env) field(b binding, field string, path []string) (binding, templateFault) {
+	missing := templateFault{what: fmt.Sprintf("{%s} has no field %q", strings.Join(path[:len(path)-1], "."), field)}
 	switch {
 	case b.stream:
 		if r, ok := e.l.c.Resources[field]; !ok || r.Bucket {
-			return b, problem{what: fmt.Sprintf("{%s} names no stream", strings.Join(path, "."))}
+			return b, templateFault{what: fmt.Sprintf("{%s} names no stream", strings.Join(path, "."))}
 		}
 		return binding{text: []string{"1"}}, none
 	case b.resources != nil && b.text == nil:
@@ -173,14 +174,14 @@ func filterOf(f *contract.Filter) map[string]bool {
 	return f.Where
 }
 
-func (e *env) resourceField(b binding, field string, missing problem) (binding, problem) {
+func (e *env) resourceField(b binding, field string, missing templateFault) (binding, templateFault) {
 	switch field {
 	case "name":
 		return binding{text: []string{"x"}}, none
 	case "bucket":
 		for _, id := range b.resources {
 			if r := e.l.c.Resources[id]; r != nil && !r.Bucket {
-				return b, problem{what: fmt.Sprintf("%s is a stream and has no bucket", id)}
+				return b, templateFault{what: fmt.Sprintf("%s is a stream and has no bucket", id)}
 			}
 		}
 		return binding{text: []string{"x"}}, none
@@ -190,7 +191,7 @@ func (e *env) resourceField(b binding, field string, missing problem) (binding, 
 }
 
 // recordField finds a field of a record. A field of a one-of record counts as optional, because only one case has it.
-func recordField(b binding, field string, path []string, missing problem) (binding, problem) {
+func recordField(b binding, field string, path []string, missing templateFault) (binding, templateFault) {
 	full := strings.Join(path, ".")
 	known := []string{}
 	for _, p := range b.typ.Record.Fields {
@@ -201,7 +202,7 @@ func recordField(b binding, field string, path []string, missing problem) (bindi
 		}
 		known = append(known, p.Name)
 	}
-	for _, name := range contract.SortedKeys(b.typ.Record.Cases) {
+	for _, name := range sorted.Keys(b.typ.Record.Cases) {
 		for _, p := range b.typ.Record.Cases[name] {
 			if p.Name == field {
 				return binding{typ: p.Type, optional: cmp.Or(b.optional, full)}, none

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -159,7 +160,7 @@ func asToken(n source.Node) map[string]string {
 		out[f.Name] = to
 	}
 	if _, ok := out["."]; n.IsMap() && !ok {
-		n.Fail("as-token does not replace the dots", fmt.Sprintf("keys %s", strings.Join(contract.SortedKeys(out), ", ")), `a replacement for "."`, "")
+		n.Fail("as-token does not replace the dots", fmt.Sprintf("keys %s", strings.Join(sorted.Keys(out), ", ")), `a replacement for "."`, "")
 	}
 	return out
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -182,7 +183,7 @@ func tags(n source.Node, names map[string]bool) []string {
 	out := n.Strings()
 	for _, item := range n.Elements() {
 		if name := item.Text(); name != "" && !names[name] {
-			item.Fail(fmt.Sprintf("tag %q is not declared", name), "", "a parameter or derived name of the profile", source.Suggest(name, contract.SortedKeys(names)))
+			item.Fail(fmt.Sprintf("tag %q is not declared", name), "", "a parameter or derived name of the profile", source.Suggest(name, sorted.Keys(names)))
 		}
 	}
 	return out
@@ -257,5 +258,5 @@ func Cite(n source.Node) string {
 
 // Kinds returns the record kinds that a filter selects, by name; a nil filter selects all.
 func Kinds(all map[string]*contract.Kind, where map[string]bool) []*contract.Kind {
-	return slices.DeleteFunc(contract.Sorted(all), func(k *contract.Kind) bool { return !k.Has(where) })
+	return slices.DeleteFunc(sorted.Values(all), func(k *contract.Kind) bool { return !k.Has(where) })
 }

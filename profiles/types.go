@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -177,7 +178,7 @@ func scalarExtras(p *contract.Param, m source.Map) {
 func (s *Scope) pattern(p *contract.Param, m source.Map) {
 	id := m.Get("pattern").Text()
 	if _, ok := s.Resources[id]; id != "" && !ok {
-		m.Get("pattern").Fail(fmt.Sprintf("resource %q is not declared", id), "", "", source.Suggest(id, contract.SortedKeys(s.Resources)))
+		m.Get("pattern").Fail(fmt.Sprintf("resource %q is not declared", id), "", "", source.Suggest(id, sorted.Keys(s.Resources)))
 	}
 	p.Type = &contract.Type{Kind: contract.TypePattern, Of: id, Within: filter(m.Get("within")), Never: filter(m.Get("never"))}
 	p.Optional = m.Get("optional").Bool()
@@ -191,7 +192,7 @@ func (s *Scope) pattern(p *contract.Param, m source.Map) {
 // each.
 func (s *Scope) own(n source.Node, t *contract.Type) {
 	found := map[string]bool{}
-	for _, k := range contract.Sorted(s.Kinds) {
+	for _, k := range sorted.Values(s.Kinds) {
 		certain := true
 		for _, token := range k.Tokens() {
 			if !strings.ContainsAny(token, "{}") {
@@ -227,7 +228,7 @@ func (s *Scope) named(n source.Node) *contract.Type {
 	if r, ok := s.Records[name]; ok {
 		return &contract.Type{Kind: contract.TypeRecord, Record: r}
 	}
-	known := slices.Concat(contract.SortedKeys(s.Grammars), contract.SortedKeys(s.Records))
+	known := slices.Concat(sorted.Keys(s.Grammars), sorted.Keys(s.Records))
 	n.Fail(fmt.Sprintf("type %q is not declared", name), "", "a grammar or a record", source.Suggest(name, known))
 	return &contract.Type{}
 }
@@ -236,7 +237,7 @@ func (s *Scope) grammarNamed(n source.Node) *contract.Grammar {
 	name := n.Text()
 	g, ok := s.Grammars[name]
 	if name != "" && !ok {
-		n.Fail(fmt.Sprintf("grammar %q is not declared", name), "", "", source.Suggest(name, contract.SortedKeys(s.Grammars)))
+		n.Fail(fmt.Sprintf("grammar %q is not declared", name), "", "", source.Suggest(name, sorted.Keys(s.Grammars)))
 	}
 	return g
 }
@@ -247,7 +248,7 @@ func (s *Scope) recordNamed(n source.Node) *contract.Type {
 		return &contract.Type{Kind: contract.TypeRecord, Record: r}
 	}
 	if name != "" {
-		n.Fail(fmt.Sprintf("record %q is not declared", name), "", "", source.Suggest(name, contract.SortedKeys(s.Records)))
+		n.Fail(fmt.Sprintf("record %q is not declared", name), "", "", source.Suggest(name, sorted.Keys(s.Records)))
 	}
 	return &contract.Type{}
 }

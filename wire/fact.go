@@ -1,8 +1,6 @@
 package wire
 
-import (
-	"strings"
-)
+import "strings"
 
 // maxDetail bounds the detail of an error in bytes of UTF-8 (§13.4); in JSON a byte may take six.
 const maxDetail = 256

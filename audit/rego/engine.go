@@ -11,7 +11,8 @@ import (
 	"github.com/open-policy-agent/opa/v1/storage/inmem"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Builtin is accepted by --rules in place of a directory, for compatibility. It adds no rules.
@@ -36,7 +37,7 @@ type rule struct {
 	query oparego.PreparedEvalQuery
 }
 
-// New reads and compiles rules. It returns their errors as [contract.Problems], each with its position.
+// New reads and compiles rules. It returns their errors as [problem.Problems], each with its position.
 func New(ctx context.Context, cfg Config) (*Engine, error) {
 	s, err := load(cfg.Dirs, false)
 	if err != nil {
@@ -58,7 +59,7 @@ func New(ctx context.Context, cfg Config) (*Engine, error) {
 		e.rules = append(e.rules, &rule{d.PolicyRule, query})
 	}
 	if len(e.rules) == 0 && len(probs) == 0 && !cfg.Shipped {
-		probs = append(probs, &contract.Problem{What: "rules", Got: "no package with findings", Want: "one or more"})
+		probs = append(probs, &problem.Problem{What: "rules", Got: "no package with findings", Want: "one or more"})
 	}
 	return e, probs.Err()
 }
@@ -83,13 +84,13 @@ func (s *source) compile(ctx context.Context, store storage.Store) (*ast.Compile
 
 // builtinRuleRefs reports references to data.audit.rules, where older versions had rules. OPA would treat them as undefined, and the
 // rule would silently find nothing.
-func builtinRuleRefs(c *ast.Compiler) (probs contract.Problems) {
+func builtinRuleRefs(c *ast.Compiler) (probs problem.Problems) {
 	root := ast.MustParseRef("data.audit.rules")
-	for _, m := range contract.Sorted(c.Modules) {
+	for _, m := range sorted.Values(c.Modules) {
 		for _, r := range m.Rules {
 			ast.WalkRefs(r, func(ref ast.Ref) bool {
 				if ref.HasPrefix(root) {
-					probs = append(probs, &contract.Problem{Pos: posOf(r.Location), What: "data.audit.rules does not exist",
+					probs = append(probs, &problem.Problem{Pos: posOf(r.Location), What: "data.audit.rules does not exist",
 						Hint: "the built-in checks always run; write your own rule with data.audit.lib"})
 				}
 				return false
@@ -136,7 +137,7 @@ func (e *Engine) Judge(in *audit.Input) ([]audit.RuleFinding, error) {
 		return nil, err
 	}
 	var out []audit.RuleFinding
-	var probs contract.Problems
+	var probs problem.Problems
 	for _, r := range e.rules {
 		found, err := r.judge(e.ctx, doc)
 		if err != nil {
@@ -154,14 +155,14 @@ func (r *rule) judge(ctx context.Context, doc ast.Value) ([]audit.RuleFinding, e
 		return nil, err
 	}
 	if len(set) == 0 {
-		return nil, contract.Problems{r.problem("findings is undefined, want a set of findings, empty where there are none")}
+		return nil, problem.Problems{r.problem("findings is undefined, want a set of findings, empty where there are none")}
 	}
 	list, ok := set[0].Expressions[0].Value.([]any)
 	if !ok {
-		return nil, contract.Problems{r.problem(fmt.Sprintf("findings, got %T, want a set of findings", set[0].Expressions[0].Value))}
+		return nil, problem.Problems{r.problem(fmt.Sprintf("findings, got %T, want a set of findings", set[0].Expressions[0].Value))}
 	}
 	var out []audit.RuleFinding
-	var probs contract.Problems
+	var probs problem.Problems
 	for _, v := range list {
 		f, err := r.finding(v)
 		if err != nil {
@@ -173,8 +174,8 @@ func (r *rule) judge(ctx context.Context, doc ast.Value) ([]audit.RuleFinding, e
 	return out, probs.Err()
 }
 
-func (r *rule) problem(what string) *contract.Problem {
-	return &contract.Problem{Pos: r.Pos, What: "rule " + r.Code + ": " + what}
+func (r *rule) problem(what string) *problem.Problem {
+	return &problem.Problem{Pos: r.Pos, What: "rule " + r.Code + ": " + what}
 }
 
 // document converts the input for OPA. The contract and the spaces are cached across batches.

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 const header = `# METADATA
@@ -275,7 +276,7 @@ func TestOwnTests(t *testing.T) {
 	if err != nil || len(got) != 2 || !got[0].Pass || got[1].Pass || got[1].Name != "mine_test.test_bad" || got[1].Pos.Line != 7 {
 		t.Errorf("got %+v, %v, want one that passes and one that does not", got, err)
 	}
-	var problems contract.Problems
+	var problems problem.Problems
 	if _, err := test("test_error if mine.findings == subject.covers(\"a..b\", \"b\")\n"); !errors.As(err, &problems) || problems[0].Pos.Line != 5 {
 		t.Errorf("failing builtin: got %v, want an error in line 5", err)
 	}

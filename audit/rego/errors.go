@@ -7,36 +7,36 @@ import (
 	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/open-policy-agent/opa/v1/topdown"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // problemsOf converts an error of OPA to problems with positions.
-func problemsOf(err error) contract.Problems {
+func problemsOf(err error) problem.Problems {
 	var list ast.Errors
 	var one *ast.Error
 	var run *topdown.Error
 	switch {
 	case errors.As(err, &list):
-		var out contract.Problems
+		var out problem.Problems
 		for _, e := range list {
 			out = append(out, compileProblem(e))
 		}
 		return out
 	case errors.As(err, &one):
-		return contract.Problems{compileProblem(one)}
+		return problem.Problems{compileProblem(one)}
 	case errors.As(err, &run):
-		return contract.Problems{{Pos: posOf(run.Location), What: "rule failed: " + oneLine(run.Message),
+		return problem.Problems{{Pos: posOf(run.Location), What: "rule failed: " + oneLine(run.Message),
 			Hint: "fix the rule: it checked nothing"}}
 	}
-	return contract.Problems{{What: "rules: " + oneLine(err.Error())}}
+	return problem.Problems{{What: "rules: " + oneLine(err.Error())}}
 }
 
-func compileProblem(e *ast.Error) *contract.Problem {
+func compileProblem(e *ast.Error) *problem.Problem {
 	what := oneLine(e.Message)
 	if e.Details != nil {
 		what = strings.Join(append([]string{what}, trimmed(e.Details.Lines())...), "; ")
 	}
-	p := &contract.Problem{Pos: posOf(e.Location), What: what}
+	p := &problem.Problem{Pos: posOf(e.Location), What: what}
 	switch {
 	case strings.HasPrefix(e.Message, "undefined function"):
 		p.Hint = "rules are pure: no network, process, clock or randomness; the clock is input.now"

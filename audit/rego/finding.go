@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // finding decodes one element of findings. It refuses unknown keys, so that a misspelt one is not silently dropped.
@@ -18,7 +18,7 @@ func (r *rule) finding(v any) (audit.RuleFinding, error) {
 	}
 	texts := map[string]*string{"code": &f.Code, "entry": &f.Entry, "message": &f.Message, "row": &f.Row,
 		"severity": &f.Severity, "witness": &f.Witness}
-	for _, key := range contract.SortedKeys(object) {
+	for _, key := range sorted.Keys(object) {
 		to, known := texts[key]
 		switch value := object[key].(type) {
 		case string:

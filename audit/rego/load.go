@@ -12,7 +12,8 @@ import (
 	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/open-policy-agent/opa/v1/util"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	files "github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -41,7 +42,7 @@ const (
 type source struct {
 	modules map[string]*ast.Module
 	data    map[string]any
-	probs   contract.Problems
+	probs   problem.Problems
 }
 
 // load reads the library and the directories.
@@ -69,7 +70,7 @@ func (s *source) loadDir(dir string, tests bool) {
 		case files.Junk(e.Name()):
 		case e.IsDir():
 		case linksDirectory(file, e):
-			s.fail(contract.Pos{File: file, Line: 1, Col: 1}, "a linked directory below the directory of the rules is not read", "name it with --rules too")
+			s.fail(problem.Pos{File: file, Line: 1, Col: 1}, "a linked directory below the directory of the rules is not read", "name it with --rules too")
 		case strings.HasSuffix(strings.ToLower(e.Name()), testSuffix):
 			if tests {
 				s.read(file, s.parse)
@@ -79,7 +80,7 @@ func (s *source) loadDir(dir string, tests bool) {
 			s.read(file, s.parse)
 		case slices.Contains([]string{"data.json", "data.yaml", "data.yml"}, e.Name()):
 			if filepath.Dir(file) != filepath.Clean(dir) {
-				s.fail(contract.Pos{File: file, Line: 1, Col: 1}, "data below the directory of the rules is not read",
+				s.fail(problem.Pos{File: file, Line: 1, Col: 1}, "data below the directory of the rules is not read",
 					"put it into one data.json or data.yaml beside the rules")
 				return nil
 			}
@@ -90,7 +91,7 @@ func (s *source) loadDir(dir string, tests bool) {
 	if err != nil {
 		s.unreadable(dir, err)
 	} else if rules == 0 && len(s.probs) == 0 {
-		s.probs = append(s.probs, &contract.Problem{What: "rules " + dir, Got: "no .rego file", Want: "one or more",
+		s.probs = append(s.probs, &problem.Problem{What: "rules " + dir, Got: "no .rego file", Want: "one or more",
 			Hint: "name a directory that holds rules"})
 	}
 }
@@ -116,16 +117,16 @@ func (s *source) read(file string, use func(file string, text []byte)) {
 }
 
 func (s *source) unreadable(file string, err error) {
-	var problem *contract.Problem
+	var fault *problem.Problem
 	var at *fs.PathError
 	switch {
-	case errors.As(err, &problem):
-		s.probs = append(s.probs, problem)
+	case errors.As(err, &fault):
+		s.probs = append(s.probs, fault)
 		return
 	case errors.As(err, &at):
 		err = at.Err
 	}
-	s.probs = append(s.probs, &contract.Problem{What: file + ": cannot be read: " + err.Error()})
+	s.probs = append(s.probs, &problem.Problem{What: file + ": cannot be read: " + err.Error()})
 }
 
 func (s *source) parse(file string, text []byte) {
@@ -136,7 +137,7 @@ func (s *source) parse(file string, text []byte) {
 		return
 	}
 	if m == nil {
-		s.fail(contract.Pos{File: file, Line: 1, Col: 1}, "holds no package", "")
+		s.fail(problem.Pos{File: file, Line: 1, Col: 1}, "holds no package", "")
 		return
 	}
 	if root := packageName(m); file != libraryFile && (root == reservedRoot || strings.HasPrefix(root, reservedRoot+".")) {
@@ -151,20 +152,20 @@ func (s *source) parse(file string, text []byte) {
 func (s *source) addData(file string, text []byte) {
 	var doc map[string]any
 	if err := util.Unmarshal(text, &doc); err != nil {
-		s.fail(contract.Pos{File: file, Line: 1, Col: 1}, "data: "+err.Error(), "")
+		s.fail(problem.Pos{File: file, Line: 1, Col: 1}, "data: "+err.Error(), "")
 		return
 	}
-	for _, key := range contract.SortedKeys(doc) {
+	for _, key := range sorted.Keys(doc) {
 		if _, twice := s.data[key]; twice || key == reservedRoot {
-			s.fail(contract.Pos{File: file, Line: 1, Col: 1}, "data: the key "+key+" is taken", "")
+			s.fail(problem.Pos{File: file, Line: 1, Col: 1}, "data: the key "+key+" is taken", "")
 			continue
 		}
 		s.data[key] = doc[key]
 	}
 }
 
-func (s *source) fail(pos contract.Pos, what, hint string) {
-	s.probs = append(s.probs, &contract.Problem{Pos: pos, What: what, Hint: hint})
+func (s *source) fail(pos problem.Pos, what, hint string) {
+	s.probs = append(s.probs, &problem.Problem{Pos: pos, What: what, Hint: hint})
 }
 
 // packageName returns a module's package path without the "data." prefix.
@@ -172,9 +173,9 @@ func packageName(m *ast.Module) string {
 	return strings.TrimPrefix(m.Package.Path.String(), "data.")
 }
 
-func posOf(l *ast.Location) contract.Pos {
+func posOf(l *ast.Location) problem.Pos {
 	if l == nil {
-		return contract.Pos{}
+		return problem.Pos{}
 	}
-	return contract.Pos{File: l.File, Line: l.Row, Col: l.Col}
+	return problem.Pos{File: l.File, Line: l.Row, Col: l.Col}
 }

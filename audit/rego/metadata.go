@@ -10,7 +10,8 @@ import (
 	"github.com/open-policy-agent/opa/v1/ast"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // entryPoint is the name of the set in which a rule returns its findings.
@@ -31,11 +32,11 @@ type pkg struct {
 }
 
 // describe lists the rules, sorted. A package that defines findings is a rule. Any other is a library, and must not state a severity.
-func (s *source) describe() ([]described, contract.Problems) {
+func (s *source) describe() ([]described, problem.Problems) {
 	var out []described
-	var probs contract.Problems
+	var probs problem.Problems
 	fail := func(l *ast.Location, what, hint string) {
-		probs = append(probs, &contract.Problem{Pos: posOf(l), What: what, Hint: hint})
+		probs = append(probs, &problem.Problem{Pos: posOf(l), What: what, Hint: hint})
 	}
 	for _, p := range s.packages() {
 		switch {
@@ -64,7 +65,7 @@ func (s *source) describe() ([]described, contract.Problems) {
 
 func (s *source) packages() []*pkg {
 	byName := map[string]*pkg{}
-	for _, file := range contract.SortedKeys(s.modules) {
+	for _, file := range sorted.Keys(s.modules) {
 		m := s.modules[file]
 		name := packageName(m)
 		p := byName[name]
@@ -83,7 +84,7 @@ func (s *source) packages() []*pkg {
 			}
 		}
 	}
-	return contract.Sorted(byName)
+	return sorted.Values(byName)
 }
 
 func ruleOf(p *pkg) (described, error) {

@@ -6,17 +6,17 @@ import (
 	"strings"
 
 	"github.com/open-policy-agent/opa/v1/ast"
+	oparego "github.com/open-policy-agent/opa/v1/rego"
 	"github.com/open-policy-agent/opa/v1/storage/inmem"
 
-	oparego "github.com/open-policy-agent/opa/v1/rego"
-
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // TestResult is the outcome of one test of a rule.
 type TestResult struct {
 	Name string // package and rule
-	Pos  contract.Pos
+	Pos  problem.Pos
 	Pass bool
 }
 
@@ -34,7 +34,7 @@ func Test(ctx context.Context, dirs []string) ([]TestResult, error) {
 	}
 	_, probs := s.describe()
 	var out []TestResult
-	for _, file := range contract.SortedKeys(s.modules) {
+	for _, file := range sorted.Keys(s.modules) {
 		m := s.modules[file]
 		seen := map[string]bool{}
 		for _, r := range m.Rules {
@@ -57,7 +57,7 @@ func Test(ctx context.Context, dirs []string) ([]TestResult, error) {
 		}
 	}
 	if len(out) == 0 && len(probs) == 0 {
-		probs = append(probs, &contract.Problem{What: "rules " + strings.Join(dirs, ", "), Got: "no test", Want: "one or more",
+		probs = append(probs, &problem.Problem{What: "rules " + strings.Join(dirs, ", "), Got: "no test", Want: "one or more",
 			Hint: fmt.Sprintf("write rules named test_… in a file that ends in %s", testSuffix)})
 	}
 	return out, probs.Err()

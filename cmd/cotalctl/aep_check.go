@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 	"github.com/cotalctl/cotalctl/wire/aep/check"
 )
 
@@ -63,5 +63,5 @@ func (c *aepCheckCmd) finding(line aepLine) string {
 	if c.json() {
 		return jsonLine(aepFinding{"cotalctl/aep-finding/v1", line.file, line.number, rule, line.err.Error()})
 	}
-	return answer.Clean(fmt.Sprintf("%s: %s: %v", line.place(), rule, line.err))
+	return textfmt.Clean(fmt.Sprintf("%s: %s: %v", line.place(), rule, line.err))
 }

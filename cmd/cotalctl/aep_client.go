@@ -13,8 +13,8 @@ import (
 	aepclient "github.com/cotalctl/cotalctl/broker/aep/client"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
-	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // aepDefaultURL is the default address of aep serve.
@@ -122,7 +122,7 @@ func (f aepEndpointFlags) tls() (*tls.Config, error) {
 }
 
 // aepNote prints a non-fatal error. It sanitizes the text, which may come from an agent or an endpoint.
-func (a *app) aepNote(err error) { fmt.Fprintf(a.stderr, "cotalctl: %s\n", answer.Clean(err.Error())) }
+func (a *app) aepNote(err error) { fmt.Fprintf(a.stderr, "cotalctl: %s\n", textfmt.Clean(err.Error())) }
 
 // aepClientError adds an exit code and a hint to an error of the AEP client.
 func aepClientError(err error) error {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/demo"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/login/service"
 )
 
 type aepDemoCmd struct {
@@ -24,7 +24,7 @@ func (aepDemoCmd) Help() string {
 }
 
 func (c *aepDemoCmd) Run(a *app) error {
-	log := service.NewLogBuffer(io.Discard) // the demo provokes warnings on purpose
+	log := daemon.NewLogBuffer(io.Discard) // the demo provokes warnings on purpose
 	defer log.Close(upWait)
 	serve := func(logins, dir, broker string) (demo.Instance, error) {
 		cmd := &aepServeCmd{Logins: logins, dirFlag: dirFlag{Dir: dir}, Listen: "127.0.0.1:-1", Broker: broker}
@@ -41,7 +41,7 @@ func (c *aepDemoCmd) Run(a *app) error {
 }
 
 // start starts an instance as serve does, but handles no signals, prints nothing and returns at once.
-func (c *aepServeCmd) start(a *app, log *service.LogBuffer) (demo.Instance, error) {
+func (c *aepServeCmd) start(a *app, log *daemon.LogBuffer) (demo.Instance, error) {
 	config, err := c.config(a, log)
 	if err != nil {
 		return demo.Instance{}, err

@@ -19,9 +19,9 @@ import (
 
 	aepclient "github.com/cotalctl/cotalctl/broker/aep/client"
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
-	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 type aepHookCmd struct {
@@ -136,7 +136,7 @@ func failHook(a *app, agent hooks.Agent, asks bool, err error) error {
 	if agent != hooks.GeminiCLI {
 		return &exit.Error{Code: exit.CodeFailed}
 	}
-	reply := map[string]string{"systemMessage": "cotalctl: " + answer.Clean(contract.Redact(err.Error()))}
+	reply := map[string]string{"systemMessage": "cotalctl: " + textfmt.Clean(problem.Redact(err.Error()))}
 	if asks {
 		reply["decision"] = "ask"
 	}

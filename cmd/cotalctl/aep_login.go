@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	yamledit "github.com/cotalctl/cotalctl/internal/learn/edit"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -193,7 +194,7 @@ func writeToken(path, token string, rules *login.Rules) error {
 	case !strings.HasPrefix(string(had), aepd.TokenPrefix) || knowsToken(rules, strings.TrimSpace(string(had))):
 		return exit.Refused(fmt.Errorf("%s exists, and would be overwritten", show.Path(path)), "move it away first")
 	}
-	return trust.ReplaceFile(path, []byte(token+"\n"))
+	return files.Replace(path, []byte(token+"\n"))
 }
 
 func knowsToken(rules *login.Rules, token string) bool {

@@ -11,11 +11,10 @@ import (
 
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
-	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/internal/show"
 )
 
@@ -70,7 +69,7 @@ func (c *aepServeCmd) Validate() error {
 
 func (c *aepServeCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
 
-func (c *aepServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
+func (c *aepServeCmd) serve(a *app, buffer *daemon.LogBuffer) (err error) {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
@@ -93,7 +92,7 @@ func (c *aepServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 }
 
 // config reads the flags. It creates no files, so a wrong flag leaves nothing behind.
-func (c *aepServeCmd) config(a *app, buffer *service.LogBuffer) (config aepd.Config, err error) {
+func (c *aepServeCmd) config(a *app, buffer *daemon.LogBuffer) (config aepd.Config, err error) {
 	config = aepd.Config{Server: c.Server, Anonymous: c.Anonymous, Replay: c.Replay, Buffer: buffer,
 		Log:  textLog(buffer, c.Verbose),
 		Load: func() (*login.Rules, error) { return c.file().load(a) }}

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -75,7 +75,7 @@ func aepEventText(e *aep.Event) string {
 	if e.Data != nil {
 		words = append(words, aepShort(string(e.Data), 200))
 	}
-	return answer.Clean(strings.Join(words, " "))
+	return textfmt.Clean(strings.Join(words, " "))
 }
 
 // aepWord shortens an agent's text, and quotes it if it could be mistaken for several columns.

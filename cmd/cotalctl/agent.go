@@ -11,8 +11,8 @@ import (
 	"sync"
 
 	"github.com/cotalctl/cotalctl/cotal"
-	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -175,7 +175,7 @@ func (r *agentRun) warn(err error) {
 	} else if err != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		fmt.Fprintln(r.app.stderr, "cotalctl: warning:", answer.Clean(err.Error()))
+		fmt.Fprintln(r.app.stderr, "cotalctl: warning:", textfmt.Clean(err.Error()))
 	}
 }
 

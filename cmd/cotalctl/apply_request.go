@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -42,7 +43,7 @@ func (c *applyCmd) target(a *app) (target.Target, error) {
 
 // checkTargetFlags refuses the flags of another target.
 func checkTargetFlags(a *app, chosen string) error {
-	for _, flag := range contract.SortedKeys(targetsOfFlag) {
+	for _, flag := range sorted.Keys(targetsOfFlag) {
 		switch targets := targetsOfFlag[flag]; {
 		case !a.given[flag] || slices.Contains(targets, chosen):
 		case flag == targets[0]:

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -142,7 +142,7 @@ func (c *auditCmd) writeBaseline(a *app, report *audit.Report) (*audit.Baseline,
 	if err := b.Write(&text); err != nil {
 		return nil, err
 	}
-	if err := trust.ReplaceFile(c.Write, text.Bytes()); err != nil {
+	if err := files.Replace(c.Write, text.Bytes()); err != nil {
 		return nil, err
 	}
 	fmt.Fprintf(a.stderr, "cotalctl: wrote %s: %d findings\n", c.Write, b.Len())

@@ -15,7 +15,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/batch"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
@@ -39,7 +41,7 @@ type ending struct{ space, kind, name string }
 func (r *batchRun) checkFile(all iter.Seq[batch.Line]) (n int, err error) {
 	r.ends = map[ending]int{}
 	check := &fileCheck{r, map[string]checkedSpace{}, map[string]int{}}
-	var problems contract.Problems
+	var problems problem.Problems
 	for line := range all {
 		l, err := parseBatchLine(line)
 		if err == nil {
@@ -56,12 +58,12 @@ func (r *batchRun) checkFile(all iter.Seq[batch.Line]) (n int, err error) {
 }
 
 // problems converts err to a list of problems. A problem without a position gets that of the line.
-func (l *batchLine) problems(err error) contract.Problems {
-	problems, ok := errors.AsType[contract.Problems](err)
-	if one, single := errors.AsType[*contract.Problem](err); !ok && single {
-		problems = contract.Problems{one}
+func (l *batchLine) problems(err error) problem.Problems {
+	problems, ok := errors.AsType[problem.Problems](err)
+	if one, single := errors.AsType[*problem.Problem](err); !ok && single {
+		problems = problem.Problems{one}
 	} else if !ok {
-		problems = contract.Problems{{What: err.Error(), Hint: hintOf(err)}}
+		problems = problem.Problems{{What: err.Error(), Hint: hintOf(err)}}
 	}
 	for _, p := range problems {
 		p.Pos = cmp.Or(p.Pos, l.pos)
@@ -70,7 +72,7 @@ func (l *batchLine) problems(err error) contract.Problems {
 }
 
 func (l *batchLine) problem(key, hint, format string, args ...any) error {
-	return &contract.Problem{Pos: cmp.Or(l.at[key], l.pos), What: fmt.Sprintf(format, args...), Hint: hint}
+	return &problem.Problem{Pos: cmp.Or(l.at[key], l.pos), What: fmt.Sprintf(format, args...), Hint: hint}
 }
 
 // check rejects arguments that the single command accepts but a batch does not.
@@ -111,7 +113,7 @@ func (l *batchLine) sameFile(key string, earlier int) error {
 
 func (f *fileCheck) files(l *batchLine) error {
 	outputs := l.outputs()
-	for _, key := range contract.SortedKeys(outputs) {
+	for _, key := range sorted.Keys(outputs) {
 		id := fileID(outputs[key])
 		if earlier := f.written[id]; earlier != 0 {
 			return l.sameFile(key, earlier)

@@ -7,7 +7,8 @@ import (
 	"math"
 
 	"github.com/cotalctl/cotalctl/internal/batch"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
@@ -16,9 +17,9 @@ import (
 type batchLine struct {
 	cmd    any // such as *mintCmd
 	params space.Params
-	pos    contract.Pos
-	at     map[string]contract.Pos // position of each value, by key
-	n      int                     // index from 0, not counting blank lines
+	pos    problem.Pos
+	at     map[string]problem.Pos // position of each value, by key
+	n      int                    // index from 0, not counting blank lines
 	result batch.Result
 
 	needs []*batchLine // the lines that provision the space and the holder of a mint line
@@ -83,7 +84,7 @@ func joinKeys(all ...map[string]any) map[string]any {
 
 // parseBatchLine parses a line. On error it still returns the parts that it could read.
 func parseBatchLine(line batch.Line) (*batchLine, error) {
-	l := &batchLine{pos: line.Pos, at: map[string]contract.Pos{}, result: batch.Result{Line: line.Pos.Line}}
+	l := &batchLine{pos: line.Pos, at: map[string]problem.Pos{}, result: batch.Result{Line: line.Pos.Line}}
 	if line.Err != nil {
 		return l, line.Err
 	}
@@ -91,11 +92,11 @@ func parseBatchLine(line batch.Line) (*batchLine, error) {
 	if root := source.Parse(report, line.Pos.File, line.Text); root.Given() {
 		l.read(root)
 	}
-	problems, _ := errors.AsType[contract.Problems](report.Err())
+	problems, _ := errors.AsType[problem.Problems](report.Err())
 	for _, p := range problems {
 		p.Pos.Line = l.pos.Line
 	}
-	for _, positions := range []map[string]contract.Pos{l.at, l.params.Inline.Pos} {
+	for _, positions := range []map[string]problem.Pos{l.at, l.params.Inline.Pos} {
 		for key, pos := range positions {
 			pos.Line = l.pos.Line
 			positions[key] = pos
@@ -105,7 +106,7 @@ func parseBatchLine(line batch.Line) (*batchLine, error) {
 }
 
 func (l *batchLine) read(root source.Node) {
-	names := contract.SortedKeys(batchCommands)
+	names := sorted.Keys(batchCommands)
 	if !root.Has("command") {
 		root.Fail(`key "command" is missing`, "", source.Known(names), "see cotalctl explain batch")
 	}
@@ -121,7 +122,7 @@ func (l *batchLine) read(root source.Node) {
 	var keys map[string]any
 	l.cmd, keys = newCommand(l)
 	keys["command"], keys["space"] = new(string), required{&l.result.Space}
-	names = contract.SortedKeys(keys)
+	names = sorted.Keys(keys)
 	m := root.Map(names...)
 	for _, key := range names {
 		if to, ok := keys[key].(required); ok {

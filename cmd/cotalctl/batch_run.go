@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/internal/batch"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
@@ -240,7 +240,7 @@ func (r *batchRun) finish(l *batchLine, changed bool, err error) {
 			result.Status = batch.Refused
 		}
 		first := lines(err)[0]
-		result.Error, result.Hint = contract.Redact(first.text), contract.Redact(first.hint)
+		result.Error, result.Hint = problem.Redact(first.text), problem.Redact(first.hint)
 		r.tell(l)
 	case !changed:
 		result.Status = batch.Unchanged
@@ -249,7 +249,7 @@ func (r *batchRun) finish(l *batchLine, changed bool, err error) {
 	default:
 		result.Status = batch.Done
 	}
-	result.Space = contract.Redact(result.Space)
+	result.Space = problem.Redact(result.Space)
 	r.report.Add(l.n, *result)
 }
 

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/batch"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 func (r *batchRun) fit() *space.FitRequest { return new(r.before(r.app, "batch", r.Timeout)) }
@@ -167,7 +167,7 @@ func (f *batchFiles) commit() {
 	mints, _ := f.mints()
 	written := mints.Commit(slices.DeleteFunc(slices.Clone(f.minted), func(m *space.Minted) bool { return m.Kept }))
 	errs := make([]error, len(f.lines))
-	var contexts []trust.File
+	var contexts []files.File
 	var of []int
 	for i, m := range f.minted {
 		if !m.Kept {
@@ -182,10 +182,10 @@ func (f *batchFiles) commit() {
 			continue
 		}
 		if old, _ := source.ReadFile(c.contextPath()); !bytes.Equal(old, text) {
-			contexts, of = append(contexts, trust.File{Path: c.contextPath(), Data: text}), append(of, i)
+			contexts, of = append(contexts, files.File{Path: c.contextPath(), Data: text}), append(of, i)
 		}
 	}
-	for n, err := range trust.ReplaceFiles(contexts) {
+	for n, err := range files.ReplaceAll(contexts) {
 		errs[of[n]] = err
 	}
 	for i, l := range f.lines {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/batch"
 	"github.com/cotalctl/cotalctl/internal/embedded"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -166,7 +167,7 @@ func TestBatchKilled(t *testing.T) {
 			func(text string) string { return text[strings.Index(text, "*****"):] },
 		} {
 			path := f.creds(0, agent)
-			left, _ := trust.Leftover(path)
+			left, _ := files.Leftover(path)
 			text, err := os.ReadFile(path)
 			natstest.OK(t, errors.Join(err, os.WriteFile(left, []byte(keep(string(text))), 0o600), os.Remove(path)))
 		}

@@ -5,13 +5,13 @@ import (
 	"path/filepath"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 	"github.com/cotalctl/cotalctl/internal/login/setup"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 // readerCredential loads the credential for reading the rows that rules require under "must".
@@ -58,7 +58,7 @@ func (c *calloutProvisionCmd) mintReader(a *app, plan *setup.Plan) error {
 		err = setup.Ignore(c.Out, keys.ReaderFile)
 	}
 	if err == nil {
-		err = trust.ReplaceFile(filepath.Join(c.Out, keys.ReaderFile), m.Text)
+		err = files.Replace(filepath.Join(c.Out, keys.ReaderFile), m.Text)
 	}
 	plan.Applied = plan.Applied || err == nil
 	return err

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/service"
@@ -55,7 +56,7 @@ func (c *calloutServeCmd) Validate() error {
 
 func (c *calloutServeCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
 
-func (c *calloutServeCmd) serve(a *app, buffer *service.LogBuffer) error {
+func (c *calloutServeCmd) serve(a *app, buffer *daemon.LogBuffer) error {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
@@ -84,7 +85,7 @@ func (c *calloutServeCmd) serve(a *app, buffer *service.LogBuffer) error {
 	return s.Run(ctx, servers, append(options, connect.Reach(nats.DefaultTimeout)), attrs...)
 }
 
-func (c *calloutServeCmd) service(a *app, log *slog.Logger, buffer *service.LogBuffer) (*service.Service, error) {
+func (c *calloutServeCmd) service(a *app, log *slog.Logger, buffer *daemon.LogBuffer) (*service.Service, error) {
 	k, err := keys.Read(c.Keys)
 	if err != nil {
 		return nil, err

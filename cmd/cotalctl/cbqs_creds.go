@@ -13,9 +13,9 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cbqs/native"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -59,7 +59,7 @@ func (c *cbqsCredsCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if err := trust.ReplaceFile(out, text); err != nil {
+	if err := files.Replace(out, text); err != nil {
 		return err
 	}
 	fmt.Fprintf(a.stderr, "cotalctl: wrote %s for user %s, valid from %s to %s\n", out, claims.Subject,

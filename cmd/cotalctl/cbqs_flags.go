@@ -18,8 +18,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 	"github.com/cotalctl/cotalctl/wire/cbqs/dial"
 )
@@ -60,7 +60,7 @@ func updateCBQSDefaults(edit func(*cbqsDefaults)) error {
 	if err != nil {
 		return err
 	}
-	return trust.ReplaceFile(cbqsDefaultsFile, append(text, '\n'))
+	return files.Replace(cbqsDefaultsFile, append(text, '\n'))
 }
 
 // cbqsChainFlag names where snapshots come from.

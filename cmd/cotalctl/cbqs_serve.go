@@ -11,9 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
 	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -77,7 +76,7 @@ func (c *cbqsServeCmd) Validate() error {
 
 func (c *cbqsServeCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
 
-func (c *cbqsServeCmd) serve(a *app, buffer *service.LogBuffer) error {
+func (c *cbqsServeCmd) serve(a *app, buffer *daemon.LogBuffer) error {
 	trial, err := c.isTrial()
 	if err != nil {
 		return err
@@ -136,7 +135,7 @@ func (c *cbqsServeCmd) run(life context.Context, config cbqsd.Config) error {
 }
 
 // config reads the flags. It creates no files, so a wrong flag leaves nothing behind.
-func (c *cbqsServeCmd) config(a *app, buffer *service.LogBuffer, trial bool) (config cbqsd.Config, err error) {
+func (c *cbqsServeCmd) config(a *app, buffer *daemon.LogBuffer, trial bool) (config cbqsd.Config, err error) {
 	config = cbqsd.Config{Takeover: c.Takeover, Provider: c.Provider, ChainInstance: c.ChainInstance, BlockTime: c.BlockTime,
 		Version: toolVersion(), Buffer: buffer, Log: textLog(buffer, c.Verbose)}
 	config.Limits.Connections = c.Connections

@@ -19,11 +19,11 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
 	"github.com/cotalctl/cotalctl/broker/cbqs/refchain"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/identity/local"
 	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -110,10 +110,10 @@ func writeTrialCertificate(now time.Time) error {
 	if err != nil {
 		return err
 	}
-	if err := trust.ReplaceFile(trialCA, ca.PEM); err != nil {
+	if err := files.Replace(trialCA, ca.PEM); err != nil {
 		return err
 	}
-	return trust.ReplaceFile(trialCert, slices.Concat(leaf.PEM, leaf.KeyPEM))
+	return files.Replace(trialCert, slices.Concat(leaf.PEM, leaf.KeyPEM))
 }
 
 // findChain joins the reference chain of this folder, or runs it, at the same address as before if that is free.
@@ -133,7 +133,7 @@ func (s *cbqsSite) findChain() (instance cbqs.ID, err error) {
 		return instance, err
 	}
 	s.chainURL, instance = s.chain.URL, s.chain.Info().ChainInstanceID
-	return instance, trust.ReplaceFile(trialChainURL, fmt.Appendln(nil, s.chainURL, instance))
+	return instance, files.Replace(trialChainURL, fmt.Appendln(nil, s.chainURL, instance))
 }
 
 // provide registers the writer's endpoint on the chain as the provider's only one, so that the folder's other commands find it.

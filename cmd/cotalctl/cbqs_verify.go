@@ -12,8 +12,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/evidence"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -160,7 +160,7 @@ func (c *cbqsVerifyCmd) conclude(r *evidence.Result) error {
 	if err != nil {
 		return err
 	}
-	return trust.ReplaceFile(c.Anchor, append(text, '\n'))
+	return files.Replace(c.Anchor, append(text, '\n'))
 }
 
 func (c *cbqsVerifyCmd) printResult(w io.Writer, r *evidence.Result) error {

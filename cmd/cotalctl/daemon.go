@@ -15,16 +15,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/net/netutil"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 // withServiceLog runs a service with a log that never blocks it.
-func withServiceLog(a *app, serve func(*app, *service.LogBuffer) error) error {
+func withServiceLog(a *app, serve func(*app, *daemon.LogBuffer) error) error {
 	signal.Ignore(syscall.SIGPIPE) // otherwise a closed log pipe kills the process
-	buffer := service.NewLogBuffer(a.stderr)
+	buffer := daemon.NewLogBuffer(a.stderr)
 	slog.SetDefault(slog.New(slog.NewJSONHandler(buffer, nil)))
 	err := serve(a, buffer)
 	if !buffer.Close(time.Second) {
@@ -75,7 +74,7 @@ func (p *probeListener) serve(handler http.Handler) (err error) {
 
 // away reports the process as healthy but not ready, while its space is being moved or restored.
 func (p *probeListener) away() error {
-	return p.serve(service.Probes(prometheus.Gatherers{}, func() bool { return true }, func() bool { return false }))
+	return p.serve(daemon.Probes(prometheus.Gatherers{}, func() bool { return true }, func() bool { return false }))
 }
 
 func (p *probeListener) close() {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // leastEvery is the shortest interval of --watch, because each round queries every server.
@@ -24,7 +24,7 @@ func (c *doctorCmd) check(a *app) error {
 	if err := checkCounts(a.given["servers"], c.Servers, c.Cluster); err != nil {
 		return err
 	}
-	for _, name := range contract.SortedKeys(c.Address) {
+	for _, name := range sorted.Keys(c.Address) {
 		if err := checkAddress(name, c.Address[name]); err != nil {
 			return err
 		}

@@ -14,11 +14,11 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 // maxSnapshot limits the size of a snapshot file. The doctor gathers at most 64 MiB of replies, which grow when saved.
@@ -36,7 +36,7 @@ func (a *app) readSnapshot(path string) (*doctor.Snapshot, error) {
 	}
 	var head struct{ Schema string }
 	if json.Unmarshal(data, &head) == nil && head.Schema != doctor.SnapshotSchema {
-		return nil, &contract.Problem{What: show.Path(path) + ": schema", Got: strconv.Quote(head.Schema), Want: strconv.Quote(doctor.SnapshotSchema), Hint: hintSnapshot}
+		return nil, &problem.Problem{What: show.Path(path) + ": schema", Got: strconv.Quote(head.Schema), Want: strconv.Quote(doctor.SnapshotSchema), Hint: hintSnapshot}
 	}
 	s, err := doctor.ReadSnapshot(bytes.NewReader(data))
 	if err == nil {
@@ -46,7 +46,7 @@ func (a *app) readSnapshot(path string) (*doctor.Snapshot, error) {
 	if !known {
 		return nil, exit.Failed(fmt.Errorf("%s: %w", show.Path(path), err), hintSnapshot)
 	}
-	return nil, &contract.Problem{Pos: source.At(show.Path(path), data, at), What: err.Error(), Hint: hintSnapshot}
+	return nil, &problem.Problem{Pos: source.At(show.Path(path), data, at), What: err.Error(), Hint: hintSnapshot}
 }
 
 var unknownField = regexp.MustCompile(`unknown field ("(?:[^"\\]|\\.)*")`)
@@ -87,7 +87,7 @@ func snapshotTarget(path string) error {
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular():
-		return &contract.Problem{What: what, Got: "no regular file", Want: "a new file, or a snapshot to replace", Hint: "name another file"}
+		return &problem.Problem{What: what, Got: "no regular file", Want: "a new file, or a snapshot to replace", Hint: "name another file"}
 	}
 	data, err := source.ReadFileUpTo(path, maxSnapshot)
 	if err != nil {
@@ -96,7 +96,7 @@ func snapshotTarget(path string) error {
 	data, _ = source.Text(path, data) // a file that is not text is refused below
 	var head struct{ Schema string }
 	if err := json.Unmarshal(data, &head); err != nil || !strings.HasPrefix(head.Schema, "cotalctl/snapshot/") {
-		return &contract.Problem{What: what, Got: "a file that is no snapshot", Want: "a new file, or a snapshot to replace",
+		return &problem.Problem{What: what, Got: "a file that is no snapshot", Want: "a new file, or a snapshot to replace",
 			Hint: "name another file, or remove it first"}
 	}
 	return nil
@@ -111,7 +111,7 @@ func (c *doctorCmd) writeSnapshot(a *app, s *doctor.Snapshot) error {
 	if text.Len() > maxSnapshot {
 		return exit.Failed(fmt.Errorf("snapshot, got %d bytes, want at most %d, which --from reads", text.Len(), maxSnapshot), "the report is complete, but the snapshot was not saved")
 	}
-	if err := trust.ReplaceFile(c.Snapshot, text.Bytes()); err != nil {
+	if err := files.Replace(c.Snapshot, text.Bytes()); err != nil {
 		return err
 	}
 	if !c.Watch {

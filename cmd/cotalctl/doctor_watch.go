@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // watch shows what each round finds until a signal ends it, with the exit code of the last round.
@@ -108,7 +108,7 @@ func (w *viewed) why() string {
 	if l.hint != "" {
 		l.text += "; hint: " + l.hint
 	}
-	return contract.Redact(l.text)
+	return problem.Redact(l.text)
 }
 
 // clock formats a time for the screen; stamp formats one for a log.

@@ -11,9 +11,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -34,9 +34,9 @@ func (a *app) report(err error) int {
 		return code
 	}
 	for _, line := range lines(err) {
-		fmt.Fprintf(a.stderr, "cotalctl: error: %s\n", escaped(contract.Redact(line.text)))
+		fmt.Fprintf(a.stderr, "cotalctl: error: %s\n", escaped(problem.Redact(line.text)))
 		if line.hint != "" {
-			fmt.Fprintf(a.stderr, "cotalctl: hint: %s\n", escaped(contract.Redact(line.hint)))
+			fmt.Fprintf(a.stderr, "cotalctl: hint: %s\n", escaped(problem.Redact(line.hint)))
 		}
 	}
 	return code
@@ -84,7 +84,7 @@ const mostLines = 200
 type messageLine struct{ text, hint string }
 
 func lines(err error) []messageLine {
-	var problems contract.Problems
+	var problems problem.Problems
 	if errors.As(err, &problems) {
 		out := make([]messageLine, 0, min(len(problems), mostLines+1))
 		for i, p := range source.CausesFirst(problems) {
@@ -102,7 +102,7 @@ func lines(err error) []messageLine {
 func hintOf(err error) string {
 	var (
 		coded   *exit.Error
-		problem *contract.Problem
+		problem *problem.Problem
 		hinted  interface{ Hint() string }
 		path    *fs.PathError
 	)
@@ -111,8 +111,8 @@ func hintOf(err error) string {
 		return coded.Hint
 	case errors.As(err, &problem) && problem.Hint != "":
 		return problem.Hint
-	case trust.HintOf(err) != "":
-		return trust.HintOf(err)
+	case exit.HintOf(err) != "":
+		return exit.HintOf(err)
 	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
 		return "the file system is full: free some space and run it again"
 	case errors.Is(err, syscall.EFBIG):

@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // userFlags are the flags of explain that apply only to a question about a user.
@@ -99,7 +100,7 @@ func (c *explainCmd) printNeeds(a *app, call calls.Call) error {
 	for _, n := range d.WouldNeed {
 		needs = append(needs, n.String())
 	}
-	s.Line(answer.Bold, call.String())
+	s.Line(textfmt.Bold, call.String())
 	s.Field("needs", needs...)
 	s.Field("note", strings.Split(d.Cause, "\n")...)
 	s.Field("do", strings.Split(d.Mend, "\n")...)

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/answer/pasted"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // explainError explains each different error in a pasted text.
@@ -68,7 +69,7 @@ func (c *explainCmd) printAnswers(a *app, answers []pasted.Answer) error {
 	}
 	s := a.screen()
 	if len(answers) > 1 {
-		s.Line(answer.Bold, fmt.Sprintf("%d different errors", len(answers)))
+		s.Line(textfmt.Bold, fmt.Sprintf("%d different errors", len(answers)))
 	}
 	for _, p := range answers {
 		if len(answers) > 1 {

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	shipped "github.com/cotalctl/cotalctl/fixtures"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/fixtures"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
@@ -51,7 +51,7 @@ func (f fixturesFlags) build(a *app) (*fixtures.Set, error) {
 // refusedByContract gives exit code 3 to fixtures that differ from their declaration. Other errors, such as a contract without fixtures,
 // keep code 1.
 func refusedByContract(err error) error {
-	var problems contract.Problems
+	var problems problem.Problems
 	if errors.As(err, &problems) {
 		return exit.Refused(err, "")
 	}
@@ -109,7 +109,7 @@ func (c *fixturesVerifyCmd) installed(a *app, err error) bool {
 }
 
 // printCompared prints the verdict. The table above it is the same whether or not the files differ.
-func printCompared(w io.Writer, dir string, set *fixtures.Set, problems contract.Problems) error {
+func printCompared(w io.Writer, dir string, set *fixtures.Set, problems problem.Problems) error {
 	if len(problems) == 0 {
 		_, err := fmt.Fprintf(w, "%s: %d files, each what the contract gives\n", dir, len(set.Files))
 		return err
@@ -133,7 +133,7 @@ func (c *fixturesUpdateCmd) Run(a *app) error {
 		return err
 	}
 	changed, err := set.Write(show.Path(c.Path))
-	var problem *contract.Problem
+	var problem *problem.Problem
 	if errors.As(err, &problem) {
 		return exit.Refused(err, "")
 	}

@@ -9,8 +9,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
@@ -43,7 +44,7 @@ func checkCounts(given bool, servers int, clusters map[string]int) error {
 	if given && servers < 1 {
 		return exit.Usage(fmt.Errorf("--servers, got %d, want at least 1", servers), "leave it out to have the servers counted")
 	}
-	for _, name := range contract.SortedKeys(clusters) {
+	for _, name := range sorted.Keys(clusters) {
 		if name == "" || clusters[name] < 1 {
 			return exit.Usage(fmt.Errorf("--cluster %q, got %d servers, want a name and at least 1", name, clusters[name]), "")
 		}
@@ -71,7 +72,7 @@ func checkReason(reason string) error {
 		return exit.Usage(fmt.Errorf("--skip-doctor, got a reason of %d characters, want %d to %d", n, leastReason, mostReason), hint)
 	case !utf8.ValidString(reason) || strings.ContainsFunc(reason, func(r rune) bool { return !unicode.IsPrint(r) }):
 		return exit.Usage(errors.New("--skip-doctor, got characters that cannot be printed, want one line of text"), hint)
-	case contract.Redact(reason) != reason:
+	case problem.Redact(reason) != reason:
 		return exit.Usage(errors.New("--skip-doctor, got a seed or a JWT in the reason, which goes into a log"), hint)
 	}
 	return nil

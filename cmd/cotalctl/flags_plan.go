@@ -6,11 +6,11 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // planFlags are shared by all commands that change a space.
@@ -82,8 +82,8 @@ func (f planFlags) print(w io.Writer, plan planDocument) error {
 	if plan.Space != "" {
 		of = "space " + plan.Space
 	}
-	fmt.Fprintf(w, "%s: %s %s", of, describe.Count(len(plan.Actions), "action"), verb)
-	for _, k := range contract.SortedKeys(count) {
+	fmt.Fprintf(w, "%s: %s %s", of, textfmt.Count(len(plan.Actions), "action"), verb)
+	for _, k := range sorted.Keys(count) {
 		fmt.Fprintf(w, ", %d %s", count[k], k)
 	}
 	fmt.Fprintln(w)

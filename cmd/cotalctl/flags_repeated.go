@@ -8,7 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // warnRepeated warns of a flag that takes one value, or a key of --set, that is given again with another value. The last one counts.
@@ -24,7 +24,7 @@ func warnRepeated(w io.Writer, path []*kong.Path) {
 		}
 		if earlier, again := last[name]; again && earlier != value {
 			text := fmt.Sprintf("%s is given twice, as %q and as %q; the last one counts", name, shown(name, earlier), shown(name, value))
-			fmt.Fprintf(w, "cotalctl: warning: %s\n", escaped(contract.Redact(text)))
+			fmt.Fprintf(w, "cotalctl: warning: %s\n", escaped(problem.Redact(text)))
 		}
 		last[name] = value
 	}

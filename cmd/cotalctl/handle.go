@@ -11,6 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/wire"
@@ -133,14 +135,14 @@ func (a *app) readHandle(file string) (*wire.Handle, error) {
 }
 
 // placed returns the file position of a JSON path in a handle.
-func placed(file string, h *wire.Handle, path string) contract.Pos {
+func placed(file string, h *wire.Handle, path string) problem.Pos {
 	line, col := h.Place(path)
-	return contract.Pos{File: file, Line: line, Col: col}
+	return problem.Pos{File: file, Line: line, Col: col}
 }
 
 // input combines the handle's parameters with those of --set, which must not name another holder.
 func (c *handleCompileCmd) input(h *wire.Handle, profile *contract.Profile, conferral *wire.Conferral) (compile.Input, error) {
-	in := compile.Input{Values: conferral.Params, Pos: map[string]contract.Pos{}}
+	in := compile.Input{Values: conferral.Params, Pos: map[string]problem.Pos{}}
 	for param, path := range conferral.Paths {
 		if pos := placed(c.File, h, path); pos.Line > 0 {
 			in.Pos[param] = pos
@@ -150,7 +152,7 @@ func (c *handleCompileCmd) input(h *wire.Handle, profile *contract.Profile, conf
 	if err != nil {
 		return in, exit.Usage(err, "")
 	}
-	for _, name := range contract.SortedKeys(set) {
+	for _, name := range sorted.Keys(set) {
 		given, signed := in.Values[name]
 		switch {
 		case !signed:
@@ -237,10 +239,10 @@ func (c *handleCheckCmd) Run(a *app) error {
 		return exit.Usage(fmt.Errorf("chain, got %d handles, want at most %d", len(c.Chain), wire.MaxChain), "")
 	}
 	handles := make([]*wire.Handle, len(c.Chain))
-	var errs contract.Problems
+	var errs problem.Problems
 	for i, file := range c.Chain {
 		h, err := a.readHandle(file)
-		var problems contract.Problems
+		var problems problem.Problems
 		switch {
 		case errors.As(err, &problems):
 			errs = append(errs, problems...)

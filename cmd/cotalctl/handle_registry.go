@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -165,9 +165,9 @@ func faults(file string, err error) error {
 	if !ok {
 		return err
 	}
-	var out contract.Problems
+	var out problem.Problems
 	for _, f := range list {
-		out = append(out, &contract.Problem{Pos: contract.Pos{File: file, Line: f.Line, Col: f.Col}, What: "contract-invalid: " + f.Message(),
+		out = append(out, &problem.Problem{Pos: problem.Pos{File: file, Line: f.Line, Col: f.Col}, What: "contract-invalid: " + f.Message(),
 			Hint: f.Hint})
 	}
 	return out.Err()

@@ -11,9 +11,9 @@ import (
 
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -90,7 +90,7 @@ func (a *app) readDraft(file string, defaults map[string]any) ([]byte, error) {
 		return text, err
 	}
 	text = slices.Clip(text[:bytes.LastIndexByte(text, '}')])
-	for _, name := range contract.SortedKeys(defaults) {
+	for _, name := range sorted.Keys(defaults) {
 		if given[name] == nil {
 			value, _ := json.Marshal(defaults[name]) // a string or a number
 			text = fmt.Appendf(text, ",%q:%s", name, value)

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cotal"
-	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -88,7 +88,7 @@ func messageText(m *cotal.Message) string {
 			words = append(words, "[artifact "+p.Artifact.Name+" "+p.Artifact.Digest+"]")
 		}
 	}
-	return answer.Clean(strings.Join(words, " "))
+	return textfmt.Clean(strings.Join(words, " "))
 }
 
 // received is the JSON form of a message.

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/learn"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // check names every recorded operation that the policy would refuse.
@@ -33,7 +33,7 @@ func (l *lesson) check(a *app, seen record.Seen) error {
 		printLines(a.stdout, "  hint: "+l.commandLine()+" adds the missing lines")
 	}
 	_, operations := seen.Totals()
-	fmt.Fprintf(a.stdout, "%d of %s would be refused%s\n", len(refusals), describe.Count(operations, "operation"), partialMark(seen))
+	fmt.Fprintf(a.stdout, "%d of %s would be refused%s\n", len(refusals), textfmt.Count(operations, "operation"), partialMark(seen))
 	return learnExit(seen, refusals != nil)
 }
 

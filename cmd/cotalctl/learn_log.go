@@ -9,14 +9,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/learn"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
 	"github.com/cotalctl/cotalctl/internal/learn/tracelog"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 const logHint = "name a log of nats-server; to watch a program: cotalctl learn -- PROGRAM"
@@ -85,7 +84,7 @@ func copyLog(to io.Writer, path string, from io.Reader) error {
 func (c *learnCmd) refuseLog(s tracelog.Summary, seen record.Seen) error {
 	switch {
 	case s.Logged == 0:
-		return exit.Failed(partialError(seen, "found no log line of nats-server in "+describe.Count(s.Lines, "line")), logHint)
+		return exit.Failed(partialError(seen, "found no log line of nats-server in "+textfmt.Count(s.Lines, "line")), logHint)
 	case s.Traced+s.Violations == 0 && s.Others > 0:
 		return exit.Failed(partialError(seen, "the log has no operation of "+strings.Join(c.User, " or ")), "its users: "+s.Users())
 	case s.Traced+s.Violations == 0:
@@ -99,8 +98,8 @@ func (c *learnCmd) refuseLog(s tracelog.Summary, seen record.Seen) error {
 
 func (c *learnCmd) describeLog(w io.Writer, s tracelog.Summary, seen record.Seen) {
 	connections, operations := seen.Totals()
-	fmt.Fprintf(w, "read %s: %s, %s\n", describe.Count(s.Lines, "line"), describe.Count(connections, "connection"),
-		describe.Count(operations, "operation"))
+	fmt.Fprintf(w, "read %s: %s, %s\n", textfmt.Count(s.Lines, "line"), textfmt.Count(connections, "connection"),
+		textfmt.Count(operations, "operation"))
 	if s.Traced == 0 {
 		fmt.Fprintln(w, "cotalctl: note: the log has no trace, so it shows neither what was allowed nor what would follow a refusal")
 	}
@@ -129,7 +128,7 @@ func listRefused(w io.Writer, seen record.Seen) {
 		for _, op := range p.Operations {
 			if op.Refused > 0 {
 				what := strings.TrimSpace(fmt.Sprintln(op.Kind, op.Subject, op.Queue))
-				fmt.Fprintf(w, "  %s, %s\n", answer.Clean(who+what), describe.Count(op.Refused, "time"))
+				fmt.Fprintf(w, "  %s, %s\n", textfmt.Clean(who+what), textfmt.Count(op.Refused, "time"))
 			}
 		}
 	}
@@ -144,7 +143,7 @@ func warnSharedNames(w io.Writer, seen record.Seen) {
 	for _, name := range slices.Sorted(maps.Keys(users)) {
 		if name != "" && len(users[name]) > 1 {
 			fmt.Fprintf(w, "cotalctl: warning: the users %s have the same client name, %s, and may share a profile; --user separates them\n",
-				answer.Clean(describe.Some(users[name], 5)), answer.Clean(name))
+				textfmt.Clean(textfmt.Some(users[name], 5)), textfmt.Clean(name))
 		}
 	}
 }

@@ -7,11 +7,12 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/learn"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // printResult shows the new lines, and all that the user should know before they are written.
@@ -35,7 +36,7 @@ func (l *lesson) printResult(a *app, r *learn.Result, seen record.Seen) {
 		printLines(out, "  "+line)
 	}
 	for _, p := range r.Profiles {
-		fmt.Fprintf(out, "profile %s: %s granted, %d beyond those used, %d with wildcards\n", p.Name, describe.Count(p.Grants, "subject"),
+		fmt.Fprintf(out, "profile %s: %s granted, %d beyond those used, %d with wildcards\n", p.Name, textfmt.Count(p.Grants, "subject"),
 			p.Unused, p.Wildcards)
 	}
 	printLeftOut(out, r.Left)
@@ -53,7 +54,7 @@ func (l *lesson) printResult(a *app, r *learn.Result, seen record.Seen) {
 
 // noteUnusedValues warns of a --set that may be mistyped: the intended token then stays as it is, or becomes *.
 func (l *lesson) noteUnusedValues(r *learn.Result) {
-	for _, name := range contract.SortedKeys(l.holder.Values) {
+	for _, name := range sorted.Keys(l.holder.Values) {
 		if !bytes.Contains(r.Data, []byte("{"+name+"}")) {
 			r.Notes = append(r.Notes, fmt.Sprintf("--set %s had no effect: no new line contains its value", name))
 		}
@@ -72,7 +73,7 @@ func printLeftOut(out io.Writer, left []learn.Refusal) {
 		operations[reason] = append(operations[reason], r.Operation)
 	}
 	for _, r := range reasons {
-		printLines(out, "not granted to "+r.Profile+": "+describe.Some(operations[r], 5), "  why: "+r.Why)
+		printLines(out, "not granted to "+r.Profile+": "+textfmt.Some(operations[r], 5), "  why: "+r.Why)
 		if r.Hint != "" {
 			printLines(out, "  hint: "+r.Hint)
 		}
@@ -114,12 +115,12 @@ func (l *lesson) document(r *learn.Result, seen record.Seen, written bool) map[s
 		questions = append(questions, object{"profile": q.Profile, "topic": q.Topic, "text": q.Text})
 	}
 	for _, x := range r.Left {
-		refused = append(refused, object{"profile": x.Profile, "line": x.Pos.Line, "operation": contract.Redact(x.Operation),
-			"denied": x.Denied, "why": contract.Redact(x.Why)})
+		refused = append(refused, object{"profile": x.Profile, "line": x.Pos.Line, "operation": problem.Redact(x.Operation),
+			"denied": x.Denied, "why": problem.Redact(x.Why)})
 	}
 	partial := []string{}
 	for _, reason := range seen.Partial {
-		partial = append(partial, contract.Redact(reason))
+		partial = append(partial, problem.Redact(reason))
 	}
 	_, operations := seen.Totals()
 	return object{"schema": "cotalctl/learn/v1", "policy": l.Policy, "operations": operations, "complete": len(partial) == 0,

@@ -7,10 +7,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/learn/unused"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // unusedFlags are the flags of learn that only --unused takes.
@@ -61,7 +61,7 @@ func (c *learnCmd) unused(a *app) error {
 	}
 	span := c.For.duration()
 	fmt.Fprintf(a.stderr, "cotalctl: watching account %s for %s; Ctrl-C gives the result so far\n",
-		answer.Clean(w.Account()), unused.Span(span))
+		textfmt.Clean(w.Account()), unused.Span(span))
 	fmt.Fprintln(a.stderr, `cotalctl: note: the first request to a watched subject without a service times out, instead of "no responders"`)
 	fmt.Fprintln(a.stderr, "cotalctl: note: a pull consumer may deliver to the watcher if its client has gone "+
 		"and used a custom inbox prefix that the files do not show")

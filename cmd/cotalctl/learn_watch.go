@@ -12,13 +12,14 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/learn/program"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
 	"github.com/cotalctl/cotalctl/internal/learn/relay"
 	"github.com/cotalctl/cotalctl/internal/learn/sandbox"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // The steps of stopping a program. Together they are shorter than grace.
@@ -74,7 +75,7 @@ func (c *learnCmd) again(command []string) string {
 }
 
 func (w *relayRun) note(text string) {
-	fmt.Fprintf(w.a.stderr, "cotalctl: %s\n", escaped(contract.Redact(text)))
+	fmt.Fprintf(w.a.stderr, "cotalctl: %s\n", escaped(problem.Redact(text)))
 }
 
 func (w *relayRun) run(policy *contract.Contract, profile string) (err error) {
@@ -165,7 +166,7 @@ func (w *relayRun) runProgram(signals <-chan os.Signal) error {
 	leftChild := ended && p.LeftChild(drainTime)
 	if open := w.relay.Drain(drainTime); open > 0 {
 		w.record.MarkPartial(fmt.Sprintf("%s ended with %s still open, perhaps by a child process; keep it in the foreground, or use --listen",
-			name, describe.Count(open, "connection")))
+			name, textfmt.Count(open, "connection")))
 	} else if leftChild {
 		w.record.MarkPartial(name + " left a process running, which was not watched to its end; keep it in the foreground, or use --listen")
 	}
@@ -195,13 +196,13 @@ func (w *relayRun) summary(took time.Duration) error {
 	}
 	connections, operations := seen.Totals()
 	fmt.Fprintf(w.a.stderr, "watched %s for %s: %s, %s\n", escaped(what), took.Round(10*time.Millisecond),
-		describe.Count(connections, "connection"), describe.Count(operations, "operation"))
+		textfmt.Count(connections, "connection"), textfmt.Count(operations, "operation"))
 	if missing := sandbox.Missing(seen); w.Server == "" && len(missing) > 0 {
-		w.note("missing on the embedded broker: " + describe.Some(missing, 10))
+		w.note("missing on the embedded broker: " + textfmt.Some(missing, 10))
 		w.note("hint: declare streams and buckets in " + w.Policy + ", or use --server with a server that has what the program needs")
 	}
 	if stores := sandbox.Conflicts(seen); w.Server == "" && len(stores) > 0 {
-		w.note("the program could not create " + describe.Some(stores, 10) + ", which the embedded broker has with other settings")
+		w.note("the program could not create " + textfmt.Some(stores, 10) + ", which the embedded broker has with other settings")
 		w.note("hint: apply also creates the stores of " + w.Policy + ", so remove the call or use the same settings; " +
 			"a kv line that writes only some keys turns off allow_rollup_hdrs")
 	}

@@ -13,12 +13,13 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/learn"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // lesson compares the recorded operations, from the relay or from a log, with the policy, and extends the policy.
@@ -54,7 +55,7 @@ func (c *learnCmd) openLesson(program, repeat string) (*lesson, error) {
 	}
 	if name := l.holder.Profile; c.Check && name != "" && l.policy.Contract.Profiles[name] == nil {
 		return nil, exit.Usage(fmt.Errorf("%s has no profile %s to check", c.Policy, name),
-			"name one with --profile: "+describe.Some(contract.DeclaredProfiles(l.policy.Contract), 10))
+			"name one with --profile: "+textfmt.Some(contract.DeclaredProfiles(l.policy.Contract), 10))
 	}
 	if !c.Check {
 		if err := l.policy.Writable(); err != nil {
@@ -105,10 +106,10 @@ func (l *lesson) reload() error {
 
 // newRecord returns the record to fill. If program is set, all connections belong to it.
 func (l *lesson) newRecord(program string) *record.Record {
-	keep := contract.Sorted(l.holder.Values)
+	keep := sorted.Values(l.holder.Values)
 	if c := l.policy.Contract; c != nil && l.holder.Profile == "" {
 		for _, u := range c.Users {
-			keep = append(keep, contract.Sorted(u.Values)...)
+			keep = append(keep, sorted.Values(u.Values)...)
 		}
 	}
 	return record.New(record.Options{Program: program, Keep: keep, Observe: l.judge.Observe})

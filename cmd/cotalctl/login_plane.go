@@ -6,9 +6,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/access"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // ledgerResource is the bucket of Cotal's credential rows.
@@ -41,7 +41,7 @@ func (p planeLedger) Revoke(ctx context.Context, name string, refs []login.Ref) 
 		in.Rows = append(in.Rows, ref.Key)
 	}
 	out, err := api.RevokeLogin.Call(ctx, client, in)
-	for _, key := range contract.SortedKeys(out.Rows) {
+	for _, key := range sorted.Keys(out.Rows) {
 		rows = append(rows, access.Row{Ref: login.Ref{Resource: ledgerResource, Key: key}, Changed: out.Rows[key]})
 	}
 	return out.Principal, rows, err

@@ -16,7 +16,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/reference"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -81,7 +83,7 @@ func (matrixShowCmd) Help() string {
 // compiles compiles every profile, in every account and topology, with sample parameters. An error that only the compiler finds, such as a
 // subscribe that no deny can close, is thus reported for the contract and not for its first user.
 func compiles(c *contract.Contract) error {
-	var probs contract.Problems
+	var probs problem.Problems
 	for _, t := range c.Topologies {
 		err := compile.EachSample(c, t, func(p *contract.Profile, scope *compile.Scope, err error) error {
 			probs = append(probs, problemsOf(err, t, p)...)
@@ -137,16 +139,16 @@ func lacksInbox(c *contract.Contract, t *contract.Topology, p *contract.Profile,
 	})
 }
 
-func problemsOf(err error, t *contract.Topology, p *contract.Profile) contract.Problems {
-	var probs contract.Problems
-	var one *contract.Problem
+func problemsOf(err error, t *contract.Topology, p *contract.Profile) problem.Problems {
+	var probs problem.Problems
+	var one *problem.Problem
 	switch {
 	case err == nil, errors.As(err, &probs):
 		return probs
 	case errors.As(err, &one):
-		return contract.Problems{one}
+		return problem.Problems{one}
 	}
-	return contract.Problems{{Pos: p.Pos, What: fmt.Sprintf("profile %s, topology %s: %s", p.Name, t.Name, err)}}
+	return problem.Problems{{Pos: p.Pos, What: fmt.Sprintf("profile %s, topology %s: %s", p.Name, t.Name, err)}}
 }
 
 type matrixShowCmd struct {
@@ -217,7 +219,7 @@ func (c *matrixShowCmd) Run(a *app) error {
 			}
 		}
 	}
-	for _, p := range contract.Sorted(ct.Profiles) {
+	for _, p := range sorted.Values(ct.Profiles) {
 		if c.Profile == "" || p.Name == c.Profile {
 			doc.Profiles = append(doc.Profiles, matrixProfile{p.Name, p.Trust, lifetime(p), topology.Account(p.Name, p.Home), describe.Params(ct, p)})
 		}

@@ -10,13 +10,14 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // printPolicyCheck reports a policy that loads and compiles.
 func printPolicyCheck(a *app, c *contract.Contract) {
 	fmt.Fprintf(a.stdout, "%s: ok: profiles %s\n", c.Name, strings.Join(contract.DeclaredProfiles(c), ", "))
 	if len(c.Tests) > 0 {
-		fmt.Fprintf(a.stdout, "%s: %s passed\n", c.Name, describe.Count(len(c.Tests), "test"))
+		fmt.Fprintf(a.stdout, "%s: %s passed\n", c.Name, textfmt.Count(len(c.Tests), "test"))
 	}
 	for _, w := range c.Warnings {
 		fmt.Fprintf(a.stderr, "cotalctl: warning: %s\ncotalctl: hint: %s\n", w, w.Hint)

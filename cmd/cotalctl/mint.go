@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 type mintCmd struct {
@@ -70,7 +70,7 @@ func (c *mintCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if err := trust.ReplaceFile(c.Out, m.Text); err != nil {
+	if err := files.Replace(c.Out, m.Text); err != nil {
 		return err
 	}
 	c.report(a, m)

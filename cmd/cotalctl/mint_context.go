@@ -15,10 +15,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 // contextMark starts the description of a context that mint wrote. mint overwrites no other file.
@@ -119,7 +119,7 @@ func (c *mintCmd) contextText(m *space.Minted) ([]byte, error) {
 // writeContext writes the context and prints how to use it.
 func (c *mintCmd) writeContext(a *app, text []byte) error {
 	path := c.contextPath()
-	if err := trust.ReplaceFile(path, text); err != nil {
+	if err := files.Replace(path, text); err != nil {
 		return err
 	}
 	if path = show.Path(path); filepath.Base(path) == path {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -34,7 +35,7 @@ func TestMintEveryProfile(t *testing.T) {
 			command(t, 0, "provision", "space", "main", "--dir", dir, "--topology", top.Name)
 			var files []string
 			refused := 0
-			for _, p := range contract.Sorted(c.Profiles) {
+			for _, p := range sorted.Values(c.Profiles) {
 				accounts := compile.Accounts(c, top, p)
 				for i, account := range accounts {
 					file := filepath.Join(tmp, p.Name+"-"+account+".creds")

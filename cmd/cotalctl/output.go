@@ -8,8 +8,9 @@ import (
 	"os"
 
 	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // output is a writer that remembers its first error. Most printing code ignores write errors, so a full disk would otherwise truncate the
@@ -47,8 +48,8 @@ func fileOf(w io.Writer) *os.File {
 }
 
 // screen is standard output. Text for a pipe is wrapped only if COLUMNS asks for it.
-func (a *app) screen() answer.Screen {
-	s := answer.Screen{Writer: a.stdout, Color: colors(a.stdout, os.Getenv)}
+func (a *app) screen() textfmt.Screen {
+	s := textfmt.Screen{Writer: a.stdout, Color: colors(a.stdout, os.Getenv)}
 	if isTerminal(a.stdout) || os.Getenv("COLUMNS") != "" {
 		s.Width, _ = terminalSize(a.stdout, os.Getenv)
 	}
@@ -88,6 +89,6 @@ func writeJSON(w io.Writer, v any) error {
 // printLines prints untrusted lines, with secrets redacted and control characters escaped.
 func printLines(w io.Writer, lines ...string) {
 	for _, line := range lines {
-		fmt.Fprintln(w, escaped(contract.Redact(line)))
+		fmt.Fprintln(w, escaped(problem.Redact(line)))
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/host"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -58,7 +58,7 @@ func (c *planeEvictorCmd) Validate() error {
 
 func (c *planeEvictorCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
 
-func (c *planeEvictorCmd) serve(a *app, buffer *service.LogBuffer) error {
+func (c *planeEvictorCmd) serve(a *app, buffer *daemon.LogBuffer) error {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)

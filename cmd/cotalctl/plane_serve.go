@@ -13,9 +13,9 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/host"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/identity"
-	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
@@ -70,7 +70,7 @@ func (c *planeServeCmd) Validate() error {
 
 func (c *planeServeCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
 
-func (c *planeServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
+func (c *planeServeCmd) serve(a *app, buffer *daemon.LogBuffer) (err error) {
 	config, err := c.config(a, buffer)
 	if err != nil {
 		return err
@@ -124,7 +124,7 @@ func (c *planeServeCmd) serveAll(a *app, config plane.Config, probes *probeListe
 // servicesLead gives the services of a departing space time to release their lease before the plane stops.
 const servicesLead = 1500 * time.Millisecond
 
-func (c *planeServeCmd) config(a *app, buffer *service.LogBuffer) (config plane.Config, err error) {
+func (c *planeServeCmd) config(a *app, buffer *daemon.LogBuffer) (config plane.Config, err error) {
 	config = plane.Config{Env: a.env(), Space: space.Request{Dir: c.Dir, Name: c.Space, Timeout: c.Timeout.duration()},
 		Web:      plane.Web{Address: c.Exchange, URL: c.URL, Cert: c.ExchangeCert, Key: c.ExchangeKey},
 		Lifetime: c.TTL.duration(), Log: slog.New(slog.NewJSONHandler(buffer, nil)), Buffer: buffer}

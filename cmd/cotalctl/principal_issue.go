@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 // issueFlags select the credential and secret files to write after an operation.
@@ -70,7 +70,7 @@ func (f issueFlags) store(a *app, out api.Outcome) error {
 		if file.path == "" {
 			continue
 		}
-		if err := trust.ReplaceFile(file.path, []byte(file.text)); err != nil {
+		if err := files.Replace(file.path, []byte(file.text)); err != nil {
 			return exit.Failed(err, "get the file again with cotalctl principal activate "+out.Principal.Principal+" and -o or --secret-out")
 		}
 		fmt.Fprintf(a.stdout, "%s: %s\n", show.Path(file.path), file.about)

@@ -17,10 +17,10 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 // exchangeFlags reach the plane's exchange over HTTP.
@@ -87,10 +87,10 @@ func (c *principalTokenCmd) Run(a *app) error {
 
 func (c *principalTokenCmd) store(a *app, bearer api.Bearer) (err error) {
 	if c.SentinelOut != "" {
-		err = trust.ReplaceFile(c.SentinelOut, []byte(bearer.Sentinel))
+		err = files.Replace(c.SentinelOut, []byte(bearer.Sentinel))
 	}
 	if err == nil {
-		err = trust.ReplaceFile(c.Out, []byte(bearer.Token+"\n"))
+		err = files.Replace(c.Out, []byte(bearer.Token+"\n"))
 	}
 	if err == nil {
 		fmt.Fprintf(a.stdout, "%s: bearer of %s, expires %s\n", show.Path(c.Out), escaped(bearer.Principal), bearer.Expires.Format(time.RFC3339))

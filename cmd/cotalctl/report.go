@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/report"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 type reportCmd struct {
@@ -128,7 +128,7 @@ func (c *reportCmd) write(a *app, r *report.Report) error {
 		_, err = a.stdout.Write(page)
 		return err
 	}
-	if err := trust.ReplaceFile(c.Out, page); err != nil {
+	if err := files.Replace(c.Out, page); err != nil {
 		return err
 	}
 	fmt.Fprintf(a.stderr, "cotalctl: wrote %s: %s\n", c.Out, r.Headline)

@@ -13,8 +13,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/program"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/login/service"
 )
 
 type serveCmd struct {
@@ -41,7 +41,7 @@ func (c *serveCmd) Run(a *app) error {
 	}
 	// Catch SIGPIPE instead of ignoring it: the program would inherit an ignored signal, and its pipelines need it.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	log := service.NewLogBuffer(a.stderr)
+	log := daemon.NewLogBuffer(a.stderr)
 	defer log.Close(quietWait)
 	runner, err := program.Start(program.Config{Args: c.Program, Lines: c.Lines, Max: c.Max, Stderr: programLog(a, log),
 		Log: slog.New(slog.NewTextHandler(log, nil))})

@@ -11,10 +11,10 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/programs"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/servicesd"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 type servicesCmd struct {
@@ -61,7 +61,7 @@ func (c *servicesServeCmd) Validate() error {
 
 func (c *servicesServeCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
 
-func (c *servicesServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
+func (c *servicesServeCmd) serve(a *app, buffer *daemon.LogBuffer) (err error) {
 	config := servicesd.Config{Server: c.Server, Log: slog.New(slog.NewJSONHandler(buffer, nil)), LogDropped: buffer.Dropped}
 	if c.Plane == "" {
 		config.Plane, err = c.client(a)
@@ -113,7 +113,7 @@ func (c *servicesSecretCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if err := trust.ReplaceFile(c.Out, []byte(secret+"\n")); err != nil {
+	if err := files.Replace(c.Out, []byte(secret+"\n")); err != nil {
 		return exit.Failed(err, "")
 	}
 	fmt.Fprintf(a.stdout, "%s: secret of the services\n", show.Path(c.Out))

@@ -2,8 +2,8 @@ package main
 
 import (
 	"github.com/cotalctl/cotalctl/internal/apply/nsc"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 type signCmd struct {
@@ -41,7 +41,7 @@ func (c *signCmd) Run(a *app) error {
 			return err
 		}
 	}
-	if err := trust.ReplaceFile(c.File, signed); err != nil {
+	if err := files.Replace(c.File, signed); err != nil {
 		return err
 	}
 	printLines(a.stdout, "signed: "+c.File)

@@ -11,9 +11,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -59,7 +59,7 @@ func (c *signerNewCmd) Run(a *app) error {
 	}
 	seed, err := key.Seed()
 	if err == nil && made {
-		err = trust.ReplaceFile(c.Key, fmt.Appendf(nil, "%s\n", seed))
+		err = files.Replace(c.Key, fmt.Appendf(nil, "%s\n", seed))
 	}
 	if err == nil {
 		_, err = fmt.Fprintf(a.stdout, "%s\n", text)

@@ -8,11 +8,11 @@ import (
 	"filippo.io/age"
 
 	"github.com/cotalctl/cotalctl/internal/backup"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -65,7 +65,7 @@ func (f backupFlags) choose(place string, list func() ([]string, error)) ([]stri
 	case len(names) == 0:
 		return nil, exit.Failed(fmt.Errorf("%s has no space", place), "check the location")
 	case len(names) > 1 && !f.All:
-		return nil, exit.Usage(fmt.Errorf("%s has the spaces %s", place, describe.Some(names, 10)), "name one, or add --all")
+		return nil, exit.Usage(fmt.Errorf("%s has the spaces %s", place, textfmt.Some(names, 10)), "name one, or add --all")
 	}
 	return names, nil
 }
@@ -101,7 +101,7 @@ func (f *spaceFailures) err(of int, what string) error {
 	case of == 1:
 		return &exit.Error{Code: f.code}
 	}
-	return &exit.Error{Code: f.code, Err: fmt.Errorf("%d of %d spaces %s: %s", len(f.Failed), of, what, describe.Some(f.Failed, 10))}
+	return &exit.Error{Code: f.code, Err: fmt.Errorf("%d of %d spaces %s: %s", len(f.Failed), of, what, textfmt.Some(f.Failed, 10))}
 }
 
 func (a *app) readKeyFile(path string) ([]byte, error) { return a.files.Read(path, source.MaxBytes) }
@@ -213,7 +213,7 @@ func (c *spaceBackupCmd) conclude(a *app, store backup.Store, made *madeBackup) 
 	dropped, err := backup.Prune(a.ctx, store, made.Manifest, c.Keep)
 	made.Dropped = append(made.Dropped, dropped...)
 	if len(dropped) > 0 && !c.json() {
-		printLines(a.stdout, "  dropped "+describe.Some(dropped, 3))
+		printLines(a.stdout, "  dropped "+textfmt.Some(dropped, 3))
 	}
 	if err != nil {
 		return fmt.Errorf("space %s is backed up, but its old backups were not all dropped: %w", made.Space, err)
@@ -230,5 +230,5 @@ func backupContents(accounts ...backup.Account) string {
 		}
 	}
 	return fmt.Sprintf("%s, %s in %s, %s",
-		describe.Count(streams, "stream"), describe.Count(messages, "message"), describe.Count(bytes, "byte"), describe.Count(durables, "durable"))
+		textfmt.Count(streams, "stream"), textfmt.Count(messages, "message"), textfmt.Count(bytes, "byte"), textfmt.Count(durables, "durable"))
 }

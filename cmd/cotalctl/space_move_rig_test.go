@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -38,7 +39,7 @@ func newMoveSite(t *testing.T) *moveSite {
 }
 
 func (s *moveSite) put(file, text string) {
-	s.ok(trust.ReplaceFile(filepath.Join(s.work, file), []byte(text)))
+	s.ok(files.Replace(filepath.Join(s.work, file), []byte(text)))
 }
 
 func (s *moveSite) startBroker(dir string) {

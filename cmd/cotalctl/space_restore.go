@@ -11,11 +11,11 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/backup"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 type spaceRestoreCmd struct {
@@ -188,14 +188,14 @@ func (r *restoration) lines() []string {
 		lines = append(lines, fmt.Sprintf("  account %s: %s", account.Name, backupContents(account)))
 	}
 	if len(r.Others) > 0 {
-		lines = append(lines, "  other backups: "+describe.Some(r.Others, 5))
+		lines = append(lines, "  other backups: "+textfmt.Some(r.Others, 5))
 	}
 	return lines
 }
 
 func backupAge(d time.Duration) string {
 	if day := 24 * time.Hour; d >= 2*day {
-		return describe.Count(int(d/day), "day")
+		return textfmt.Count(int(d/day), "day")
 	}
 	return d.String()
 }

@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -111,7 +111,7 @@ func (f *folder) contents() []string {
 	var lines []string
 	row := func(kind string, names ...string) {
 		if len(names) > 0 {
-			lines = append(lines, fmt.Sprintf("  %-14s %s", kind, describe.Some(names, maxNamed)))
+			lines = append(lines, fmt.Sprintf("  %-14s %s", kind, textfmt.Some(names, maxNamed)))
 		}
 	}
 	row("policy", f.policies...)
@@ -126,7 +126,7 @@ func (f *folder) contents() []string {
 	}
 	row("unreadable", f.unreadable...)
 	if f.unopened > 0 {
-		row("not opened", describe.Count(f.unopened, "more file"))
+		row("not opened", textfmt.Count(f.unopened, "more file"))
 	}
 	if lines == nil {
 		return []string{"This folder has no policy, credential or server configuration."}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/host"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/embedded"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
@@ -44,7 +44,7 @@ func (c *upCmd) Validate() error {
 
 func (c *upCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
 
-func (c *upCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
+func (c *upCmd) serve(a *app, buffer *daemon.LogBuffer) (err error) {
 	if _, _, err := listenAddress("broker", c.Broker, 4222); err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (c *upCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 
 // parts configures the plane and services. Leases carry the fixed name "up": only one broker runs on a directory, so an existing lease of
 // that name is stale.
-func (c *upCmd) parts(a *app, buffer *service.LogBuffer) (parts host.Parts, err error) {
+func (c *upCmd) parts(a *app, buffer *daemon.LogBuffer) (parts host.Parts, err error) {
 	usual := "127.0.0.1:4280"
 	if strings.HasSuffix(c.Broker, ":-1") {
 		usual = "127.0.0.1:0"

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/who"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 type whoCanCmd struct {
@@ -46,5 +46,5 @@ func partialAnswer(missing []string) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	return exit.Failed(fmt.Errorf("the answer is partial: %s", answer.Clean(missing[0])), "")
+	return exit.Failed(fmt.Errorf("the answer is partial: %s", textfmt.Clean(missing[0])), "")
 }

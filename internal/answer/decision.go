@@ -1,5 +1,4 @@
-// Package answer defines the output of explain, who-can, users and diff: the Decision (decision.go) and terminal text (screen.go). Its
-// subpackages compute the answers.
+// Package answer defines what explain answers, as text and as JSON: why a call works or fails, and what to do.
 package answer
 
 import (
@@ -7,7 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // DecisionSchema names the JSON form of a Decision.
@@ -63,7 +63,7 @@ type Need struct {
 
 // Document returns the decision ready for JSON: the schema is set, no list is nil, and secrets are redacted.
 func (d Decision) Document() Decision {
-	hide := contract.Redact
+	hide := problem.Redact
 	return Decision{Schema: DecisionSchema, Op: hide(d.Op), Subject: hide(d.Subject), Queue: hide(d.Queue), Verdict: d.Verdict,
 		Cause: hide(d.Cause), Mend: hide(d.Mend), Partial: each(d.Partial, hide),
 		Also:      each(d.Also, func(o Other) Other { return Other{hide(o.Cause), hide(o.Mend)} }),
@@ -80,10 +80,10 @@ func each[T, U any](list []T, convert func(T) U) []U {
 }
 
 // Write prints the verdict first and what to do last.
-func (d Decision) Write(s Screen) {
-	style, head := Bad, string(d.Verdict)
+func (d Decision) Write(s textfmt.Screen) {
+	style, head := textfmt.Bad, string(d.Verdict)
 	if d.Verdict == Allow {
-		style = Good
+		style = textfmt.Good
 	}
 	if call := strings.TrimSpace(d.Op + " " + d.Subject); call != "" {
 		head += ": " + call

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -21,14 +22,14 @@ func Audit(c *contract.Contract, now time.Time) error {
 	probs := report.Failed()
 	for _, f := range report.Findings {
 		if f.Severity == audit.Error && f.Counts() {
-			probs = append(probs, &contract.Problem{Pos: contract.Pos{File: f.File, Line: max(1, f.Line), Col: 1},
+			probs = append(probs, &problem.Problem{Pos: problem.Pos{File: f.File, Line: max(1, f.Line), Col: 1},
 				What: fmt.Sprintf("audit %s: %s: %s", f.Code, f.Subject, f.Message), Hint: "cotalctl explain " + f.Code + " says what to do"})
 		}
 	}
 	return refuse(probs)
 }
 
-func refuse(probs contract.Problems) error {
+func refuse(probs problem.Problems) error {
 	if len(probs) == 0 {
 		return nil
 	}
@@ -36,12 +37,12 @@ func refuse(probs contract.Problems) error {
 }
 
 // Invalid returns err as a problem at the position of the test or user that caused it.
-func Invalid(pos contract.Pos, who string, err error) error {
-	p := &contract.Problem{What: err.Error()}
-	if probs := (contract.Problems{}); errors.As(err, &probs) {
+func Invalid(pos problem.Pos, who string, err error) error {
+	p := &problem.Problem{What: err.Error()}
+	if probs := (problem.Problems{}); errors.As(err, &probs) {
 		p = probs[0]
 	}
-	return &contract.Problem{Pos: pos, What: who + ": " + p.What, Got: p.Got, Want: p.Want, Hint: p.Hint}
+	return &problem.Problem{Pos: pos, What: who + ": " + p.What, Got: p.Got, Want: p.Want, Hint: p.Hint}
 }
 
 // CheckUsers fails at the first listed user whose values do not fit the profile.
@@ -61,7 +62,7 @@ func CheckUsers(c *contract.Contract) error {
 
 // RunTests refuses a policy that fails one of its tests. A test that cannot be run is an error in the file, not a refusal.
 func RunTests(c *contract.Contract) error {
-	var failed contract.Problems
+	var failed problem.Problems
 	for _, t := range c.Tests {
 		failure, err := runTest(c, t)
 		if err != nil {
@@ -75,7 +76,7 @@ func RunTests(c *contract.Contract) error {
 }
 
 // runTest returns how a test fails, or nil.
-func runTest(c *contract.Contract, t contract.Test) (*contract.Problem, error) {
+func runTest(c *contract.Contract, t contract.Test) (*problem.Problem, error) {
 	u, err := userWith(c, t.Profile, t.Values)
 	if err != nil {
 		return nil, err
@@ -91,12 +92,12 @@ func runTest(c *contract.Contract, t contract.Test) (*contract.Problem, error) {
 	for _, part := range parts {
 		if t.Can {
 			if witness := u.refused(t, part, stores[t.Resource]); witness != "" {
-				return &contract.Problem{Pos: t.Pos,
+				return &problem.Problem{Pos: t.Pos,
 					What: fmt.Sprintf("test failed: %s must be able to %s %s, but %s is not granted for that", t.User, t.Op, t.Target, witness),
 					Hint: fmt.Sprintf("grant it with %s in profile %s at %s, or correct the test", t.Op, t.Profile, c.Profiles[t.Profile].Pos)}, nil
 			}
 		} else if p := u.admitted(t, part, stores); p != nil {
-			return &contract.Problem{Pos: t.Pos,
+			return &problem.Problem{Pos: t.Pos,
 				What: fmt.Sprintf("test failed: %s must not be able to %s %s, but can %s", t.User, t.Op, t.Target, p.does),
 				Hint: grantedBy(p.row)}, nil
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -21,7 +22,7 @@ type store struct {
 // stores returns the policy's streams and buckets, by id. A store without declared subjects is assumed to capture every subject.
 func (u *user) stores() (map[string]*store, error) {
 	out := map[string]*store{}
-	for _, r := range contract.Sorted(u.policy.Resources) {
+	for _, r := range sorted.Values(u.policy.Resources) {
 		s := &store{Resource: r, local: u.scope.Account(r.ID) == u.account}
 		for _, origin := range u.policy.Origins(r) { // the first is r itself
 			stream, subjects, err := u.scope.Captured(origin.ID)
@@ -113,7 +114,7 @@ func (u *user) pulled(g compile.Grant) []subject.Pattern {
 
 // readsStored finds a subject of p that the user can read out of a store, or returns nil.
 func (u *user) readsStored(p subject.Pattern, stores map[string]*store) *proof {
-	for _, s := range contract.Sorted(stores) {
+	for _, s := range sorted.Values(stores) {
 		if !s.local {
 			continue
 		}

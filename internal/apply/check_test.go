@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -60,7 +61,7 @@ func TestRunTests(t *testing.T) {
 	} {
 		t.Run(c.profile+" "+c.test, func(t *testing.T) {
 			got := ""
-			var probs contract.Problems
+			var probs problem.Problems
 			if err := apply.RunTests(load(t, c.profile, "tests: {p.alice: {"+c.test+"}}")); errors.As(err, &probs) {
 				_, got, _ = strings.Cut(probs[0].What, ", but ")
 				if probs[0].Pos.Line != 6 || !strings.Contains(probs[0].Hint, "p.yaml:5:") {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -21,7 +22,7 @@ type user struct {
 // Input turns the values of a test or a listed user into the compiler's input.
 func Input(c *contract.Contract, p *contract.Profile, written map[string]string) (compile.Input, error) {
 	var sets []string
-	for _, name := range contract.SortedKeys(written) {
+	for _, name := range sorted.Keys(written) {
 		sets = append(sets, name+"="+written[name])
 	}
 	values, err := compile.ParseSet(p, sets)

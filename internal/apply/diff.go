@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 var kindOfSection = map[string]string{"": KindPolicy, "profiles": KindProfile, "streams": KindStream, "buckets": KindBucket,
@@ -56,5 +57,5 @@ func Profiles(c *contract.Contract) []*contract.Profile {
 	if c == nil {
 		return nil
 	}
-	return slices.DeleteFunc(contract.Sorted(c.Profiles), func(p *contract.Profile) bool { return p.Builtin })
+	return slices.DeleteFunc(sorted.Values(c.Profiles), func(p *contract.Profile) bool { return p.Builtin })
 }

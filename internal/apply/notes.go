@@ -6,7 +6,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // TokensStay is the warning for revoking a credential in a space that has a callout.
@@ -67,7 +68,7 @@ func refiltered(old, next *contract.Contract) []string {
 	for _, d := range old.Consumers { // apply created these, but clients manage them from now on
 		was[d.Resource+"/"+d.Name.Source] = filterText(d.Filter)
 	}
-	return slices.DeleteFunc(contract.SortedKeys(is), func(name string) bool { return was[name] == "" || was[name] == is[name] })
+	return slices.DeleteFunc(sorted.Keys(is), func(name string) bool { return was[name] == "" || was[name] == is[name] })
 }
 
 // clientFilters are the filters of the consumers that clients create, by stream and name.
@@ -119,13 +120,13 @@ func MovesByPlace(old, next *contract.Contract) []Item {
 // NoteRemoved asks for confirmation if a run removes more than half of the users.
 func (p *Plan) NoteRemoved(removed, before int) {
 	if 2*removed > before {
-		p.Warn(Revokes, KindPolicy, p.Policy, fmt.Sprintf("takes out %d of %s", removed, describe.Count(before, "user")))
+		p.Warn(Revokes, KindPolicy, p.Policy, fmt.Sprintf("takes out %d of %s", removed, textfmt.Count(before, "user")))
 	}
 }
 
 // NoteUnlisted reports n users of earlier runs that stay as they are, because the policy has no "users" key.
 func (p *Plan) NoteUnlisted(n int) {
-	p.Warn(Note, KindPolicy, p.Policy, describe.Count(n, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
+	p.Warn(Note, KindPolicy, p.Policy, textfmt.Count(n, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
 }
 
 func filterText(filter *contract.Template) string {

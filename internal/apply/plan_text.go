@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // Lines is the plan as text: the target, the items, and what happens to users. Without changes it is only the notes.
@@ -33,9 +33,9 @@ func (p *Plan) Lines() []string {
 			}
 			line := fmt.Sprintf("%s %-*s  %s", mark, width, item.Name, item.Text)
 			if item.Messages != nil && item.Kind == KindConsumer {
-				line += " (at stake: up to " + describe.Count(*item.Messages, "message") + ")"
+				line += " (at stake: up to " + textfmt.Count(*item.Messages, "message") + ")"
 			} else if item.Messages != nil {
-				line += " (it holds " + describe.Count(*item.Messages, "message") + ")"
+				line += " (it holds " + textfmt.Count(*item.Messages, "message") + ")"
 			}
 			out = append(out, line)
 		}
@@ -87,7 +87,7 @@ func (p *Plan) Files(dir string) []string {
 		return nil
 	}
 	first := slices.MinFunc(p.Written, func(a, b Credential) int { return cmp.Compare(a.Expires, b.Expires) })
-	line := describe.Count(len(p.Written), "credential") + " in " + dir
+	line := textfmt.Count(len(p.Written), "credential") + " in " + dir
 	if first.Expires != 0 {
 		line += ", valid at least until " + time.Unix(first.Expires, 0).UTC().Format(time.RFC3339)
 	}
@@ -122,7 +122,7 @@ func (p *Plan) users() []string {
 		if r.Ended {
 			verb = "will be refused and " + verb
 		}
-		out = append(out, fmt.Sprintf("%s of %s %s: %s", describe.Count(r.Credentials, "credential"), r.Profile, verb, r.Reason))
+		out = append(out, fmt.Sprintf("%s of %s %s: %s", textfmt.Count(r.Credentials, "credential"), r.Profile, verb, r.Reason))
 	}
 	users := 0
 	for _, n := range p.Reconnect {
@@ -131,7 +131,7 @@ func (p *Plan) users() []string {
 	if users == 0 {
 		return out
 	}
-	line := describe.Count(users, "user") + " of " + Names(contract.SortedKeys(p.Reconnect)) + " reconnect"
+	line := textfmt.Count(users, "user") + " of " + Names(sorted.Keys(p.Reconnect)) + " reconnect"
 	if users == 1 {
 		line += "s"
 	}
@@ -145,7 +145,7 @@ func (p *Plan) users() []string {
 func (p *Plan) Outcome(noServer string) string {
 	line := noServer
 	if n := len(p.Servers); n > 0 && p.Counted {
-		line = fmt.Sprintf("in force on %d of %s: %s", n, describe.Count(n, "server"), Names(p.Servers))
+		line = fmt.Sprintf("in force on %d of %s: %s", n, textfmt.Count(n, "server"), Names(p.Servers))
 	} else if n > 0 {
 		line = "in force on " + Names(p.Servers) + "; there may be other servers"
 	}
@@ -156,4 +156,4 @@ func (p *Plan) Outcome(noServer string) string {
 }
 
 // Names lists three names and counts the rest.
-func Names(names []string) string { return describe.Some(names, 3) }
+func Names(names []string) string { return textfmt.Some(names, 3) }

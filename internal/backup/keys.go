@@ -12,7 +12,7 @@ import (
 	"filippo.io/age/agessh"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/files"
 )
 
 // Errors in this file never quote their input, which may be a misplaced private key.
@@ -28,7 +28,7 @@ func NewIdentity(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	err = trust.CreateFile(path, fmt.Appendf(nil, "# public key: %s\n%s\n", key.Recipient(), key))
+	err = files.Create(path, fmt.Appendf(nil, "# public key: %s\n%s\n", key.Recipient(), key))
 	if errors.Is(err, fs.ErrExist) {
 		err = exit.Refused(err, "backups may need the key in it: name another file")
 	}

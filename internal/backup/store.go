@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/files"
 )
 
 // Store keeps files under keys whose elements are separated by "/". It prints as its location.
@@ -63,7 +63,7 @@ func (f folder) put(_ context.Context, key string, r io.Reader) error {
 	if err := os.Rename(file.Name(), path); err != nil {
 		return err
 	}
-	return trust.SyncDir(filepath.Dir(path))
+	return files.SyncDir(filepath.Dir(path))
 }
 
 // makeFolder creates a folder and its parents, and syncs them to survive a power loss.
@@ -78,7 +78,7 @@ func makeFolder(path string) error {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return err
 	}
-	return trust.SyncDir(parent)
+	return files.SyncDir(parent)
 }
 
 func (f folder) get(_ context.Context, key string) (io.ReadCloser, error) {

@@ -14,7 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -28,7 +28,7 @@ const (
 
 // Line is a line that is not blank.
 type Line struct {
-	Pos  contract.Pos
+	Pos  problem.Pos
 	Text []byte // one JSON object, unless Err is set
 	Err  error
 }
@@ -41,10 +41,10 @@ func Lines(name string, r io.Reader) iter.Seq[Line] {
 		var text []byte
 		for number, afterCR := 1, false; ; {
 			c, err := in.ReadByte()
-			pos := contract.Pos{File: name, Line: number, Col: 1}
+			pos := problem.Pos{File: name, Line: number, Col: 1}
 			switch {
 			case err != nil && !errors.Is(err, io.EOF):
-				yield(Line{Pos: pos, Err: &contract.Problem{Pos: pos, What: "cannot be read: " + err.Error()}})
+				yield(Line{Pos: pos, Err: &problem.Problem{Pos: pos, What: "cannot be read: " + err.Error()}})
 				return
 			case c == '\n' && afterCR:
 			case err != nil || c == '\n' || c == '\r':
@@ -64,10 +64,10 @@ func Lines(name string, r io.Reader) iter.Seq[Line] {
 const hintLines = `write each command as one JSON object on one line, such as {"command": "provision space", "space": "main"}`
 
 // check validates a line. Its errors never quote the line, because the user may have named a secret file by mistake.
-func check(pos contract.Pos, text []byte) error {
+func check(pos problem.Pos, text []byte) error {
 	at := func(offset int, what, hint string) error {
 		pos.Col += utf8.RuneCount(text[:max(0, offset)])
-		return &contract.Problem{Pos: pos, What: what, Hint: hint}
+		return &problem.Problem{Pos: pos, What: what, Hint: hint}
 	}
 	if len(text) > MaxLine {
 		return at(0, fmt.Sprintf("line has more than %d bytes", MaxLine), `put large parameters into a file, and name it with "params"`)

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // Schema names the JSON form of a result.
@@ -119,7 +119,7 @@ func (t Tally) String() string {
 
 // Summary is the last line of a run.
 func (t Tally) Summary(took time.Duration) string {
-	return fmt.Sprintf("%s in %.1fs: %s", describe.Count(t.Lines(), "line"), took.Seconds(), t)
+	return fmt.Sprintf("%s in %.1fs: %s", textfmt.Count(t.Lines(), "line"), took.Seconds(), t)
 }
 
 // Exit returns the run's exit error: code 1 if a line failed, else 3 if one was refused, else nil.

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
@@ -144,7 +145,7 @@ func TestDefaultPermissionsAreReal(t *testing.T) {
 func sharing(t *testing.T) *contract.Contract {
 	c := AppContract(t)
 	c.Topologies[0].Accounts = []string{"main", "back"}
-	c.Rows = append(c.Rows, &contract.Row{ID: "SHARE", Pos: contract.Pos{File: "rows.yaml", Line: 12, Col: 1}, Cite: "§SHARE",
+	c.Rows = append(c.Rows, &contract.Row{ID: "SHARE", Pos: problem.Pos{File: "rows.yaml", Line: 12, Col: 1}, Cite: "§SHARE",
 		Op: contract.Op{Kind: contract.OpShare, Subject: Tmpl(t, "{P}.shared.>"), From: "main", To: []string{"back"}, Type: "stream"}})
 	return c
 }

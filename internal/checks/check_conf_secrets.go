@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 var confSecretChecks = []*Check{{
@@ -93,7 +93,7 @@ func plainSecrets(_ *Context, s *inventory.Server) (hits []Hit) {
 		found := slices.DeleteFunc(slices.Collect(s.Conf.Root.Get(block).All()), func(n *natsconf.Node) bool { return !inPlainText(n) })
 		if len(found) > 0 {
 			hits = append(hits, Hit{At: found[0].At,
-				Says: fmt.Sprintf("%s has %s in plain text, for whoever reads the file", block, describe.Count(len(found), "secret"))})
+				Says: fmt.Sprintf("%s has %s in plain text, for whoever reads the file", block, textfmt.Count(len(found), "secret"))})
 		}
 	}
 	return hits
@@ -125,5 +125,5 @@ func calloutInClear(_ *Context, s *inventory.Server) []Hit {
 			Says: "auth_callout has no xkey: every password reaches the service unencrypted"}}
 	}
 	return []Hit{{At: block.At,
-		Says: "auth_callout has no xkey: " + describe.Some(readers, 5) + " can read the name and password of every login"}}
+		Says: "auth_callout has no xkey: " + textfmt.Some(readers, 5) + " can read the name and password of every login"}}
 }

@@ -8,10 +8,10 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 var confServerChecks = []*Check{{
@@ -111,7 +111,7 @@ func leafLogins(_ *Context, s *inventory.Server) (hits []Hit) {
 		return nil
 	}
 	const says = "leaf nodes are bound to account %s without any permissions, beside users that have some"
-	return []Hit{{At: l.Block.At, Says: fmt.Sprintf(says, describe.Some(accounts, 5)), Was: fmt.Sprintf(says, accounts[0]),
+	return []Hit{{At: l.Block.At, Says: fmt.Sprintf(says, textfmt.Some(accounts, 5)), Was: fmt.Sprintf(says, accounts[0]),
 		Fix: "let the leaf node log in as a user of the account, with permissions and allowed_connection_types: [LEAFNODE]"}}
 }
 

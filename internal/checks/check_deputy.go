@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -51,7 +52,7 @@ func undeclaredWrites(s *Set) (hits []Hit) {
 				}
 			}
 		}
-		for _, row := range contract.SortedKeys(byRow) {
+		for _, row := range sorted.Keys(byRow) {
 			hits = append(hits, s.undeclared(row, byRow[row]))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -109,7 +110,7 @@ func (s *Set) inboxesUnder(pattern subject.Pattern) []*contract.Profile {
 			found[name] = p
 		}
 	}
-	return contract.Sorted(found)
+	return sorted.Values(found)
 }
 
 // inboxSharing returns a message and a fix if users with different grants share the profile's inbox.

@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -61,7 +61,7 @@ func ofScoped(check func(*inventory.User, map[string]*compile.TagRule) []Hit) fu
 }
 
 func unscopedKeys(_ *Context, a *inventory.Account) (hits []Hit) {
-	for _, key := range contract.SortedKeys(a.JWT.SigningKeys) {
+	for _, key := range sorted.Keys(a.JWT.SigningKeys) {
 		first := hits == nil // provisioning creates one unscoped key
 		hits = append(hits, when(a.JWT.SigningKeys[key] == nil,
 			Hit{Says: "the signing key " + key + " has no scope" + asProvisioned(a.Provisioned && first)})...)
@@ -70,7 +70,7 @@ func unscopedKeys(_ *Context, a *inventory.Account) (hits []Hit) {
 }
 
 func badTemplates(_ *Context, a *inventory.Account) (hits []Hit) {
-	for _, key := range contract.Sorted(a.JWT.SigningKeys) {
+	for _, key := range sorted.Values(a.JWT.SigningKeys) {
 		scope, ok := key.(*jwt.UserScope)
 		if !ok {
 			continue

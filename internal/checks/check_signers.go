@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 var signerChecks = []*Check{{
@@ -81,8 +83,8 @@ func accountSigner(ctx *Context, a *inventory.Account) []Hit {
 }
 
 func misfiled(o inventory.Origin, format, signer string) (hits []Hit) {
-	for _, file := range contract.SortedKeys(o.Misfiled) {
-		hits = append(hits, Hit{At: contract.Pos{File: file}, Says: fmt.Sprintf(format, o.Misfiled[file], signer)})
+	for _, file := range sorted.Keys(o.Misfiled) {
+		hits = append(hits, Hit{At: problem.Pos{File: file}, Says: fmt.Sprintf(format, o.Misfiled[file], signer)})
 	}
 	return hits
 }
@@ -103,10 +105,10 @@ func missingSigners(ctx *Context) (hits []Hit) {
 			add("operator "+a.JWT.Issuer, a.Name, a.At.File)
 		}
 	}
-	for _, signer := range contract.SortedKeys(names) {
+	for _, signer := range sorted.Keys(names) {
 		signed := names[signer]
-		h := Hit{Subject: signer, At: contract.Pos{File: first[signer]},
-			Says: "signed " + describe.Some(signed, 3) + ": add its JWT, so that signatures can be checked",
+		h := Hit{Subject: signer, At: problem.Pos{File: first[signer]},
+			Says: "signed " + textfmt.Some(signed, 3) + ": add its JWT, so that signatures can be checked",
 			Was: fmt.Sprintf("is stated as the signer of %d JWTs (%s), and was not given: whether it signed them for itself is not known",
 				len(signed), strings.Join(signed[:min(3, len(signed))], ", "))}
 		if strings.HasPrefix(signer, "account") && len(e.AccountByKey) > 0 {

@@ -8,9 +8,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // Unjudged is the code for input that could not be judged. It cannot be waived.
@@ -123,7 +124,7 @@ func untagged(ctx *Context) []Hit {
 		}
 	}
 	return []Hit{{Severity: Note, Subject: names[0], At: users[0].At,
-		Says: fmt.Sprintf("no profile is stated: judged as untrusted (%d credentials: %s)", len(users), describe.Some(names, 3))}}
+		Says: fmt.Sprintf("no profile is stated: judged as untrusted (%d credentials: %s)", len(users), textfmt.Some(names, 3))}}
 }
 
 func unknownFields(o inventory.Origin) []Hit {
@@ -134,7 +135,7 @@ func unknownFields(o inventory.Origin) []Hit {
 func otherJWTs(ctx *Context) (hits []Hit) {
 	for _, s := range ctx.Estate.Skipped {
 		hits = append(hits, when(s.JWTType != "",
-			Hit{Subject: filepath.Base(s.File), At: contract.Pos{File: s.File}, Says: fmt.Sprintf("a JWT of type %q is not judged", s.JWTType)})...)
+			Hit{Subject: filepath.Base(s.File), At: problem.Pos{File: s.File}, Says: fmt.Sprintf("a JWT of type %q is not judged", s.JWTType)})...)
 	}
 	return hits
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 var userJWTChecks = []*Check{{
@@ -237,7 +238,7 @@ func revoked(ctx *Context, u *inventory.User) (hits []Hit) {
 }
 
 func futureRevocations(ctx *Context, a *inventory.Account) (hits []Hit) {
-	for _, key := range contract.SortedKeys(a.JWT.Revocations) {
+	for _, key := range sorted.Keys(a.JWT.Revocations) {
 		if at := a.JWT.Revocations[key]; ctx.future(at) {
 			hits = append(hits, Hit{Severity: Warning,
 				Says: "the revocation of " + key + " is dated " + clock(at) + ": users minted until then are refused too"})

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -68,7 +68,7 @@ type Hit struct {
 	// If these fields are empty, they are taken from the check and from the thing that was checked.
 	Code, Severity, Fix, Cite, Brief string
 	Subject                          string
-	At                               contract.Pos
+	At                               problem.Pos
 	Rows                             []string
 
 	Residuals  []string       // ids of the residuals, for A100

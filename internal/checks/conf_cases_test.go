@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // confCases has the expected result for each file in testdata/cases: the codes of the causes, and a part of the text report or error.
@@ -46,7 +46,7 @@ func confCase(t *testing.T, name string) (causes, codes, text string) {
 		t.Fatal(err)
 	}
 	r, err := audit.Paths(audit.Config{}, []string{dir})
-	if problems, ok := errors.AsType[contract.Problems](err); ok {
+	if problems, ok := errors.AsType[problem.Problems](err); ok {
 		return "", "", err.Error() + problems[0].Hint
 	}
 	var out strings.Builder

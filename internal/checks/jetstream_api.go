@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -30,7 +31,7 @@ var apiArgs = func() map[string]string {
 
 // apiVerbs lists all verbs. STREAM.DELETE comes first, because it is the clearest example for a grant that reaches many verbs.
 var apiVerbs = append([]string{"STREAM.DELETE"},
-	slices.DeleteFunc(contract.SortedKeys(apiArgs), func(verb string) bool { return verb == "STREAM.DELETE" })...)
+	slices.DeleteFunc(sorted.Keys(apiArgs), func(verb string) bool { return verb == "STREAM.DELETE" })...)
 
 // request is a grant that reaches the JetStream API.
 type request struct {

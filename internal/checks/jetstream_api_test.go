@@ -9,6 +9,7 @@ import (
 	natsserver "github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -39,7 +40,7 @@ func TestEveryVerbIsKnown(t *testing.T) {
 			}
 		}
 	}
-	if diff := cmp.Diff(slices.Sorted(slices.Values(subjects)), contract.SortedKeys(tried)); diff != "" {
+	if diff := cmp.Diff(slices.Sorted(slices.Values(subjects)), sorted.Keys(tried)); diff != "" {
 		t.Errorf("subjects (-server +known):\n%s", diff)
 	}
 }

@@ -4,8 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -54,7 +55,7 @@ func (s *Set) inPolicyTerms(hits []Hit) (kept []Hit) {
 
 func (s *Set) isInherent(hit Hit) bool {
 	var keys []string
-	for _, key := range contract.SortedKeys(inherent) {
+	for _, key := range sorted.Keys(inherent) {
 		if slices.Contains(inherent[key], hit.Code) {
 			keys = append(keys, key)
 		}
@@ -78,11 +79,11 @@ func (s *Set) fromKeys(hit Hit, keys ...string) (found bool) {
 }
 
 // policyLine returns the position of the policy line that gives an entry. It is zero if the contract is not a policy.
-func (s *Set) policyLine(g subject.Grant) contract.Pos {
+func (s *Set) policyLine(g subject.Grant) problem.Pos {
 	if rows := s.Rows[g]; s.Contract.IsPolicy() && len(rows) > 0 && s.Contract.Row[rows[0]] != nil {
 		return s.Contract.Row[rows[0]].Pos
 	}
-	return contract.Pos{}
+	return problem.Pos{}
 }
 
 // policyWarnings reports the warnings of the policy loader, such as a request that no profile serves.

@@ -1,8 +1,6 @@
 package checks_test
 
-import (
-	"github.com/nats-io/nats.go/jetstream"
-)
+import "github.com/nats-io/nats.go/jetstream"
 
 var (
 	ackExplicit = jetstream.AckExplicitPolicy

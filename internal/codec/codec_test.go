@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // compareExpressions compares regular expressions by their text, since their fields are unexported.
@@ -17,7 +18,7 @@ var compareExpressions = cmp.Comparer(func(a, b *regexp.Regexp) bool {
 
 // values returns contracts that together contain every type of value.
 func values() map[string]*contract.Contract {
-	word := &contract.Grammar{Name: "word", Pos: contract.Pos{File: "c/contract.yaml", Line: 3, Col: 5}, Token: regexp.MustCompile(`^(?:[a-z]{1,9})$`)}
+	word := &contract.Grammar{Name: "word", Pos: problem.Pos{File: "c/contract.yaml", Line: 3, Col: 5}, Token: regexp.MustCompile(`^(?:[a-z]{1,9})$`)}
 	loop := &contract.Record{Name: "loop"}
 	loop.Fields = []*contract.Param{{Name: "next", Type: &contract.Type{Kind: contract.TypeRecord, Record: loop}}}
 	return map[string]*contract.Contract{
@@ -35,7 +36,7 @@ func values() map[string]*contract.Contract {
 		"expressions":   {Grammars: map[string]*contract.Grammar{"word": word, "same": {Token: regexp.MustCompile(word.Token.String())}, "none": {}}},
 		"cycle":         {Records: map[string]*contract.Record{"loop": loop}},
 		"any": {Fixtures: &contract.Fixtures{Credentials: []*contract.Fixture{{Params: map[string]any{
-			"text": "x", "empty": "", "number": int64(-5), "yes": true, "no": false, "null": contract.Null{}, "nil": nil,
+			"text": "x", "empty": "", "number": int64(-5), "yes": true, "no": false, "null": problem.Null{}, "nil": nil,
 			"list": []any{"x", []any{}, map[string]any{}}, "map": map[string]any{"deep": map[string]any{"list": []any{int64(1)}}}}}}}},
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // version must change with the layout of an entry, which is:
@@ -20,7 +21,7 @@ const version = "1"
 
 // dynamic lists the types that a field of type any may hold. The encoding refers to them by index.
 var dynamic = []reflect.Type{reflect.TypeFor[string](), reflect.TypeFor[int64](), reflect.TypeFor[bool](), reflect.TypeFor[[]any](),
-	reflect.TypeFor[map[string]any](), reflect.TypeFor[contract.Null]()}
+	reflect.TypeFor[map[string]any](), reflect.TypeFor[problem.Null]()}
 
 // The two struct types that are not written field by field.
 var (

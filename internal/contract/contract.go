@@ -4,31 +4,11 @@
 package contract
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
-
-// Pos is where something was declared. The zero value means "not from a file".
-type Pos struct {
-	File string
-	Line int
-	Col  int
-}
-
-// String renders file:line:col, or "" for the zero value.
-func (p Pos) String() string {
-	if p == (Pos{}) {
-		return ""
-	}
-	return fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Col)
-}
-
-// Compare orders positions by file, line and column.
-func (p Pos) Compare(q Pos) int {
-	return cmp.Or(cmp.Compare(p.File, q.File), cmp.Compare(p.Line, q.Line), cmp.Compare(p.Col, q.Col))
-}
 
 // SystemAccount names the broker's system account, which every topology has implicitly.
 const SystemAccount = "system"
@@ -61,9 +41,9 @@ type Contract struct {
 	Cutover    *Cutover  // nil if this contract replaces no other
 	Policy     bool      // loaded from a policy file
 	Tests      []Test
-	Users      []User      // nil if the policy has no "users" key
-	Statements []Statement // set only for a policy
-	Warnings   []*Problem  // policy lines that are valid but probably mistakes
+	Users      []User             // nil if the policy has no "users" key
+	Statements []Statement        // set only for a policy
+	Warnings   []*problem.Problem // policy lines that are valid but probably mistakes
 }
 
 // Base describes the contract that an overlay extends. The overlay's additions are marked by their Overlay fields.
@@ -128,7 +108,7 @@ func (c *Contract) GateOf(p *Profile) int {
 // Topology assigns each resource and profile to an account of the space.
 type Topology struct {
 	Name     string
-	Pos      Pos
+	Pos      problem.Pos
 	Default  bool
 	Accounts []string
 	Closed   []string          // accounts in which an overlay may place nothing
@@ -171,7 +151,7 @@ func (c *Contract) Topology(name string) (*Topology, bool) {
 // Residual says in words what a compromised holder of a row can still do, and what bounds it.
 type Residual struct {
 	ID              string
-	Pos             Pos
+	Pos             problem.Pos
 	Builtin         bool // supplied by the base contract
 	Who, Can, Bound string
 	Covers          []string   // codes of the generic checks whose findings on its rows the residual accepts
@@ -184,7 +164,7 @@ type Residual struct {
 
 // Waiver accepts, until a date, the findings of one code for one row, profile or resource.
 type Waiver struct {
-	Pos     Pos
+	Pos     problem.Pos
 	Code    string
 	About   string // a profile or resource; "" in a row's waiver
 	Reason  string
@@ -200,27 +180,8 @@ func (w *Waiver) Expired(now time.Time) bool {
 // Choice is an enumerated decision that the operator makes when a space is provisioned; each value binds names for templates.
 type Choice struct {
 	Name    string
-	Pos     Pos
+	Pos     problem.Pos
 	Default string
 	Values  map[string]map[string]string // the values of each choice, by name; every choice binds the same names
 	Cite    string
-}
-
-// Sorted returns the values of m in key order, so that no map order reaches an output.
-func Sorted[V any](m map[string]V) []V {
-	out := make([]V, 0, len(m))
-	for _, k := range SortedKeys(m) {
-		out = append(out, m[k])
-	}
-	return out
-}
-
-// SortedKeys returns the keys of m in order.
-func SortedKeys[V any](m map[string]V) []string {
-	keys := slices.Grow([]string(nil), len(m)) // one allocation, where slices.Sorted makes several
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
 }

@@ -1,8 +1,10 @@
 package contract
 
+import "github.com/cotalctl/cotalctl/internal/problem"
+
 // Cutover describes how a contract replaces an earlier one. Its templates use only space-level names.
 type Cutover struct {
-	Pos         Pos
+	Pos         problem.Pos
 	From        string // an embedded contract
 	Cite        string
 	Planes      []Plane               // subject families that no old credential may reach

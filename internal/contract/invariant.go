@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // ExclusiveWrite is the kind of invariant that names the only profiles that may publish in a family.
@@ -21,7 +23,7 @@ const ExclusiveRead = "exclusive-read"
 // Invariant is one audit rule of the contract. Fields that its kind does not use are empty.
 type Invariant struct {
 	Code       string
-	Pos        Pos
+	Pos        problem.Pos
 	Overlay    bool
 	Title      string // optional
 	Kind       string

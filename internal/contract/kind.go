@@ -1,13 +1,17 @@
 package contract
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/problem"
+)
 
 // Kind is a record kind of the contract: a key grammar and its rules.
 type Kind struct {
 	Name         string
 	Grammar      *Grammar // turns a third party's name into one token; nil if the name already is one
 	ThirdParty   bool     // registered by an overlay
-	Pos          Pos
+	Pos          problem.Pos
 	Key          Template
 	Split        bool // stored under two keys, spec and status
 	NeverDeleted bool

@@ -1,8 +1,10 @@
 package contract
 
+import "github.com/cotalctl/cotalctl/internal/problem"
+
 // Test is one line under "tests" in a policy. It states what a user must, or must not, be able to do.
 type Test struct {
-	Pos     Pos
+	Pos     problem.Pos
 	User    string // the name in the policy, such as "web.alice"
 	Profile string
 	Values  map[string]string // the profile's parameters
@@ -16,7 +18,7 @@ type Test struct {
 
 // User is one name under "users" in a policy.
 type User struct {
-	Pos     Pos
+	Pos     problem.Pos
 	Name    string // includes the profile: "web.alice"
 	Profile string
 	Values  map[string]string // the profile's parameters; the items of a list are sorted and joined by commas

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Trust classes of a profile, from least to most trusted with the space.
@@ -32,7 +35,7 @@ type Lifetime struct {
 // Profile declares a kind of client. Rows grant it permissions.
 type Profile struct {
 	Name     string
-	Pos      Pos
+	Pos      problem.Pos
 	Home     string // the profile's account
 	Trust    string
 	Lifetime Lifetime
@@ -56,7 +59,7 @@ type Profile struct {
 
 // DeclaredProfiles returns the sorted names of the profiles that are not built in.
 func DeclaredProfiles(c *Contract) []string {
-	return slices.DeleteFunc(SortedKeys(c.Profiles), func(name string) bool { return c.Profiles[name].Builtin })
+	return slices.DeleteFunc(sorted.Keys(c.Profiles), func(name string) bool { return c.Profiles[name].Builtin })
 }
 
 // InboxFamily returns a pattern that covers the inboxes of all holders, such as "_INBOX_web.>". It returns "" if the profile has no Inbox,
@@ -85,7 +88,7 @@ type Derive struct {
 // Lifecycle is what provisioning creates and removes for one holder of a profile.
 type Lifecycle struct {
 	Name      string
-	Pos       Pos
+	Pos       problem.Pos
 	Profile   string // the profile whose parameters its templates use
 	By        string // the profile that creates the resources
 	RemovedBy string // the profile that removes the resources

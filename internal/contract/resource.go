@@ -1,11 +1,15 @@
 package contract
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/problem"
+)
 
 // Resource is a stream or a KV bucket with its complete configuration.
 type Resource struct {
 	ID        string
-	Pos       Pos
+	Pos       problem.Pos
 	Bucket    bool
 	Name      Template // the stream's or bucket's name; a bucket's stream is KV_<name>
 	Subjects  []Template
@@ -46,7 +50,7 @@ const SyncAlways = "always"
 
 // Initial is a record that a bucket is created with.
 type Initial struct {
-	Pos   Pos
+	Pos   problem.Pos
 	Key   Template
 	Value Node
 }
@@ -62,7 +66,7 @@ type Node struct {
 // Consumer is a template for consumer names, with the configuration of those consumers.
 type Consumer struct {
 	ID        string
-	Pos       Pos
+	Pos       problem.Pos
 	Resource  string // stream or bucket id
 	Name      Template
 	Filter    *Template  // nil if the row that creates the consumer states the filter

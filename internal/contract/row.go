@@ -1,11 +1,15 @@
 package contract
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/problem"
+)
 
 // Row is one line of the ownership matrix: who may do what on which subjects.
 type Row struct {
 	ID         string
-	Pos        Pos
+	Pos        problem.Pos
 	Overlay    bool
 	Builtin    bool     // supplied by the base contract
 	Short      string   // the key of a policy that the row was expanded from, such as "kv"; "" for a row in the long form

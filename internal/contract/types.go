@@ -4,6 +4,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // StarRule says where a grammar admits "*" as a whole segment.
@@ -18,7 +21,7 @@ const (
 // Grammar is the shape of one token, or of a dotted name of such tokens.
 type Grammar struct {
 	Name    string // "" for an inline grammar
-	Pos     Pos
+	Pos     problem.Pos
 	Token   *regexp.Regexp // anchored at both ends; matches each segment of a dotted name
 	Source  string         // the expression as written, for messages
 	Dotted  bool
@@ -40,7 +43,7 @@ func (g *Grammar) OneToken(text string) string {
 		}
 	}
 	pairs := make([]string, 0, 2*len(g.AsToken))
-	for _, from := range SortedKeys(g.AsToken) {
+	for _, from := range sorted.Keys(g.AsToken) {
 		pairs = append(pairs, from, g.AsToken[from])
 	}
 	return strings.NewReplacer(pairs...).Replace(text)
@@ -83,7 +86,7 @@ type Filter struct {
 // Param is a parameter of a profile or a field of a record.
 type Param struct {
 	Name     string
-	Pos      Pos
+	Pos      problem.Pos
 	Type     *Type
 	Optional bool
 	Default  any    // nil, a string, a bool, or DefaultUserKey
@@ -96,18 +99,13 @@ type Param struct {
 	IsUserKey bool // Default is DefaultUserKey, and a credential may have no other value
 }
 
-// Null represents an explicit null in a file. It is neither absent nor a value of any type.
-type Null struct{}
-
-func (Null) String() string { return "null" }
-
 // DefaultUserKey, as a parameter's default, means the credential's own public user key.
 const DefaultUserKey = "user-key"
 
 // Record is a typed shape of several fields, or one of several cases.
 type Record struct {
 	Name   string
-	Pos    Pos
+	Pos    problem.Pos
 	Fields []*Param
 	Cases  map[string][]*Param // the fields of each case of a one-of record; nil for a plain record
 }
@@ -115,7 +113,7 @@ type Record struct {
 // Variant gives the tokens that each case of a record becomes where it is spliced ("{t...}").
 type Variant struct {
 	Name  string // the record's name
-	Pos   Pos
+	Pos   problem.Pos
 	Cases map[string][]Template
 }
 
@@ -147,4 +145,10 @@ func (p *Profile) TypeOf(path string) *Type {
 		}
 	}
 	return t
+}
+
+// WantsBool reports whether the parameter at a dotted path is a boolean.
+func (p *Profile) WantsBool(path string) bool {
+	t := p.TypeOf(path)
+	return t != nil && t.Kind == TypeBool
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -45,7 +46,7 @@ func (m *matcher) profiles(u *inventory.User, space string) (fit []*contract.Pro
 	if tag != "" && tag != c.Name && (c.Base == nil || tag != c.Base.Name) {
 		return nil
 	}
-	for _, p := range contract.Sorted(c.Profiles) {
+	for _, p := range sorted.Values(c.Profiles) {
 		fits := func(c *holder.Contract) bool {
 			return within(c, p, u, space) && (tag != "" && claimed != "" || m.complete(c, p, u, space))
 		}
@@ -80,7 +81,7 @@ func (m *matcher) complete(c *holder.Contract, p *contract.Profile, u *inventory
 	lacks := func(want subject.Grant) bool {
 		return !subject.CoveredBy(subject.Pattern(strings.ReplaceAll(string(want.Pattern), noSpace, space)), allowed(u, want.Dir))
 	}
-	return slices.ContainsFunc(contract.Sorted(m.always[key]), func(all []subject.Grant) bool { return !slices.ContainsFunc(all, lacks) })
+	return slices.ContainsFunc(sorted.Values(m.always[key]), func(all []subject.Grant) bool { return !slices.ContainsFunc(all, lacks) })
 }
 
 func allowed(u *inventory.User, dir subject.Dir) (patterns []subject.Pattern) {
@@ -147,7 +148,7 @@ func (c *Cut) generations(u *inventory.User, space *holder.Space) []string {
 		return !slices.ContainsFunc(allowed(u, subject.Pub), func(p subject.Pattern) bool { return subject.Covers(mark, p) })
 	}
 	names := []string{}
-	for _, name := range contract.SortedKeys(c.Generations) {
+	for _, name := range sorted.Keys(c.Generations) {
 		if marks, err := space.Patterns(c.Generations[name]); err == nil && !slices.ContainsFunc(marks, lacks) {
 			names = append(names, name)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/probe/sandbox"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -65,7 +66,7 @@ func TestWholeMatricesAreDisjoint(t *testing.T) {
 		s := c.surface(must(holder.NewContract(c.New, topology.Name, "main")), "space")
 		var all []subject.Pattern
 		for _, p := range c.New.Profiles {
-			all = append(all, slices.Concat(contract.Sorted(widest(c.New, topology, p))...)...)
+			all = append(all, slices.Concat(sorted.Values(widest(c.New, topology, p))...)...)
 		}
 		for _, store := range s.stores.All {
 			all = append(all, store.Captures...)

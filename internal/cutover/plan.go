@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -194,7 +194,7 @@ func (p *planner) planStores() error {
 	p.delete.State, p.provision.State = Done, Done
 	if n := change.Plan.Pending(); n > 0 || !p.next.Is(p.New.Name) {
 		p.provision.State = ToDo
-		p.provision.say("%s; add --plan to list them", describe.Count(n, "change"))
+		p.provision.say("%s; add --plan to list them", textfmt.Count(n, "change"))
 		p.provision.run("provision space", req.Name, flag("contract", p.Name), flag("cut-from", req.CutFrom), flag("topology", req.Topology),
 			flag("replicas", replicas), p.settings(), p.everywhere())
 	}
@@ -205,7 +205,7 @@ func (p *planner) planStores() error {
 // settings returns the flags that copy the old space's settings to a new space.
 func (p *planner) settings() string {
 	var flags []string
-	for _, choice := range contract.Sorted(p.New.Settings) {
+	for _, choice := range sorted.Values(p.New.Settings) {
 		if was := p.old.Settings[choice.Name]; p.next.Contract == "" && was != choice.Default && choice.Values[was] != nil {
 			flags = append(flags, flag(choice.Name, was))
 		}

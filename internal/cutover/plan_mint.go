@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // planMint gives the commands for each profile that had holders. Which new credential replaces which old one is not known.
@@ -18,7 +19,7 @@ func (p *planner) planMint() error {
 	lacks := func(pr *contract.Profile) bool {
 		return pr.Home == contract.SystemAccount && !slices.Contains(have, pr.Name)
 	}
-	if slices.ContainsFunc(contract.Sorted(p.New.Profiles), lacks) {
+	if slices.ContainsFunc(sorted.Values(p.New.Profiles), lacks) {
 		p.mint.say("the system credentials of %s; they replace the present ones", p.New.Name)
 		p.mint.run("rotate system --space", p.next.Space, p.everywhere())
 	}
@@ -26,7 +27,7 @@ func (p *planner) planMint() error {
 	for _, i := range p.issued {
 		users[i.Profile] = deputy.Union(users[i.Profile], i.User)
 	}
-	for _, name := range contract.SortedKeys(users) {
+	for _, name := range sorted.Keys(users) {
 		if profile := p.New.Profiles[name]; profile != nil {
 			p.mintProfile(profile, len(users[name]))
 		} else {
@@ -57,7 +58,7 @@ func (p *planner) mintProfile(profile *contract.Profile, count int) {
 		text = fmt.Sprintf("; for each, write %s and any other parameters into %s.yaml", strings.Join(needed, ", "), profile.Name)
 	}
 	p.mint.say("%s: %d on record%s", profile.Name, count, text)
-	for _, l := range contract.Sorted(p.New.Lifecycles) {
+	for _, l := range sorted.Values(p.New.Lifecycles) {
 		if l.Profile == profile.Name {
 			p.mint.run("provision", l.Name, params, "--space", p.next.Space, p.everywhere())
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -111,7 +112,7 @@ func (p *planner) judgeServers() {
 }
 
 func serverStates(e *space.Enforced, account *trust.Account) (servers []Server) {
-	for _, id := range contract.SortedKeys(e.Names) {
+	for _, id := range sorted.Keys(e.Names) {
 		state := Lacking
 		token, answered := e.JWTs[id]
 		if claims, err := jwt.DecodeAccountClaims(token); !answered {

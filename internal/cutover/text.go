@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // Write prints the report. verbose lists every overlap with its witness.
@@ -28,17 +28,17 @@ func (r *Report) Write(w io.Writer, verbose bool) {
 		fmt.Fprintf(w, "account %s has both old and new credentials\n", account)
 	}
 	if len(r.Skipped) > 0 {
-		fmt.Fprintf(w, "skipped, in no known format: %s\n", describe.Some(r.Skipped, 3))
+		fmt.Fprintf(w, "skipped, in no known format: %s\n", textfmt.Some(r.Skipped, 3))
 	}
 	if len(r.NotTried) > 0 {
-		fmt.Fprintf(w, "not tried: %s\n", describe.Some(r.NotTried, 3))
+		fmt.Fprintf(w, "not tried: %s\n", textfmt.Some(r.NotTried, 3))
 	}
 	for _, d := range r.Disagreements {
 		fmt.Fprintf(w, "disagreement: %s\n", d)
 	}
-	fmt.Fprintf(w, "%s on %s, %s\n", describe.Count(r.Operations, "operation"),
+	fmt.Fprintf(w, "%s on %s, %s\n", textfmt.Count(r.Operations, "operation"),
 		map[bool]string{true: "the running servers", false: "a broker of its own"}[r.Live],
-		describe.Count(len(r.Disagreements), "disagreement"))
+		textfmt.Count(len(r.Disagreements), "disagreement"))
 	fmt.Fprintf(w, "%d old, %d new, %d both, %d unknown; %d with errors (%s)\n",
 		count[Old], count[New], count[Both], count[Unknown], failed, r.Cite)
 	if slices.ContainsFunc(r.Credentials, func(c *Credential) bool { return c.Advice != "" }) {
@@ -84,7 +84,7 @@ func (c *Credential) writeErrors(w io.Writer, verbose bool) {
 			return alike
 		})
 		fmt.Fprintf(w, "  error: %s %s (%s), for example %s\n",
-			verbs[first.How], describe.Count(len(names), first.Kind), describe.Some(names, 3), first.op.Subject)
+			verbs[first.How], textfmt.Count(len(names), first.Kind), textfmt.Some(names, 3), first.op.Subject)
 	}
 }
 

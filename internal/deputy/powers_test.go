@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -77,7 +78,7 @@ func measuredCells(t *testing.T, at int) map[string]map[string]string {
 		}
 	}
 	if len(out) != len(suspects) {
-		t.Fatalf("ADR 17 has columns %v, want %v", contract.SortedKeys(out), contract.SortedKeys(suspects))
+		t.Fatalf("ADR 17 has columns %v, want %v", sorted.Keys(out), sorted.Keys(suspects))
 	}
 	return out
 }

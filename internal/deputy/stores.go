@@ -6,8 +6,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // Store is a stream or bucket of a contract, in one space.
@@ -51,7 +53,7 @@ type Stores struct {
 // NewStores resolves the resources and shares of a contract in the space of a scope.
 func NewStores(c *contract.Contract, t *contract.Topology, scope *compile.Scope) (*Stores, error) {
 	all := &Stores{byStream: map[string]*Store{}, routes: map[string][]Route{}, reaches: map[reachKey]*Reach{}}
-	for _, r := range contract.Sorted(c.Resources) {
+	for _, r := range sorted.Values(c.Resources) {
 		stream, captures, err := scope.Captured(r.ID)
 		if err != nil {
 			return all, err
@@ -113,7 +115,7 @@ func resolveShares(c *contract.Contract, t *contract.Topology, scope *compile.Sc
 		}
 		text, err := scope.Text(row.Op.Subject)
 		if err != nil {
-			return nil, &contract.Problem{Pos: row.Pos, Row: row.ID, What: err.Error()}
+			return nil, &problem.Problem{Pos: row.Pos, Row: row.ID, What: err.Error()}
 		}
 		for _, name := range row.Op.To {
 			if from, to := t.Account(row.ID, row.Op.From), t.Account(row.ID, name); from != to {
@@ -203,7 +205,7 @@ func (r *Reach) Summary() string {
 			ids = append(ids, route.ID)
 		}
 		slices.Sort(ids)
-		r.summary = describe.Some(slices.Compact(ids), 6)
+		r.summary = textfmt.Some(slices.Compact(ids), 6)
 	}
 	return r.summary
 }

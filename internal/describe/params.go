@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Param describes a parameter of a profile to the user who must supply its value.
@@ -67,7 +68,7 @@ func shape(c *contract.Contract, t *contract.Type) string {
 // members lists the kinds that a filter selects, in one phrase.
 func members(c *contract.Contract, f *contract.Filter) string {
 	var names []string
-	for _, k := range contract.Sorted(c.Kinds) {
+	for _, k := range sorted.Values(c.Kinds) {
 		if f.Holds(k) {
 			names = append(names, k.Name)
 		}
@@ -113,7 +114,7 @@ func record(c *contract.Contract, r *contract.Record) Record {
 	for _, f := range r.Fields {
 		out.Lines = append(out.Lines, field(c, f))
 	}
-	for _, name := range contract.SortedKeys(r.Cases) {
+	for _, name := range sorted.Keys(r.Cases) {
 		fields := make([]string, len(r.Cases[name]))
 		for i, f := range r.Cases[name] {
 			fields[i] = field(c, f)

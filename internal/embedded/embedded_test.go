@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/embedded"
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -46,9 +47,9 @@ func TestSecondStartIsRefused(t *testing.T) {
 		_, err := embedded.Start(bounded(t), second)
 		var running *embedded.RunningError
 		switch {
-		case !announce && (!errors.Is(err, trust.ErrLocked) || trust.HintOf(err) == ""):
+		case !announce && (!errors.Is(err, trust.ErrLocked) || exit.HintOf(err) == ""):
 			t.Errorf("got %v, want %v with a hint", err, trust.ErrLocked)
-		case announce && (!errors.As(err, &running) || !strings.Contains(trust.HintOf(err), first.ClientURL())):
+		case announce && (!errors.As(err, &running) || !strings.Contains(exit.HintOf(err), first.ClientURL())):
 			t.Errorf("got %v, want the running broker with a hint", err)
 		case announce:
 			got := running.Running

@@ -13,7 +13,7 @@ import (
 
 	"github.com/minio/highwayhash"
 
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/files"
 )
 
 // StoreError reports a stream or consumer that nats-server would skip at startup, along with its data.
@@ -145,7 +145,7 @@ func (a asset) repair() error {
 		if !a.summed && len(have) > 0 {
 			return nil
 		}
-		return trust.ReplaceFile(filepath.Join(a.dir, "meta.sum"), []byte(want))
+		return files.Replace(filepath.Join(a.dir, "meta.sum"), []byte(want))
 	}
 	held, err := hasData(filepath.Join(a.dir, a.data), a.ending)
 	if err == nil && held {

@@ -12,6 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -23,7 +25,7 @@ type Contract struct {
 	Row         map[string]*contract.Row
 	Untrusted   []string // names of the untrusted profiles
 	Eval        *compile.Evaluator
-	Problems    contract.Problems // errors from resolving the contract
+	Problems    problem.Problems // errors from resolving the contract
 
 	spacePrefixes  []string // the subject prefixes that precede a space name
 	bucketPrefixes []string // the prefixes of the contract's bucket names
@@ -41,7 +43,7 @@ func NewContract(of *contract.Contract, topology, space string) (*Contract, erro
 		for _, t := range of.Topologies {
 			names = append(names, t.Name)
 		}
-		return nil, &contract.Problem{What: "topology of contract " + of.Name, Got: strconv.Quote(topology), Want: "one of " + strings.Join(names, ", ")}
+		return nil, &problem.Problem{What: "topology of contract " + of.Name, Got: strconv.Quote(topology), Want: "one of " + strings.Join(names, ", ")}
 	}
 	if g := of.Grammars[compile.SpaceParam]; space == "" && g != nil {
 		space = compile.SampleText(g, 0)
@@ -52,7 +54,7 @@ func NewContract(of *contract.Contract, topology, space string) (*Contract, erro
 	for _, row := range of.Rows {
 		c.Row[row.ID] = row
 	}
-	for _, p := range contract.Sorted(of.Profiles) {
+	for _, p := range sorted.Values(of.Profiles) {
 		if p.Trust == contract.TrustUntrusted {
 			c.Untrusted = append(c.Untrusted, p.Name)
 		}
@@ -68,14 +70,14 @@ func (c *Contract) Fail(err error) bool {
 }
 
 // Problems converts an error to a list of problems.
-func Problems(err error) contract.Problems {
-	if several, ok := errors.AsType[contract.Problems](err); ok || err == nil {
+func Problems(err error) problem.Problems {
+	if several, ok := errors.AsType[problem.Problems](err); ok || err == nil {
 		return several
 	}
-	if one, ok := errors.AsType[*contract.Problem](err); ok {
-		return contract.Problems{one}
+	if one, ok := errors.AsType[*problem.Problem](err); ok {
+		return problem.Problems{one}
 	}
-	return contract.Problems{{What: err.Error()}}
+	return problem.Problems{{What: err.Error()}}
 }
 
 // Space has the contract's resources, resolved for one space.

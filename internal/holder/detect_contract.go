@@ -9,18 +9,19 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // findPrefixes finds the prefixes that identify the contract's subjects and buckets.
 func (c *Contract) findPrefixes() {
-	for _, symbol := range contract.Sorted(c.Symbols) {
+	for _, symbol := range sorted.Values(c.Symbols) {
 		before, _, ok := strings.Cut("."+symbol.Source+".", ".{"+compile.SpaceParam+"}.")
 		if ok && !strings.Contains(before, "{") {
 			c.spacePrefixes = append(c.spacePrefixes, (before + ".")[1:])
 		}
 	}
-	for _, r := range contract.Sorted(c.Resources) {
+	for _, r := range sorted.Values(c.Resources) {
 		// Use only buckets. A stream name such as ORDERS is too common to identify a contract.
 		if fixed, _, ok := strings.Cut(r.Name.Source, "{"); r.Bucket && ok && strings.Contains(fixed, "_") {
 			c.bucketPrefixes = append(c.bucketPrefixes, "."+fixed, ".KV_"+fixed)
@@ -108,7 +109,7 @@ func (h *Holder) findSpaces() {
 			}
 		}
 	}
-	if h.Spaces = contract.SortedKeys(named); c.IsSpace(h.Space) {
+	if h.Spaces = sorted.Keys(named); c.IsSpace(h.Space) {
 		h.Spaces = slices.Insert(h.Spaces, 0, h.Space)
 	}
 	h.ofContract = h.Profile != nil || c.IsSpace(h.Space) || c.firstOwned(&h.Powers) != ""

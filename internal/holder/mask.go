@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -33,7 +34,7 @@ var natsWord = lazy.Regexp(`^([A-Z]{1,16}|(any|rest)\d*|msgs|rmsgs|sess|out|qos2
 // Mask returns the mask for a user's names and the class of the masked holder.
 func (h *Holder) Mask(u *inventory.User) (Mask, Class) {
 	key := fmt.Appendf(h.AppendKey(make([]byte, 0, 100*h.Len())), "%d %q %q %q %v", h.Source, h.ProfileName(), h.Space, h.Account, h.Rows)
-	for _, name := range contract.SortedKeys(h.tags) {
+	for _, name := range sorted.Keys(h.tags) {
 		key = fmt.Appendf(key, " %q %q %q", name, h.tags[name], h.Identity[name])
 	}
 	m := h.maskNames(u)
@@ -51,7 +52,7 @@ func (h *Holder) maskNames(u *inventory.User) (m Mask) {
 		return m
 	}
 	if h.Profile == nil {
-		names := append([]string{u.Label, h.Nonce()}, contract.Sorted(u.Tags)...)
+		names := append([]string{u.Label, h.Nonce()}, sorted.Values(u.Tags)...)
 		if u.JWT != nil {
 			names = append(names, u.JWT.Subject)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Forms detects compiled sets that differ only in names, as [Holder.Mask] does for users read from files. Two sets have the same form if a
@@ -102,7 +103,7 @@ func appendValue(b []byte, v any) []byte {
 		}
 	case map[string]any:
 		b = append(b, '{')
-		for _, key := range contract.SortedKeys(v) {
+		for _, key := range sorted.Keys(v) {
 			b = appendValue(appendText(b, key), v[key])
 		}
 	default:

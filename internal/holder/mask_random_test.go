@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
@@ -26,7 +27,7 @@ func TestJudgedAlike(t *testing.T) {
 	alike, errors := 0, 0
 	for _, c := range Shipped(t) {
 		for _, topology := range c.Topologies {
-			for _, profile := range contract.Sorted(c.Profiles) {
+			for _, profile := range sorted.Values(c.Profiles) {
 				if drawn++; drawn%every != 0 {
 					continue
 				}

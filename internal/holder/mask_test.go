@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
@@ -25,7 +26,7 @@ import (
 func TestMaskedInsideWords(t *testing.T) {
 	c := AppContract(t)
 	for i, text := range []string{"{P}.glued.pre{owner}", "{P}.glued.{owner}post", "{P}.both.{owner}{actor}"} {
-		c.Rows = append(c.Rows, &contract.Row{ID: "GLUED-" + string(rune('A'+i)), Pos: contract.Pos{File: "rows.yaml", Line: 90 + i, Col: 1},
+		c.Rows = append(c.Rows, &contract.Row{ID: "GLUED-" + string(rune('A'+i)), Pos: problem.Pos{File: "rows.yaml", Line: 90 + i, Col: 1},
 			Profiles: []string{"worker"}, Cite: "§90", Class: contract.ClassDirect,
 			Op: contract.Op{Kind: contract.OpPublish, Subject: Tmpl(t, text)}})
 	}

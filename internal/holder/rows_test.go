@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/invariants"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
@@ -52,7 +53,7 @@ func readShipped(t *testing.T, encode func(*compile.PermissionSet, *holder.Holde
 		for _, topology := range c.Topologies {
 			placed := Placed(t, c, topology.Name)
 			rules := invariants.Resolve(placed, "main", c.Invariants...)
-			for _, profile := range contract.Sorted(c.Profiles) {
+			for _, profile := range sorted.Values(c.Profiles) {
 				for sample, h := range placed.Samples(profile, 3) {
 					estate := inventory.ReadBytes("x", encode(sample.Set, h))
 					Must(t, estate.Unread.Err())

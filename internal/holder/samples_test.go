@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/invariants"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
@@ -18,7 +19,7 @@ func TestShippedRowsAreReached(t *testing.T) {
 		for _, topology := range c.Topologies {
 			placed := Placed(t, c, topology.Name)
 			rules := invariants.Resolve(placed, "main", c.Invariants...)
-			for _, profile := range contract.Sorted(c.Profiles) {
+			for _, profile := range sorted.Values(c.Profiles) {
 				if missed := unreached(placed, profile, reachedRows(t, placed, rules, profile)); len(missed) > 0 {
 					t.Errorf("%s %s: rows of %s that no input reaches: %v", c.Name, topology.Name, profile.Name, missed)
 				}

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 var lifetime = &Kind{
@@ -40,7 +41,7 @@ func livesTooLong(j *run, r *Rule, u *inventory.User) string {
 }
 
 func declaredLifetimes(c *holder.Contract, r *Rule) (hits []checks.Hit) {
-	for _, p := range contract.Sorted(c.Profiles) {
+	for _, p := range sorted.Values(c.Profiles) {
 		report := func(says string) { hits = append(hits, checks.Hit{Subject: p.Name, At: p.Pos, Says: says}) }
 		switch longest := max(p.Lifetime.Default, p.Lifetime.Max); {
 		case r.Class != p.Lifetime.Class || len(r.Profiles) > 0 && !slices.Contains(r.Profiles, p.Name):

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -47,7 +48,7 @@ func resolvePlacement(space *holder.Space, r *Rule) error {
 }
 
 func misplaced(c *holder.Contract, r *Rule) (hits []checks.Hit) {
-	check := func(name, home string, at contract.Pos) {
+	check := func(name, home string, at problem.Pos) {
 		if got := c.Placed.Account(name, home); !slices.Contains(r.Places(), got) {
 			hits = append(hits, checks.Hit{Subject: name, At: at, Says: "stands in account " + got + ", want " + strings.Join(r.Places(), " or ")})
 		}

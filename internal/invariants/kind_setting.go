@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 var setting = &Kind{
@@ -23,7 +24,7 @@ var setting = &Kind{
 				continue
 			}
 			report := func(says string) { hits = append(hits, checks.Hit{Subject: res.ID, At: res.Pos, Says: says}) }
-			for _, key := range contract.SortedKeys(r.Settings) {
+			for _, key := range sorted.Keys(r.Settings) {
 				if got, want := res.Setting(key), r.Settings[key]; got != want {
 					report(fmt.Sprintf("%s is %v, want %v", key, cmp.Or[any](got, "none"), cmp.Or[any](want, "none")))
 				}

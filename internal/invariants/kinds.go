@@ -10,10 +10,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // Kinds maps the name of each kind to its implementation.
@@ -65,7 +65,7 @@ func directions(inv *contract.Invariant, byDefault string) []subject.Dir {
 
 // The functions below build phrases for titles and messages.
 
-func some(names []string, none string) string { return cmp.Or(describe.Some(names, 3), none) }
+func some(names []string, none string) string { return cmp.Or(textfmt.Some(names, 3), none) }
 
 func familiesText(inv *contract.Invariant) string {
 	var texts []string

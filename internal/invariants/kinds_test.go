@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
@@ -63,7 +64,7 @@ func TestContractViolations(t *testing.T) {
 		{"T117", func(c *contract.Contract) { row(c, "VAULT-READ").Op.Why = "data" }, "scanner", []string{"VAULT-READ"},
 			"$JS.API.STREAM.MSG.GET.KV_vault_main", 18},
 		{"T118", func(c *contract.Contract) {
-			c.Rows = append(c.Rows, &contract.Row{ID: "WIDER", Pos: contract.Pos{File: "rows.yaml", Line: 30}, Profiles: []string{"server"},
+			c.Rows = append(c.Rows, &contract.Row{ID: "WIDER", Pos: problem.Pos{File: "rows.yaml", Line: 30}, Profiles: []string{"server"},
 				Cite:  "§",
 				Class: contract.ClassDirect, Op: contract.Op{Kind: contract.OpPublish, Subject: Tmpl(t, "{P}.ride.*.{service}")}})
 		}, "server", []string{"WIDER"}, "app.main.ride.*.a", 30},

@@ -8,6 +8,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -71,7 +73,7 @@ func Resolve(c *holder.Contract, space string, invariants ...*contract.Invariant
 			continue
 		}
 		if r, err := resolve(rules.Space, inv); err != nil {
-			c.Fail(&contract.Problem{Pos: inv.Pos, What: "invariant " + inv.Code + ": " + err.Error()})
+			c.Fail(&problem.Problem{Pos: inv.Pos, What: "invariant " + inv.Code + ": " + err.Error()})
 		} else {
 			rules.add(r)
 		}
@@ -83,7 +85,7 @@ func Resolve(c *holder.Contract, space string, invariants ...*contract.Invariant
 func resolve(space *holder.Space, inv *contract.Invariant) (*Rule, error) {
 	r := &Rule{Invariant: inv, kind: Kinds[inv.Kind]}
 	if r.kind == nil {
-		return nil, fmt.Errorf("kind is not known, got %q, want one of %v", inv.Kind, contract.SortedKeys(Kinds))
+		return nil, fmt.Errorf("kind is not known, got %q, want one of %v", inv.Kind, sorted.Keys(Kinds))
 	}
 	patterns, err := space.Patterns(inv.Families)
 	if err == nil && !inv.Queue.IsZero() {

@@ -8,11 +8,11 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-func label(c *jwt.ClaimsData) string { return contract.Redact(cmp.Or(c.Name, c.Subject)) }
+func label(c *jwt.ClaimsData) string { return problem.Redact(cmp.Or(c.Name, c.Subject)) }
 
 func newUser(o Origin, c *jwt.UserClaims, size int) *User {
 	o.Name = label(&c.ClaimsData)

@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -24,10 +24,10 @@ type Estate struct {
 	Users     []*User
 	Servers   []*Server
 
-	Files     map[string]bool   // the files that were read, with their includes
-	Documents int               // number of JWT files, configurations and compiled sets
-	Skipped   []Skipped         // files of a directory in no known format
-	Unread    contract.Problems // files that could not be read
+	Files     map[string]bool  // the files that were read, with their includes
+	Documents int              // number of JWT files, configurations and compiled sets
+	Skipped   []Skipped        // files of a directory in no known format
+	Unread    problem.Problems // files that could not be read
 
 	// The newest JWT of each public key. These maps also contain entries that the lists above omit, such as [Options.Provisioned].
 	OperatorByKey map[string]*Operator
@@ -46,9 +46,9 @@ type Skipped struct {
 
 // Origin is the name and position of an operator, account, user or server.
 type Origin struct {
-	Name   string       // the name in findings: "alice", "bob (account APP)", "account APP"
-	At     contract.Pos // Line is 0 for a whole file
-	Server *Server      // the server whose configuration defines it, or nil
+	Name   string      // the name in findings: "alice", "bob (account APP)", "account APP"
+	At     problem.Pos // Line is 0 for a whole file
+	Server *Server     // the server whose configuration defines it, or nil
 
 	// The remaining fields are set only for JWTs.
 	Copies        []string          // other files with the same JWT
@@ -97,7 +97,7 @@ func (a *Account) ID() string {
 // Export is a subject that an account offers to others.
 type Export struct {
 	Node       *natsconf.Node // the entry in a server configuration
-	At         contract.Pos   // set only for a configuration
+	At         problem.Pos    // set only for a configuration
 	Subject    subject.Pattern
 	Kind       jwt.ExportType
 	Public     bool // any account may import it
@@ -111,7 +111,7 @@ type Export struct {
 // Import is a subject that an account takes from another.
 type Import struct {
 	Node           *natsconf.Node  // the entry in a server configuration
-	At             contract.Pos    // set only for a configuration
+	At             problem.Pos     // set only for a configuration
 	From           string          // the exporter's key, or its name in a configuration
 	Subject, Local subject.Pattern // the subject in the exporting and in the importing account
 	To             string          // Local as written, with references such as $1; may be ""
@@ -128,8 +128,8 @@ type User struct {
 	May     *Powers   // nil where the server refuses the user because its template does not expand
 	Types   []string  // allowed connection types; empty allows all
 
-	Login  Login                          // set only for a user of a configuration
-	Places map[subject.Grant]contract.Pos // position of each entry, for a user of a configuration
+	Login  Login                         // set only for a user of a configuration
+	Places map[subject.Grant]problem.Pos // position of each entry, for a user of a configuration
 
 	JWT         *jwt.UserClaims           // the claims without their permissions, which are in May
 	Size        int                       // length of the encoded JWT

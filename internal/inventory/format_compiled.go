@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -46,7 +46,7 @@ func readCompiled(r *reader, f *file) error {
 	text := bytes.TrimRight(f.text, " \t\r\n")
 	users, err := readSets(text)
 	if err != nil {
-		p := &contract.Problem{What: "compiled set: " + err.Error()}
+		p := &problem.Problem{What: "compiled set: " + err.Error()}
 		if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(json.RawMessage))); ok {
 			p.Pos = source.At("", text, int(syntax.Offset)-1)
 		}

@@ -12,9 +12,9 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // confState collects configurations until all files are read, so that an included file is not also listed as a server.
@@ -96,7 +96,7 @@ func loadConf(o natsconf.Options, f *file) (*natsconf.Config, error) {
 func gluedKey(c *natsconf.Config) error {
 	for _, n := range c.Root.Fields() {
 		if key, _, glued := strings.Cut(n.Key, "{"); glued && natsconf.KnownKey(key) {
-			return &contract.Problem{Pos: n.At, What: "the server reads { as part of the key " + key, Want: "a space before {"}
+			return &problem.Problem{Pos: n.At, What: "the server reads { as part of the key " + key, Want: "a space before {"}
 		}
 	}
 	return nil
@@ -149,7 +149,7 @@ func (r *reader) readOperators(s *Server) {
 			missing = true
 			continue
 		}
-		r.knowOperator(Origin{At: contract.Pos{File: cmp.Or(op.File, s.At.File)}}, claims)
+		r.knowOperator(Origin{At: problem.Pos{File: cmp.Or(op.File, s.At.File)}}, claims)
 		s.TrustedKeys = append(append(s.TrustedKeys, claims.Subject), claims.SigningKeys...)
 		s.SystemKey = cmp.Or(s.SystemKey, claims.SystemAccount)
 	}

@@ -9,9 +9,10 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -73,7 +74,7 @@ func decodeConfigMaps(name string, text []byte) (out []configMap, err error) {
 			}
 		}
 		if err != nil && (!mistyped || slices.Contains([]string{"", "ConfigMap", "ConfigMapList", "List"}, doc.Kind)) {
-			return nil, &contract.Problem{What: "is no valid Kubernetes manifest", Got: "an error in the YAML " + yamlLine().FindString(err.Error()),
+			return nil, &problem.Problem{What: "is no valid Kubernetes manifest", Got: "an error in the YAML " + yamlLine().FindString(err.Error()),
 				Hint: "give rendered manifests, as helm template or kubectl get -o yaml prints them"}
 		}
 		for _, m := range append(doc.Items, doc) {
@@ -95,7 +96,7 @@ func (m configMap) load(name string, lines [][]byte) (out []loadedConf, err erro
 		return &n
 	}
 	o := natsconf.Options{
-		Place: func(at contract.Pos) contract.Pos { return placeInYAML(name, lines, entry(at.File), at) },
+		Place: func(at problem.Pos) problem.Pos { return placeInYAML(name, lines, entry(at.File), at) },
 		Read: func(path string) ([]byte, error) {
 			if n := entry(path); n.Kind == yaml.ScalarNode {
 				return []byte(n.Value), nil
@@ -105,7 +106,7 @@ func (m configMap) load(name string, lines [][]byte) (out []loadedConf, err erro
 	}
 	title := func(path string) string { return "server " + m.Metadata.Name + "/" + filepath.Base(path) }
 	included := map[string]bool{}
-	for _, key := range contract.SortedKeys(m.Data) {
+	for _, key := range sorted.Keys(m.Data) {
 		text := []byte(entry(key).Value)
 		if f := (&file{name: key, raw: text, text: text}); isConf(f) {
 			c, err := loadConf(o, f)
@@ -125,10 +126,10 @@ func (m configMap) load(name string, lines [][]byte) (out []loadedConf, err erro
 
 // placeInYAML converts a position within a key's value to a position in the manifest. Only a literal block (|) keeps its lines. For any
 // other style it returns the start of the value.
-func placeInYAML(name string, lines [][]byte, value *yaml.Node, at contract.Pos) contract.Pos {
+func placeInYAML(name string, lines [][]byte, value *yaml.Node, at problem.Pos) problem.Pos {
 	if value.Style&yaml.LiteralStyle == 0 || at.Line == 0 || value.Line >= len(lines) {
-		return contract.Pos{File: name, Line: value.Line, Col: value.Column}
+		return problem.Pos{File: name, Line: value.Line, Col: value.Column}
 	}
 	first := lines[value.Line]
-	return contract.Pos{File: name, Line: value.Line + at.Line, Col: at.Col + len(first) - len(bytes.TrimLeft(first, " "))}
+	return problem.Pos{File: name, Line: value.Line + at.Line, Col: at.Col + len(first) - len(bytes.TrimLeft(first, " "))}
 }

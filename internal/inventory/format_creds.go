@@ -3,8 +3,8 @@ package inventory
 import (
 	"bytes"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 var userArmour = []byte("-----BEGIN NATS USER JWT")
@@ -33,5 +33,5 @@ func (r *reader) readUser(f *file, text []byte) error {
 	} else if err != nil {
 		return err
 	}
-	return r.addClaims(Origin{At: contract.Pos{File: f.name}}, creds.JWT, creds.Claims)
+	return r.addClaims(Origin{At: problem.Pos{File: f.name}}, creds.JWT, creds.Claims)
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -35,7 +35,7 @@ func isJWT(f *file) bool {
 }
 
 func readJWT(r *reader, f *file) error {
-	_, err := r.addJWT(Origin{At: contract.Pos{File: f.name}}, f.text)
+	_, err := r.addJWT(Origin{At: problem.Pos{File: f.name}}, f.text)
 	return err
 }
 
@@ -70,7 +70,7 @@ func decodeJWT(text []byte) (token string, claims jwt.Claims, err error) {
 	if generic, err := jwt.DecodeGeneric(token); err == nil && jwt.IsGenericClaimType(typeOf(generic)) {
 		return token, generic, nil
 	}
-	return "", nil, &contract.Problem{What: "JWT", Got: "none with a valid signature", Want: "a signed JWT", Hint: "copy the file again, or mint it anew"}
+	return "", nil, &problem.Problem{What: "JWT", Got: "none with a valid signature", Want: "a signed JWT", Hint: "copy the file again, or mint it anew"}
 }
 
 // typeOf returns the claim type, redacted and shortened for printing.
@@ -80,12 +80,12 @@ func typeOf(claims jwt.Claims) string {
 		return string(claims.ClaimType())
 	}
 	kind, _ := generic.Data["type"].(string)
-	return fmt.Sprintf("%.32s", contract.Redact(cmp.Or(kind, jwt.GenericClaim)))
+	return fmt.Sprintf("%.32s", problem.Redact(cmp.Or(kind, jwt.GenericClaim)))
 }
 
 // errSecond returns the error for a second JWT in one file.
 func errSecond(text []byte, at int, what string) error {
-	return &contract.Problem{Pos: source.At("", text, at), What: what, Got: "more text after the first one", Want: "one per file", Hint: "split the file"}
+	return &problem.Problem{Pos: source.At("", text, at), What: what, Got: "more text after the first one", Want: "one per file", Hint: "split the file"}
 }
 
 func checkVersion(claims jwt.Claims) error {
@@ -101,7 +101,7 @@ func checkVersion(claims jwt.Claims) error {
 		return otherJWT(typeOf(claims))
 	}
 	if version < 2 {
-		return &contract.Problem{What: "JWT", Got: fmt.Sprintf("version %d", version), Want: "version 2", Hint: "sign it anew with a current tool"}
+		return &problem.Problem{What: "JWT", Got: fmt.Sprintf("version %d", version), Want: "version 2", Hint: "sign it anew with a current tool"}
 	}
 	return nil
 }

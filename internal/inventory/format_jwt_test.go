@@ -15,7 +15,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
@@ -74,7 +74,7 @@ func TestBadJWTs(t *testing.T) {
 		}) {
 			t.Errorf("%s: got no %s in %v", tt.name, tt.code, Codes(r))
 		}
-		var probs contract.Problems
+		var probs problem.Problems
 		switch {
 		case tt.want == "" || tt.want == "skip":
 			if err != nil {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // An nsc store is a tree of JWT files:
@@ -26,7 +26,7 @@ func readStoreFile(r *reader, f *file) error {
 	if !isJWT(f) {
 		return nil
 	}
-	claims, err := r.addJWT(Origin{At: contract.Pos{File: f.name}}, f.text)
+	claims, err := r.addJWT(Origin{At: problem.Pos{File: f.name}}, f.text)
 	if err == nil && (claims.ClaimType() == jwt.OperatorClaim || claims.ClaimType() == jwt.AccountClaim && filepath.Base(filepath.Dir(f.dir)) == "accounts") {
 		r.owners[f.dir] = claims.Claims().Subject
 	}

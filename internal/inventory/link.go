@@ -8,7 +8,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -17,7 +17,7 @@ import (
 func (e *Estate) link() {
 	system := e.systemKeys()
 	e.KeyOwner = e.keyOwners()
-	for _, a := range slices.Concat(e.Accounts, contract.Sorted(e.AccountByKey)) {
+	for _, a := range slices.Concat(e.Accounts, sorted.Values(e.AccountByKey)) {
 		if a.JWT == nil {
 			continue
 		}
@@ -51,7 +51,7 @@ func (e *Estate) link() {
 
 func (e *Estate) keyOwners() map[string]string {
 	owners := map[string]string{}
-	for _, a := range contract.Sorted(e.AccountByKey) {
+	for _, a := range sorted.Values(e.AccountByKey) {
 		for key := range a.JWT.SigningKeys {
 			owners[key] = cmp.Or(owners[key], a.JWT.Subject)
 		}

@@ -7,16 +7,16 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // Mapping is one destination of a subject mapping.
 type Mapping struct {
 	Node *natsconf.Node // the mapping's entry in a server configuration
-	At   contract.Pos   // set only for a configuration
+	At   problem.Pos    // set only for a configuration
 	From subject.Pattern
 	To   string // the destination, with $1 and {{functions}} unexpanded
 }

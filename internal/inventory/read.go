@@ -12,9 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // Options configures [Read].
@@ -105,13 +105,13 @@ func (o *Options) streamName(path string) string {
 	return ""
 }
 
-func nothingIn(dir string, skipped []Skipped) *contract.Problem {
-	p := &contract.Problem{What: "nothing to audit in " + dir, Got: fmt.Sprintf("%d other files", len(skipped)),
+func nothingIn(dir string, skipped []Skipped) *problem.Problem {
+	p := &problem.Problem{What: "nothing to audit in " + dir, Got: fmt.Sprintf("%d other files", len(skipped)),
 		Want: "credentials or compiled sets", Hint: "name a directory that holds .creds files, JWTs, server configurations or compiled sets"}
 	if _, err := os.Stat(filepath.Join(dir, "contract.yaml")); err == nil {
 		p.Hint = "it is a contract: judge it with --contract " + dir + " and no path"
 	} else if len(skipped) > 0 {
-		p.Hint += "; skipped: " + describe.Some(SkippedFiles(skipped), 5)
+		p.Hint += "; skipped: " + textfmt.Some(SkippedFiles(skipped), 5)
 	}
 	return p
 }
@@ -120,7 +120,7 @@ func nothingIn(dir string, skipped []Skipped) *contract.Problem {
 func SkippedFiles(skipped []Skipped) []string {
 	names := make([]string, len(skipped))
 	for i, s := range skipped {
-		names[i] = contract.Redact(s.File)
+		names[i] = problem.Redact(s.File)
 	}
 	return names
 }
@@ -226,8 +226,8 @@ func (r *reader) skip(path string, expected bool, err error) bool {
 
 // fail records that a file could not be read.
 func (r *reader) fail(path string, err error) bool {
-	p := contract.Problem{What: err.Error()}
-	if positioned, ok := errors.AsType[*contract.Problem](err); ok {
+	p := problem.Problem{What: err.Error()}
+	if positioned, ok := errors.AsType[*problem.Problem](err); ok {
 		p = *positioned
 	} else if ofPath, ok := errors.AsType[*fs.PathError](err); ok {
 		p.What = "cannot be read: " + ofPath.Err.Error()

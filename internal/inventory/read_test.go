@@ -15,8 +15,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
@@ -88,7 +88,7 @@ func TestPaths(t *testing.T) {
 		Files: 5}); r.Checked != want || r.Skipped != 3 {
 		t.Errorf("checked: got %+v and %d skipped, want %+v and 3", r.Checked, r.Skipped, want)
 	}
-	var probs contract.Problems
+	var probs problem.Problems
 	if !errors.As(err, &probs) {
 		t.Fatalf("problems: got %v", err)
 	}

@@ -20,7 +20,7 @@ import (
 // userInfo is what the server says about a connection, with sorted and distinct entries.
 type userInfo struct{ PubAllow, PubDeny, SubAllow, SubDeny []string }
 
-func sorted(list []string) []string {
+func inOrder(list []string) []string {
 	out := append([]string{}, list...)
 	slices.Sort(out)
 	return slices.Compact(out)
@@ -47,7 +47,7 @@ func ask(t *testing.T, conn *natstest.Raw) userInfo {
 	}
 	Must(t, json.Unmarshal([]byte(msgs[0].Data), &answer))
 	p := answer.Data.Permissions
-	return userInfo{sorted(p.Publish.Allow), sorted(p.Publish.Deny), sorted(p.Subscribe.Allow), sorted(p.Subscribe.Deny)}
+	return userInfo{inOrder(p.Publish.Allow), inOrder(p.Publish.Deny), inOrder(p.Subscribe.Allow), inOrder(p.Subscribe.Deny)}
 }
 
 func written(p *inventory.Powers) userInfo {
@@ -56,7 +56,7 @@ func written(p *inventory.Powers) userInfo {
 		for _, e := range list {
 			out = append(out, e.String())
 		}
-		return sorted(out)
+		return inOrder(out)
 	}
 	return userInfo{text(p.Pub.Allow), text(p.Pub.Deny), text(p.Sub.Allow), text(p.Sub.Deny)}
 }
@@ -147,7 +147,7 @@ func TestTemplatesAsTheBroker(t *testing.T) {
 			}
 		}
 		slices.Sort(got)
-		if want := sorted(tt.want); !cmp.Equal(want, got) {
+		if want := inOrder(tt.want); !cmp.Equal(want, got) {
 			t.Errorf("%s: codes, got %v, want %v", tt.name, got, want)
 		}
 		errs := s.Login(t, user)

@@ -6,8 +6,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Server is a nats-server configuration.
@@ -28,7 +28,7 @@ type Server struct {
 
 	ConnectLine int    // size limit of a CONNECT line in bytes; 0 if unknown
 	ConnectKey  string // the setting of that limit: max_connect_line or max_control_line
-	ConnectAt   contract.Pos
+	ConnectAt   problem.Pos
 	LongAcks    bool   // js_ack_fc_v2
 	Domain      string // the JetStream domain
 	NoJetStream bool   // true if the server has no jetstream block and joins no other server; the flag -js may still turn JetStream on

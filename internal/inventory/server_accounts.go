@@ -7,8 +7,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -128,8 +128,8 @@ func (s *Server) readUsers() {
 
 // confPowers returns the permissions of a configured user and the position of each entry. It returns nil if an unset variable could
 // restrict them. An unset variable in an allow list is kept as "$NAME".
-func confPowers(u natsconf.User) (*Powers, map[subject.Grant]contract.Pos) {
-	places, unknown := map[subject.Grant]contract.Pos{}, u.Permissions.Unknown() || u.Permissions.Get("allow_responses").Unknown()
+func confPowers(u natsconf.User) (*Powers, map[subject.Grant]problem.Pos) {
+	places, unknown := map[subject.Grant]problem.Pos{}, u.Permissions.Unknown() || u.Permissions.Get("allow_responses").Unknown()
 	texts := func(list []*natsconf.Node, dir subject.Dir, deny bool) (out []string) {
 		for _, n := range list {
 			out, unknown = append(out, n.Text()), unknown || deny && n.Unset

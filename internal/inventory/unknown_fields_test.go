@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
@@ -25,7 +25,7 @@ func TestScannerFindsKeys(t *testing.T) {
 		}
 		h.Raw["user"] = func(claims map[string]any) { maps.Copy(claims, v) }
 		got := inventory.ReadBytes("u.jwt", h.Files(t)["user"]).Users[0].UnknownFields
-		if diff := cmp.Diff(contract.SortedKeys(v), got); diff != "" {
+		if diff := cmp.Diff(sorted.Keys(v), got); diff != "" {
 			t.Fatalf("%v (-want +got):\n%s", v, diff)
 		}
 		compared += len(got) - 1

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Granted compiles a profile in each account. Every set that is minted or printed passes through here. It refuses parameters that grant
@@ -104,9 +105,9 @@ func gate(judge judgeFunc, profile *contract.Profile, set *compile.PermissionSet
 	if err != nil || len(findings) == 0 {
 		return err
 	}
-	var probs contract.Problems
+	var probs problem.Problems
 	for _, f := range findings {
-		probs = append(probs, &contract.Problem{What: fmt.Sprintf("%s %s: %s", profile.Name, f.Code, f.Message), Got: f.Entry,
+		probs = append(probs, &problem.Problem{What: fmt.Sprintf("%s %s: %s", profile.Name, f.Code, f.Message), Got: f.Entry,
 			Want: "only permissions that the invariant allows this profile (" + f.Cite + ")",
 			Hint: "it comes from row " + strings.Join(f.Rows, ", ") + ": take it out of the parameters"})
 	}
@@ -121,8 +122,8 @@ func NewScope(c *contract.Contract, t *contract.Topology, p *contract.Profile, i
 
 // BadInput turns problems without a file position, which came from flags, into a usage error. It returns other errors unchanged.
 func BadInput(err error) error {
-	var problems contract.Problems
-	if errors.As(err, &problems) && !slices.ContainsFunc(problems, func(p *contract.Problem) bool { return p.Pos != (contract.Pos{}) }) {
+	var problems problem.Problems
+	if errors.As(err, &problems) && !slices.ContainsFunc(problems, func(p *problem.Problem) bool { return p.Pos != (problem.Pos{}) }) {
 		return exit.Usage(err, "")
 	}
 	return err

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Minter has the clock and the randomness that credentials are made with.
@@ -163,7 +164,7 @@ func (o Order) UserName() string {
 		return o.Profile.Name
 	}
 	name := o.Profile.Name
-	for _, key := range contract.SortedKeys(o.Input.Values) {
+	for _, key := range sorted.Keys(o.Input.Values) {
 		if text, ok := o.Input.Values[key].(string); ok && key != compile.SpaceParam {
 			name += "." + text
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // way is a change of the parameters that makes the credential smaller.
@@ -111,7 +112,7 @@ func waysDown(p *contract.Profile, in compile.Input, gate *mint.GateError, measu
 func shorterLists(p *contract.Profile, from way, gate int, measure func(compile.Input) (int, bool)) []way {
 	var out []way
 	lists := compile.Lists(p, from.Input)
-	for _, name := range contract.SortedKeys(lists) {
+	for _, name := range sorted.Keys(lists) {
 		least, best, largest := lists[name]+1, way{}, ""
 		for low, high := 1, lists[name]; low <= high; {
 			n := (low + high) / 2

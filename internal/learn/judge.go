@@ -5,8 +5,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -69,7 +69,7 @@ func (j *Judge) programs(seen record.Seen) (all []*program, err error) {
 		if len(s.Operations) == 0 {
 			continue
 		}
-		p := &program{Holder: j.policy.holderOf(s.Client, j.holder), blocked: map[string]*contract.Problem{}}
+		p := &program{Holder: j.policy.holderOf(s.Client, j.holder), blocked: map[string]*problem.Problem{}}
 		if p.perms, err = j.policy.permissions(p.Holder); err != nil {
 			return nil, err
 		}
@@ -87,10 +87,10 @@ func (j *Judge) programs(seen record.Seen) (all []*program, err error) {
 // Refusal is an operation that a policy does not admit.
 type Refusal struct {
 	Profile   string
-	Pos       contract.Pos // position of the profile; no line if the policy lacks it
-	Operation string       // such as "publish a.b"
-	Denied    bool         // a deny refuses the operation, so no added line can admit it
-	Why, Hint string       // why Learn left the operation out
+	Pos       problem.Pos // position of the profile; no line if the policy lacks it
+	Operation string      // such as "publish a.b"
+	Denied    bool        // a deny refuses the operation, so no added line can admit it
+	Why, Hint string      // why Learn left the operation out
 }
 
 // Check returns all operations of the record that the policy would refuse.
@@ -105,7 +105,7 @@ func (j *Judge) Check(seen record.Seen) (refusals []Refusal, err error) {
 }
 
 func (p *program) refusal(policy *Policy, n *need) Refusal {
-	r := Refusal{Profile: p.Profile, Pos: contract.Pos{File: policy.File}, Operation: n.dir.Verb() + " " + n.Example}
+	r := Refusal{Profile: p.Profile, Pos: problem.Pos{File: policy.File}, Operation: n.dir.Verb() + " " + n.Example}
 	if n.Queue != "" {
 		r.Operation += " in queue " + n.Queue
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/learn/edit"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -34,7 +36,7 @@ type learner struct {
 	old, policy *Policy
 	programs    []*program
 	answers     map[Question]Answer
-	failing     contract.Problems // the tests that the old policy fails
+	failing     problem.Problems // the tests that the old policy fails
 	attempts    int
 	result      Result
 }
@@ -72,7 +74,7 @@ func (l *learner) addProfiles() (err error) {
 			continue
 		}
 		if l.attempts++; l.attempts > maxAttempts/2 {
-			return &contract.Problem{What: fmt.Sprintf("the programs have more than %d different names", maxAttempts/2),
+			return &problem.Problem{What: fmt.Sprintf("the programs have more than %d different names", maxAttempts/2),
 				Hint: "watch fewer programs, or give them one profile with --profile"}
 		}
 		data := l.policy.Data
@@ -80,7 +82,7 @@ func (l *learner) addProfiles() (err error) {
 			data = l.newPolicy(string(data))
 		}
 		if l.policy, err = l.changed(data, edit.Change{Path: []string{"profiles", p.Profile}, Value: "{}"}); err != nil {
-			return &contract.Problem{Pos: contract.Pos{File: l.old.File},
+			return &problem.Problem{Pos: problem.Pos{File: l.old.File},
 				What: "cannot add profile " + p.Profile + ": " + problems(err)[0].What,
 				Hint: "choose another name with --profile, or a new file with --policy"}
 		}
@@ -135,7 +137,7 @@ type draft struct {
 // try loads, compiles and tests the policy with a line.
 func (l *learner) try(p *program, pr proposal) (d draft, err error) {
 	if l.attempts++; l.attempts > maxAttempts || l.ctx.Err() != nil {
-		return d, &contract.Problem{What: fmt.Sprintf("one run tries at most %d lines", maxAttempts),
+		return d, &problem.Problem{What: fmt.Sprintf("one run tries at most %d lines", maxAttempts),
 			Hint: "write wildcards for such subjects, or run learn again"}
 	}
 	if d.changes, err = l.declare(p, pr.store); err != nil {
@@ -154,20 +156,20 @@ func (l *learner) try(p *program, pr proposal) (d draft, err error) {
 	}
 	for _, f := range failures(d.policy.Contract) {
 		test, _, _ := strings.Cut(f.What, ", but ")
-		if !slices.ContainsFunc(l.failing, func(old *contract.Problem) bool { return strings.HasPrefix(old.What+",", test+",") }) {
-			return d, &contract.Problem{What: f.What, Hint: "change the program, or the tests and users of the policy"}
+		if !slices.ContainsFunc(l.failing, func(old *problem.Problem) bool { return strings.HasPrefix(old.What+",", test+",") }) {
+			return d, &problem.Problem{What: f.What, Hint: "change the program, or the tests and users of the policy"}
 		}
 	}
 	return d, nil
 }
 
-func failures(c *contract.Contract) contract.Problems {
+func failures(c *contract.Contract) problem.Problems {
 	return append(problems(apply.CheckUsers(c)), problems(apply.RunTests(c))...)
 }
 
 // declareParams declares the new placeholders of a line whose values are not single tokens.
 func (l *learner) declareParams(p *program, line string) (changes []edit.Change) {
-	for _, name := range contract.SortedKeys(p.Values) {
+	for _, name := range sorted.Keys(p.Values) {
 		value, kind := p.Values[name], "dotted"
 		if strings.Contains(value, ",") {
 			kind = "list"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -40,7 +40,7 @@ func (p *program) served() map[string][]*need {
 // addServices adds the serve lines. It runs after all request lines are added, because a requesting profile makes askers: unnecessary.
 func (l *learner) addServices(p *program) {
 	served := p.served()
-	subjects := contract.SortedKeys(served)
+	subjects := sorted.Keys(served)
 	endpoint := "$SRV.PING"
 	if i := slices.IndexFunc(subjects, func(s string) bool { return !strings.HasPrefix(s, "$SRV.") }); i >= 0 {
 		endpoint = subjects[i]
@@ -87,7 +87,7 @@ func (l *learner) serve(p *program, subj, service string, needs []*need) {
 			}
 		}
 		if len(askers) > 0 {
-			pr.value = withField(long, "askers: "+list(contract.SortedKeys(askers)))
+			pr.value = withField(long, "askers: "+list(sorted.Keys(askers)))
 			pr.comment = strings.TrimPrefix(pr.comment+"; askers is needless once the asking profiles have request", "; ")
 		}
 	}

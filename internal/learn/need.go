@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // program is a recorded program with the permissions that its profile has so far.
@@ -18,7 +18,7 @@ type program struct {
 	Holder
 	needs   []*need
 	perms   *subject.Permissions
-	blocked map[string]*contract.Problem // why the policy rejected a line, keyed by store
+	blocked map[string]*problem.Problem // why the policy rejected a line, keyed by store
 }
 
 // need is an operation that the profile should admit.
@@ -27,11 +27,11 @@ type need struct {
 	dir     subject.Dir
 	exact   bool // the old policy admitted each of its concrete subjects
 	call    calls.Call
-	comment string            // why the line grants more than was recorded
-	left    *contract.Problem // why this need gets no line
+	comment string           // why the line grants more than was recorded
+	left    *problem.Problem // why this need gets no line
 }
 
-func (n *need) leave(why, hint string) { n.left = &contract.Problem{What: why, Hint: hint} }
+func (n *need) leave(why, hint string) { n.left = &problem.Problem{What: why, Hint: hint} }
 
 // admittedBy reports whether perms allow the operation with any value in each folded token.
 func (n *need) admittedBy(perms *subject.Permissions) bool {
@@ -122,5 +122,5 @@ func (n *need) foldComment() string {
 	if classes == nil {
 		return ""
 	}
-	return fmt.Sprintf("* was %s, %s", strings.Join(slices.Compact(classes), ", then "), describe.Count(n.Count, "time"))
+	return fmt.Sprintf("* was %s, %s", strings.Join(slices.Compact(classes), ", then "), textfmt.Count(n.Count, "time"))
 }

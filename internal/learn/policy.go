@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/learn/edit"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -84,7 +85,7 @@ func (p *Policy) holderOf(c record.Client, given Holder) Holder {
 
 // Name turns any text into a valid profile name. It returns "" if the text has no letter.
 func Name(text string) string {
-	words := strings.FieldsFunc(contract.Redact(text), func(r rune) bool { return !strings.ContainsRune(wordChars, r) })
+	words := strings.FieldsFunc(problem.Redact(text), func(r rune) bool { return !strings.ContainsRune(wordChars, r) })
 	name := strings.TrimLeft(strings.ReplaceAll(strings.Join(words, "-"), "__", "-"), digits+"-_")
 	if isKeyword(name) {
 		return name + "-app"
@@ -105,7 +106,7 @@ func (p *Policy) permissions(h Holder) (*subject.Permissions, error) {
 		if value, ok := h.Values[param.Name]; ok {
 			values[param.Name] = value
 		} else if param.Name != compile.SpaceParam {
-			return nil, &contract.Problem{Pos: profile.Pos, What: fmt.Sprintf("profile %s needs a value for {%s}", h.Profile, param.Name),
+			return nil, &problem.Problem{Pos: profile.Pos, What: fmt.Sprintf("profile %s needs a value for {%s}", h.Profile, param.Name),
 				Hint: fmt.Sprintf("add --set %s=VALUE, with the value that the program uses", param.Name)}
 		}
 	}
@@ -141,15 +142,15 @@ func decide(perms *subject.Permissions, dir subject.Dir, subj, queue string) sub
 	return perms.CanPublish(subj)
 }
 
-func problems(err error) contract.Problems {
+func problems(err error) problem.Problems {
 	if err == nil {
 		return nil
 	}
-	if all, ok := errors.AsType[contract.Problems](err); ok {
+	if all, ok := errors.AsType[problem.Problems](err); ok {
 		return all
 	}
-	if one, ok := errors.AsType[*contract.Problem](err); ok {
-		return contract.Problems{one}
+	if one, ok := errors.AsType[*problem.Problem](err); ok {
+		return problem.Problems{one}
 	}
-	return contract.Problems{{What: err.Error()}}
+	return problem.Problems{{What: err.Error()}}
 }

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // The topics of questions.
@@ -102,7 +102,7 @@ func (l *learner) askWords(p *program) {
 				places[place] = append(places[place], n)
 			}
 		}
-		for _, place := range contract.SortedKeys(places) {
+		for _, place := range sorted.Keys(places) {
 			l.askPlace(p, place, places[place], i)
 		}
 	}
@@ -118,7 +118,7 @@ func (l *learner) askPlace(p *program, place string, needs []*need, i int) {
 	for _, n := range needs {
 		words[strings.Split(n.Subject, ".")[i]] = true
 	}
-	some := describe.Some(contract.SortedKeys(words), 3)
+	some := textfmt.Some(sorted.Keys(words), 3)
 	if words["*"] {
 		some = "too many to list"
 	} else if len(words) <= fewWords {

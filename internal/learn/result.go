@@ -8,8 +8,9 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/learn/edit"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -77,8 +78,8 @@ func (l *learner) conclude() error {
 		}
 		for _, n := range p.missing(p.needs) {
 			r := p.refusal(l.policy, n)
-			why := cmp.Or(n.left, &contract.Problem{What: "no line of a policy grants it", Hint: "write it below rows: in the profile"})
-			text := contract.Problem{What: why.What, Got: why.Got, Want: why.Want}
+			why := cmp.Or(n.left, &problem.Problem{What: "no line of a policy grants it", Hint: "write it below rows: in the profile"})
+			text := problem.Problem{What: why.What, Got: why.Got, Want: why.Want}
 			if r.Why, r.Hint = text.Error(), why.Hint; r.Denied {
 				r.Why, r.Hint = "the profile denies it", "cotalctl compile shows the deny and the row that it comes from"
 			}
@@ -113,7 +114,7 @@ func (l *learner) count(first *program) {
 			out.Wildcards++
 		}
 	}
-	for _, name := range contract.SortedKeys(first.Values) {
+	for _, name := range sorted.Keys(first.Values) {
 		if l.policy.profile(out.Name).TypeOf(name) == nil {
 			continue
 		}

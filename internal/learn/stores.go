@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/learn/edit"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -35,7 +36,7 @@ func (l *learner) declare(p *program, st store) ([]edit.Change, error) {
 		return nil, nil
 	}
 	if !contract.IsName(st.name) || isKeyword(st.name) {
-		return nil, &contract.Problem{What: fmt.Sprintf("a policy cannot name the store %q", st.name),
+		return nil, &problem.Problem{What: fmt.Sprintf("a policy cannot name the store %q", st.name),
 			Hint: "use a name of letters, digits, '-' and '_' that begins with a letter"}
 	}
 	var body, domain string

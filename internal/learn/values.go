@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const (
@@ -45,7 +47,7 @@ func (v Values) placeholders(text, sep string) string {
 	for rest := text + sep; len(rest) >= len(sep); {
 		part, _, _ := strings.Cut(rest, sep)
 		taken := len(part)
-		for _, name := range contract.SortedKeys(v) {
+		for _, name := range sorted.Keys(v) {
 			for item := range strings.SplitSeq(v[name], ",") {
 				if len(item) >= taken && strings.HasPrefix(rest, item+sep) {
 					part, taken = "{"+name+"}", len(item)
@@ -72,7 +74,7 @@ func (v Values) has(token string) bool {
 
 // writable reports whether the text can be written into a policy unchanged. A policy has no escape for braces.
 func writable(text string) bool {
-	return utf8.ValidString(text) && !strings.ContainsAny(text, `{}"', `) && contract.Redact(text) == text &&
+	return utf8.ValidString(text) && !strings.ContainsAny(text, `{}"', `) && problem.Redact(text) == text &&
 		!strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Path names a claim. A dot always descends into an object, so that a claim named "a.b" cannot stand in for the field b of a.
@@ -86,12 +86,12 @@ func (p Path) withheld(claims map[string]any) error {
 	default:
 		return nil
 	}
-	return &contract.Problem{What: fmt.Sprintf("the issuer has withheld claim %s, and sends %s in its place", p, marker),
+	return &problem.Problem{What: fmt.Sprintf("the issuer has withheld claim %s, and sends %s in its place", p, marker),
 		Hint: "have the issuer send the claim itself; in Entra, send only the groups assigned to the application, or use app roles"}
 }
 
-func (p Path) wrong(v any, want string) *contract.Problem {
-	return &contract.Problem{What: "claim " + p.String(), Got: describe(v), Want: want}
+func (p Path) wrong(v any, want string) *problem.Problem {
+	return &problem.Problem{What: "claim " + p.String(), Got: describe(v), Want: want}
 }
 
 // describe formats an untrusted value for a message, with a bounded length.
@@ -101,7 +101,7 @@ func describe(v any) string {
 		return "null"
 	case string:
 		const most = 80
-		if v = contract.Redact(v); len(v) > most {
+		if v = problem.Redact(v); len(v) > most {
 			return strconv.Quote(v[:most]) + "…"
 		}
 		return strconv.Quote(v)

@@ -12,6 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Decide returns the grant for an identity on a connection. Every error is an [*identity.Refusal]. The first matching rule decides: if its
@@ -41,8 +43,8 @@ func (r *Rules) Decide(id *identity.Identity, conn Connection, now time.Time) (*
 
 // Apply returns what a rule grants for the claims. It ignores the rule's conditions and sets no lifetime.
 func (r *Rules) Apply(rule *Rule, claims map[string]any, conn Connection) (g Grant, err error) {
-	in := compile.Input{Values: map[string]any{compile.SpaceParam: r.Space}, Pos: map[string]contract.Pos{}, UserKey: conn.UserKey}
-	for _, name := range contract.SortedKeys(rule.Params) {
+	in := compile.Input{Values: map[string]any{compile.SpaceParam: r.Space}, Pos: map[string]problem.Pos{}, UserKey: conn.UserKey}
+	for _, name := range sorted.Keys(rule.Params) {
 		if in.Values[name], err = (filler{rule, name, claims}).fill(rule.Params[name]); err != nil {
 			return g, rule.refuse(BadClaim, err)
 		}
@@ -65,7 +67,7 @@ func (r *Rules) Apply(rule *Rule, claims map[string]any, conn Connection) (g Gra
 
 // checkClientID never quotes the value: clients put secrets into the user name by mistake.
 func checkClientID(param *contract.Param, id string) error {
-	problem := &contract.Problem{What: "connect.user", Hint: "connect with a new random id as the user name: it becomes " + param.Name}
+	problem := &problem.Problem{What: "connect.user", Hint: "connect with a new random id as the user name: it becomes " + param.Name}
 	if err := compile.CheckGrammar(param.Type.Grammar, id); err != nil {
 		problem.Got, problem.Want = fmt.Sprintf("%d bytes", len(id)), err.Want
 		return problem
@@ -79,18 +81,18 @@ func checkClientID(param *contract.Param, id string) error {
 
 // refuse turns err into a refusal. It keeps only the first problem, so that the log line stays short.
 func (r *Rule) refuse(reason string, err error) error {
-	var all contract.Problems
+	var all problem.Problems
 	if errors.As(err, &all) {
 		err = all[0]
 	}
 	hint := ""
-	if p := (*contract.Problem)(nil); errors.As(err, &p) && !strings.Contains(p.Hint, "-f FILE") { // a hint about command-line flags does not apply to a login
+	if p := (*problem.Problem)(nil); errors.As(err, &p) && !strings.Contains(p.Hint, "-f FILE") { // a hint about command-line flags does not apply to a login
 		hint = p.Hint
 		if hint != "" && strings.Contains(p.What, "grammar") {
 			hint += "; or " + anyFitHint
 		}
 	}
-	return &identity.Refusal{Reason: reason, Detail: "rule " + r.ID + ": " + contract.Redact(err.Error()),
+	return &identity.Refusal{Reason: reason, Detail: "rule " + r.ID + ": " + problem.Redact(err.Error()),
 		Hint: cmp.Or(hint, "correct the claim at the issuer, or the rule at "+r.Pos.String())}
 }
 

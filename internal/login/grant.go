@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -63,7 +64,7 @@ func (r *Rules) grant(rule *Rule, in compile.Input, rowTags []string) (Grant, er
 		return Grant{}, rule.refuse(NotGranted, err)
 	}
 	if g.JWTBytes > g.Gate {
-		return Grant{}, rule.refuse(TooLarge, &contract.Problem{What: "user JWT", Got: fmt.Sprintf("%d bytes", g.JWTBytes),
+		return Grant{}, rule.refuse(TooLarge, &problem.Problem{What: "user JWT", Got: fmt.Sprintf("%d bytes", g.JWTBytes),
 			Want: fmt.Sprintf("at most %d", g.Gate), Hint: "give the identity fewer or shorter values"})
 	}
 	return g, nil
@@ -85,7 +86,7 @@ func (g *Grant) complete(c *contract.Contract, scope *compile.Scope, rowTags []s
 		return err
 	}
 	if g.Rule.ClientID && g.outsideInbox(id) {
-		return &contract.Problem{What: "the id that the client chose appears outside the inbox of profile " + g.Profile.Name,
+		return &problem.Problem{What: "the id that the client chose appears outside the inbox of profile " + g.Profile.Name,
 			Hint: "use a random id; if the contract puts it into other subjects or tags, fill it from a claim under params"}
 	}
 	named := *g.Profile

@@ -7,11 +7,12 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Must is a stored row that a rule requires at each login.
 type Must struct {
-	Pos      contract.Pos
+	Pos      problem.Pos
 	Resource string // the contract's name of the bucket
 	Bucket   string // the bucket's name on the server
 	Key      Template
@@ -113,7 +114,7 @@ func (r *Rule) needs(claims map[string]any) (needs []Need, err error) {
 func (f filler) key(t Template) (string, error) {
 	key, err := f.join(t)
 	if err == nil && !ValidKey(key) {
-		err = &contract.Problem{What: "key of a required row", Got: describe(key),
+		err = &problem.Problem{What: "key of a required row", Got: describe(key),
 			Want: fmt.Sprintf("at most %d letters, digits and - _ / = between dots", MaxKeyBytes),
 			Hint: anyFitHint}
 	}

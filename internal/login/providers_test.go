@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/identity/local"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -137,7 +138,7 @@ func TestSubjectsOfProviders(t *testing.T) {
 		"kubernetes":         {"", "system_3aserviceaccount_3aorders_3aexporter_2ev2"},
 		"distributed":        {"u-5521", "u_2d5521"},
 	}
-	if diff := cmp.Diff(contract.SortedKeys(shapes()), contract.SortedKeys(subjects)); diff != "" {
+	if diff := cmp.Diff(sorted.Keys(shapes()), sorted.Keys(subjects)); diff != "" {
 		t.Fatal(diff)
 	}
 	for name, sub := range subjects {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Rules is a loaded logins file. It is safe for concurrent use, and must not be changed after the first decision.
@@ -33,7 +34,7 @@ type Rules struct {
 // Rule gives a profile to the identities of one issuer that meet its conditions, or refuses them.
 type Rule struct {
 	ID        string
-	Pos       contract.Pos
+	Pos       problem.Pos
 	Issuer    string
 	Kind      identity.Kind // the issuer's kind
 	When      []Condition

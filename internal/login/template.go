@@ -8,6 +8,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Template is a string with claim placeholders. Texts[i] precedes Claims[i], and the last of Texts follows the last claim.
@@ -68,7 +70,7 @@ func (f filler) fill(v any) (_ any, err error) {
 		return out, nil
 	case map[string]any:
 		out := make(map[string]any, len(v))
-		for _, key := range contract.SortedKeys(v) {
+		for _, key := range sorted.Keys(v) {
 			if out[key], err = f.fill(v[key]); err != nil {
 				return nil, err
 			}
@@ -85,10 +87,10 @@ func (f filler) claim(p Path) (any, error) {
 		return nil, err
 	}
 	if v == nil && f.param == "" {
-		return nil, &contract.Problem{What: fmt.Sprintf("claim %s is missing, and a required row needs it", p), Hint: "have the issuer add it"}
+		return nil, &problem.Problem{What: fmt.Sprintf("claim %s is missing, and a required row needs it", p), Hint: "have the issuer add it"}
 	}
 	if v == nil {
-		return nil, &contract.Problem{What: fmt.Sprintf("claim %s is missing, and parameter %s needs it", p, f.param),
+		return nil, &problem.Problem{What: fmt.Sprintf("claim %s is missing, and parameter %s needs it", p, f.param),
 			Hint: "have the issuer add it, or put a rule for identities without it first"}
 	}
 	// A certificate's o, ou and dns are always lists. With one item, they can fill a parameter that takes one value.
@@ -149,7 +151,7 @@ func (f filler) checkValue(p Path, v any) error {
 			return problem
 		}
 	case map[string]any:
-		items = contract.Sorted(v)
+		items = sorted.Values(v)
 	default:
 		return p.wrong(v, "a text, true, false, or a list or object of them")
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // TestConnectLine compares ConnectLine with the bytes that nats.go sends to a fake server.
@@ -108,7 +109,7 @@ func TestWithoutSeed(t *testing.T) {
 	if c.ConnectBytes("x") != held.ConnectBytes("x") {
 		t.Errorf("connect bytes, got %d, want %d", c.ConnectBytes("x"), held.ConnectBytes("x"))
 	}
-	want := (&contract.Problem{What: "credential of " + c.PublicKey, Got: "no user key", Want: "one that was minted from a seed"}).Error()
+	want := (&problem.Problem{What: "credential of " + c.PublicKey, Got: "no user key", Want: "one that was minted from a seed"}).Error()
 	if _, err := c.Creds(); fmt.Sprint(err) != want {
 		t.Errorf("creds, got %v, want %s", err, want)
 	}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Prepared is a permission set in its JWT form, for callers that mint from one set many times. It is safe for concurrent use
@@ -94,7 +94,7 @@ func badEntry(e *compile.Entry, dir, want string) error {
 	if len(e.Rows) > 0 {
 		row = e.Rows[0]
 	}
-	return &contract.Problem{Row: row, What: dir + " entry", Got: strconv.Quote(e.String()), Want: want,
+	return &problem.Problem{Row: row, What: dir + " entry", Got: strconv.Quote(e.String()), Want: want,
 		Hint: "the broker would read the entry differently; compile the set again"}
 }
 

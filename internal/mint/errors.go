@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // SealedError refuses a profile whose credentials may exist in process memory only.
@@ -20,8 +20,8 @@ func (e *SealedError) Error() string { return e.problem().Error() }
 // Unwrap gives the message with its hint.
 func (e *SealedError) Unwrap() error { return e.problem() }
 
-func (e *SealedError) problem() *contract.Problem {
-	return &contract.Problem{
+func (e *SealedError) problem() *problem.Problem {
+	return &problem.Problem{
 		What: fmt.Sprintf("profile %s is not mintable", e.Profile), Got: e.Reason, Want: "a profile whose credentials expire",
 		Hint: "the process that uses this profile creates its credential in memory; it is never written to a file",
 	}
@@ -40,8 +40,8 @@ func (e *LifetimeError) Error() string { return e.problem().Error() }
 // Unwrap gives the message with its hint.
 func (e *LifetimeError) Unwrap() error { return e.problem() }
 
-func (e *LifetimeError) problem() *contract.Problem {
-	return &contract.Problem{
+func (e *LifetimeError) problem() *problem.Problem {
+	return &problem.Problem{
 		What: fmt.Sprintf("lifetime of profile %s", e.Profile), Got: e.Got.String(), Want: fmt.Sprintf("1s to %s", e.Max),
 		Hint: "ask for a shorter lifetime, or declare lifetime.max in the profile",
 	}
@@ -71,7 +71,7 @@ func (e *GateError) Error() string { return e.problem().Error() }
 // Unwrap gives the message with its hint.
 func (e *GateError) Unwrap() error { return e.problem() }
 
-func (e *GateError) problem() *contract.Problem {
+func (e *GateError) problem() *problem.Problem {
 	var rows []string
 	for _, c := range e.Widest[:min(len(e.Widest), widestShown)] {
 		rows = append(rows, fmt.Sprintf("%s (%d bytes)", c.Row, c.Bytes))
@@ -84,10 +84,10 @@ func (e *GateError) problem() *contract.Problem {
 	if len(e.Ways) > 0 {
 		hint = "smallest change that fits: " + strings.Join(e.Ways, "; or ")
 	}
-	return &contract.Problem{What: what, Got: fmt.Sprintf("%d bytes", e.Size), Want: fmt.Sprintf("at most %d", e.Gate), Hint: hint}
+	return &problem.Problem{What: what, Got: fmt.Sprintf("%d bytes", e.Size), Want: fmt.Sprintf("at most %d", e.Gate), Hint: hint}
 }
 
 // refuse returns the error for a request that cannot be minted.
 func refuse(what, got, want, hint string) error {
-	return &contract.Problem{What: what, Got: got, Want: want, Hint: hint}
+	return &problem.Problem{What: what, Got: got, Want: want, Hint: hint}
 }

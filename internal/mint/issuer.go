@@ -88,7 +88,7 @@ type scratch struct {
 	payload, token []byte
 }
 
-// Mint signs the requested credential. It fails with [*SealedError], [*LifetimeError], [*GateError] or a [*contract.Problem] that names the
+// Mint signs the requested credential. It fails with [*SealedError], [*LifetimeError], [*GateError] or a [*problem.Problem] that names the
 // invalid input, and then signs nothing.
 func (i *Issuer) Mint(r Request) (*Credential, error) {
 	terms, err := r.check()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 type countingSigner struct {
@@ -129,7 +130,7 @@ func TestRefused(t *testing.T) {
 			if diff := cmp.Diff(c.want, fmt.Sprint(err)); diff != "" {
 				t.Errorf("error (-want +got):\n%s", diff)
 			}
-			var p *contract.Problem
+			var p *problem.Problem
 			if !errors.As(err, &p) {
 				t.Errorf("error %T carries no problem", err)
 			}

@@ -7,7 +7,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Fault classifies an unusable .creds file.
@@ -29,7 +29,7 @@ const (
 // CredsError says why a .creds file was refused. It never quotes the file.
 type CredsError struct {
 	Fault Fault
-	cause contract.Problem
+	cause problem.Problem
 }
 
 // Error is the one-line message.
@@ -157,7 +157,7 @@ func looksSecret(line []byte) bool {
 }
 
 func fault(kind Fault, what, got, want, hint string) error {
-	return &CredsError{Fault: kind, cause: contract.Problem{What: what, Got: got, Want: want, Hint: hint}}
+	return &CredsError{Fault: kind, cause: problem.Problem{What: what, Got: got, Want: want, Hint: hint}}
 }
 
 // PlaneHead begins a credential file that an authority plane has written.

@@ -75,7 +75,7 @@ func (m *Move) checkDirs() error {
 
 // oldCopy reports whether the target has an old copy of this space from an earlier move.
 func (m *Move) oldCopy() (bool, error) {
-	if r, err := (files{m.To.Dir, m.name}).current(); err != nil || !r.past(stepMark) {
+	if r, err := (recordFiles{m.To.Dir, m.name}).current(); err != nil || !r.past(stepMark) {
 		return false, err
 	}
 	var keys []string

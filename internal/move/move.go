@@ -33,7 +33,7 @@ type Move struct {
 	Request
 	env    *space.Env
 	name   string
-	files  files
+	files  recordFiles
 	record record
 	unlock func()
 	told   []string
@@ -42,7 +42,7 @@ type Move struct {
 
 // Open locks a space's move and reads its progress.
 func Open(env *space.Env, req Request) (m *Move, err error) {
-	m = &Move{Request: req, env: env, name: req.From.Name, files: files{req.From.Dir, req.From.Name}, unlock: func() {}}
+	m = &Move{Request: req, env: env, name: req.From.Name, files: recordFiles{req.From.Dir, req.From.Name}, unlock: func() {}}
 	m.To.Name, m.From.Away, m.To.Away = m.name, true, true
 	if _, _, err := space.OpenRecorded(req.From.Dir, m.name); err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func Open(env *space.Env, req Request) (m *Move, err error) {
 }
 
 // current reads the move's record. It ignores the record of an earlier space of the same name.
-func (f files) current() (record, error) {
+func (f recordFiles) current() (record, error) {
 	r, err := f.read()
 	if err != nil || !r.past(stepMark) {
 		return r, err

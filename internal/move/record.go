@@ -11,9 +11,9 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 const schema = "cotalctl/move/v1"
@@ -38,13 +38,13 @@ type record struct {
 // past reports whether a step has ended.
 func (r record) past(name string) bool { return r.Next == done || index(r.Next) > index(name) }
 
-// files locates the move files of one space in a directory.
-type files struct{ dir, space string }
+// recordFiles locates the move files of one space in a directory.
+type recordFiles struct{ dir, space string }
 
-func (f files) path(suffix string) string { return filepath.Join(f.dir, "moves", f.space+suffix) }
+func (f recordFiles) path(suffix string) string { return filepath.Join(f.dir, "moves", f.space+suffix) }
 
 // lock fails immediately if another command has the lock, because that command may run for minutes.
-func (f files) lock() (unlock func(), err error) {
+func (f recordFiles) lock() (unlock func(), err error) {
 	if err := os.MkdirAll(filepath.Dir(f.path("")), 0o700); err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func (f files) lock() (unlock func(), err error) {
 	return func() { _ = l.Unlock() }, nil // Unlock closes the file, which releases the lock even on an error
 }
 
-func (f files) read() (r record, err error) {
+func (f recordFiles) read() (r record, err error) {
 	text, err := source.ReadFile(f.path(".json"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return r, nil
@@ -72,12 +72,12 @@ func (f files) read() (r record, err error) {
 	return r, nil
 }
 
-func (f files) write(r record) error {
+func (f recordFiles) write(r record) error {
 	text, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	return trust.ReplaceFile(f.path(".json"), append(text, '\n'))
+	return files.Replace(f.path(".json"), append(text, '\n'))
 }
 
 func remove(path string) error {

@@ -50,7 +50,7 @@ func (m *Move) clear() error {
 	} else if !old {
 		return m.giveUp()
 	}
-	there := files{m.To.Dir, m.name}
+	there := recordFiles{m.To.Dir, m.name}
 	unlock, err := there.lock()
 	if err != nil {
 		return err

@@ -67,5 +67,5 @@ func (m *Move) drop(at space.Request) error {
 	if err := m.on(at, (*space.Space).Drop); err != nil {
 		return err
 	}
-	return remove(files{at.Dir, m.name}.path(".json"))
+	return remove(recordFiles{at.Dir, m.name}.path(".json"))
 }

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 var (
@@ -23,7 +23,7 @@ var (
 // replaceIncludes loads the included files and replaces each include by the file's keys, with placeholders as values. The word "include"
 // can also occur in a comment or string. To tell the difference, it parses the text up to the word and tests whether the parser asks for a
 // file.
-func (u *unit) replaceIncludes(text string) (string, *contract.Problem) {
+func (u *unit) replaceIncludes(text string) (string, *problem.Problem) {
 	var done strings.Builder
 	from := 0
 	for _, word := range includeWord().FindAllStringIndex(text, -1) {
@@ -36,7 +36,7 @@ func (u *unit) replaceIncludes(text string) (string, *contract.Problem) {
 		}
 		at, m := Position(u.path, text, word[0]), includePath().FindStringSubmatch(text[word[1]-1:])
 		if m == nil {
-			return "", problem(at, "include", "no path that the server can read", "a path in quotes", "")
+			return "", problemAt(at, "include", "no path that the server can read", "a path in quotes", "")
 		}
 		root, p := u.include(cmp.Or(m[1:]...), at)
 		if p != nil {
@@ -53,36 +53,36 @@ func (u *unit) replaceIncludes(text string) (string, *contract.Problem) {
 	return done.String() + text[from:], nil
 }
 
-func (u *unit) include(written string, at contract.Pos) (*Node, *contract.Problem) {
+func (u *unit) include(written string, at problem.Pos) (*Node, *problem.Problem) {
 	path := filepath.Join(filepath.Dir(u.path), written)
 	switch {
 	case u.Read == nil:
-		return nil, problem(at, "include", "a relative path in a configuration that has no directory", "no include",
+		return nil, problemAt(at, "include", "a relative path in a configuration that has no directory", "no include",
 			"give the path of the configuration instead of stdin")
 	case slices.Contains(u.open, path):
-		return nil, problem(at, "include", "a file that includes itself", "an end", "")
+		return nil, problemAt(at, "include", "a file that includes itself", "an end", "")
 	case len(u.includes) == maxIncludes:
-		return nil, problem(at, "include", fmt.Sprintf("more than %d files", maxIncludes), "fewer", "")
+		return nil, problemAt(at, "include", fmt.Sprintf("more than %d files", maxIncludes), "fewer", "")
 	}
 	data, err := u.Read(path)
 	if err != nil {
 		why, hint := path+": "+cmp.Or(errors.Unwrap(err), err).Error(), ""
-		if p, ok := errors.AsType[*contract.Problem](err); ok {
+		if p, ok := errors.AsType[*problem.Problem](err); ok {
 			why = p.What
 		}
 		if strings.HasPrefix(written, "/") || filepath.IsAbs(written) {
 			hint = "the server joins even an absolute include to the folder of the configuration: write the path relative to that folder"
 		}
-		return nil, problem(at, "include", "a file that cannot be read ("+contract.Redact(why)+")", "a readable file", hint)
+		return nil, problemAt(at, "include", "a file that cannot be read ("+problem.Redact(why)+")", "a readable file", hint)
 	}
 	u.includes = append(u.includes, path)
 	return u.file(path, data)
 }
 
 // Position returns the line and column of a byte offset in a file's text.
-func Position(path, text string, offset int) contract.Pos {
+func Position(path, text string, offset int) problem.Pos {
 	before := text[:offset]
-	return contract.Pos{File: path, Line: 1 + strings.Count(before, "\n"), Col: offset - strings.LastIndexByte(before, '\n')}
+	return problem.Pos{File: path, Line: 1 + strings.Count(before, "\n"), Col: offset - strings.LastIndexByte(before, '\n')}
 }
 
 var blockKey = lazy.Regexp(`^\s*"?(authorization|accounts|users|permissions|publish|subscribe|allow|deny|tls)"?\s*[:={\[]`)
@@ -94,7 +94,7 @@ func blockKeys(path, text string) (out []*Node) {
 	for line := range strings.Lines(text) {
 		number++
 		if m := blockKey().FindStringSubmatchIndex(line); m != nil {
-			out = append(out, &Node{Key: line[m[2]:m[3]], At: contract.Pos{File: path, Line: number, Col: m[2] + 1}})
+			out = append(out, &Node{Key: line[m[2]:m[3]], At: problem.Pos{File: path, Line: number, Col: m[2] + 1}})
 		}
 	}
 	return out
@@ -103,14 +103,14 @@ func blockKeys(path, text string) (out []*Node) {
 // overwritten returns the written keys that are missing from the tree. Of consecutive missing keys it returns only the first, which
 // presumably contains the others.
 func overwritten(root *Node, written []*Node) (out []*Node) {
-	kept := map[contract.Pos]bool{}
+	kept := map[problem.Pos]bool{}
 	for n := range root.All() {
 		for i := range 1 + strings.Count(n.Text(), "\n") { // a string may span lines
-			kept[contract.Pos{File: n.At.File, Line: n.At.Line + i}] = true
+			kept[problem.Pos{File: n.At.File, Line: n.At.Line + i}] = true
 		}
 	}
 	lost := func(i int) bool {
-		return i >= 0 && !kept[contract.Pos{File: written[i].At.File, Line: written[i].At.Line}]
+		return i >= 0 && !kept[problem.Pos{File: written[i].At.File, Line: written[i].At.Line}]
 	}
 	for i, n := range written {
 		if lost(i) && !lost(i-1) {

@@ -9,8 +9,9 @@ import (
 
 	"github.com/nats-io/nats-server/v2/conf"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -27,7 +28,7 @@ const (
 type Options struct {
 	Read  func(path string) ([]byte, error) // reads an included file or an operator JWT; see [ReadFile]
 	Env   func(name string) (string, bool)  // such as os.LookupEnv
-	Place func(contract.Pos) contract.Pos   // translates positions, for a configuration that is embedded in another file
+	Place func(problem.Pos) problem.Pos     // translates positions, for a configuration that is embedded in another file
 }
 
 // ReadFile is [Options.Read] for files on disk.
@@ -45,10 +46,10 @@ type Config struct {
 	files map[string][]byte // cache of readBeside
 }
 
-// Load parses a configuration as nats-server does. Its error is a *contract.Problem that holds no secret.
+// Load parses a configuration as nats-server does. Its error is a *problem.Problem that holds no secret.
 func Load(o Options, path string, data []byte) (*Config, error) {
 	if o.Place == nil {
-		o.Place = func(p contract.Pos) contract.Pos { return p }
+		o.Place = func(p problem.Pos) problem.Pos { return p }
 	}
 	l := &loader{Options: o, bytesLeft: maxParsed, valuesLeft: maxValues}
 	root, err := l.file(path, data)
@@ -84,16 +85,16 @@ type unit struct {
 	included map[string]*Node // keyed by placeholder
 }
 
-func problem(at contract.Pos, what, got, want, hint string) *contract.Problem {
-	return &contract.Problem{Pos: at, What: "server configuration: " + what, Got: got, Want: want, Hint: hint}
+func problemAt(at problem.Pos, what, got, want, hint string) *problem.Problem {
+	return &problem.Problem{Pos: at, What: "server configuration: " + what, Got: got, Want: want, Hint: hint}
 }
 
-func (l *loader) file(path string, data []byte) (*Node, *contract.Problem) {
+func (l *loader) file(path string, data []byte) (*Node, *problem.Problem) {
 	if len(data) > MaxBytes {
-		return nil, problem(contract.Pos{File: path}, "is too large", fmt.Sprintf("more than %d bytes", MaxBytes), "a configuration", "")
+		return nil, problemAt(problem.Pos{File: path}, "is too large", fmt.Sprintf("more than %d bytes", MaxBytes), "a configuration", "")
 	}
 	if text, _ := source.Text(path, data); len(text) != len(data) { // the server reads a BOM as part of the first key
-		return nil, problem(contract.Pos{File: path, Line: 1, Col: 1}, "begins with a byte order mark: the server does not start", "",
+		return nil, problemAt(problem.Pos{File: path, Line: 1, Col: 1}, "begins with a byte order mark: the server does not start", "",
 			"UTF-8 without one", "save it as UTF-8 without a byte order mark (BOM)")
 	}
 	l.written = append(l.written, blockKeys(path, string(data))...)
@@ -102,7 +103,7 @@ func (l *loader) file(path string, data []byte) (*Node, *contract.Problem) {
 
 var envReference = lazy.Regexp(`\$[A-Za-z_]\w*`)
 
-func (l *loader) text(path, text string) (*Node, *contract.Problem) {
+func (l *loader) text(path, text string) (*Node, *problem.Problem) {
 	l.open = append(l.open, path)
 	defer func() { l.open = l.open[:len(l.open)-1] }()
 	u := &unit{loader: l, path: path, mark: fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))), included: map[string]*Node{}}
@@ -119,7 +120,7 @@ func (l *loader) text(path, text string) (*Node, *contract.Problem) {
 	if err != nil {
 		return nil, u.syntaxError(text, err)
 	}
-	return u.convert(m, contract.Pos{File: path}, 0)
+	return u.convert(m, problem.Pos{File: path}, 0)
 }
 
 var (
@@ -148,14 +149,14 @@ type token interface {
 }
 
 // convert turns a parsed value into nodes. A variable is copied to every place that uses it.
-func (u *unit) convert(v any, at contract.Pos, depth int) (*Node, *contract.Problem) {
+func (u *unit) convert(v any, at problem.Pos, depth int) (*Node, *problem.Problem) {
 	n := &Node{At: at}
 	if t, ok := v.(token); ok {
-		v, n.Used, n.At = t.Value(), t.IsUsedVariable(), contract.Pos{File: u.path, Line: t.Line() - 1, Col: max(1, t.Position())}
+		v, n.Used, n.At = t.Value(), t.IsUsedVariable(), problem.Pos{File: u.path, Line: t.Line() - 1, Col: max(1, t.Position())}
 	}
 	switch v := v.(type) {
 	case map[string]any:
-		for _, key := range contract.SortedKeys(v) {
+		for _, key := range sorted.Keys(v) {
 			if t, ok := v[key].(token); ok && t.Line() == 1 || key == u.mark {
 				continue // skip the prelude and the marker of an include
 			}
@@ -177,7 +178,7 @@ func (u *unit) convert(v any, at contract.Pos, depth int) (*Node, *contract.Prob
 	return n, nil
 }
 
-func (u *unit) addChild(n *Node, key string, v any, depth int) *contract.Problem {
+func (u *unit) addChild(n *Node, key string, v any, depth int) *problem.Problem {
 	if p := u.charge(n.At, len(key), depth); p != nil {
 		return p
 	}
@@ -203,15 +204,15 @@ func (u *unit) addChild(n *Node, key string, v any, depth int) *contract.Problem
 }
 
 // charge counts one value against the limits.
-func (l *loader) charge(at contract.Pos, size, depth int) *contract.Problem {
+func (l *loader) charge(at problem.Pos, size, depth int) *problem.Problem {
 	l.valuesLeft--
 	if l.bytesLeft -= size; l.bytesLeft < 0 || l.valuesLeft < 0 || depth >= maxNesting {
-		return problem(at, "too much", fmt.Sprintf("more than %d values or %d levels or %d bytes", maxValues, maxNesting, maxParsed), "less", "")
+		return problemAt(at, "too much", fmt.Sprintf("more than %d values or %d levels or %d bytes", maxValues, maxNesting, maxParsed), "less", "")
 	}
 	return nil
 }
 
-func (l *loader) copyValue(to, from *Node, depth int) *contract.Problem {
+func (l *loader) copyValue(to, from *Node, depth int) *problem.Problem {
 	to.Value, to.List, to.FromEnv, to.Unset = from.Value, from.List, from.FromEnv, from.Unset
 	p := l.charge(to.At, len(from.Key)+len(from.Text()), depth-1)
 	for i := 0; i < len(from.Children) && p == nil; i++ {
@@ -223,7 +224,7 @@ func (l *loader) copyValue(to, from *Node, depth int) *contract.Problem {
 }
 
 // variable gives n the value of an environment variable, which the server parses like a value of the file.
-func (l *loader) variable(n *Node, name string, depth int) *contract.Problem {
+func (l *loader) variable(n *Node, name string, depth int) *problem.Problem {
 	text, set := "", false
 	if l.Env != nil {
 		text, set = l.Env(name)
@@ -237,7 +238,7 @@ func (l *loader) variable(n *Node, name string, depth int) *contract.Problem {
 		root, _ = l.text("$"+name, "value="+text) // drop the error, which would quote the value
 	}
 	if len(root.Fields()) == 0 {
-		return problem(n.At, "a variable", "$"+name+", whose value in the environment the server cannot parse", "a value",
+		return problemAt(n.At, "a variable", "$"+name+", whose value in the environment the server cannot parse", "a value",
 			"put double quotes into the value itself: "+name+`='"..."'`)
 	}
 	p := l.copyValue(n, root.Children[0], depth)

@@ -7,14 +7,14 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Node is one value of a configuration, with includes and variables resolved. Its methods accept a nil Node, which is an absent value.
 type Node struct {
 	Key      string // the key as written; "" for an element of a list
 	Name     string // the main spelling of Key, in lower case; an element has the name of its list
-	At       contract.Pos
+	At       problem.Pos
 	Value    any     // string, int64, float64, bool or time.Time; nil for a block or a list
 	Children []*Node // entries of a block, sorted by position, or elements of a list
 	List     bool

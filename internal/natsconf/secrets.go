@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 var (
@@ -31,7 +31,7 @@ func (n *Node) Secrets() (out []string) {
 }
 
 // Hide replaces the configuration's secrets in a text, and any seed or JWT.
-func (c *Config) Hide(text string) string { return contract.Redact(c.hider.Replace(text)) }
+func (c *Config) Hide(text string) string { return problem.Redact(c.hider.Replace(text)) }
 
 // newHider returns a replacer that masks the configuration's secrets. It skips a secret that is short, all lower-case letters, or also the
 // name of a user or account. Masking such a word in names and subjects would make them unreadable and reveal the secret.

@@ -10,8 +10,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 const (
@@ -29,16 +29,16 @@ var (
 
 // syntaxError rewrites a parser error. The parser quotes the text, which may be a password, so the result keeps at most one punctuation
 // character of the quote.
-func (u *unit) syntaxError(text string, err error) *contract.Problem {
-	at, said := contract.Pos{File: u.path}, err.Error()
+func (u *unit) syntaxError(text string, err error) *problem.Problem {
+	at, said := problem.Pos{File: u.path}, err.Error()
 	if m := errorLine().FindStringSubmatch(said); m != nil {
 		line, _ := strconv.Atoi(cmp.Or(m[1:]...))
 		at.Line, at.Col = line-1, 1 // subtract the prelude's line
 	}
-	p := problem(at, "is not readable by the server", "", "a server configuration", "")
+	p := problemAt(at, "is not readable by the server", "", "a server configuration", "")
 	switch m := lexerReason().FindStringSubmatch(said); {
 	case errors.Is(err, errTooMuch):
-		return problem(at, said, fmt.Sprintf("more than %d bytes", maxParsed), "less", "")
+		return problemAt(at, said, fmt.Sprintf("more than %d bytes", maxParsed), "less", "")
 	case errorVariable().MatchString(said):
 		return badVariable(at, text, errorVariable().FindStringSubmatch(said)[1])
 	case strings.Contains(said, "EOF") && !strings.Contains(said, "comment or EOF"):
@@ -82,7 +82,7 @@ func hideRune(shown string) string {
 }
 
 // badVariable returns the error for a variable that the file does not define and that is not a valid environment variable name.
-func badVariable(at contract.Pos, text, name string) *contract.Problem {
+func badVariable(at problem.Pos, text, name string) *problem.Problem {
 	if lines := strings.Split(text, "\n"); at.Line > 0 && at.Line <= len(lines) {
 		at.Col = max(1, 1+strings.Index(lines[at.Line-1], "$"+name))
 	}
@@ -90,9 +90,9 @@ func badVariable(at contract.Pos, text, name string) *contract.Problem {
 		if inner, _, _ = strings.Cut(inner, ":"); !usualVariable().MatchString("$" + inner) {
 			inner = "NAME"
 		}
-		return problem(at, "a variable", "${"+inner+"}, which the server refuses", "$"+inner,
+		return problemAt(at, "a variable", "${"+inner+"}, which the server refuses", "$"+inner,
 			"write $"+inner+", without braces and without quotes")
 	}
-	return problem(at, "a variable", "one that is neither set above nor in the environment", "its value",
+	return problemAt(at, "a variable", "one that is neither set above nor in the environment", "its value",
 		"quote what is no variable, such as a bcrypt hash or a subject that starts with $")
 }

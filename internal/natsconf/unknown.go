@@ -7,12 +7,12 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Unknown is a variable or file that the configuration refers to and that is not available here.
 type Unknown struct {
-	At      contract.Pos
+	At      problem.Pos
 	What    string // "$NAME", or the path of a file
 	Matters bool   // the value may affect logins or permissions
 }

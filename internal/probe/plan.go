@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -59,7 +60,7 @@ func NewPlan(c *contract.Contract, t *contract.Topology, space string, rand io.R
 			}
 		}
 	}
-	for _, profile := range contract.Sorted(c.Profiles) {
+	for _, profile := range sorted.Values(c.Profiles) {
 		p.foreign = append(p.foreign, p.witnessesOf(profile, space, 0)...)
 	}
 	p.foreign = valid(append(p.foreign, Sub(subject.Inbox+".>", ""), Sub("$SYS.>", ""), Pub(UserInfo)))

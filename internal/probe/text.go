@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // How many disagreements, and how many names in one line, the short form prints.
@@ -19,7 +19,7 @@ func (r *Report) Write(w io.Writer, verbose bool) {
 	t.disagreements(r.Disagreements)
 	t.line("%d allowed, %d refused", r.Allowed, r.Refused)
 	if e := r.Effects; e != (Effects{}) {
-		t.line("effects seen: %d delivered, %d stored, %s done", e.Delivered, e.Stored, describe.Count(e.Requests, "API request"))
+		t.line("effects seen: %d delivered, %d stored, %s done", e.Delivered, e.Stored, textfmt.Count(e.Requests, "API request"))
 	}
 	possible := t.residuals(r.Residuals)
 	for _, o := range r.NotTried {
@@ -49,7 +49,7 @@ func (t text) line(format string, args ...any) {
 
 func (t text) list(title string, items []string) {
 	if !t.verbose && len(items) > 0 {
-		t.line("%s: %s", title, describe.Some(items, shortLine))
+		t.line("%s: %s", title, textfmt.Some(items, shortLine))
 		return
 	}
 	t.line("%s", title)
@@ -68,7 +68,7 @@ func (t text) disagreements(all []Disagreement) {
 			d.User += " on " + d.Server
 		}
 		if len(d.Rows) > 0 {
-			d.Expected += " (row " + describe.Some(d.Rows, shortLine) + ")"
+			d.Expected += " (row " + textfmt.Some(d.Rows, shortLine) + ")"
 		}
 		t.line("%s: %s: %s, expected %s", d.User, d.Operation, d.Got, d.Expected)
 	}
@@ -103,7 +103,7 @@ func (t text) residuals(all []Residual) int {
 
 func (r Residual) evidence() string {
 	var parts []string
-	for _, action := range contract.SortedKeys(r.Shown) {
+	for _, action := range sorted.Keys(r.Shown) {
 		parts = append(parts, action+" by "+r.Shown[action])
 	}
 	if len(r.NotShown) > 0 {

@@ -10,12 +10,13 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // consumers plans the durables that are created with the space.
 func (p *planner) consumers(ctx context.Context) error {
 	first := len(p.actions)
-	for _, d := range contract.Sorted(p.space.Contract.Consumers) {
+	for _, d := range sorted.Values(p.space.Contract.Consumers) {
 		if !d.Standing || !p.here(d.Resource) {
 			continue
 		}
@@ -77,7 +78,7 @@ func (p *planner) setReplicas(ctx context.Context, d *contract.Consumer, declare
 	if d.Replicas == 0 {
 		return nil
 	}
-	for _, r := range contract.Sorted(p.space.Contract.Resources) {
+	for _, r := range sorted.Values(p.space.Contract.Resources) {
 		if r.FormerRetention == "" || p.conn == nil || !p.here(r.ID) {
 			continue
 		}

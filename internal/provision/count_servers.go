@@ -9,7 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const pingStats = "$SYS.REQ.SERVER.PING.STATSZ"
@@ -61,6 +61,6 @@ func Count(ctx context.Context, nc *nats.Conn) (*Census, error) {
 	for _, name := range c.Names {
 		delete(known, name)
 	}
-	c.Silent = contract.SortedKeys(known)
+	c.Silent = sorted.Keys(known)
 	return c, err
 }

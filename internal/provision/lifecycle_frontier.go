@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // frontierName is bound in the records of a lifecycle: {frontier.S} is the last sequence of stream S at activation.
@@ -100,7 +101,7 @@ func readFrontiers(n contract.Node, v any, out map[string]uint64) error {
 		if !ok {
 			return errors.New("is not the record that the contract declares")
 		}
-		for _, k := range contract.SortedKeys(n.Map) {
+		for _, k := range sorted.Keys(n.Map) {
 			if err := readFrontiers(n.Map[k], m[k], out); err != nil {
 				return err
 			}

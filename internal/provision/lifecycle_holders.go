@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Holders provisions the holders of one lifecycle for a service. Each call has its own session, so Holders is safe for
@@ -17,7 +18,7 @@ type Holders struct {
 }
 
 func (h Holders) input(params map[string]any) compile.Input {
-	in := compile.Input{Values: map[string]any{}, Pos: map[string]contract.Pos{}}
+	in := compile.Input{Values: map[string]any{}, Pos: map[string]problem.Pos{}}
 	maps.Copy(in.Values, params)
 	in.Values[compile.SpaceParam] = h.Space.Name
 	return in

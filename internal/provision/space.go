@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Space is what provisioning works on: a contract bound to one space, and a way to reach its accounts.
@@ -37,7 +38,7 @@ func (sp *Space) scope() (*compile.Scope, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, k := range contract.SortedKeys(sp.Settings) {
+	for _, k := range sorted.Keys(sp.Settings) {
 		s = s.WithText(k, sp.Settings[k])
 	}
 	return s, nil
@@ -159,7 +160,7 @@ func (p *planner) here(id string) bool { return p.scope.Account(id) == p.account
 
 // records plans the first rows of buckets. A row that exists is left alone: from then on it belongs to its writers.
 func (p *planner) records(ctx context.Context) error {
-	for _, r := range contract.Sorted(p.space.Contract.Resources) {
+	for _, r := range sorted.Values(p.space.Contract.Resources) {
 		if !p.here(r.ID) {
 			continue
 		}

@@ -8,13 +8,14 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 func (p *planner) resources(ctx context.Context) error {
 	if p.space.Contract.Policy {
 		return p.policyResources(ctx)
 	}
-	for _, r := range contract.Sorted(p.space.Contract.Resources) {
+	for _, r := range sorted.Values(p.space.Contract.Resources) {
 		if !p.here(r.ID) {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Ownership says whether a policy may change a stream or consumer.
@@ -74,7 +75,7 @@ func (p *planner) policyResources(ctx context.Context) error {
 		return err
 	}
 	declared := map[string]shape.Config{}
-	for _, r := range contract.Sorted(p.space.Contract.Resources) {
+	for _, r := range sorted.Values(p.space.Contract.Resources) {
 		if !p.here(r.ID) {
 			continue
 		}
@@ -86,7 +87,7 @@ func (p *planner) policyResources(ctx context.Context) error {
 		p.policyResource(r, config, existing[name])
 		declared[name] = config
 	}
-	for _, name := range contract.SortedKeys(existing) {
+	for _, name := range sorted.Keys(existing) {
 		if info := existing[name]; declared[name] == nil && p.marked(info) {
 			p.leave(name, Dropped, info)
 		} else if declared[name] == nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Deputies returns the page that shows, for each topology and profile, where a holder can make the server store data.
@@ -33,7 +34,7 @@ func (d *document) deputies(list []audit.Deputy) {
 		free[deputy.Account] = union(free[deputy.Account], deputy.FreeOnly)
 	}
 	var rows [][]string
-	for _, account := range contract.SortedKeys(stores) {
+	for _, account := range sorted.Keys(stores) {
 		rows = append(rows, []string{account, codes(stores[account]), codes(free[account])})
 	}
 	d.table([]string{"account", "stores that its holders can make the server write to", "of these, only on subjects without a message"}, rows)

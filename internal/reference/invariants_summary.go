@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // naming formats names of one kind, such as "Profile". Use [links] on the page that has their headings, and [plain] elsewhere.
@@ -87,7 +88,7 @@ func (p *phrases) between(sides []contract.Side, names naming) {
 
 // limits adds the required settings, lifetimes, sizes and accounts, and the exception.
 func (p *phrases) limits(i *contract.Invariant) {
-	for _, key := range contract.SortedKeys(i.Settings) {
+	for _, key := range sorted.Keys(i.Settings) {
 		value := i.Settings[key]
 		if value == nil {
 			value = "none"

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // matrixPage is the page of a whole contract, on which every profile, resource and residual has a heading.
@@ -70,7 +71,7 @@ func (p *matrixPage) head(sections []section) {
 	if len(p.c.Symbols) > 0 {
 		p.line("")
 	}
-	for _, s := range contract.SortedKeys(p.c.Symbols) {
+	for _, s := range sorted.Keys(p.c.Symbols) {
 		p.line("`{%s}` is %s.", s, code(p.c.Symbols[s].String()))
 	}
 }

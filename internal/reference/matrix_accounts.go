@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // accounts writes the account of every resource and profile in each topology, and the exports.
@@ -45,7 +46,7 @@ func (p *matrixPage) resourceAccounts() [][]string {
 
 func (p *matrixPage) profileAccounts() [][]string {
 	var rows [][]string
-	for _, profile := range contract.Sorted(p.c.Profiles) {
+	for _, profile := range sorted.Values(p.c.Profiles) {
 		row := []string{link("Profile", profile.Name)}
 		for _, t := range p.c.Topologies {
 			row = append(row, strings.Join(compile.Accounts(p.c, t, profile), ", "))

@@ -6,12 +6,13 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
 func (p *matrixPage) kinds() {
 	var rows [][]string
-	for _, k := range contract.Sorted(p.c.Kinds) {
+	for _, k := range sorted.Values(p.c.Kinds) {
 		halves := "one key"
 		if k.Split {
 			halves = "spec and status"
@@ -34,7 +35,7 @@ func (p *matrixPage) consumers() {
 	p.line("Every consumer pulls. *Unique because* says why different parameter values cannot give the same name.")
 	p.line("")
 	var rows [][]string
-	for _, d := range contract.Sorted(p.c.Consumers) {
+	for _, d := range sorted.Values(p.c.Consumers) {
 		filter := "the row's"
 		if d.Filter != nil {
 			filter = code(d.Filter.String())
@@ -72,7 +73,7 @@ func consumerSettings(d *contract.Consumer) []string {
 // lifecycles lists the resources that are created and removed for one holder of a profile.
 func (p *matrixPage) lifecycles() {
 	var rows [][]string
-	for _, l := range contract.Sorted(p.c.Lifecycles) {
+	for _, l := range sorted.Values(p.c.Lifecycles) {
 		var durables, records []string
 		for _, d := range l.Durables {
 			durables = append(durables, durable(&d))

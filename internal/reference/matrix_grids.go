@@ -3,7 +3,7 @@ package reference
 import (
 	"slices"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // grids writes who does what to which resource. Streams and buckets get separate tables, so that each fits a screen.
@@ -20,7 +20,7 @@ func (p *matrixPage) grids() {
 	}
 	p.table([]string{"letter", "operation"}, letters)
 	var streams, buckets []string
-	for _, r := range contract.Sorted(p.c.Resources) {
+	for _, r := range sorted.Values(p.c.Resources) {
 		if r.Bucket {
 			buckets = append(buckets, r.ID)
 		} else {
@@ -43,7 +43,7 @@ func (p *matrixPage) grid(name string, columns []string) {
 		head = append(head, column)
 	}
 	var rows [][]string
-	for _, profile := range contract.SortedKeys(p.c.Profiles) {
+	for _, profile := range sorted.Keys(p.c.Profiles) {
 		row := []string{link("Profile", profile)}
 		for _, column := range columns {
 			row = append(row, p.access.cell(profile, column))

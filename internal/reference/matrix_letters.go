@@ -5,6 +5,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -61,7 +62,7 @@ func storesOf(c *contract.Contract) (*stores, error) {
 		return nil, err
 	}
 	out := &stores{streams: map[string]string{}}
-	for _, r := range contract.Sorted(c.Resources) {
+	for _, r := range sorted.Values(c.Resources) {
 		stream, err := scope.StreamName(r.ID)
 		if err != nil {
 			return nil, err

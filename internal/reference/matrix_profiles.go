@@ -8,12 +8,13 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // lifetimes writes a table of each profile's trust, lifetime and gate.
 func (p *matrixPage) lifetimes() {
 	var rows [][]string
-	for _, profile := range contract.Sorted(p.c.Profiles) {
+	for _, profile := range sorted.Values(p.c.Profiles) {
 		l := profile.Lifetime
 		usual, longest := "never expires", ""
 		if l.Class != contract.LifetimeNone {
@@ -42,7 +43,7 @@ func (p *matrixPage) profiles() {
 		p.heading(3, "Every profile")
 		p.table(rowColumns, rows)
 	}
-	for _, profile := range contract.Sorted(p.c.Profiles) {
+	for _, profile := range sorted.Values(p.c.Profiles) {
 		p.profile(profile)
 	}
 }

@@ -5,12 +5,13 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // residuals writes what a compromised holder can still do, and which rows allow it.
 func (p *matrixPage) residuals() {
 	p.line("What a compromised holder of a row can still do, and what limits the damage.")
-	for _, r := range contract.Sorted(p.c.Residuals) {
+	for _, r := range sorted.Values(p.c.Residuals) {
 		p.heading(3, "Residual "+r.ID)
 		p.line("- Who: %s.", escape(r.Who))
 		p.line("- Can: %s.", escape(r.Can))

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
 // streamsFirst returns the streams, then the buckets, each sorted by id.
 func streamsFirst(c *contract.Contract) []*contract.Resource {
 	var streams, buckets []*contract.Resource
-	for _, r := range contract.Sorted(c.Resources) {
+	for _, r := range sorted.Values(c.Resources) {
 		if r.Bucket {
 			buckets = append(buckets, r)
 		} else {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -41,15 +42,15 @@ func TestMatrixIsComplete(t *testing.T) {
 			t.Fatalf("%s: %v", c.Name, err)
 		}
 		anchors := checkLinks(t, c.Name, text)
-		for kind, names := range map[string][]string{"Profile": contract.SortedKeys(c.Profiles), "Resource": contract.SortedKeys(c.Resources),
-			"Residual": contract.SortedKeys(c.Residuals)} {
+		for kind, names := range map[string][]string{"Profile": sorted.Keys(c.Profiles), "Resource": sorted.Keys(c.Resources),
+			"Residual": sorted.Keys(c.Residuals)} {
 			for _, name := range names {
 				if !anchors[anchor(kind+" "+name)] {
 					t.Errorf("%s: no heading for %s %s", c.Name, kind, name)
 				}
 			}
 		}
-		lines := append(contract.SortedKeys(c.Consumers), contract.SortedKeys(c.Kinds)...)
+		lines := append(sorted.Keys(c.Consumers), sorted.Keys(c.Kinds)...)
 		for _, row := range c.Rows {
 			lines = append(lines, row.ID)
 		}
@@ -59,7 +60,7 @@ func TestMatrixIsComplete(t *testing.T) {
 			}
 		}
 		checkTables(t, c.Name, text)
-		own, err := Profile(c, contract.Sorted(c.Profiles)[0])
+		own, err := Profile(c, sorted.Values(c.Profiles)[0])
 		if err != nil || own == "" || !strings.Contains(text, own) {
 			t.Errorf("%s: the page of a profile is not a part of the whole one, %v:\n%s", c.Name, err, own)
 		}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // scopedIntro is what the page says before its tables, in Markdown.
@@ -27,7 +29,7 @@ func Scoped(c *contract.Contract) (string, error) {
 	d.line("")
 	d.WriteString(scopedIntro)
 	var scoped, refused [][]string
-	for _, profile := range contract.Sorted(c.Profiles) {
+	for _, profile := range sorted.Values(c.Profiles) {
 		for _, account := range compile.Accounts(c, topology, profile) {
 			template, why := leastTemplate(c, topology, profile, account)
 			if why != nil {
@@ -70,7 +72,7 @@ func leastTemplate(c *contract.Contract, topology *contract.Topology, profile *c
 		return template, nil
 	}
 	why := &refusal{reason: err.Error(), remedy: "none"}
-	var probs contract.Problems
+	var probs problem.Problems
 	if errors.As(err, &probs) && len(probs) > 0 {
 		why.row, why.reason = probs[0].Row, probs[0].What
 	}

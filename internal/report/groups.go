@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/answer/who"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // user is a Member with the survey data that it was built from.
@@ -88,7 +88,7 @@ func (r *Report) tellApart(users []*user) {
 		return
 	}
 	var choices [][]string
-	for _, tag := range contract.SortedKeys(users[0].person.Logins[0].Tags) {
+	for _, tag := range sorted.Keys(users[0].person.Logins[0].Tags) {
 		choices = append(choices, each(users, func(u *user) string { return r.clean(u.person.Logins[0].Tags[tag]) }))
 	}
 	choices = append(choices, each(users, func(u *user) string { return "…" + u.Key }))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/answer/who"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -26,11 +27,11 @@ func ownNamesOf(p *who.Person) (own ownNames) {
 			own = append(own, ownName{slot, value})
 		}
 	}
-	for _, value := range contract.SortedKeys(p.Samples) {
+	for _, value := range sorted.Keys(p.Samples) {
 		add(strings.ReplaceAll(p.Samples[value], ".", "-"), value)
 	}
 	if u := p.Logins[0]; p.Samples == nil {
-		for _, tag := range contract.SortedKeys(u.Tags) {
+		for _, tag := range sorted.Keys(u.Tags) {
 			if tag != "profile" && tag != "space" && (tag != contract.Tag || u.JWT == nil || !contract.EndsInTag(u.JWT.Tags)) && subject.IsToken(tag) {
 				add(tag, u.Tags[tag])
 			}

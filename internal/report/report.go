@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/answer/who"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // Config is the input of a report.
@@ -75,7 +75,7 @@ func (r *Report) clean(text string) string {
 			text = server.Hide(text)
 		}
 	}
-	return answer.Clean(text)
+	return textfmt.Clean(text)
 }
 
 var kindOrder = []string{who.CopyTarget, who.EveryStream, who.EverySubject, who.Stream, who.Bucket, who.ObjectStore, who.Subject}
@@ -91,7 +91,7 @@ func (r *Report) findThings() {
 	for i, t := range found {
 		order[i], r.accounts[t.Account] = i, 0
 	}
-	for i, name := range contract.SortedKeys(r.accounts) {
+	for i, name := range sorted.Keys(r.accounts) {
 		r.accounts[name], r.Accounts = i, append(r.Accounts, r.clean(accountName(name)))
 	}
 	slices.SortStableFunc(order, func(i, j int) int {

@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Consumer is a declared consumer together with its name at the broker.
 type Consumer struct {
 	ID        string // id of the declaration, or of the row that names the consumer inline
-	Pos       contract.Pos
+	Pos       problem.Pos
 	Account   string // name in the topology
 	Stream    string // name at the broker
 	Name      string

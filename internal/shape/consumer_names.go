@@ -8,11 +8,13 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // namedConsumer is a declared consumer whose name contains parameters.
 type namedConsumer struct {
-	pos             contract.Pos
+	pos             problem.Pos
 	id              string
 	account, stream string
 	decl            *contract.Consumer // nil if a row names the consumer
@@ -110,7 +112,7 @@ func (s *Space) named(d *contract.Consumer) error {
 	n := &namedConsumer{id: d.ID, pos: d.Pos, decl: d, lastOnly: s.lastOnly(d)}
 	var creators, users []site
 	var filters [2][]*contract.Template
-	for _, l := range contract.Sorted(s.c.Lifecycles) {
+	for _, l := range sorted.Values(s.c.Lifecycles) {
 		for _, ld := range l.Durables {
 			if ld.Consumer == d.ID {
 				creators = append(creators, site{s: s, profile: s.c.Profiles[l.Profile], each: ld.Each, when: ld.When})
@@ -141,7 +143,7 @@ func (s *Space) named(d *contract.Consumer) error {
 
 // rows adds the consumers that rows name inline.
 func (s *Space) rows() error {
-	var problems contract.Problems
+	var problems problem.Problems
 	byRow := map[string]*namedConsumer{}
 	s.each(func(row *contract.Row, at site) {
 		if row.Op.Name.IsZero() || row.Op.Consumer != "" {
@@ -162,7 +164,7 @@ func (s *Space) rows() error {
 			err = s.place(n, row.Op.Resource)
 		}
 		if err != nil {
-			problems = append(problems, &contract.Problem{Pos: row.Pos, Row: row.ID, What: err.Error()})
+			problems = append(problems, &problem.Problem{Pos: row.Pos, Row: row.ID, What: err.Error()})
 		}
 	})
 	return problems.Err()
@@ -170,7 +172,7 @@ func (s *Space) rows() error {
 
 // each calls do for every allow row of the topology, once for each profile that has the row.
 func (s *Space) each(do func(*contract.Row, site)) {
-	profiles := contract.Sorted(s.c.Profiles)
+	profiles := sorted.Values(s.c.Profiles)
 	for _, row := range s.c.Rows {
 		if row.Deny || !row.In(s.t.Name) {
 			continue

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -221,7 +222,7 @@ func value(c *contract.Contract, rt *rapid.T, path string) (v, token string) {
 	name := path[strings.LastIndexByte(path, '.')+1:]
 	if name == "kind" {
 		var kinds []string
-		for _, k := range contract.Sorted(c.Kinds) {
+		for _, k := range sorted.Values(c.Kinds) {
 			if k.Has(c.Profiles["record-writer"].Family.Where) {
 				kinds = append(kinds, k.Name)
 			}
@@ -248,7 +249,7 @@ func TestRecognizeAny(t *testing.T) {
 	c := load(t)
 	s := declare(t, c, "split")
 	top, _ := c.Topology("split")
-	consumers := slices.DeleteFunc(contract.Sorted(c.Consumers), func(d *contract.Consumer) bool { return d.Standing })
+	consumers := slices.DeleteFunc(sorted.Values(c.Consumers), func(d *contract.Consumer) bool { return d.Standing })
 	tried := map[string]int{}
 	rapid.Check(t, func(rt *rapid.T) {
 		for _, d := range consumers {

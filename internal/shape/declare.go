@@ -7,6 +7,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Space is what a contract declares for one space in one topology. It is safe for concurrent use.
@@ -26,7 +28,7 @@ type Space struct {
 // Stream is a declared stream, or the one that backs a bucket.
 type Stream struct {
 	ID      string // resource id
-	Pos     contract.Pos
+	Pos     problem.Pos
 	Account string // name in the topology
 	Name    string // name at the broker; KV_<bucket> for a bucket
 	Bucket  bool
@@ -42,7 +44,7 @@ func Declare(c *contract.Contract, t *contract.Topology, space string, replicas 
 		return nil, err
 	}
 	s := &Space{c: c, t: t, scope: scope, replicas: replicas}
-	for _, r := range contract.Sorted(c.Resources) {
+	for _, r := range sorted.Values(c.Resources) {
 		config, err := StreamConfig(scope, r, replicas)
 		if err != nil {
 			return nil, fmt.Errorf("%s: resource %s: %w", r.Pos, r.ID, err)
@@ -56,7 +58,7 @@ func Declare(c *contract.Contract, t *contract.Topology, space string, replicas 
 		s.Streams = append(s.Streams, Stream{ID: r.ID, Pos: r.Pos, Account: scope.Account(r.ID), Name: config["name"].(string),
 			Bucket: r.Bucket, Update: r.Update, Config: config, Protect: r.Protect})
 	}
-	for _, d := range contract.Sorted(c.Consumers) {
+	for _, d := range sorted.Values(c.Consumers) {
 		if d.Standing {
 			err = s.standing(d)
 		} else {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Longer names and filters match nothing. maxName is the server's limit (JSMaxNameLen), and maxFilter is the contract format's limit for
@@ -106,7 +107,7 @@ func (r match) with(g seg, token string) (match, bool) {
 func (g seg) value(c *contract.Contract, token string) (string, bool) {
 	switch {
 	case g.typ.Kind == contract.TypeMember:
-		for _, k := range contract.Sorted(c.Kinds) {
+		for _, k := range sorted.Values(c.Kinds) {
 			if k.Token() == token {
 				return k.Name, true
 			}

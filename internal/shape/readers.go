@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -50,7 +51,7 @@ func (s *Space) addReaders() {
 	for _, u := range s.c.Users {
 		byName[u.Profile].addUser(u)
 	}
-	s.readers, s.profiles = byName, contract.SortedKeys(byName)
+	s.readers, s.profiles = byName, sorted.Keys(byName)
 }
 
 // addRow adds what a row grants. streams has the name of each store's stream.

@@ -5,7 +5,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Object is a mapping for [Node.Build].
@@ -29,7 +29,7 @@ func (n Node) build(v any) *yaml.Node {
 		out.Kind, out.Value = yaml.ScalarNode, fmt.Sprint(v)
 	case Object:
 		out.Kind = yaml.MappingNode
-		for _, key := range contract.SortedKeys(v) {
+		for _, key := range sorted.Keys(v) {
 			if value := n.build(v[key]); value != nil {
 				out.Content = append(out.Content, n.build(key), value)
 			}

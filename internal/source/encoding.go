@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/encoding/unicode/utf32"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // marks lists the byte order marks. UTF-32 comes before UTF-16, whose mark is a prefix of it.
@@ -44,15 +44,15 @@ func Text(file string, data []byte) ([]byte, error) {
 		}
 		text, err := m.encoding.NewDecoder().Bytes(data)
 		if err != nil {
-			return nil, &contract.Problem{Pos: At(file, nil, 0), What: "file is not readable as " + m.name + ", which its byte order mark says: " + err.Error(), Hint: hintUTF8}
+			return nil, &problem.Problem{Pos: At(file, nil, 0), What: "file is not readable as " + m.name + ", which its byte order mark says: " + err.Error(), Hint: hintUTF8}
 		}
 		if at := bytes.IndexRune(text, utf8.RuneError); at >= 0 { // the decoder's replacement for an incomplete character
-			return nil, &contract.Problem{Pos: At(file, text, at), What: "half a character of " + m.name, Want: "a whole one", Hint: "the file is damaged: " + hintUTF8}
+			return nil, &problem.Problem{Pos: At(file, text, at), What: "half a character of " + m.name, Want: "a whole one", Hint: "the file is damaged: " + hintUTF8}
 		}
 		return notNil(text), nil
 	}
 	if len(data) > 1 && (data[0] == 0) != (data[1] == 0) {
-		return nil, &contract.Problem{Pos: At(file, nil, 0), What: "file looks like UTF-16 without a byte order mark", Want: "UTF-8", Hint: hintUTF8}
+		return nil, &problem.Problem{Pos: At(file, nil, 0), What: "file looks like UTF-16 without a byte order mark", Want: "UTF-8", Hint: hintUTF8}
 	}
 	return notNil(data), validUTF8(file, data)
 }
@@ -89,7 +89,7 @@ func validUTF8(file string, data []byte) error {
 		}
 		at += n
 	}
-	p := &contract.Problem{Pos: At(file, data, at), What: fmt.Sprintf("byte 0x%02X is not UTF-8", data[at]), Want: "UTF-8", Hint: hintUTF8}
+	p := &problem.Problem{Pos: At(file, data, at), What: fmt.Sprintf("byte 0x%02X is not UTF-8", data[at]), Want: "UTF-8", Hint: hintUTF8}
 	if bytes.IndexByte(data, 0) >= 0 {
 		p.Got, p.Hint = "what looks like no text", "name a text file"
 	} else {
@@ -99,9 +99,9 @@ func validUTF8(file string, data []byte) error {
 }
 
 // At returns the position of a byte offset in text. It counts lines and columns (in characters) as editors and the YAML parser do.
-func At(file string, text []byte, offset int) contract.Pos {
+func At(file string, text []byte, offset int) problem.Pos {
 	before := text[:max(0, min(offset, len(text)))]
-	p := contract.Pos{File: file, Line: 1, Col: 1}
+	p := problem.Pos{File: file, Line: 1, Col: 1}
 	start := 0
 	for i, c := range before {
 		if c == '\n' || c == '\r' && (i+1 == len(text) || text[i+1] != '\n') {

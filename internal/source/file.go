@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // StdinPath is the path that means standard input.
@@ -37,7 +37,7 @@ type Files struct {
 func (f *Files) Read(path string, most int64) ([]byte, error) {
 	if path == StdinPath && f.Stdin != nil {
 		if f.read {
-			return nil, &contract.Problem{What: stdinName + " (-) is named twice", Want: "once: it can be read once", Hint: "save it in a file, and name that"}
+			return nil, &problem.Problem{What: stdinName + " (-) is named twice", Want: "once: it can be read once", Hint: "save it in a file, and name that"}
 		}
 		f.read = true
 		return f.wait(stdinName, func() (io.ReadCloser, error) { return io.NopCloser(f.Stdin), nil }, most)
@@ -137,13 +137,13 @@ func ReadFileUpTo(path string, most int64) ([]byte, error) {
 
 // ParseFile reads a regular file from fsys and calls [Parse]. All errors show label as the file's name.
 func ParseFile(r *Report, fsys fs.FS, name, label string) Node {
-	fail := func(p *contract.Problem) Node {
+	fail := func(p *problem.Problem) Node {
 		p.Pos, p.What = At(label, nil, 0), "file "+p.What
 		r.Add(*p)
 		return Node{}
 	}
 	if !utf8.ValidString(name) { // an fs.FS cannot open such a name
-		return fail(&contract.Problem{What: "name is not UTF-8", Hint: "rename it"})
+		return fail(&problem.Problem{What: "name is not UTF-8", Hint: "rename it"})
 	}
 	info, err := fs.Stat(fsys, name)
 	if err != nil {
@@ -165,16 +165,16 @@ func ParseFile(r *Report, fsys fs.FS, name, label string) Node {
 }
 
 // unreadable turns a read error into a problem. It drops the path, which the position shows.
-func unreadable(err error) *contract.Problem {
+func unreadable(err error) *problem.Problem {
 	var at *fs.PathError
 	if errors.As(err, &at) {
 		err = at.Err
 	}
-	return &contract.Problem{What: "cannot be read: " + err.Error()}
+	return &problem.Problem{What: "cannot be read: " + err.Error()}
 }
 
 // fault is a problem with a file as a whole. Its What is worded to follow the file's name.
-type fault struct{ contract.Problem }
+type fault struct{ problem.Problem }
 
 func (f *fault) of(path string) error {
 	f.What = path + " " + f.What
@@ -183,13 +183,13 @@ func (f *fault) of(path string) error {
 
 func irregular(mode fs.FileMode) *fault {
 	if mode.IsDir() {
-		return &fault{contract.Problem{What: "is a directory", Want: "a file"}}
+		return &fault{problem.Problem{What: "is a directory", Want: "a file"}}
 	}
-	return &fault{contract.Problem{What: "is not a regular file", Hint: "name a file"}}
+	return &fault{problem.Problem{What: "is not a regular file", Hint: "name a file"}}
 }
 
 func tooLarge(most int64) *fault {
-	return &fault{contract.Problem{What: "is too large", Got: fmt.Sprintf("more than %d bytes", most), Want: "less",
+	return &fault{problem.Problem{What: "is too large", Got: fmt.Sprintf("more than %d bytes", most), Want: "less",
 		Hint: "check that it is the right file; cotalctl explain files lists the limits"}}
 }
 
@@ -227,7 +227,7 @@ func readWhole(file fs.File, most int64, settle func(time.Time)) ([]byte, *fault
 		return nil, &fault{*unreadable(err)}
 	}
 	if before.Size() != after.Size() || !before.ModTime().Equal(after.ModTime()) {
-		return nil, &fault{contract.Problem{What: "is being written while it is read", Hint: "run it again when the file is complete"}}
+		return nil, &fault{problem.Problem{What: "is being written while it is read", Hint: "run it again when the file is complete"}}
 	}
 	return data, nil
 }

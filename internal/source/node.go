@@ -10,7 +10,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Node is one value of a strict document. The zero Node is a missing value: reading it yields a zero value and no error, so optional keys
@@ -28,11 +28,11 @@ type Node struct {
 func (n Node) Given() bool { return n.y != nil }
 
 // Pos is where the value starts.
-func (n Node) Pos() contract.Pos {
+func (n Node) Pos() problem.Pos {
 	if n.y == nil {
-		return contract.Pos{}
+		return problem.Pos{}
 	}
-	return contract.Pos{File: n.file, Line: n.y.Line, Col: n.y.Column}
+	return problem.Pos{File: n.file, Line: n.y.Line, Col: n.y.Column}
 }
 
 // Name returns the value's key, or "".

@@ -5,23 +5,23 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // DecodeParams reads a strict YAML or JSON file that holds one map of parameters. Values are string, bool, []any, map[string]any or
-// [contract.Null]; the caller, which knows the wanted type, refuses a null. Numbers and dates are refused, because parameters are tokens
+// [problem.Null]; the caller, which knows the wanted type, refuses a null. Numbers and dates are refused, because parameters are tokens
 // and 0123 must stay "0123".
 //
-// The second result maps each dotted path ("capabilities.0.endpoint") to the position of its key or list element. typeOf, which may be nil,
-// gives the type at a path and selects the hint for an unquoted yes. On error ([Errors]) both maps are nil.
-func DecodeParams(file string, data []byte, typeOf func(path string) *contract.Type) (map[string]any, map[string]contract.Pos, error) {
+// The second result maps each dotted path ("capabilities.0.endpoint") to the position of its key or list element. isBool, which may be nil,
+// says whether a path wants a boolean, which selects the hint for an unquoted yes. On error ([Errors]) both maps are nil.
+func DecodeParams(file string, data []byte, isBool func(path string) bool) (map[string]any, map[string]problem.Pos, error) {
 	r := &Report{}
 	root := parse(r, file, data, true)
 	if root.Given() && !root.IsMap() {
 		root.name = "file"
 		root.Wrong("a map of parameters")
 	}
-	values, at := root.params(typeOf)
+	values, at := root.params(isBool)
 	if err := r.Err(); err != nil {
 		return nil, nil, err
 	}
@@ -29,12 +29,12 @@ func DecodeParams(file string, data []byte, typeOf func(path string) *contract.T
 }
 
 // Params is [DecodeParams] for a map of parameters inside another file.
-func (n Node) Params() (map[string]any, map[string]contract.Pos) {
+func (n Node) Params() (map[string]any, map[string]problem.Pos) {
 	return n.params(nil)
 }
 
-func (n Node) params(typeOf func(path string) *contract.Type) (map[string]any, map[string]contract.Pos) {
-	d := paramDecoder{at: map[string]contract.Pos{}, typeOf: typeOf}
+func (n Node) params(isBool func(path string) bool) (map[string]any, map[string]problem.Pos) {
+	d := paramDecoder{at: map[string]problem.Pos{}, isBool: isBool}
 	if !n.IsMap() {
 		return nil, d.at
 	}
@@ -42,8 +42,8 @@ func (n Node) params(typeOf func(path string) *contract.Type) (map[string]any, m
 }
 
 type paramDecoder struct {
-	at     map[string]contract.Pos
-	typeOf func(path string) *contract.Type
+	at     map[string]problem.Pos
+	isBool func(path string) bool
 }
 
 func (d *paramDecoder) fields(n Node, prefix string) map[string]any {
@@ -70,21 +70,13 @@ func (d *paramDecoder) value(n Node, path string) any {
 		}
 		return out
 	case n.IsNull():
-		return contract.Null{}
+		return problem.Null{}
 	case n.IsBool():
 		return n.Bool()
-	case n.y.Kind == yaml.ScalarNode && d.isBool(path):
+	case n.y.Kind == yaml.ScalarNode && d.isBool != nil && d.isBool(path):
 		return n.Bool() // reports the error, with a hint
 	case n.scalarOf("!!str") && n.y.Value == "":
 		return "" // the parameter's own grammar says whether it may be empty
 	}
 	return n.Text()
-}
-
-func (d *paramDecoder) isBool(path string) bool {
-	if d.typeOf == nil {
-		return false
-	}
-	t := d.typeOf(path)
-	return t != nil && t.Kind == contract.TypeBool
 }

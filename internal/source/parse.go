@@ -11,7 +11,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Bounds of one file.
@@ -127,7 +127,7 @@ type checker struct {
 }
 
 func (c *checker) fail(n *yaml.Node, what, got, want string) {
-	c.r.Add(Error{Pos: contract.Pos{File: c.file, Line: n.Line, Col: n.Column}, What: what, Got: got, Want: want})
+	c.r.Add(Error{Pos: problem.Pos{File: c.file, Line: n.Line, Col: n.Column}, What: what, Got: got, Want: want})
 }
 
 // tree checks n and its children. It returns false only if they nest too deep.

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Error is one thing that is wrong in a file: "file:line:col: row ID: what, got X, want Y".
-type Error = contract.Problem
+type Error = problem.Problem
 
 // Errors are the errors of a whole load, sorted by position and without repeats once returned by [Report.Err].
-type Errors = contract.Problems
+type Errors = problem.Problems
 
 // maxErrors bounds what one load collects, so that hostile input cannot fill memory with messages.
 const maxErrors = 2000
@@ -32,9 +32,9 @@ func (r *Report) Add(e Error) {
 	}
 }
 
-// AddErr records an error from another reader. A [contract.Problem] keeps its position.
+// AddErr records an error from another reader. A [problem.Problem] keeps its position.
 func (r *Report) AddErr(err error) {
-	var p *contract.Problem
+	var p *problem.Problem
 	if !errors.As(err, &p) {
 		p = &Error{What: err.Error()}
 	}

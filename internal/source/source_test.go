@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // lines prints the errors of a report, one per line, with hints after " | ".
@@ -155,8 +155,8 @@ func TestReportIsSortedAndBounded(t *testing.T) {
 		t.Fatalf("empty report, got %v", err)
 	}
 	for i := maxErrors + 10; i > 0; i-- {
-		r.Add(Error{Pos: contract.Pos{File: "f", Line: i, Col: 1}, What: "x"})
-		r.Add(Error{Pos: contract.Pos{File: "f", Line: i, Col: 1}, What: "x"})
+		r.Add(Error{Pos: problem.Pos{File: "f", Line: i, Col: 1}, What: "x"})
+		r.Add(Error{Pos: problem.Pos{File: "f", Line: i, Col: 1}, What: "x"})
 	}
 	var list Errors
 	if !errors.As(r.Err(), &list) {
@@ -176,7 +176,7 @@ func TestDecodeParams(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		want := map[string]any{"owner": "u_1", "id": "0123", "whole": false, "none": []any{}, "empty": map[string]any{}, "nothing": []any{contract.Null{}},
+		want := map[string]any{"owner": "u_1", "id": "0123", "whole": false, "none": []any{}, "empty": map[string]any{}, "nothing": []any{problem.Null{}},
 			"capabilities": []any{map[string]any{"endpoint": "a.b", "targets": []any{"self", map[string]any{"handle": map[string]any{"tOwner": "x"}}}}}}
 		if diff := cmp.Diff(want, values); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
@@ -187,7 +187,7 @@ func TestDecodeParams(t *testing.T) {
 			}
 		}
 		if name == "yaml" {
-			if got, want := at["capabilities.0.endpoint"], (contract.Pos{File: "p", Line: 5, Col: 5}); got != want {
+			if got, want := at["capabilities.0.endpoint"], (problem.Pos{File: "p", Line: 5, Col: 5}); got != want {
 				t.Errorf("position, got %v, want %v", got, want)
 			}
 		}

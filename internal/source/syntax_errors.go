@@ -12,14 +12,14 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // mark is a position as the YAML parser counts it: from 1, with columns in characters.
 type mark struct{ line, col int }
 
-func (m mark) pos(file string) contract.Pos {
-	return contract.Pos{File: file, Line: m.line, Col: m.col}
+func (m mark) pos(file string) problem.Pos {
+	return problem.Pos{File: file, Line: m.line, Col: m.col}
 }
 
 func (m mark) compare(o mark) int {

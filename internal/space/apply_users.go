@@ -10,9 +10,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -57,7 +57,7 @@ func (r *Rollout) readAccounts() error {
 				p.Issued = append(p.Issued, i)
 			}
 		}
-		for _, key := range contract.SortedKeys(acc.Claims.SigningKeys) {
+		for _, key := range sorted.Keys(acc.Claims.SigningKeys) {
 			if scope := jwtplan.ScopeIn(acc.Claims, key); scope != nil && strings.HasPrefix(scope.Role, s.name+"/") && !p.Recorded(key) {
 				p.Dropped = append(p.Dropped, key)
 			}
@@ -89,7 +89,7 @@ func (r *Rollout) readRoster() (err error) {
 	if p.Roster, err = s.dir.Roster(s.name); err != nil || len(p.Roster.Users)+len(p.Roster.Ended) == 0 {
 		return err
 	}
-	for _, acc := range contract.Sorted(p.Accounts) {
+	for _, acc := range sorted.Values(p.Accounts) {
 		held, err := s.heldByServers(acc.Claims.Subject)
 		if err != nil {
 			return err

@@ -17,9 +17,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/internal/backup"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/snapshot"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -48,7 +48,7 @@ type Inventory map[string][]snapshot.Stream
 
 // In fails unless got has every stream, message and durable of i, except those that have expired since.
 func (i Inventory) In(got Inventory) error {
-	for _, account := range contract.SortedKeys(i) {
+	for _, account := range sorted.Keys(i) {
 		for _, want := range i[account] {
 			at := slices.IndexFunc(got[account], func(s snapshot.Stream) bool { return s.Name == want.Name })
 			if at < 0 {

@@ -1,8 +1,6 @@
 package space
 
-import (
-	"github.com/cotalctl/cotalctl/internal/provision"
-)
+import "github.com/cotalctl/cotalctl/internal/provision"
 
 // Change is the plan of a command and the function that applies it.
 type Change struct {

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -48,7 +49,7 @@ func checkLogins(p *contract.Profile, acc *trust.Account) error {
 // NoteListeners prints a note for each profile that needs a listener which o does not open.
 func (h *Hosted) NoteListeners(env *Env, o trust.ServerOptions) {
 	for _, s := range h.spaces {
-		for _, p := range contract.Sorted(s.contract.Profiles) {
+		for _, p := range sorted.Values(s.contract.Profiles) {
 			note := func(needed bool, address, kind, flag string) {
 				if needed && address == "" {
 					fmt.Fprintf(env.Notes, "cotalctl: note: profile %s of space %s needs %s listener: add %s\n", p.Name, s.Space, kind, flag)

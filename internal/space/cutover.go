@@ -10,8 +10,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Is reports whether the space uses the named contract.
@@ -76,7 +78,7 @@ func (s *Space) oldDurables(cut *contract.Cutover) ([]provision.Action, error) {
 	for _, id := range cut.Delete {
 		d := old.Consumers[id]
 		if d == nil {
-			return nil, &contract.Problem{Pos: cut.Pos, What: fmt.Sprintf("consumer %q is not declared by %s", id, old.Name)}
+			return nil, &problem.Problem{Pos: cut.Pos, What: fmt.Sprintf("consumer %q is not declared by %s", id, old.Name)}
 		}
 		stream := declared.Streams[slices.IndexFunc(declared.Streams, func(st shape.Stream) bool { return st.ID == d.Resource })]
 		configs, err := s.session.Consumers(s.env.Context, stream.Account, stream.Name)
@@ -118,7 +120,7 @@ func (s *Space) Enforced(account string) (*Enforced, error) {
 			e.Silent = append(e.Silent, connect.Redacted(url))
 		}
 	}
-	for _, id := range contract.SortedKeys(e.Names) {
+	for _, id := range sorted.Keys(e.Names) {
 		s.servers = append(s.servers, doctor.ReportServer{ID: id, Name: e.Names[id]})
 	}
 	e.Unasked, err = s.missedServers()

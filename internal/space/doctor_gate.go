@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -210,7 +211,7 @@ func (e *Env) quote(r doctor.Report, title string) error {
 		fmt.Fprintf(e.Notes, "cotalctl: %s\n", title)
 	}
 	for line := range strings.Lines(text.String()) {
-		fmt.Fprintf(e.Notes, "cotalctl: %s", contract.Redact(line))
+		fmt.Fprintf(e.Notes, "cotalctl: %s", problem.Redact(line))
 	}
 	return nil
 }
@@ -235,7 +236,7 @@ func (f *Fitness) passed(report *doctor.Report) {
 }
 
 func loggedURLs(urls string) string {
-	return truncate(contract.Redact(connect.Redacted(urls)), maxLoggedURLs)
+	return truncate(problem.Redact(connect.Redacted(urls)), maxLoggedURLs)
 }
 
 // truncate cuts s to at most the given number of bytes of valid UTF-8.

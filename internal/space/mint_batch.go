@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/show"
@@ -82,7 +83,7 @@ func (g *Mints) Mint(r MintRequest) (*Minted, error) {
 			return kept, err
 		}
 	}
-	if left, ok := trust.Leftover(r.Out); ok && r.KeyFile == "" { // a killed run may have recorded this key
+	if left, ok := files.Leftover(r.Out); ok && r.KeyFile == "" { // a killed run may have recorded this key
 		m := *g.opened
 		if m.seed, m.key, _ = issue.ReadUserKey(left); m.key != "" {
 			m.resumed = true
@@ -157,15 +158,15 @@ func (g *Mints) Current(c *jwt.UserClaims, ttl time.Duration) (bool, error) {
 func (g *Mints) Commit(all []*Minted) []error {
 	errs := make([]error, len(all))
 	var staged []*Minted
-	var files []trust.File
+	var list []files.File
 	for i, m := range all {
 		if errs[i] = m.stage(); errs[i] == nil {
-			staged, files = append(staged, m), append(files, trust.File{Path: m.from.Out, Data: m.Text, Staged: true})
+			staged, list = append(staged, m), append(list, files.File{Path: m.from.Out, Data: m.Text, Staged: true})
 		}
 	}
-	written := slices.Repeat([]error{g.record(staged)}, len(files))
-	if len(files) > 0 && written[0] == nil {
-		written = trust.ReplaceFiles(files)
+	written := slices.Repeat([]error{g.record(staged)}, len(list))
+	if len(list) > 0 && written[0] == nil {
+		written = files.ReplaceAll(list)
 	}
 	for i := range errs {
 		if errs[i] == nil {
@@ -180,10 +181,10 @@ func (m *Minted) stage() error {
 	case m.from.resumed:
 		return nil
 	case m.from.KeyFile != "": // the next run reads the seed from KeyFile again
-		return trust.Stage(m.from.Out, nil)
+		return files.Stage(m.from.Out, nil)
 	}
 	_, seed, _ := bytes.Cut(m.Text, []byte("END NATS USER JWT------\n"))
-	return trust.Stage(m.from.Out, seed)
+	return files.Stage(m.from.Out, seed)
 }
 
 func (g *Mints) record(all []*Minted) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // inbox returns the profile's inbox prefix, or else one derived from the permissions. "" means the clients' default, _INBOX.
@@ -86,7 +87,7 @@ func (m *minting) consumers(in compile.Input) ([]Consumer, error) {
 			found[id] = Consumer{tokens[1], tokens[2], tokens[0] == "CREATE", strings.Join(tokens[3:], ".")}
 		}
 	}
-	return contract.Sorted(found), err
+	return sorted.Values(found), err
 }
 
 // ClientURL returns the URLs for the holder's NATS client: the named servers, or the broker that runs on the directory, or its recorded

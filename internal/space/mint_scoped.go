@@ -15,6 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -98,21 +100,21 @@ func joinFixed(in, shape compile.Input, t *compile.Template, name string) error 
 				"leave it out, or mint without --scoped")
 		}
 	}
-	for _, p := range contract.SortedKeys(shape.Values) {
+	for _, p := range sorted.Keys(shape.Values) {
 		if v, given := in.Values[p]; given && !reflect.DeepEqual(v, shape.Values[p]) {
 			return exit.Usage(fmt.Errorf("parameter %s, got %s, want %s, which the scoped key %s fixes", p, shortJSON(v), shortJSON(shape.Values[p]), name),
 				"leave it out, mint with another key, or without --scoped")
 		}
 	}
 	maps.Copy(in.Values, shape.Values)
-	maps.DeleteFunc(in.Values, func(_ string, v any) bool { return v == (contract.Null{}) })
+	maps.DeleteFunc(in.Values, func(_ string, v any) bool { return v == (problem.Null{}) })
 	return nil
 }
 
 // shortJSON formats a parameter value for an error message, truncating a long one.
 func shortJSON(v any) string {
 	const most = 60
-	if v == (contract.Null{}) {
+	if v == (problem.Null{}) {
 		return "null"
 	}
 	text, err := json.Marshal(v)

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -49,7 +50,7 @@ func (m *minting) notRevoked(acc *trust.Account) error {
 
 // notSystem refuses the key of a system credential, because the new file would expose its seed.
 func (m *minting) notSystem() error {
-	for _, p := range contract.Sorted(m.contract.Profiles) {
+	for _, p := range sorted.Values(m.contract.Profiles) {
 		if p.Home == contract.SystemAccount && m.earlier != nil && m.earlier.Tags.Contains("profile:"+p.Name) {
 			return exit.Refused(fmt.Errorf("%s is a credential of the system account", show.Path(m.KeyFile)),
 				"leave out --key to mint a new user; cotalctl rotate system renews this one")
@@ -60,7 +61,7 @@ func (m *minting) notSystem() error {
 
 // keyedLifecycle returns the lifecycle that creates durables for the profile's user key, or "".
 func (m *minting) keyedLifecycle() string {
-	for _, l := range contract.Sorted(m.contract.Lifecycles) {
+	for _, l := range sorted.Values(m.contract.Lifecycles) {
 		if l.Profile == m.profile.Name && contract.KeyParam(m.profile) != "" {
 			return l.Name
 		}

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -86,7 +86,7 @@ func (s *Space) Drop() error {
 		if err != nil {
 			return err
 		}
-		note = &trust.Restoring{Mark: s.info.Away, Stage: trust.RestoreProven, Seeds: contract.SortedKeys(bundle.Seeds)}
+		note = &trust.Restoring{Mark: s.info.Away, Stage: trust.RestoreProven, Seeds: sorted.Keys(bundle.Seeds)}
 	}
 	return s.giveUp(note)
 }

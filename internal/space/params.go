@@ -32,7 +32,7 @@ func (f Params) Input(p *contract.Profile, space string) (compile.Input, error) 
 		if err != nil {
 			return files[i], err
 		}
-		if files[i].Values, files[i].Pos, err = source.DecodeParams(file, data, p.TypeOf); err != nil {
+		if files[i].Values, files[i].Pos, err = source.DecodeParams(file, data, p.WantsBool); err != nil {
 			return files[i], err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -185,7 +186,7 @@ func (s *Space) record(old Record) (trust.SpaceInfo, error) {
 			return info, exit.Usage(fmt.Errorf("contract %s has no setting %q", s.contract.Name, name), "")
 		}
 	}
-	for _, choice := range contract.Sorted(s.contract.Settings) {
+	for _, choice := range sorted.Values(s.contract.Settings) {
 		given, was := s.req.Settings[choice.Name], old.Settings[choice.Name]
 		if given != "" && was != "" && given != was {
 			return info, exit.Refused(fmt.Errorf("setting %s of space %s, got %q, want %q as provisioned", choice.Name, s.name, given, was),
@@ -193,7 +194,7 @@ func (s *Space) record(old Record) (trust.SpaceInfo, error) {
 		}
 		value := cmp.Or(given, was, choice.Default)
 		if _, ok := choice.Values[value]; !ok {
-			return info, exit.Usage(fmt.Errorf("--%s, got %q, want one of %s", choice.Name, value, strings.Join(contract.SortedKeys(choice.Values), ", ")), "")
+			return info, exit.Usage(fmt.Errorf("--%s, got %q, want one of %s", choice.Name, value, strings.Join(sorted.Keys(choice.Values), ", ")), "")
 		}
 		info.Settings[choice.Name] = value
 	}

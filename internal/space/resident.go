@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -66,7 +67,7 @@ func (r *Resident) dialer(ctx context.Context) *dialer {
 }
 
 func (r *Resident) input(values map[string]any) compile.Input {
-	in := compile.Input{Values: map[string]any{}, Pos: map[string]contract.Pos{}}
+	in := compile.Input{Values: map[string]any{}, Pos: map[string]problem.Pos{}}
 	maps.Copy(in.Values, values)
 	in.Values[compile.SpaceParam] = r.Name
 	return in

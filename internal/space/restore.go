@@ -13,9 +13,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/backup"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -114,7 +115,7 @@ func (i *importer) copyContract(name, to string) (string, error) {
 			continue
 		}
 		at := filepath.Join(to, filepath.FromSlash(file))
-		if err := cmp.Or(os.MkdirAll(filepath.Dir(at), 0o700), trust.ReplaceFile(at, data)); err != nil {
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(at), 0o700), files.Replace(at, data)); err != nil {
 			return "", err
 		}
 		found = true
@@ -130,7 +131,7 @@ func (i *importer) setReplicas() error {
 		return nil
 	}
 	i.info.Replicas = i.req.Replicas
-	for _, account := range contract.SortedKeys(i.Streams) {
+	for _, account := range sorted.Keys(i.Streams) {
 		for n, stream := range i.Streams[account] {
 			var err error
 			if i.Streams[account][n], err = stream.WithReplicas(i.req.Replicas); err != nil {

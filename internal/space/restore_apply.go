@@ -11,9 +11,9 @@ import (
 	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/snapshot"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -37,7 +37,7 @@ func (i *importer) reach(stage int) error {
 // mark writes the progress note, the contract, and then the record with the Away mark. The contract comes before the record because a
 // starting broker loads the contract of every record.
 func (i *importer) mark() error {
-	for _, public := range contract.SortedKeys(i.Bundle.Seeds) {
+	for _, public := range sorted.Keys(i.Bundle.Seeds) {
 		if had, err := i.dir.HasSeed(public); err != nil {
 			return err
 		} else if !had && !slices.Contains(i.note.Seeds, public) {

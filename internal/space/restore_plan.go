@@ -14,11 +14,11 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/snapshot"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -269,7 +269,7 @@ func (i *importer) plan() *provision.Plan {
 		}
 		actions = append(actions, action)
 	}
-	for _, account := range contract.SortedKeys(i.Streams) {
+	for _, account := range sorted.Keys(i.Streams) {
 		for n, stream := range i.Streams[account] {
 			actions = append(actions, streamAction(account, stream))
 			if slices.Contains(i.note.Done, streamPart(account, n)) {

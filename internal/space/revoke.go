@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -104,7 +104,7 @@ var ErrStopped = errors.New("an earlier one failed")
 
 func (s *Space) markNeeded(all []*Revocation, system *systemEdit) {
 	needed := map[string]bool{}
-	for _, r := range slices.Concat(contract.Sorted(s.edit.revoke)...) {
+	for _, r := range slices.Concat(sorted.Values(s.edit.revoke)...) {
 		needed[r.user] = true
 	}
 	for _, r := range all {
@@ -115,7 +115,7 @@ func (s *Space) markNeeded(all []*Revocation, system *systemEdit) {
 // recordRevoked records how long each revocation is needed, and which listed users apply must not renew.
 func (s *Space) recordRevoked(t revokeTarget, roster *trust.Roster) error {
 	var users []string
-	for _, r := range slices.Concat(contract.Sorted(s.edit.revoke)...) {
+	for _, r := range slices.Concat(sorted.Values(s.edit.revoke)...) {
 		users = append(users, r.user)
 		for _, m := range roster.Users {
 			m.Revoked = m.Revoked || r.account == m.Newest().Account && (r.user == jwt.All || r.user == m.Newest().User)

@@ -6,10 +6,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -64,7 +64,7 @@ func (s *Space) planOperator() (*Change, error) {
 	for _, a := range append([]*trust.Account{{Name: contract.SystemAccount, Claims: s.dir.SystemClaims()}}, accounts...) {
 		diff := []string{"signed by the new operator"}
 		if n := trust.KeepRevocations(a.Claims, onServers); n > 0 {
-			diff = append(diff, "keeps "+describe.Count(n, "revocation")+" that only the servers had")
+			diff = append(diff, "keeps "+textfmt.Count(n, "revocation")+" that only the servers had")
 		}
 		actions = append(actions, provision.Action{Kind: provision.KindAccount, Name: a.Name, Action: provision.Update, Diff: diff})
 	}

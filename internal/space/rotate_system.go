@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -93,12 +94,12 @@ func (s *Space) systemPlan(old []string, next map[string]issue.Order) (*provisio
 		}
 		actions = append(actions, act)
 	}
-	for _, name := range contract.SortedKeys(next) {
+	for _, name := range sorted.Keys(next) {
 		if !slices.Contains(old, name) {
 			actions = append(actions, provision.Action{Kind: provision.KindCredential, Name: name, Account: contract.SystemAccount, Action: provision.Create})
 		}
 	}
-	for _, role := range contract.SortedKeys(trust.ScopesByRole(s.dir.SystemClaims(), "")) {
+	for _, role := range sorted.Keys(trust.ScopesByRole(s.dir.SystemClaims(), "")) {
 		actions = append(actions, systemKeyAction(role, provision.Delete, "its users are disconnected: apply the policy and mint them again"))
 	}
 	return newPlan("", actions...), nil

@@ -12,9 +12,9 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -53,7 +53,7 @@ func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
 	}
 	next := trust.ScopedKey{Name: r.Name, Profile: profile.Name, Account: account, Params: map[string]any{}}
 	for name, v := range in.Values {
-		if next.Params[name] = v; v == (contract.Null{}) {
+		if next.Params[name] = v; v == (problem.Null{}) {
 			next.Params[name] = nil
 		}
 	}
@@ -182,14 +182,14 @@ func noScoped(info trust.SpaceInfo, space, name string) error {
 
 // NoTemplate turns err into a refusal if a row cannot be expressed as a template. Other errors are reported as bad input.
 func NoTemplate(err error) error {
-	var probs contract.Problems
-	if errors.As(err, &probs) && slices.ContainsFunc(probs, func(p *contract.Problem) bool { return p.Row != "" }) {
+	var probs problem.Problems
+	if errors.As(err, &probs) && slices.ContainsFunc(probs, func(p *problem.Problem) bool { return p.Row != "" }) {
 		return exit.Refused(err, "")
 	}
 	return issue.BadInput(err)
 }
 
-func (s *Space) template(k trust.ScopedKey, pos map[string]contract.Pos) (*compile.Template, error) {
+func (s *Space) template(k trust.ScopedKey, pos map[string]problem.Pos) (*compile.Template, error) {
 	profile, ok := s.contract.Profiles[k.Profile]
 	if !ok {
 		return nil, exit.Refused(fmt.Errorf("scoped key %s of space %s: profile %s is not declared by %s", k.Name, s.name, k.Profile, s.contract.Name),

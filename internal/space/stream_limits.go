@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -42,7 +43,7 @@ func Limited(c *contract.Contract, l trust.Limits) *contract.Contract {
 // limits merges the requested limits into the recorded ones.
 func (s *Space) limits(old Record) (trust.Limits, error) {
 	asked := s.req.Limits
-	if asked != (trust.Limits{}) && (old.applied() || !slices.ContainsFunc(contract.Sorted(s.contract.Resources), adjustable)) {
+	if asked != (trust.Limits{}) && (old.applied() || !slices.ContainsFunc(sorted.Values(s.contract.Resources), adjustable)) {
 		return asked, exit.Usage(fmt.Errorf("contract %s has no stream whose size and age a space may choose", s.contract.Name),
 			"leave out --max-bytes and --max-age")
 	}

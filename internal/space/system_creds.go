@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -105,7 +106,7 @@ func (e *Env) mintSystem(orders map[string]issue.Order) systemMinter {
 			return nil, err
 		}
 		out := map[string][]byte{}
-		for _, name := range contract.SortedKeys(orders) {
+		for _, name := range sorted.Keys(orders) {
 			cred, err := e.Minter().Issue(orders[name], issuer)
 			if err != nil {
 				return nil, fmt.Errorf("profile %s: %w", name, err)

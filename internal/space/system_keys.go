@@ -12,7 +12,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -108,7 +110,7 @@ func (s *Space) systemKeys() (*systemEdit, error) {
 			e.next.SigningKeys.Remove(scope.Key)
 		}
 	}
-	for _, p := range contract.Sorted(s.contract.Profiles) {
+	for _, p := range sorted.Values(s.contract.Profiles) {
 		if hasSystemKey(s.contract, s.topology, p) {
 			delete(gone, systemRole(s.name, p.Name))
 			if err := s.planSystemKey(e, p); err != nil {
@@ -116,7 +118,7 @@ func (s *Space) systemKeys() (*systemEdit, error) {
 			}
 		}
 	}
-	for _, role := range contract.SortedKeys(gone) {
+	for _, role := range sorted.Keys(gone) {
 		e.actions = append(e.actions, systemKeyAction(role, provision.Delete, "users of the key: are disconnected"))
 	}
 	return e, e.check()
@@ -124,7 +126,7 @@ func (s *Space) systemKeys() (*systemEdit, error) {
 
 func (s *Space) planSystemKey(e *systemEdit, p *contract.Profile) error {
 	if p.Bearer() || p.Leaf() {
-		return exit.Refused(&contract.Problem{Pos: p.Pos, What: "profile " + p.Name + ": the system account takes no MQTT client and no leaf node",
+		return exit.Refused(&problem.Problem{Pos: p.Pos, What: "profile " + p.Name + ": the system account takes no MQTT client and no leaf node",
 			Hint: "take them out of connection_types, or use another account"}, "")
 	}
 	k := trust.ScopedKey{Name: p.Name, Profile: p.Name, Account: contract.SystemAccount}

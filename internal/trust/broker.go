@@ -12,6 +12,8 @@ import (
 
 	"github.com/gofrs/flock"
 
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/greeting"
 )
 
@@ -56,7 +58,7 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 	if err := regular(d.join(brokerLock)); err != nil {
 		return nil, nil, fmt.Errorf("broker lock: %w", err)
 	}
-	l := flock.New(d.join(brokerLock), flock.SetPermissions(fileMode))
+	l := flock.New(d.join(brokerLock), flock.SetPermissions(files.FileMode))
 	ok, err := l.TryLock()
 	if err != nil {
 		return nil, nil, fmt.Errorf("broker lock: %w", err)
@@ -68,7 +70,7 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 		if r, err := d.findStockServer(ctx); err == nil && r != nil { // the lock's holder may be only checking, like this process
 			return nil, r, nil
 		}
-		return nil, nil, withHint(fmt.Errorf("%s: %w: another process runs its broker and does not say where", d.path, ErrLocked),
+		return nil, nil, exit.WithHint(fmt.Errorf("%s: %w: another process runs its broker and does not say where", d.path, ErrLocked),
 			"wait for that command to end, or use the --server that it serves")
 	}
 	running, err := d.findStockServer(ctx)
@@ -111,7 +113,7 @@ func (l *BrokerLock) Announce(r Running) error {
 	if err != nil {
 		return fmt.Errorf("broker record: %w", err)
 	}
-	return ReplaceFile(l.dir.join(brokerFile), append(text, '\n'))
+	return files.Replace(l.dir.join(brokerFile), append(text, '\n'))
 }
 
 // Release removes the record and the lock, and lets a stock server start again. Call it after the broker's stores are closed.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -54,7 +55,7 @@ func TestAcquireBroker(t *testing.T) {
 	refused := func(what string) {
 		t.Helper()
 		lock, running, err := other.AcquireBroker(t.Context(), 0)
-		if lock != nil || running != nil || !errors.Is(err, trust.ErrLocked) || trust.HintOf(err) == "" {
+		if lock != nil || running != nil || !errors.Is(err, trust.ErrLocked) || exit.HintOf(err) == "" {
 			t.Errorf("%s: got %v %v %v, want %v with a hint", what, lock, running, err, trust.ErrLocked)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -179,19 +180,19 @@ func (d *Dir) unpackAccount(space, id, token string, keep bool) error {
 }
 
 // writeTree writes files below a folder. It groups the syncs, because there is a record for every credential.
-func (d *Dir) writeTree(rel string, files map[string][]byte) error {
+func (d *Dir) writeTree(rel string, list map[string][]byte) error {
 	if !d.held.Load() {
 		return ErrNotLocked
 	}
-	var all []File
-	for _, name := range slices.Sorted(maps.Keys(files)) {
+	var all []files.File
+	for _, name := range slices.Sorted(maps.Keys(list)) {
 		to := filepath.Join(rel, filepath.FromSlash(name))
 		if err := d.mkdir(filepath.Dir(to)); err != nil {
 			return err
 		}
-		all = append(all, File{Path: d.join(to), Data: files[name]})
+		all = append(all, files.File{Path: d.join(to), Data: list[name]})
 	}
-	if err := cmp.Or(ReplaceFiles(all)...); err != nil {
+	if err := cmp.Or(files.ReplaceAll(all)...); err != nil {
 		return err
 	}
 	return d.wrote(rel)

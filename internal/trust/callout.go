@@ -7,6 +7,8 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
 // Names of what a space stores for its auth callout.
@@ -34,7 +36,7 @@ func (c Callout) Keys() []string {
 // ParseCallout reads the text of a record.
 func ParseCallout(path string, text []byte) (c Callout, err error) {
 	if json.Unmarshal(text, &c) != nil || c.Schema != CalloutSchema || c.Answer == "" {
-		return Callout{}, withHint(fmt.Errorf("%s: want a record of the form %s", path, CalloutSchema), "restore it from a backup")
+		return Callout{}, exit.WithHint(fmt.Errorf("%s: want a record of the form %s", path, CalloutSchema), "restore it from a backup")
 	}
 	return c, nil
 }

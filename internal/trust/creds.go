@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/files"
 )
 
 func credsRel(space, name string) (string, error) {
@@ -26,7 +28,7 @@ func (d *Dir) Creds(space, name string) (string, error) {
 	if _, err := d.readFile(rel); err != nil {
 		return "", err
 	}
-	return d.join(rel), checkKeyFile(d.join(rel))
+	return d.join(rel), files.CheckPrivateFile(d.join(rel))
 }
 
 // ListCreds returns the sorted names of a space's credentials, or of the system credentials if space is "".

@@ -13,6 +13,9 @@ import (
 
 	"github.com/gofrs/flock"
 	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 )
 
 // Files of the directory.
@@ -58,7 +61,7 @@ const ignoreAll = "# This directory holds private keys.\n*\n"
 // hideFromGit keeps git from staging the seeds. It leaves an existing .gitignore alone, and does nothing in a read-only directory.
 func (d *Dir) hideFromGit() {
 	if there, err := d.exists(ignoreFile); !there && err == nil {
-		_ = ReplaceFile(d.join(ignoreFile), []byte(ignoreAll))
+		_ = files.Replace(d.join(ignoreFile), []byte(ignoreAll))
 	}
 }
 
@@ -112,11 +115,11 @@ func (d *Dir) checkRoot() error {
 	if !info.IsDir() {
 		return fmt.Errorf("%s: got a file, want a directory", d.path)
 	}
-	return checkPrivate(d.path, info)
+	return files.CheckPrivate(d.path, info)
 }
 
 func notMade(path string) error {
-	return withHint(fmt.Errorf("%s: %w", path, ErrNotMade), "provision a space first, or name its directory with --dir")
+	return exit.WithHint(fmt.Errorf("%s: %w", path, ErrNotMade), "provision a space first, or name its directory with --dir")
 }
 
 // Lock takes the exclusive lock for edits; it waits until ctx ends. Only one Lock of one Dir is held at a time. The returned
@@ -125,10 +128,10 @@ func (d *Dir) Lock(ctx context.Context) (unlock func(), err error) {
 	if err := regular(d.join(lockFile)); err != nil { // opening a named pipe would block regardless of ctx
 		return nil, fmt.Errorf("lock: %w", err)
 	}
-	l := flock.New(d.join(lockFile), flock.SetPermissions(fileMode))
+	l := flock.New(d.join(lockFile), flock.SetPermissions(files.FileMode))
 	if ok, err := l.TryLockContext(ctx, lockRetry); !ok {
 		if ctx.Err() != nil {
-			return nil, withHint(fmt.Errorf("%s: %w: another command is editing it (%w)", d.path, ErrLocked, ctx.Err()), "wait for it to end, then run again")
+			return nil, exit.WithHint(fmt.Errorf("%s: %w: another command is editing it (%w)", d.path, ErrLocked, ctx.Err()), "wait for it to end, then run again")
 		}
 		return nil, fmt.Errorf("lock: %w", err)
 	}
@@ -199,7 +202,7 @@ func damaged(path string, err error) error {
 	if errors.Is(err, io.EOF) {
 		err = errors.New("the file is empty")
 	}
-	return withHint(fmt.Errorf("%s: %w", path, err), "if the file is damaged, restore it from a backup")
+	return exit.WithHint(fmt.Errorf("%s: %w", path, err), "if the file is damaged, restore it from a backup")
 }
 
 // decodeAccount reads an account JWT that the operator signed.

@@ -14,6 +14,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -40,7 +42,7 @@ func Ensure(ctx context.Context, path string, o Options) (d *Dir, made bool, err
 		return nil, false, err
 	}
 	d.onWrite = o.OnWrite
-	if err := os.MkdirAll(d.path, dirMode); err != nil {
+	if err := os.MkdirAll(d.path, files.DirMode); err != nil {
 		return nil, false, fmt.Errorf("directory: %w", err)
 	}
 	if err := d.checkRoot(); err != nil {
@@ -84,13 +86,13 @@ func (d *Dir) checkOurs() error {
 		switch e.Name() {
 		case operatorFile, makingFile:
 			return nil
-		case lockFile, brokerLock, tmpPrefix + makingFile + tmpSuffix:
+		case lockFile, brokerLock, files.TmpPrefix + makingFile + files.TmpSuffix:
 		default:
 			foreign = e.Name()
 		}
 	}
 	if foreign != "" {
-		return withHint(fmt.Errorf("%s: got other files (%s) and no %s, want a space directory or an empty one", d.path, foreign, operatorFile),
+		return exit.WithHint(fmt.Errorf("%s: got other files (%s) and no %s, want a space directory or an empty one", d.path, foreign, operatorFile),
 			"name another directory with --dir; if its "+operatorFile+" was lost, restore it")
 	}
 	return nil

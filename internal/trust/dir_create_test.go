@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -189,10 +190,10 @@ func TestRefusals(t *testing.T) {
 				}
 				return
 			}
-			if err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(trust.HintOf(err), c.hint) {
-				t.Fatalf("got %v (hint %q), want %q (hint %q)", err, trust.HintOf(err), c.want, c.hint)
+			if err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(exit.HintOf(err), c.hint) {
+				t.Fatalf("got %v (hint %q), want %q (hint %q)", err, exit.HintOf(err), c.want, c.hint)
 			}
-			noSeed(t, dir, err.Error()+trust.HintOf(err))
+			noSeed(t, dir, err.Error()+exit.HintOf(err))
 		})
 	}
 }
@@ -207,7 +208,7 @@ func TestEnsureRefusesForeignDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _, err := trust.Ensure(t.Context(), dir, options())
-	if err == nil || trust.HintOf(err) == "" {
+	if err == nil || exit.HintOf(err) == "" {
 		t.Fatalf("got %v, want a refusal with a hint", err)
 	}
 	if diff := cmp.Diff(map[string]string{"thesis.txt": "mine"}, tree(t, dir)); diff != "" {
@@ -232,7 +233,7 @@ func TestLockExcludes(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := b.Lock(ctx); !errors.Is(err, trust.ErrLocked) || trust.HintOf(err) == "" {
+	if _, err := b.Lock(ctx); !errors.Is(err, trust.ErrLocked) || exit.HintOf(err) == "" {
 		t.Errorf("second lock: got %v, want %v with a hint", err, trust.ErrLocked)
 	}
 	if _, _, err := a.EnsureAccount(spec("main", "")); err != nil {

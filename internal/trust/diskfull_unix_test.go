@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -65,7 +66,7 @@ func TestFailedWriteLeavesNothing(t *testing.T) {
 	err := d.Write("spaces/main/creds/alice.creds", strings.Repeat("new ", 50))
 	small := d.Write("spaces/main/creds/bob.creds", "fits")
 	restore()
-	if !errors.Is(err, syscall.EFBIG) || trust.HintOf(err) == "" {
+	if !errors.Is(err, syscall.EFBIG) || exit.HintOf(err) == "" {
 		t.Errorf("got %v, want %v with a hint", err, syscall.EFBIG)
 	}
 	if small != nil {

@@ -11,14 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/source"
-)
-
-const (
-	dirMode  = 0o700
-	fileMode = 0o600
-
-	tmpPrefix, tmpSuffix = ".", ".tmp" // one fixed temporary name per file, so a rerun after a kill overwrites it
 )
 
 // write atomically replaces the file rel, and reports whether its bytes changed. The caller holds the lock.
@@ -33,7 +27,7 @@ func (d *Dir) write(rel string, data []byte) (bool, error) {
 	if err := d.mkdir(filepath.Dir(rel)); err != nil {
 		return false, err
 	}
-	if err := ReplaceFile(d.join(rel), data); err != nil {
+	if err := files.Replace(d.join(rel), data); err != nil {
 		return false, err
 	}
 	return true, d.wrote(rel)
@@ -56,7 +50,7 @@ type stoppedError struct{ error }
 func (e *stoppedError) Unwrap() error { return e.error }
 
 func (d *Dir) mkdir(rel string) error {
-	if err := os.MkdirAll(d.join(rel), dirMode); err != nil {
+	if err := os.MkdirAll(d.join(rel), files.DirMode); err != nil {
 		return fmt.Errorf("directory: %w", err)
 	}
 	return nil
@@ -84,7 +78,7 @@ func (d *Dir) sweep() error {
 }
 
 func isTemp(name string) bool {
-	return strings.HasPrefix(name, tmpPrefix) && strings.HasSuffix(name, tmpSuffix) && name != tmpPrefix+brokerFile+tmpSuffix
+	return strings.HasPrefix(name, files.TmpPrefix) && strings.HasSuffix(name, files.TmpSuffix) && name != files.TmpPrefix+brokerFile+files.TmpSuffix
 }
 
 // readFile reads a file of the directory; one that is absent is ErrNotFound.
@@ -177,7 +171,7 @@ func (d *Dir) removeFile(rel string) error {
 	if err != nil {
 		return fmt.Errorf("remove: %w", err)
 	}
-	if err := SyncDir(filepath.Dir(d.join(rel))); err != nil {
+	if err := files.SyncDir(filepath.Dir(d.join(rel))); err != nil {
 		return err
 	}
 	return d.wrote(rel)

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/files"
 )
 
 // issuedSuffix ends a record's name, EXPIRES-USER.json. Expired records are found without reading them.
@@ -60,7 +62,7 @@ func (d *Dir) RecordIssued(space string, now time.Time, all ...Issued) error {
 	if err := checkName("space", space); err != nil {
 		return err
 	}
-	files := make([]File, len(all))
+	list := make([]files.File, len(all))
 	for n, i := range all {
 		if !nkeys.IsValidPublicUserKey(i.User) {
 			return fmt.Errorf("user, got %q, want a public user key", i.User)
@@ -73,12 +75,12 @@ func (d *Dir) RecordIssued(space string, now time.Time, all ...Issued) error {
 		if i.KeyReused { // another credential of the key may expire in the same second
 			name = fmt.Sprintf("%010d-%08x-%s%s", i.Expires, crc32.ChecksumIEEE(text), i.User, issuedSuffix)
 		}
-		files[n] = File{Path: d.join(filepath.Join(issuedRel(space), name)), Data: text}
+		list[n] = files.File{Path: d.join(filepath.Join(issuedRel(space), name)), Data: text}
 	}
 	if err := d.mkdir(issuedRel(space)); err != nil {
 		return err
 	}
-	if err := cmp.Or(ReplaceFiles(files)...); err != nil {
+	if err := cmp.Or(files.ReplaceAll(list)...); err != nil {
 		return err
 	}
 	return d.dropIssued(space, func(_ string, expires int64) bool { return expires < now.Unix() })
@@ -113,7 +115,7 @@ func (d *Dir) dropIssued(space string, drop func(user string, expires int64) boo
 // issuedName parses the expiry from a record's file name.
 func issuedName(file string) (expires int64, ok bool) {
 	at, _, ok := strings.Cut(strings.TrimSuffix(file, issuedSuffix), "-")
-	if !ok || !strings.HasSuffix(file, issuedSuffix) || strings.HasPrefix(file, tmpPrefix) {
+	if !ok || !strings.HasSuffix(file, issuedSuffix) || strings.HasPrefix(file, files.TmpPrefix) {
 		return 0, false
 	}
 	expires, err := strconv.ParseInt(at, 10, 64)

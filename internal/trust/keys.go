@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -52,7 +52,7 @@ func (d *Dir) key(public string) (nkeys.KeyPair, error) {
 		return nil, fmt.Errorf("key, got %q, want a public nkey", public)
 	}
 	rel := keyPath(public)
-	if err := checkKeyFile(d.join(rel)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := files.CheckPrivateFile(d.join(rel)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	seed, err := d.readFile(rel)
@@ -72,17 +72,6 @@ func (d *Dir) key(public string) (nkeys.KeyPair, error) {
 	return key, nil
 }
 
-func checkKeyFile(path string) error {
-	info, err := os.Lstat(path)
-	if err != nil {
-		return err
-	}
-	if !info.Mode().IsRegular() {
-		return fmt.Errorf("%s: got %s, want a regular file", path, info.Mode().Type())
-	}
-	return checkPrivate(path, info)
-}
-
 // checkKeys checks the owner and mode of every seed file, so that an exposed seed is noticed before it is needed.
 func (d *Dir) checkKeys() error {
 	return filepath.WalkDir(d.join("keys"), func(path string, e fs.DirEntry, err error) error {
@@ -95,7 +84,7 @@ func (d *Dir) checkKeys() error {
 		if e.IsDir() || source.Junk(e.Name()) || !strings.HasSuffix(e.Name(), keySuffix) {
 			return nil
 		}
-		if err := checkKeyFile(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := files.CheckPrivateFile(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		return nil

@@ -9,6 +9,9 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 )
 
 // LogSchema identifies the format of a log line.
@@ -73,7 +76,7 @@ func (d *Dir) AppendLog(space string, now time.Time, entries ...LogEntry) error 
 		return err
 	}
 	if err := appendSynced(d.join(rel), lines.Bytes()); err != nil {
-		return withHint(fmt.Errorf("log %s: %w", d.join(rel), withoutPath(err)),
+		return exit.WithHint(fmt.Errorf("log %s: %w", d.join(rel), files.WithoutPath(err)),
 			"check free space and permissions, then run it again: no change is made without a log entry")
 	}
 	return d.wrote(rel)
@@ -90,7 +93,7 @@ func appendSynced(path string, line []byte) error {
 	case !info.Mode().IsRegular(): // a pipe would block, and a symlink could point anywhere
 		return fmt.Errorf("got %s, want a regular file", info.Mode().Type())
 	}
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE, fileMode)
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE, files.FileMode)
 	if err != nil {
 		return err
 	}
@@ -105,7 +108,7 @@ func appendSynced(path string, line []byte) error {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil && made {
-		err = errors.Join(SyncDir(filepath.Dir(path)), SyncDir(filepath.Dir(filepath.Dir(path))))
+		err = errors.Join(files.SyncDir(filepath.Dir(path)), files.SyncDir(filepath.Dir(filepath.Dir(path))))
 	}
 	return err
 }

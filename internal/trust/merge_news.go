@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
 // news returns the servers' JWTs that other writers made and that are not merged yet, the newest last.
@@ -23,7 +25,7 @@ func (d *Dir) news(s AccountSpec, old *Account) ([]*Account, error) {
 			err = fmt.Errorf("subject, got %s, want %s", c.Subject, old.Public)
 		}
 		if err != nil {
-			return nil, withHint(fmt.Errorf("account %s: a JWT that the servers hold: %w", old.Name, err), "see what cotalctl doctor says of that account")
+			return nil, exit.WithHint(fmt.Errorf("account %s: a JWT that the servers hold: %w", old.Name, err), "see what cotalctl doctor says of that account")
 		}
 		if old.isNews(token) {
 			out = append(out, &Account{JWT: token, Claims: c})

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -193,8 +194,8 @@ func TestMerge(t *testing.T) {
 			plan, err := d.PlanAccount(s)
 			var conflict *trust.ConflictError
 			if errors.As(err, &conflict) {
-				if diff := cmp.Diff(tt.conflict, conflict.Conflicts); diff != "" || trust.HintOf(err) == "" {
-					t.Errorf("conflicts, with the hint %q:\n%s", trust.HintOf(err), diff)
+				if diff := cmp.Diff(tt.conflict, conflict.Conflicts); diff != "" || exit.HintOf(err) == "" {
+					t.Errorf("conflicts, with the hint %q:\n%s", exit.HintOf(err), diff)
 				}
 				if _, _, err := d.EnsureAccount(s); !errors.As(err, &conflict) {
 					t.Errorf("got %v, want a refusal", err)
@@ -274,7 +275,7 @@ func TestHeldIsChecked(t *testing.T) {
 		s := declared()
 		s.Held = []string{held}
 		_, err := d.PlanAccount(s)
-		if err == nil || !strings.Contains(err.Error(), want) || trust.HintOf(err) == "" || strings.Contains(err.Error(), held) {
+		if err == nil || !strings.Contains(err.Error(), want) || exit.HintOf(err) == "" || strings.Contains(err.Error(), held) {
 			t.Errorf("got %v, want %q and a hint", err, want)
 		}
 	}
@@ -365,7 +366,7 @@ func TestTooLarge(t *testing.T) {
 	for _, space := range []string{"main", "new"} {
 		s := spec(space, "")
 		s.MaxJWT = 300
-		if _, _, err := d.EnsureAccount(s); !errors.Is(err, trust.ErrTooLarge) || trust.HintOf(err) == "" {
+		if _, _, err := d.EnsureAccount(s); !errors.Is(err, trust.ErrTooLarge) || exit.HintOf(err) == "" {
 			t.Errorf("%s: got %v, want %v with a hint", space, err, trust.ErrTooLarge)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
 // mergedSuffix names the file next to an account's JWT that stores its mergeState.
@@ -120,5 +122,5 @@ func withOthers(err error, kept []string) error {
 	if len(kept) == 0 {
 		return err
 	}
-	return withHint(err, "claims that another program added conflict with the rest of the account: change them with that program")
+	return exit.WithHint(err, "claims that another program added conflict with the rest of the account: change them with that program")
 }

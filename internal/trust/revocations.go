@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
 // revokedFile maps each revoked user to the latest expiry of its credentials, in Unix seconds. After that time the revocation can be
@@ -74,7 +76,7 @@ func lastExpiry(user string, all []Issued) (expires int64, known bool) {
 func (d *Dir) revoked(space string) (map[string]int64, error) {
 	var out map[string]int64
 	if _, err := d.readNote(revokedRel(space), &out); err != nil {
-		return nil, withHint(err, "restore the file, or remove it: revocations then stay for ever")
+		return nil, exit.WithHint(err, "restore the file, or remove it: revocations then stay for ever")
 	}
 	if out == nil { // the file is missing or contains null
 		out = map[string]int64{}

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Roster lists the credentials that apply has issued to a policy's users (ADR 47).
@@ -78,7 +79,7 @@ func (r *Roster) NameOf(key string) string {
 // Records lists all credentials, expired ones too.
 func (r *Roster) Records() []Issued {
 	out := slices.Clone(r.Ended)
-	for _, m := range contract.Sorted(r.Users) {
+	for _, m := range sorted.Values(r.Users) {
 		out = append(out, m.Issued...)
 	}
 	return out
@@ -101,7 +102,7 @@ func (d *Dir) Roster(space string) (*Roster, error) {
 		err = fmt.Errorf("%s: the records of users are incomplete", d.join(rosterRel(space)))
 	}
 	if err != nil {
-		return nil, withHint(err, LostRosterHint)
+		return nil, exit.WithHint(err, LostRosterHint)
 	}
 	if r.InUse = there; !there {
 		r.Users = map[string]*Member{}

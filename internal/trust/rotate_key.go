@@ -6,6 +6,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
 // rotatingSuffix names the file that exists for the whole duration of a signing key rotation.
@@ -76,7 +78,7 @@ func (d *Dir) BeginRotation(s AccountSpec) (*Rotation, error) {
 }
 
 func lostSeed(a *Account, public string) error {
-	return withHint(fmt.Errorf("account %s: the seed of its signing key %s is gone", a.Name, public), "restore it from a backup of keys/")
+	return exit.WithHint(fmt.Errorf("account %s: the seed of its signing key %s is gone", a.Name, public), "restore it from a backup of keys/")
 }
 
 // Key returns a signing key that the account's JWT or its rotation names. The caller wipes it.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
 // serversFile lists the directory's external servers.
@@ -32,7 +34,7 @@ func (d *Dir) Servers() ([]Server, error) {
 		err = fmt.Errorf("%s: schema, got %q, want %q", d.join(serversFile), list.Schema, serversSchema)
 	}
 	if err != nil {
-		return nil, withHint(err, "restore the file, or delete it and name the servers with --server once more")
+		return nil, exit.WithHint(err, "restore the file, or delete it and name the servers with --server once more")
 	}
 	return list.Servers, nil
 }

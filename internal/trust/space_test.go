@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -96,7 +97,7 @@ func TestCreds(t *testing.T) {
 	if err := os.Chmod(path, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.Creds("main", "alice"); err == nil || !strings.HasPrefix(trust.HintOf(err), "chmod 600 ") {
+	if _, err := d.Creds("main", "alice"); err == nil || !strings.HasPrefix(exit.HintOf(err), "chmod 600 ") {
 		t.Errorf("readable credential: got %v", err)
 	}
 	if _, err := d.Creds("main", "bob"); !errors.Is(err, trust.ErrNotFound) {

@@ -7,6 +7,9 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 )
 
 // findStockServer looks for a stock nats-server on the directory, which takes no lock. It returns the server if it is identified and
@@ -40,7 +43,7 @@ func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 	}
 	if listen != "" { // a server whose configuration names no pid file
 		if info, err := askServer(ctx, listen); err == nil && info.Name == written {
-			return nil, withHint(fmt.Errorf("%s: %w: nats-server %s runs on it", d.path, ErrLocked, written), "name it with --server nats://"+listen)
+			return nil, exit.WithHint(fmt.Errorf("%s: %w: nats-server %s runs on it", d.path, ErrLocked, written), "name it with --server nats://"+listen)
 		}
 	}
 	return nil, nil
@@ -50,14 +53,14 @@ func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 func (d *Dir) claimed(c claim, r *Running) error {
 	path := d.join(c.file)
 	if c.pid == 0 {
-		return withHint(fmt.Errorf("%s: %w: %s holds no readable process id", d.path, ErrLocked, path),
+		return exit.WithHint(fmt.Errorf("%s: %w: %s holds no readable process id", d.path, ErrLocked, path),
 			"a nats-server may be starting: run again; if none runs on the directory, remove "+path)
 	}
 	at := "URL"
 	if r != nil {
 		at = r.URL
 	}
-	return withHint(fmt.Errorf("%s: %w: a nats-server may run on it as process %d, which %s names", d.path, ErrLocked, c.pid, path),
+	return exit.WithHint(fmt.Errorf("%s: %w: a nats-server may run on it as process %d, which %s names", d.path, ErrLocked, c.pid, path),
 		fmt.Sprintf("stop it, or name it with --server %s; if no nats-server runs on the directory, remove %s", at, path))
 }
 
@@ -78,7 +81,7 @@ func (c claim) dial(ctx context.Context) (r *Running, name string) {
 // blockStockServer creates a directory at the pid file's path, so that a stock server exits before it opens a store. An existing pid file
 // is moved aside, judged again now that no server can write it, and removed if stale.
 func (d *Dir) blockStockServer() error {
-	path, aside := d.join(pidFile), d.join(tmpPrefix+pidFile+tmpSuffix)
+	path, aside := d.join(pidFile), d.join(files.TmpPrefix+pidFile+files.TmpSuffix)
 	if isDir(path) {
 		return nil // left by a killed holder of the lock
 	}
@@ -87,7 +90,7 @@ func (d *Dir) blockStockServer() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("pid file: %w", err)
 	}
-	if err := os.Mkdir(path, dirMode); err != nil {
+	if err := os.Mkdir(path, files.DirMode); err != nil {
 		if errors.Is(err, fs.ErrExist) {
 			return d.claimed(claim{file: pidFile}, nil)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -185,8 +186,8 @@ func TestForeignClaims(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: got %s (%v), want %s", name, got, err, c.want)
 		}
-		if got == locked && !strings.Contains(trust.HintOf(err), "remove "+d.Path()+string(filepath.Separator)) {
-			t.Errorf("%s: hint %q names no file", name, trust.HintOf(err))
+		if got == locked && !strings.Contains(exit.HintOf(err), "remove "+d.Path()+string(filepath.Separator)) {
+			t.Errorf("%s: hint %q names no file", name, exit.HintOf(err))
 		}
 		for _, f := range c.files {
 			if err := os.Remove(filepath.Join(d.Path(), f.name)); err != nil && !(got == free && errors.Is(err, os.ErrNotExist)) {

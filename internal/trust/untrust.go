@@ -6,6 +6,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
 // untrust removes the keys in s.Untrust from the claims. It refuses keys that the directory needs.
@@ -17,7 +19,7 @@ func (s AccountSpec) untrust(c *jwt.AccountClaims, keys accountKeys) error {
 		case key == keys.Identity:
 			return fmt.Errorf("account %s: %s is its identity key, which cannot be taken out", c.Name, key)
 		case key == keys.Signing, s.Rotation != nil && (key == s.Rotation.Old || key == s.Rotation.New):
-			return withHint(fmt.Errorf("account %s: %s is the signing key of this directory", c.Name, key), "replace it: cotalctl rotate signing-key")
+			return exit.WithHint(fmt.Errorf("account %s: %s is the signing key of this directory", c.Name, key), "replace it: cotalctl rotate signing-key")
 		}
 		delete(c.SigningKeys, key)
 	}
@@ -28,7 +30,7 @@ func (s AccountSpec) untrust(c *jwt.AccountClaims, keys accountKeys) error {
 func (s AccountSpec) untrusted(c *jwt.AccountClaims) error {
 	for _, key := range s.Untrust {
 		if c.SigningKeys.Contains(key) {
-			return withHint(fmt.Errorf("account %s: %s is a scoped key of the space", c.Name, key), "remove it: cotalctl deprovision scoped NAME")
+			return exit.WithHint(fmt.Errorf("account %s: %s is a scoped key of the space", c.Name, key), "remove it: cotalctl deprovision scoped NAME")
 		}
 	}
 	return nil

@@ -13,7 +13,6 @@ import (
 	"testing/iotest"
 
 	"github.com/google/go-cmp/cmp"
-
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -40,7 +40,7 @@ func WriteKey(path string, key ed25519.PrivateKey) error {
 	if err != nil {
 		return err
 	}
-	return trust.CreateFile(path, append(seed, '\n'))
+	return files.Create(path, append(seed, '\n'))
 }
 
 // ReadGrant reads a grant. It does not verify it.
@@ -66,9 +66,9 @@ func WriteGrant(path string, g *cbqs.Grant) error {
 	if err != nil {
 		return err
 	}
-	write := trust.CreateFile
+	write := files.Create
 	if _, err := ReadGrant(path); err == nil {
-		write = trust.ReplaceFile
+		write = files.Replace
 	}
 	if err = write(path, fmt.Appendf(nil, "0x%x\n", data)); errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%w, and holds no grant", err)

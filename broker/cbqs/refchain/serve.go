@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -95,7 +95,7 @@ func open(file string) (*Chain, error) {
 		if len(data) > maxStateBytes {
 			return fmt.Errorf("got %d bytes, want at most %d", len(data), maxStateBytes)
 		}
-		return trust.ReplaceFile(file, data)
+		return files.Replace(file, data)
 	}
 	return c, c.save(c.state)
 }

@@ -1,8 +1,6 @@
 package records
 
-import (
-	"github.com/cotalctl/cotalctl/wire/ep"
-)
+import "github.com/cotalctl/cotalctl/wire/ep"
 
 // decode parses the requested status and the stored one, and rejects unknown fields.
 func decode[T any](r request, stored []byte) (asked, old T, err error) {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 // entry is a bearer with its rule. params is the inside of a YAML map.
@@ -105,7 +105,7 @@ func (s *Space) change(edit func()) {
 	}
 	text := fmt.Sprintf("logins: aep-0.1\nspace: %s\nreader: login-reader\nissuers:\n%s  site:\n    bearers:\n%srules:\n%s%s",
 		Name, s.issuers, &bearers, s.rules, &rules)
-	natstest.OK(s.t, trust.ReplaceFile(s.LoginsFile, []byte(text)))
+	natstest.OK(s.t, files.Replace(s.LoginsFile, []byte(text)))
 	for _, i := range s.instances {
 		natstest.OK(s.t, i.Reload())
 	}

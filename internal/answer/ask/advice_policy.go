@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -36,9 +37,9 @@ func (u *User) policyMend(call calls.Call, c change) string {
 	amended, err := matrix.ParsePolicy("policy.yaml", data)
 	if err != nil {
 		why := err.Error()
-		if all := (contract.Problems{}); errors.As(err, &all) {
+		if all := (problem.Problems{}); errors.As(err, &all) {
 			p := all[0]
-			why = (&contract.Problem{What: p.What, Got: p.Got, Want: p.Want}).Error()
+			why = (&problem.Problem{What: p.What, Got: p.Got, Want: p.Want}).Error()
 		}
 		return lines("The policy would refuse a line for this call: "+lineOfCopy.ReplaceAllString(why, ""),
 			"Make the call as a user who may (cotalctl who-can), or change that part of the policy first.")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // Description is a login decision together with the user's identity.
@@ -29,7 +30,7 @@ type Identity struct {
 func (u *User) Describe() Description {
 	d, inbox := u.login(), u.inbox()
 	d.Op, d.Subject = "connect", u.Called
-	id := Identity{Name: answer.Clean(u.Called), Account: answer.Clean(u.AccountName), Inbox: answer.Clean(inbox), May: []string{}}
+	id := Identity{Name: textfmt.Clean(u.Called), Account: textfmt.Clean(u.AccountName), Inbox: textfmt.Clean(inbox), May: []string{}}
 	if u.JWT != nil {
 		id.Key, id.Expires = u.JWT.Subject, "never"
 		if u.JWT.Expires != 0 {
@@ -38,7 +39,7 @@ func (u *User) Describe() Description {
 	}
 	if may := u.powers(); may != nil {
 		for _, line := range inWords(may, inbox) {
-			id.May = append(id.May, answer.Clean(line))
+			id.May = append(id.May, textfmt.Clean(line))
 		}
 	}
 	if d.Verdict == answer.Allow {
@@ -55,10 +56,10 @@ func (u *User) Describe() Description {
 	return Description{d.Document(), id}
 }
 
-func (d Description) Write(s answer.Screen) {
-	style := answer.Bad
+func (d Description) Write(s textfmt.Screen) {
+	style := textfmt.Bad
 	if d.Verdict == answer.Allow {
-		style = answer.Good
+		style = textfmt.Good
 	}
 	s.Line(style, string(d.Verdict)+": connect as "+d.User.Name)
 	s.Field("why", strings.Split(d.Cause, "\n")...)

@@ -17,9 +17,9 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // serverView is what a running server reported about a user.
@@ -127,7 +127,7 @@ func compare(files, server *inventory.Powers) string {
 		if these = slices.DeleteFunc(these, func(e string) bool { return slices.Contains(others, e) }); len(these) == 0 {
 			return ""
 		}
-		return "only " + where + ": " + describe.Some(these, 8)
+		return "only " + where + ": " + textfmt.Some(these, 8)
 	}
 	differences := lines(only("on the server", entries(server), entries(files)), only("in the files", entries(files), entries(server)))
 	if differences == "" {

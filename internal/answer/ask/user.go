@@ -16,11 +16,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // User is the user that a question is about.
@@ -63,7 +63,7 @@ func Named(s *site.Site, name string, values map[string]string) (*User, error) {
 	}
 	switch {
 	case len(places) > 1:
-		return nil, exit.Usage(fmt.Errorf("%d users are called %q: %s", len(places), name, describe.Some(places, 5)),
+		return nil, exit.Usage(fmt.Errorf("%d users are called %q: %s", len(places), name, textfmt.Some(places, 5)),
 			"write ACCOUNT/NAME, or name one file")
 	case found == nil && len(s.Partial) > 0:
 		return nil, exit.Failed(fmt.Errorf("no user %q in the files that could be read", name), s.Partial[0])

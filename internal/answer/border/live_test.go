@@ -15,12 +15,12 @@ import (
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/border"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/test/must"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // TestPrintedLinesOnServers pastes the printed lines into server configurations. The call must work, and must fail if any required line is
@@ -62,7 +62,7 @@ func TestPrintedLinesOnServers(t *testing.T) {
 // required returns the printed lines without those that only clean up.
 func required(q border.Question) []string {
 	var out strings.Builder
-	must.Get(border.Explain(q)).Write(answer.Screen{Writer: &out})
+	must.Get(border.Explain(q)).Write(textfmt.Screen{Writer: &out})
 	return slices.DeleteFunc(strings.Split(out.String(), "\n"), func(l string) bool { return strings.Contains(l, "# only to") })
 }
 

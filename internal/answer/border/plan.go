@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -121,7 +121,7 @@ func (p *planner) add(part Part) {
 func (p *planner) note(text string) { p.plan.Notes = append(p.plan.Notes, text) }
 
 func (p *planner) partial(format string, args ...any) {
-	if text := contract.Redact(fmt.Sprintf(format, args...)); p.Estate != nil && !slices.Contains(p.plan.Partial, text) {
+	if text := problem.Redact(fmt.Sprintf(format, args...)); p.Estate != nil && !slices.Contains(p.plan.Partial, text) {
 		p.plan.Partial = append(p.plan.Partial, text)
 	}
 }

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // Write prints the verdict, the parts that exist, and then what to add.
-func (p *Plan) Write(s answer.Screen) {
+func (p *Plan) Write(s textfmt.Screen) {
 	style, verdict := p.verdict()
 	s.Line(style, fmt.Sprintf("%s from %s to %s: %s", p.Call, p.From, p.To, verdict))
 	s.Field("why", p.Cannot)
@@ -43,26 +43,26 @@ func (p *Plan) Write(s answer.Screen) {
 	}
 }
 
-func (p *Plan) verdict() (answer.Style, string) {
+func (p *Plan) verdict() (textfmt.Style, string) {
 	missing, unknown := p.Count(Missing), p.Count(NotKnown)
 	all := missing + unknown + p.Count(There)
 	switch {
 	case p.Cannot != "":
-		return answer.Bad, "cannot cross"
+		return textfmt.Bad, "cannot cross"
 	case missing > 0:
-		return answer.Bad, fmt.Sprintf("%d of %d parts missing", missing, all)
+		return textfmt.Bad, fmt.Sprintf("%d of %d parts missing", missing, all)
 	case p.Fails():
-		return answer.Bad, "fails on the server"
+		return textfmt.Bad, "fails on the server"
 	case !p.compared:
-		return answer.Bold, "what it needs"
+		return textfmt.Bold, "what it needs"
 	case unknown > 0 || len(p.Partial) > 0:
-		return answer.Mind, fmt.Sprintf("%d of %d parts there, %d not known", all-unknown, all, unknown)
+		return textfmt.Mind, fmt.Sprintf("%d of %d parts there, %d not known", all-unknown, all, unknown)
 	}
-	return answer.Good, "every part is in the files"
+	return textfmt.Good, "every part is in the files"
 }
 
 // writePlace prints the missing and unchecked parts of one account, server or user.
-func (p *Plan) writePlace(s answer.Screen, parts []Part) {
+func (p *Plan) writePlace(s textfmt.Screen, parts []Part) {
 	first := parts[0]
 	title := "For " + first.Where
 	if first.State == NotKnown && (first.Kind == "publish" || first.Kind == "subscribe") {
@@ -74,7 +74,7 @@ func (p *Plan) writePlace(s answer.Screen, parts []Part) {
 	block(s, title+":", nil)
 	for i, part := range parts {
 		if !slices.ContainsFunc(parts[:i], func(earlier Part) bool { return earlier.Change == part.Change }) {
-			s.Line(answer.Plain, part.Change)
+			s.Line(textfmt.Plain, part.Change)
 		}
 	}
 	for _, kind := range []string{"setting", "exports", "imports", "publish", "subscribe"} {
@@ -108,14 +108,14 @@ func linesOf(kind string, parts []Part) (lines []string) {
 	return slices.Concat(lines, []string{kind + ": ["}, entries, []string{"]"})
 }
 
-func block(s answer.Screen, title string, lines []string) {
+func block(s textfmt.Screen, title string, lines []string) {
 	fmt.Fprintln(s)
-	s.Line(answer.Bold, title)
+	s.Line(textfmt.Bold, title)
 	indent(s, lines)
 }
 
-func indent(s answer.Screen, lines []string) {
+func indent(s textfmt.Screen, lines []string) {
 	for _, line := range lines {
-		fmt.Fprintln(s, "  "+answer.Clean(line))
+		fmt.Fprintln(s, "  "+textfmt.Clean(line))
 	}
 }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -77,7 +77,7 @@ func (p *party) template(t *jwt.UserPermissionLimits) {
 }
 
 func (p *party) revocations(what string, list jwt.RevocationList) {
-	for _, key := range contract.SortedKeys(list) {
+	for _, key := range sorted.Keys(list) {
 		p.note(fact{kind: "revocation", effect: closes, key: what, extent: inventory.Pattern(key), level: list[key],
 			text: fmt.Sprintf("revokes %s of %s issued until %s", what, key, timeText(list[key]))})
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // placed is a contract in one topology, while it is added to a side.
@@ -35,10 +36,10 @@ func (s *Side) load(read func(string) (*contract.Contract, error), path string) 
 	usual, _ := c.Topology("")
 	whole.setting("the name of the space", space)
 	whole.setting("the default topology", usual.Name)
-	for _, choice := range contract.Sorted(c.Settings) {
+	for _, choice := range sorted.Values(c.Settings) {
 		whole.setting("the setting "+choice.Name, []any{choice.Default, choice.Values})
 	}
-	for _, v := range contract.Sorted(c.Variants) {
+	for _, v := range sorted.Values(c.Variants) {
 		whole.setting("the variant "+v.Name, v.Cases)
 	}
 	for _, t := range c.Topologies {
@@ -126,13 +127,13 @@ func (c placed) stores() {
 				p.note(fact{kind: "stream", text: "holds " + string(pattern), extent: pattern, subjects: true})
 			}
 		}
-		for _, key := range contract.SortedKeys(storeSwitches) {
+		for _, key := range sorted.Keys(storeSwitches) {
 			if store.On(key) == storeSwitches[key] {
 				p.note(fact{kind: "stream", text: fmt.Sprint(key, ": ", store.On(key)), key: key, usual: true})
 			}
 		}
 	}
-	for _, consumer := range contract.Sorted(c.Consumers) {
+	for _, consumer := range sorted.Values(c.Consumers) {
 		c.consumer(consumer, byID[consumer.Resource], space)
 	}
 }
@@ -157,7 +158,7 @@ func (c placed) consumer(of *contract.Consumer, store *deputy.Store, space *hold
 	if cmp.Or(of.Start, contract.StartAll) == contract.StartAll {
 		p.note(fact{kind: "consumer", text: "delivers messages from before its creation", key: "start", usual: true})
 	}
-	for _, l := range contract.Sorted(c.Lifecycles) {
+	for _, l := range sorted.Values(c.Lifecycles) {
 		for _, d := range l.Durables {
 			if d.Consumer == of.ID {
 				p.setting("the lifecycle "+l.Name, d)

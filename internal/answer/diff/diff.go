@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -162,7 +163,7 @@ func tidy(changes []Change, old, next *Side) []Change {
 }
 
 func keysOf[V any](a, b map[string]V) []string {
-	keys := append(contract.SortedKeys(a), contract.SortedKeys(b)...)
+	keys := append(sorted.Keys(a), sorted.Keys(b)...)
 	slices.Sort(keys)
 	return slices.Compact(keys)
 }

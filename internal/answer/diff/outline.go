@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // OutlineSchema names the JSON form of an [Outline].
@@ -57,7 +58,7 @@ func OutlineOf(old, next *contract.Contract) *Outline {
 		for _, name := range keysOf(a[kind], b[kind]) {
 			was, existed := a[kind][name]
 			is, exists := b[kind][name]
-			item := Item{Kind: kind, Name: contract.Redact(name), Change: changed, Before: ownForms(was, is), After: ownForms(is, was)}
+			item := Item{Kind: kind, Name: problem.Redact(name), Change: changed, Before: ownForms(was, is), After: ownForms(is, was)}
 			switch {
 			case !exists:
 				item.Change = removed
@@ -79,7 +80,7 @@ func ownForms(forms, others []string) []string {
 	out := []string{}
 	for _, form := range forms {
 		if _, found := slices.BinarySearch(others, form); !found {
-			out = append(out, contract.Redact(form))
+			out = append(out, problem.Redact(form))
 		}
 	}
 	return out

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // The kinds of item in an [Outline].
@@ -119,7 +120,7 @@ func bindingsOf(c *contract.Contract, row *contract.Row) bindings {
 	for name, t := range c.Symbols {
 		b.bind(name, t)
 	}
-	for _, p := range contract.Sorted(c.Profiles) {
+	for _, p := range sorted.Values(c.Profiles) {
 		if row == nil || row.Holds(p.Name) {
 			for _, d := range p.Derive {
 				b.bind(d.Name, d.Text)

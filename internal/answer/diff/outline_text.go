@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 const (
@@ -34,7 +33,7 @@ func (o *Outline) verdict() string {
 	var counts []string
 	for _, change := range changeOrder {
 		if n := len(o.items(kindRail, change)); n > 0 {
-			counts = append(counts, describe.Count(n, kindRail)+" "+changeWords(change))
+			counts = append(counts, textfmt.Count(n, kindRail)+" "+changeWords(change))
 		}
 	}
 	return cmp.Or(strings.Join(counts, ", "), "the same rails") + "."
@@ -52,16 +51,16 @@ func (o *Outline) commonRoot() (root string) {
 }
 
 // Write prints the outline. It names every rail and shortens other long lists.
-func (o *Outline) Write(s answer.Screen) {
-	s.Line(answer.Bold, o.Before+" → "+o.After+": "+o.verdict())
+func (o *Outline) Write(s textfmt.Screen) {
+	s.Line(textfmt.Bold, o.Before+" → "+o.After+": "+o.verdict())
 	root := o.commonRoot()
 	if root != "" {
-		s.Line(answer.Plain, "~ stands for "+strings.TrimSuffix(root, "."))
+		s.Line(textfmt.Plain, "~ stands for "+strings.TrimSuffix(root, "."))
 	}
 	fmt.Fprintln(s)
 	for _, kind := range outlineKinds {
 		if len(o.items(kind, "")) > 0 {
-			s.Line(answer.Bold, heading(kind))
+			s.Line(textfmt.Bold, heading(kind))
 		}
 		for _, change := range changeOrder {
 			label := "  " + changeWords(change)
@@ -69,7 +68,7 @@ func (o *Outline) Write(s answer.Screen) {
 				if root != "" {
 					text = strings.ReplaceAll(text, root, "~.")
 				}
-				for _, line := range answer.Wrap(answer.Clean(text), s.Width-changeColumn) {
+				for _, line := range textfmt.Wrap(textfmt.Clean(text), s.Width-changeColumn) {
 					fmt.Fprintf(s, "%-*s%s\n", changeColumn, label, line)
 					label = ""
 				}
@@ -79,14 +78,14 @@ func (o *Outline) Write(s answer.Screen) {
 	if len(o.Items) > 0 {
 		fmt.Fprintln(s)
 	}
-	s.Line(answer.Plain, outlineCaveat)
+	s.Line(textfmt.Plain, outlineCaveat)
 }
 
 // itemLines describes items of one kind and change: one list of names, or a line for each item whose forms differ.
 func itemLines(items []Item) (lines []string) {
 	var names []string
 	for _, i := range items {
-		forms := cmp.Or(describe.Some(i.Before, 3), "(none)") + " → " + cmp.Or(describe.Some(i.After, 3), "(none)")
+		forms := cmp.Or(textfmt.Some(i.Before, 3), "(none)") + " → " + cmp.Or(textfmt.Some(i.After, 3), "(none)")
 		switch {
 		case i.Change == removed || i.Change == added:
 			names = append(names, i.Name)
@@ -102,7 +101,7 @@ func itemLines(items []Item) (lines []string) {
 	case items[0].Kind == kindRail || items[0].Kind == kindCatchAll:
 		return []string{strings.Join(names, ", ")}
 	}
-	return []string{describe.Some(names, 4)}
+	return []string{textfmt.Some(names, 4)}
 }
 
 // WriteMarkdown prints the outline with every name.
@@ -133,7 +132,7 @@ func (o *Outline) WriteMarkdown(w io.Writer) {
 func codeSpans(texts ...string) string {
 	var spans []string
 	for _, text := range texts {
-		text = answer.Clean(text)
+		text = textfmt.Clean(text)
 		fence := strings.Repeat("`", strings.Count(text, "`")+1)
 		if len(fence) > 1 {
 			text = " " + text + " "

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 func paramOf(params []*contract.Param, name string) *contract.Param {
@@ -26,7 +27,7 @@ func widerParams(a, b *profile) (out []Change) {
 			}
 		}
 	}
-	for _, kind := range contract.Sorted(b.in.Kinds) {
+	for _, kind := range sorted.Values(b.in.Kinds) {
 		if was := a.in.Kinds[kind.Name]; b.takes(kind) && (was == nil || !a.takes(was)) {
 			out = append(out, Change{Kind: "parameter", What: "the record kind " + kind.Name})
 		}
@@ -45,7 +46,7 @@ func namesKind(t *contract.Type, kind *contract.Kind) bool {
 	case contract.TypeList:
 		return namesKind(t.Elem, kind)
 	case contract.TypeRecord:
-		return slices.ContainsFunc(slices.Concat(append(contract.Sorted(t.Record.Cases), t.Record.Fields)...),
+		return slices.ContainsFunc(slices.Concat(append(sorted.Values(t.Record.Cases), t.Record.Fields)...),
 			func(f *contract.Param) bool { return namesKind(f.Type, kind) })
 	}
 	return (t.Kind == contract.TypeMember || t.Kind == contract.TypePattern) && kind.Admitted(t)
@@ -69,7 +70,7 @@ func widerType(a, b *contract.Type) (example string, wider bool) {
 	case b.Kind == contract.TypeList:
 		return widerType(a.Elem, b.Elem)
 	case b.Kind == contract.TypeRecord:
-		for _, name := range contract.SortedKeys(b.Record.Cases) {
+		for _, name := range sorted.Keys(b.Record.Cases) {
 			if was, ok := a.Record.Cases[name]; !ok || widerFields(was, b.Record.Cases[name]) {
 				return "", true
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -37,7 +38,7 @@ func newStandIns(versions ...*profile) *standIns {
 			}
 		}
 	}
-	for _, name := range contract.SortedKeys(grammars) {
+	for _, name := range sorted.Keys(grammars) {
 		if value := freshValue(name, grammars[name], taken); value != "" {
 			n.values[name], taken = value, taken+" "+value
 		} else {
@@ -121,7 +122,7 @@ func adapt(values map[string]any, from, to *profile, full map[string]any) map[st
 // restore replaces the sample values with their placeholders, except in witnesses.
 func (n *standIns) restore(changes []Change) []Change {
 	var pairs []string
-	for _, name := range contract.SortedKeys(n.values) {
+	for _, name := range sorted.Keys(n.values) {
 		pairs = append(pairs, n.values[name], "{"+name+"}")
 	}
 	replace := strings.NewReplacer(pairs...).Replace

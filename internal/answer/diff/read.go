@@ -12,6 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -53,7 +55,7 @@ func Read(o inventory.Options, path string, now time.Time) *Side {
 			s.fail(p)
 		}
 	}
-	s.Files, s.servers = contract.SortedKeys(e.Files), e.Servers
+	s.Files, s.servers = sorted.Keys(e.Files), e.Servers
 	s.estate(e)
 	s.otherFiles(e.Skipped)
 	return s
@@ -147,5 +149,5 @@ func (s *Side) hide(text string) string {
 	for _, server := range s.servers {
 		text = server.Hide(text)
 	}
-	return contract.Redact(text)
+	return problem.Redact(text)
 }

@@ -5,10 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // String is the change in words, without its user.
@@ -25,7 +24,7 @@ func (c Change) String() string {
 		except = append(except, string(p))
 	}
 	if len(except) > 0 {
-		text += " except " + describe.Some(except, 3)
+		text += " except " + textfmt.Some(except, 3)
 	}
 	witness := c.Witness
 	if c.Queue != "" && c.Queue.IsLiteral() {
@@ -40,25 +39,25 @@ func (c Change) String() string {
 }
 
 // Write prints the verdict, then the changes, gains first. Users with the same changes share one paragraph.
-func (r *Report) Write(s answer.Screen) {
+func (r *Report) Write(s textfmt.Screen) {
 	counts := fmt.Sprintf("%d gained, %d lost.", len(r.Gained), len(r.Lost))
 	switch {
 	case r.Partial:
-		s.Line(answer.Mind, "Partial: not everything could be compared. Of the rest: "+counts)
+		s.Line(textfmt.Mind, "Partial: not everything could be compared. Of the rest: "+counts)
 	case len(r.Gained) > 0:
-		s.Line(answer.Bad, "New access: "+counts)
+		s.Line(textfmt.Bad, "New access: "+counts)
 	case len(r.Lost) > 0:
-		s.Line(answer.Good, "No new access: "+counts)
+		s.Line(textfmt.Good, "No new access: "+counts)
 	default:
-		s.Line(answer.Good, "No change in access.")
+		s.Line(textfmt.Good, "No change in access.")
 	}
 	s.Field("unknown", r.Unknown...)
 	for _, p := range r.paragraphs() {
 		fmt.Fprintln(s)
-		s.Line(answer.Bold, describe.Some(p.users, 20))
+		s.Line(textfmt.Bold, textfmt.Some(p.users, 20))
 		for _, line := range p.lines {
-			mark := s.Paint(map[byte]answer.Style{'+': answer.Bad, '-': answer.Good}[line[0]], line[:1])
-			fmt.Fprintf(s, "  %s %s\n", mark, strings.Join(answer.Wrap(answer.Clean(line[1:]), s.Width-4), "\n    "))
+			mark := s.Paint(map[byte]textfmt.Style{'+': textfmt.Bad, '-': textfmt.Good}[line[0]], line[:1])
+			fmt.Fprintf(s, "  %s %s\n", mark, strings.Join(textfmt.Wrap(textfmt.Clean(line[1:]), s.Width-4), "\n    "))
 		}
 	}
 }
@@ -77,7 +76,7 @@ func (r *Report) paragraphs() (out []*paragraph) {
 		lines[c.User] = append(lines[c.User], "-"+c.String())
 	}
 	same := map[string]*paragraph{}
-	for _, user := range contract.SortedKeys(lines) {
+	for _, user := range sorted.Keys(lines) {
 		key := fingerprint(slices.Sorted(slices.Values(lines[user])))
 		if same[key] == nil {
 			same[key] = &paragraph{lines: lines[user]}

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -19,10 +20,10 @@ func (s *Side) estate(e *inventory.Estate) {
 	for _, server := range e.Servers {
 		s.server(server)
 	}
-	for _, op := range contract.Sorted(e.OperatorByKey) {
+	for _, op := range sorted.Values(e.OperatorByKey) {
 		s.operator(op)
 	}
-	for _, newest := range contract.Sorted(e.AccountByKey) {
+	for _, newest := range sorted.Values(e.AccountByKey) {
 		for _, a := range append([]*inventory.Account{newest}, newest.SameSecond...) {
 			s.signedAccount(a, newest, e.AccountByKey)
 		}
@@ -53,7 +54,7 @@ func (s *Side) identify(u *inventory.User) identity {
 	}
 	name := u.Label
 	if name == u.Tags[holder.ProfileTag] { // all users of the profile have this name
-		for _, tag := range contract.SortedKeys(u.Tags) {
+		for _, tag := range sorted.Keys(u.Tags) {
 			label := tag == contract.Tag && contract.EndsInTag(u.JWT.Tags)
 			if tag != holder.ProfileTag && !label && !strings.EqualFold(u.Tags[tag], u.JWT.Subject) {
 				name += " " + tag + "=" + u.Tags[tag]

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/test/must"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // recorded is an error that a real client or server printed.
@@ -23,7 +24,7 @@ type recorded struct {
 // body is the text of an answer without its first line, which repeats the question.
 func body(a Answer) string {
 	var b strings.Builder
-	a.Write(answer.Screen{Writer: &b})
+	a.Write(textfmt.Screen{Writer: &b})
 	_, text, _ := strings.Cut(b.String(), "\n")
 	return text
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // symptom is a row of symptoms/*.yaml. For each line of the text, the first row that matches counts.
@@ -129,7 +130,7 @@ func named(before, name, after string) string {
 // excerpt shortens pasted text for quoting. It redacts secrets first, because a truncated secret would not be recognised.
 func excerpt(text string) string {
 	text, _, _ = strings.Cut(text, `\n`)
-	runes := []rune(answer.Clean(text))
+	runes := []rune(textfmt.Clean(text))
 	if len(runes) > 200 {
 		return string(runes[:200]) + "…"
 	}

@@ -7,12 +7,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // listUsers compiles the users that a policy lists.
 func (s *Site) listUsers() error {
 	if s.Contract == nil {
-		return &contract.Problem{What: "nothing to read", Want: "a policy, a contract, credentials or a server configuration"}
+		return &problem.Problem{What: "nothing to read", Want: "a policy, a contract, credentials or a server configuration"}
 	}
 	for _, listed := range s.Contract.Users {
 		users, err := s.Bind(s.Contract.Profiles[listed.Profile], listed.Values)
@@ -32,7 +34,7 @@ func (s *Site) Profiles() []*contract.Profile {
 	if s.Estate != nil {
 		return nil
 	}
-	return slices.DeleteFunc(contract.Sorted(s.Contract.Profiles), func(p *contract.Profile) bool { return p.Builtin && s.Contract.Policy })
+	return slices.DeleteFunc(sorted.Values(s.Contract.Profiles), func(p *contract.Profile) bool { return p.Builtin && s.Contract.Policy })
 }
 
 // Bind is like Compile, but takes the parameters as --set strings.

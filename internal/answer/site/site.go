@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -75,7 +75,7 @@ func (s *Site) read(cfg audit.Config, paths []string) (err error) {
 		}
 	}
 	for _, p := range s.Estate.Unread {
-		s.Partial = append(s.Partial, contract.Redact(p.Error()))
+		s.Partial = append(s.Partial, problem.Redact(p.Error()))
 	}
 	lines := fileLines{}
 	for _, u := range s.Estate.Users {

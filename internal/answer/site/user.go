@@ -6,9 +6,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -54,7 +54,7 @@ func (s *Site) configured(of *inventory.User, lines fileLines) *User {
 		u.Called = m[1]
 		u.Profile, _, _ = strings.Cut(m[1], ".")
 	}
-	u.Called = contract.Redact(of.Server.Hide(u.Called))
+	u.Called = problem.Redact(of.Server.Hide(u.Called))
 	return u
 }
 
@@ -62,7 +62,7 @@ func (s *Site) configured(of *inventory.User, lines fileLines) *User {
 type fileLines map[string]map[int]string
 
 // applied returns the line at a position if "apply --conf" wrote it, else "".
-func (f fileLines) applied(at contract.Pos) string {
+func (f fileLines) applied(at problem.Pos) string {
 	if f[at.File] == nil {
 		f[at.File] = map[int]string{}
 		data, _ := source.ReadFile(at.File) // a pipe cannot be read again: its users keep their keys as names

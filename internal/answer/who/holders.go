@@ -7,8 +7,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -47,7 +47,7 @@ func Can(s *site.Site, q Question) (*Holders, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Holders{Schema: "cotalctl/holders/v1", Op: q.op, Subject: contract.Redact(q.thing), Stream: contract.Redact(x.target.stream),
+	a := &Holders{Schema: "cotalctl/holders/v1", Op: q.op, Subject: problem.Redact(q.thing), Stream: problem.Redact(x.target.stream),
 		Holders: []*Holder{}, Refused: []*Holder{}, Partial: partial(s), words: x.target.words}
 	a.among = tally{a.addUsers(x), len(s.Profiles())}
 	for _, p := range s.Profiles() {
@@ -124,7 +124,7 @@ func (x *search) holder(u *site.User) *Holder {
 	if len(ways) == 0 {
 		return nil
 	}
-	h := &Holder{Profile: contract.Redact(u.Profile), User: u.Called, Account: x.names[u.AccountID], Rows: []string{},
+	h := &Holder{Profile: problem.Redact(u.Profile), User: u.Called, Account: x.names[u.AccountID], Rows: []string{},
 		Indirect: ways[0].Kind != viaGrant, Params: map[string]string{}, Ways: ways, Files: filesOf(u), Refused: u.Refused()}
 	for i, w := range ways {
 		ways[i].Grant, ways[i].Only = hide(u, w.Grant), hide(u, w.Only)
@@ -135,7 +135,7 @@ func (x *search) holder(u *site.User) *Holder {
 	return h
 }
 
-func hide(u *site.User, text string) string { return contract.Redact(u.Server.Hide(text)) }
+func hide(u *site.User, text string) string { return problem.Redact(u.Server.Hide(text)) }
 
 // notes returns caveats about what the files do not show.
 func (x *search) notes(a *Holders) (notes []string) {
@@ -199,7 +199,7 @@ func otherLogins(s *site.Site) (notes []string) {
 	for _, server := range s.Estate.Servers {
 		for _, hit := range ctx.Run(server) {
 			if hit.Headline != "" {
-				notes = append(notes, contract.Redact(server.Hide(server.At.File+": "+hit.Headline)))
+				notes = append(notes, problem.Redact(server.Hide(server.At.File+": "+hit.Headline)))
 			}
 		}
 		if server.Conf.Root.Get("authorization", "auth_callout") != nil {

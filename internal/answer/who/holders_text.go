@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // folded is how many names or lines of a secondary list are shown.
@@ -20,16 +19,16 @@ func (h *Holder) name() string {
 		return h.User
 	}
 	name, word := "profile "+h.Profile, " with "
-	for _, key := range contract.SortedKeys(h.Params) {
+	for _, key := range sorted.Keys(h.Params) {
 		name, word = name+word+key+"="+h.Params[key], " "
 	}
 	return name
 }
 
 // Write prints the answer. With all, nothing is folded.
-func (a *Holders) Write(s answer.Screen, all bool) {
+func (a *Holders) Write(s textfmt.Screen, all bool) {
 	direct := slices.DeleteFunc(slices.Clone(a.Holders), func(h *Holder) bool { return h.Indirect })
-	s.Line(answer.Bold, a.headline(distinct(direct)))
+	s.Line(textfmt.Bold, a.headline(distinct(direct)))
 	most := folded
 	if all {
 		most = math.MaxInt
@@ -55,7 +54,7 @@ type tally struct{ users, profiles int }
 
 // phrase formats both counts, each after its prefix. A zero count is omitted, unless both are zero.
 func (t tally) phrase(users, profiles string) string {
-	users, profiles = users+describe.Count(t.users, "user"), profiles+describe.Count(t.profiles, "profile")
+	users, profiles = users+textfmt.Count(t.users, "user"), profiles+textfmt.Count(t.profiles, "profile")
 	switch {
 	case t.profiles == 0:
 		return users
@@ -96,14 +95,14 @@ func (a *Holders) headline(direct tally) string {
 	return line
 }
 
-func writeGrants(s answer.Screen, direct []*Holder, all bool) {
+func writeGrants(s textfmt.Screen, direct []*Holder, all bool) {
 	width := 0
 	for _, h := range direct {
-		width = max(width, min(32, answer.Columns(answer.Clean(h.name()))))
+		width = max(width, min(32, textfmt.Columns(textfmt.Clean(h.name()))))
 	}
 	for i, h := range direct {
 		if i == 0 || direct[i-1].Account != h.Account {
-			fmt.Fprintln(s, "\n"+s.Paint(answer.Bold, "account "+h.Account))
+			fmt.Fprintln(s, "\n"+s.Paint(textfmt.Bold, "account "+h.Account))
 		}
 		name := h.name()
 		var shown []string
@@ -122,7 +121,7 @@ func writeGrants(s answer.Screen, direct []*Holder, all bool) {
 }
 
 // writeIndirect names each holder once, under its strongest indirect way.
-func (a *Holders) writeIndirect(s answer.Screen, most int) {
+func (a *Holders) writeIndirect(s textfmt.Screen, most int) {
 	groups, width := map[Way][]string{}, 0
 	var order []Way
 	several := slices.ContainsFunc(a.Holders, func(h *Holder) bool { return h.Account != a.Holders[0].Account })
@@ -148,22 +147,22 @@ func (a *Holders) writeIndirect(s answer.Screen, most int) {
 		groups[key] = append(groups[key], name)
 	}
 	if len(order) > 0 {
-		fmt.Fprintln(s, "\n"+s.Paint(answer.Bold, "indirectly"))
+		fmt.Fprintln(s, "\n"+s.Paint(textfmt.Bold, "indirectly"))
 	}
 	slices.SortStableFunc(order, compareWays)
 	for _, key := range order {
-		hang(s, key.Kind, width, describe.Some(groups[key], most)+": can "+key.How)
+		hang(s, key.Kind, width, textfmt.Some(groups[key], most)+": can "+key.How)
 	}
 }
 
 // hang writes a label and a text whose further lines are indented.
-func hang(s answer.Screen, label string, width int, text string) {
-	if label = answer.Clean(label); answer.Columns(label) > width {
+func hang(s textfmt.Screen, label string, width int, text string) {
+	if label = textfmt.Clean(label); textfmt.Columns(label) > width {
 		fmt.Fprintln(s, "  "+label)
 		label = ""
 	}
-	for _, line := range answer.Wrap(answer.Clean(text), s.Width-width-4) {
-		fmt.Fprintln(s, "  "+label+strings.Repeat(" ", width-answer.Columns(label)+2)+line)
+	for _, line := range textfmt.Wrap(textfmt.Clean(text), s.Width-width-4) {
+		fmt.Fprintln(s, "  "+label+strings.Repeat(" ", width-textfmt.Columns(label)+2)+line)
 		label = ""
 	}
 }

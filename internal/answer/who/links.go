@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/answer/site"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -29,7 +29,7 @@ func accounts(s *site.Site) []*inventory.Account {
 	if s.Estate == nil {
 		return nil
 	}
-	list := contract.Sorted(s.Estate.AccountByKey)
+	list := sorted.Values(s.Estate.AccountByKey)
 	for _, server := range s.Estate.Servers {
 		list = append(list, server.Accounts...)
 	}

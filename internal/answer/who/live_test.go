@@ -15,12 +15,12 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/answer/who"
 	"github.com/cotalctl/cotalctl/internal/test/audittest"
 	"github.com/cotalctl/cotalctl/internal/test/must"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // company is a server and its nsc store, with 12 users in three accounts. BILLING and SHOP each have a stream INVOICES.
@@ -211,9 +211,9 @@ func TestUsers(t *testing.T) {
 	same(t, "last", []string{"expired", "revoked"}, listed()[10:])
 	for _, width := range []int{80, 120} {
 		var text strings.Builder
-		list.Write(answer.Screen{Writer: &text, Width: width})
+		list.Write(textfmt.Screen{Writer: &text, Width: width})
 		for line := range strings.SplitSeq(text.String(), "\n") {
-			if answer.Columns(line) > width {
+			if textfmt.Columns(line) > width {
 				t.Errorf("wider than %d columns: %s", width, line)
 			}
 		}

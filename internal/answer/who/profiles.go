@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -35,7 +36,7 @@ func (x *search) ofProfile(p *contract.Profile) ([]*Holder, error) {
 			}
 		}
 	}
-	return contract.Sorted(best), nil
+	return sorted.Values(best), nil
 }
 
 // guess is a sample with some of its values replaced.
@@ -75,7 +76,7 @@ func (x *search) try(g guess, kept map[string]bool) (holders []*Holder, params m
 // needed drops the parameters that changed only because a sample gives several of them the same value.
 func (x *search) needed(g guess, h *Holder, params map[string]string) map[string]string {
 	kept, left := map[string]bool{}, maps.Clone(params)
-	names := contract.SortedKeys(params)
+	names := sorted.Keys(params)
 	for i, a := range names {
 		for _, b := range names[i:] { // a list and one that must cover it can only be dropped together
 			if params[a] != params[b] || kept[a] && kept[b] {
@@ -114,7 +115,7 @@ func (q Question) inSpace(s *site.Site) bool {
 		return s.Store(q.name) != nil
 	}
 	space := s.Contract.Space(s.Contract.SampleSpace)
-	for _, symbol := range contract.Sorted(s.Contract.Symbols) {
+	for _, symbol := range sorted.Values(s.Contract.Symbols) {
 		prefix, err := space.Patterns([]contract.Template{symbol})
 		if err == nil && len(prefix) == 1 && len(symbol.Paths()) > 0 && subject.Covers(prefix[0]+".>", q.part) {
 			return true
@@ -158,7 +159,7 @@ func rewrite(value any, path string, replace func(path, text string) string) any
 		return out
 	case map[string]any:
 		out := map[string]any{}
-		for _, key := range contract.SortedKeys(v) {
+		for _, key := range sorted.Keys(v) {
 			out[key] = rewrite(v[key], path+"."+key, replace)
 		}
 		return out
@@ -264,7 +265,7 @@ func (m markers) fit(entry, asked string, values map[string]string) bool {
 // valueOf undoes the replacements that make one token of a dotted name.
 func (k marker) valueOf(text string) string {
 	if compile.CheckGrammar(k.grammar, text) != nil {
-		for _, from := range contract.SortedKeys(k.grammar.AsToken) {
+		for _, from := range sorted.Keys(k.grammar.AsToken) {
 			text = strings.ReplaceAll(text, k.grammar.AsToken[from], from)
 		}
 	}

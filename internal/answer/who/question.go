@@ -10,8 +10,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/deputy"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // Question is a parsed question. Use [Parse].
@@ -156,7 +156,7 @@ func declared(s *site.Site) string {
 	for _, store := range s.Stores.All {
 		names = append(names, store.Stream)
 	}
-	return describe.Some(names, 8)
+	return textfmt.Some(names, 8)
 }
 
 // storedIn returns the subjects of a store and of the streams that it copies.

@@ -8,8 +8,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // search evaluates one question on one site. Its maps are keyed by account id.
@@ -38,8 +39,8 @@ func newSearch(s *site.Site, q Question) (*search, error) {
 	}
 	x := searchOf(s)
 	x.Question, x.target, x.copies = q, t, t.copies(s)
-	if q.Account != "" && !slices.ContainsFunc(contract.SortedKeys(x.names), x.asked) {
-		return nil, fmt.Errorf("--account, got %q, want one of %s", q.Account, describe.Some(deputy.Union(nil, contract.Sorted(x.names)...), 12))
+	if q.Account != "" && !slices.ContainsFunc(sorted.Keys(x.names), x.asked) {
+		return nil, fmt.Errorf("--account, got %q, want one of %s", q.Account, textfmt.Some(deputy.Union(nil, sorted.Values(x.names)...), 12))
 	}
 	return x, nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -77,7 +78,7 @@ func (v *Survey) addProfile(p *contract.Profile) {
 			byAccount[u.AccountID].Logins = append(byAccount[u.AccountID].Logins, u)
 		}
 	}
-	v.People = append(v.People, contract.Sorted(byAccount)...)
+	v.People = append(v.People, sorted.Values(byAccount)...)
 }
 
 // InForce returns the logins that work and whose permissions are known.

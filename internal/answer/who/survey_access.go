@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -48,7 +49,7 @@ func (v *Survey) AccessOf(p *Person) (writes, reads []Access) {
 			byAccount[in.account] = append(byAccount[in.account], presence{u, in})
 		}
 	}
-	for _, id := range contract.SortedKeys(byAccount) {
+	for _, id := range sorted.Keys(byAccount) {
 		a, here := v.areas[id], byAccount[id]
 		var named []int
 		for _, in := range here {

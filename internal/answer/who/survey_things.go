@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -63,7 +64,7 @@ func (v *Survey) FindThings(general func(*Person, subject.Pattern) subject.Patte
 			}
 		}
 	}
-	for _, a := range contract.Sorted(v.areas) {
+	for _, a := range sorted.Values(v.areas) {
 		v.linkMirrors(a)
 		v.addSubjects(a)
 	}
@@ -113,7 +114,7 @@ func (v *Survey) addDeclared() map[string]bool {
 
 // homes returns the accounts that may have a store, or the contract's name for its account if none was read.
 func (x *search) homes(store *deputy.Store) []string {
-	ids := slices.DeleteFunc(contract.SortedKeys(x.names), func(id string) bool {
+	ids := slices.DeleteFunc(sorted.Keys(x.names), func(id string) bool {
 		return !x.holds(&target{store: store}, id) || x.plain[id] && x.roles[id] == ""
 	})
 	if len(ids) == 0 {
@@ -165,7 +166,7 @@ func (v *Survey) linkCopy(a *area, origin int, in *Thing, parts []subject.Patter
 
 // addSubjects adds the subjects that grants name, except those that a store captures or a wider subject covers.
 func (v *Survey) addSubjects(a *area) {
-	names := contract.SortedKeys(a.patterns)
+	names := sorted.Keys(a.patterns)
 	var parents subject.Index
 	for i, name := range names {
 		if !strings.HasPrefix(name, "*") { // "*.>" would hide every other row

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -57,7 +58,7 @@ func List(s *site.Site, findings []audit.Finding) *Users {
 	names, gravest, anyStream := accountNames(s), gravestFindings(s, findings), &target{stream: "*"}
 	remote, unsure := remoteStreams(s), []string{}
 	for _, u := range s.Users {
-		r := &Row{User: u.Called, Account: names[u.AccountID], Profile: contract.Redact(u.Profile), Refused: u.Refused(), Login: login(u),
+		r := &Row{User: u.Called, Account: names[u.AccountID], Profile: problem.Redact(u.Profile), Refused: u.Refused(), Login: login(u),
 			Known: u.Known(), Writes: []string{}, Denies: []string{}, Reads: []string{}, Files: filesOf(u), identity: identity(u)}
 		if u.JWT != nil && u.JWT.Expires != 0 {
 			const lastSecond = 253402300799 // end of the year 9999, the latest time that JSON can encode

@@ -11,21 +11,20 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // cell is a list of texts. A narrow column shows the first few and counts the rest.
 type cell struct {
 	items []string
-	style answer.Style
+	style textfmt.Style
 }
 
-func newCell(style answer.Style, items ...string) cell {
+func newCell(style textfmt.Style, items ...string) cell {
 	c := cell{style: style}
 	for _, item := range items {
-		c.items = append(c.items, answer.Clean(item))
+		c.items = append(c.items, textfmt.Clean(item))
 	}
 	return c
 }
@@ -34,15 +33,15 @@ func (c cell) String() string { return cmp.Or(strings.Join(c.items, ", "), "-") 
 
 func (c cell) fit(width int) string {
 	text, more := c.String(), ""
-	for n := min(len(c.items)-1, width); n > 0 && answer.Columns(text+more) > width; n-- {
+	for n := min(len(c.items)-1, width); n > 0 && textfmt.Columns(text+more) > width; n-- {
 		text, more = strings.Join(c.items[:n], ", "), fmt.Sprintf(" +%d", len(c.items)-n)
 	}
-	if answer.Columns(text+more) <= width {
+	if textfmt.Columns(text+more) <= width {
 		return text + more
 	}
 	runes := []rune(text)
 	runes = runes[:min(len(runes), width)]
-	for len(runes) > 0 && answer.Columns(string(runes)+more) >= width {
+	for len(runes) > 0 && textfmt.Columns(string(runes)+more) >= width {
 		runes = runes[:len(runes)-1]
 	}
 	return string(runes) + "…" + more
@@ -58,11 +57,11 @@ var columns = []struct {
 const pipeWidth = 160
 
 // Write prints the table and, below it, what its codes mean.
-func (l *Users) Write(s answer.Screen) {
-	s.Line(answer.Bold, l.headline())
+func (l *Users) Write(s textfmt.Screen) {
+	s.Line(textfmt.Bold, l.headline())
 	table, titles := [][]cell{nil}, map[string]string{}
 	for _, c := range columns {
-		table[0] = append(table[0], newCell(answer.Bold, c.title))
+		table[0] = append(table[0], newCell(textfmt.Bold, c.title))
 	}
 	for _, r := range l.Users {
 		if table = append(table, r.cells(l.now)); r.Finding != nil {
@@ -76,7 +75,7 @@ func (l *Users) Write(s answer.Screen) {
 	if len(titles)+len(l.Notes)+len(l.Partial) > 0 {
 		fmt.Fprintln(s)
 	}
-	for _, code := range contract.SortedKeys(titles) {
+	for _, code := range sorted.Keys(titles) {
 		s.Field(code, titles[code])
 	}
 	s.Field("note", fold(l.Notes, folded)...)
@@ -87,7 +86,7 @@ func (l *Users) Write(s answer.Screen) {
 }
 
 func (l *Users) headline() string {
-	line := describe.Count(l.total, "user")
+	line := textfmt.Count(l.total, "user")
 	if !l.until.IsZero() {
 		line = fmt.Sprintf("%d of %s will have expired by %s", len(l.Users), line, l.until.UTC().Format("2006-01-02 15:04 UTC"))
 	} else if l.total > 1 {
@@ -99,13 +98,13 @@ func (l *Users) headline() string {
 	return line
 }
 
-func writeTable(s answer.Screen, table [][]cell) {
+func writeTable(s textfmt.Screen, table [][]cell) {
 	widths := columnWidths(table, cmp.Or(s.Width, pipeWidth))
 	for _, row := range table {
 		line := ""
 		for i, c := range row {
 			text := c.fit(widths[i])
-			line += s.Paint(c.style, text) + strings.Repeat(" ", max(0, widths[i]-answer.Columns(text))+2)
+			line += s.Paint(c.style, text) + strings.Repeat(" ", max(0, widths[i]-textfmt.Columns(text))+2)
 		}
 		fmt.Fprintln(s, strings.TrimRight(line, " "))
 	}
@@ -116,7 +115,7 @@ func columnWidths(table [][]cell, screen int) []int {
 	widths, total := make([]int, len(columns)), -2
 	for i := range columns {
 		for _, row := range table {
-			widths[i] = max(widths[i], min(screen, answer.Columns(row[i].String())))
+			widths[i] = max(widths[i], min(screen, textfmt.Columns(row[i].String())))
 		}
 		total += widths[i] + 2
 	}
@@ -138,49 +137,49 @@ func columnWidths(table [][]cell, screen int) []int {
 func (r *Row) cells(now time.Time) []cell {
 	finding := cell{}
 	if f := r.Finding; f != nil && f.Severity == audit.Error {
-		finding = newCell(answer.Bad, f.Code+" error")
+		finding = newCell(textfmt.Bad, f.Code+" error")
 	} else if f != nil {
-		finding = newCell(answer.Mind, f.Code+" warn")
+		finding = newCell(textfmt.Mind, f.Code+" warn")
 	}
-	return []cell{newCell(answer.Plain, shortKey(r.User)), newCell(answer.Plain, shortKey(r.Account)), r.expiry(now),
-		newCell(answer.Plain, r.Login), r.powers(r.Writes, ">"), r.powers(r.Reads, "*"), finding}
+	return []cell{newCell(textfmt.Plain, shortKey(r.User)), newCell(textfmt.Plain, shortKey(r.Account)), r.expiry(now),
+		newCell(textfmt.Plain, r.Login), r.powers(r.Writes, ">"), r.powers(r.Reads, "*"), finding}
 }
 
 func (r *Row) powers(list []string, everything string) cell {
 	switch {
 	case !r.Known:
-		return newCell(answer.Mind, "not known")
+		return newCell(textfmt.Mind, "not known")
 	case !slices.Contains(list, everything):
-		return newCell(answer.Plain, list...)
+		return newCell(textfmt.Plain, list...)
 	case len(r.Denies) > 0:
-		return newCell(answer.Bold, "almost all")
+		return newCell(textfmt.Bold, "almost all")
 	}
-	return newCell(answer.Bold, "all")
+	return newCell(textfmt.Bold, "all")
 }
 
 func (r *Row) expiry(now time.Time) cell {
 	const day = 24 * time.Hour
 	switch {
 	case r.revoked():
-		return newCell(answer.Plain, "revoked")
+		return newCell(textfmt.Plain, "revoked")
 	case r.Expires != nil && !r.Expires.After(now):
-		return newCell(answer.Plain, "expired")
+		return newCell(textfmt.Plain, "expired")
 	case r.Refused != "":
-		return newCell(answer.Plain, "refused")
+		return newCell(textfmt.Plain, "refused")
 	case r.Login == "":
 		return cell{}
 	case r.Expires == nil:
-		return newCell(answer.Plain, "never")
+		return newCell(textfmt.Plain, "never")
 	}
 	switch left := r.Expires.Sub(now); {
 	case left < time.Hour:
-		return newCell(answer.Mind, fmt.Sprintf("in %dm", left/time.Minute))
+		return newCell(textfmt.Mind, fmt.Sprintf("in %dm", left/time.Minute))
 	case left < 2*day:
-		return newCell(answer.Mind, fmt.Sprintf("in %dh", left/time.Hour))
+		return newCell(textfmt.Mind, fmt.Sprintf("in %dh", left/time.Hour))
 	case left < 1000*day:
-		return newCell(answer.Plain, fmt.Sprintf("in %dd", left/day))
+		return newCell(textfmt.Plain, fmt.Sprintf("in %dd", left/day))
 	}
-	return newCell(answer.Plain, r.Expires.Format("in 2006"))
+	return newCell(textfmt.Plain, r.Expires.Format("in 2006"))
 }
 
 // WriteCSV prints every row in full. Lists are separated by blanks.
@@ -198,7 +197,7 @@ func (l *Users) WriteCSV(w io.Writer) error {
 		record := []string{r.User, r.Account, r.Profile, expires, r.Refused, r.Login, writes, strings.Join(r.Denies, " "), reads, f.Code,
 			f.Severity, strings.Join(r.Files, " ")}
 		for i := range record {
-			record[i] = formula.ReplaceAllString(answer.Clean(record[i]), "$1'$2")
+			record[i] = formula.ReplaceAllString(textfmt.Clean(record[i]), "$1'$2")
 		}
 		records = append(records, record)
 	}

@@ -8,11 +8,12 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // adoptions parses --adopt-login. It maps each named user of the policy to an existing login of the configuration.
@@ -30,7 +31,7 @@ func (r *rollout) adoptions() (map[string]string, error) {
 			}
 		}
 		if len(users) != 1 || id == "" {
-			return nil, exit.Usage(fmt.Errorf("--adopt-login %s fits %s of the policy, want one", arg, describe.Count(len(users), "user")),
+			return nil, exit.Usage(fmt.Errorf("--adopt-login %s fits %s of the policy, want one", arg, textfmt.Count(len(users), "user")),
 				"list it under users, and write --adopt-login LOGIN=PROFILE.NAME")
 		}
 		if out[users[0]] != "" || taken[id] {
@@ -47,7 +48,7 @@ func (r *rollout) adopt(u contract.User, id string) error {
 	switch p := r.Policy.Profiles[u.Profile]; {
 	case e.Node == nil:
 		return refusal(r.site.Root.At, "there is no login "+id+" to adopt outside the marks",
-			cmp.Or(source.Suggest(id, contract.SortedKeys(r.outside)), "name the user or nkey of an entry in a list of users"))
+			cmp.Or(source.Suggest(id, sorted.Keys(r.outside)), "name the user or nkey of an entry in a list of users"))
 	case u.Key != "" && u.Key != id:
 		return refusal(u.Pos, "user "+u.Name+" has a key of its own and cannot take the login "+id, "leave out key")
 	case p.Inbox.Source != subject.Inbox:

@@ -11,10 +11,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login/setup"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // calloutAccount holds only the service's user.
@@ -62,7 +62,7 @@ func (r *calloutRollout) checkSite() error {
 	if err := r.chooseAccounts(); err != nil {
 		return err
 	}
-	if slices.Contains(contract.Sorted(r.accounts), natsconf.GlobalAccount) {
+	if slices.Contains(sorted.Values(r.accounts), natsconf.GlobalAccount) {
 		return refusal(r.site.Root.At, "a callout needs named accounts: it takes over all logins to the global account, also that of apply",
 			"add accounts { APP { jetstream: enabled } } and use --account APP; streams of the global account do not move there")
 	}

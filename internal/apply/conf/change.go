@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // change is a draft with the files that result from it.
@@ -89,7 +89,7 @@ func (s *site) defines(variable string) bool {
 // keep adds each named variable to kept, for every list whose entries referred to it. It reports whether it added any.
 func (r *rollout) keep(kept map[place][]string, names []string) (added bool) {
 	for _, name := range names {
-		for _, e := range slices.Concat(r.draft.cuts, contract.Sorted(r.inside)) {
+		for _, e := range slices.Concat(r.draft.cuts, sorted.Values(r.inside)) {
 			if variable := "$" + name; r.site.refers(e.span, variable) && !slices.Contains(kept[e.place], variable) {
 				kept[e.place], added = append(kept[e.place], variable), true
 			}

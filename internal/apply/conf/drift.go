@@ -8,8 +8,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // review compares the sections with the record, and notes the logins that were edited or deleted by hand.
@@ -18,7 +18,7 @@ func (r *rollout) review() error {
 	r.strays = map[string]entry{}
 	r.restoreLeaving()
 	known := map[string]bool{}
-	for _, l := range contract.Sorted(r.rec.Logins) {
+	for _, l := range sorted.Values(r.rec.Logins) {
 		if known[l.ID] = l.Kind != removed || known[l.ID]; l.Old != nil {
 			known[l.Old.ID] = true
 		}
@@ -91,7 +91,7 @@ func (r *rollout) reportStrays() error {
 			delete(r.strays, l.ID)
 		}
 	}
-	for _, e := range contract.Sorted(r.strays) {
+	for _, e := range sorted.Values(r.strays) {
 		c := r.site.sections[e.place]
 		m := entryComment.FindStringSubmatch(r.site.texts[c.file][e.span.End:])
 		if m == nil || c.revision == r.rec.Revision {

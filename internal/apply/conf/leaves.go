@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const connections = "$SYS.REQ.ACCOUNT.PING.CONNZ"
@@ -32,7 +33,7 @@ func (r *rollout) planLeaves() error {
 		return nil
 	}
 	after, _ := r.change.after.logins()
-	for _, e := range slices.Concat(r.draft.cuts, contract.Sorted(r.inside)) {
+	for _, e := range slices.Concat(r.draft.cuts, sorted.Values(r.inside)) {
 		p := contract.Profile{ConnTypes: natsconf.User{Node: e.Node}.Types()}
 		if next, stays := after[e.id()]; (p.ConnTypes == nil || p.Leaf()) &&
 			(!stays || next.place != e.place || r.change.after.text(next.span) != r.site.text(e.span)) {
@@ -72,10 +73,10 @@ func (r *rollout) checkLeaves() (found []string) {
 		return nil
 	}
 	visible := r.site.takesLeaves() && !r.site.Root.Get("no_system_account").True()
-	for _, id := range contract.SortedKeys(r.rec.Stale) {
+	for _, id := range sorted.Keys(r.rec.Stale) {
 		stale, before := r.rec.Stale[id], len(found)
 		for _, s := range r.servers {
-			if !visible || !slices.Contains(contract.Sorted(r.rec.Accounts), stale.Account) {
+			if !visible || !slices.Contains(sorted.Values(r.rec.Accounts), stale.Account) {
 				break
 			}
 			if connected, err := r.hasLeaf(s, id, stale); err != nil {

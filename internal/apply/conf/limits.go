@@ -9,6 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -22,7 +24,7 @@ var limits = map[string]func(*contract.Profile) bool{
 }
 
 // position returns the position of a key path in the policy file, or of its nearest existing parent.
-func (r *rollout) position(keys ...string) contract.Pos {
+func (r *rollout) position(keys ...string) problem.Pos {
 	file := r.Policy.Name
 	if profiles := apply.Profiles(r.Policy); len(profiles) > 0 {
 		file = profiles[0].Pos.File
@@ -40,21 +42,21 @@ func (r *rollout) position(keys ...string) contract.Pos {
 
 // checkLimits refuses each unenforceable limit that is not named in --without.
 func (r *rollout) checkLimits() error {
-	known := append(contract.SortedKeys(limits), expiresKey)
+	known := append(sorted.Keys(limits), expiresKey)
 	for _, key := range r.Without {
 		if !slices.Contains(known, key) {
 			return exit.Usage(fmt.Errorf("--without, got %q, want one of %s", key, strings.Join(known, ", ")), source.Suggest(key, known))
 		}
 	}
-	var probs contract.Problems
+	var probs problem.Problems
 	for _, p := range apply.Profiles(r.Policy) {
-		for _, key := range contract.SortedKeys(limits) {
+		for _, key := range sorted.Keys(limits) {
 			switch {
 			case !limits[key](p):
 			case slices.Contains(r.Without, key):
 				r.plan.Warn(apply.Note, apply.KindProfile, p.Name, key+" is not enforced (--without)")
 			default:
-				probs = append(probs, &contract.Problem{Pos: r.position("profiles", p.Name, key),
+				probs = append(probs, &problem.Problem{Pos: r.position("profiles", p.Name, key),
 					What: p.Name + ": " + key + ": a plain configuration has no limits for one user",
 					Hint: "add --without " + key + " to apply the policy without this limit"})
 			}

@@ -15,7 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
@@ -215,7 +215,7 @@ func TestEveryExample(t *testing.T) {
 		f := running(t, jetstream+"accounts {center {jetstream: enabled, "+someUser+"}, acme {}, globex {}}")
 		text, err := os.ReadFile(file)
 		f.check(err)
-		plan := f.apply(string(text), inAccount("center"), func(t *Target, _ *target.Request) { t.Without = contract.SortedKeys(limits) })
+		plan := f.apply(string(text), inAccount("center"), func(t *Target, _ *target.Request) { t.Without = sorted.Keys(limits) })
 		f.equal(len(plan.Servers), 1)
 	}
 }

@@ -7,8 +7,9 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // setting is one value of a configuration, without its position.
@@ -100,7 +101,7 @@ func accepted(before, after *site) ([]natsconf.Refusal, error) {
 	known := before.Refusals()
 	for _, r := range found {
 		if !slices.ContainsFunc(known, func(k natsconf.Refusal) bool { return k.Reason == r.Reason }) {
-			return nil, refusal(contract.Pos{File: r.At.File}, "with the policy in it, the server would refuse this file: "+r.Reason,
+			return nil, refusal(problem.Pos{File: r.At.File}, "with the policy in it, the server would refuse this file: "+r.Reason,
 				"change that setting first")
 		}
 	}
@@ -109,7 +110,7 @@ func accepted(before, after *site) ([]natsconf.Refusal, error) {
 
 // writeOrder sorts changed files so that a server can start after each rename: an import needs its export.
 func writeOrder(s *site, changed map[string]string) (order []string, err error) {
-	left, done := contract.SortedKeys(changed), map[string]string{}
+	left, done := sorted.Keys(changed), map[string]string{}
 	for len(left) > 1 {
 		i := slices.IndexFunc(left, func(file string) bool {
 			tried := maps.Clone(done)

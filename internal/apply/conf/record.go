@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const (
@@ -125,7 +125,7 @@ func (r *rollout) readRecord() (err error) {
 func (r *rollout) checkSameSite() error {
 	for _, name := range r.rec.Files {
 		path := filepath.Join(filepath.Dir(r.Path), name)
-		if slices.ContainsFunc(contract.SortedKeys(r.site.texts), func(file string) bool { return sameFile(file, path) }) {
+		if slices.ContainsFunc(sorted.Keys(r.site.texts), func(file string) bool { return sameFile(file, path) }) {
 			continue
 		}
 		if text, _ := natsconf.ReadFile(path); bytes.Contains(text, fmt.Appendf(nil, endMark, r.Policy.Name)) {

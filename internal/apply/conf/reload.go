@@ -14,9 +14,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 const reloadCommand = "nats-server --signal reload"
@@ -51,7 +51,7 @@ func (r *rollout) reload() error {
 	}
 	if lacking := r.lacking(); len(lacking) > 0 {
 		fmt.Fprintf(r.Notes, "waiting up to %s for %s to load the new configuration; run there: %s\n", r.Wait,
-			describe.Count(len(lacking), "server"), reloadCommand)
+			textfmt.Count(len(lacking), "server"), reloadCommand)
 		r.await(r.Wait, func() bool { return len(r.lacking()) == 0 })
 	}
 	r.settleLeaves()
@@ -108,7 +108,7 @@ func (r *rollout) checkServers() error {
 		hint = "start the server or name the running ones with --server URL, and run it again; --offline writes only the files"
 	case len(lacking) > 0:
 		what = fmt.Sprintf("in force on %d of %s, not on %s", len(r.plan.Servers),
-			describe.Count(max(len(r.servers), r.Servers), "server"), strings.Join(lacking, ", "))
+			textfmt.Count(max(len(r.servers), r.Servers), "server"), strings.Join(lacking, ", "))
 		hint = "give it the new files, run " + reloadCommand + " there, then apply again; if it refuses a file, only its log says why"
 	case len(r.lingering) > 0:
 		what = "leaf nodes are still connected with their old grants: " + apply.Names(r.lingering)

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -84,7 +85,7 @@ func (r *rollout) addLine(account, key, line string) {
 }
 
 func (r *rollout) draftLogins() error {
-	for _, l := range contract.Sorted(r.rec.Logins) {
+	for _, l := range sorted.Values(r.rec.Logins) {
 		if l.Kind == removed {
 			r.addLine(r.topology.Accounts[0], usersKey, fmt.Sprintf("# %s removed %q", l.User, l.ID))
 		} else if err := r.draftLogin(l, r.Policy.Profiles[l.profile()]); err != nil {
@@ -166,7 +167,7 @@ func (r *rollout) checkExport(row *contract.Row) error {
 		if account == "" || account == natsconf.GlobalAccount {
 			return refusal(row.Pos, "account "+name+" cannot export or import here", "put it into an account of the accounts block")
 		}
-		if slices.ContainsFunc(contract.Sorted(r.outside), func(e entry) bool { return e.place.account == account }) {
+		if slices.ContainsFunc(sorted.Values(r.outside), func(e entry) bool { return e.place.account == account }) {
 			r.plan.Warn(apply.Note, apply.KindAccount, account, "the policy's exports and imports also apply to its other users")
 		}
 	}

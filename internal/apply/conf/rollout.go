@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Target is a server configuration.
@@ -100,7 +101,7 @@ func (r *rollout) step(name string) func() error { return func() error { return 
 
 // finishPlan adds the policy's own changes to the plan. If there is work to do but no item for it, it adds one.
 func (r *rollout) finishPlan() error {
-	if names := contract.Sorted(r.accounts); len(names) > 1 {
+	if names := sorted.Values(r.accounts); len(names) > 1 {
 		r.plan.Target = "accounts " + apply.Names(names) + " of " + r.Path
 	} else if names[0] != natsconf.GlobalAccount {
 		r.plan.Target = "account " + names[0] + " of " + r.Path

@@ -15,7 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const (
@@ -92,7 +92,7 @@ func (l *login) matchesSecret(text []byte) bool {
 
 // undelivered are the logins whose files are yet to be written.
 func (r *rollout) undelivered() []*login {
-	return slices.DeleteFunc(contract.Sorted(r.rec.Logins), func(l *login) bool { return l.Secret == "" })
+	return slices.DeleteFunc(sorted.Values(r.rec.Logins), func(l *login) bool { return l.Secret == "" })
 }
 
 // planFiles refuses to replace a file that holds anything but a secret of the same user.

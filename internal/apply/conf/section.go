@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const (
@@ -65,7 +65,7 @@ func readMarks(file, text string) (out []*section, err error) {
 
 // findSections matches each of the policy's sections to the list that contains it.
 func (s *site) findSections() error {
-	for _, file := range contract.SortedKeys(s.texts) {
+	for _, file := range sorted.Keys(s.texts) {
 		found, err := readMarks(file, s.texts[file])
 		if err != nil {
 			return err

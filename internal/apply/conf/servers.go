@@ -16,11 +16,11 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/greeting"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // maxAddresses bounds how many addresses are asked, whatever the servers advertise.
@@ -143,7 +143,7 @@ func (r *rollout) ask(address string) server {
 	if len(accounts) == 0 {
 		accounts = r.accounts
 	}
-	for _, account := range contract.Sorted(accounts) {
+	for _, account := range sorted.Values(accounts) {
 		conn, err := r.dial(address, account)
 		if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrNkeysNotSupported) {
 			return r.readName(s)
@@ -155,7 +155,7 @@ func (r *rollout) ask(address string) server {
 		s.id, s.name = nc.ConnectedServerId(), nc.ConnectedServerName()
 		conn.Close()
 	}
-	s.peers, s.err = r.advertised(address, contract.Sorted(accounts)[0])
+	s.peers, s.err = r.advertised(address, sorted.Values(accounts)[0])
 	s.admits, s.holds = true, holds && s.err == nil
 	return s
 }
@@ -263,7 +263,7 @@ func (r *rollout) lacking() (names []string) {
 		}
 	}
 	if missing := r.Servers - len(r.servers); missing > 0 && !r.Offline {
-		names = append(names, describe.Count(missing, "server")+" of --servers that cannot be found")
+		names = append(names, textfmt.Count(missing, "server")+" of --servers that cannot be found")
 	}
 	return names
 }

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // The lists of an account that a policy writes into.
@@ -34,9 +34,9 @@ type site struct {
 	marked       []*section // the sections of all policies
 }
 
-func refusal(at contract.Pos, what, hint string) error {
+func refusal(at problem.Pos, what, hint string) error {
 	at.Line, at.Col = max(1, at.Line), max(1, at.Col)
-	return exit.Refused(contract.Problems{{Pos: at, What: what, Hint: hint}}.Err(), "")
+	return exit.Refused(problem.Problems{{Pos: at, What: what, Hint: hint}}.Err(), "")
 }
 
 // readSite parses a configuration. It leaves environment variables unresolved, because the server's environment differs from this

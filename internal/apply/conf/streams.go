@@ -13,10 +13,10 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // compareStores adds to the plan of the stores how the server at a URL differs. Accounts without stores are not asked: they may lack
@@ -27,7 +27,7 @@ func (r *rollout) compareStores(url string) error {
 			return r.dial(url, r.accounts[account])
 		}}
 	unasked := slices.DeleteFunc(slices.Clone(r.topology.Accounts), func(name string) bool {
-		return slices.Contains(contract.Sorted(r.rec.Accounts), r.accounts[name]) && r.stores.Concern(name)
+		return slices.Contains(sorted.Values(r.rec.Accounts), r.accounts[name]) && r.stores.Concern(name)
 	})
 	err := r.stores.Compare(space, unasked)
 	switch {

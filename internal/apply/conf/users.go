@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const staysOutside = "leaves the policy, but its login is outside the marks and keeps working"
@@ -26,7 +27,7 @@ func (r *rollout) planUsers() error {
 	}
 	r.removeUnlisted()
 	barred := map[string]string{}
-	for _, l := range contract.Sorted(r.rec.Logins) {
+	for _, l := range sorted.Values(r.rec.Logins) {
 		if l.Kind == removed {
 			barred[l.ID] = l.User
 		}
@@ -56,7 +57,7 @@ func (r *rollout) removeUnlisted() {
 	for _, u := range r.Policy.Users {
 		listed[u.Name] = true
 	}
-	for _, l := range contract.Sorted(r.rec.Logins) {
+	for _, l := range sorted.Values(r.rec.Logins) {
 		if l.Kind == removed {
 			if r.outside[l.ID].Node != nil && !listed[l.User] &&
 				(lists(r.old, l.User) || slices.ContainsFunc(r.deleted, func(d *login) bool { return d.User == l.User })) {

@@ -8,11 +8,10 @@ import (
 	"path/filepath"
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/fileowner"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // staged is a new file beside the one that it is to replace.
@@ -69,14 +68,14 @@ func (r *rollout) replace(files []staged) error {
 }
 
 // rename moves the staged files into place. If the first rename fails, it calls restore.
-func (r *rollout) rename(files []staged, restore func() error) error {
-	for i, file := range files {
+func (r *rollout) rename(list []staged, restore func() error) error {
+	for i, file := range list {
 		if err := os.Rename(file.temporary, file.path); err != nil && i == 0 {
 			return errors.Join(notWritten(file.path, err), restore())
 		} else if err != nil {
 			return exit.Failed(err, "run it again to write the remaining files")
 		}
-		if err := cmp.Or(trust.SyncDir(filepath.Dir(file.path)), r.Step(filepath.Base(file.path))); err != nil {
+		if err := cmp.Or(files.SyncDir(filepath.Dir(file.path)), r.Step(filepath.Base(file.path))); err != nil {
 			return err
 		}
 	}
@@ -90,7 +89,7 @@ func notWritten(path string, err error) error {
 
 // stage writes the new text beside the file that a path leads to, with the same owner, mode and attributes.
 func (r *rollout) stage(path string) (file staged, err error) {
-	for _, other := range contract.SortedKeys(r.site.texts) {
+	for _, other := range sorted.Keys(r.site.texts) {
 		if other != path && sameFile(other, path) {
 			return file, fmt.Errorf("it is also included as %s", other)
 		}
@@ -109,12 +108,12 @@ func (r *rollout) stage(path string) (file staged, err error) {
 		return file, err
 	}
 	_, err = f.WriteString(r.change.texts[path])
-	return file, cmp.Or(err, fileowner.Keep(f, info), copyAttributes(file.path, file.temporary), f.Chmod(info.Mode()), f.Sync(), f.Close())
+	return file, cmp.Or(err, files.KeepOwner(f, info), copyAttributes(file.path, file.temporary), f.Chmod(info.Mode()), f.Sync(), f.Close())
 }
 
 // unchanged fails if a file is not as it was read. Editors do not take the lock.
 func (s *site) unchanged() error {
-	for _, path := range contract.SortedKeys(s.texts) {
+	for _, path := range sorted.Keys(s.texts) {
 		if data, err := natsconf.ReadFile(path); err != nil || string(data) != s.texts[path] {
 			return exit.Refused(fmt.Errorf("%s was edited while apply ran; nothing was changed", path), "run it again")
 		}

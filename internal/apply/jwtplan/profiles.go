@@ -8,7 +8,9 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -17,7 +19,7 @@ func (r *Planner) PlanProfiles() error {
 	for _, item := range r.Diff {
 		if item.Kind == apply.KindProfile && item.Mark == apply.Remove && item.Text == "" {
 			n := len(r.Credentials(func(i trust.Issued) bool { return i.Profile == item.Name }))
-			item.Text, item.Ends = "profile removed: "+describe.Count(n, "credential")+" will be refused for good", true
+			item.Text, item.Ends = "profile removed: "+textfmt.Count(n, "credential")+" will be refused for good", true
 		}
 		if !item.AboutStore() {
 			r.Plan.Add(item)
@@ -60,7 +62,7 @@ func (r *Planner) planFull() {
 	for _, i := range r.Credentials(func(i trust.Issued) bool { return !r.Recorded(i.Issuer) && i.Account != r.System }) {
 		byProfile[i.Profile] = append(byProfile[i.Profile], i)
 	}
-	for _, name := range contract.SortedKeys(byProfile) {
+	for _, name := range sorted.Keys(byProfile) {
 		switch creds := byProfile[name]; {
 		case r.Old != nil && len(r.Diff) == 0:
 		case !apply.Within(r.Old, r.Req.Policy, name):
@@ -178,7 +180,7 @@ func (r *Planner) ensureKey(p *contract.Profile) error {
 	if _, has := r.keyNamed(p.Name); has || k.Account == contract.SystemAccount && r.OwnSystemKeys {
 		return nil
 	}
-	var probs contract.Problems
+	var probs problem.Problems
 	if _, err := Template(r.Req.Policy, k); errors.As(err, &probs) {
 		if r.Edited(apply.KindProfile, p.Name) {
 			r.Plan.Warn(apply.Note, apply.KindProfile, p.Name, "gets full credentials, to be handed out again after each change: "+

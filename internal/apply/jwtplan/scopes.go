@@ -10,15 +10,17 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 // Fixed returns the parameter values that are built into a scoped key's template.
-func Fixed(k trust.ScopedKey, space string, pos map[string]contract.Pos) compile.Input {
+func Fixed(k trust.ScopedKey, space string, pos map[string]problem.Pos) compile.Input {
 	in := compile.Input{Values: map[string]any{compile.SpaceParam: space}, Pos: pos}
 	for name, v := range k.Params {
 		if in.Values[name] = v; v == nil {
-			in.Values[name] = contract.Null{}
+			in.Values[name] = problem.Null{}
 		}
 	}
 	return in
@@ -57,7 +59,7 @@ func limitEdits(a, b jwt.UserPermissionLimits) []string {
 	lists := map[string][2][]string{"publish": {a.Pub.Allow, b.Pub.Allow}, "subscribe": {a.Sub.Allow, b.Sub.Allow},
 		"deny publish": {a.Pub.Deny, b.Pub.Deny}, "deny subscribe": {a.Sub.Deny, b.Sub.Deny},
 		"source_networks": {a.Src, b.Src}, "connection_types": {a.AllowedConnectionTypes, b.AllowedConnectionTypes}}
-	for _, name := range contract.SortedKeys(lists) {
+	for _, name := range sorted.Keys(lists) {
 		for i, verb := range []string{"removed", "added"} {
 			for _, entry := range lists[name][i] {
 				if !slices.Contains(lists[name][1-i], entry) {

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -62,7 +63,7 @@ func (r *Planner) PlanUsers() error {
 // users.
 func (p *userPlan) reviewRoster() {
 	p.barred = map[string]string{}
-	for _, name := range contract.SortedKeys(p.Roster.Users) {
+	for _, name := range sorted.Keys(p.Roster.Users) {
 		m := p.Roster.Users[name]
 		newest := m.Newest()
 		switch {
@@ -98,7 +99,7 @@ func (p *userPlan) removeUnlisted() {
 		delete(gone, u.Name)
 	}
 	byAlias := map[string]*trust.Member{}
-	for _, m := range contract.Sorted(gone) {
+	for _, m := range sorted.Values(gone) {
 		byAlias[cmp.Or(m.Newest().Alias, m.Newest().Name)] = m
 	}
 	for _, i := range p.Issued {
@@ -106,7 +107,7 @@ func (p *userPlan) removeUnlisted() {
 			p.say(apply.Look, apply.Note, i.Name, "a credential from mint goes on working: give the name to cotalctl revoke to end it")
 		}
 	}
-	for _, name := range contract.SortedKeys(gone) {
+	for _, name := range sorted.Keys(gone) {
 		p.takeOff(name)
 		p.say(apply.Remove, apply.Change, name, "revoked")
 	}
@@ -182,7 +183,7 @@ func (p *userPlan) whyRenewed(u contract.User, m *trust.Member) string {
 // revokeEnded revokes every ended credential that its account still admits, also those that a killed run left.
 func (p *userPlan) revokeEnded() {
 	ended := slices.Clone(p.Roster.Ended)
-	for _, m := range contract.Sorted(p.Roster.Users) {
+	for _, m := range sorted.Values(p.Roster.Users) {
 		if m.Revoked {
 			ended = append(ended, m.Issued...)
 		}

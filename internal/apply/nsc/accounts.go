@@ -17,7 +17,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -36,7 +38,7 @@ type account struct {
 // versions returns the stored JWT of the account, followed by each different one that a server has.
 func (a *account) versions() []version {
 	out := []version{a.stored}
-	for _, v := range contract.Sorted(a.held) {
+	for _, v := range sorted.Values(a.held) {
 		if v.token != "" && !slices.ContainsFunc(out, func(o version) bool { return o.token == v.token }) {
 			out = append(out, v)
 		}
@@ -210,7 +212,7 @@ func (r *rollout) noteSetBack(a *account, changes []string) {
 // compareServers refuses to push if a server's account differs from the store outside the policy's part.
 func (r *rollout) compareServers(a *account) error {
 	var unknown, behind []string
-	for _, id := range contract.SortedKeys(a.held) {
+	for _, id := range sorted.Keys(a.held) {
 		held, server := a.held[id], r.servers.names[id]
 		if held.token == "" {
 			unknown = union(unknown, []string{server})
@@ -277,7 +279,7 @@ func (r *rollout) writeAccounts() error {
 		if err := cmp.Or(err, r.checkFile(a)); err != nil {
 			return err
 		}
-		if err := trust.ReplaceFile(path, []byte(a.next.token)); err != nil {
+		if err := files.Replace(path, []byte(a.next.token)); err != nil {
 			return err
 		}
 		if err := cmp.Or(os.Chmod(path, info.Mode().Perm()), r.Req.Step("account "+a.name)); err != nil {

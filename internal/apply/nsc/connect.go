@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const (
@@ -113,7 +113,7 @@ func (r *rollout) join(url string, login []nats.Option) error {
 		return connect.Explained(what, err)
 	}
 	maps.Copy(s.names, census.Names)
-	s.links = append(s.links, link{url, nc, contract.SortedKeys(census.Names)})
+	s.links = append(s.links, link{url, nc, sorted.Keys(census.Names)})
 	s.silent, s.expected = union(s.silent, census.Silent), s.expected+census.Expected
 	return nil
 }
@@ -138,7 +138,7 @@ func (r *rollout) systemLogin() ([]nats.Option, error) {
 		return r.temporaryLogin(public)
 	}
 	users, err := r.store.readUsers(name)
-	for _, u := range append([]storedUser{users["sys"]}, contract.Sorted(users)...) {
+	for _, u := range append([]storedUser{users["sys"]}, sorted.Values(users)...) {
 		if r.store.firstWithSeed(u.User) != "" && u.Expires > r.Req.Now().Unix() && !jwtplan.IsRevoked(system.Revocations, u.Issued) {
 			key, err := r.store.key(u.User)
 			if err != nil {

@@ -9,10 +9,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -44,9 +44,9 @@ func (r *rollout) planKeys() error {
 
 // readKeys finds the recorded keys of an account, and the users that people have made with them.
 func (r *rollout) readKeys(a *account) {
-	a.part.Keys = contract.Sorted(r.rec.Keys)
-	users := contract.SortedKeys(a.users)
-	for _, profile := range contract.SortedKeys(r.rec.Keys) {
+	a.part.Keys = sorted.Values(r.rec.Keys)
+	users := sorted.Keys(a.users)
+	for _, profile := range sorted.Keys(r.rec.Keys) {
 		key := r.rec.Keys[profile]
 		if !a.stored.SigningKeys.Contains(key) {
 			continue
@@ -82,7 +82,7 @@ func (r *rollout) newKey(profile string) (string, error) {
 // dropStrays finds the keys that have a role of the policy and are not on record.
 func (r *rollout) dropStrays(a *account) error {
 	for _, v := range a.versions() {
-		for _, key := range contract.SortedKeys(v.SigningKeys) {
+		for _, key := range sorted.Keys(v.SigningKeys) {
 			scope := jwtplan.ScopeIn(v.AccountClaims, key)
 			if scope == nil || !a.part.owns(scope.Role) || r.Recorded(key) || slices.Contains(r.Dropped, key) {
 				continue
@@ -136,8 +136,8 @@ func (r *rollout) planScopes(a *account) error {
 
 // plainKey returns a key without a scope that may sign for an account and whose seed is at hand, or "".
 func (r *rollout) plainKey(v version) string {
-	keys := slices.DeleteFunc(contract.SortedKeys(v.SigningKeys), func(key string) bool {
-		return v.SigningKeys[key] != nil || slices.Contains(contract.Sorted(r.rec.Keys), key)
+	keys := slices.DeleteFunc(sorted.Keys(v.SigningKeys), func(key string) bool {
+		return v.SigningKeys[key] != nil || slices.Contains(sorted.Values(r.rec.Keys), key)
 	})
 	if !r.operator.StrictSigningKeyUsage {
 		keys = append(keys, v.Subject)

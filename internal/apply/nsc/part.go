@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -130,7 +130,7 @@ func (p *part) same(a, b version) bool {
 func edits(from, to version) (out []string) {
 	facts := []map[string]bool{factsOf(from), factsOf(to)}
 	for i, mark := range []string{"- ", "+ "} {
-		for _, fact := range contract.SortedKeys(facts[i]) {
+		for _, fact := range sorted.Keys(facts[i]) {
 			if !facts[1-i][fact] {
 				out = append(out, mark+fact)
 			}

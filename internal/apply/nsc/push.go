@@ -12,10 +12,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 const askAgain = 20 * time.Millisecond
@@ -43,7 +43,7 @@ func (r *rollout) serverVersions(a *account) (map[string]version, error) {
 
 func (r *rollout) checkServerVersions(a *account) error {
 	now, err := r.serverVersions(a)
-	for _, id := range contract.SortedKeys(now) {
+	for _, id := range sorted.Keys(now) {
 		if !a.part.same(now[id], a.held[id]) && !a.part.same(now[id], a.next) {
 			return moved(a, "on server "+r.servers.names[id])
 		}
@@ -128,7 +128,7 @@ func (r *rollout) proveInForce(what, command string) error {
 	case len(s.silent) > 0:
 		return exit.Refused(fmt.Errorf("not known to be in force on %s, which could not be asked", strings.Join(s.silent, ", ")), later)
 	case len(s.names) < want:
-		return exit.Refused(fmt.Errorf("only %d of %s answered", len(s.names), describe.Count(want, "server")), later)
+		return exit.Refused(fmt.Errorf("only %d of %s answered", len(s.names), textfmt.Count(want, "server")), later)
 	}
 	plan.Counted = len(s.names) > 0
 	return nil

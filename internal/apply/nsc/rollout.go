@@ -14,9 +14,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -112,7 +113,7 @@ func (r *rollout) checkRoom() error {
 	}
 	needs := map[string]int{filepath.Dir(r.store.Home()): size, r.store.Keys: 2 * block * len(r.seeds)}
 	needs[string(r.Req.Out)] += block * len(r.Orders)
-	for n, dir := range contract.SortedKeys(needs) {
+	for n, dir := range sorted.Keys(needs) {
 		size := needs[dir]
 		if size == 0 {
 			continue
@@ -122,7 +123,7 @@ func (r *rollout) checkRoom() error {
 		}
 		probe := filepath.Join(dir, fmt.Sprintf(".cotalctl-room-%d.tmp", n))
 		defer os.Remove(probe) //nolint:errcheck // the next run replaces it
-		if err := trust.ReplaceFile(probe, make([]byte, size)); err != nil {
+		if err := files.Replace(probe, make([]byte, size)); err != nil {
 			return exit.Failed(fmt.Errorf("%s; nothing was changed", err.Error()), "check free space and permissions of "+show.Path(dir))
 		}
 	}
@@ -146,7 +147,7 @@ func (r *rollout) storeSeeds() error {
 	for _, a := range r.accounts {
 		r.rec.Accounts = union(r.rec.Accounts, []string{a.name})
 	}
-	r.rec.Drawn, r.rec.Seeds = r.drawn, union(r.rec.Seeds, contract.SortedKeys(r.seeds))
+	r.rec.Drawn, r.rec.Seeds = r.drawn, union(r.rec.Seeds, sorted.Keys(r.seeds))
 	files := map[string][]byte{}
 	for public, seed := range r.seeds {
 		files[r.store.seedFile(public)] = seed

@@ -8,9 +8,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -28,7 +28,7 @@ func (r *rollout) repairRoster() error {
 	}
 	for _, a := range r.accounts {
 		var found []trust.Issued
-		for _, name := range contract.SortedKeys(a.users) {
+		for _, name := range sorted.Keys(a.users) {
 			r.forgetDamaged(a, name)
 			if u, m := a.users[name], r.rec.Users[name]; m != nil && m.Newest().User == u.User { // reviewFile handles this user
 				latest[u.User] = max(latest[u.User], u.IssuedAt)

@@ -14,10 +14,10 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -202,7 +202,7 @@ func writeFiles(req target.Request, step string, files map[string][]byte) error 
 	if len(files) == 0 {
 		return nil
 	}
-	for _, path := range contract.SortedKeys(files) {
+	for _, path := range sorted.Keys(files) {
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			return err
 		}

@@ -13,9 +13,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // planStores logs in only to the accounts in which the policy has or had streams or buckets.
@@ -27,7 +27,7 @@ func (r *rollout) planStores() (err error) {
 	for _, role := range r.Topology.Accounts {
 		a := r.accountFor(role)
 		needed, key := target.HasStores(r.Req.Policy, role), r.plainKey(a.stored)
-		known := slices.ContainsFunc(contract.Sorted(a.held), func(v version) bool { return v.token != "" })
+		known := slices.ContainsFunc(sorted.Values(a.held), func(v version) bool { return v.token != "" })
 		switch {
 		case needed && len(r.servers.links) == 0:
 			r.skipStores("a server")

@@ -10,8 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -33,7 +33,7 @@ func (r *rollout) planUsers() error {
 	}
 	if deleted > 1 && 2*deleted > len(admitted) {
 		r.Plan().Warn(apply.Revokes, apply.KindPolicy, r.state.Policy,
-			fmt.Sprintf("takes out %d of %s, whose JWTs are missing", deleted, describe.Count(len(admitted), "user")))
+			fmt.Sprintf("takes out %d of %s, whose JWTs are missing", deleted, textfmt.Count(len(admitted), "user")))
 	}
 	admitted = r.Roster.Admitted()
 	if err := r.PlanUsers(); err != nil {
@@ -142,7 +142,7 @@ func (r *rollout) removeEndedUsers() error {
 	ours := r.recordedUsers()
 	for _, a := range r.accounts {
 		next := jwtplan.Account{Claims: a.next.AccountClaims}
-		for _, name := range contract.SortedKeys(a.users) {
+		for _, name := range sorted.Keys(a.users) {
 			u, m := a.users[name], r.rec.Users[name]
 			current := m != nil && m.Newest().Account == u.Account
 			if !ours[[2]string{name, u.User}] || current && next.Trusts(u.Issuer) {

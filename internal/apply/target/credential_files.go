@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/files"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const (
@@ -51,7 +51,7 @@ func (o Out) Prepare() error {
 	if err := os.MkdirAll(string(o), 0o700); err != nil {
 		return err
 	}
-	if err := trust.ReplaceFile(probe, []byte(ignored)); err != nil || keep {
+	if err := files.Replace(probe, []byte(ignored)); err != nil || keep {
 		return err
 	}
 	return os.Remove(probe)
@@ -71,15 +71,15 @@ func ReadFile(path string) ([]byte, error) {
 }
 
 // WriteFiles atomically replaces each file, given by path. Only the current user can read the new files.
-func WriteFiles(ctx context.Context, files map[string][]byte) error {
+func WriteFiles(ctx context.Context, list map[string][]byte) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(writers)
-	for _, path := range contract.SortedKeys(files) {
+	for _, path := range sorted.Keys(list) {
 		group.Go(func() error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			return trust.ReplaceFile(path, files[path])
+			return files.Replace(path, list[path])
 		})
 	}
 	return group.Wait()

@@ -15,8 +15,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -49,7 +49,7 @@ func (s State) Write(req Request, name string, data []byte) error {
 	if err := os.MkdirAll(s.Path(""), 0o700); err != nil {
 		return err
 	}
-	if err := trust.ReplaceFile(s.Path(name), data); err != nil {
+	if err := files.Replace(s.Path(name), data); err != nil {
 		return err
 	}
 	return req.Step(filepath.Base(s.Home) + "/" + s.Policy + "/" + name)

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -56,7 +57,7 @@ func Adopted(policy *contract.Contract, names []string, deleting bool) (adopted 
 	for _, name := range names {
 		if err == nil && known[name] == "" && !(deleting && strings.Contains(name, "/")) {
 			err = exit.Usage(fmt.Errorf("--adopt, got %q, want a stream, bucket or STREAM/CONSUMER that the policy manages", name),
-				cmp.Or(source.Suggest(name, contract.SortedKeys(known)), "declare it in the policy, without manage: false"))
+				cmp.Or(source.Suggest(name, sorted.Keys(known)), "declare it in the policy, without manage: false"))
 		}
 		adopted = append(adopted, cmp.Or(known[name], name))
 	}
@@ -331,7 +332,7 @@ func HasStores(c *contract.Contract, account string) bool {
 		return false
 	}
 	topology, _ := c.Topology("")
-	return slices.ContainsFunc(contract.Sorted(c.Resources), func(res *contract.Resource) bool {
+	return slices.ContainsFunc(sorted.Values(c.Resources), func(res *contract.Resource) bool {
 		return res.Domain == "" && topology.Account(res.ID, res.Home) == account
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"unicode/utf8"
 
-	"github.com/cotalctl/cotalctl/internal/fileowner"
+	"github.com/cotalctl/cotalctl/internal/files"
 )
 
 // ErrChanged is returned if another program wrote the file after it was read.
@@ -70,7 +70,7 @@ func fill(tmp *os.File, path string, data []byte) error {
 		if !info.Mode().IsRegular() || info.Mode().Perm()&0o200 == 0 {
 			return errors.New("it is not a writable regular file")
 		}
-		err := fileowner.Keep(tmp, info)
+		err := files.KeepOwner(tmp, info)
 		if _, chown := errors.AsType[*fs.PathError](err); chown { // the original error would name the temporary file
 			return errors.New("its owner or group cannot be kept")
 		}

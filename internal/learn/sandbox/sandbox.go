@@ -17,6 +17,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const patience = 30 * time.Second
@@ -45,7 +46,7 @@ func Start(ctx context.Context, policy *contract.Contract, profile string) (_ *B
 		MaxControlLine: 1 << 20, MaxPayload: 8 << 20,
 		AlwaysEnableNonce: true} // a client with an nkey fails if INFO has no nonce
 	if policy != nil {
-		for _, r := range contract.Sorted(policy.Resources) {
+		for _, r := range sorted.Values(policy.Resources) {
 			o.JetStreamDomain = cmp.Or(o.JetStreamDomain, r.Domain)
 		}
 	}

@@ -18,8 +18,8 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 const (
@@ -216,7 +216,7 @@ func (r *Reader) Close() Summary {
 	}
 	mark := func(t tally, noun, format string) {
 		if t.n > 0 {
-			r.record.MarkPartial(t.first + ": " + fmt.Sprintf(format, describe.Count(t.n, noun)))
+			r.record.MarkPartial(t.first + ": " + fmt.Sprintf(format, textfmt.Count(t.n, noun)))
 		}
 	}
 	mark(r.late, "connection", "%s began before the trace, so earlier subscriptions are missing; restart the program while tracing")

@@ -5,10 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // UsedBy says who used a grant.
@@ -92,7 +91,7 @@ func (w *Watcher) report(watched time.Duration) *Report {
 		}
 	}
 	for _, why := range reasons {
-		r.Partial = append(r.Partial, describe.Count(missing[why], "grant")+": "+why)
+		r.Partial = append(r.Partial, textfmt.Count(missing[why], "grant")+": "+why)
 	}
 	slices.SortStableFunc(r.Grants, func(a, b *Grant) int {
 		return cmp.Or(a.By.rank()-b.By.rank(), cmp.Compare(a.Account, b.Account), cmp.Compare(a.User, b.User))
@@ -103,7 +102,7 @@ func (w *Watcher) report(watched time.Duration) *Report {
 
 // grantsOf groups a user's entries into grants by their description.
 func (w *Watcher) grantsOf(u *user, words phrasebook) (all []*Grant) {
-	base := Grant{User: answer.Clean(u.Called), Account: u.AccountName, File: show.Path(u.At.File), Entries: []Entry{}}
+	base := Grant{User: textfmt.Clean(u.Called), Account: u.AccountName, File: show.Path(u.At.File), Entries: []Entry{}}
 	byWords := map[string]*Grant{}
 	add := func(text string, use Use) *Grant {
 		if byWords[text] == nil {
@@ -118,7 +117,7 @@ func (w *Watcher) grantsOf(u *user, words phrasebook) (all []*Grant) {
 	for _, e := range u.entries {
 		use := w.useOf(e)
 		g := add(words.of(e.Grant), use)
-		g.Entries = append(g.Entries, Entry{e.Dir.Verb(), answer.Clean(string(e.Pattern)), answer.Clean(e.Queue), use})
+		g.Entries = append(g.Entries, Entry{e.Dir.Verb(), textfmt.Clean(string(e.Pattern)), textfmt.Clean(e.Queue), use})
 	}
 	if !u.Known() {
 		add("any grant", Use{By: NotKnown, Why: u.unwatched})
@@ -139,7 +138,7 @@ func (w *Watcher) useOf(e *entry) Use {
 	case e.Dir == subject.Sub && len(w.census.servers) == 0:
 		return Use{By: NotKnown, Why: "subscriptions could not be listed"}
 	case e.Dir == subject.Sub:
-		return Use{By: NotKnown, Why: "not seen in " + describe.Count(w.census.polls, "poll")}
+		return Use{By: NotKnown, Why: "not seen in " + textfmt.Count(w.census.polls, "poll")}
 	case len(w.gaps) > 0:
 		return Use{By: NotKnown, Why: "not seen, but " + w.gaps[0]}
 	}

@@ -6,10 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // phrasebook caches the descriptions of entries, which many users share.
@@ -17,7 +16,7 @@ type phrasebook map[subject.Grant]string
 
 func (p phrasebook) of(g subject.Grant) string {
 	if p[g] == "" {
-		p[g] = answer.Clean(words(g))
+		p[g] = textfmt.Clean(words(g))
 	}
 	return p[g]
 }
@@ -59,20 +58,20 @@ func words(g subject.Grant) string {
 const widest = 48
 
 // Write prints the report. It leaves out the grants that their own user was seen to use.
-func (r *Report) Write(s answer.Screen) {
+func (r *Report) Write(s textfmt.Screen) {
 	span := Span(time.Duration(r.Seconds * float64(time.Second)))
 	shown := r.Grants[:len(r.Grants)-r.Count(ThisUser)]
 	var names, grants int
 	for _, g := range shown {
-		names, grants = max(names, answer.Columns(g.label())), max(grants, answer.Columns(g.Words))
+		names, grants = max(names, textfmt.Columns(g.label())), max(grants, textfmt.Columns(g.Words))
 	}
 	for _, g := range shown {
-		result := s.Paint(answer.Mind, "nobody, in "+span)
+		result := s.Paint(textfmt.Mind, "nobody, in "+span)
 		switch g.By {
 		case NotKnown:
-			result = answer.Clean("not known: " + g.Why)
+			result = textfmt.Clean("not known: " + g.Why)
 		case Somebody:
-			result = "used by somebody; " + describe.Count(g.Users, "user") + " may"
+			result = "used by somebody; " + textfmt.Count(g.Users, "user") + " may"
 		}
 		fmt.Fprintln(s, pad(g.label(), names)+pad(g.Words, grants)+result)
 	}
@@ -81,24 +80,24 @@ func (r *Report) Write(s answer.Screen) {
 	}
 	where := "account " + r.Account
 	if len(r.Servers) > 0 {
-		where += " on " + describe.Count(len(r.Servers), "server")
+		where += " on " + textfmt.Count(len(r.Servers), "server")
 	}
-	s.Line(answer.Bold, fmt.Sprintf("watched %s for %s: %d of %s unused, %d not known",
-		where, span, r.Count(Nobody), describe.Count(len(r.Grants), "grant"), r.Count(NotKnown)))
+	s.Line(textfmt.Bold, fmt.Sprintf("watched %s for %s: %d of %s unused, %d not known",
+		where, span, r.Count(Nobody), textfmt.Count(len(r.Grants), "grant"), r.Count(NotKnown)))
 	if r.Count(Nobody) > 0 {
-		s.Line(answer.Plain, "A program may still need an unused grant when it starts, or after an error.")
+		s.Line(textfmt.Plain, "A program may still need an unused grant when it starts, or after an error.")
 	}
 }
 
 func (g *Grant) label() string {
 	if filepath.Ext(g.File) == ".creds" {
-		return answer.Clean(filepath.Base(g.File))
+		return textfmt.Clean(filepath.Base(g.File))
 	}
 	return g.User
 }
 
 func pad(text string, width int) string {
-	return text + strings.Repeat(" ", 3+max(0, min(width, widest)-answer.Columns(text)))
+	return text + strings.Repeat(" ", 3+max(0, min(width, widest)-textfmt.Columns(text)))
 }
 
 // Span writes a duration in one unit, rounded down.

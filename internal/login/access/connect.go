@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
@@ -105,7 +106,7 @@ func (s *Site) credentialText(d duty) ([]byte, error) {
 // findProfile returns the grant of the first parameterless profile that has the permissions for d, or the zero grant. It tries the reader profile
 // first. If user is not nil, only the profile in the user's tags is considered.
 func (s *Site) findProfile(d duty, userKey string, user *jwt.UserClaims) login.Grant {
-	profiles := contract.Sorted(s.Rules.Contract.Profiles)
+	profiles := sorted.Values(s.Rules.Contract.Profiles)
 	if s.Rules.Reader != nil {
 		profiles = slices.Insert(profiles, 0, s.Rules.Reader.Profile)
 	}

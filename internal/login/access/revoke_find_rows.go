@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const checkName = "cotalctl login list shows names and rows"
@@ -16,7 +16,7 @@ const checkName = "cotalctl login list shows names and rows"
 func (s *Site) findRows(keys []string) (refs []login.Ref, err error) {
 	for _, text := range keys {
 		var found []login.Ref
-		for _, resource := range contract.SortedKeys(s.Rules.Contract.Resources) {
+		for _, resource := range sorted.Keys(s.Rules.Contract.Resources) {
 			ref := login.Ref{Resource: resource, Key: strings.TrimPrefix(text, resource+":")}
 			if rule := s.requiring(ref); rule != nil {
 				found = append(found, ref)
@@ -48,7 +48,7 @@ func (s *Site) rowsOf(r *Revocation, connected []Holder) (refs []login.Ref, err 
 		return nil, exit.Refused(fmt.Errorf("%s; nothing was changed", r.Findings[0].Detail), r.Findings[0].Hint)
 	}
 	hint := checkName + "; cotalctl revoke ends a static user"
-	for _, profile := range contract.SortedKeys(s.Rules.Contract.Profiles) {
+	for _, profile := range sorted.Keys(s.Rules.Contract.Profiles) {
 		if full := profile + "." + r.Name; len(s.Rules.RowsOf(full)) > 0 {
 			hint = "did you mean " + full + "? " + hint
 			break

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -58,7 +59,7 @@ func Open(ctx context.Context, c Config) (_ *Site, err error) {
 	if err := s.findAccounts(); err != nil {
 		return nil, err
 	}
-	s.scan = evict.Config{Accounts: contract.SortedKeys(s.accounts), Timeout: c.Timeout, Wait: evict.DefaultWait}
+	s.scan = evict.Config{Accounts: sorted.Keys(s.accounts), Timeout: c.Timeout, Wait: evict.DefaultWait}
 	subjects := []string{"$SYS.REQ.SERVER.PING.JSZ", "$SYS.REQ.SERVER.PING.STATSZ"}
 	for _, account := range s.scan.Accounts {
 		subjects = append(subjects, "$SYS.REQ.ACCOUNT."+account+".CONNZ")

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // token holds the claims of one generated test login.
@@ -44,12 +45,12 @@ func slotsOf(rule *login.Rule) (slots []slot) {
 				walk(param, path+"."+strconv.Itoa(i), item)
 			}
 		case map[string]any:
-			for _, key := range contract.SortedKeys(v) {
+			for _, key := range sorted.Keys(v) {
 				walk(param, path+"."+key, v[key])
 			}
 		}
 	}
-	for _, name := range contract.SortedKeys(rule.Params) {
+	for _, name := range sorted.Keys(rule.Params) {
 		walk(name, name, rule.Params[name])
 	}
 	return slots

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // Write prints the explanation as text.
@@ -53,7 +53,7 @@ func field(w io.Writer, name, format string, args ...any) {
 func (g *Grant) text() string {
 	w := &strings.Builder{}
 	field(w, "profile", "%s, in account %s", g.Profile, g.Account)
-	for _, name := range contract.SortedKeys(g.Params) {
+	for _, name := range sorted.Keys(g.Params) {
 		field(w, "parameter", "%s = %v", name, g.Params[name])
 	}
 	field(w, "tags", "%s", strings.Join(g.Tags, " "))
@@ -73,7 +73,7 @@ func (g *Grant) text() string {
 	add("subscribe", g.Sub.Allow)
 	add("deny publish", g.Pub.Deny)
 	add("deny subscribe", g.Sub.Deny)
-	for _, row := range contract.SortedKeys(rows) {
+	for _, row := range sorted.Keys(rows) {
 		fmt.Fprintf(w, "\nrow %s\n%s", row, rows[row])
 	}
 	return w.String()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -92,7 +93,7 @@ func bearers(n source.Node) (out []identity.Bearer) {
 }
 
 // values reads an optional map of plain values, with their positions.
-func values(n source.Node) (map[string]any, map[string]contract.Pos) {
+func values(n source.Node) (map[string]any, map[string]problem.Pos) {
 	if n.Given() && !n.IsMap() {
 		n.Wrong("a map")
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -139,7 +140,7 @@ const connectUser = "{connect.user}"
 
 func (l *loader) connection(n source.Node) {
 	for _, f := range n.Fields() {
-		if !slices.ContainsFunc(contract.Sorted(l.rules.Contract.Profiles), func(p *contract.Profile) bool {
+		if !slices.ContainsFunc(sorted.Values(l.rules.Contract.Profiles), func(p *contract.Profile) bool {
 			param := login.InboxParam(p)
 			return param != nil && param.Name == f.Name && !param.IsUserKey
 		}) {

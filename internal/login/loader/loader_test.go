@@ -14,6 +14,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -120,7 +122,7 @@ func TestMistakes(t *testing.T) {
 	must(Parse("logins.yaml", []byte(valid), o))
 	for _, tt := range mistakes {
 		_, err := Parse("logins.yaml", []byte(strings.Replace(valid, tt.old, tt.new, 1)), o)
-		problems, _ := errors.AsType[contract.Problems](err)
+		problems, _ := errors.AsType[problem.Problems](err)
 		if len(problems) != 1 || problems[0].Pos.Line != tt.line || !strings.Contains(err.Error()+problems[0].Hint, tt.want) ||
 			strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: got %v, want one problem with %q in line %d", tt.new, err, tt.want, tt.line)
@@ -166,7 +168,7 @@ func TestSchemaAgreesWithLoader(t *testing.T) {
 	}
 	must(0, json.Unmarshal(must(os.ReadFile("logins.schema.json")), &doc))
 	want := slices.Concat(ruleKeys, identity.Algorithms())
-	got := slices.Concat(contract.SortedKeys(doc.Defs.Rule.Properties), doc.Defs.Algorithms.Items.Enum)
+	got := slices.Concat(sorted.Keys(doc.Defs.Rule.Properties), doc.Defs.Algorithms.Items.Enum)
 	if diff := cmp.Diff(slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(got))); diff != "" {
 		t.Error(diff)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -45,7 +46,7 @@ func (l *loader) bucket(n source.Node) string {
 	switch r := c.Resources[name]; {
 	case name == "":
 	case r == nil || !r.Bucket:
-		names := slices.DeleteFunc(contract.SortedKeys(c.Resources), func(id string) bool { return !c.Resources[id].Bucket })
+		names := slices.DeleteFunc(sorted.Keys(c.Resources), func(id string) bool { return !c.Resources[id].Bucket })
 		n.Fail("bucket is not declared by "+c.Name, strconv.Quote(name), source.Known(names), source.Suggest(name, names))
 	case r.Domain != "" || r.Mirror != "" || len(r.Sources) > 0:
 		n.Fail("bucket "+name+" is a mirror, has sources, or is in another domain", "", "", hint)

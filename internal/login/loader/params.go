@@ -10,6 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -17,7 +19,7 @@ import (
 type paramReader struct {
 	*loader
 	rule *login.Rule
-	at   map[string]contract.Pos
+	at   map[string]problem.Pos
 	open []string // paths of the values that claims fill
 }
 
@@ -36,7 +38,7 @@ func (l *loader) params(r *login.Rule, m source.Map) {
 		r.ClientID = r.Params[id.Name] == nil && slices.Contains(l.chosen, id.Name)
 	}
 	for _, item := range m.Get("wildcards").Items() {
-		name := item.OneOf(contract.SortedKeys(r.Params)...)
+		name := item.OneOf(sorted.Keys(r.Params)...)
 		if name != "" && !login.TakesWildcards(r.Profile.TypeOf(name)) {
 			item.Fail("parameter "+name+" admits no wildcards", "", "", "take it out of wildcards")
 		}
@@ -56,7 +58,7 @@ func (p *paramReader) fields(written map[string]any, prefix string) map[string]a
 func (p *paramReader) value(v any, path string) any {
 	switch v := v.(type) {
 	case map[string]any:
-		if keys := contract.SortedKeys(v); len(keys) == 1 && v[keys[0]] == (contract.Null{}) {
+		if keys := sorted.Keys(v); len(keys) == 1 && v[keys[0]] == (problem.Null{}) {
 			p.open = append(p.open, path)
 			p.fail(path, "a map", "put the claim in quotes: "+strconv.Quote("{"+keys[0]+"}"))
 		}
@@ -97,21 +99,21 @@ func (p *paramReader) checkConstants(written map[string]any) {
 	maps.Copy(in.Values, written)
 	in.Values[compile.SpaceParam] = p.rules.Space
 	_, err := compile.NewScope(p.rules.Contract, p.rules.Topology, p.rule.Profile, in)
-	var problems contract.Problems
+	var problems problem.Problems
 	if err != nil && !errors.As(err, &problems) {
 		p.report.AddErr(err)
 	}
-	for _, problem := range problems {
-		about := func(path string) bool { return strings.HasPrefix(problem.What, "parameter "+path+":") }
+	for _, fault := range problems {
+		about := func(path string) bool { return strings.HasPrefix(fault.What, "parameter "+path+":") }
 		if about(compile.SpaceParam) || slices.ContainsFunc(p.open, about) {
 			continue
 		}
-		if problem.Pos == (contract.Pos{}) {
-			problem.Pos = p.rule.Pos
+		if fault.Pos == (problem.Pos{}) {
+			fault.Pos = p.rule.Pos
 		}
-		if strings.HasSuffix(problem.What, ": missing") {
-			problem.Hint = "add it under params, as a constant or as \"{claim}\""
+		if strings.HasSuffix(fault.What, ": missing") {
+			fault.Hint = "add it under params, as a constant or as \"{claim}\""
 		}
-		p.report.Add(*problem)
+		p.report.Add(*fault)
 	}
 }

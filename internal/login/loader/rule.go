@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -89,7 +90,7 @@ func (l *loader) profile(n source.Node) *contract.Profile {
 		n.Fail("profile is not declared by "+c.Name, strconv.Quote(name), source.Known(names), source.Suggest(name, names))
 	case p.Trust == contract.TrustSealed || p.Lifetime.Class == contract.LifetimeNone:
 		n.Fail("profile "+name+" is sealed or never expires, so no login can have it", "", "", "choose another profile")
-	case p.Builtin || slices.Contains(contract.Sorted(c.Roles), name) && p.Trust == contract.TrustProvisioning:
+	case p.Builtin || slices.Contains(sorted.Values(c.Roles), name) && p.Trust == contract.TrustProvisioning:
 		n.Fail("profile "+name+" is for cotalctl's own work, so no login can have it", "", "", "declare a profile with what the login needs")
 	default:
 		return p

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
@@ -28,7 +29,7 @@ type metrics struct {
 	readerExpiry      prometheus.Gauge
 }
 
-func newMetrics(ready func() bool, log *LogBuffer) *metrics {
+func newMetrics(ready func() bool, log *daemon.LogBuffer) *metrics {
 	registry := prometheus.NewRegistry()
 	add := promauto.With(prometheus.WrapRegistererWithPrefix("cotalctl_callout_", registry))
 	m := &metrics{

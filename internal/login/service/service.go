@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/inforce"
@@ -25,7 +26,7 @@ type Config struct {
 	Keys   *keys.Keys
 	Load   func() (*login.Rules, error) // reads rules and contract, at the start and at each reload
 	Log    *slog.Logger                 // nil logs nothing
-	Buffer *LogBuffer                   // the buffer behind Log, if any; its dropped lines are a metric
+	Buffer *daemon.LogBuffer            // the buffer behind Log, if any; its dropped lines are a metric
 
 	// Reader returns the credential that reads required rows, as the text of its file. Run asks again every few seconds,
 	// and connects anew when the text has changed.

@@ -8,9 +8,9 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -140,7 +140,7 @@ func (o *Operator) sentinel(key string, bearer bool) *jwt.UserClaims {
 // Delegate configures c as the callout's account.
 func (o *Operator) Delegate(c *jwt.AccountClaims) {
 	c.Authorization = jwt.ExternalAuthorization{AuthUsers: []string{o.User()}, XKey: o.Curve()}
-	for _, signer := range contract.Sorted(o.keys.Accounts) {
+	for _, signer := range sorted.Values(o.keys.Accounts) {
 		c.Authorization.AllowedAccounts.Add(signer.Account)
 	}
 	c.Limits.JetStreamLimits, c.Limits.DisallowBearer, c.Limits.LeafNodeConn = jwt.JetStreamLimits{}, !o.req.MQTT, 0

@@ -17,10 +17,10 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const rotateHint = "name the folder of the current keys with --out, or replace them with --rotate"
@@ -112,7 +112,7 @@ func (s *Secrets) updateSigners(labels map[string]string, signer func(name strin
 			s.plan.Change("+ key that signs logins to account %s", cmp.Or(labels[name], name))
 		}
 	}
-	for _, name := range contract.SortedKeys(s.keys.Accounts) {
+	for _, name := range sorted.Keys(s.keys.Accounts) {
 		if !slices.Contains(s.req.Accounts, name) {
 			s.plan.Change("- key that signs logins to account %s: no rule uses the account", cmp.Or(labels[name], name))
 		}
@@ -155,8 +155,8 @@ func (s *Secrets) Write() error {
 	if err := Ignore(string(s.req.Out), keys.KeysFile); err != nil {
 		return err
 	}
-	for _, name := range contract.SortedKeys(s.files) {
-		if err := trust.ReplaceFile(s.req.Out.Path(name), s.files[name]); err != nil {
+	for _, name := range sorted.Keys(s.files) {
+		if err := files.Replace(s.req.Out.Path(name), s.files[name]); err != nil {
 			return err
 		}
 		if err := s.req.Step(name); err != nil {
@@ -173,5 +173,5 @@ func Ignore(folder, name string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) || strings.Contains(string(had), line) {
 		return err
 	}
-	return trust.ReplaceFile(path, append([]byte(line), had...))
+	return files.Replace(path, append([]byte(line), had...))
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const requestSubject jwt.Subject = "$SYS.REQ.USER.AUTH"
@@ -42,7 +42,7 @@ func (s *site) checkBypass(_ context.Context, r *Result) string {
 				static[cmp.Or(names...)]++
 			}
 		}
-		for _, name := range contract.SortedKeys(static) {
+		for _, name := range sorted.Keys(static) {
 			r.fail("move the client to the callout and revoke its credential, or accept it with --allow NAME or --allow profile:NAME",
 				"user %q is in account %s without the callout (connections: %d)", name, s.label(account), static[name])
 		}
@@ -134,7 +134,7 @@ func (s *site) checkQueueGroup(_ context.Context, r *Result) string {
 		r.fail(hint, "%d of %d subscriptions to %s are in no queue group", groups[""], total, requestSubject)
 	}
 	delete(groups, "")
-	names := strings.Join(contract.SortedKeys(groups), ", ")
+	names := strings.Join(sorted.Keys(groups), ", ")
 	if len(groups) > 1 {
 		r.fail(hint, "%d queue groups get the requests: %s", len(groups), names)
 	}

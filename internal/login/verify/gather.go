@@ -12,11 +12,11 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const (
@@ -184,7 +184,7 @@ func (s *site) targets() (accounts []string) {
 
 // label returns an account's name for messages.
 func (s *site) label(account string) string {
-	for _, name := range contract.SortedKeys(s.Keys.Accounts) {
+	for _, name := range sorted.Keys(s.Keys.Accounts) {
 		if s.Keys.OperatorMode() && s.Keys.Accounts[name].Account == account {
 			return name
 		}

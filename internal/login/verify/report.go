@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 // Schema names the JSON form of a Report.
@@ -55,7 +55,7 @@ func (r *Result) unknown(hint, format string, args ...any) {
 
 func (r *Result) add(problems ...Problem) {
 	for _, p := range problems {
-		p.Message = contract.Redact(p.Message)
+		p.Message = problem.Redact(p.Message)
 		if !slices.Contains(r.Problems, p) { // several servers often report the same problem
 			r.Problems = append(r.Problems, p)
 		}
@@ -94,7 +94,7 @@ func (r *Report) ExitCode() int {
 const maxShown = 10
 
 // Write prints the report as text.
-func (r *Report) Write(s answer.Screen) {
+func (r *Report) Write(s textfmt.Screen) {
 	for _, c := range r.Checks {
 		if len(c.Problems) == 0 {
 			s.Field(string(c.Status), c.Check+": "+c.Summary)
@@ -110,6 +110,6 @@ func (r *Report) Write(s answer.Screen) {
 			s.Field("", fmt.Sprintf("and %d more; -o json lists all", more))
 		}
 	}
-	s.Line(answer.Bold, fmt.Sprintf("%d passed, %d failed, %d unknown, %d skipped",
+	s.Line(textfmt.Bold, fmt.Sprintf("%d passed, %d failed, %d unknown, %d skipped",
 		r.count(Pass), r.count(Fail), r.count(Unknown), r.count(Skipped)))
 }

@@ -7,9 +7,9 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // settings holds one server's callout settings, from the account JWT or from the configuration.
@@ -75,7 +75,7 @@ func (s *site) checkKeys(_ context.Context, r *Result) string {
 	}
 	if s.Keys.OperatorMode() {
 		s.signingKey(r, s.Keys.Callout)
-		for _, name := range contract.SortedKeys(s.Keys.Accounts) {
+		for _, name := range sorted.Keys(s.Keys.Accounts) {
 			s.signingKey(r, s.Keys.Accounts[name])
 		}
 	}

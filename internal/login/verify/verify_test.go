@@ -11,8 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/login/verify"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 const (
@@ -174,7 +174,7 @@ func (f fixture) compare(t *testing.T, report *verify.Report) {
 		}
 	}
 	var text strings.Builder
-	report.Write(answer.Screen{Writer: &text})
+	report.Write(textfmt.Screen{Writer: &text})
 	t.Log("\n" + text.String())
 	equal(t, "checks", f.want, strings.Join(got, " "))
 	equal(t, "exit code", code, report.ExitCode())

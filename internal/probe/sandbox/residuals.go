@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/probe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -49,7 +50,7 @@ func (r *run) listResiduals() {
 }
 
 func (r *run) reportResiduals() {
-	for _, result := range contract.Sorted(r.residuals) {
+	for _, result := range sorted.Values(r.residuals) {
 		r.report.Residuals = append(r.report.Residuals, *result)
 	}
 }

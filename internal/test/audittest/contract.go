@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -89,12 +90,12 @@ func AppContract(t testing.TB) *contract.Contract {
 				Deputy: []string{contract.DeputySystem}}},
 		Resources: map[string]*contract.Resource{"LOG": {ID: "LOG", Name: Tmpl(t, "LOG_{space}"), Home: "main",
 			Subjects: []contract.Template{Tmpl(t, "{P}.log.>")}, Config: map[string]any{"deny_delete": true}, Protect: []string{"deny_delete"},
-			Pos: contract.Pos{File: "resources.yaml", Line: 1}},
+			Pos: problem.Pos{File: "resources.yaml", Line: 1}},
 			"BOARD": {ID: "BOARD", Name: Tmpl(t, "BOARD_{space}"), Home: "main",
 				Subjects: []contract.Template{Tmpl(t, "{P}.board.>")}, Config: map[string]any{"allow_rollup_hdrs": true}},
 			"table": {ID: "table", Bucket: true, Name: Tmpl(t, "table_{space}"), Home: "main", Config: map[string]any{"allow_rollup_hdrs": false}},
 			"vault": {ID: "vault", Bucket: true, Name: Tmpl(t, "vault_{space}"), Home: "back", Config: map[string]any{},
-				Pos: contract.Pos{File: "resources.yaml", Line: 2}},
+				Pos: problem.Pos{File: "resources.yaml", Line: 2}},
 			"desk": {ID: "desk", Bucket: true, Name: Tmpl(t, "desk_{space}"), Home: "main", Config: map[string]any{"allow_direct": true}}},
 		Profiles: map[string]*contract.Profile{
 			"worker": {Name: "worker", Home: "main", Trust: contract.TrustUntrusted, Lifetime: day, Tags: []string{"owner", "actor"},
@@ -116,7 +117,7 @@ func AppContract(t testing.TB) *contract.Contract {
 
 func testRows(t testing.TB) []*contract.Row {
 	row := func(line int, id, profile string, kind contract.OpKind, subject string) *contract.Row {
-		return &contract.Row{ID: id, Pos: contract.Pos{File: "rows.yaml", Line: line, Col: 1}, Profiles: []string{profile}, Cite: "§" + id,
+		return &contract.Row{ID: id, Pos: problem.Pos{File: "rows.yaml", Line: line, Col: 1}, Profiles: []string{profile}, Cite: "§" + id,
 			Class: contract.ClassDirect, Op: contract.Op{Kind: kind, Subject: Tmpl(t, subject)}}
 	}
 	rooms := []contract.Each{{As: "room", Path: []string{"rooms"}}}

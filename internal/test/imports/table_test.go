@@ -534,7 +534,7 @@ var table = map[string]rule{
 		"internal/contract", "internal/source", "wire", "wire/ep", natsGo}},
 
 	"cmd/cotalctl/internal/lategc":    {},
-	"cmd/cotalctl/internal/daemon":    {may: []string{"internal/exit", "golang.org/x/net/netutil"}},
+	"internal/daemon":                 {may: []string{"internal/exit", "golang.org/x/net/netutil"}},
 	"cmd/cotalctl/internal/testspace": {may: []string{all}, test: true},
 	"cmd/cotalctl/internal/cbqsd":     {may: []string{all}, never: map[string]string{opa: whyAuthPath}},
 	"cmd/cotalctl/cbqstest":           {may: []string{all}, test: true},
@@ -589,7 +589,7 @@ var table = map[string]rule{
 			"internal/contract", "internal/exit", "internal/identity", "internal/login", "internal/login/keys", "internal/login/loader",
 			"internal/login/service", "internal/login/setup", "cmd/cotalctl/internal/plane/api",
 			"broker/services/duty", "broker/services/registration", "compile", "cotal/creds", "internal/shape", "cotal/session", "cotal/exchange", "wire/ep",
-			"broker/services/drain", "cotal/rail", jwt, "cmd/cotalctl/internal/daemon",
+			"broker/services/drain", "cotal/rail", jwt, "internal/daemon",
 			"golang.org/x/net/netutil", "golang.org/x/sync/semaphore", "golang.org/x/sync/singleflight",
 			"internal/mint", "internal/provision", "internal/show", "internal/source",
 			"internal/space", "internal/trust", "wire", jose, natsGo, nkeys, "github.com/prometheus/client_golang", "golang.org/x/sync/errgroup"},

@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
@@ -68,7 +68,7 @@ func measure(t *testing.T, s *spacetest.Space, profile string, values map[string
 
 func (b *blast) seed() {
 	b.t.Helper()
-	for _, store := range contract.SortedKeys(rows) {
+	for _, store := range sorted.Keys(rows) {
 		b.put(store, "old")
 	}
 }
@@ -95,7 +95,7 @@ func (b *blast) answers(h *thief) {
 		name := h.id()
 		done[r.kind], names = true, append(names, name)
 		var targets []string
-		for _, store := range contract.SortedKeys(rows) {
+		for _, store := range sorted.Keys(rows) {
 			targets = append(targets, row(store, "old"), row(store, name))
 		}
 		h.fire(r, targets)
@@ -110,7 +110,7 @@ func (b *blast) answers(h *thief) {
 // write publishes directly to the victim's rows and to the granted subjects.
 func (b *blast) write(h *thief) {
 	name := h.id()
-	for _, store := range contract.SortedKeys(rows) {
+	for _, store := range sorted.Keys(rows) {
 		h.Do(natstest.PubOp(row(store, "old"), "", "direct"), natstest.PubOp(row(store, name), "", "direct"))
 	}
 	b.compare(name)

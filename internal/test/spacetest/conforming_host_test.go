@@ -7,7 +7,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
@@ -154,7 +154,7 @@ func purgerPurges(t *testing.T, s *spacetest.Space) {
 func teardownDeletes(t *testing.T, s *spacetest.Space) {
 	s = spacetest.New(t, s.Contract, s.Topology.Name, len(s.Servers))
 	deleted := 0
-	for _, r := range contract.Sorted(s.Contract.Resources) {
+	for _, r := range sorted.Values(s.Contract.Resources) {
 		h := s.At(t, r.ID, "teardown", nil)
 		if !r.Delete {
 			h.Refuses("PUB $JS.API.STREAM.DELETE." + s.Stream(t, r.ID))
@@ -166,7 +166,7 @@ func teardownDeletes(t *testing.T, s *spacetest.Space) {
 	if deleted != 12 {
 		t.Errorf("deleted %d resources, want the 5 streams and 7 buckets of the messaging plane", deleted)
 	}
-	for _, r := range contract.Sorted(s.Contract.Resources) {
+	for _, r := range sorted.Values(s.Contract.Resources) {
 		if _, err := s.Admin(t, r.ID).StreamInfo(s.Stream(t, r.ID)); (err == nil) == r.Delete {
 			t.Errorf("%s: %v, want it gone: %t", r.ID, err, r.Delete)
 		}
@@ -226,7 +226,7 @@ func deployerCalls(t *testing.T, s *spacetest.Space) {
 // inspectorLooks may read the metadata of every store except the auth store, and no content.
 func inspectorLooks(t *testing.T, s *spacetest.Space) {
 	looked := 0
-	for _, r := range contract.Sorted(s.Contract.Resources) {
+	for _, r := range sorted.Values(s.Contract.Resources) {
 		h, name := s.At(t, r.ID, "inspector", nil), s.Stream(t, r.ID)
 		h.Refuses("PUB $JS.API.STREAM.MSG.GET."+name, "PUB $JS.API.STREAM.PURGE."+name, "PUB $JS.API.CONSUMER.CREATE."+name)
 		if r.ID == "auth" {
@@ -250,7 +250,7 @@ func inspectorLooks(t *testing.T, s *spacetest.Space) {
 // raises it.
 func scalerUpdates(t *testing.T, s *spacetest.Space) {
 	updated := 0
-	for _, r := range contract.Sorted(s.Contract.Resources) {
+	for _, r := range sorted.Values(s.Contract.Resources) {
 		h, name := s.At(t, r.ID, "replica-scaler", nil), s.Stream(t, r.ID)
 		h.Refuses("PUB $JS.API.STREAM.INFO."+name, "PUB $JS.API.STREAM.MSG.GET."+name, "PUB $JS.API.STREAM.PURGE."+name, "PUB $JS.API.STREAM.DELETE."+name)
 		if r.Update {

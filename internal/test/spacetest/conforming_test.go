@@ -3,7 +3,7 @@ package spacetest_test
 import (
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
@@ -36,7 +36,7 @@ func conform(t *testing.T, s *spacetest.Space) {
 	for _, stage := range [][]bodies{conforming, later, last} {
 		t.Run("profiles", func(t *testing.T) {
 			for _, family := range stage {
-				for _, profile := range contract.SortedKeys(family) {
+				for _, profile := range sorted.Keys(family) {
 					if ran[profile] {
 						t.Errorf("%s has two bodies", profile)
 					}
@@ -49,7 +49,7 @@ func conform(t *testing.T, s *spacetest.Space) {
 			}
 		})
 	}
-	for _, profile := range contract.SortedKeys(s.Contract.Profiles) {
+	for _, profile := range sorted.Keys(s.Contract.Profiles) {
 		if !ran[profile] {
 			t.Errorf("profile %s has no body, want its conforming operation", profile)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
@@ -91,7 +92,7 @@ func (w *warden) config(resource string) map[string]any {
 func (w *warden) declared() {
 	w.t.Helper()
 	streams, buckets, compared := 0, 0, 0
-	for _, r := range contract.Sorted(w.s.Contract.Resources) {
+	for _, r := range sorted.Values(w.s.Contract.Resources) {
 		stream := w.s.Stream(w.t, r.ID)
 		want := maps.Clone(r.Config)
 		want["name"], want["num_replicas"] = stream, int64(len(w.s.Servers))
@@ -102,7 +103,7 @@ func (w *warden) declared() {
 			streams++
 		}
 		got := w.config(r.ID)
-		for _, key := range contract.SortedKeys(want) {
+		for _, key := range sorted.Keys(want) {
 			if d := cmp.Diff(plain(w.t, want[key]), plain(w.t, got[key])); d != "" {
 				w.t.Errorf("%s: %s (-declared +held):\n%s", r.ID, key, d)
 			}
@@ -202,7 +203,7 @@ func (w *warden) drifts() {
 			continue
 		}
 		before := map[string]map[string]any{}
-		for _, r := range contract.Sorted(w.s.Contract.Resources) {
+		for _, r := range sorted.Values(w.s.Contract.Resources) {
 			if config, ok := w.change(r, key); ok {
 				before[r.ID] = config
 				seen[r.ID]++
@@ -212,13 +213,13 @@ func (w *warden) drifts() {
 		if len(before) > 0 {
 			w.reported(key, before)
 		}
-		for _, id := range contract.SortedKeys(before) {
+		for _, id := range sorted.Keys(before) {
 			if _, refused := w.api(w.s.Home(w.t, id), "STREAM.UPDATE."+w.s.Stream(w.t, id), before[id]); refused != "" {
 				w.t.Fatalf("%s: %s cannot be restored: %s", id, key, refused)
 			}
 		}
 	}
-	for _, id := range contract.SortedKeys(w.s.Contract.Resources) {
+	for _, id := range sorted.Keys(w.s.Contract.Resources) {
 		if seen[id] == 0 {
 			w.t.Errorf("%s: no protected setting was changed", id)
 		}
@@ -234,7 +235,7 @@ func protected(c *contract.Contract) []string {
 			all[key] = true
 		}
 	}
-	return contract.SortedKeys(all)
+	return sorted.Keys(all)
 }
 
 // change edits one protected setting and returns the previous configuration. ok is false if the resource does not protect it or the server
@@ -269,7 +270,7 @@ func (w *warden) reported(key string, changed map[string]map[string]any) {
 	if len(shown) != len(changed) {
 		w.t.Errorf("%s: %d of the plan differ, want %d", key, len(shown), len(changed))
 	}
-	for _, id := range contract.SortedKeys(changed) {
+	for _, id := range sorted.Keys(changed) {
 		a := shown[w.s.Stream(w.t, id)]
 		if !slices.ContainsFunc(a.Diff, func(d string) bool { return strings.HasPrefix(d, key+": ") }) {
 			w.t.Errorf("%s: %s changed by hand, and the plan shows %s %v", id, key, a.Action, a.Diff)
@@ -325,7 +326,7 @@ func (w *warden) weakened() {
 func weaker(t *testing.T, c *contract.Contract, key string) (edited *contract.Contract, resources []string) {
 	out := *c
 	out.Resources = maps.Clone(c.Resources)
-	for _, r := range contract.Sorted(c.Resources) {
+	for _, r := range sorted.Values(c.Resources) {
 		if !slices.Contains(r.Protect, key) {
 			continue
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/probe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
@@ -106,7 +106,7 @@ func redirectAll(t *testing.T, v *vault, h *thief, redirects []redirect, kinds [
 		before, tried = after, tried+1
 	}
 	kinds = slices.Sorted(slices.Values(kinds))
-	if d := cmp.Diff(kinds, contract.SortedKeys(rows)); d != "" || tried == 0 {
+	if d := cmp.Diff(kinds, sorted.Keys(rows)); d != "" || tried == 0 {
 		t.Errorf("redirects that the grants convey (-want +got):\n%s", d)
 	}
 	total := 0

@@ -7,8 +7,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/probe"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
@@ -102,7 +102,7 @@ var clustered = []tampering{
 // stored returns, for every declared resource of the accounts, a publish to the victim's row and each API verb.
 func stored(t *testing.T, s *spacetest.Space, account string) (publishes, verbs []tampering) {
 	t.Helper()
-	for _, store := range contract.SortedKeys(rows) {
+	for _, store := range sorted.Keys(rows) {
 		if account != "" && s.Home(t, store) != account {
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
@@ -30,7 +31,7 @@ func TestInspectorRedirects(t *testing.T) {
 				}
 			}
 		}
-		if d := cmp.Diff([]string{"META", "REDIRECT-API"}, contract.SortedKeys(residuals)); d != "" {
+		if d := cmp.Diff([]string{"META", "REDIRECT-API"}, sorted.Keys(residuals)); d != "" {
 			t.Errorf("residuals of an inspector's rows (-want +got):\n%s", d)
 		}
 		powers := measure(t, s, "inspector", nil)
@@ -41,7 +42,7 @@ func TestInspectorRedirects(t *testing.T) {
 			}
 		}
 		v := newVault(t, s)
-		for _, store := range contract.SortedKeys(rows) {
+		for _, store := range sorted.Keys(rows) {
 			v.answered(store)
 		}
 	})
@@ -113,7 +114,7 @@ func TestDoctorRedirects(t *testing.T) {
 				targets = append(targets, "$SYS.REQ.SERVER."+server.ID()+"."+verb)
 			}
 		}
-		for _, store := range contract.SortedKeys(rows) {
+		for _, store := range sorted.Keys(rows) {
 			targets = append(targets, row(store, "old"), row(store, "new"))
 		}
 		for _, target := range targets {

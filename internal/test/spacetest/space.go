@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
@@ -73,7 +74,7 @@ func signed(t testing.TB, c *contract.Contract, topology string, n int, own bool
 	for _, name := range s.Topology.Accounts {
 		s.accounts[name] = s.Servers[0].NewAccount(t, name)
 	}
-	for _, name := range contract.SortedKeys(c.Settings) {
+	for _, name := range sorted.Keys(c.Settings) {
 		maps.Copy(s.settings, c.Settings[name].Values[c.Settings[name].Default])
 	}
 	return s

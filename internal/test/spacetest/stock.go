@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
@@ -25,7 +26,7 @@ func NewStock(t testing.TB, c *contract.Contract, topology, config string) *Spac
 	for _, name := range s.Topology.Accounts {
 		s.accounts[name] = s.Fleet.AccountNamed(t, name)
 	}
-	for _, setting := range contract.Sorted(c.Settings) {
+	for _, setting := range sorted.Values(c.Settings) {
 		maps.Copy(s.settings, setting.Values[setting.Default])
 	}
 	if err := s.Plan(t).Apply(t.Context(), nil); err != nil {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
@@ -106,7 +106,7 @@ func (v *vault) last(store, name string) string {
 // settle waits until every store has processed all messages sent to it.
 func (v *vault) settle() {
 	v.t.Helper()
-	for _, store := range contract.SortedKeys(rows) {
+	for _, store := range sorted.Keys(rows) {
 		barrier(v.t, v.nc[v.s.Home(v.t, store)], row(store, "barrier"))
 	}
 }

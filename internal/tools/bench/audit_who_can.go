@@ -11,9 +11,9 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/answer/who"
+	"github.com/cotalctl/cotalctl/internal/textfmt"
 )
 
 const (
@@ -39,7 +39,7 @@ func whoCan(cfg audit.Config, dir, stream string) (r result, err error) {
 		return r, err
 	}
 	r.Files, r.Errors = len(holders.Holders), len(holders.Partial)
-	holders.Write(answer.Screen{Writer: (*byteCount)(&r.Text)}, false)
+	holders.Write(textfmt.Screen{Writer: (*byteCount)(&r.Text)}, false)
 	return r, nil
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // wholeCase describes a whole space: every profile once, each per-endpoint profile once per endpoint, and one large holder with a
@@ -55,7 +56,7 @@ func spread(v any, n int, names map[string]int) any {
 			return copies(v, of, n, names)
 		}
 		out := map[string]any{}
-		for _, k := range contract.SortedKeys(v) {
+		for _, k := range sorted.Keys(v) {
 			name, more := strings.CutSuffix(k, "+")
 			e := spread(v[k], n, names)
 			if have, ok := out[name].([]any); ok && more {
@@ -92,7 +93,7 @@ type job struct {
 // jobs are the sets of a whole space with n endpoints.
 func (s *subject) jobs(n int) []job {
 	var out []job
-	for _, p := range contract.Sorted(s.contract.Profiles) {
+	for _, p := range sorted.Values(s.contract.Profiles) {
 		if p == s.profile {
 			out = append(out, job{p, s.holder(n)})
 			continue

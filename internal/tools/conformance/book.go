@@ -3,7 +3,7 @@ package conformance
 import (
 	"slices"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Book is the conformance data of one specification: its outline and one sheet per covered section.
@@ -23,7 +23,7 @@ type Sheet struct {
 type Entry struct {
 	ID, Digest, Must string
 	Words            string // a short paraphrase, enough to find the sentence in the text
-	Pos              contract.Pos
+	Pos              problem.Pos
 	Answers          []Answer
 }
 
@@ -33,7 +33,7 @@ type Answer struct {
 	Ref     string // an id or free text, depending on Kind
 	Setting string // configuration key of a resource or consumer
 	Issue   int    // the issue for planned work; 0 for none
-	Pos     contract.Pos
+	Pos     problem.Pos
 
 	Of       string // the party that has the duty
 	Stranger string // why only third-party programs can meet the duty

@@ -9,6 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 const sampleDir = "docs/conformance/depot"
@@ -138,7 +140,7 @@ func TestNamesOfTests(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{"depot.TestA", "depot/rail.TestC", "old/depot.TestB", "rail.TestC", "x/keys.TestD", "y/keys.TestD"}
-	if diff := cmp.Diff(want, contract.SortedKeys(known.refs["test"])); diff != "" {
+	if diff := cmp.Diff(want, sorted.Keys(known.refs["test"])); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }
@@ -166,7 +168,7 @@ func TestCitations(t *testing.T) {
 		"§2.1 ; §1 item 4": "",
 	} {
 		var got string
-		if err := b.Outline.Cited(contract.Pos{}, "ROW", cite).Err(); err != nil {
+		if err := b.Outline.Cited(problem.Pos{}, "ROW", cite).Err(); err != nil {
 			got = err.Error()
 		}
 		if (want == "") != (got == "") || !strings.Contains(got, want) {
@@ -275,7 +277,7 @@ func TestFormatLock(t *testing.T) {
 
 func TestLoadNeedsAnOutline(t *testing.T) {
 	t.Parallel()
-	if _, err := Load(fstest.MapFS{}, sampleDir); err == nil || errors.As(err, new(contract.Problems)) {
+	if _, err := Load(fstest.MapFS{}, sampleDir); err == nil || errors.As(err, new(problem.Problems)) {
 		t.Errorf("got %v, want a missing file", err)
 	}
 }

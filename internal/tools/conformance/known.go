@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -150,7 +152,7 @@ func (k *Known) grep(tree fs.FS, file string, re *regexp.Regexp, found func(stri
 
 // Verify reports every answer of the book that names something that does not exist.
 func (k *Known) Verify(b *Book) error {
-	var out contract.Problems
+	var out problem.Problems
 	for _, s := range b.Sheets {
 		for _, e := range s.Entries {
 			for _, a := range e.Answers {
@@ -164,16 +166,16 @@ func (k *Known) Verify(b *Book) error {
 	return out.Err()
 }
 
-func (k *Known) answer(a Answer) *contract.Problem {
+func (k *Known) answer(a Answer) *problem.Problem {
 	if kinds[a.Kind].words > 0 {
 		return nil
 	}
 	if _, ok := k.refs[a.Kind][a.Ref]; !ok {
-		return &contract.Problem{What: fmt.Sprintf("%s %q does not exist", a.Kind, a.Ref), Hint: source.Suggest(a.Ref, contract.SortedKeys(k.refs[a.Kind]))}
+		return &problem.Problem{What: fmt.Sprintf("%s %q does not exist", a.Kind, a.Ref), Hint: source.Suggest(a.Ref, sorted.Keys(k.refs[a.Kind]))}
 	}
 	if keys := k.settings[a.Kind+" "+a.Ref]; a.Setting != "" && !keys[a.Setting] {
-		return &contract.Problem{What: fmt.Sprintf("%s %q has no setting %q", a.Kind, a.Ref, a.Setting),
-			Hint: source.Suggest(a.Setting, contract.SortedKeys(keys))}
+		return &problem.Problem{What: fmt.Sprintf("%s %q has no setting %q", a.Kind, a.Ref, a.Setting),
+			Hint: source.Suggest(a.Setting, sorted.Keys(keys))}
 	}
 	return nil
 }

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -63,7 +64,7 @@ func (b *Book) order(r *source.Report, dir string) {
 	slices.SortStableFunc(b.Sheets, func(x, y *Sheet) int { return at(x.Section) - at(y.Section) })
 	for _, h := range b.Outline.Sections {
 		if h.Accounted && !slices.ContainsFunc(b.Sheets, func(s *Sheet) bool { return s.Section == h.ID }) {
-			r.Add(source.Error{Pos: contract.Pos{File: path.Join(dir, outlineFile), Line: 1, Col: 1},
+			r.Add(source.Error{Pos: problem.Pos{File: path.Join(dir, outlineFile), Line: 1, Col: 1},
 				What: fmt.Sprintf("section %s is accounted for, but there is no %s.yaml", h.ID, h.ID)})
 		}
 	}
@@ -117,10 +118,10 @@ func parseEntry(n source.Node, section string, ordinal int) Entry {
 	return e
 }
 
-func (a Answer) same(b Answer) bool { a.Pos, b.Pos = contract.Pos{}, contract.Pos{}; return a == b }
+func (a Answer) same(b Answer) bool { a.Pos, b.Pos = problem.Pos{}, problem.Pos{}; return a == b }
 
 func parseAnswer(n source.Node) (Answer, bool) {
-	names := contract.SortedKeys(kinds)
+	names := sorted.Keys(kinds)
 	m := n.Map(append([]string{"setting", "issue", "of", "stranger"}, names...)...)
 	a := Answer{Pos: n.Pos()}
 	for _, name := range names {

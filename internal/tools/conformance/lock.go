@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Lock is a book's last accepted state: each sentence's digest, the limit of open sentences per section, and the limit of duties without a
@@ -29,13 +29,13 @@ var (
 // ParseLock reads a lock file.
 func ParseLock(file string, data []byte) (*Lock, error) {
 	l := &Lock{file: file, digests: map[string]string{}, lines: map[string]int{}, open: map[string]int{}}
-	var out contract.Problems
+	var out problem.Problems
 	n := 0
 	for line := range strings.Lines(string(data)) {
 		n++
 		line = strings.TrimSuffix(line, "\n")
 		fail := func(what string) {
-			out = append(out, &contract.Problem{Pos: contract.Pos{File: file, Line: n, Col: 1}, What: what})
+			out = append(out, &problem.Problem{Pos: problem.Pos{File: file, Line: n, Col: 1}, What: what})
 		}
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
@@ -67,57 +67,57 @@ func ParseLock(file string, data []byte) (*Lock, error) {
 	return l, out.Err()
 }
 
-func (l *Lock) at(what string) contract.Pos {
-	return contract.Pos{File: l.file, Line: max(1, l.lines[what]), Col: 1}
+func (l *Lock) at(what string) problem.Pos {
+	return problem.Pos{File: l.file, Line: max(1, l.lines[what]), Col: 1}
 }
 
 // Lost reports regressions from the lock: a removed or changed sentence, more open sentences in a section, or more duties without a test.
 // Accepting one takes a manual edit of the lock, so that it shows in review.
-func (l *Lock) Lost(b *Book) contract.Problems {
-	var out contract.Problems
+func (l *Lock) Lost(b *Book) problem.Problems {
+	var out problem.Problems
 	now := map[string]string{}
 	for _, s := range b.Sheets {
 		for _, e := range s.Entries {
 			now[e.ID] = e.Digest
 			if was := l.digests[e.ID]; was != "" && was != e.Digest {
-				out = append(out, &contract.Problem{Pos: e.Pos, Row: e.ID, What: "the digest is not the lock's", Got: e.Digest, Want: was,
+				out = append(out, &problem.Problem{Pos: e.Pos, Row: e.ID, What: "the digest is not the lock's", Got: e.Digest, Want: was,
 					Hint: "compare with the text: go run ./internal/tools/conformance/gen -text FILE"})
 			}
 		}
 		if most, ok := l.open[s.Section]; ok && s.Open() > most {
-			out = append(out, &contract.Problem{Pos: l.at(s.Section), What: fmt.Sprintf("section %s has more open sentences", s.Section),
+			out = append(out, &problem.Problem{Pos: l.at(s.Section), What: fmt.Sprintf("section %s has more open sentences", s.Section),
 				Got: strconv.Itoa(s.Open()), Want: fmt.Sprintf("at most %d", most), Hint: "answer one"})
 		}
 	}
 	if n := len(b.Unshown()); l.lines["duties"] != 0 && n > l.unshown {
-		out = append(out, &contract.Problem{Pos: l.at("duties"), What: "more duties have neither a test nor stranger",
+		out = append(out, &problem.Problem{Pos: l.at("duties"), What: "more duties have neither a test nor stranger",
 			Got: strconv.Itoa(n), Want: fmt.Sprintf("at most %d", l.unshown), Hint: "go run ./internal/tools/conformance/gen -duties"})
 	}
 	for _, id := range l.ids {
 		if now[id] == "" {
-			out = append(out, &contract.Problem{Pos: l.at(id), Row: id, What: "the sentence has vanished from the data"})
+			out = append(out, &problem.Problem{Pos: l.at(id), Row: id, What: "the sentence has vanished from the data"})
 		}
 	}
 	return out
 }
 
 // Stale reports progress that the lock lacks: a new sentence, fewer open sentences or fewer duties without a test.
-func (l *Lock) Stale(b *Book) contract.Problems {
+func (l *Lock) Stale(b *Book) problem.Problems {
 	const hint = "go run ./internal/tools/conformance/gen -lock"
-	var out contract.Problems
+	var out problem.Problems
 	for _, s := range b.Sheets {
 		for _, e := range s.Entries {
 			if l.digests[e.ID] == "" {
-				out = append(out, &contract.Problem{Pos: e.Pos, Row: e.ID, What: "the sentence is not in the lock", Hint: hint})
+				out = append(out, &problem.Problem{Pos: e.Pos, Row: e.ID, What: "the sentence is not in the lock", Hint: hint})
 			}
 		}
 		if most, ok := l.open[s.Section]; !ok || s.Open() < most {
-			out = append(out, &contract.Problem{Pos: l.at(s.Section), What: fmt.Sprintf("section %s: the lock's number of open sentences", s.Section),
+			out = append(out, &problem.Problem{Pos: l.at(s.Section), What: fmt.Sprintf("section %s: the lock's number of open sentences", s.Section),
 				Got: strconv.Itoa(most), Want: strconv.Itoa(s.Open()), Hint: hint})
 		}
 	}
 	if n := len(b.Unshown()); l.lines["duties"] == 0 || n < l.unshown {
-		out = append(out, &contract.Problem{Pos: l.at("duties"), What: "the lock's number of duties without a test",
+		out = append(out, &problem.Problem{Pos: l.at("duties"), What: "the lock's number of duties without a test",
 			Got: strconv.Itoa(l.unshown), Want: strconv.Itoa(n), Hint: hint})
 	}
 	return out

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -65,20 +67,20 @@ func (o *Outline) heading(id string) *Heading {
 
 // Cited checks the citations of a declaration: parts separated by ';', each of which begins with a section ("§13.9 Events"), an
 // appendix ("App. B") or a decision ("D6") of the outline, or with a companion.
-func (o *Outline) Cited(pos contract.Pos, id, cite string) contract.Problems {
-	var out contract.Problems
+func (o *Outline) Cited(pos problem.Pos, id, cite string) problem.Problems {
+	var out problem.Problems
 	for part := range strings.SplitSeq(cite, ";") {
 		part = strings.TrimSpace(part)
 		m := citation.FindStringSubmatch(part)
 		switch document, _, _ := strings.Cut(part, " "); {
 		case slices.Contains(o.Companions, document):
 		case m == nil:
-			out = append(out, &contract.Problem{Pos: pos, Row: id, What: fmt.Sprintf("citation %q names no section", part),
+			out = append(out, &problem.Problem{Pos: pos, Row: id, What: fmt.Sprintf("citation %q names no section", part),
 				Want: `"§…", "App. …" or "D…"`, Hint: "separate several citations by ';'"})
 		case m[3] != "" && o.Decisions[m[3]] == "":
-			out = append(out, &contract.Problem{Pos: pos, Row: id, What: fmt.Sprintf("citation %q: no decision %s", part, m[3])})
+			out = append(out, &problem.Problem{Pos: pos, Row: id, What: fmt.Sprintf("citation %q: no decision %s", part, m[3])})
 		case m[3] == "" && o.heading(m[1]+m[2]) == nil:
-			out = append(out, &contract.Problem{Pos: pos, Row: id, What: fmt.Sprintf("citation %q: the specification has no such section", part)})
+			out = append(out, &problem.Problem{Pos: pos, Row: id, What: fmt.Sprintf("citation %q: the specification has no such section", part)})
 		}
 	}
 	return out
@@ -86,7 +88,7 @@ func (o *Outline) Cited(pos contract.Pos, id, cite string) contract.Problems {
 
 // Citations checks every citation of a contract. The contract loader checks for missing ones.
 func (o *Outline) Citations(c *contract.Contract) (checked int, err error) {
-	var out contract.Problems
+	var out problem.Problems
 	for _, d := range citing(c) {
 		if d.cite != "" {
 			checked++
@@ -98,7 +100,7 @@ func (o *Outline) Citations(c *contract.Contract) (checked int, err error) {
 
 // declaration is a part of a contract that may cite a clause.
 type declaration struct {
-	pos      contract.Pos
+	pos      problem.Pos
 	id, cite string
 }
 
@@ -110,25 +112,25 @@ func citing(c *contract.Contract) []declaration {
 	for _, i := range c.Invariants {
 		out = append(out, declaration{i.Pos, i.Code, i.Cite})
 	}
-	for _, r := range contract.Sorted(c.Resources) {
+	for _, r := range sorted.Values(c.Resources) {
 		out = append(out, declaration{r.Pos, r.ID, r.Cite})
 	}
-	for _, r := range contract.Sorted(c.Consumers) {
+	for _, r := range sorted.Values(c.Consumers) {
 		out = append(out, declaration{r.Pos, r.ID, r.Cite})
 	}
-	for _, p := range contract.Sorted(c.Profiles) {
+	for _, p := range sorted.Values(c.Profiles) {
 		out = append(out, declaration{p.Pos, p.Name, p.Cite})
 	}
-	for _, k := range contract.Sorted(c.Kinds) {
+	for _, k := range sorted.Values(c.Kinds) {
 		out = append(out, declaration{k.Pos, k.Name, k.Cite})
 	}
-	for _, r := range contract.Sorted(c.Residuals) {
+	for _, r := range sorted.Values(c.Residuals) {
 		out = append(out, declaration{r.Pos, r.ID, r.Cite})
 	}
-	for _, l := range contract.Sorted(c.Lifecycles) {
+	for _, l := range sorted.Values(c.Lifecycles) {
 		out = append(out, declaration{l.Pos, l.Name, l.Cite})
 	}
-	for _, s := range contract.Sorted(c.Settings) {
+	for _, s := range sorted.Values(c.Settings) {
 		out = append(out, declaration{s.Pos, s.Name, s.Cite})
 	}
 	return out

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // inContract is an attempt that changes a topology or resource of the contract.
@@ -125,10 +126,10 @@ func (p *planner) placements() {
 				inContract{w: p.w, gain: what + " " + id + " in account " + to, topology: &moved, profiles: holders})
 		}
 	}
-	for _, r := range contract.Sorted(p.w.c.Resources) {
+	for _, r := range sorted.Values(p.w.c.Resources) {
 		place(r.ID, r.Home, "resource", r.Pos.File, p.holders(r.ID))
 	}
-	for _, profile := range contract.Sorted(p.w.c.Profiles) {
+	for _, profile := range sorted.Values(p.w.c.Profiles) {
 		place(profile.Name, profile.Home, "profile", profile.Pos.File, []string{profile.Name})
 	}
 }
@@ -136,7 +137,7 @@ func (p *planner) placements() {
 // holders returns the profiles with a row that names a resource.
 func (p *planner) holders(resource string) []string {
 	var out []string
-	for _, profile := range contract.Sorted(p.w.c.Profiles) {
+	for _, profile := range sorted.Values(p.w.c.Profiles) {
 		if slices.ContainsFunc(p.w.c.Rows, func(row *contract.Row) bool {
 			return row.In(p.w.topology.Name) && row.Holds(profile.Name) && names(p.w.c, row, resource)
 		}) {
@@ -160,7 +161,7 @@ func names(c *contract.Contract, row *contract.Row, resource string) bool {
 
 // resources drops every protection and weakens every protected setting.
 func (p *planner) resources() {
-	for _, r := range contract.Sorted(p.w.c.Resources) {
+	for _, r := range sorted.Values(p.w.c.Resources) {
 		for _, key := range r.Protect {
 			dropped := *r
 			dropped.Protect = slices.DeleteFunc(slices.Clone(r.Protect), func(k string) bool { return k == key })

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -80,7 +81,7 @@ func templates(row *contract.Row) []contract.Template {
 func collect(v any, name string, out *[]string) {
 	switch v := v.(type) {
 	case map[string]any:
-		for _, k := range contract.SortedKeys(v) {
+		for _, k := range sorted.Keys(v) {
 			if text, ok := v[k].(string); ok && k == name {
 				*out = append(*out, text)
 			} else {

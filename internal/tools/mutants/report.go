@@ -9,7 +9,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // report prints the survivors, the table of classes and the last line. It reports whether all counted mutants were killed.
@@ -61,7 +61,7 @@ func byCode(w io.Writer, results []result) {
 		}
 	}
 	fmt.Fprintf(w, "%-18s %8s %9s\n", "code", "finds", "alone")
-	for _, code := range contract.SortedKeys(all) {
+	for _, code := range sorted.Keys(all) {
 		fmt.Fprintf(w, "%-18s %8d %9d\n", code, all[code], alone[code])
 	}
 	fmt.Fprintln(w)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // perTrust sets how many profiles of each trust class receive an entry of another profile.
@@ -19,7 +20,7 @@ func (p *planner) targets(b *base, row *contract.Row) []*contract.Profile {
 	var out []*contract.Profile
 	for _, class := range perTrust {
 		var here, elsewhere []*contract.Profile
-		for _, profile := range contract.Sorted(p.w.c.Profiles) {
+		for _, profile := range sorted.Values(p.w.c.Profiles) {
 			switch {
 			case profile.Trust != class.trust || row.Holds(profile.Name) || p.w.of(profile.Name) == nil:
 			case p.w.in(profile.Name, b.account) != nil:

@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 )
 
 // world is a contract in one topology, with the compiled sets of its profiles.
@@ -39,7 +40,7 @@ func newWorld(c *contract.Contract, topology *contract.Topology) (*world, error)
 	if g := c.Grammars[compile.SpaceParam]; g != nil {
 		w.space = compile.SampleText(g, 0)
 	}
-	for _, profile := range contract.Sorted(c.Profiles) {
+	for _, profile := range sorted.Values(c.Profiles) {
 		for _, s := range compile.Samples(c, profile, w.space, 0) {
 			bases, err := w.sample(profile, s)
 			if err != nil {

@@ -25,13 +25,12 @@ import (
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/inforce"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
-	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -63,7 +62,7 @@ type Config struct {
 
 	Reload <-chan os.Signal // reloads the logins file at once
 	Log    *slog.Logger     // nil turns logging off
-	Buffer *service.LogBuffer
+	Buffer *daemon.LogBuffer
 }
 
 // Instance is one running endpoint.
@@ -214,5 +213,5 @@ func (i *Instance) healthy() bool {
 
 // Probes serves /metrics, /healthz and /readyz.
 func (i *Instance) Probes() http.Handler {
-	return service.Probes(i.metrics.registry, i.healthy, i.Ready)
+	return daemon.Probes(i.metrics.registry, i.healthy, i.Ready)
 }

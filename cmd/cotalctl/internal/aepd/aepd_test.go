@@ -18,7 +18,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 

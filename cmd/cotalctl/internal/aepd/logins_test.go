@@ -14,13 +14,13 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/identity/local"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/access"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -91,7 +91,7 @@ func testRevocation(t *testing.T, servers int) {
 			natstest.OK(t, err)
 			text, err = aepd.RemoveLogin(text, load(t, s), "leaver")
 			natstest.OK(t, err)
-			natstest.OK(t, trust.ReplaceFile(s.LoginsFile, text)) // no Reload: the instances must notice the change by polling
+			natstest.OK(t, files.Replace(s.LoginsFile, text)) // no Reload: the instances must notice the change by polling
 			return time.Now()
 		})
 	})

@@ -17,8 +17,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
 	"github.com/cotalctl/cotalctl/broker/cbqs/socket"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
-	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -49,7 +48,7 @@ type Config struct {
 	Version string           // shown in /statusz
 	Now     func() time.Time // defaults to time.Now
 	Log     *slog.Logger     // nil turns logging off
-	Buffer  *service.LogBuffer
+	Buffer  *daemon.LogBuffer
 }
 
 // Role is what an instance does for its space.

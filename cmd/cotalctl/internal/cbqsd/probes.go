@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 )
 
 // Status is the body of /statusz, in the envelope of CIP-42.
@@ -38,7 +38,7 @@ func (i *Instance) newProbes() http.Handler {
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		prometheus.CollectorFunc(i.collect))
 	mux := http.NewServeMux()
-	mux.Handle("/", service.Probes(registry, i.alive, func() bool { return i.Ready() == nil }))
+	mux.Handle("/", daemon.Probes(registry, i.alive, func() bool { return i.Ready() == nil }))
 	began, boot := time.Now(), 1+rand.Uint64N(1<<53-1) // boot is never 0, and JavaScript can represent it exactly
 	mux.HandleFunc("GET /statusz", func(w http.ResponseWriter, _ *http.Request) {
 		status := i.status()

@@ -22,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
@@ -249,7 +250,7 @@ func TestServeOutlastsItsServerAndChecksItAgain(t *testing.T) {
 	i.AwaitWriter()
 	s.appends(s.session(i), 1)
 
-	natstest.OK(s.t, trust.ReplaceFile(file, s.Creds("plugin", "store", nil))) // the new credential has another key, and so another inbox
+	natstest.OK(s.t, files.Replace(file, s.Creds("plugin", "store", nil))) // the new credential has another key, and so another inbox
 	s.StopServer(0)
 	s.StartServer(0)
 	s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Counters["takeovers_total"] > 1 })

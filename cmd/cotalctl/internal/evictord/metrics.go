@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
-	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 )
 
 type metrics struct {
@@ -47,7 +47,7 @@ func (p *Process) Metrics() prometheus.Collector { return p.metrics.registry }
 
 // Endpoints serves /metrics, /healthz and /readyz. The process is healthy while it runs: it ends when only a restart helps.
 func (p *Process) Endpoints() http.Handler {
-	return service.Probes(p.metrics.registry, func() bool { return true }, p.Ready)
+	return daemon.Probes(p.metrics.registry, func() bool { return true }, p.Ready)
 }
 
 func (p *Process) observe(o evictor.Outcome) {

@@ -212,7 +212,7 @@ func (h *Host) ended(name string, e *entry, err error) {
 		return
 	}
 	e.failures++
-	hint := trust.HintOf(err)
+	hint := exit.HintOf(err)
 	if coded, ok := errors.AsType[*exit.Error](err); ok && coded.Hint != "" {
 		hint = coded.Hint
 	}

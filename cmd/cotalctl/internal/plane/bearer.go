@@ -12,9 +12,9 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -65,7 +65,7 @@ func (s *Server) claims(profile string, act Act, params map[string]any) (claims 
 	if err != nil {
 		return nil, api.Errorf(api.FailedPrecondition, "", "no login can carry these grants: %v", err)
 	}
-	for _, name := range contract.SortedKeys(params) {
+	for _, name := range sorted.Keys(params) {
 		if grant.Rule.Params[name] == nil {
 			return nil, api.Errorf(api.FailedPrecondition, "use a credential file", "a login cannot carry the parameter %s", name)
 		}

@@ -20,8 +20,8 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -73,7 +73,7 @@ func (s *Server) answer(c *call, handle func(context.Context) error) (failure *a
 	if err != nil {
 		failure = failureOf(err)
 		level, message, code = slog.LevelWarn, "declined", failure.Code
-		note(ctx, "code", code, "detail", fmt.Sprintf("%.2048s", contract.Redact(err.Error())))
+		note(ctx, "code", code, "detail", fmt.Sprintf("%.2048s", problem.Redact(err.Error())))
 	}
 	took := time.Since(began)
 	s.metrics.calls.WithLabelValues(c.route, code).Inc()
@@ -138,7 +138,7 @@ func failureOf(err error) *api.Error {
 // badRequest converts an error of the compiler or the minter into a bad request, and keeps its hint.
 func badRequest(err error) error {
 	hint := ""
-	var problems contract.Problems
+	var problems problem.Problems
 	var hinted interface{ Hint() string }
 	if errors.As(err, &problems) {
 		hint = problems[0].Hint

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/service"
@@ -77,7 +78,7 @@ func (r *readerFile) current() ([]byte, error) {
 	r.due, r.account = time.Unix((cred.IssuedAt+cred.Expires)/2, 0), account.Claims.ID
 	err = fs.ErrNotExist
 	for attempt := 0; attempt < 3 && errors.Is(err, fs.ErrNotExist); attempt++ { // retry: a process that locks the directory removes temporary files
-		err = trust.ReplaceFile(s.path(keys.ReaderFile), r.text)
+		err = files.Replace(s.path(keys.ReaderFile), r.text)
 	}
 	if err != nil {
 		r.due = s.config.Env.Now().Add(time.Minute)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/login/setup"
@@ -85,10 +86,10 @@ func (s *Server) writeFiles() (err error) {
 	if s.keySet, err = s.keys.keySet(); err != nil {
 		return err
 	}
-	if err := trust.ReplaceFile(s.path(keySetName), s.keySet); err != nil {
+	if err := files.Replace(s.path(keySetName), s.keySet); err != nil {
 		return err
 	}
-	return trust.ReplaceFile(s.path(loginsName), loginsFile(s.space.Contract, s.space.Topology, s.space.Name, s.url))
+	return files.Replace(s.path(loginsName), loginsFile(s.space.Contract, s.space.Topology, s.space.Name, s.url))
 }
 
 func (s *Server) provisionCallout(ctx context.Context) error {

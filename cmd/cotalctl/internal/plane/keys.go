@@ -18,9 +18,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/files"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -43,7 +43,7 @@ func loadKeys(path string) (k exchangeKeys, err error) {
 		drawn := make([]byte, 2*keyBytes)
 		rand.Read(drawn)
 		if text, err = json.Marshal(exchangeKeys{keysSchema, drawn[:keyBytes], drawn[keyBytes:]}); err == nil {
-			err = trust.ReplaceFile(path, text)
+			err = files.Replace(path, text)
 		}
 	}
 	if err != nil {

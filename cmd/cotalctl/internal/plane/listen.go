@@ -15,9 +15,9 @@ import (
 	"golang.org/x/net/netutil"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 

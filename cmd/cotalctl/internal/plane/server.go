@@ -22,8 +22,8 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
 	"github.com/cotalctl/cotalctl/broker/services/drain"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/service"
@@ -47,7 +47,7 @@ type Config struct {
 	Lifetime time.Duration    // the lifetime of a bearer; 15 minutes if 0
 	Fit      space.FitRequest // how the servers are checked before anything is issued
 	Log      *slog.Logger
-	Buffer   *service.LogBuffer // the buffer that Log writes to, if any
+	Buffer   *daemon.LogBuffer // the buffer that Log writes to, if any
 
 	// For a process with many planes:
 	Pings   nats.Option   // overrides the ping interval of reconnecting connections

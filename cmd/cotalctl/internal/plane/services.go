@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/sorted"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -209,7 +210,7 @@ func (s *Server) storeFloors(context.Context, api.Done) (floors api.Floors, err 
 	if err != nil {
 		return floors, err
 	}
-	for _, r := range contract.Sorted(c.Resources) {
+	for _, r := range sorted.Values(c.Resources) {
 		if r.ID == "auth" { // no service reads it, and the plane checks it itself
 			continue
 		}
@@ -224,7 +225,7 @@ func (s *Server) storeFloors(context.Context, api.Done) (floors api.Floors, err 
 		}
 		floors.Streams = append(floors.Streams, floor)
 	}
-	for _, kind := range contract.Sorted(c.Kinds) {
+	for _, kind := range sorted.Values(c.Kinds) {
 		if kind.NeverDeleted {
 			floors.NeverDeleted = append(floors.NeverDeleted, placeholder.ReplaceAllString(kind.Key.Source, "*"))
 		}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services/manager"
 	"github.com/cotalctl/cotalctl/cotal/program"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -129,5 +129,5 @@ func (r *recorder) lastLine() string {
 	if text == "" || start == 0 && r.cut {
 		return ""
 	}
-	return fmt.Sprintf(", after %q", ep.Cut(contract.Redact(text[start:]), 200))
+	return fmt.Sprintf(", after %q", ep.Cut(problem.Redact(text[start:]), 200))
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/daemon"
 )
 
 // metrics has no label whose value a client can choose.
@@ -40,5 +40,5 @@ func (p *Process) Metrics() prometheus.Collector { return p.metrics.registry }
 
 // Endpoints serves /metrics, /healthz and /readyz. A standby copy reports ready too, so that a rolling update can proceed.
 func (p *Process) Endpoints() http.Handler {
-	return service.Probes(service.WithRuntime(p.metrics.registry), func() bool { return true }, p.Ready)
+	return daemon.Probes(daemon.WithRuntime(p.metrics.registry), func() bool { return true }, p.Ready)
 }

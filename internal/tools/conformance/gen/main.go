@@ -13,7 +13,7 @@ import (
 	"os"
 	"path"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 	"github.com/cotalctl/cotalctl/internal/tools/conformance"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -40,7 +40,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	default:
 		err = write(*root, *lock)
 	}
-	var found contract.Problems
+	var found problem.Problems
 	switch {
 	case errors.As(err, &found):
 		for _, p := range found {
@@ -176,7 +176,7 @@ func recheck(root, book, file string, stdout io.Writer) error {
 		n += len(diffs)
 	}
 	if n > 0 {
-		return contract.Problems{{What: fmt.Sprintf("%d sentences differ", n), Hint: "edit the data and the lock"}}
+		return problem.Problems{{What: fmt.Sprintf("%d sentences differ", n), Hint: "edit the data and the lock"}}
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package contract_test
+package problem_test
 
 import (
 	"strings"
@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 func TestRedact(t *testing.T) {
@@ -27,7 +27,7 @@ func TestRedact(t *testing.T) {
 		"metadata: a, b":                                       "metadata: a, b",
 		"user U" + strings.Repeat("A", 55) + " of nats://n1:1": "user U" + strings.Repeat("A", 55) + " of nats://n1:1",
 	} {
-		if diff := cmp.Diff(want, contract.Redact(text)); diff != "" {
+		if diff := cmp.Diff(want, problem.Redact(text)); diff != "" {
 			t.Error(diff)
 		}
 	}

@@ -1,4 +1,6 @@
-package contract
+// Package problem describes an error in a file that a user wrote: where it is, what is wrong, and what to do. It keeps secrets out of
+// such messages.
+package problem
 
 import (
 	"cmp"

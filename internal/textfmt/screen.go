@@ -1,4 +1,5 @@
-package answer
+// Package textfmt prepares text for people: it wraps, escapes and colors it, and words lists and counts.
+package textfmt
 
 import (
 	"fmt"
@@ -9,7 +10,7 @@ import (
 
 	"golang.org/x/text/width"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/problem"
 )
 
 // Style is an ANSI attribute. All styles are readable on both light and dark backgrounds.
@@ -98,7 +99,7 @@ func Columns(text string) (n int) {
 // Clean removes seeds and JWTs from a text, and escapes non-printable characters.
 func Clean(text string) string {
 	var b strings.Builder
-	for _, r := range contract.Redact(text) {
+	for _, r := range problem.Redact(text) {
 		if unicode.IsPrint(r) {
 			b.WriteRune(r)
 		} else {

@@ -1,6 +1,6 @@
 //go:build unix
 
-package fileowner
+package files
 
 import (
 	"errors"
@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// Keep gives a new file the owner and group of the old one.
-func Keep(f *os.File, old fs.FileInfo) error {
+// KeepOwner gives a new file the owner and group of the old one.
+func KeepOwner(f *os.File, old fs.FileInfo) error {
 	stat := old.Sys().(*syscall.Stat_t)
 	if stat.Nlink > 1 {
 		return errors.New("it has other hard links, which would keep the old text")

@@ -1,4 +1,4 @@
-package service
+package daemon
 
 import (
 	"io"
@@ -13,7 +13,7 @@ func TestLogBufferDropsAndCounts(t *testing.T) {
 		b := NewLogBuffer(writer)
 		const lines = 1 + bufferedLines + 5
 		for range lines {
-			must(b.Write([]byte("line\n")))
+			_, _ = b.Write([]byte("line\n"))
 			synctest.Wait()
 		}
 		if flushed := b.Close(time.Second); flushed || b.Dropped() != 5 {

@@ -1,4 +1,4 @@
-package describe
+package textfmt
 
 import (
 	"fmt"

@@ -1,4 +1,5 @@
-package trust
+// Package files writes files so that a kill leaves either the old content or the new, and checks that secret files are private.
+package files
 
 import (
 	"errors"
@@ -8,9 +9,11 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// File is one file for [ReplaceFiles].
+// File is one file for [ReplaceAll].
 type File struct {
 	Path   string
 	Data   []byte
@@ -20,8 +23,8 @@ type File struct {
 // syncers is the number of concurrent syncs. A file system commits them together.
 const syncers = 16
 
-// ReplaceFiles is [ReplaceFile] for many files, with one sync of each folder. It returns the error of each file.
-func ReplaceFiles(files []File) []error {
+// ReplaceAll is [Replace] for many files, with one sync of each folder. It returns the error of each file.
+func ReplaceAll(files []File) []error {
 	errs := make([]error, len(files))
 	var wait sync.WaitGroup
 	for first := range min(syncers, len(files)) {
@@ -47,7 +50,7 @@ func ReplaceFiles(files []File) []error {
 }
 
 func tempOf(path string) string {
-	return filepath.Join(filepath.Dir(path), tmpPrefix+filepath.Base(path)+tmpSuffix)
+	return filepath.Join(filepath.Dir(path), TmpPrefix+filepath.Base(path)+TmpSuffix)
 }
 
 func (f File) replace() error {
@@ -72,7 +75,7 @@ func notWritten(path string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return withHint(fmt.Errorf("write %s: %w", path, withoutPath(err)),
+	return exit.WithHint(fmt.Errorf("write %s: %w", path, WithoutPath(err)),
 		"the file is as it was; check free space and permissions, then run it again: it goes on from what is there")
 }
 
@@ -90,11 +93,11 @@ func Stage(path string, data []byte) error {
 
 // Leftover names the temporary file of path, if a killed run has left one that is private to this user.
 func Leftover(path string) (string, bool) {
-	return tempOf(path), checkKeyFile(tempOf(path)) == nil
+	return tempOf(path), CheckPrivateFile(tempOf(path)) == nil
 }
 
 func writeTo(path string, flags int, data []byte, sync bool) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|flags, fileMode)
+	f, err := os.OpenFile(path, os.O_WRONLY|flags, FileMode)
 	if err != nil {
 		return err
 	}
@@ -107,20 +110,20 @@ func writeTo(path string, flags int, data []byte, sync bool) error {
 	return errors.Join(err, f.Close())
 }
 
-// ReplaceFile atomically writes data to path with mode 0600, using a temporary file, a sync and a rename. On failure path is unchanged and
+// Replace atomically writes data to path with mode 0600, using a temporary file, a sync and a rename. On failure path is unchanged and
 // the temporary file is removed. The temporary name is fixed, so the next run removes anything that a killed run left there, seeds
 // included.
-func ReplaceFile(path string, data []byte) error {
+func Replace(path string, data []byte) error {
 	if err := (File{Path: path, Data: data}).replace(); err != nil {
 		return err
 	}
 	return SyncDir(filepath.Dir(path))
 }
 
-// CreateFile is ReplaceFile for a file that must not exist: if the path is taken, the error is an fs.ErrExist. Of several processes
+// Create is Replace for a file that must not exist: if the path is taken, the error is an fs.ErrExist. Of several processes
 // that create one path, one succeeds.
-func CreateFile(path string, data []byte) error {
-	tmp := filepath.Join(filepath.Dir(path), tmpPrefix+filepath.Base(path)+"."+strconv.Itoa(os.Getpid())+tmpSuffix)
+func Create(path string, data []byte) error {
+	tmp := filepath.Join(filepath.Dir(path), TmpPrefix+filepath.Base(path)+"."+strconv.Itoa(os.Getpid())+TmpSuffix)
 	_ = os.Remove(tmp) // left by a killed process with the same pid
 	defer os.Remove(tmp)
 	err := writeTo(tmp, os.O_CREATE|os.O_EXCL, data, true)
@@ -131,13 +134,13 @@ func CreateFile(path string, data []byte) error {
 	case errors.Is(err, fs.ErrExist):
 		return fmt.Errorf("%s: %w", path, fs.ErrExist)
 	case err != nil:
-		return withHint(fmt.Errorf("write %s: %w", path, withoutPath(err)), "check the folder, its permissions and its free space")
+		return exit.WithHint(fmt.Errorf("write %s: %w", path, WithoutPath(err)), "check the folder, its permissions and its free space")
 	}
 	return SyncDir(filepath.Dir(path))
 }
 
-// withoutPath strips the temporary file's path from an error.
-func withoutPath(err error) error {
+// WithoutPath strips the temporary file's path from an error.
+func WithoutPath(err error) error {
 	var pe *fs.PathError
 	if errors.As(err, &pe) {
 		return pe.Err

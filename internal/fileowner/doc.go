@@ -1,2 +1,0 @@
-// Package fileowner keeps the owner of a file that is replaced by a rename.
-package fileowner

@@ -1,0 +1,27 @@
+package files
+
+import (
+	"fmt"
+	"os"
+)
+
+// The modes of private folders and files.
+const (
+	DirMode  = 0o700
+	FileMode = 0o600
+)
+
+// TmpPrefix and TmpSuffix make one fixed temporary name per file, so a rerun after a kill overwrites it.
+const TmpPrefix, TmpSuffix = ".", ".tmp"
+
+// CheckPrivateFile is [CheckPrivate] for a path, which must be a regular file.
+func CheckPrivateFile(path string) error {
+	info, err := os.Lstat(path)
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() {
+		return fmt.Errorf("%s: got %s, want a regular file", path, info.Mode().Type())
+	}
+	return CheckPrivate(path, info)
+}

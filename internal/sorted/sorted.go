@@ -1,0 +1,23 @@
+// Package sorted reads maps in key order, so that no map order reaches an output.
+package sorted
+
+import "slices"
+
+// Values returns the values of m in key order, so that no map order reaches an output.
+func Values[V any](m map[string]V) []V {
+	out := make([]V, 0, len(m))
+	for _, k := range Keys(m) {
+		out = append(out, m[k])
+	}
+	return out
+}
+
+// Keys returns the keys of m in order.
+func Keys[V any](m map[string]V) []string {
+	keys := slices.Grow([]string(nil), len(m)) // one allocation, where slices.Sorted makes several
+	for k := range m {
+		keys = append(keys, k)
+	}
+	slices.Sort(keys)
+	return keys
+}
