@@ -11,7 +11,7 @@ export GOFLAGS     := $(shell $(GO) env GOFLAGS) -trimpath
 # As abspath, for one path that may have spaces.
 absolute = $(if $1,$(if $(filter /%,$(firstword $1)),,$(CURDIR)/)$1)
 
-PAGE := internal/report/testdata/browser
+PAGE := internal/tool/report/testdata/browser
 
 .DEFAULT_GOAL := build
 .PHONY: build tour test test-services test-long doctor-faults lint platforms release installed fuzz bench mutants demo interop clients browser fixtures drift api check clean
@@ -52,7 +52,7 @@ test-services:
 
 test-long:
 	$(GO) test -timeout 180m ./...
-	$(GO) test -timeout 60m ./internal/subject -run TestDecisionsAgainstBroker -long
+	$(GO) test -timeout 60m ./internal/nats/subject -run TestDecisionsAgainstBroker -long
 
 # Injects every fault of docs/doctor/faults.md into live clusters, in one process and as stock servers.
 doctor-faults:
@@ -65,7 +65,7 @@ lint:
 
 # Checks the types of every package for Windows and macOS.
 platforms:
-	$(GO) test -count=1 -vet=off ./internal/test/imports -run TestPlatforms
+	$(GO) test -count=1 -vet=off ./internal/dev/test/imports -run TestPlatforms
 
 # Every Fuzz target of the module for FUZZTIME each; it fails when it finds no target, or fuzzed nothing.
 fuzz:
@@ -74,9 +74,9 @@ fuzz:
 # Mints, compiles and provisions beside what they are made of, in one run; BENCH takes flags, such as BENCH='-d 1m'.
 # The doctor and apply are measured with the stock programs, which the other module has.
 bench: $(PAGE)/node_modules
-	$(GO) run ./internal/tools/bench -o docs/performance.md $(BENCH)
+	$(GO) run ./internal/dev/tools/bench -o docs/performance.md $(BENCH)
 	cd interop && $(GO) test -count=1 -run Timing -timing ../docs/performance.md .
-	$(GO) test -count=1 -vet=off ./internal/report -run TestTiming -node node -timing "$(CURDIR)/docs/performance.md"
+	$(GO) test -count=1 -vet=off ./internal/tool/report -run TestTiming -node node -timing "$(CURDIR)/docs/performance.md"
 	$(GO) test -count=1 -vet=off -timeout 40m ./cotal/bench -run Timing -timing "$(CURDIR)/docs/performance.md"
 	$(GO) test -count=1 -vet=off ./broker/aep/bench -run Timing -rounds 5 -timing "$(CURDIR)/docs/performance.md"
 	$(GO) test -count=1 -vet=off ./broker/cbqs/bench -run Timing -rounds 5 -timing "$(CURDIR)/docs/performance.md"
@@ -85,11 +85,11 @@ bench: $(PAGE)/node_modules
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
 # MUTANTS takes flags, such as MUTANTS='-class token-widened -v'.
 mutants:
-	$(GO) run ./internal/tools/mutants $(MUTANTS)
+	$(GO) run ./internal/dev/tools/mutants $(MUTANTS)
 
 # An archive for each platform and SHA256SUMS, in dist. RELEASE takes flags, such as RELEASE='-platforms host'.
 release:
-	$(GO) run ./internal/tools/release $(RELEASE)
+	$(GO) run ./internal/dev/tools/release $(RELEASE)
 
 # Installs HEAD in each way that the README names, and takes the first steps in an empty directory.
 installed:
@@ -112,10 +112,10 @@ interop: build
 # The ten programs of docs/learn/lines.md are learned and run again here too.
 # A lost broker is brought back from SeaweedFS; naming its program keeps that test from skipping.
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/bin/seaweedfs/bin/weed)
-JS := internal/test/clientcalls/testdata/js
+JS := internal/dev/test/clientcalls/testdata/js
 clients: $(JS)/node_modules browser
 	cd interop && $(GO) build -buildvcs=false -o bin/ github.com/nats-io/natscli/nats
-	$(GO) test -count=1 -vet=off ./internal/test/clientcalls -skip TestGoCalls -nats "$(CURDIR)/interop/bin/nats" -node node
+	$(GO) test -count=1 -vet=off ./internal/dev/test/clientcalls -skip TestGoCalls -nats "$(CURDIR)/interop/bin/nats" -node node
 	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run TestLearnedPolicy -nats "$(CURDIR)/interop/bin/nats" -node node
 	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run 'TestScripts/call_python$$'
 	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run TestSpaceLostBroker -weed "$(WEED)"
@@ -125,7 +125,7 @@ clients: $(JS)/node_modules browser
 # SHOTS=DIR also saves screenshots and PDFs of every size.
 browser: $(PAGE)/node_modules
 	cd $(PAGE) && npm run --silent lint
-	$(GO) test -count=1 -vet=off -v ./internal/report -run TestBrowser -node node -shots "$(call absolute,$(SHOTS))"
+	$(GO) test -count=1 -vet=off -v ./internal/tool/report -run TestBrowser -node node -shots "$(call absolute,$(SHOTS))"
 	cd broker/aep/page && export PATH="$(CURDIR)/$(PAGE)/node_modules/.bin:$$PATH" && tsc -p testdata/browser && eslint -c testdata/browser/eslint.config.js .
 	$(GO) test -count=1 -vet=off -v ./broker/aep/page -run TestBrowser -node node -shots "$(call absolute,$(SHOTS))"
 

@@ -7,11 +7,11 @@
 //
 // This package has the API (start in audit.go), waivers, baselines and the output formats. The checks and their messages are elsewhere:
 //
-//	internal/checks      the generic checks, codes A001 and up
-//	internal/invariants  the kinds of invariant that a contract may state
-//	internal/inventory   reads the files
-//	internal/holder      finds each user's profile, spaces and rows
-//	internal/deputy      computes what a user can make the server publish
+//	internal/core/audit/checks      the generic checks, codes A001 and up
+//	internal/core/audit/invariants  the kinds of invariant that a contract may state
+//	internal/core/audit/inventory   reads the files
+//	internal/core/audit/grantee     finds each user's profile, spaces and rows
+//	internal/core/audit/deputy      computes what a user can make the server publish
 package audit
 
 import (
@@ -19,11 +19,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/holder"
-	"github.com/cotalctl/cotalctl/internal/inventory"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -73,7 +73,7 @@ func Paths(cfg Config, paths []string) (*Report, error) {
 func (r *run) chooseContract(estate *inventory.Estate) (_ *run, err error) {
 	cfg, name := r.cfg, r.Contract.Name
 	evidence := problem.Redact(r.Contract.Evidence(estate))
-	if stated := holder.StatedContract(estate); stated != name && slices.Contains(matrix.EmbeddedNames(), stated) {
+	if stated := grantee.StatedContract(estate); stated != name && slices.Contains(matrix.EmbeddedNames(), stated) {
 		name, evidence, cfg.Topology = stated, "the credentials state it", ""
 		if cfg.Contract, err = matrix.Embedded(stated); err != nil {
 			return nil, err
@@ -111,7 +111,7 @@ func Contract(cfg Config) (*Report, error) {
 	}
 	r.report.whole = true
 	r.addHits(noOwner, r.declared())
-	var samples []*holder.Holder
+	var samples []*grantee.Holder
 	for _, profile := range sorted.Values(cfg.Contract.Profiles) {
 		if profile.Builtin && cfg.Contract.Policy { // the author of a policy cannot change a built-in profile
 			continue
@@ -120,7 +120,7 @@ func Contract(cfg Config) (*Report, error) {
 			for u, h := range r.Contract.Samples(profile, n) {
 				o := r.ownerOf(u, h)
 				o.repeat, samples = n > 0, append(samples, h)
-				r.record(o, u, r.judge(h), holder.Mask{})
+				r.record(o, u, r.judge(h), grantee.Mask{})
 			}
 		}
 	}

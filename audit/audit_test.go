@@ -14,8 +14,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
 )
 
 func TestContract(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 func baselineText(t *testing.T, r *Report, file string) *Baseline {

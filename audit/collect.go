@@ -6,19 +6,19 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/deputy"
-	"github.com/cotalctl/cotalctl/internal/holder"
-	"github.com/cotalctl/cotalctl/internal/inventory"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // owner is the user, account, operator or server that findings are about.
 type owner struct {
 	inventory.Origin
-	holder         *holder.Holder // nil unless the owner is a user
-	label, account string         // a user's bare name, and the name of its account
+	holder         *grantee.Holder // nil unless the owner is a user
+	label, account string          // a user's bare name, and the name of its account
 	places         map[subject.Grant]problem.Pos
 	profile        string
 	identity       string // identifies the owner in baselines, even after a key change
@@ -31,8 +31,8 @@ type owner struct {
 	abridged           bool   // the report omits consequences of the owner's findings
 }
 
-func (r *run) ownerOf(u *inventory.User, h *holder.Holder) *owner {
-	o := &owner{Origin: u.Origin, holder: h, places: u.Places, profile: h.ProfileName(), system: h.System, sample: h.Source == holder.Sample}
+func (r *run) ownerOf(u *inventory.User, h *grantee.Holder) *owner {
+	o := &owner{Origin: u.Origin, holder: h, places: u.Places, profile: h.ProfileName(), system: h.System, sample: h.Source == grantee.Sample}
 	o.Name = r.Contract.NameOf(u)
 	if u.Account != nil && u.Account.Label != "$G" {
 		o.label, o.account = o.show(strings.TrimSuffix(o.Name, " (account "+u.Account.Label+")")), o.show(u.Account.Label)
@@ -47,7 +47,7 @@ func (r *run) ownerOf(u *inventory.User, h *holder.Holder) *owner {
 func (o *owner) show(text string) string { return problem.Redact(o.Server.Hide(text)) }
 
 // newFinding converts a hit to a finding. h is the holder of the hit's grant, or nil.
-func newFinding(h *holder.Holder, hit checks.Hit) Finding {
+func newFinding(h *grantee.Holder, hit checks.Hit) Finding {
 	f := Finding{Code: hit.Code, Cause: hit.Code, Severity: hit.Severity, Subject: hit.Subject, Entry: hit.Grant.String(), Dir: hit.Grant.Dir.String(),
 		Rows: hit.Rows, Cite: hit.Cite, Message: hit.Says, Witness: hit.Witness, File: hit.At.File, Line: hit.At.Line, Hint: hit.Fix,
 		grant: hit.Grant, was: hit.Was, headline: hit.Headline, brief: hit.Brief,
@@ -62,14 +62,14 @@ func newFinding(h *holder.Holder, hit checks.Hit) Finding {
 
 // findings collects findings and drops duplicates.
 type findings struct {
-	of           *holder.Contract // nil without a contract
+	of           *grantee.Contract // nil without a contract
 	list         []*Finding
 	seen         map[findingKey]*Finding
 	consequences int // how many consequences of A001 and A004 are listed so far
 	omitted      int
 }
 
-func newFindings(c *holder.Contract) findings {
+func newFindings(c *grantee.Contract) findings {
 	return findings{of: c, seen: map[findingKey]*Finding{}}
 }
 
@@ -84,7 +84,7 @@ type findingKey struct {
 const maxConsequences = 20_000
 
 // addVerdict reports the findings of a permission set for one of its holders.
-func (l *findings) addVerdict(o *owner, v *verdict, mask holder.Mask) {
+func (l *findings) addVerdict(o *owner, v *verdict, mask grantee.Mask) {
 	o.everything, o.follows = v.everything, v.follows
 	full := l.consequences >= maxConsequences
 	for i := range v.findings {
@@ -112,7 +112,7 @@ func declaredKey(o *owner, f *Finding) findingKey {
 	return findingKey{code: f.Code, subject: o.profile, about: strings.Join(f.Rows, " ") + " " + f.declaredBy + strings.Join(f.residuals, " "), line: -1}
 }
 
-func unmasked(f Finding, mask holder.Mask) Finding {
+func unmasked(f Finding, mask grantee.Mask) Finding {
 	f.edit(mask.Undo)
 	f.grant.Pattern, f.grant.Queue = subject.Pattern(mask.Undo(string(f.grant.Pattern))), mask.Undo(f.grant.Queue)
 	f.denies = slices.Clone(f.denies)

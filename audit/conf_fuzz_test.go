@@ -20,7 +20,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
-	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
 )
 
 // seedText matches an nkey seed.
@@ -222,8 +222,8 @@ func judgedClaims(cfg audit.Config, claims []byte) (*audit.Report, error) {
 
 // confSeeds returns the configurations from the testdata of other packages, as fuzz seeds.
 func confSeeds(t testing.TB) (texts []string) {
-	for _, pattern := range []string{"checks/testdata/cases/*", "checks/testdata/examples/A0[69]*", "checks/testdata/configmap.yaml",
-		"natsconf/testdata/*.conf"} {
+	const checks = "core/audit/checks/testdata/"
+	for _, pattern := range []string{checks + "cases/*", checks + "examples/A0[69]*", checks + "configmap.yaml", "nats/natsconf/testdata/*.conf"} {
 		for _, path := range must(filepath.Glob("../internal/" + pattern))(t) {
 			between := `(?m)^-- .* --\n`
 			if filepath.Ext(path) == ".txt" {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
 )
 
 // A user is linked to the account that a configuration preloads, and that account to the configuration's operator. The operator may be

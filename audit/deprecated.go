@@ -1,6 +1,6 @@
 package audit
 
-import "github.com/cotalctl/cotalctl/internal/subject"
+import "github.com/cotalctl/cotalctl/internal/nats/subject"
 
 // Principal is one credential or compiled set.
 //

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/deputy"
-	"github.com/cotalctl/cotalctl/internal/holder"
-	"github.com/cotalctl/cotalctl/internal/inventory"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 )
 
 // Deputy is one class of messages that a user can make the server publish on subjects that the user has no grant for. This is possible
@@ -53,13 +53,13 @@ func SetDeputies(cfg Config, set *compile.PermissionSet) ([]Deputy, error) {
 		return nil, err
 	}
 	u := inventory.Compiled(set)
-	h := holder.New(r.Contract, u)
+	h := grantee.New(r.Contract, u)
 	r.deputies.add(r.ownerOf(u, h), deputiesOf(h))
 	return r.deputies.sorted(), r.Contract.Problems.Err()
 }
 
 // deputiesOf returns one Deputy for each account and class of a holder.
-func deputiesOf(h *holder.Holder) []Deputy {
+func deputiesOf(h *grantee.Holder) []Deputy {
 	table, seen := deputyTable{}, map[*deputy.Reach]Deputy{}
 	for _, space := range h.DeputySpaces() {
 		for _, p := range h.DeputyPowers(space) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
 )
 
 // Every row declares exactly the deputy powers that it gives, in its residuals.

@@ -3,9 +3,9 @@ package audit
 import (
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/holder"
-	"github.com/cotalctl/cotalctl/internal/invariants"
-	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/invariants"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 )
 
 // Helpers and unexported state for package audit_test.
@@ -28,7 +28,7 @@ func (b Baseline) MovedTo(dir string) *Baseline {
 }
 
 // BytesWithCaches is like Bytes, but also returns the run's per-space caches.
-func BytesWithCaches(cfg Config, data []byte) (*Report, map[string]*invariants.Rules, *holder.Contract, error) {
+func BytesWithCaches(cfg Config, data []byte) (*Report, map[string]*invariants.Rules, *grantee.Contract, error) {
 	r, err := newRun(cfg)
 	if err != nil {
 		return nil, nil, nil, err

@@ -9,12 +9,12 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/holder"
-	"github.com/cotalctl/cotalctl/internal/inventory"
-	"github.com/cotalctl/cotalctl/internal/lazy"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // userKey matches a user's public key, which changes each time a credential is minted.
@@ -121,7 +121,7 @@ func stableIdentity(u *inventory.User, profile *contract.Profile) string {
 		param := func(p *contract.Param) bool {
 			return p.Name == name && (p.IsUserKey || p.Default != contract.DefaultUserKey)
 		}
-		if profile == nil || name == holder.ProfileTag || name == compile.SpaceParam || slices.ContainsFunc(profile.Params, param) {
+		if profile == nil || name == grantee.ProfileTag || name == compile.SpaceParam || slices.ContainsFunc(profile.Params, param) {
 			tags = append(tags, name+":"+value)
 		}
 	}
@@ -130,7 +130,7 @@ func stableIdentity(u *inventory.User, profile *contract.Profile) string {
 }
 
 // limitingDenies returns the denies that overlap a grant. If the grant has both directions, each deny is prefixed with its direction.
-func limitingDenies(h *holder.Holder, g subject.Grant) (denies []subject.Pattern) {
+func limitingDenies(h *grantee.Holder, g subject.Grant) (denies []subject.Pattern) {
 	if g.Dir != 0 {
 		return h.Denied(g)
 	}

@@ -6,13 +6,13 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/deputy"
-	"github.com/cotalctl/cotalctl/internal/holder"
-	"github.com/cotalctl/cotalctl/internal/invariants"
-	"github.com/cotalctl/cotalctl/internal/inventory"
-	"github.com/cotalctl/cotalctl/internal/sorted"
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/invariants"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Study has the data about one invariant for the reference page of a contract.
@@ -50,7 +50,7 @@ func Studies(cfg Config) ([]Study, error) {
 		if err != nil {
 			return nil, err
 		}
-		var samples []*holder.Holder
+		var samples []*grantee.Holder
 		for _, profile := range sorted.Values(cfg.Contract.Profiles) {
 			for _, h := range r.Contract.Samples(profile, 0) {
 				samples = append(samples, h)
@@ -76,7 +76,7 @@ func Studies(cfg Config) ([]Study, error) {
 }
 
 // addReachingRows adds, by profile, the rows whose entries reach the subjects of a rule.
-func addReachingRows(rows map[string][]string, rule *invariants.Rule, samples []*holder.Holder) {
+func addReachingRows(rows map[string][]string, rule *invariants.Rule, samples []*grantee.Holder) {
 	for _, h := range samples {
 		if !rule.Binds(h) && !slices.Contains(rule.By, h.Profile.Name) {
 			continue
@@ -92,7 +92,7 @@ func addReachingRows(rows map[string][]string, rule *invariants.Rule, samples []
 }
 
 // example builds a violation of the only rule in rules. It grants the rule's subjects to one profile after another until the rule fires.
-func (r *run) example(rules *invariants.Rules, samples []*holder.Holder) *Example {
+func (r *run) example(rules *invariants.Rules, samples []*grantee.Holder) *Example {
 	rule := rules.All[0]
 	if rule.Kind == KindDisjoint {
 		return nil
@@ -103,7 +103,7 @@ func (r *run) example(rules *invariants.Rules, samples []*holder.Holder) *Exampl
 			u := inventory.Compiled(&compile.PermissionSet{Profile: sample.Profile.Name, Space: rules.Name,
 				Pub: compile.List{Mode: compile.ModeNone}, Sub: compile.List{Mode: compile.ModeNone}})
 			*u.May.List(f.Dir) = subject.List{Allow: []subject.Entry{{Pattern: expandTail(f.Pattern, rule.Tokens)}}}
-			h, list := r.Contract.OfScope(holder.Sample, u, nil, sample.Identity), newFindings(r.Contract)
+			h, list := r.Contract.OfScope(grantee.Sample, u, nil, sample.Identity), newFindings(r.Contract)
 			if list.addHits(r.ownerOf(u, h), rules.Run(h)); len(list.list) > 0 && list.list[0].Entry != "" {
 				return &Example{u.Name, f.Dir.Verb(), list.finish(nil)[0]}
 			}
@@ -114,15 +114,15 @@ func (r *run) example(rules *invariants.Rules, samples []*holder.Holder) *Exampl
 
 // exampleHolders returns one sample of each profile that a rule applies to. Profiles that have all of the rule's parameters come first,
 // because a wrong value makes a better example than a missing one. Within that order the least trusted come first.
-func exampleHolders(rule *invariants.Rule, samples []*holder.Holder) []*holder.Holder {
-	list := slices.CompactFunc(slices.Clone(samples), func(a, b *holder.Holder) bool { return a.Profile == b.Profile })
-	list = slices.DeleteFunc(list, func(h *holder.Holder) bool { return !rule.Binds(h) || slices.Contains(rule.By, h.Profile.Name) })
+func exampleHolders(rule *invariants.Rule, samples []*grantee.Holder) []*grantee.Holder {
+	list := slices.CompactFunc(slices.Clone(samples), func(a, b *grantee.Holder) bool { return a.Profile == b.Profile })
+	list = slices.DeleteFunc(list, func(h *grantee.Holder) bool { return !rule.Binds(h) || slices.Contains(rule.By, h.Profile.Name) })
 	trust := []string{contract.TrustUntrusted, contract.TrustSinglePurpose, contract.TrustProvisioning, contract.TrustSystem, contract.TrustSealed}
-	order := func(h *holder.Holder) int {
+	order := func(h *grantee.Holder) int {
 		lacks := slices.ContainsFunc(slices.Collect(maps.Values(rule.Tokens)), func(param string) bool { return h.Identity[param] == "" })
 		return oneIf(lacks)*len(trust) + slices.Index(trust, h.Trust())
 	}
-	slices.SortStableFunc(list, func(a, b *holder.Holder) int { return order(a) - order(b) })
+	slices.SortStableFunc(list, func(a, b *grantee.Holder) int { return order(a) - order(b) })
 	return list
 }
 

@@ -13,13 +13,13 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/holder"
-	"github.com/cotalctl/cotalctl/internal/inventory"
-	"github.com/cotalctl/cotalctl/internal/mint"
-	"github.com/cotalctl/cotalctl/internal/sorted"
-	"github.com/cotalctl/cotalctl/internal/source"
-	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -191,7 +191,7 @@ func TestMintedCredentials(t *testing.T) {
 			data := m.mint(t, one)
 			r, err := audit.Bytes(m.cfg, "x.creds", data)
 			Must(t, err)
-			h := holder.New(placed, inventory.ReadBytes("x.creds", data).Users[0])
+			h := grantee.New(placed, inventory.ReadBytes("x.creds", data).Users[0])
 			h.Join()
 			for _, f := range r.Findings {
 				if f.Severity != audit.Note {

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 )
 
 // The output formats. Each has a file output_NAME.go, a case in [Report.Write], and its name in the flag -o of cmd/cotalctl/audit.go.

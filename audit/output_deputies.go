@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/deputy"
-	"github.com/cotalctl/cotalctl/internal/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 )
 
 // WriteDeputies writes the whole table of deputies: the stores of each account, then every holder with its classes of messages.

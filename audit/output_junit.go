@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/junit"
+	"github.com/cotalctl/cotalctl/internal/base/junit"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 )
 
 // junitInput names the suite for input that could not be audited.

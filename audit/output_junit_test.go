@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/junit/junittest"
+	"github.com/cotalctl/cotalctl/internal/base/junit/junittest"
 )
 
 func junitOf(t *testing.T, r *Report, failOn string) *junittest.Element {

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/deputy"
-	"github.com/cotalctl/cotalctl/internal/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 )
 
 // Limits of the text report. With Render.Verbose only textWidth applies.

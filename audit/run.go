@@ -4,13 +4,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/deputy"
-	"github.com/cotalctl/cotalctl/internal/holder"
-	"github.com/cotalctl/cotalctl/internal/invariants"
-	"github.com/cotalctl/cotalctl/internal/inventory"
-	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/invariants"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // run is the state of one audit. It passes the input to the checks and invariants, and collects their hits.
@@ -20,7 +20,7 @@ type run struct {
 	cfg      Config
 	report   Report
 	rules    map[string]*invariants.Rules // keyed by space
-	verdicts map[holder.Class]*verdict
+	verdicts map[grantee.Class]*verdict
 	profiles map[string]bool // the profiles that were judged
 	deputies deputyTable
 	ruler    *ruleRun // nil without Config.Rules
@@ -28,9 +28,9 @@ type run struct {
 
 func newRun(cfg Config) (r *run, err error) {
 	r = &run{Context: checks.Context{Now: cfg.Now, ControlLine: cfg.ControlLine, Dropped: cfg.Unnamed}, cfg: cfg,
-		rules: map[string]*invariants.Rules{}, verdicts: map[holder.Class]*verdict{}, profiles: map[string]bool{}, deputies: deputyTable{}}
+		rules: map[string]*invariants.Rules{}, verdicts: map[grantee.Class]*verdict{}, profiles: map[string]bool{}, deputies: deputyTable{}}
 	if cfg.Contract != nil {
-		if r.Contract, err = holder.NewContract(cfg.Contract, cfg.Topology, cfg.Space); err != nil {
+		if r.Contract, err = grantee.NewContract(cfg.Contract, cfg.Topology, cfg.Space); err != nil {
 			return nil, err
 		}
 	}
@@ -76,10 +76,10 @@ func (r *run) estate(e *inventory.Estate) (*Report, error) {
 func (r *run) defaults(a *inventory.Account) {
 	u := &inventory.User{Origin: a.Origin, May: a.Defaults}
 	u.Name += " default permissions"
-	h := holder.New(r.Contract, u)
-	h.Source = holder.Defaults
+	h := grantee.New(r.Contract, u)
+	h.Source = grantee.Defaults
 	r.report.Checked.Entries += h.Len()
-	r.addVerdict(r.ownerOf(u, h), r.judge(h), holder.Mask{})
+	r.addVerdict(r.ownerOf(u, h), r.judge(h), grantee.Mask{})
 }
 
 // maxVerdicts limits the size of the verdict cache.
@@ -87,7 +87,7 @@ const maxVerdicts = 1024
 
 // user audits one user. It reuses the verdict of an earlier user whose permissions differ only in the user's own names.
 func (r *run) user(u *inventory.User) {
-	h := holder.New(r.Contract, u)
+	h := grantee.New(r.Contract, u)
 	mask, class := h.Mask(u)
 	v := r.verdicts[class]
 	if h.Callout { // a callout service is judged differently, so bypass the cache
@@ -115,7 +115,7 @@ type verdict struct {
 }
 
 // judge runs the checks and invariants on one permission set.
-func (r *run) judge(h *holder.Holder) *verdict {
+func (r *run) judge(h *grantee.Holder) *verdict {
 	r.report.sets++
 	h.Join()
 	v := &verdict{}
@@ -136,7 +136,7 @@ func (r *run) judge(h *holder.Holder) *verdict {
 	return v
 }
 
-func (r *run) violations(h *holder.Holder) (hits []checks.Hit) {
+func (r *run) violations(h *grantee.Holder) (hits []checks.Hit) {
 	for _, space := range h.Spaces {
 		if h.InDataPath() {
 			hits = append(hits, r.rulesOf(space).Run(h)...)
@@ -146,7 +146,7 @@ func (r *run) violations(h *holder.Holder) (hits []checks.Hit) {
 }
 
 // record reports a verdict for one user, and runs the invariants and rules that depend on the individual user.
-func (r *run) record(o *owner, u *inventory.User, v *verdict, mask holder.Mask) {
+func (r *run) record(o *owner, u *inventory.User, v *verdict, mask grantee.Mask) {
 	h := o.holder
 	r.report.Checked.Entries += h.Len()
 	if h.Profile != nil {
@@ -171,7 +171,7 @@ func (r *run) declared() []checks.Hit {
 
 func (r *run) rulesOf(space string) *invariants.Rules {
 	if r.rules[space] == nil {
-		if len(r.rules) >= holder.MaxCachedSpaces {
+		if len(r.rules) >= grantee.MaxCachedSpaces {
 			clear(r.rules)
 		}
 		r.rules[space] = invariants.Resolve(r.Contract, space, r.Contract.Invariants...)

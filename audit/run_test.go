@@ -9,8 +9,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/holder"
-	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
 )
 
 // Only the invariants of the audited topology are counted.
@@ -60,8 +60,8 @@ func TestSpacesAreForgotten(t *testing.T) {
 		t.Errorf("got %d sets judged, want %d", r.Checked.Files, sets)
 	}
 	spaces := reflect.ValueOf(placed).Elem().FieldByName("spaces").Len()
-	if max(len(rules), spaces) > holder.MaxCachedSpaces {
-		t.Errorf("%d rule sets and %d spaces are kept, want at most %d", len(rules), spaces, holder.MaxCachedSpaces)
+	if max(len(rules), spaces) > grantee.MaxCachedSpaces {
+		t.Errorf("%d rule sets and %d spaces are kept, want at most %d", len(rules), spaces, grantee.MaxCachedSpaces)
 	}
 	if got := int64(after.HeapAlloc) - int64(before.HeapAlloc); got > 256<<20 {
 		t.Errorf("%d MB are kept, want at most 256", got>>20)

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
 )
 
 func TestSeedInFileNamesAndTags(t *testing.T) {

@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/holder"
-	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // Judge runs every check on compiled sets, one at a time. Mutation tests use it. It is not safe for concurrent use.
@@ -25,7 +25,7 @@ type Holder struct {
 
 // NewHolder returns the holder of a profile with the parameters of a scope.
 func NewHolder(scope *compile.Scope, profile *contract.Profile) Holder {
-	return Holder{profile, holder.IdentityOf(scope, profile), scope}
+	return Holder{profile, grantee.IdentityOf(scope, profile), scope}
 }
 
 // NewJudge resolves the invariants of a contract once for all sets.
@@ -40,14 +40,14 @@ func NewJudge(cfg Config) (*Judge, error) {
 
 // Set returns the errors that the audit of a contract would find in one set.
 func (j *Judge) Set(h Holder, set *compile.PermissionSet) (found []Finding, err error) {
-	source := holder.Compiled
+	source := grantee.Compiled
 	if h.profile != nil {
 		if j.scopes[h.scope] == nil {
 			if j.scopes[h.scope], err = h.scope.Fork(); err != nil {
 				return nil, err
 			}
 		}
-		source, h.scope = holder.Sample, j.scopes[h.scope]
+		source, h.scope = grantee.Sample, j.scopes[h.scope]
 	}
 	o := j.run.ownerOfSet(source, h, set)
 	return j.run.errors(o, append(checks.RunSet(o.holder), j.run.violations(o.holder)...))
@@ -80,12 +80,12 @@ func (r *run) violationsOfSet(scope *compile.Scope, profile *contract.Profile, s
 	if h.scope, err = scope.Fork(); err != nil { // a parameter that only an invariant reads must not count as used
 		return nil, err
 	}
-	o := r.ownerOfSet(holder.Compiled, h, set)
+	o := r.ownerOfSet(grantee.Compiled, h, set)
 	return r.errors(o, r.violations(o.holder))
 }
 
 // ownerOfSet returns the owner of a set. It uses the profile of h, not the profile that the set names.
-func (r *run) ownerOfSet(source holder.Source, h Holder, set *compile.PermissionSet) *owner {
+func (r *run) ownerOfSet(source grantee.Source, h Holder, set *compile.PermissionSet) *owner {
 	u := inventory.Compiled(new(*set))
 	if u.Set.Profile = ""; h.profile != nil {
 		u.Set.Profile = h.profile.Name

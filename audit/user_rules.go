@@ -7,12 +7,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/holder"
-	"github.com/cotalctl/cotalctl/internal/inventory"
-	"github.com/cotalctl/cotalctl/internal/lazy"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Ruler runs the user's own rules, such as those of a policy engine.
@@ -108,7 +108,7 @@ func (r *ruleRun) queue(o *owner, u *inventory.User) {
 	joined.holder = new(*o.holder)
 	joined.holder.Join()
 	r.describe(&joined, u)
-	if r.batch = append(r.batch, &joined); len(r.batch) == ruleBatch || len(r.input.Spaces) >= holder.MaxCachedSpaces {
+	if r.batch = append(r.batch, &joined); len(r.batch) == ruleBatch || len(r.input.Spaces) >= grantee.MaxCachedSpaces {
 		r.flush()
 	}
 }
@@ -119,7 +119,7 @@ func (r *ruleRun) flush() {
 	}
 	found, err := r.cfg.Rules.Judge(r.input)
 	if err != nil {
-		found, r.report.problems = nil, append(r.report.problems, holder.Problems(err)...)
+		found, r.report.problems = nil, append(r.report.problems, grantee.Problems(err)...)
 	}
 	for _, f := range found {
 		if fault := r.addFinding(f); fault != "" {

@@ -5,7 +5,7 @@ import (
 	"io"
 	"reflect"
 
-	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
 // Collector is a [Ruler] that records its input, so that authors of rules can print it.

@@ -7,7 +7,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
 )
 
 // The printed input contains no seed and no password of a configuration, in any field.

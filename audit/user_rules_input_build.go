@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/holder"
-	"github.com/cotalctl/cotalctl/internal/invariants"
-	"github.com/cotalctl/cotalctl/internal/inventory"
-	"github.com/cotalctl/cotalctl/internal/sorted"
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/invariants"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 func (r *ruleRun) newInput() *Input {
@@ -25,7 +25,7 @@ func (r *ruleRun) newInput() *Input {
 	return in
 }
 
-func describeContract(c *holder.Contract) *InputContract {
+func describeContract(c *grantee.Contract) *InputContract {
 	out := &InputContract{Accounts: []string{}, Profiles: []InputProfile{}, Rows: []InputRow{}, Residuals: []InputResidual{}}
 	if c == nil {
 		return out
@@ -54,7 +54,7 @@ func describeContract(c *holder.Contract) *InputContract {
 	return out
 }
 
-func describeSpace(c *holder.Contract, rules *invariants.Rules) *InputSpace {
+func describeSpace(c *grantee.Contract, rules *invariants.Rules) *InputSpace {
 	out := &InputSpace{Name: rules.Name, Resources: []InputResource{}, Invariants: []InputInvariant{}}
 	for _, r := range rules.All {
 		out.Invariants = append(out.Invariants, describeRule(r))
@@ -95,7 +95,7 @@ func (r *ruleRun) describe(o *owner, u *inventory.User) {
 	p := InputPrincipal{shown: o.Server.Hide, ID: len(r.batch), Name: o.Name, File: o.At.File, Profile: o.profile, Trust: h.Trust(),
 		Spaces: []InputMember{}, Unnamed: h.Fresh(), Pub: describeDirection(h, subject.Pub), Sub: describeDirection(h, subject.Sub)}
 	if nonce := h.Nonce(); nonce != "" {
-		p.Inbox = holder.OwnInbox + nonce
+		p.Inbox = grantee.OwnInbox + nonce
 	}
 	switch {
 	case u.JWT != nil:
@@ -114,7 +114,7 @@ func (r *ruleRun) describe(o *owner, u *inventory.User) {
 	r.input.Principals = append(r.input.Principals, p)
 }
 
-func describeDirection(h *holder.Holder, dir subject.Dir) InputDirection {
+func describeDirection(h *grantee.Holder, dir subject.Dir) InputDirection {
 	out := InputDirection{h.List(dir).Open(), []InputEntry{}, []InputEntry{}}
 	for g := range h.Written() {
 		if e := (InputEntry{string(g.Pattern), g.Queue, g.String(), nonNil(h.Rows[g])}); g.Dir == dir && g.Deny {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // waiver is a waiver of the contract, with its row if it has one.

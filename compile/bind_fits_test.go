@@ -3,7 +3,7 @@ package compile
 import (
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Close adds a closing deny for each subscribe allow that ends in "*". The server lets such an allow admit every deeper subject too

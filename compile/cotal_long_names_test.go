@@ -10,9 +10,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/sorted"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // maxBrokerName is the server's limit on stream and consumer names (JSMaxNameLen).

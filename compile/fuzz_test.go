@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/sorted"
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 var hostile = []string{"*", ">", "a.b", "", " ", "a b", "local", "u_aaaaaaaaaaaaaaaaaaaaaaaaaa", "{owner}", "a\x00", "a\u00a0b", "$JS", "..", "team.>", "team.*", "=", "\xff"}

@@ -3,8 +3,8 @@ package compile
 import (
 	"math/bits"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Hole is a placeholder for a value that is not known when a template is evaluated.

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // TestWiderIsNoRow checks that an entry widened by a wildcard is attributed to no row, unless the row's grammar admits that wildcard.

@@ -1,8 +1,8 @@
 package compile
 
 import (
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // readVerbs are the API verbs that only read, and touch no consumer or configuration.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // Accounts returns the accounts in which a profile has rows of its own: its home account first, the rest sorted. It ignores the rows'

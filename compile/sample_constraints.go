@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // agree adjusts sampled parameters to the constraints between them. A list declared within a field of another list gets that field's texts,

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // SampleText returns a short text that fits a grammar, or one segment for a dotted grammar. It is deterministic, and different n give

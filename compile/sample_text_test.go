@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // TestLongestText checks that the text fits its grammar and has the maximum length.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // Scope gives values to the placeholders of a contract's templates, for one holder of a profile or for a space alone. It is not safe for

@@ -3,8 +3,8 @@ package compile
 import (
 	"encoding/json"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // Node evaluates a JSON value with templates. A string that is exactly one placeholder takes the placeholder's own type (a list,

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // openKey returns the wildcards for a placeholder in a kind's key that the row leaves unbound. A name derived from several tokens gets as

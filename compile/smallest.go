@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // jwtOverhead is an upper bound for the bytes of a JWT outside its permission lists: header, signature, claims and tags.

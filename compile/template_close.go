@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // close is [Close] for templates. Each closing deny must be safe for every value that the users' tags can have.

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // TagRule describes the valid values of a tag. A template limits only the form of a user's permissions; the tags decide whose subjects they

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
 // TestGrantsNothing checks the hint for a record that grants nothing: it names the conditions of the nearest rows. Each case has a

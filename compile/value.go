@@ -3,8 +3,8 @@ package compile
 import (
 	"strconv"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // value is a bound parameter, field, list element, resource or collection member. A nil *value is absent.

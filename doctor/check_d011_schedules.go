@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
 const (
@@ -31,7 +31,7 @@ func judgeSchedules(j *judging) []Result {
 	})
 }
 
-func (j *judging) scheduled(h *seenAccount, d shape.Stream) []Result {
+func (j *judging) scheduled(h *seenAccount, d resources.Stream) []Result {
 	row := Result{Object: "stream " + d.Name, Status: Skip}
 	s := h.streams[d.Name]
 	if s == nil {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // judgeAccountClaims (D023) fails if an account allows more than is declared.

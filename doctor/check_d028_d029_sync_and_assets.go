@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // judgeSync (D028) checks that a server syncs each message to disk before it acknowledges it. A server that syncs periodically loses acknowledged

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
 // provisioner returns the command that creates and updates the declared streams.
@@ -61,7 +61,7 @@ func judgeSettings(j *judging) []Result {
 				f.rows = append(f.rows, r)
 			}
 			for _, c := range s.copies {
-				changes := shape.Diff(c.Config, actual.Config)
+				changes := resources.Diff(c.Config, actual.Config)
 				if c.server == server || len(changes) == 0 {
 					continue
 				}
@@ -85,21 +85,21 @@ func on(server string) string {
 }
 
 // drift returns a failing row if a stream's settings differ from its declaration.
-func (j *judging) drift(d shape.Stream, actual shape.Config) (Result, bool) {
-	changes := slices.DeleteFunc(j.expect.Shape.StreamDiff(d, actual), func(c shape.Change) bool { return c.Field == schedules && c.New == true })
+func (j *judging) drift(d resources.Stream, actual resources.Config) (Result, bool) {
+	changes := slices.DeleteFunc(j.expect.Shape.StreamDiff(d, actual), func(c resources.Change) bool { return c.Field == schedules && c.New == true })
 	if len(changes) == 0 {
 		return Result{}, false
 	}
 	r := Result{Object: "stream " + d.Name, Status: Fail, Got: texts(changes, d.Protect),
 		Hint: "find out who changed it; " + j.provisioner() + " --plan shows the same difference, and without --plan it is changed back"}
-	if slices.ContainsFunc(changes, shape.Irreversible) {
+	if slices.ContainsFunc(changes, resources.Irreversible) {
 		r.Hint = "the broker refuses to change this back: find out who changed it, save its messages, and provision it again"
 	}
 	return r, true
 }
 
 // texts formats changes and marks those of protected settings.
-func texts(changes []shape.Change, protected []string) string {
+func texts(changes []resources.Change, protected []string) string {
 	var out []string
 	for _, c := range changes {
 		text := c.String()

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
 // Limits for a healthy replica. A busy replica always lags by a few operations, and a restarted one catches up. A stuck one falls further
@@ -68,7 +68,7 @@ func (h *seenAccount) replicas(s *seenStream) (state groupState, leader string) 
 	if st == nil {
 		return h.leaderless(s), ""
 	}
-	return h.group(st.Group, shape.Number(st.Config["num_replicas"])), leader
+	return h.group(st.Group, resources.Number(st.Config["num_replicas"])), leader
 }
 
 // leaderless returns the state of a stream that no server claims to lead.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
 // judgeUndeclared (D033) reports streams in the space's accounts that the contract does not declare.
@@ -35,7 +35,7 @@ func judgeUndeclared(j *judging) []Result {
 func captures(s *Stream) string {
 	for _, field := range []string{"mirror", "sources"} {
 		if v := s.Config[field]; v != nil {
-			return (shape.Change{Field: field, New: v}).String()
+			return (resources.Change{Field: field, New: v}).String()
 		}
 	}
 	subjects, _ := s.Config["subjects"].([]any)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
 // judgeDurables (D034) checks that the space's standing durables exist, and that each consumer with a declared name matches its
@@ -23,7 +23,7 @@ func judgeDurables(j *judging) []Result {
 			n++
 			d, changes := j.closest(declared, c.Config)
 			if former && j.expect.Shape.StatesReplicas(d) {
-				changes = slices.DeleteFunc(changes, func(c shape.Change) bool { return c.Field == "num_replicas" })
+				changes = slices.DeleteFunc(changes, func(c resources.Change) bool { return c.Field == "num_replicas" })
 			}
 			if len(changes) == 0 {
 				return
@@ -43,7 +43,7 @@ func judgeDurables(j *judging) []Result {
 }
 
 // closest returns the declaration that is nearest to the configuration, and the differences from it.
-func (j *judging) closest(declared []shape.Consumer, actual shape.Config) (*shape.Consumer, []shape.Change) {
+func (j *judging) closest(declared []resources.Consumer, actual resources.Config) (*resources.Consumer, []resources.Change) {
 	best, changes := &declared[0], j.differs(&declared[0], actual)
 	for i := range declared {
 		if c := j.differs(&declared[i], actual); len(c) < len(changes) {
@@ -55,8 +55,8 @@ func (j *judging) closest(declared []shape.Consumer, actual shape.Config) (*shap
 
 // differs compares a consumer with its declaration. A client that creates an ephemeral consumer may choose a later start and a shorter
 // inactivity timeout.
-func (j *judging) differs(d *shape.Consumer, actual shape.Config) []shape.Change {
-	return slices.DeleteFunc(d.Diff(actual), func(c shape.Change) bool {
+func (j *judging) differs(d *resources.Consumer, actual resources.Config) []resources.Change {
+	return slices.DeleteFunc(d.Diff(actual), func(c resources.Change) bool {
 		if j.expect.Shape.LeftToClient(d, c.Field) {
 			return true
 		}
@@ -64,14 +64,14 @@ func (j *judging) differs(d *shape.Consumer, actual shape.Config) []shape.Change
 		case "deliver_policy", "opt_start_seq", "opt_start_time":
 			return d.Ephemeral
 		case "inactive_threshold":
-			return d.Ephemeral && shape.Number(c.Old) > 0 && shape.Number(c.Old) < shape.Number(c.New)
+			return d.Ephemeral && resources.Number(c.Old) > 0 && resources.Number(c.Old) < resources.Number(c.New)
 		}
 		return false
 	})
 }
 
 // missingDurable returns a row if the standing durable d is missing.
-func (h *seenAccount) missingDurable(d shape.Consumer) []Result {
+func (h *seenAccount) missingDurable(d resources.Consumer) []Result {
 	r := Result{Object: "consumer " + d.Stream + "/" + d.Name, Status: Skip}
 	s := h.streams[d.Stream]
 	switch {
@@ -122,7 +122,7 @@ func judgeUndeclaredConsumers(j *judging) []Result {
 // excess returns a result if a consumer gives a user of a policy more than its lines grant. D034 compares a pull consumer that a line
 // names.
 func (j *judging) excess(h *seenAccount, c seenConsumer) *Result {
-	existing := shape.Existing{Account: h.account, Stream: h.config(c.stream), Config: c.Config}
+	existing := resources.Existing{Account: h.account, Stream: h.config(c.stream), Config: c.Config}
 	part := j.expect.Shape.Excess(existing)
 	if part == "" || c.push() == "" && len(j.expect.Shape.Names(existing)) > 0 {
 		return nil
@@ -132,7 +132,7 @@ func (j *judging) excess(h *seenAccount, c seenConsumer) *Result {
 }
 
 // filters describes which subjects a consumer reads.
-func filters(c shape.Config) string {
+func filters(c resources.Config) string {
 	var out []string
 	for _, filter := range c.Filters() {
 		out = append(out, string(filter))
@@ -172,7 +172,7 @@ func judgePush(j *judging) []Result {
 
 // mayPush reports whether a consumer is as declared, and its client may choose how it delivers.
 func (j *judging) mayPush(h *seenAccount, c seenConsumer) bool {
-	return slices.ContainsFunc(j.expect.Shape.Recognize(h.account, c.stream, c.Name), func(d shape.Consumer) bool {
+	return slices.ContainsFunc(j.expect.Shape.Recognize(h.account, c.stream, c.Name), func(d resources.Consumer) bool {
 		return j.expect.Shape.LeftToClient(&d, "deliver_subject") && len(j.differs(&d, c.Config)) == 0
 	})
 }
@@ -196,7 +196,7 @@ func judgeConsumerHealth(j *judging) []Result {
 					Hint: "see the log of the named server"})
 			case state.away.why != "":
 				away = state.away
-			case c.AckPending > 0 && int64(c.AckPending) >= shape.Number(c.Config["max_ack_pending"]) && shape.Number(c.Config["max_ack_pending"]) > 0:
+			case c.AckPending > 0 && int64(c.AckPending) >= resources.Number(c.Config["max_ack_pending"]) && resources.Number(c.Config["max_ack_pending"]) > 0:
 				f.rows = append(f.rows, Result{Object: c.object(), Status: Pass, Server: at(c.server),
 					Got: fmt.Sprintf("%d messages wait for an acknowledgement, which is its max_ack_pending; %d more are not delivered yet",
 						c.AckPending, c.Pending),
@@ -222,8 +222,8 @@ func (j *judging) strandedDurables(h *seenAccount) (rows []Result) {
 			continue
 		}
 		alone := slices.DeleteFunc(slices.Clone(s.inspected.Missing), func(consumer string) bool {
-			return !slices.ContainsFunc(j.expect.Shape.Recognize(h.account, name, consumer), func(d shape.Consumer) bool {
-				return !d.Ephemeral && shape.Number(d.Config["num_replicas"]) == 1
+			return !slices.ContainsFunc(j.expect.Shape.Recognize(h.account, name, consumer), func(d resources.Consumer) bool {
+				return !d.Ephemeral && resources.Number(d.Config["num_replicas"]) == 1
 			})
 		})
 		if len(alone) > 0 {
@@ -253,5 +253,5 @@ func (h *seenAccount) consumerState(c seenConsumer) groupState {
 		}
 		return groupState{away: skipReason{c.Group.Leader + " is named as the leader of " + c.object() + ", but does not lead", hintMoving}}
 	}
-	return h.group(c.Group, shape.Number(c.Config["num_replicas"]))
+	return h.group(c.Group, resources.Number(c.Config["num_replicas"]))
 }

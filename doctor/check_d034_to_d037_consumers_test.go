@@ -14,9 +14,9 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/shape"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/test/spacetest"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -165,7 +165,7 @@ func TestEditedDurables(t *testing.T) {
 	s.awaitPass()
 	admin := s.Unlimited(t, "space")
 	for stream, edit := range map[string][3]any{"DM_main": {"dm_local-ann-" + annUID, "num_replicas", 0}, "TASK_main": {"svc_r", "max_deliver", 3}} {
-		var info struct{ Config shape.Config }
+		var info struct{ Config resources.Config }
 		at := fmt.Sprint(stream, ".", edit[0])
 		admin.API("CONSUMER.INFO."+at, nil, &info)
 		info.Config[edit[1].(string)] = edit[2]

@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
 // nearlyFull is the percentage of a limit at which a note is added.
@@ -61,11 +61,11 @@ func (j *judging) consumerLimit(account *Claims, s *Stream) (most int64, whose s
 			most, whose = n, of
 		}
 	}
-	lower(shape.Number(s.Config["max_consumers"]), "the stream's own limit")
+	lower(resources.Number(s.Config["max_consumers"]), "the stream's own limit")
 	if account == nil {
 		return most, whose
 	}
-	limit, tiered := account.Limits[fmt.Sprintf("R%d consumers", shape.Number(s.Config["num_replicas"]))]
+	limit, tiered := account.Limits[fmt.Sprintf("R%d consumers", resources.Number(s.Config["num_replicas"]))]
 	if !tiered {
 		limit = account.Limits["consumers"]
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
 // Which consumer limit applies, and when it gives a note or a failure. -1 means unlimited.
@@ -39,7 +39,7 @@ func TestRoom(t *testing.T) {
 		snap.copies("space", "CHAT_main", func(_ string, st *doctor.Stream) { st.Config["max_consumers"] = json.Number(fmt.Sprint(tt.own)) })
 		in := snap.inspected("space", "CHAT_main")
 		for i := len(in.Consumers); i < tt.have; i++ {
-			in.Consumers = append(in.Consumers, doctor.Consumer{Name: fmt.Sprint("x", i), Config: shape.Config{}})
+			in.Consumers = append(in.Consumers, doctor.Consumer{Name: fmt.Sprint("x", i), Config: resources.Config{}})
 		}
 		got := ""
 		for _, c := range judgeSpace(s, e).Checks {

@@ -11,9 +11,9 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/shape"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/test/spacetest"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -43,7 +43,7 @@ func siteOf(t *testing.T, space *spacetest.Space) *site {
 		natstest.AwaitRoutes(t, s.Servers)
 	}
 	s.expect = doctor.Expect{Servers: servers, Keys: map[string]string{}}
-	if s.expect.Shape, err = shape.Declare(c, s.Topology, s.Name, servers); err != nil {
+	if s.expect.Shape, err = resources.Declare(c, s.Topology, s.Name, servers); err != nil {
 		t.Fatal(err)
 	}
 	s.opts = doctor.Options{Timeout: 10 * time.Second, Servers: servers, Streams: map[string][]string{}}

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -41,13 +41,13 @@ func TestRecordSpace(t *testing.T) {
 }
 
 // declaredSpace is what the contract declares for the recorded space.
-var declaredSpace = sync.OnceValues(func() (*shape.Space, error) {
+var declaredSpace = sync.OnceValues(func() (*resources.Space, error) {
 	c, err := matrix.Embedded("cotal-v0.5")
 	if err != nil {
 		return nil, err
 	}
 	topology, _ := c.Topology("split")
-	return shape.Declare(c, topology, "main", 3)
+	return resources.Declare(c, topology, "main", 3)
 })
 
 // recordedSpace loads the snapshot of TestRecordSpace and its expectations.
@@ -233,7 +233,7 @@ func streamJudgements() []spaceJudgement {
 		}, []string{"fail D031 n1 stream EPF_main"}},
 		{"an undeclared stream", func(s snapshot) {
 			d := s.account("callout").Streams.Answers[1].Data
-			d.Streams = append(d.Streams, doctor.Stream{Name: "X", Config: shape.Config{"name": "X", "subjects": []any{"$SYS.>"}}})
+			d.Streams = append(d.Streams, doctor.Stream{Name: "X", Config: resources.Config{"name": "X", "subjects": []any{"$SYS.>"}}})
 		}, []string{"fail D033 n2 stream X"}},
 	}
 }
@@ -266,7 +266,7 @@ func replicaJudgements() []spaceJudgement {
 			s.inspected("space", "EPJ_main").Error = &doctor.APIError{Code: 10194, Description: "stream is offline: unsupported"}
 		}, append([]string{"fail D032 - stream EPJ_main"}, space("D034", "D035", "D036", "D037", "D038")...)},
 		{"offline, with copies", func(s snapshot) {
-			s.copies("authority", "EPT_main", func(_ string, st *doctor.Stream) { st.Config = shape.Config{"name": "EPT_main"} })
+			s.copies("authority", "EPT_main", func(_ string, st *doctor.Stream) { st.Config = resources.Config{"name": "EPT_main"} })
 			in := s.inspected("authority", "EPT_main")
 			in.Data, in.Error, in.Partial = nil, &doctor.APIError{Code: 10194, Description: "stream is offline: unsupported"}, "offline"
 		}, []string{"skip D011 - stream EPT_main", "fail D032 - stream EPT_main", "skip D034 - account authority", "skip D035 - account authority",
@@ -293,7 +293,7 @@ func replicaJudgements() []spaceJudgement {
 }
 
 func consumerJudgements() []spaceJudgement {
-	add := func(account, stream string, config shape.Config) func(s snapshot) {
+	add := func(account, stream string, config resources.Config) func(s snapshot) {
 		return func(s snapshot) {
 			in := s.inspected(account, stream)
 			in.Consumers = append(in.Consumers, doctor.Consumer{Name: "x", Config: config})
@@ -309,12 +309,12 @@ func consumerJudgements() []spaceJudgement {
 		{"a principal's durable with another filter", func(s snapshot) {
 			s.consumer("space", "DM_main", "dm_"+owner+"-ann-"+uid).Config["filter_subject"] = "cotal.main.inst.>"
 		}, []string{"fail D034 - consumer DM_main/dm_" + owner + "-ann-" + uid}},
-		{"an undeclared durable", add("space", "CHAT_main", shape.Config{"durable_name": "x"}), []string{"fail D035" + stray}},
-		{"an ephemeral where names are free", add("space", "CHAT_main", shape.Config{}), []string{}},
-		{"an ephemeral where they are not", add("space", "EPJ_main", shape.Config{}), []string{"fail D035 - consumer EPJ_main/x"}},
-		{"a watch", add("space", "CHAT_main", shape.Config{"deliver_subject": "_INBOX_x.y"}), []string{}},
-		{"a watch that delivers elsewhere", add("space", "CHAT_main", shape.Config{"deliver_subject": "y"}), []string{"fail D036" + stray}},
-		{"a durable that pushes", add("space", "CHAT_main", shape.Config{"durable_name": "x", "deliver_subject": "_INBOX.y"}),
+		{"an undeclared durable", add("space", "CHAT_main", resources.Config{"durable_name": "x"}), []string{"fail D035" + stray}},
+		{"an ephemeral where names are free", add("space", "CHAT_main", resources.Config{}), []string{}},
+		{"an ephemeral where they are not", add("space", "EPJ_main", resources.Config{}), []string{"fail D035 - consumer EPJ_main/x"}},
+		{"a watch", add("space", "CHAT_main", resources.Config{"deliver_subject": "_INBOX_x.y"}), []string{}},
+		{"a watch that delivers elsewhere", add("space", "CHAT_main", resources.Config{"deliver_subject": "y"}), []string{"fail D036" + stray}},
+		{"a durable that pushes", add("space", "CHAT_main", resources.Config{"durable_name": "x", "deliver_subject": "_INBOX.y"}),
 			[]string{"fail D036" + stray}},
 		{"a declared durable that pushes", fanout(func(c *doctor.Consumer) { c.Config["deliver_subject"] = "y" }),
 			[]string{"fail D036 - consumer CHAT_main/fanout"}},
@@ -328,7 +328,7 @@ func consumerJudgements() []spaceJudgement {
 		{"a lagging durable", fanout(func(c *doctor.Consumer) { c.Group.Replicas[0].Lag = 1001 }), []string{"fail D037 - consumer CHAT_main/fanout"}},
 		{"a consumer that only a server shows", func(s snapshot) {
 			d := s.account("authority").Consumers.Answers[2].Data
-			x := []doctor.Consumer{{Name: "x", Config: shape.Config{}}}
+			x := []doctor.Consumer{{Name: "x", Config: resources.Config{}}}
 			d.Streams = append(d.Streams, doctor.StreamConsumers{Stream: "KV_cotal_auth_main", Consumers: x})
 		}, []string{"fail D035 n3 consumer KV_cotal_auth_main/x"}},
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
 // Floors are the minimum that every server must offer. A zero field disables its check.
@@ -24,7 +24,7 @@ type Expect struct {
 	Clusters map[string]int // the expected size of each further cluster, by name
 	Named    []string       // servers whose address the operator stated; a name that does not answer is reported
 
-	Shape        *shape.Space      // declared streams and consumers of the space
+	Shape        *resources.Space  // declared streams and consumers of the space
 	Keys         map[string]string // public keys of these accounts, by the names of the topology
 	Scratch      string            // stream for the schedule probe, see [Scratch]
 	Proof        bool              // add a note if the single-server proof does not hold

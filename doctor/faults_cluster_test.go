@@ -14,10 +14,10 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/shape"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/test/spacetest"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -45,7 +45,7 @@ func newSpaceRig(t *testing.T) *rig {
 	s.expect = expected(t, accounts...)
 	s.expect.Servers, s.expect.Keys, s.expect.AuthTimeout = 3, keys, time.Second
 	s.expect.APILevel = 2
-	if s.expect.Shape, err = shape.Declare(c, sp.Topology, sp.Name, 3); err != nil {
+	if s.expect.Shape, err = resources.Declare(c, sp.Topology, sp.Name, 3); err != nil {
 		t.Fatal(err)
 	}
 	s.expect.Credentials = []doctor.Credential{{File: "agent.creds", Issuer: s.app.PublicKey(), IssuedAt: time.Now().Add(-time.Hour).Unix(),

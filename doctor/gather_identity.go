@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/greeting"
+	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
 
 // Identity records which server answered at an address, according to the INFO that a server sends on connect.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
 // Limits on the inspection of one account.
@@ -207,7 +207,7 @@ func (p *inspector) take(m *nats.Msg) error {
 	case len(m.Data) == 0 && m.Header.Get("Status") == "503":
 		p.fail(token, "JetStream does not answer in the account")
 		return nil
-	case shape.Unmarshal(m.Data, &d) != nil:
+	case resources.Unmarshal(m.Data, &d) != nil:
 		p.fail(token, "the answer is not readable")
 		return nil
 	}

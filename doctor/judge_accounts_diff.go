@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // difference lists how a server's account JWT differs from the expected one, grouped by the check that reports it.

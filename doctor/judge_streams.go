@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
 // finding is a check's outcome for one account.
@@ -53,14 +53,14 @@ func (j *judging) perDeclared(want string, judge func(h *seenAccount) finding) [
 }
 
 // declared returns an account's declared streams, sorted by name. A stream of another JetStream domain is included only if it was seen.
-func (j *judging) declared(h *seenAccount) []shape.Stream {
-	var out []shape.Stream
+func (j *judging) declared(h *seenAccount) []resources.Stream {
+	var out []resources.Stream
 	for _, s := range j.expect.Shape.Streams {
 		if s.Account == h.account && (!j.expect.Shape.Remote(s) || h.streams[s.Name] != nil) {
 			out = append(out, s)
 		}
 	}
-	slices.SortFunc(out, func(a, b shape.Stream) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(out, func(a, b resources.Stream) int { return cmp.Compare(a.Name, b.Name) })
 	return out
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
 // seenAccount holds the streams that were seen in one account of the space.
@@ -218,7 +218,7 @@ func (s *seenStream) anyCopy() (copied *Stream, server string) {
 }
 
 // config returns a stream's configuration, or nil if the stream was not seen.
-func (h *seenAccount) config(stream string) shape.Config {
+func (h *seenAccount) config(stream string) resources.Config {
 	if s := h.streams[stream]; s != nil {
 		if st, _ := s.anyCopy(); st != nil {
 			return st.Config

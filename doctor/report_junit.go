@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/junit"
+	"github.com/cotalctl/cotalctl/internal/base/junit"
 )
 
 // junit writes one suite per check and one case per result. Notes go to the suite's output.

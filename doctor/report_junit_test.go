@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/junit/junittest"
+	"github.com/cotalctl/cotalctl/internal/base/junit/junittest"
 )
 
 func junitOf(t *testing.T, r *doctor.Report) (*junittest.Element, map[string]int) {

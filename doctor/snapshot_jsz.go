@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
 // Jsz is what one server holds of one account's streams.
@@ -18,9 +18,9 @@ type Jsz struct {
 
 // Stream is one copy of a stream.
 type Stream struct {
-	Name   string       `json:"name"`
-	Config shape.Config `json:"config"`  // keyed by the server's JSON names
-	Group  *Group       `json:"cluster"` // nil if the server reported none
+	Name   string           `json:"name"`
+	Config resources.Config `json:"config"`  // keyed by the server's JSON names
+	Group  *Group           `json:"cluster"` // nil if the server reported none
 }
 
 // Group is one server's view of the Raft group of a stream or consumer. Only the leader's list of replicas is reliable.
@@ -40,11 +40,11 @@ type Replica struct {
 
 // Consumer is one copy of a consumer.
 type Consumer struct {
-	Name       string       `json:"name"`
-	Config     shape.Config `json:"config"`
-	Pending    uint64       `json:"num_pending"`
-	AckPending int          `json:"num_ack_pending"`
-	Group      *Group       `json:"cluster"`
+	Name       string           `json:"name"`
+	Config     resources.Config `json:"config"`
+	Pending    uint64           `json:"num_pending"`
+	AckPending int              `json:"num_ack_pending"`
+	Group      *Group           `json:"cluster"`
 }
 
 // push returns the deliver subject of a push consumer, or "".
@@ -83,10 +83,10 @@ type jszData struct {
 
 // streamData is a stream in a JSZ or STREAM.INFO answer.
 type streamData struct {
-	Name      string         `json:"name"`
-	Config    shape.Config   `json:"config"`
-	Cluster   *groupData     `json:"cluster"`
-	Consumers []consumerData `json:"consumer_detail"`
+	Name      string           `json:"name"`
+	Config    resources.Config `json:"config"`
+	Cluster   *groupData       `json:"cluster"`
+	Consumers []consumerData   `json:"consumer_detail"`
 }
 
 type groupData struct {
@@ -106,16 +106,16 @@ type apiError struct {
 }
 
 type consumerData struct {
-	Name       string       `json:"name"`
-	Config     shape.Config `json:"config"`
-	Pending    uint64       `json:"num_pending"`
-	AckPending int          `json:"num_ack_pending"`
-	Cluster    *groupData   `json:"cluster"`
+	Name       string           `json:"name"`
+	Config     resources.Config `json:"config"`
+	Pending    uint64           `json:"num_pending"`
+	AckPending int              `json:"num_ack_pending"`
+	Cluster    *groupData       `json:"cluster"`
 }
 
 // readJsz reads the answer about one account.
 func readJsz(s Server, data []byte) (d jszData, why string) {
-	if err := shape.Unmarshal(data, &d); err != nil {
+	if err := resources.Unmarshal(data, &d); err != nil {
 		return d, "JSZ data is not readable"
 	}
 	if why := misattributed("JSZ", d.ID, s); why != "" {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // Varz is the part of a VARZ answer that checks read. Sizes are in bytes.

@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
-	"github.com/cotalctl/cotalctl/internal/login/loopback"
+	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
 )
 
 // mintedLimits are limits that exceedLimits violates.

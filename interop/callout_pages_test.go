@@ -13,7 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/identity/local"
+	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 )
 
 var nodeModules = flag.String("node-modules", "", "absolute path of a node_modules with nats.js; make clients sets it")

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/evict"
-	"github.com/cotalctl/cotalctl/internal/login/loopback"
+	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
 )
 
 // TestEvictLogins shows that each release either evicts a login or refuses, and never overlooks it.

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/cotalctl/cotalctl/internal/codec"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/codec"
 	"github.com/cotalctl/cotalctl/profiles"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/sorted"
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // No stream or bucket stores requests, replies or session frames. Events, which are stored, serve as the control.

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/rogpeppe/go-internal/txtar"
 
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
 var update = flag.Bool("update", false, "rewrite the expected errors of testdata/*errors.txtar, or the encoded contracts")

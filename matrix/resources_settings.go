@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/lazy"
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
 // KeyKind says how a configuration key is written in a contract and stored in a Config map.

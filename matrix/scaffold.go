@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
 //go:embed scaffold overlays schema/contract.schema.json

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/sorted"
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // Grammar reads a token or dotted-name grammar. Its expression may match only characters that are safe in a subject token: printable ASCII

@@ -1,8 +1,8 @@
 package profiles
 
 import (
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // userKey reads "is: user-key".

@@ -3,7 +3,7 @@ package wire_test
 import (
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 

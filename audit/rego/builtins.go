@@ -7,7 +7,7 @@ import (
 	oparego "github.com/open-policy-agent/opa/v1/rego"
 	"github.com/open-policy-agent/opa/v1/types"
 
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // builtin is a Rego function on subjects. If run returns a nil term, the call is undefined.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // finding decodes one element of findings. It refuses unknown keys, so that a misspelt one is not silently dropped.

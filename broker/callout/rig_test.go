@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
-	"github.com/cotalctl/cotalctl/internal/login/loopback"
+	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
 )
 
 const patience = 30 * time.Second
@@ -34,14 +34,14 @@ func next[T any](t *testing.T, c <-chan T) (value T) {
 }
 
 type rig struct {
-	*loopback.Site
+	*calloutserver.Site
 	t       *testing.T
 	server  *server.Server
 	reasons chan string // the refusal reason of each login; "" if admitted
 }
 
 func newRig(t *testing.T, operatorMode bool, edits ...func(*server.Options)) *rig {
-	r := &rig{Site: loopback.New(operatorMode, "shop", "one", "app"), t: t, reasons: make(chan string, 100)}
+	r := &rig{Site: calloutserver.New(operatorMode, "shop", "one", "app"), t: t, reasons: make(chan string, 100)}
 	r.server = must(r.Start(edits...))
 	t.Cleanup(r.server.Shutdown)
 	return r

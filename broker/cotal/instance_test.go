@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func TestLifeOfAnInstance(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // meanwhile calls f once, before p's first write to a family.

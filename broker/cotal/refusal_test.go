@@ -10,7 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 

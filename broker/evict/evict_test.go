@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
-	"github.com/cotalctl/cotalctl/internal/login/loopback"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func TestWhoseConnection(t *testing.T) {
@@ -86,7 +86,7 @@ func TestManyConnections(t *testing.T) {
 
 func TestLoginInFlight(t *testing.T) {
 	t.Parallel()
-	site := loopback.New(true, "shop", "one", "app")
+	site := calloutserver.New(true, "shop", "one", "app")
 	s := must(site.Start(func(o *natsserver.Options) {
 		o.JetStream, o.StoreDir, o.AuthTimeout = true, t.TempDir(), patience.Seconds()
 	}))

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/broker/ledger"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func move(ctx context.Context, s *ledger.Store, key, value string) ledger.Row {

@@ -13,8 +13,8 @@ import (
 	aepclient "github.com/cotalctl/cotalctl/broker/aep/client"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // aepDefaultURL is the default address of aep serve.

@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/demo"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
-	"github.com/cotalctl/cotalctl/internal/daemon"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
 )
 
 type aepDemoCmd struct {

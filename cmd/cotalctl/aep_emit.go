@@ -14,8 +14,8 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	aepclient "github.com/cotalctl/cotalctl/broker/aep/client"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/wire/aep"
 	"github.com/cotalctl/cotalctl/wire/aep/check"
 )

@@ -19,9 +19,9 @@ import (
 
 	aepclient "github.com/cotalctl/cotalctl/broker/aep/client"
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 type aepHookCmd struct {

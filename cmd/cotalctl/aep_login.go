@@ -14,17 +14,17 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/files"
-	"github.com/cotalctl/cotalctl/internal/identity"
-	yamledit "github.com/cotalctl/cotalctl/internal/learn/edit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	yamledit "github.com/cotalctl/cotalctl/internal/base/yamledit"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -63,7 +63,7 @@ func (f aepLoginsFlags) save(a *app, old, text []byte) error {
 	if err := yamledit.Save(f.Logins, old, text); err != nil {
 		return exit.Failed(fmt.Errorf("%s: %w", show.Path(f.Logins), err), "the file was not changed: run the command again")
 	}
-	if dir, err := trust.OpenRecords(f.Dir); err == nil && dir.Announced(a.ctx) != nil {
+	if dir, err := keydir.OpenRecords(f.Dir); err == nil && dir.Announced(a.ctx) != nil {
 		time.Sleep(3 * aepd.WatchInterval)
 	}
 	return nil

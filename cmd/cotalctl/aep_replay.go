@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	aepclient "github.com/cotalctl/cotalctl/broker/aep/client"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	aepclient "github.com/cotalctl/cotalctl/broker/aep/client"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 

@@ -10,12 +10,12 @@ import (
 	"syscall"
 
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
-	"github.com/cotalctl/cotalctl/internal/daemon"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
-	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
 )
 
 const (
@@ -116,7 +116,7 @@ func (c *aepServeCmd) config(a *app, buffer *daemon.LogBuffer) (config aepd.Conf
 		}
 	}
 	if c.Keys != "" {
-		k, err := keys.Read(c.Keys)
+		k, err := calloutkeys.Read(c.Keys)
 		if err != nil {
 			return config, err
 		}

@@ -5,10 +5,10 @@ import (
 	"net/url"
 
 	"github.com/cotalctl/cotalctl/broker/aep/calls"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
 )
 
 // aepInboxFlags configure which requests count as dangerous, and whom aep serve calls by webhook.

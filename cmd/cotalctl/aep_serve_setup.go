@@ -7,13 +7,13 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	yamledit "github.com/cotalctl/cotalctl/internal/learn/edit"
-	"github.com/cotalctl/cotalctl/internal/provision"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	yamledit "github.com/cotalctl/cotalctl/internal/base/yamledit"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
 )
 
 // aepSite creates whatever aep serve lacks: the space, its broker and the logins file.
@@ -35,7 +35,7 @@ func (s *aepSite) attempt(config *aepd.Config) error {
 	if err := s.findSpace(); err != nil {
 		return err
 	}
-	dir, err := trust.Open(s.Dir)
+	dir, err := keydir.Open(s.Dir)
 	if err != nil {
 		return err
 	}

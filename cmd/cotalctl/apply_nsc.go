@@ -3,7 +3,7 @@ package main
 import (
 	"os"
 
-	"github.com/cotalctl/cotalctl/internal/apply/nsc"
+	"github.com/cotalctl/cotalctl/internal/core/apply/nsc"
 )
 
 type nscFlags struct {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 var nscWithoutBob = strings.Replace(nscWeb, "bob, ", "", 1)
@@ -71,7 +71,7 @@ func TestApplyKeepsWhomAStoppedRunDidNotRevoke(t *testing.T) {
 	p := newPolicyDir(t)
 	p.apply(0, nscWeb, "--yes")
 	bob := p.handOut("web.bob.creds")
-	visit(t, p.dir, func(d *trust.Dir, url string) {
+	visit(t, p.dir, func(d *keydir.Dir, url string) {
 		for steps, revoked := 1, false; !revoked; steps++ {
 			p.publishes(connectWith(t, url, bob), "a.bob", "a.alice")
 			p.stopAt(steps, nscWithoutBob)

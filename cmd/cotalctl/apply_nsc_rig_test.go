@@ -16,10 +16,10 @@ import (
 	"github.com/nats-io/nkeys"
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/cotalctl/cotalctl/internal/apply/nsc"
-	"github.com/cotalctl/cotalctl/internal/provision"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/apply/nsc"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // nscSite is an nsc store with the account APP, and its servers.
@@ -104,7 +104,7 @@ func (s nscSite) edited(edit func(*jwt.AccountClaims)) string {
 	c := s.claims()
 	edit(c)
 	text, err := json.Marshal(c)
-	var doc trust.Document
+	var doc keydir.Document
 	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.UseNumber()
 	s.check(errors.Join(err, dec.Decode(&doc)))

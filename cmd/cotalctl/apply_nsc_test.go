@@ -13,9 +13,9 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 const nscWeb = "profiles: {web: {publish: \"a.{user}\"}}\nusers: {web: [alice, bob, carol]}"
@@ -23,8 +23,8 @@ const nscWeb = "profiles: {web: {publish: \"a.{user}\"}}\nusers: {web: [alice, b
 func TestNscKeepsTheRest(t *testing.T) {
 	t.Parallel()
 	s := newNscSite(t)
-	body := func(token string) (doc trust.Document, inner map[string]any) {
-		s.check(trust.Payload(token, &doc))
+	body := func(token string) (doc keydir.Document, inner map[string]any) {
+		s.check(keydir.Payload(token, &doc))
 		return doc, doc["nats"].(map[string]any)
 	}
 	doc, before := body(s.edited(func(c *jwt.AccountClaims) {

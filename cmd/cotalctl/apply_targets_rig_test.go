@@ -17,14 +17,14 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/apply/conf"
-	"github.com/cotalctl/cotalctl/internal/apply/nsc"
-	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/embedded"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
+	"github.com/cotalctl/cotalctl/internal/core/apply/nsc"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 var applyTargets = []string{"dir", "nsc", "conf"}
@@ -87,8 +87,8 @@ func (d *deployment) start() {
 		d.url, d.reloader, d.stop = s.ClientURL(), natstest.Reloader(d, s), func() { s.Shutdown(); s.WaitForShutdown() }
 		return
 	}
-	dir := natstest.Must(trust.Open(d.path("D")))(d)
-	s := natstest.Must(embedded.Start(bounded(d), embedded.Options{Dir: dir, Config: trust.ServerOptions{Port: -1}, Announce: true}))(d)
+	dir := natstest.Must(keydir.Open(d.path("D")))(d)
+	s := natstest.Must(embedded.Start(bounded(d), embedded.Options{Dir: dir, Config: keydir.ServerOptions{Port: -1}, Announce: true}))(d)
 	d.url, d.stop = s.ClientURL(), func() { natstest.OK(d, s.Shutdown()) }
 	d.Cleanup(d.halt)
 }

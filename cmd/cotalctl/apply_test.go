@@ -15,12 +15,12 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/provision"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -72,7 +72,7 @@ func TestApplyReachesConnectedUsers(t *testing.T) {
 	const first = `profiles: {web: {publish: "old.{user}"}, gone: {publish: g}, same: {publish: s}}`
 	p.apply(0, first, "--yes")
 	alice, gone, same := p.mint("web", "--set", "user=alice"), p.mint("gone"), p.mint("same")
-	visit(t, p.dir, func(_ *trust.Dir, url string) {
+	visit(t, p.dir, func(_ *keydir.Dir, url string) {
 		back := make(chan struct{}, 8)
 		web, err := nats.Connect(url, nats.UserCredentials(alice), connect.Quiet(), nats.ReconnectWait(time.Millisecond),
 			nats.ReconnectHandler(func(*nats.Conn) { back <- struct{}{} }))
@@ -108,7 +108,7 @@ func TestApplyRevokesFullCredentials(t *testing.T) {
 	p := newPolicyDir(t)
 	p.apply(0, "profiles: {"+fullProfile("a")+"}", "--yes", `^! full +gets full credentials`)
 	old := p.mint("full", "--set", "user=alice")
-	visit(t, p.dir, func(_ *trust.Dir, url string) {
+	visit(t, p.dir, func(_ *keydir.Dir, url string) {
 		nc, closed := watched(t, url, old)
 		p.apply(0, "profiles: {"+fullProfile("[a, b]")+"}", "--yes", `^1 credential of full must be handed out again`)
 		p.publishes(nc, "a", "b")
@@ -125,7 +125,7 @@ func TestApplyStreams(t *testing.T) {
 	const none = "profiles: {root: {admin: true}}"
 	const one = "profiles: {root: {admin: true}, w: {consume: {stream: S, filter: s.a, create: false}}}\nstreams: {S: {subjects: s.>, max_msgs: 2}}"
 	p.apply(0, none, "--yes")
-	visit(t, p.dir, func(_ *trust.Dir, url string) {
+	visit(t, p.dir, func(_ *keydir.Dir, url string) {
 		js, err := connectWith(t, url, p.mint("root")).JetStream()
 		p.check(err)
 		_, err = js.AddStream(&nats.StreamConfig{Name: "S", Subjects: []string{"s.>"}, Metadata: map[string]string{"team": "x"}})
@@ -163,7 +163,7 @@ func TestApplySetsBackWhatOthersChanged(t *testing.T) {
 	p := newPolicyDir(t)
 	p.apply(0, "profiles: {web: {publish: a}}", "--yes")
 	web := p.mint("web")
-	visit(t, p.dir, func(d *trust.Dir, url string) {
+	visit(t, p.dir, func(d *keydir.Dir, url string) {
 		acc, err := d.Account("shop", "")
 		p.check(err)
 		for _, scope := range acc.Claims.SigningKeys {
@@ -232,7 +232,7 @@ func TestApplyFinishesAStoppedRun(t *testing.T) {
 		p.apply(0, first, "--yes")
 		web, gone, full := p.mint("web"), p.mint("gone"), p.mint("full", "--set", "user=alice")
 		stays, leaves, bob := p.handOut("web.stays.creds"), p.handOut("web.leaves.creds"), p.handOut("full.bob.creds")
-		visit(t, p.dir, func(d *trust.Dir, url string) {
+		visit(t, p.dir, func(d *keydir.Dir, url string) {
 			more = p.stopAt(step, next) || more
 			p.apply(0, next, "--yes")
 			p.apply(0, next, "--plan", `\Ashop: nothing to do`)
@@ -260,7 +260,7 @@ func TestApplyOnACluster(t *testing.T) {
 	p := newPolicyDir(t)
 	const policy = "profiles: {root: {admin: true}}\nstreams: {S: {subjects: s}, ONE: {subjects: o, replicas: 1}, TWO: {subjects: t, replicas: 2}}"
 	p.apply(0, policy, "--yes")
-	d, err := trust.Open(p.dir)
+	d, err := keydir.Open(p.dir)
 	p.check(err)
 	_, urls := cluster(t, d)
 	p.apply(0, policy, "--yes --server "+urls, `^in force on 3 of 3 servers`)

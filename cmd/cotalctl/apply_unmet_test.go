@@ -6,7 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 func TestApplyFindsConsumersWithOldFilters(t *testing.T) {
@@ -18,7 +18,7 @@ func TestApplyFindsConsumersWithOldFilters(t *testing.T) {
   read: {stream: R, filter: "r.{user}"}}}`
 	p.apply(0, wide, "--yes")
 	alice := p.mint("w", "--set", "user=alice")
-	visit(t, p.dir, func(_ *trust.Dir, url string) {
+	visit(t, p.dir, func(_ *keydir.Dir, url string) {
 		setFilters := func(consume, watch, read string) {
 			nc, err := nats.Connect(url, nats.UserCredentials(alice), nats.CustomInboxPrefix("_INBOX_w.alice"))
 			p.check(err)
@@ -54,7 +54,7 @@ func TestApplyRefusesBeforeItWrites(t *testing.T) {
 		return "profiles: {w: {publish: x}}\nstreams: {A: {subjects: " + a + "}, B: {subjects: " + b + "}}"
 	}
 	p.apply(0, policy("a", "[b, c]"), "--yes")
-	visit(t, p.dir, func(*trust.Dir, string) {
+	visit(t, p.dir, func(*keydir.Dir, string) {
 		p.apply(0, policy("[a, c]", "b"), "--yes", "^in force")
 		p.apply(3, policy("b", "a"), "--yes", "refused: .*in two steps")
 		p.apply(3, policy("[a, c]", "b, replicas: 3"), "--yes", "^! B +refused: 3 replicas")
@@ -81,7 +81,7 @@ func TestApplyBesideStoresOfOthers(t *testing.T) {
 	t.Parallel()
 	p := newPolicyDir(t)
 	p.apply(0, "profiles: {root: {admin: true}}", "--yes")
-	visit(t, p.dir, func(_ *trust.Dir, url string) {
+	visit(t, p.dir, func(_ *keydir.Dir, url string) {
 		js, err := connectWith(t, url, p.mint("root")).JetStream()
 		p.check(err)
 		_, err = js.CreateKeyValue(&nats.KeyValueConfig{Bucket: "b"})

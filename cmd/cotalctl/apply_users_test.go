@@ -12,9 +12,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
 func (p policyDir) out() string { return p.dir + "-creds" }
@@ -36,7 +36,7 @@ func TestApplyKeepsListedUsers(t *testing.T) {
 	p := newPolicyDir(t)
 	p.apply(0, chat+"    {alice: {rooms: [a, b]}, bob: {rooms: a}, Carol: {rooms: [a, b]}}", "--yes")
 	alice, bob, carol := p.handOut("web.alice.creds"), p.handOut("web.bob.creds"), p.handOut("web.Carol.creds")
-	visit(t, p.dir, func(_ *trust.Dir, url string) {
+	visit(t, p.dir, func(_ *keydir.Dir, url string) {
 		p.publishes(connectWith(t, url, alice), "chat.b.alice", "chat.a.bob")
 		_, closed := watched(t, url, bob)
 		untouched, _ := watched(t, url, carol)
@@ -67,7 +67,7 @@ func TestApplyWithTheHoldersKey(t *testing.T) {
 	public, err := key.PublicKey()
 	p.check(err)
 	p.apply(0, chat+"    alice: {rooms: a, key: "+public+"}", "--yes")
-	visit(t, p.dir, func(_ *trust.Dir, url string) {
+	visit(t, p.dir, func(_ *keydir.Dir, url string) {
 		login := func(file string) (*nats.Conn, error) {
 			token, err := os.ReadFile(file)
 			return nats.Connect(url, connect.Quiet(), nats.UserJWT(func() (string, error) { return string(token), err }, key.Sign))
@@ -128,7 +128,7 @@ func TestRevokeByEitherName(t *testing.T) {
 	t.Parallel()
 	p := newPolicyDir(t)
 	p.apply(0, `profiles: {web: {publish: "u.{site}.{user}"}}`+"\nusers: {web: {a: {site: s}, b: {site: s}, c: {site: s}}}", "--yes")
-	visit(t, p.dir, func(_ *trust.Dir, url string) {
+	visit(t, p.dir, func(_ *keydir.Dir, url string) {
 		for user, name := range map[string]string{"a": "web.a", "b": "web.s.b"} {
 			minted := p.mint("web", "--set", "site=s", "--set", "user="+user)
 			command(t, 0, "revoke", name, "--dir", p.dir)

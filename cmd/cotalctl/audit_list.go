@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
 // rulesDocument is the JSON form of audit --list.

@@ -11,14 +11,14 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
-	"github.com/cotalctl/cotalctl/internal/batch"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/sorted"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/tool/batch"
 )
 
 // fileCheck is the state of checking a batch file before it runs.
@@ -209,10 +209,10 @@ func (f *fileCheck) parameters(l *batchLine, s checkedSpace) error {
 	if c, ok := l.cmd.(*mintCmd); err != nil || ok && c.Scoped != "" { // the scoped key supplies the other parameters
 		return err
 	}
-	if _, err := issue.NewScope(s.contract, s.topology, p, in); err != nil {
+	if _, err := credential.NewScope(s.contract, s.topology, p, in); err != nil {
 		return err
 	}
-	return f.notEnded(l, "profile", "user", issue.Order{Contract: s.contract, Profile: p, Input: in}.UserName())
+	return f.notEnded(l, "profile", "user", credential.Order{Contract: s.contract, Profile: p, Input: in}.UserName())
 }
 
 // id identifies a principal exactly as the line spells it.

@@ -11,12 +11,12 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/mint"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
 // Limits on concurrent calls to a plane. A retirement mostly waits, so more of them can run at once.
@@ -196,7 +196,7 @@ func (p *batchPlane) store(l *batchLine, files issueFlags, out api.Outcome, held
 	if held != nil {
 		l.result.Replaced = held.Subject
 	}
-	written, err := issue.Credential(files.Out)
+	written, err := credential.Credential(files.Out)
 	l.result.User, l.result.Expires, l.result.Inbox = written.User, out.Expires.UTC(), out.Inbox
 	return true, err
 }

@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/batch"
-	"github.com/cotalctl/cotalctl/internal/files"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/batch"
 )
 
 func (r *batchRun) fit() *space.FitRequest { return new(r.before(r.app, "batch", r.Timeout)) }
@@ -100,7 +100,7 @@ func (f *batchFiles) mint(l *batchLine, c *mintCmd) {
 		}
 	}
 	l.result.Out = c.Out
-	held := issue.ClaimsIn(c.Out)
+	held := credential.ClaimsIn(c.Out)
 	m, err := f.sign(l, c)
 	if _, revoked := errors.AsType[*space.RevokedError](err); revoked && f.endsLater(l, held.Subject, held.Name) {
 		f.finish(l, false, nil)

@@ -16,12 +16,12 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/batch"
-	"github.com/cotalctl/cotalctl/internal/embedded"
-	"github.com/cotalctl/cotalctl/internal/files"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/tool/batch"
 )
 
 // fleet is a batch that creates spaces with agents in a folder.
@@ -85,7 +85,7 @@ func cpuOf(cmd *exec.Cmd) float64 {
 }
 
 // wantEachOnce checks that each agent exists exactly once on the server, in the records and as a file. It connects as one agent per space.
-func (f fleet) wantEachOnce(t *testing.T, d *trust.Dir, url string) {
+func (f fleet) wantEachOnce(t *testing.T, d *keydir.Dir, url string) {
 	for s := range f.spaces {
 		name := fmt.Sprint("s", s)
 		js := admin(t, d, url, name, "")
@@ -108,7 +108,7 @@ func (f fleet) wantEachOnce(t *testing.T, d *trust.Dir, url string) {
 			recorded[i.User] = true
 		}
 		for a := range f.agents {
-			if held := issue.ClaimsIn(f.creds(s, a)); held == nil || !recorded[held.Subject] {
+			if held := credential.ClaimsIn(f.creds(s, a)); held == nil || !recorded[held.Subject] {
 				t.Fatalf("%s is not whole, or not on record", f.creds(s, a))
 			}
 		}
@@ -119,10 +119,10 @@ func (f fleet) wantEachOnce(t *testing.T, d *trust.Dir, url string) {
 }
 
 // fill runs the batch on a broker with one empty space. If killAfter > 0, a killed run comes first.
-func (f fleet) fill(t *testing.T, killAfter int, then func(file string, d *trust.Dir, url string)) {
+func (f fleet) fill(t *testing.T, killAfter int, then func(file string, d *keydir.Dir, url string)) {
 	file := f.write(t)
 	command(t, 0, "provision", "space", "s0", "--dir", f.dir())
-	d, err := trust.Open(f.dir())
+	d, err := keydir.Open(f.dir())
 	natstest.OK(t, err)
 	broker := exec.CommandContext(t.Context(), "cotalctl", "broker", "run", "--dir", f.dir(), "--listen", "127.0.0.1:-1")
 	out, err := broker.StdoutPipe()
@@ -150,7 +150,7 @@ func TestLongBatch(t *testing.T) {
 	const spaces, agents = 100, 100
 	for name, killAfter := range map[string]int{"whole": 0, "killed": spaces * agents} {
 		t.Run(name, func(t *testing.T) {
-			fleet{t.TempDir(), spaces, agents}.fill(t, killAfter, func(string, *trust.Dir, string) {})
+			fleet{t.TempDir(), spaces, agents}.fill(t, killAfter, func(string, *keydir.Dir, string) {})
 		})
 	}
 }
@@ -160,7 +160,7 @@ func TestBatchKilled(t *testing.T) {
 		t.Skip("it starts a broker")
 	}
 	f := fleet{t.TempDir(), 2, 12}
-	f.fill(t, 2, func(file string, d *trust.Dir, url string) {
+	f.fill(t, 2, func(file string, d *keydir.Dir, url string) {
 		// Simulate a kill after the credential was recorded: the temporary file has the key, with or without the JWT.
 		for agent, keep := range []func(string) string{
 			func(text string) string { return text },
@@ -207,7 +207,7 @@ func TestBatchRevokesWithOnePush(t *testing.T) {
 		t.Skip("it starts a broker")
 	}
 	dir, d := provisioned(t, "main")
-	s, err := embedded.Start(bounded(t), embedded.Options{Dir: d, Config: trust.ServerOptions{Port: -1, MaxPayload: 32 << 10}, Announce: true})
+	s, err := embedded.Start(bounded(t), embedded.Options{Dir: d, Config: keydir.ServerOptions{Port: -1, MaxPayload: 32 << 10}, Announce: true})
 	natstest.OK(t, err)
 	defer s.Shutdown()
 	revocations := func(n int) string {
@@ -219,7 +219,7 @@ func TestBatchRevokesWithOnePush(t *testing.T) {
 		}
 		return writeLines(t, text.String())
 	}
-	held := func() *trust.Account {
+	held := func() *keydir.Account {
 		account, err := d.Account("main", "")
 		natstest.OK(t, err)
 		if token, err := s.LookupAccount(bounded(t), account.Public); err != nil || token != account.JWT {

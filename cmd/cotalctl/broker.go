@@ -13,10 +13,10 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/nats-io/nats-server/v2/logger"
 
-	"github.com/cotalctl/cotalctl/internal/embedded"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 )
 
 type brokerCmd struct {
@@ -43,11 +43,11 @@ func listenAddress(flag, value string, usual int) (string, int, error) {
 		return "", 0, exit.Usage(fmt.Errorf("--%s, got %q, want HOST:PORT", flag, value),
 			fmt.Sprintf("for example 127.0.0.1:%d, or 127.0.0.1:-1 for any free port", usual))
 	}
-	return cmp.Or(host, trust.DefaultHost), n, nil
+	return cmp.Or(host, keydir.DefaultHost), n, nil
 }
 
 // listen adds the listeners of the flags to the server options.
-func (f brokerFlags) listen(a *app, o trust.ServerOptions) (_ trust.ServerOptions, err error) {
+func (f brokerFlags) listen(a *app, o keydir.ServerOptions) (_ keydir.ServerOptions, err error) {
 	for _, l := range []struct {
 		flag, value string
 		usual       int
@@ -63,23 +63,23 @@ func (f brokerFlags) listen(a *app, o trust.ServerOptions) (_ trust.ServerOption
 		*l.into = net.JoinHostPort(host, strconv.Itoa(port))
 	}
 	o.ServerName = f.Name
-	o.Host, o.Port, err = listenAddress("listen", f.Listen, trust.DefaultPort)
+	o.Host, o.Port, err = listenAddress("listen", f.Listen, keydir.DefaultPort)
 	return o, err
 }
 
 // open opens the directory and returns the configuration that its contracts and the flags ask for; anyway is as for [space.Host].
-func (f brokerFlags) open(a *app, anyway bool) (*trust.Dir, *space.Hosted, trust.ServerOptions, error) {
-	d, err := trust.Open(f.Dir)
-	if errors.Is(err, trust.ErrNotMade) {
-		return nil, nil, trust.ServerOptions{}, space.NoDir(f.Dir, trust.ErrNotMade)
+func (f brokerFlags) open(a *app, anyway bool) (*keydir.Dir, *space.Hosted, keydir.ServerOptions, error) {
+	d, err := keydir.Open(f.Dir)
+	if errors.Is(err, keydir.ErrNotMade) {
+		return nil, nil, keydir.ServerOptions{}, space.NoDir(f.Dir, keydir.ErrNotMade)
 	}
 	if err != nil {
-		return nil, nil, trust.ServerOptions{}, err
+		return nil, nil, keydir.ServerOptions{}, err
 	}
 	a.env().WarnCopied(d, "")
 	hosted, err := space.Host(a.env(), d, anyway)
 	if err != nil {
-		return nil, nil, trust.ServerOptions{}, err
+		return nil, nil, keydir.ServerOptions{}, err
 	}
 	opts, err := f.listen(a, hosted.Options())
 	if err == nil {

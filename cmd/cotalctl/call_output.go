@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/cotalctl/cotalctl/cotal"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 

@@ -10,14 +10,14 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/cotalctl/cotalctl/internal/apply/conf"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
+	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
-	"github.com/cotalctl/cotalctl/internal/login/setup"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/space"
 )
 
 type calloutProvisionCmd struct {
@@ -65,7 +65,7 @@ func (c *calloutProvisionCmd) Run(a *app) error {
 	if err == nil && plan.Applied {
 		serve := "cotalctl callout serve " + show.Arg(c.Logins) + a.repeat("contract", "topology", "space") + a.reach()
 		if a.given["out"] {
-			serve += " --keys " + show.Arg(filepath.Join(c.Out, keys.KeysFile))
+			serve += " --keys " + show.Arg(filepath.Join(c.Out, calloutkeys.KeysFile))
 		}
 		if !a.given["server"] && c.Conf+c.Nsc != "" {
 			serve += " --server URL"
@@ -75,7 +75,7 @@ func (c *calloutProvisionCmd) Run(a *app) error {
 	return err
 }
 
-func (c *calloutProvisionCmd) target(a *app) (setup.Target, error) {
+func (c *calloutProvisionCmd) target(a *app) (calloutsetup.Target, error) {
 	switch {
 	case c.Conf != "":
 		return conf.Target{Path: show.Path(kong.ExpandPath(c.Conf)), Account: c.Account}, checkTargetFlags(a, "conf")
@@ -86,7 +86,7 @@ func (c *calloutProvisionCmd) target(a *app) (setup.Target, error) {
 }
 
 // wanted builds the request from the flags and the rules.
-func (c *calloutProvisionCmd) wanted(a *app) (req setup.Request, err error) {
+func (c *calloutProvisionCmd) wanted(a *app) (req calloutsetup.Request, err error) {
 	if req.Request, err = c.targetRequest(a, c.Out); err != nil {
 		return req, err
 	}
@@ -111,7 +111,7 @@ func (c *calloutProvisionCmd) wanted(a *app) (req setup.Request, err error) {
 }
 
 // attempt makes a plan and, unless the request is PlanOnly, applies it. confirmed is the plan that the user agreed to, if any.
-func (c *calloutProvisionCmd) attempt(a *app, into setup.Target, req setup.Request, confirmed *setup.Plan) (*setup.Plan, error) {
+func (c *calloutProvisionCmd) attempt(a *app, into calloutsetup.Target, req calloutsetup.Request, confirmed *calloutsetup.Plan) (*calloutsetup.Plan, error) {
 	rollout, err := into.PlanCallout(req)
 	if err != nil {
 		return nil, err
@@ -150,7 +150,7 @@ func (c *calloutProvisionCmd) attempt(a *app, into setup.Target, req setup.Reque
 }
 
 // noServer returns the advice to print if no running server received the callout.
-func (c *calloutProvisionCmd) noServer(plan *setup.Plan) string {
+func (c *calloutProvisionCmd) noServer(plan *calloutsetup.Plan) string {
 	switch {
 	case len(plan.Settings) > 0:
 		return "make these edits, then restart the server"

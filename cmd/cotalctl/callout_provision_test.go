@@ -12,16 +12,16 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/login/service"
-	"github.com/cotalctl/cotalctl/internal/login/setup"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 const (
@@ -71,7 +71,7 @@ func (s provisionSite) provision(code int, want string, flags ...string) {
 // serve runs the service on the current keys until its connection is closed.
 func (s provisionSite) serve(url string) *nats.Conn {
 	s.Helper()
-	k, err := keys.Read(s.path(keys.KeysFile))
+	k, err := calloutkeys.Read(s.path(calloutkeys.KeysFile))
 	s.check(err)
 	load := func() (*login.Rules, error) { return loader.Load(s.path("logins.yaml"), loader.Options{}) }
 	instance, err := service.New(service.Config{Keys: k, Load: load})
@@ -94,7 +94,7 @@ func (s provisionSite) login(url string) *nats.Conn {
 	s.Helper()
 	options := []nats.Option{nats.Token(provisionToken)}
 	if s.flags[0] != "--conf" {
-		options = append(options, nats.UserCredentials(s.path(keys.SentinelFile)))
+		options = append(options, nats.UserCredentials(s.path(calloutkeys.SentinelFile)))
 	}
 	nc := s.connect(url, options...)
 	s.publishes(nc, "a", "b")
@@ -102,12 +102,12 @@ func (s provisionSite) login(url string) *nats.Conn {
 }
 
 // provisionTargets runs a test on a directory and on an nsc store, each with a running server.
-func provisionTargets(t *testing.T, test func(s provisionSite, into setup.Target, url string)) {
+func provisionTargets(t *testing.T, test func(s provisionSite, into calloutsetup.Target, url string)) {
 	t.Run("dir", func(t *testing.T) {
 		p := newPolicyDir(t)
 		s := newProvisionSite(p, "--dir", p.dir)
 		s.policy(provisionPolicy)
-		visit(t, p.dir, func(_ *trust.Dir, url string) { test(s, space.Target{Dir: p.dir}, url) })
+		visit(t, p.dir, func(_ *keydir.Dir, url string) { test(s, space.Target{Dir: p.dir}, url) })
 	})
 	t.Run("nsc", func(t *testing.T) {
 		n := newNscSite(t)
@@ -119,7 +119,7 @@ func provisionTargets(t *testing.T, test func(s provisionSite, into setup.Target
 
 func TestCalloutProvisionRotates(t *testing.T) {
 	t.Parallel()
-	provisionTargets(t, func(s provisionSite, _ setup.Target, url string) {
+	provisionTargets(t, func(s provisionSite, _ calloutsetup.Target, url string) {
 		s.provision(0, "are in force on")
 		s.policy(provisionPolicy + "buckets: {b: {}}")
 		s.provision(0, "nothing to write")
@@ -142,8 +142,8 @@ func TestCalloutProvisionRotates(t *testing.T) {
 }
 
 // stopAfter provisions but aborts after the given number of writes, as a kill would. It reports whether it aborted.
-func (s provisionSite) stopAfter(steps int, into setup.Target, rotate bool) bool {
-	req := setup.Request{Request: s.request(provisionPolicy), Space: "shop", Accounts: []string{"main"}, Rotate: rotate}
+func (s provisionSite) stopAfter(steps int, into calloutsetup.Target, rotate bool) bool {
+	req := calloutsetup.Request{Request: s.request(provisionPolicy), Space: "shop", Accounts: []string{"main"}, Rotate: rotate}
 	req.Topology, _ = req.Policy.Topology("")
 	stop := errors.New("stopped")
 	req.Out, req.Wrote = target.Out(s.work), func(string) error {
@@ -168,7 +168,7 @@ func TestCalloutProvisionFinishesAStoppedRun(t *testing.T) {
 	t.Parallel()
 	for steps, more := 1, true; more; steps++ {
 		more = false
-		provisionTargets(t, func(s provisionSite, into setup.Target, url string) {
+		provisionTargets(t, func(s provisionSite, into calloutsetup.Target, url string) {
 			for _, rotate := range []bool{false, true} {
 				more = s.stopAfter(steps, into, rotate) || more
 				s.provision(0, "are in force on")
@@ -237,7 +237,7 @@ func TestCalloutProvisionLeavesARevokedKeyOut(t *testing.T) {
 	s := newProvisionSite(p, "--dir", p.dir)
 	s.policy(provisionPolicy)
 	s.provision(0, "")
-	d, err := trust.Open(p.dir)
+	d, err := keydir.Open(p.dir)
 	s.check(err)
 	record, err := d.Callout("shop")
 	s.check(err)
@@ -265,7 +265,7 @@ func TestCalloutProvisionTriesTheRunningServer(t *testing.T) {
 
 func TestCalloutProvisionAddsNotesToApplyAndRevoke(t *testing.T) {
 	t.Parallel()
-	provisionTargets(t, func(s provisionSite, _ setup.Target, _ string) {
+	provisionTargets(t, func(s provisionSite, _ calloutsetup.Target, _ string) {
 		s.provision(0, "signs logins to account "+map[string]string{"--dir": "main", "--nsc": "APP"}[s.flags[0]])
 		next := s.write("next.yaml", "policy: shop\nprofiles: {web: {publish: b}}\nusers: {}\n")
 		for _, note := range []string{"at their next login", "refuse: true"} {

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/files"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
-	"github.com/cotalctl/cotalctl/internal/login/setup"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/space"
 )
 
 // readerCredential loads the credential for reading the rows that rules require under "must".
@@ -27,11 +27,11 @@ func readerCredential(a *app, rules *login.Rules, path string) (c rows.Credentia
 }
 
 // planReader adds the reader's credential to the plan, and reports whether to mint it. Only a space directory can mint it.
-func (c *calloutProvisionCmd) planReader(a *app, plan *setup.Plan) (mint bool, err error) {
+func (c *calloutProvisionCmd) planReader(a *app, plan *calloutsetup.Plan) (mint bool, err error) {
 	if c.rules.Reader == nil {
 		return false, nil
 	}
-	path, profile := filepath.Join(c.Out, keys.ReaderFile), c.rules.Reader.Profile.Name
+	path, profile := filepath.Join(c.Out, calloutkeys.ReaderFile), c.rules.Reader.Profile.Name
 	switch had, err := readerCredential(a, c.rules, path); {
 	case c.Conf != "" || c.Nsc != "":
 		plan.Note("the rules require rows: list a user of profile " + profile + " in the policy, and give its file to callout serve --reader-creds")
@@ -50,15 +50,15 @@ func (c *calloutProvisionCmd) planReader(a *app, plan *setup.Plan) (mint bool, e
 	return true, checkTarget(path)
 }
 
-func (c *calloutProvisionCmd) mintReader(a *app, plan *setup.Plan) error {
+func (c *calloutProvisionCmd) mintReader(a *app, plan *calloutsetup.Plan) error {
 	reader := c.rules.Reader
 	m, err := space.Mint(a.env(), space.MintRequest{Dir: c.Dir, Space: c.rules.Space, Profile: reader.Profile.Name, Account: reader.Account,
 		Params: (&paramFlags{}).params(a)})
 	if err == nil {
-		err = setup.Ignore(c.Out, keys.ReaderFile)
+		err = calloutsetup.Ignore(c.Out, calloutkeys.ReaderFile)
 	}
 	if err == nil {
-		err = files.Replace(filepath.Join(c.Out, keys.ReaderFile), m.Text)
+		err = files.Replace(filepath.Join(c.Out, calloutkeys.ReaderFile), m.Text)
 	}
 	plan.Applied = plan.Applied || err == nil
 	return err

@@ -14,12 +14,12 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/service"
-	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 type calloutServeCmd struct {
@@ -86,7 +86,7 @@ func (c *calloutServeCmd) serve(a *app, buffer *daemon.LogBuffer) error {
 }
 
 func (c *calloutServeCmd) service(a *app, log *slog.Logger, buffer *daemon.LogBuffer) (*service.Service, error) {
-	k, err := keys.Read(c.Keys)
+	k, err := calloutkeys.Read(c.Keys)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (c *calloutServeCmd) service(a *app, log *slog.Logger, buffer *daemon.LogBu
 		log.Warn("the keys file is readable by all users", "file", c.Keys, "hint", "chmod 600 the file; in Kubernetes set defaultMode: 0440 and fsGroup")
 	}
 	c.Topology = cmp.Or(c.Topology, k.Topology)
-	reader := cmp.Or(c.Reader, filepath.Join(filepath.Dir(c.Keys), keys.ReaderFile))
+	reader := cmp.Or(c.Reader, filepath.Join(filepath.Dir(c.Keys), calloutkeys.ReaderFile))
 	return service.New(service.Config{Keys: k, Load: func() (*login.Rules, error) { return c.load(a) }, Log: log, Buffer: buffer,
 		Reader:  func() ([]byte, error) { return source.ReadFile(reader) },
 		Workers: c.Workers, Queue: c.Queue, Timeout: c.Timeout.duration()})

@@ -13,15 +13,15 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/login/verify"
-	"github.com/cotalctl/cotalctl/internal/mint"
-	"github.com/cotalctl/cotalctl/internal/natsconf"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
 type calloutVerifyCmd struct {
@@ -75,7 +75,7 @@ func (c *calloutVerifyCmd) Run(a *app) (err error) {
 
 // read adds the keys, configurations, token and sentinel to req.
 func (c *calloutVerifyCmd) read(a *app, req *verify.Request) (err error) {
-	if req.Keys, err = keys.Read(c.Keys); err != nil {
+	if req.Keys, err = calloutkeys.Read(c.Keys); err != nil {
 		return err
 	}
 	if req.Client, err = c.tlsFlags.options(); err != nil {
@@ -109,7 +109,7 @@ func (c *calloutVerifyCmd) read(a *app, req *verify.Request) (err error) {
 }
 
 func (c *calloutVerifyCmd) readSentinel(req *verify.Request) error {
-	path := cmp.Or(c.Sentinel, filepath.Join(filepath.Dir(c.Keys), keys.SentinelFile))
+	path := cmp.Or(c.Sentinel, filepath.Join(filepath.Dir(c.Keys), calloutkeys.SentinelFile))
 	data, err := source.ReadFile(path)
 	if c.Sentinel == "" && errors.Is(err, fs.ErrNotExist) {
 		return nil // the checks that need a sentinel report its absence
@@ -125,7 +125,7 @@ func (c *calloutVerifyCmd) readSentinel(req *verify.Request) error {
 }
 
 // connect logs in to the system account. It finds the credential and the server as the doctor does.
-func (c *calloutVerifyCmd) connect(a *app, ct *contract.Contract, k *keys.Keys) (*nats.Conn, error) {
+func (c *calloutVerifyCmd) connect(a *app, ct *contract.Contract, k *calloutkeys.Keys) (*nats.Conn, error) {
 	d := doctorCmd{Server: c.Server, Creds: c.Creds, timeoutFlag: c.timeoutFlag, dirFlag: dirFlag{c.Dir}}
 	user, err := c.systemUser(&d, ct, k)
 	if err != nil {
@@ -152,7 +152,7 @@ func (c *calloutVerifyCmd) connect(a *app, ct *contract.Contract, k *keys.Keys) 
 	return nil, connect.Explained(what, err)
 }
 
-func (c *calloutVerifyCmd) systemUser(d *doctorCmd, ct *contract.Contract, k *keys.Keys) ([]nats.Option, error) {
+func (c *calloutVerifyCmd) systemUser(d *doctorCmd, ct *contract.Contract, k *calloutkeys.Keys) ([]nats.Option, error) {
 	switch {
 	case c.Creds == "" && strings.Contains(c.Server, "@"):
 		return nil, nil

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 

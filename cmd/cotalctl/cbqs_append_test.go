@@ -11,7 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client/clienttest"
 	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
 	"github.com/cotalctl/cotalctl/broker/cbqs/refchain"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 	"github.com/cotalctl/cotalctl/wire/cbqs/dial"
 )

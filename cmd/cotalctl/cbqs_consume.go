@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 

@@ -11,11 +11,11 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
 	"github.com/cotalctl/cotalctl/broker/cbqs/native"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/files"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqsd"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 

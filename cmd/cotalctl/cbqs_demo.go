@@ -2,7 +2,7 @@ package main
 
 import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/demo"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
 type cbqsDemoCmd struct{}

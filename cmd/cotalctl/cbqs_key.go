@@ -7,8 +7,8 @@ import (
 	"io/fs"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 

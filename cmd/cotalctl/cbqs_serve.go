@@ -10,9 +10,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
 	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
-	"github.com/cotalctl/cotalctl/internal/daemon"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqsd"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 

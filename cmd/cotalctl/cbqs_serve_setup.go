@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/refchain"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqsd"
 )
 
 // errHostGone restarts the setup, so that this process can take over the NATS server or chain of a process that has ended.
@@ -78,7 +78,7 @@ func (s *cbqsSite) fromDir(config *cbqsd.Config) (err error) {
 	if err := s.findSpace(&request); err != nil {
 		return err
 	}
-	dir, err := trust.Open(s.Dir)
+	dir, err := keydir.Open(s.Dir)
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 	"io"
 	"math"
 
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 

@@ -10,7 +10,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/refchain"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 

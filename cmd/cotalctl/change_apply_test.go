@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // This file runs apply as an operator does, and checks what must hold after each exit code.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // TestClockThatIsOff checks that commands write nothing, and blame the clock, if it is days off the servers'. Such a clock would make
@@ -18,7 +18,7 @@ func TestClockThatIsOff(t *testing.T) {
 	t.Parallel()
 	dir, _ := provisioned(t, "main")
 	alice := mintAgent(t, dir, "alice")
-	visit(t, dir, func(d *trust.Dir, url string) {
+	visit(t, dir, func(d *keydir.Dir, url string) {
 		flags := trustFlags{dirFlag: dirFlag{dir}, serverFlags: serverFlags{Timeout: waitFlag(patience)}}
 		onto := serverFlags{Server: url, Timeout: waitFlag(patience)}
 		for name, cmd := range map[string]interface{ Run(*app) error }{
@@ -53,7 +53,7 @@ func TestClockThatRunsBackwards(t *testing.T) {
 	dir, _ := provisioned(t, "main")
 	alice := mintAgent(t, dir, "alice")
 	var looks atomic.Int64
-	visit(t, dir, func(d *trust.Dir, url string) {
+	visit(t, dir, func(d *keydir.Dir, url string) {
 		flags := trustFlags{dirFlag: dirFlag{dir}, serverFlags: serverFlags{Timeout: waitFlag(patience)}}
 		for name, cmd := range map[string]interface{ Run(*app) error }{
 			"rotate signing-key": &rotateSigningKeyCmd{trustFlags: flags},

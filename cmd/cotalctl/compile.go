@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
 type compileCmd struct {
@@ -67,7 +67,7 @@ func (c *compileCmd) Run(a *app) error {
 	if c.Scoped {
 		return c.templates(a, ct, topology, profile, in, accounts)
 	}
-	scope, err := issue.NewScope(ct, topology, profile, in)
+	scope, err := credential.NewScope(ct, topology, profile, in)
 	if err != nil {
 		return err
 	}
@@ -97,13 +97,13 @@ type compileDocument struct {
 // documents returns a profile's permission set for each account.
 func documents(c *contract.Contract, t *contract.Topology, scope *compile.Scope, profile *contract.Profile,
 	accounts []string) ([]*compile.Document, error) {
-	sets, err := issue.Granted(c, t, scope, profile, accounts)
+	sets, err := credential.Granted(c, t, scope, profile, accounts)
 	if err != nil {
 		return nil, err
 	}
 	out := []*compile.Document{}
 	for _, set := range sets {
-		doc, err := issue.Document(c, set, profile, scope)
+		doc, err := credential.Document(c, set, profile, scope)
 		if err != nil {
 			return nil, err
 		}

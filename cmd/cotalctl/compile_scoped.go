@@ -8,9 +8,9 @@ import (
 	"text/tabwriter"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
 // scopeSchema names the JSON form of a template.
@@ -42,7 +42,7 @@ func (c *compileCmd) templates(a *app, ct *contract.Contract, topology *contract
 	accounts []string) error {
 	docs := []*scopeDocument{}
 	for _, account := range accounts {
-		if err := issue.Unscopable(profile, account); err != nil {
+		if err := credential.Unscopable(profile, account); err != nil {
 			return err
 		}
 		t, err := compile.NewTemplate(ct, topology, profile, in, account)

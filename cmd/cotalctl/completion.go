@@ -9,7 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/cotalctl/cotalctl/docs"
-	"github.com/cotalctl/cotalctl/internal/manual"
+	"github.com/cotalctl/cotalctl/internal/tool/manual"
 )
 
 type completionCmd struct {

@@ -10,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
 // askYes fails unless the user answers yes. It first shows the lines, unless they were already printed on standard output and that is

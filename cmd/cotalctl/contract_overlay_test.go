@@ -8,8 +8,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // holder is a connection with a minted credential; refusals arrive on denied.
@@ -89,7 +89,7 @@ func TestThirdPartyRecordWriter(t *testing.T) {
 			}
 			build := [2]string{writer("com.example.build", "space"), writer("com.example.build", authority)}
 			svc := [2]string{writer("svc", "space"), writer("svc", authority)}
-			visit(t, dir, func(_ *trust.Dir, url string) {
+			visit(t, dir, func(_ *keydir.Dir, url string) {
 				const rail = "cotal.main.epr.deploy." + instance + ".0."
 				in := hold(t, url, serve, conn)
 				in.may(rail+"com_example_build.b1", `{"state":"queued"}`)

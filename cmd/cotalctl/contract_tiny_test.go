@@ -8,8 +8,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -37,7 +37,7 @@ func TestTinyContract(t *testing.T) {
 			}
 			writer, reader := file("writer", "--set", "user=alice"), file("reader", "--set", "user=bob")
 			archivist := file("archivist")
-			visit(t, dir, func(d *trust.Dir, url string) {
+			visit(t, dir, func(d *keydir.Dir, url string) {
 				for _, name := range accounts {
 					if len(holdings(t, admin(t, d, url, "main", name))) == 0 {
 						t.Errorf("account %q is empty", name)

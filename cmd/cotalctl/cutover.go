@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/cutover"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/inventory"
-	"github.com/cotalctl/cotalctl/internal/probe/live"
-	"github.com/cotalctl/cotalctl/internal/probe/sandbox"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/cutover"
+	"github.com/cotalctl/cotalctl/internal/tool/probe/live"
+	"github.com/cotalctl/cotalctl/internal/tool/probe/sandbox"
 )
 
 type cutoverCmd struct {
@@ -62,7 +62,7 @@ func (c *cutoverCheckCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if !report.Assumed && !slices.ContainsFunc(site.Accounts, func(acc *trust.Account) bool { return acc.Space == report.Space }) {
+	if !report.Assumed && !slices.ContainsFunc(site.Accounts, func(acc *keydir.Account) bool { return acc.Space == report.Space }) {
 		fmt.Fprintf(a.stderr, "cotalctl: warning: the directory has no space %s: this result does not hold for a cut in place\n", report.Space)
 	}
 	if c.Live {
@@ -82,7 +82,7 @@ func (c *cutoverCheckCmd) site(a *app) (cutover.Site, []string, error) {
 	d, err := space.OpenIfMade(c.Dir)
 	if d == nil {
 		if err == nil && a.given["dir"] {
-			err = space.NoDir(c.Dir, trust.ErrNotMade)
+			err = space.NoDir(c.Dir, keydir.ErrNotMade)
 		}
 		return site, nil, err
 	}

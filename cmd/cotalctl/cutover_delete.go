@@ -1,8 +1,8 @@
 package main
 
 import (
-	"github.com/cotalctl/cotalctl/internal/cutover"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/cutover"
 )
 
 type cutoverDeleteCmd struct {

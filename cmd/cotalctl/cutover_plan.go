@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/cutover"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/cutover"
 )
 
 const exampleOldSpace = "cotalctl provision space main --contract cotal-v0.3 --dir old"

@@ -13,17 +13,17 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/cutover"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/tool/cutover"
 )
 
 // oldSite is a space main of cotal-v0.3, with a credential of each profile in the folder old.
 type oldSite struct {
 	*testing.T
 	root, url string
-	dir       *trust.Dir
+	dir       *keydir.Dir
 }
 
 func (s *oldSite) ok(err error) { s.Helper(); natstest.OK(s.T, err) }
@@ -51,7 +51,7 @@ func newOldSite(t *testing.T) *oldSite {
 	}
 	s.ok(os.WriteFile(s.path("agent.yaml"), []byte("{owner: local, actor: bob, uid: aaaaaaaaaaaaaaaaaaaaaaaaaa, role: reviewer}"), 0o600))
 	var err error
-	s.dir, err = trust.Open(s.path("d"))
+	s.dir, err = keydir.Open(s.path("d"))
 	s.ok(err)
 	return s
 }
@@ -66,7 +66,7 @@ func (s *oldSite) dial(file string) nats.JetStreamContext {
 func (s *oldSite) start() string {
 	s.url = startNode(s.T, nodeOptions(s.T, s.dir, "n1")).ClientURL()
 	s.run(0, "provision space main --server $URL")
-	agent, err := issue.Credential(s.path("old/agent.creds"))
+	agent, err := credential.Credential(s.path("old/agent.creds"))
 	s.ok(err)
 	s.run(0, "provision principal --server $URL --set role=reviewer --set id="+agent.User)
 	for _, to := range []string{"chat." + agent.User + ".team.backend", "svc.reviewer." + agent.User} {

@@ -15,9 +15,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/net/netutil"
 
-	"github.com/cotalctl/cotalctl/internal/daemon"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // withServiceLog runs a service with a log that never blocks it.
@@ -92,7 +92,7 @@ func serviceServers(ctx context.Context, server, path string) (string, error) {
 		return server, nil
 	}
 	const hint = "name the servers with --server, or start cotalctl broker run"
-	dir, err := trust.OpenRecords(path)
+	dir, err := keydir.OpenRecords(path)
 	if err != nil {
 		return "", exit.Usage(fmt.Errorf("no --server, and %v", err), hint)
 	}

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/embedded"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 )
 
 // siteHost runs the directory's broker for a serve command, unless another process already does.
@@ -26,14 +26,14 @@ func (h *siteHost) inTurn(attempt func() error) error {
 	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
 		err := attempt()
 		_, runs := errors.AsType[*embedded.RunningError](err)
-		if !runs && !errors.Is(err, trust.ErrLocked) || time.Since(began) > upWait || h.life.Err() != nil {
+		if !runs && !errors.Is(err, keydir.ErrLocked) || time.Since(began) > upWait || h.life.Err() != nil {
 			return err
 		}
 	}
 }
 
 // locked runs f with the directory locked.
-func (h *siteHost) locked(dir *trust.Dir, f func() error) error {
+func (h *siteHost) locked(dir *keydir.Dir, f func() error) error {
 	ctx, cancel := context.WithTimeout(h.life, upWait)
 	defer cancel()
 	unlock, err := dir.Lock(ctx)
@@ -45,7 +45,7 @@ func (h *siteHost) locked(dir *trust.Dir, f func() error) error {
 }
 
 // findBroker joins the directory's broker, or runs it.
-func (h *siteHost) findBroker(dir *trust.Dir, flags brokerFlags) (url string, err error) {
+func (h *siteHost) findBroker(dir *keydir.Dir, flags brokerFlags) (url string, err error) {
 	if h.broker != nil {
 		return h.broker.ClientURL(), nil
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func TestIdleConnectionsKeepNoProbeOut(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/demo"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
 type demoCmd struct {

@@ -3,7 +3,7 @@ package main
 import (
 	"fmt"
 
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
 type deprovisionCmd struct {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func TestDiffLeavesNoRevision(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/answer/diff"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/tool/diff"
 )
 
 func gitOutput(args ...string) (string, error) {

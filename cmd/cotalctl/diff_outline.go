@@ -6,9 +6,9 @@ import (
 	"os"
 	"slices"
 
-	"github.com/cotalctl/cotalctl/internal/answer/diff"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/tool/diff"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/cotalctl/cotalctl/docs"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // TestAEPPagesAreComplete checks that aep.md links to every page, and that serve.md names every flag of aep serve.

@@ -17,7 +17,7 @@ import (
 	"github.com/nats-io/nkeys"
 	"gopkg.in/yaml.v3"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // scripts collects the shell lines of a CI configuration: the texts below the keys run and script, and the entries of hooks.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // emergencySection is a heading of docs/emergency.md with the commands below it.
@@ -64,14 +64,14 @@ func TestEmergencyPage(t *testing.T) {
 					t.Fatalf("%v\n%s", err, out)
 				}
 			}
-			after := func(_ *trust.Dir, url string) {
+			after := func(_ *keydir.Dir, url string) {
 				if tt.stolen {
 					wantRefused(t, url, filepath.Join(work, "copy.creds"))
 				}
 				connectWith(t, url, old).Close()
 			}
 			if tt.running {
-				visit(t, dir, func(d *trust.Dir, url string) {
+				visit(t, dir, func(d *keydir.Dir, url string) {
 					run()
 					after(d, url)
 				})

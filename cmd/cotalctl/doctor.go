@@ -11,14 +11,14 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/checkup"
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 )
 
 type doctorCmd struct {
@@ -63,7 +63,7 @@ func (c *doctorCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	dc, err := checkup.New(a.env(), checkup.Request{Contract: ct, Topology: topology, Space: name, Dir: c.Dir,
+	dc, err := doctorinput.New(a.env(), doctorinput.Request{Contract: ct, Topology: topology, Space: name, Dir: c.Dir,
 		Ours: a.given["dir"] || a.given["space"] || c.Creds == "" && c.Context == "", Creds: c.Creds,
 		Servers: c.Servers, Clusters: c.Cluster, Addresses: c.Address, EqualConfig: c.EqualConfig, SingleServer: c.SingleServer,
 		Timeout: c.Timeout.duration(), Active: c.Active, ActiveCreds: c.ActiveCreds})
@@ -109,7 +109,7 @@ type doctorRounds struct {
 	cmd      *doctorCmd
 	app      *app
 	contract *contract.Contract
-	*checkup.Case
+	*doctorinput.Case
 	progress *progressLine
 	nc       *nats.Conn
 	began    time.Time // start of the command; zero after the first round
@@ -164,7 +164,7 @@ func (c *doctorCmd) connect(a *app, ct *contract.Contract) (*nats.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	opts = append(opts, nats.Name(checkup.ClientName), connect.Quiet())
+	opts = append(opts, nats.Name(doctorinput.ClientName), connect.Quiet())
 	if c.Context != "" {
 		return c.connectContext(a, opts)
 	}
@@ -176,7 +176,7 @@ func (c *doctorCmd) connect(a *app, ct *contract.Contract) (*nats.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if has, err := issue.Credential(creds); err == nil && has.Expires <= a.now().Unix() {
+	if has, err := credential.Credential(creds); err == nil && has.Expires <= a.now().Unix() {
 		return nil, exit.Failed(fmt.Errorf("%s: the credential expired at %s", show.Path(creds), stamp(time.Unix(has.Expires, 0))),
 			"make the system credentials anew: cotalctl rotate system")
 	}
@@ -187,7 +187,7 @@ func (c *doctorCmd) connect(a *app, ct *contract.Contract) (*nats.Conn, error) {
 	opts = append(opts, c.patience(url)...)
 	nc, err := a.dial(url, append(opts, user...)...)
 	if err != nil {
-		return nil, connect.NotConnected("server "+connect.Redacted(url), err, line+len(checkup.ClientName), ct.Broker.Margin)
+		return nil, connect.NotConnected("server "+connect.Redacted(url), err, line+len(doctorinput.ClientName), ct.Broker.Margin)
 	}
 	return nc, nil
 }
@@ -205,7 +205,7 @@ func (c *doctorCmd) credential(ct *contract.Contract) (string, error) {
 	if c.Creds != "" {
 		return c.Creds, nil
 	}
-	d, err := trust.Open(c.Dir)
+	d, err := keydir.Open(c.Dir)
 	if err != nil {
 		return "", exit.Failed(fmt.Errorf("no system credential: %w", err), "name one with --creds FILE, a context of the nats command with --context NAME, or the space directory with --dir D")
 	}
@@ -217,7 +217,7 @@ func (c *doctorCmd) url(a *app) (string, error) {
 	if c.Server != "" {
 		return c.Server, nil
 	}
-	d, err := trust.Open(c.Dir)
+	d, err := keydir.Open(c.Dir)
 	if err != nil {
 		return "", exit.Failed(fmt.Errorf("no server: %w", err), "name one with --server URL")
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/nats-io/jsm.go/natscontext"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // chooseContext selects the nats command's current context, if neither a flag nor a space directory says how to connect.
@@ -23,7 +23,7 @@ func (c *doctorCmd) chooseContext(a *app) error {
 	if c.Context != "" || c.Creds != "" || c.From != "" || a.given["dir"] || a.given["space"] {
 		return nil
 	}
-	if _, err := trust.Open(c.Dir); !errors.Is(err, trust.ErrNotMade) { // other errors are reported when the directory is read
+	if _, err := keydir.Open(c.Dir); !errors.Is(err, keydir.ErrNotMade) { // other errors are reported when the directory is read
 		return nil
 	}
 	if c.Context = cmp.Or(os.Getenv("NATS_CONTEXT"), natscontext.SelectedContext()); c.Context != "" {

@@ -5,11 +5,11 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/fixtures"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/mint/fixtures"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -40,7 +40,7 @@ func TestFloorsOfEveryAccount(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		doc, err := issue.Document(c, set, p, scope)
+		doc, err := credential.Document(c, set, p, scope)
 		if err != nil {
 			return err
 		}

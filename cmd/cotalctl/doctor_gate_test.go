@@ -17,8 +17,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -42,11 +42,11 @@ func listing(t *testing.T, dir string) string {
 	return out.String()
 }
 
-func spaceLog(t *testing.T, d *trust.Dir, space string) (entries []trust.LogEntry) {
+func spaceLog(t *testing.T, d *keydir.Dir, space string) (entries []keydir.LogEntry) {
 	t.Helper()
 	text, _ := os.ReadFile(filepath.Join(d.Path(), "spaces", space, "log.jsonl")) // no file: no entries
 	for line := range strings.Lines(string(text)) {
-		var e trust.LogEntry
+		var e keydir.LogEntry
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			t.Fatalf("log of %s: %v", space, err)
 		}
@@ -87,7 +87,7 @@ func TestGateOfCluster(t *testing.T) {
 		}
 	}
 	command(t, 0, mint...) // control: the healthy cluster passes
-	if log := spaceLog(t, d, "first"); len(log) != 1 || log[0].Servers != 3 || log[0].Event != trust.LogDoctorPassed {
+	if log := spaceLog(t, d, "first"); len(log) != 1 || log[0].Servers != 3 || log[0].Event != keydir.LogDoctorPassed {
 		t.Errorf("log, got %+v, want three servers that passed", log)
 	}
 	natstest.OK(t, os.Remove(creds))
@@ -101,13 +101,13 @@ func TestGateOfCluster(t *testing.T) {
 	}
 	reload(9000)
 	refused("FAIL D004 max_control_line on n2: got 9000, want >= ")
-	reload(trust.DefaultMaxControlLine)
+	reload(keydir.DefaultMaxControlLine)
 	servers[2].Shutdown()
 	servers[2].WaitForShutdown()
 	refused("missing: n3", "--timeout", "1s")
 	command(t, 0, append(mint, "--skip-doctor", "n3 is being replaced, ticket 4711")...)
 	log := spaceLog(t, d, "first")
-	if len(log) != 2 || log[1].Event != trust.LogSkipDoctor || log[1].Reason != "n3 is being replaced, ticket 4711" || len(log[1].Skipped) == 0 {
+	if len(log) != 2 || log[1].Event != keydir.LogSkipDoctor || log[1].Reason != "n3 is being replaced, ticket 4711" || len(log[1].Skipped) == 0 {
 		t.Errorf("log, got %+v, want the reason", log)
 	}
 }
@@ -131,7 +131,7 @@ func TestGateExpired(t *testing.T) {
 	natstest.OK(t, err)
 	topology, _ := ct.Topology("")
 	a := &app{ctx: bounded(t), now: func() time.Time { return past }, rand: rand.Reader}
-	if _, _, err = trust.Ensure(a.ctx, dir, trust.Options{Now: past, Rand: a.rand, MintSystem: a.env().MintSystem(ct, topology, "main")}); err != nil {
+	if _, _, err = keydir.Ensure(a.ctx, dir, keydir.Options{Now: past, Rand: a.rand, MintSystem: a.env().MintSystem(ct, topology, "main")}); err != nil {
 		t.Fatal(err)
 	}
 	command(t, 0, "provision", "space", "main", "--dir", dir) // the embedded broker needs no system credential
@@ -203,7 +203,7 @@ func TestGateOfSeveralURLs(t *testing.T) {
 		opts.MaxControlLine = line
 		return startNode(t, opts)
 	}
-	fit, unfit := start("fit", trust.DefaultMaxControlLine), start("unfit", 9000)
+	fit, unfit := start("fit", keydir.DefaultMaxControlLine), start("unfit", 9000)
 	creds := filepath.Join(t.TempDir(), "probe.creds")
 	mint := []string{"mint", "probe", "--dir", dir, "-o", creds, "--server"}
 	before := listing(t, dir)

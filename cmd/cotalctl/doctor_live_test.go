@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
 // TestDoctorWatch replaces the server under a running --watch. The watch reports the new server's failure, and exits with the code of its

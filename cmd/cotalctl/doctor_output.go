@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // leastEvery is the shortest interval of --watch, because each round queries every server.

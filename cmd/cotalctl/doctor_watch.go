@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
 // watch shows what each round finds until a signal ends it, with the exit code of the last round.

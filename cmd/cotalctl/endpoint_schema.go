@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
 // The keywords of JSON Schema 2020-12, grouped by their value: a schema or list of schemas, a map of schemas, or anything else.

@@ -11,12 +11,12 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/mint"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/provision"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
 // report prints an error, one line and a hint per problem, and returns its exit code.
@@ -65,12 +65,12 @@ func codeOf(err error) int {
 		sealed *mint.SealedError
 		life   *mint.LifetimeError
 		plan   *provision.RefusedError
-		merge  *trust.ConflictError
+		merge  *keydir.ConflictError
 	)
 	switch {
 	case errors.As(err, &coded):
 		return coded.Code
-	case errors.As(err, &gate), errors.As(err, &sealed), errors.As(err, &plan), errors.As(err, &merge), errors.Is(err, trust.ErrTooLarge):
+	case errors.As(err, &gate), errors.As(err, &sealed), errors.As(err, &plan), errors.As(err, &merge), errors.Is(err, keydir.ErrTooLarge):
 		return exit.CodeFindings
 	case errors.As(err, &life):
 		return exit.CodeUsage

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/docs"
-	"github.com/cotalctl/cotalctl/internal/manual"
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/tool/manual"
 )
 
 type explainCmd struct {

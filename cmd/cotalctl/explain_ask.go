@@ -11,14 +11,14 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/answer/ask"
-	"github.com/cotalctl/cotalctl/internal/answer/calls"
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/subject"
-	"github.com/cotalctl/cotalctl/internal/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+	"github.com/cotalctl/cotalctl/internal/tool/explain"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
 )
 
 // userFlags are the flags of explain that apply only to a question about a user.
@@ -92,7 +92,7 @@ func (c *explainCmd) explainCall(a *app, words []string) error {
 }
 
 func (c *explainCmd) printNeeds(a *app, call calls.Call) error {
-	d, s := ask.Needs(call), a.screen()
+	d, s := explain.Needs(call), a.screen()
 	if c.json() {
 		return a.decide(d, true)
 	}
@@ -120,15 +120,15 @@ func (c *explainCmd) explainUser(a *app) error {
 	return cmp.Or(a.print(c.json(), d, func() { d.Write(a.screen()) }), questionExit(u, d.Decision))
 }
 
-func questionExit(u *ask.User, d answer.Decision) error {
-	if u.Incomplete() || d.Verdict == answer.NotKnown {
+func questionExit(u *explain.User, d decision.Decision) error {
+	if u.Incomplete() || d.Verdict == decision.NotKnown {
 		return exit.Failed(errors.New("the answer is partial"), "")
 	}
-	return findingsIf(d.Verdict != answer.Allow)
+	return findingsIf(d.Verdict != decision.Allow)
 }
 
 // asked finds the user that the flags name. For a file with another user's seed it prints the answer and returns exit.ErrFindings.
-func (c *explainCmd) asked(a *app) (*ask.User, error) {
+func (c *explainCmd) asked(a *app) (*explain.User, error) {
 	if c.Creds == "" {
 		if err := refuseFor(a, "--user: a login needs --creds", "live", "server"); err != nil {
 			return nil, err
@@ -137,7 +137,7 @@ func (c *explainCmd) asked(a *app) (*ask.User, error) {
 		if err != nil {
 			return nil, err
 		}
-		return ask.Named(s, c.User, c.Set)
+		return explain.Named(s, c.User, c.Set)
 	}
 	if err := refuseFor(a, "a credential file", "user", "set"); err != nil {
 		return nil, err
@@ -149,21 +149,21 @@ func (c *explainCmd) asked(a *app) (*ask.User, error) {
 	if err != nil {
 		return nil, err
 	}
-	if d, ok := ask.Unusable(c.Creds, data); ok {
+	if d, ok := explain.Unusable(c.Creds, data); ok {
 		return nil, cmp.Or[error](a.decide(d, c.json()), exit.ErrFindings)
 	}
 	s, err := c.open(a, append([]string{c.Creds}, c.In...)...)
 	if err != nil {
 		return nil, err
 	}
-	u, err := ask.OfFile(s, c.Creds)
+	u, err := explain.OfFile(s, c.Creds)
 	if err == nil && c.Live {
 		err = c.consult(a, u)
 	}
 	return u, err
 }
 
-func (c *explainCmd) consult(a *app, u *ask.User) error {
+func (c *explainCmd) consult(a *app, u *explain.User) error {
 	user, line, err := connect.File(c.Creds)
 	if err != nil {
 		return err

@@ -11,10 +11,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/answer/border"
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/crossaccount"
 )
 
 // borderFlags ask what a call needs to reach another account or server.
@@ -35,7 +35,7 @@ func (c *explainCmd) explainBorder(a *app) error {
 	if err != nil {
 		return err
 	}
-	plan, err := border.Explain(q)
+	plan, err := crossaccount.Explain(q)
 	if err != nil {
 		return exit.Usage(err, borderHint)
 	}
@@ -53,7 +53,7 @@ func (c *explainCmd) explainBorder(a *app) error {
 	return findingsIf(plan.Fails())
 }
 
-func (c *explainCmd) borderQuestion(a *app) (q border.Question, err error) {
+func (c *explainCmd) borderQuestion(a *app) (q crossaccount.Question, err error) {
 	if err := refuseFor(a, "--from and --to", "tried", "client", "set", "contract", "topology", "space", "dir"); err != nil {
 		return q, err
 	}
@@ -71,8 +71,8 @@ func (c *explainCmd) borderQuestion(a *app) (q border.Question, err error) {
 	if len(words) == 1 {
 		words = strings.Fields(words[0])
 	}
-	q = border.Question{From: c.From, To: c.To, Domain: c.Domain, Deliver: c.Deliver, LongAcks: c.LongAcks, Nsc: c.Nsc, Now: a.now()}
-	if q.Call, err = border.ParseCall(words); err != nil {
+	q = crossaccount.Question{From: c.From, To: c.To, Domain: c.Domain, Deliver: c.Deliver, LongAcks: c.LongAcks, Nsc: c.Nsc, Now: a.now()}
+	if q.Call, err = crossaccount.ParseCall(words); err != nil {
 		return q, exit.Usage(err, borderHint)
 	}
 	q.Call.API, q.Call.Inbox, q.Call.Queue = c.APIPrefix, c.InboxPrefix, cmp.Or(c.Queue, q.Call.Queue)
@@ -81,7 +81,7 @@ func (c *explainCmd) borderQuestion(a *app) (q border.Question, err error) {
 }
 
 // readBorderFiles reads --in and --creds, and finds the calling user.
-func (c *explainCmd) readBorderFiles(a *app, q *border.Question) error {
+func (c *explainCmd) readBorderFiles(a *app, q *crossaccount.Question) error {
 	paths := c.In
 	if c.Creds != "" {
 		paths = append([]string{c.Creds}, paths...)
@@ -117,7 +117,7 @@ func (c *explainCmd) readBorderFiles(a *app, q *border.Question) error {
 }
 
 // probeBorder logs in as the caller and sends one request that changes nothing.
-func (c *explainCmd) probeBorder(a *app, plan *border.Plan) (*border.Live, error) {
+func (c *explainCmd) probeBorder(a *app, plan *crossaccount.Plan) (*crossaccount.Live, error) {
 	if plan.Probe == "" {
 		return nil, exit.Usage(errors.New("--live asks the other JetStream, and this call does not use its API"), "leave --live out")
 	}
@@ -138,12 +138,12 @@ func (c *explainCmd) probeBorder(a *app, plan *border.Plan) (*border.Live, error
 	defer cancel()
 	reply, err := nc.RequestWithContext(ctx, plan.Probe, nil)
 	if err != nil {
-		return &border.Live{Text: fmt.Sprintf("No answer on %s: %v.", plan.Probe, cmp.Or(nc.LastError(), err))}, a.ctx.Err()
+		return &crossaccount.Live{Text: fmt.Sprintf("No answer on %s: %v.", plan.Probe, cmp.Or(nc.LastError(), err))}, a.ctx.Err()
 	}
 	return judgeProbe(plan.Probe, reply.Data), nil
 }
 
-func judgeProbe(probe string, data []byte) *border.Live {
+func judgeProbe(probe string, data []byte) *crossaccount.Live {
 	// An empty request for a consumer is refused as invalid JSON, or for naming no stream.
 	expected := []nats.ErrorCode{10025, 10056}
 	var reply struct {
@@ -152,9 +152,9 @@ func judgeProbe(probe string, data []byte) *border.Live {
 	}
 	switch err := json.Unmarshal(data, &reply); {
 	case err == nil && reply.Error != nil && !slices.Contains(expected, reply.Error.ErrorCode):
-		return &border.Live{Text: fmt.Sprintf("JetStream answers on %s with an error: %s.", probe, reply.Error.Description)}
+		return &crossaccount.Live{Text: fmt.Sprintf("JetStream answers on %s with an error: %s.", probe, reply.Error.Description)}
 	case err != nil || !strings.HasPrefix(reply.Type, "io.nats.jetstream."):
-		return &border.Live{Text: "What answers on " + probe + " is not JetStream."}
+		return &crossaccount.Live{Text: "What answers on " + probe + " is not JetStream."}
 	}
-	return &border.Live{OK: true, Text: "JetStream answers on " + probe + ". No other subject was tried."}
+	return &crossaccount.Live{OK: true, Text: "JetStream answers on " + probe + ". No other subject was tried."}
 }

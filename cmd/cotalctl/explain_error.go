@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/answer/ask"
-	"github.com/cotalctl/cotalctl/internal/answer/calls"
-	"github.com/cotalctl/cotalctl/internal/answer/pasted"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+	"github.com/cotalctl/cotalctl/internal/tool/explain"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/errortext"
 )
 
 // explainError explains each different error in a pasted text.
@@ -23,11 +23,11 @@ func (c *explainCmd) explainError(a *app, text io.Reader) error {
 	if err != nil {
 		return err
 	}
-	answers, err := pasted.Explain(text, c.Tried)
+	answers, err := errortext.Explain(text, c.Tried)
 	if err != nil {
 		return exit.Failed(err, "paste the client's whole error or the server's [ERR] lines; cotalctl explain explain-errors has examples")
 	}
-	partial := slices.ContainsFunc(answers, func(p pasted.Answer) bool { return len(p.Partial) > 0 })
+	partial := slices.ContainsFunc(answers, func(p errortext.Answer) bool { return len(p.Partial) > 0 })
 	if c.namesUser() || len(c.In) > 0 {
 		incomplete, err := c.settle(a, answers, flags)
 		if errors.Is(err, exit.ErrFindings) { // the credential is unusable, which asked has already printed
@@ -56,11 +56,11 @@ func (c *explainCmd) errorFlags(a *app) (calls.Call, error) {
 }
 
 // printAnswers prints the answers in order. JSON is one document: the first decision, with the others under "more".
-func (c *explainCmd) printAnswers(a *app, answers []pasted.Answer) error {
+func (c *explainCmd) printAnswers(a *app, answers []errortext.Answer) error {
 	if c.json() {
 		doc := struct {
-			answer.Decision
-			More []answer.Decision `json:"more,omitempty"`
+			decision.Decision
+			More []decision.Decision `json:"more,omitempty"`
 		}{Decision: answers[0].Document()}
 		for _, p := range answers[1:] {
 			doc.More = append(doc.More, p.Document())
@@ -81,8 +81,8 @@ func (c *explainCmd) printAnswers(a *app, answers []pasted.Answer) error {
 }
 
 // settle compares each error with the permissions of its user: the one that the log line names, else the one of the flags.
-func (c *explainCmd) settle(a *app, answers []pasted.Answer, flags calls.Call) (incomplete bool, err error) {
-	named := &ask.User{}
+func (c *explainCmd) settle(a *app, answers []errortext.Answer, flags calls.Call) (incomplete bool, err error) {
+	named := &explain.User{}
 	if c.namesUser() {
 		named, err = c.asked(a)
 	} else {
@@ -92,7 +92,7 @@ func (c *explainCmd) settle(a *app, answers []pasted.Answer, flags calls.Call) (
 		return false, err
 	}
 	for i, p := range answers {
-		u := ask.Logged(named.Site, p.User)
+		u := explain.Logged(named.Site, p.User)
 		if c.namesUser() && (p.User == "" || named.LoggedAs(p.User)) {
 			u, p.Call.Client, p.Call.Inbox = named, cmp.Or(flags.Client, p.Call.Client), cmp.Or(p.Call.Inbox, flags.Inbox)
 		}
@@ -109,9 +109,9 @@ func (c *explainCmd) settle(a *app, answers []pasted.Answer, flags calls.Call) (
 }
 
 // distinctAnswers drops repeats, which arise where several errors have one cause.
-func distinctAnswers(answers []pasted.Answer) (out []pasted.Answer) {
+func distinctAnswers(answers []errortext.Answer) (out []errortext.Answer) {
 	for _, p := range answers {
-		if !slices.ContainsFunc(out, func(o pasted.Answer) bool { return reflect.DeepEqual(o.Decision, p.Decision) }) {
+		if !slices.ContainsFunc(out, func(o errortext.Answer) bool { return reflect.DeepEqual(o.Decision, p.Decision) }) {
 			out = append(out, p)
 		}
 	}

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	shipped "github.com/cotalctl/cotalctl/fixtures"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/fixtures"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/mint/fixtures"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
 type fixturesCmd struct {

@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/answer/site"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -26,14 +26,14 @@ type siteFlags struct {
 var errNothingNamed = exit.Usage(errors.New("--contract none needs a path to check"), "name credentials, or a directory of them")
 
 // open reads the paths, or the contract if there are none. A policy file among the paths is the contract.
-func (c siteFlags) open(a *app, paths ...string) (*site.Site, error) {
+func (c siteFlags) open(a *app, paths ...string) (*input.Site, error) {
 	s, _, _, err := c.load(a, readOnce(a.files.Read), paths)
 	return s, err
 }
 
 // load is like open, and also returns the results of resolve. If no contract is named and the paths contain exactly one policy, it uses
 // that policy.
-func (c siteFlags) load(a *app, read func(string, int64) ([]byte, error), paths []string) (*site.Site, audit.Config, []string, error) {
+func (c siteFlags) load(a *app, read func(string, int64) ([]byte, error), paths []string) (*input.Site, audit.Config, []string, error) {
 	cfg, rest, err := c.resolve(a, paths)
 	if err != nil {
 		return nil, cfg, nil, err
@@ -46,7 +46,7 @@ func (c siteFlags) load(a *app, read func(string, int64) ([]byte, error), paths 
 		}
 	}
 	cfg.Stream = read
-	s, err := site.Open(cfg, rest...)
+	s, err := input.Open(cfg, rest...)
 	if err != nil || s.Estate == nil || c.Contract != "" || len(rest) < len(paths) {
 		return s, cfg, rest, err
 	}
@@ -62,7 +62,7 @@ func (c siteFlags) load(a *app, read func(string, int64) ([]byte, error), paths 
 }
 
 // unusedPolicies lists the policy files found in the paths, except other versions of the policy in use.
-func unusedPolicies(s *site.Site) (paths []string) {
+func unusedPolicies(s *input.Site) (paths []string) {
 	for _, f := range s.Estate.Skipped {
 		if !isPolicyFile(f.File) {
 			continue

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // limitFlags choose how much a space keeps. The space's record remembers them.
@@ -16,8 +16,8 @@ type limitFlags struct {
 	MaxAge   ageFlag  `help:"How long events are kept, such as 30d. Default: the space's, else the contract's." placeholder:"AGE"`
 }
 
-func (f limitFlags) limits() trust.Limits {
-	return trust.Limits{MaxBytes: int64(f.MaxBytes), MaxAge: time.Duration(f.MaxAge)}
+func (f limitFlags) limits() keydir.Limits {
+	return keydir.Limits{MaxBytes: int64(f.MaxBytes), MaxAge: time.Duration(f.MaxAge)}
 }
 
 // sizeFlag and ageFlag need a unit and have a minimum, because a typo would delete events permanently.

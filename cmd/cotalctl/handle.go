@@ -8,13 +8,13 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/sorted"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -89,7 +89,7 @@ func (c *handleCompileCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	doc, err := issue.Document(ct, set, profile, scope)
+	doc, err := credential.Document(ct, set, profile, scope)
 	if err != nil {
 		return err
 	}
@@ -175,11 +175,11 @@ func compileHandle(ct *contract.Contract, topology *contract.Topology, profile *
 	if err != nil {
 		return nil, nil, err
 	}
-	scope, err := issue.NewScope(ct, topology, profile, in)
+	scope, err := credential.NewScope(ct, topology, profile, in)
 	if err != nil {
 		return nil, nil, err
 	}
-	sets, err := issue.Granted(ct, topology, scope, profile, []string{account})
+	sets, err := credential.Granted(ct, topology, scope, profile, []string{account})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -10,19 +10,19 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // redeem mints the credential of a redeemed handle with the account's key. It also checks that more than an hour is refused.
 func redeem(t testing.TB, ct *contract.Contract, account *natstest.Account, in compile.Input) natstest.Creds {
 	t.Helper()
-	issuer, err := issue.IssuerFrom(account.Key, account.PublicKey())
+	issuer, err := credential.IssuerFrom(account.Key, account.PublicKey())
 	natstest.OK(t, err)
 	topology, _ := ct.Topology("")
-	env := issue.Minter{Now: time.Now, Rand: rand.Reader}
-	o := issue.Order{Contract: ct, Topology: topology, Profile: ct.Profiles[redeemedProfile], Input: in, TTL: time.Hour + time.Second}
+	env := credential.Minter{Now: time.Now, Rand: rand.Reader}
+	o := credential.Order{Contract: ct, Topology: topology, Profile: ct.Profiles[redeemedProfile], Input: in, TTL: time.Hour + time.Second}
 	if _, err := env.Issue(o, issuer); err == nil {
 		t.Error("a redeemed credential is minted for more than an hour")
 	}

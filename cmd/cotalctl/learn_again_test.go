@@ -21,8 +21,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/learn/record"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
 
 var (
@@ -80,7 +80,7 @@ func TestLearnedPolicy(t *testing.T) {
 func sampleCommand(t *testing.T, name string) []string {
 	switch {
 	case name == "javascript" && *learnNode != "":
-		return []string{*learnNode, "../../internal/test/clientcalls/testdata/js/learn.mjs"}
+		return []string{*learnNode, "../../internal/dev/test/clientcalls/testdata/js/learn.mjs"}
 	case name == "script" && *learnNats != "":
 		return []string{"bash", "testdata/learn.sh", *learnNats}
 	case name == "javascript", name == "script", name == "mix" && testing.Short():

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/learn"
-	"github.com/cotalctl/cotalctl/internal/learn/record"
-	"github.com/cotalctl/cotalctl/internal/learn/tracelog"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/tool/learn"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/tracelog"
 )
 
 const logHint = "name a log of nats-server; to watch a program: cotalctl learn -- PROGRAM"

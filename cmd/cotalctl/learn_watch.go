@@ -10,16 +10,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/learn/program"
-	"github.com/cotalctl/cotalctl/internal/learn/record"
-	"github.com/cotalctl/cotalctl/internal/learn/relay"
-	"github.com/cotalctl/cotalctl/internal/learn/sandbox"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/program"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/relay"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/sandbox"
 )
 
 // The steps of stopping a program. Together they are shorter than grace.

@@ -7,10 +7,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login/access"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
-	"github.com/cotalctl/cotalctl/internal/space"
 )
 
 // accessFlags name a logins file and its servers.
@@ -74,11 +74,11 @@ func (f accessFlags) readFiles(a *app, c *access.Config) (err error) {
 				"leave them out: the plane writes the rows, and its evictor drops the connections")
 		}
 	}
-	_, absent := os.Stat(filepath.Join("callout", keys.KeysFile)) // a service may sign with the directory's own keys
+	_, absent := os.Stat(filepath.Join("callout", calloutkeys.KeysFile)) // a service may sign with the directory's own keys
 	if err != nil || f.Keys == "" && (record.Callout || record.Contract != "" && absent != nil) {
 		return err
 	}
-	c.Keys, err = keys.Read(cmp.Or(f.Keys, filepath.Join("callout", keys.KeysFile)))
+	c.Keys, err = calloutkeys.Read(cmp.Or(f.Keys, filepath.Join("callout", calloutkeys.KeysFile)))
 	if err == nil && c.Keys.Topology != c.Rules.Topology.Name {
 		file.Topology = c.Keys.Topology
 		c.Rules, err = file.load(a)

@@ -4,11 +4,11 @@ import (
 	"context"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/access"
-	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
 // ledgerResource is the bucket of Cotal's credential rows.

@@ -24,10 +24,10 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	_ "github.com/cotalctl/cotalctl/cmd/cotalctl/internal/lategc"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	_ "github.com/cotalctl/cotalctl/internal/base/lategc"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
 func main() {

@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 const clientProfiles = `policy: site
@@ -87,7 +87,7 @@ func (s *loginSite) checkEdge() {
 
 func (s *loginSite) checkTakenBack() {
 	s.apply(clientProfiles)
-	d, err := trust.Open(s.dir)
+	d, err := keydir.Open(s.dir)
 	s.ok(err)
 	acc, err := d.Account("site", "")
 	s.ok(err)

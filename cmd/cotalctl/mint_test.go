@@ -11,10 +11,10 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/sorted"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -58,7 +58,7 @@ func TestMintEveryProfile(t *testing.T) {
 			if refused != 6 || len(files) < len(c.Profiles)-refused {
 				t.Errorf("minted %d and refused %d of %d profiles, want 6 refused and the others minted", len(files), refused, len(c.Profiles))
 			}
-			visit(t, dir, func(_ *trust.Dir, url string) {
+			visit(t, dir, func(_ *keydir.Dir, url string) {
 				for _, file := range files {
 					nc, err := nats.Connect(url, nats.UserCredentials(file), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 					if err != nil {

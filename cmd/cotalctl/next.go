@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 )
 
 // next prints the usual next step after a successful command. It prints nothing with JSON output.

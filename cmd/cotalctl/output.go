@@ -7,10 +7,10 @@ import (
 	"io"
 	"os"
 
-	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
 )
 
 // output is a writer that remembers its first error. Most printing code ignores write errors, so a full disk would otherwise truncate the
@@ -66,7 +66,7 @@ func (a *app) print(asJSON bool, result any, text func()) error {
 }
 
 // decide prints a decision. The caller sets the exit code.
-func (a *app) decide(d answer.Decision, asJSON bool) error {
+func (a *app) decide(d decision.Decision, asJSON bool) error {
 	return a.print(asJSON, d.Document(), func() { d.Write(a.screen()) })
 }
 

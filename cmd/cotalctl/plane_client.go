@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
 // planeFlags name the space whose plane the operator asks.

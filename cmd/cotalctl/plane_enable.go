@@ -3,10 +3,10 @@ package main
 import (
 	"fmt"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/evictord"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
 )
 
 type planeEnableCmd struct {

@@ -16,9 +16,9 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -118,7 +118,7 @@ func TestPlaneEvictor(t *testing.T) {
 
 func TestPlaneEvictorWithFiles(t *testing.T) {
 	s := newEvictorSite(t)
-	dir, err := trust.Open(filepath.Join(s.dir, ".cotal"))
+	dir, err := keydir.Open(filepath.Join(s.dir, ".cotal"))
 	s.check(err)
 	authority, err := dir.Account("main", "authority")
 	s.check(err)

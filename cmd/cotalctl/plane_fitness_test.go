@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 const belowFloor = 9000 // a max_control_line that the plane's own logins still fit
@@ -19,7 +19,7 @@ const belowFloor = 9000 // a max_control_line that the plane's own logins still 
 // node provisions a space and starts a server for it. The result sets the server's max_control_line.
 func (s *planeShell) node() (setControlLine func(int32)) {
 	s.run("cotalctl provision space main")
-	server := startNode(s.T, nodeOptions(s.T, natstest.Must(trust.Open(filepath.Join(s.work, ".cotal")))(s), "n1"))
+	server := startNode(s.T, nodeOptions(s.T, natstest.Must(keydir.Open(filepath.Join(s.work, ".cotal")))(s), "n1"))
 	s.broker = server.ClientURL()
 	s.run("cotalctl provision space main --server " + s.broker)
 	return func(bytes int32) {
@@ -84,7 +84,7 @@ func TestLongPlaneBelowTheFloor(t *testing.T) {
 		t.Errorf("after the revocations: ben is %s and eva is %s, want both out", ben.Status(), eva.Status())
 	}
 
-	setControlLine(trust.DefaultMaxControlLine)
+	setControlLine(keydir.DefaultMaxControlLine)
 	time.Sleep(time.Second) // until then, a login goes by the last verdict
 	s.run(s.tokenLine("ann.secret") + " -o ann.token")
 	s.run("cotalctl principal activate new -o new.creds")

@@ -10,14 +10,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/host"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
 	"github.com/cotalctl/cotalctl/cotal/store"
-	"github.com/cotalctl/cotalctl/internal/daemon"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/identity"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/host"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
 )
 
 type planeServeCmd struct {

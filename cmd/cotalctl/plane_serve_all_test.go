@@ -17,13 +17,13 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/host"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/test/timing"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/timing"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/host"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
 // hostJob is a process of plane serve --all.
@@ -65,7 +65,7 @@ func (h hostJob) stop() {
 }
 
 func (s *planeShell) setAway(name, why string) {
-	dir := cotaltest.Must(trust.Open(filepath.Join(s.work, ".cotal")))(s.T)
+	dir := cotaltest.Must(keydir.Open(filepath.Join(s.work, ".cotal")))(s.T)
 	defer cotaltest.Must(dir.Lock(s.Context()))(s.T)()
 	s.ok(space.SetAway(dir, name, why))
 }

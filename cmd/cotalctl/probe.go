@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/probe"
-	"github.com/cotalctl/cotalctl/internal/probe/sandbox"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/probe"
+	"github.com/cotalctl/cotalctl/internal/tool/probe/sandbox"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -130,7 +130,7 @@ func (c *probeCmd) plan(a *app, key string) (*probe.Plan, error) {
 	}
 	plan, err := probe.NewPlan(ct, topology, cmp.Or(name, "main"), a.rand)
 	if err != nil {
-		return nil, issue.BadInput(err)
+		return nil, credential.BadInput(err)
 	}
 	names := slices.Compact(slices.Sorted(slices.Values(c.Profiles)))
 	if c.All {
@@ -165,5 +165,5 @@ func (c *probeCmd) add(a *app, plan *probe.Plan, name, key string) error {
 		return err
 	}
 	in.UserKey = key
-	return issue.BadInput(plan.Add(profile, in))
+	return credential.BadInput(plan.Add(profile, in))
 }

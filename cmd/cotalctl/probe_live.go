@@ -14,14 +14,14 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/probe"
-	"github.com/cotalctl/cotalctl/internal/probe/live"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/probe"
+	"github.com/cotalctl/cotalctl/internal/tool/probe/live"
 )
 
 // liveRun prepares to ask the servers of --server, else the given ones.
@@ -48,7 +48,7 @@ func (c *probeCmd) liveRun(a *app, plan *probe.Plan, report *probe.Report, serve
 // liveMinted probes with short-lived credentials from the space directory.
 func (c *probeCmd) liveMinted(a *app, report *probe.Report) error {
 	minter, err := space.NewBriefMinter(a.env(), c.Dir, c.Space)
-	if errors.Is(err, trust.ErrNotMade) {
+	if errors.Is(err, keydir.ErrNotMade) {
 		return exit.Failed(fmt.Errorf("there is no space directory %s to mint from", show.Path(c.Dir)),
 			"try an existing credential with --creds FILE")
 	} else if err != nil {

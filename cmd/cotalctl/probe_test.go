@@ -18,9 +18,9 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/probe"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/tool/probe"
 )
 
 func probeReport(t *testing.T, code int, args ...string) (r probe.Report, stderr string) {
@@ -90,7 +90,7 @@ func TestProbeLiveCluster(t *testing.T) {
 	}
 	dir := filepath.Join(t.TempDir(), "space")
 	command(t, 0, "provision", "space", "main", "--dir", dir)
-	d, err := trust.Open(dir)
+	d, err := keydir.Open(dir)
 	natstest.OK(t, err)
 	_, urls := cluster(t, d)
 	on := []string{"--dir", dir, "--server", urls}

@@ -3,8 +3,8 @@ package main
 import (
 	"fmt"
 
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
 type provisionCmd struct {

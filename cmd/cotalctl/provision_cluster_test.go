@@ -10,13 +10,13 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // cluster runs three servers that trust one directory, each with its own stores. It returns them and their client URLs once JetStream has a
 // leader and three peers.
-func cluster(t *testing.T, d *trust.Dir) ([]*server.Server, string) {
+func cluster(t *testing.T, d *keydir.Dir) ([]*server.Server, string) {
 	t.Helper()
 	const n = 3
 	ports := natstest.FreePorts(t, n) // a JetStream cluster needs its routes before it starts
@@ -59,9 +59,9 @@ func startNode(t *testing.T, opts *server.Options) *server.Server {
 }
 
 // nodeOptions returns the directory's server configuration, with separate stores.
-func nodeOptions(t *testing.T, d *trust.Dir, name string) *server.Options {
+func nodeOptions(t *testing.T, d *keydir.Dir, name string) *server.Options {
 	t.Helper()
-	text, err := d.ServerConfig(trust.ServerOptions{Port: -1, ServerName: name})
+	text, err := d.ServerConfig(keydir.ServerOptions{Port: -1, ServerName: name})
 	natstest.OK(t, err)
 	stores := t.TempDir()
 	own := strings.NewReplacer(fmt.Sprintf("dir: %q", filepath.Join(d.Path(), "resolver")), fmt.Sprintf("dir: %q", filepath.Join(stores, "resolver")),

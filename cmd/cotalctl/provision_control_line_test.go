@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // TestControlLineIsNamed provisions on a server whose max_control_line is too small. The doctor reports that; with --skip-doctor, the error

@@ -13,9 +13,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // killPoints returns the events after which to kill: all, or with -short the first, the last and every eighth.
@@ -75,7 +75,7 @@ func TestKilledBesideRunningBroker(t *testing.T) {
 		t.Helper()
 		dir := filepath.Join(t.TempDir(), "D")
 		copyTree(t, base, dir)
-		visit(t, dir, func(d *trust.Dir, url string) {
+		visit(t, dir, func(d *keydir.Dir, url string) {
 			events = child(t, "space", dir, at)
 			command(t, 0, "provision", "space", "main", "--dir", dir)
 			state = spaceStateAt(t, d, url)
@@ -154,7 +154,7 @@ func scopedState(t *testing.T, dir string) map[string]string {
 	}
 	rec, err := space.Recorded(dir, "main")
 	natstest.OK(t, err)
-	d, err := trust.Open(dir)
+	d, err := keydir.Open(dir)
 	natstest.OK(t, err)
 	acc, err := d.Account("main", "")
 	natstest.OK(t, err)
@@ -171,11 +171,11 @@ func scopedState(t *testing.T, dir string) map[string]string {
 // spaceState asserts that another run plans nothing, and returns the space's contents.
 func spaceState(t *testing.T, dir string) (out map[string]string) {
 	t.Helper()
-	visit(t, dir, func(d *trust.Dir, url string) { out = spaceStateAt(t, d, url) })
+	visit(t, dir, func(d *keydir.Dir, url string) { out = spaceStateAt(t, d, url) })
 	return out
 }
 
-func spaceStateAt(t *testing.T, d *trust.Dir, url string) map[string]string {
+func spaceStateAt(t *testing.T, d *keydir.Dir, url string) map[string]string {
 	t.Helper()
 	plan, _ := command(t, 0, "provision", "space", "main", "--dir", d.Path(), "--plan", "-o", "json")
 	wantOnlyNone(t, plan)
@@ -197,7 +197,7 @@ func filled(t *testing.T) string {
 // send stores direct messages to alice.
 func send(t *testing.T, dir string, n int) {
 	t.Helper()
-	visit(t, dir, func(d *trust.Dir, url string) {
+	visit(t, dir, func(d *keydir.Dir, url string) {
 		js := admin(t, d, url, "main", "")
 		for range n {
 			if _, err := js.Publish("cotal.main.inst.local.alice.local.bob", []byte("hello")); err != nil {
@@ -311,7 +311,7 @@ func endpointArgs(verb, dir string, more ...string) []string {
 // endpointState asserts that another run plans nothing, and returns the space's contents.
 func endpointState(t *testing.T, dir, verb string) (out map[string]string) {
 	t.Helper()
-	visit(t, dir, func(d *trust.Dir, url string) {
+	visit(t, dir, func(d *keydir.Dir, url string) {
 		plan, _ := command(t, 0, endpointArgs(verb, dir, "--plan", "-o", "json")...)
 		wantOnlyNone(t, plan)
 		out = wholeInventory(t, d, url)
@@ -324,7 +324,7 @@ func endpointState(t *testing.T, dir, verb string) (out map[string]string) {
 func principalState(t *testing.T, dir, verb string, frontier uint64) map[string]string {
 	t.Helper()
 	var out map[string]string
-	visit(t, dir, func(d *trust.Dir, url string) {
+	visit(t, dir, func(d *keydir.Dir, url string) {
 		plan, _ := command(t, 0, principalArgs(verb, dir, "--plan", "-o", "json")...)
 		wantOnlyNone(t, plan)
 		js := admin(t, d, url, "main", "")

@@ -6,7 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // TestAgentOverThousand provisions a 1,001st agent. nats-server 2.15 allows only 1,000 consumers per stream unless the account sets a
@@ -14,7 +14,7 @@ import (
 func TestAgentOverThousand(t *testing.T) {
 	t.Parallel()
 	dir, _ := provisioned(t, "main")
-	visit(t, dir, func(d *trust.Dir, url string) {
+	visit(t, dir, func(d *keydir.Dir, url string) {
 		js := admin(t, d, url, "main", "")
 		for i := range 1000 {
 			name := fmt.Sprintf("dm_local-agent%d", i)

@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // TestClusterReplicas raises a space from one replica to three. Everything but an agent's own durables must be current when the command
-// ends, and lowering is refused. TestReplicas in internal/provision is the quick version.
+// ends, and lowering is refused. TestReplicas in internal/core/provision is the quick version.
 func TestClusterReplicas(t *testing.T) {
 	if testing.Short() {
 		t.Skip("23 streams of three replicas take their time")

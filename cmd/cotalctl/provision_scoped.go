@@ -3,7 +3,7 @@ package main
 import (
 	"cmp"
 
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
 // scopedKeyFlags name a scoped key of a space.

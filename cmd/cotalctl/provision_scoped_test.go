@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // TestScopedCredentialWorks connects with a scoped credential: it does what its tags say and nothing else, and is disconnected once its
@@ -15,7 +15,7 @@ func TestScopedCredentialWorks(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "D")
 	creds := filepath.Join(t.TempDir(), "alice.creds")
 	command(t, 0, "provision", "space", "main", "--dir", dir)
-	visit(t, dir, func(_ *trust.Dir, url string) {
+	visit(t, dir, func(_ *keydir.Dir, url string) {
 		command(t, 0, "provision", "scoped", "agent", "--dir", dir, "--set", "reads=mediated")
 		command(t, 0, "mint", "agent", "--scoped", "agent", "--dir", dir, "--set", "owner=local", "--set", "actor=alice", "--set", "uid=aaaaaaaaaaaaaaaaaaaaaaaaaa",
 			"--set", "allowSubscribe=team.>", "--set", "allowPublish=team.backend,team.ops", "-o", creds)

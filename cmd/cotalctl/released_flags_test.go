@@ -10,7 +10,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // needs starts the lines that list what a command requires. A later release may drop such lines, but must keep all others.

@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
 type revokeCmd struct {

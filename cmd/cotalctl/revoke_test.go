@@ -12,9 +12,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/provision"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // TestRevokeElsewhere revokes on an external cluster. Without --server that is refused. With it, every server drops the user, and another
@@ -93,7 +93,7 @@ func partsOf(c *jwt.AccountClaims, signer string) foreignParts {
 }
 
 // putForeign edits the space's account on the servers, as another program would.
-func putForeign(t *testing.T, d *trust.Dir, urls string) foreignParts {
+func putForeign(t *testing.T, d *keydir.Dir, urls string) foreignParts {
 	t.Helper()
 	held := heldAccount(t, d, urls)
 	public := func(key nkeys.KeyPair, err error) string {
@@ -124,7 +124,7 @@ func putForeign(t *testing.T, d *trust.Dir, urls string) foreignParts {
 }
 
 // heldAccount returns the space's account from the servers, which must all agree.
-func heldAccount(t *testing.T, d *trust.Dir, urls string) *jwt.AccountClaims {
+func heldAccount(t *testing.T, d *keydir.Dir, urls string) *jwt.AccountClaims {
 	t.Helper()
 	a, err := d.Account("main", "")
 	natstest.OK(t, err)
@@ -137,13 +137,13 @@ func heldAccount(t *testing.T, d *trust.Dir, urls string) *jwt.AccountClaims {
 	return claims
 }
 
-func wantForeign(t *testing.T, d *trust.Dir, urls string, want foreignParts) {
+func wantForeign(t *testing.T, d *keydir.Dir, urls string, want foreignParts) {
 	t.Helper()
 	if diff := cmp.Diff(want, partsOf(heldAccount(t, d, urls), want.Signer)); diff != "" {
 		t.Errorf("what others put into the account (-before +after):\n%s", diff)
 	}
 }
 
-func asPusher(t *testing.T, d *trust.Dir, urls string) *nats.Conn {
+func asPusher(t *testing.T, d *keydir.Dir, urls string) *nats.Conn {
 	return connectWith(t, urls, natstest.Must(d.Creds("", "claims-pusher"))(t))
 }

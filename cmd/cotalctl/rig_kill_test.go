@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/provision"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // killAt is the variable that makes the test binary run one operation and kill itself after that many events; 0 means never.

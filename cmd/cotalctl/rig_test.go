@@ -18,9 +18,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/embedded"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -63,14 +63,14 @@ func readPlan(t testing.TB, text string) planned {
 }
 
 // wholeInventory returns the holdings of all accounts of the space "main".
-func wholeInventory(t testing.TB, d *trust.Dir, url string) map[string]string {
+func wholeInventory(t testing.TB, d *keydir.Dir, url string) map[string]string {
 	t.Helper()
 	c, err := matrix.Embedded(defaultContract)
 	natstest.OK(t, err)
 	top, _ := c.Topology("")
 	out := map[string]string{}
 	for _, account := range top.Accounts {
-		maps.Copy(out, holdings(t, admin(t, d, url, "main", trust.AccountID(top.Accounts, account))))
+		maps.Copy(out, holdings(t, admin(t, d, url, "main", keydir.AccountID(top.Accounts, account))))
 	}
 	if len(out) == 0 {
 		t.Fatal("the space is empty")
@@ -89,7 +89,7 @@ func wantOnlyNone(t testing.TB, text string) {
 }
 
 // admin connects to one of a space's accounts as a user with all permissions, which no profile has.
-func admin(t testing.TB, d *trust.Dir, url, space, account string) nats.JetStreamContext {
+func admin(t testing.TB, d *keydir.Dir, url, space, account string) nats.JetStreamContext {
 	t.Helper()
 	key, a, err := d.SigningKey(space, account)
 	natstest.OK(t, err)
@@ -114,11 +114,11 @@ func admin(t testing.TB, d *trust.Dir, url, space, account string) nats.JetStrea
 }
 
 // visit runs the directory's broker during fn. The broker is announced, so commands find it too.
-func visit(t testing.TB, dir string, fn func(d *trust.Dir, url string)) {
+func visit(t testing.TB, dir string, fn func(d *keydir.Dir, url string)) {
 	t.Helper()
-	d, err := trust.Open(dir)
+	d, err := keydir.Open(dir)
 	natstest.OK(t, err)
-	s, err := embedded.Start(bounded(t), embedded.Options{Dir: d, Config: trust.ServerOptions{Port: -1}, Announce: true})
+	s, err := embedded.Start(bounded(t), embedded.Options{Dir: d, Config: keydir.ServerOptions{Port: -1}, Announce: true})
 	natstest.OK(t, err)
 	defer func() {
 		if err := s.Shutdown(); err != nil {
@@ -214,11 +214,11 @@ func principalArgs(verb, dir string, more ...string) []string {
 }
 
 // provisioned returns a new directory with one space. No broker runs on it.
-func provisioned(t testing.TB, space string) (string, *trust.Dir) {
+func provisioned(t testing.TB, space string) (string, *keydir.Dir) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "D")
 	command(t, 0, "provision", "space", space, "--dir", dir)
-	d, err := trust.Open(dir)
+	d, err := keydir.Open(dir)
 	natstest.OK(t, err)
 	return dir, d
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // copyCreds returns a copy of a system credential file.
@@ -28,7 +28,7 @@ func copyCreds(t testing.TB, dir, name string) (file string) {
 func TestRotateSystemLive(t *testing.T) {
 	t.Parallel()
 	dir, _ := provisioned(t, "main")
-	visit(t, dir, func(d *trust.Dir, url string) {
+	visit(t, dir, func(d *keydir.Dir, url string) {
 		account := d.SystemAccount()
 		file := copyCreds(t, dir, "doctor")
 		_, closed := watched(t, url, file)
@@ -50,7 +50,7 @@ func TestRotateSystemLive(t *testing.T) {
 		command(t, 0, "doctor", "--dir", dir)
 		plan, _ := command(t, 0, "provision", "space", "main", "--dir", dir, "--plan", "-o", "json")
 		wantOnlyNone(t, plan)
-		again, err := trust.Open(dir)
+		again, err := keydir.Open(dir)
 		natstest.OK(t, err)
 		if got := again.SystemAccount(); got != account {
 			t.Errorf("system account %s, want %s: JetStream's meta group stands in its name", got, account)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // trusted counts the key, credential and space files of a directory by name. Seeds are counted together, because their names are random.
@@ -107,7 +107,7 @@ func TestKilledTrustConverges(t *testing.T) {
 // signable checks that an existing user, a newly minted one and a system credential can connect.
 func signable(t *testing.T, dir, file, when string) {
 	t.Helper()
-	visit(t, dir, func(_ *trust.Dir, url string) {
+	visit(t, dir, func(_ *keydir.Dir, url string) {
 		connectWith(t, url, file).Close()
 		connectWith(t, url, mintAgent(t, dir, "carol")).Close()
 		connectWith(t, url, filepath.Join(dir, "creds", "claims-pusher.creds")).Close()
@@ -137,7 +137,7 @@ func TestKilledTrustBesideBroker(t *testing.T) {
 			run := func(at int) {
 				dir := filepath.Join(t.TempDir(), "D")
 				copyTree(t, start, dir)
-				visit(t, dir, func(_ *trust.Dir, url string) {
+				visit(t, dir, func(_ *keydir.Dir, url string) {
 					_, closed := watched(t, url, old)
 					if got := child(t, op, dir, at); at == 0 {
 						events = got

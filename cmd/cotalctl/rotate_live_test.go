@@ -12,12 +12,12 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/mint"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // watched connects with a .creds file. The channel is closed when the broker closes the connection.
@@ -74,7 +74,7 @@ func mintAgent(t testing.TB, dir, actor string) (file string) {
 func TestRotateSigningKeyLive(t *testing.T) {
 	t.Parallel()
 	dir, _ := provisioned(t, "main")
-	visit(t, dir, func(_ *trust.Dir, url string) {
+	visit(t, dir, func(_ *keydir.Dir, url string) {
 		rotate := func(want int, more ...string) string {
 			t.Helper()
 			out, _ := command(t, want, append([]string{"rotate", "signing-key", "--dir", dir, "--timeout", patience.String(), "-o", "json"}, more...)...)
@@ -121,7 +121,7 @@ func TestRotateSigningKeyLive(t *testing.T) {
 // unrecorded connects a user that has the space's signature but was not minted, and so is on no record.
 func unrecorded(t testing.TB, dir, url string) *nats.Conn {
 	t.Helper()
-	d, err := trust.Open(dir)
+	d, err := keydir.Open(dir)
 	natstest.OK(t, err)
 	cred := again(t, d, filepath.Join(dir, "creds", "doctor.creds"), time.Now().Unix())
 	opts, err := connect.User(cred)
@@ -148,7 +148,7 @@ func removeUnrecorded(t testing.TB, dir string, stray *nats.Conn, rotate func(in
 func TestRevokeLive(t *testing.T) {
 	t.Parallel()
 	dir, _ := provisioned(t, "main")
-	visit(t, dir, func(d *trust.Dir, url string) {
+	visit(t, dir, func(d *keydir.Dir, url string) {
 		revoke := func(user string) string {
 			t.Helper()
 			out, _ := command(t, 0, "revoke", user, "--dir", dir, "--timeout", patience.String(), "-o", "json")
@@ -196,7 +196,7 @@ func TestRevokeLive(t *testing.T) {
 func TestRevokeFuture(t *testing.T) {
 	t.Parallel()
 	dir, _ := provisioned(t, "main")
-	visit(t, dir, func(d *trust.Dir, url string) {
+	visit(t, dir, func(d *keydir.Dir, url string) {
 		iat := time.Now().Add(time.Hour).Unix()
 		alice := mintAgent(t, dir, "alice")
 		text, err := again(t, d, alice, iat).Creds()
@@ -227,7 +227,7 @@ func parsedCreds(t testing.TB, file string) (*jwt.UserClaims, []byte) {
 	return claims, seed
 }
 
-func revokedAt(t testing.TB, d *trust.Dir, file string) int64 {
+func revokedAt(t testing.TB, d *keydir.Dir, file string) int64 {
 	t.Helper()
 	claims, _ := parsedCreds(t, file)
 	a, err := d.Account("main", "")
@@ -236,7 +236,7 @@ func revokedAt(t testing.TB, d *trust.Dir, file string) int64 {
 }
 
 // again returns a credential for the same user with another issue time.
-func again(t testing.TB, d *trust.Dir, file string, iat int64) *mint.Credential {
+func again(t testing.TB, d *keydir.Dir, file string, iat int64) *mint.Credential {
 	t.Helper()
 	_, seed := parsedCreds(t, file)
 	_, raw, err := nkeys.DecodeSeed(seed)
@@ -244,7 +244,7 @@ func again(t testing.TB, d *trust.Dir, file string, iat int64) *mint.Credential 
 	key, a, err := d.SigningKey("main", "")
 	natstest.OK(t, err)
 	defer key.Wipe()
-	issuer, err := issue.IssuerFrom(key, a.Public)
+	issuer, err := credential.IssuerFrom(key, a.Public)
 	natstest.OK(t, err)
 	cred, err := space.MintNone(issuer, raw, time.Unix(iat, 0))
 	natstest.OK(t, err)

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/cotal"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/cotalctl/cotalctl/internal/identity/local"
+	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 )
 
 // identities starts an issuer and puts its URL for $ISSUER into logins.yaml. It writes tokens and certificates. $TOKEN is alice.token.

@@ -17,8 +17,8 @@ import (
 	"github.com/gofrs/flock"
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // oldserver VERSION VAR LOG: run a mock server that claims VERSION until the script ends. Put its URL into VAR, and log the first word of
@@ -115,8 +115,8 @@ func stockServerOn(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 // acquire returns the lock on a directory's stores, or the broker that holds it.
-func acquire(ts *testscript.TestScript, dir string) (*trust.BrokerLock, *trust.Running) {
-	d, err := trust.Open(ts.MkAbs(dir))
+func acquire(ts *testscript.TestScript, dir string) (*keydir.BrokerLock, *keydir.Running) {
+	d, err := keydir.Open(ts.MkAbs(dir))
 	ts.Check(err)
 	held, running, err := d.AcquireBroker(context.Background(), patience)
 	ts.Check(err)

@@ -13,8 +13,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/program"
-	"github.com/cotalctl/cotalctl/internal/daemon"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
 type serveCmd struct {

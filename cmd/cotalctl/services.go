@@ -7,14 +7,14 @@ import (
 	"log/slog"
 
 	"github.com/cotalctl/cotalctl/broker/services"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/host"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/programs"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/servicesd"
-	"github.com/cotalctl/cotalctl/internal/daemon"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/files"
-	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/host"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/programs"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/servicesd"
 )
 
 type servicesCmd struct {

@@ -1,9 +1,9 @@
 package main
 
 import (
-	"github.com/cotalctl/cotalctl/internal/apply/nsc"
-	"github.com/cotalctl/cotalctl/internal/files"
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/apply/nsc"
 )
 
 type signCmd struct {

@@ -7,13 +7,13 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/cotalctl/cotalctl/internal/backup"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/textfmt"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/backup"
 )
 
 type spaceKeyCmd struct {
@@ -167,7 +167,7 @@ func (c *spaceBackupCmd) Run(a *app) error {
 
 // spacesHere lists the spaces of the directory. With --all it skips those marked as away, such as after a move.
 func (c *spaceBackupCmd) spacesHere(a *app) (names []string, err error) {
-	d, err := trust.OpenRecords(c.Dir)
+	d, err := keydir.OpenRecords(c.Dir)
 	if err != nil {
 		return nil, space.NoDir(c.Dir, err)
 	}

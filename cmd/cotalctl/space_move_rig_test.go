@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
-	"github.com/cotalctl/cotalctl/internal/files"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // moveSite has two brokers of different operators, and a proxy that acts as the DNS name of the space main. The space starts in .cotal.
@@ -105,8 +105,8 @@ func (s *moveSite) next() string {
 	return record.Next
 }
 
-func (s *moveSite) trustDir(dir string) *trust.Dir {
-	return cotaltest.Must(trust.Open(filepath.Join(s.work, dir)))(s.T)
+func (s *moveSite) trustDir(dir string) *keydir.Dir {
+	return cotaltest.Must(keydir.Open(filepath.Join(s.work, dir)))(s.T)
 }
 
 // admitting returns the directories whose brokers accept the credential, concatenated.

@@ -23,9 +23,9 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/docs"
-	"github.com/cotalctl/cotalctl/internal/backup"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 var weedProgram = flag.String("weed", "", "the program of SeaweedFS, for TestSpaceLostBroker; default: weed of PATH")
@@ -99,7 +99,7 @@ func TestSpaceLostBroker(t *testing.T) {
 		"\ncotalctl mint agent --space main -o alice.creds "+exampleAgent)
 
 	var before map[string]string
-	visit(t, ".cotal", func(d *trust.Dir, url string) {
+	visit(t, ".cotal", func(d *keydir.Dir, url string) {
 		t.Setenv("OPERATOR", d.OperatorKey())
 		publishOrders(t, d, url, "1", "2", "3")
 		wantOrders(t, url, "1")
@@ -111,7 +111,7 @@ func TestSpaceLostBroker(t *testing.T) {
 	natstest.OK(t, os.Remove("shop.yaml"))
 
 	paste(t, ".", restore)
-	d, err := trust.Open(".cotal")
+	d, err := keydir.Open(".cotal")
 	natstest.OK(t, err)
 	url := runBroker(t, ".", "cotalctl broker run --listen 127.0.0.1:-1")
 	publishOrders(t, d, url, "4")
@@ -142,7 +142,7 @@ func TestSpaceLostBroker(t *testing.T) {
 	fails("s3://backups", "does not answer")
 }
 
-func publishOrders(t *testing.T, d *trust.Dir, url string, orders ...string) {
+func publishOrders(t *testing.T, d *keydir.Dir, url string, orders ...string) {
 	t.Helper()
 	js := admin(t, d, url, "shop", "")
 	for _, order := range orders {

@@ -16,10 +16,10 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/testspace"
-	"github.com/cotalctl/cotalctl/internal/backup"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
 )
 
 // transferSite is a space of a directory, with its servers.
@@ -107,12 +107,12 @@ func (s transferSite) settled() {
 
 // user signs a user with all permissions in the space's own account.
 func (s transferSite) user() (public string, login nats.Option) {
-	key, account, err := cotaltest.Must(trust.Open(s.dir))(s.t).SigningKey(s.name, "")
+	key, account, err := cotaltest.Must(keydir.Open(s.dir))(s.t).SigningKey(s.name, "")
 	cotaltest.OK(s.t, err)
 	user := cotaltest.Must(nkeys.CreateUser())(s.t)
 	c := jwt.NewUserClaims(cotaltest.Must(user.PublicKey())(s.t))
 	c.IssuerAccount, c.Pub.Allow, c.Sub.Allow = account.Public, []string{">"}, []string{">"}
-	token := cotaltest.Must(trust.SignUser(c, key, time.Now()))(s.t)
+	token := cotaltest.Must(keydir.SignUser(c, key, time.Now()))(s.t)
 	return c.Subject, nats.UserJWT(func() (string, error) { return token, nil }, user.Sign)
 }
 

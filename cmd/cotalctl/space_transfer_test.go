@@ -14,9 +14,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/testspace"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
 )
 
 // fillTransfer makes a stream with the messages 1 to 6, whose ids are their numbers.
@@ -178,14 +178,14 @@ func TestSpaceTransferSteps(t *testing.T) {
 		before := files()
 		for n := 2; ; n++ {
 			wantTransferRefused(t, target.restore(target.killedAt(n), r, 0), "killed")
-			note := cotaltest.Must(cotaltest.Must(trust.Open(target.dir))(t).Restoring("shop"))(t)
+			note := cotaltest.Must(cotaltest.Must(keydir.Open(target.dir))(t).Restoring("shop"))(t)
 			if note != nil {
 				cotaltest.OK(t, space.GiveUpImport(target.env(), target.request()))
 			}
 			if diff := cmp.Diff(before, files()); diff != "" {
 				t.Fatalf("files after write %d (-want +got):\n%s", n, diff)
 			}
-			if note != nil && note.Stage == trust.RestoreProven {
+			if note != nil && note.Stage == keydir.RestoreProven {
 				return
 			}
 		}
@@ -194,12 +194,12 @@ func TestSpaceTransferSteps(t *testing.T) {
 		target := target.of(t, "shop")
 		for n := 1; ; n++ {
 			err := target.restore(target.killedAt(n), r, 0)
-			note := cotaltest.Must(cotaltest.Must(trust.Open(target.dir))(t).Restoring("shop"))(t)
+			note := cotaltest.Must(cotaltest.Must(keydir.Open(target.dir))(t).Restoring("shop"))(t)
 			if err == nil || note == nil && n > 2 {
 				break
 			}
 			wantTransferRefused(t, err, "killed")
-			if note == nil || note.Stage == trust.RestoreOpening {
+			if note == nil || note.Stage == keydir.RestoreOpening {
 				continue
 			}
 			wantTransferRefused(t, target.admits(login), "maximum account active connections")

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // tour runs examples/tour.sh with a program that runs the shell line before, and then cotalctl. Its paths have a space, and its environment

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/host"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
-	"github.com/cotalctl/cotalctl/internal/daemon"
-	"github.com/cotalctl/cotalctl/internal/embedded"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/host"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
 )
 
 type upCmd struct {

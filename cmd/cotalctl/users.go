@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/answer/site"
-	"github.com/cotalctl/cotalctl/internal/answer/who"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/tool/input"
+	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
 
 type usersCmd struct {
@@ -48,7 +48,7 @@ func (c *usersCmd) Run(a *app) error {
 	return partialAnswer(list.Partial)
 }
 
-func (c *usersCmd) list(a *app) (*who.Users, error) {
+func (c *usersCmd) list(a *app) (*whocan.Users, error) {
 	s, cfg, paths, err := c.load(a, readOnce(a.files.Read), c.Paths)
 	if err != nil {
 		return nil, err
@@ -66,11 +66,11 @@ func (c *usersCmd) list(a *app) (*who.Users, error) {
 	if err != nil {
 		return nil, err
 	}
-	return who.List(s, findings), nil
+	return whocan.List(s, findings), nil
 }
 
 // findingsOf audits the site's input. If the audit is incomplete, it marks the site as partial.
-func findingsOf(s *site.Site, cfg audit.Config, paths []string) (_ []audit.Finding, err error) {
+func findingsOf(s *input.Site, cfg audit.Config, paths []string) (_ []audit.Finding, err error) {
 	var report *audit.Report
 	if cfg.NoDeputies = true; len(paths) > 0 {
 		report, err = audit.Paths(cfg, paths)

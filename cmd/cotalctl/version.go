@@ -8,7 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 	"golang.org/x/mod/module"
 
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 

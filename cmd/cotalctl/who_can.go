@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/cotalctl/cotalctl/internal/answer/who"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/textfmt"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
 
 type whoCanCmd struct {
@@ -25,7 +25,7 @@ func (whoCanCmd) Help() string {
 }
 
 func (c *whoCanCmd) Run(a *app) error {
-	q, err := who.Parse(c.Op, c.Thing, c.Subjects...)
+	q, err := whocan.Parse(c.Op, c.Thing, c.Subjects...)
 	if err != nil {
 		return exit.Usage(err, "name a subject such as orders.created, a stream such as ORDERS, or a key such as sessions/alice.cart")
 	}
@@ -34,7 +34,7 @@ func (c *whoCanCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	holders, err := who.Can(s, q)
+	holders, err := whocan.Can(s, q)
 	if err != nil {
 		return exit.Usage(err, "check the name, and the files that follow it")
 	}

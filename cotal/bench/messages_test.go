@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/store"
-	"github.com/cotalctl/cotalctl/internal/test/timing"
+	"github.com/cotalctl/cotalctl/internal/dev/test/timing"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
 // Path names a claim. A dot always descends into an object, so that a claim named "a.b" cannot stand in for the field b of a.

@@ -13,12 +13,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/identity"
-	"github.com/cotalctl/cotalctl/internal/identity/local"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
+	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
-	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 

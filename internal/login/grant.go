@@ -9,12 +9,12 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/mint"
-	"github.com/cotalctl/cotalctl/internal/problem"
-	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Grant is an admitted login. Params, Set and Tags are shared between logins and must not be changed.
@@ -55,7 +55,7 @@ func (r *Rules) grant(rule *Rule, in compile.Input, rowTags []string) (Grant, er
 		return Grant{}, rule.refuse(BadClaim, err)
 	}
 	judge := func(set *compile.PermissionSet) ([]audit.Finding, error) { return r.violations(rule, in, scope, set) }
-	sets, err := issue.GrantedBy(judge, scope, rule.Profile, []string{rule.Account})
+	sets, err := credential.GrantedBy(judge, scope, rule.Profile, []string{rule.Account})
 	if err == nil {
 		g.Set = sets[0]
 		err = g.complete(r.Contract, scope, rowTags)
@@ -91,7 +91,7 @@ func (g *Grant) complete(c *contract.Contract, scope *compile.Scope, rowTags []s
 	}
 	named := *g.Profile
 	named.Name = g.Name // Measure uses the profile's name as the user name
-	g.Tags, g.JWTBytes, err = issue.Measure(c, &named, g.Set, append(g.Tags, rowTags...))
+	g.Tags, g.JWTBytes, err = credential.Measure(c, &named, g.Set, append(g.Tags, rowTags...))
 	return err
 }
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // cacheBytes bounds the cache, counted in the sizes of its keys and JWTs.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 )
 
 const (
@@ -17,13 +17,13 @@ const (
 // judges checks compiled permission sets against the invariants, and caches the forms of the sets that passed. See ADR 60.
 type judges struct {
 	once  sync.Once
-	forms *holder.Forms
+	forms *grantee.Forms
 	// Making a judge costs as much as dozens of logins, so they are kept: a sync.Pool would lose them at each garbage collection.
 	idle chan *audit.Judge
 	busy chan struct{}
 
 	mu     sync.Mutex
-	passed map[holder.Class]bool
+	passed map[grantee.Class]bool
 }
 
 // violations returns the invariants that set violates. in and scope are the input and scope that it was compiled with.
@@ -31,7 +31,7 @@ func (r *Rules) violations(rule *Rule, in compile.Input, scope *compile.Scope, s
 	js := &r.judges
 	js.once.Do(func() {
 		n := min(runtime.GOMAXPROCS(0), mostJudges)
-		js.forms, js.idle, js.busy = holder.NewForms(r.Contract), make(chan *audit.Judge, n), make(chan struct{}, n)
+		js.forms, js.idle, js.busy = grantee.NewForms(r.Contract), make(chan *audit.Judge, n), make(chan struct{}, n)
 	})
 	form := js.forms.Of(in, set)
 	js.mu.Lock()
@@ -45,7 +45,7 @@ func (r *Rules) violations(rule *Rule, in compile.Input, scope *compile.Scope, s
 		js.mu.Lock()
 		defer js.mu.Unlock()
 		if js.passed == nil || len(js.passed) >= mostForms {
-			js.passed = map[holder.Class]bool{}
+			js.passed = map[grantee.Class]bool{}
 		}
 		js.passed[form] = true
 	}

@@ -15,10 +15,10 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/identity/local"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 	"github.com/cotalctl/cotalctl/internal/login/service"
 )
 
@@ -92,8 +92,8 @@ func (d drawnRule) compiled(c *contract.Contract, claims map[string]any, id stri
 }
 
 func serve(t *testing.T, rules *login.Rules) *service.Service {
-	signer := keys.Signer{Account: must(must(nkeys.CreateAccount()).PublicKey()), Seed: string(must(must(nkeys.CreateAccount()).Seed()))}
-	k := &keys.Keys{Space: rules.Space, Topology: rules.Topology.Name, UserJWT: "operator mode", Accounts: map[string]keys.Signer{}}
+	signer := calloutkeys.Signer{Account: must(must(nkeys.CreateAccount()).PublicKey()), Seed: string(must(must(nkeys.CreateAccount()).Seed()))}
+	k := &calloutkeys.Keys{Space: rules.Space, Topology: rules.Topology.Name, UserJWT: "operator mode", Accounts: map[string]calloutkeys.Signer{}}
 	for _, account := range rules.Accounts() {
 		k.Accounts[account] = signer
 	}

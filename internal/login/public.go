@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
 )
 
 // Unbounded reports a rule that admits strangers without saying so: anybody can get a token from its issuer, and neither a condition nor

@@ -1,8 +1,8 @@
 // Package login decides what a verified identity may do. The first rule that matches its claims names a profile, and the claims fill the
 // profile's parameters. Start at [Rules.Decide] in decide.go. The package reads no files and no clock.
 //
-// A login arrives in service/admit.go, is verified by internal/identity, is decided here, and is minted in inforce. To add a kind of login,
-// start in internal/identity/login_kinds.go.
+// A login arrives in service/admit.go, is verified by internal/login/identity, is decided here, and is minted in live. To add a kind of login,
+// start in internal/login/identity/login_kinds.go.
 package login
 
 import (
@@ -10,9 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/identity"
-	"github.com/cotalctl/cotalctl/internal/problem"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
 )
 
 // Rules is a loaded logins file. It is safe for concurrent use, and must not be changed after the first decision.

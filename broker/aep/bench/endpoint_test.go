@@ -15,7 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/endpoint"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
-	"github.com/cotalctl/cotalctl/internal/test/timing"
+	"github.com/cotalctl/cotalctl/internal/dev/test/timing"
 )
 
 func TestTimingEndpoint(t *testing.T) {

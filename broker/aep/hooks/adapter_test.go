@@ -9,7 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // MaxLimit is the longest limit that a hook may name.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -53,7 +53,7 @@ func TestBrowser(t *testing.T) {
 	first, second := space.Serve(withTitles).URL, space.Serve().URL
 	cmd := exec.CommandContext(t.Context(), *node, "--test-reporter=spec", "page.test.js")
 	cmd.Dir, cmd.Stdout, cmd.Stderr = "testdata/browser", t.Output(), t.Output()
-	// The browser launcher, which is shared with internal/report, requires PAGES.
+	// The browser launcher, which is shared with internal/tool/report, requires PAGES.
 	cmd.Env = append(os.Environ(), "FIRST="+first, "SECOND="+second, "RIG="+rig(t, space, first), "SHOTS="+*shots, "ONLY="+*only, "PAGES=.")
 	natstest.OK(t, cmd.Run())
 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
-	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // The types of the events. Add has [Terms] as its data; the subject of Remove is the id of the Add.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 const crowd = 10_000

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/endpoint"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 const buffer = 5

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/broker/aep/subscription"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 

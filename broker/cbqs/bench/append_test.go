@@ -11,8 +11,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/test/timing"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/timing"
 )
 
 const windowMS = 20

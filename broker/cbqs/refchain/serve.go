@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/files"
-	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 

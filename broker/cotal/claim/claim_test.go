@@ -17,8 +17,8 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/test/spacetest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 )
 
 func TestRowNamesOnlyTheScanners(t *testing.T) {

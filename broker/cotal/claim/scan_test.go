@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
 	"github.com/cotalctl/cotalctl/broker/ledger"
-	"github.com/cotalctl/cotalctl/internal/test/spacetest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 )
 
 const active, revoked = `{"state":"active"}`, `{"state":"revoked"}`

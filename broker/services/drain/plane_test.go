@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal/store"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -178,7 +178,7 @@ func (w world) testFence(t *testing.T) {
 }
 
 func (w world) revocations(t *testing.T) int {
-	dir := cotaltest.Must(trust.Open(w.space.Dir))(t)
+	dir := cotaltest.Must(keydir.Open(w.space.Dir))(t)
 	return len(cotaltest.Must(dir.Account(string(cotaltest.Name), "authority"))(t).Claims.Revocations)
 }
 

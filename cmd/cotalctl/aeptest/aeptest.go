@@ -12,11 +12,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/testspace"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 

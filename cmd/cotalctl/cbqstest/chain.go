@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/refchain"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 

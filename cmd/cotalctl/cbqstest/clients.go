@@ -8,7 +8,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 

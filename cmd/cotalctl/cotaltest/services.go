@@ -10,9 +10,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/servicesd"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/testspace"
+	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/servicesd"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 

@@ -12,12 +12,12 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/evictord"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/testspace"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 

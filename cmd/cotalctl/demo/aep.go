@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/aep/client"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
 	"github.com/cotalctl/cotalctl/cotal/store"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
 	"github.com/cotalctl/cotalctl/broker/cbqs/refchain"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
-	"github.com/cotalctl/cotalctl/internal/identity/local"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/login/identity/local"
+	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqsd"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 	"github.com/cotalctl/cotalctl/wire/cbqs/dial"
 )

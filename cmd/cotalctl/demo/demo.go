@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/embedded"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 )
 
 // Document is the JSON form of a demo run.
@@ -73,7 +73,7 @@ type demo struct {
 	text    io.Writer // nil if only the document is wanted
 	doc     Document
 	work    *space.Space
-	trust   *trust.Dir
+	trust   *keydir.Dir
 	broker  *embedded.Server
 	cluster *embedded.Cluster // set instead of broker
 	urls    []string
@@ -179,10 +179,10 @@ func (d *demo) provisionSpace(req space.Request) (*space.Change, error) {
 }
 
 func (d *demo) startBroker() (err error) {
-	if d.trust, err = trust.Open(d.dir); err != nil {
+	if d.trust, err = keydir.Open(d.dir); err != nil {
 		return err
 	}
-	d.broker, err = embedded.Start(d.env.Context, embedded.Options{Dir: d.trust, Announce: true, Config: trust.ServerOptions{Port: -1}})
+	d.broker, err = embedded.Start(d.env.Context, embedded.Options{Dir: d.trust, Announce: true, Config: keydir.ServerOptions{Port: -1}})
 	if err == nil {
 		d.urls = []string{d.broker.ClientURL()}
 	}

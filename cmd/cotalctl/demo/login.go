@@ -9,12 +9,12 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/identity"
-	"github.com/cotalctl/cotalctl/internal/identity/local"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
-	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
+	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 )
 
 // shortLifetime is that of the token whose expiry the demo waits for.
@@ -53,7 +53,7 @@ func (d *loginDemo) token(user, role string, lifetime time.Duration) string {
 func (d *loginDemo) logIn(user string, options ...nats.Option) (*member, error) {
 	inbox := "_INBOX_member." + user
 	c, err := d.dial(principal{actor: user, inbox: inbox},
-		append(options, nats.UserCredentials(d.out.Path(keys.SentinelFile)), nats.CustomInboxPrefix(inbox), nats.NoEcho()))
+		append(options, nats.UserCredentials(d.out.Path(calloutkeys.SentinelFile)), nats.CustomInboxPrefix(inbox), nats.NoEcho()))
 	if err != nil {
 		return nil, err
 	}

@@ -11,14 +11,14 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/identity/local"
+	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/login/service"
-	"github.com/cotalctl/cotalctl/internal/login/setup"
-	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -63,7 +63,7 @@ func (d *loginDemo) provisionCallout() error {
 		return err
 	}
 	d.accepted("apply the policy chat", "a member may publish to chat.{user} and subscribe to chat.*", nil)
-	return carryOut(into.PlanCallout(setup.Request{Request: req, Space: r.Space, Topology: r.Topology, Accounts: r.Accounts()}))
+	return carryOut(into.PlanCallout(calloutsetup.Request{Request: req, Space: r.Space, Topology: r.Topology, Accounts: r.Accounts()}))
 }
 
 type rollout interface {
@@ -84,7 +84,7 @@ func carryOut(r rollout, err error) error {
 }
 
 func (d *loginDemo) startService() error {
-	secrets, err := keys.Read(d.out.Path(keys.KeysFile))
+	secrets, err := calloutkeys.Read(d.out.Path(calloutkeys.KeysFile))
 	if err != nil {
 		return err
 	}

@@ -11,13 +11,13 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/evictord"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
-	"github.com/cotalctl/cotalctl/internal/embedded"
-	"github.com/cotalctl/cotalctl/internal/identity/local"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/login/identity/local"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -52,7 +52,7 @@ func (d *planeDemo) startCluster() error {
 		return err
 	}
 	keys.Close()
-	if d.trust, err = trust.Open(d.dir); err != nil {
+	if d.trust, err = keydir.Open(d.dir); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(d.env.Context, clusterWait)

@@ -28,7 +28,7 @@ sentences:
       - {client: "refuses emitters; lists only visible parties", of: service}
       - {row: SEE-CLAIMS}
       - {test: broker/aep/socket.TestSocket}
-      - {test: internal/test/spacetest.TestAEPNative}
+      - {test: internal/dev/test/spacetest.TestAEPNative}
   - id: "4.1-005"
     digest: "2c727cddcdb3"
     must: REQUIRED

@@ -21,7 +21,7 @@ sentences:
       - {test: wire/aep.TestCut}
       - {test: broker/aep/endpoint.TestEndpoint}
       - {test: broker/aep/socket.TestSocket}
-      - {test: internal/test/spacetest.TestAEPNative}
+      - {test: internal/dev/test/spacetest.TestAEPNative}
   - id: "6.4-003"
     digest: "184f79a018a2"
     must: never

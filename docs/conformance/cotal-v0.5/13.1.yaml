@@ -520,7 +520,7 @@ sentences:
       - {grammar: instance}
       - {row: REG-PUT}
       - {client: "provisioner: fresh id, create-only service record", of: service}
-      - {test: cmd/cotalctl/internal/plane.TestInstanceLife}
+      - {test: internal/proto/cotal/plane.TestInstanceLife}
   - id: "13.1-068"
     digest: "e51458553ddc"
     must: MUST NOT

@@ -17,7 +17,7 @@ sentences:
       - {invariant: C143}
       - {invariant: C144}
       - {invariant: C230}
-      - {test: cmd/cotalctl/internal/plane.TestRegister}
+      - {test: internal/proto/cotal/plane.TestRegister}
       - {open: "`endpoint add` refuses a name of one label, but `compile` and `mint` take one that is no core name"}
   - id: "13.2-003"
     digest: "787e07a92f6d"
@@ -25,7 +25,7 @@ sentences:
     words: "minted under the owner of the domain"
     answers:
       - {client: "whoever mints: compares the domain claim", of: service}
-      - {test: cmd/cotalctl/internal/plane.TestRegister}
+      - {test: internal/proto/cotal/plane.TestRegister}
       - {decision: "0068"}
       - {open: "`endpoint add` compares the claim, but `mint` with the account's keys reads none"}
   - id: "13.2-004"

@@ -306,7 +306,7 @@ sentences:
       - {row: CANON-ENQUEUE}
       - {consumer: canonD, setting: max_ack_pending}
       - {client: "registration and canonicalizer: refuse the rest", of: service}
-      - {test: cmd/cotalctl/internal/plane.TestRegister}
+      - {test: internal/proto/cotal/plane.TestRegister}
       - {test: canonicalizer.TestDecisions}
   - id: "13.6-041"
     digest: "2f3d28e85f02"
@@ -345,7 +345,7 @@ sentences:
       - {kind: policy}
       - {row: REG-PUT}
       - {client: "registration: a new key per version", of: service}
-      - {test: cmd/cotalctl/internal/plane.TestRegistrationKilledWithAStagedPolicy}
+      - {test: internal/proto/cotal/plane.TestRegistrationKilledWithAStagedPolicy}
   - id: "13.6-045"
     digest: "63408e283aee"
     must: only
@@ -399,7 +399,7 @@ sentences:
     answers:
       - {kind: govern}
       - {client: "registration: resumes the sequence", of: service}
-      - {test: cmd/cotalctl/internal/plane.TestRegistrationKilledWithAStagedPolicy}
+      - {test: internal/proto/cotal/plane.TestRegistrationKilledWithAStagedPolicy}
   - id: "13.6-052"
     digest: "661290a3f96a"
     must: only

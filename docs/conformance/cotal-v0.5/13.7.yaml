@@ -288,7 +288,7 @@ sentences:
       - {kind: policy}
       - {row: REG-PUT}
       - {client: "registration: creates, never updates", of: service}
-      - {test: cmd/cotalctl/internal/plane.TestRegister}
+      - {test: internal/proto/cotal/plane.TestRegister}
   - id: "13.7-039"
     digest: "3fd65dba3569"
     must: only

@@ -1734,4 +1734,4 @@ sentences:
       - {invariant: C261}
       - {residual: GOVERN-REWRITE}
       - {client: "registration: writes with expected revisions", of: service}
-      - {test: cmd/cotalctl/internal/plane.TestStaleRegistrationLoses}
+      - {test: internal/proto/cotal/plane.TestStaleRegistrationLoses}

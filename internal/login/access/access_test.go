@@ -10,10 +10,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
-	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
 func must[T any](v T, err error) T {
@@ -78,7 +78,7 @@ func TestLongSilentServer(t *testing.T) {
 	sp.Servers[1].Connect(t, sp.Account(t, "main").Rewrite(t, sp.Credential(t, "web", map[string]any{"team": "red", "user": "bob"}),
 		func(claims map[string]any) { claims["tags"] = []string{"profile:web", "team:red", "user:bob"} }))
 	s := must(Open(ctx, Config{Rules: rules, Dir: filepath.Join(t.TempDir(), "none"), Server: sp.URL(0), Now: time.Now,
-		Keys:     &keys.Keys{Space: rules.Space, Accounts: map[string]keys.Signer{"main": {Account: sp.Account(t, "main").PublicKey()}}},
+		Keys:     &calloutkeys.Keys{Space: rules.Space, Accounts: map[string]calloutkeys.Signer{"main": {Account: sp.Account(t, "main").PublicKey()}}},
 		Observer: file("operator"), Reader: file("reader"), Writer: file("writer"), Timeout: 2 * time.Second, AuthTimeout: time.Millisecond}))
 	defer s.Close()
 	var allow []string

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
 

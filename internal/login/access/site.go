@@ -9,13 +9,13 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/evict"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
-	"github.com/cotalctl/cotalctl/internal/sorted"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 // Plane is a process that is the only writer of the rows. It also keeps rows for static credentials.
@@ -30,7 +30,7 @@ type Plane interface {
 // Config names the rules, the servers and the credentials to use. Missing credentials come from the space directory.
 type Config struct {
 	Rules *login.Rules
-	Keys  *keys.Keys // source of the account ids; if nil, they come from the space directory
+	Keys  *calloutkeys.Keys // source of the account ids; if nil, they come from the space directory
 	Dir   string
 	Env   *space.Env
 	Plane Plane // may be nil
@@ -46,7 +46,7 @@ type Config struct {
 // Site is an open session with the broker that a logins file applies to.
 type Site struct {
 	Config
-	dir      *trust.Dir        // nil if no directory has the accounts
+	dir      *keydir.Dir       // nil if no directory has the accounts
 	accounts map[string]string // maps the server's account id to the contract's account name
 	conns    []*nats.Conn
 	scan     evict.Config
@@ -106,8 +106,8 @@ func (s *Site) findAccounts() (err error) {
 	return nil
 }
 
-func (s *Site) storedAccount(name string) (*trust.Account, error) {
-	return s.dir.Account(s.Rules.Space, trust.AccountID(s.Rules.Topology.Accounts, name))
+func (s *Site) storedAccount(name string) (*keydir.Account, error) {
+	return s.dir.Account(s.Rules.Space, keydir.AccountID(s.Rules.Topology.Accounts, name))
 }
 
 // Close closes the connections.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
 

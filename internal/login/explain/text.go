@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // Write prints the explanation as text.

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
 	"github.com/cotalctl/cotalctl/internal/login/check"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
-	"github.com/cotalctl/cotalctl/internal/login/loopback"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
 
@@ -21,7 +21,7 @@ rules: [{id: A, issuer: i, profile: observer, must: [{resource: auth, key: "cred
 		if report, err := check.Run(rules); err != nil || report.Errors > 0 {
 			t.Errorf("%s: got %v, %v", topology, report, err)
 		}
-		readers, _ := loopback.New(true, "main", topology, "space").AddRows(rules, t.TempDir())
+		readers, _ := calloutserver.New(true, "main", topology, "space").AddRows(rules, t.TempDir())
 		for _, age := range []time.Duration{0, 40 * time.Minute, 2 * time.Hour} { // the credential is valid for an hour
 			c, err := rows.ParseCredential(rules, readers[0], time.Now().Add(age))
 			if c.Due != (age > 0) || (err != nil) != (age > time.Hour) {

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/ledger"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
 )
 
 var isActive = []login.Condition{{Claim: login.Path{"state"}, Kind: contract.CondIn, Values: []any{"active"}}}

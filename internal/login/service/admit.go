@@ -10,9 +10,9 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
-	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/inforce"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
+	"github.com/cotalctl/cotalctl/internal/login/live"
 )
 
 // waitShare is the fraction of a login's deadline spent waiting for issuer keys and rows. The rest leaves time to send a refusal that names
@@ -37,7 +37,7 @@ func (s *Service) handle(ctx context.Context, request *jwt.AuthorizationRequest)
 func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) (answer callout.Grant, err error) {
 	grant, err := s.rules.Decide(ctx, presented(request), login.Connection{User: request.ConnectOptions.Username, UserKey: request.UserNkey})
 	if who := grant.Who; who.Issuer != "" {
-		answer.Attrs = append(make([]slog.Attr, 0, 8), slog.String("issuer", who.Issuer), slog.String("subject", inforce.ForLog(who.Subject)))
+		answer.Attrs = append(make([]slog.Attr, 0, 8), slog.String("issuer", who.Issuer), slog.String("subject", live.ForLog(who.Subject)))
 	}
 	if err != nil {
 		return answer, err

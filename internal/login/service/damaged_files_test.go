@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/cotalctl/cotalctl/internal/identity/local"
+	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 )
 
 var damages = map[string]func(path string) error{

@@ -9,8 +9,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"golang.org/x/mod/semver"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
 )
 
 // Reasons for which a connection does not fit its profile.

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
-	"github.com/cotalctl/cotalctl/internal/identity"
-	"github.com/cotalctl/cotalctl/internal/login/inforce"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
+	"github.com/cotalctl/cotalctl/internal/login/live"
 )
 
 const ruleKey = "rule"
@@ -27,14 +27,14 @@ func (s *Service) observe(o callout.Outcome) {
 		if r := o.Request; r != nil {
 			secrets = []string{r.ConnectOptions.Token, r.ConnectOptions.Password}
 		}
-		attrs = append(attrs, slog.String("reason", o.Refusal.Reason), slog.String("detail", inforce.ForLog(detail, secrets...)))
+		attrs = append(attrs, slog.String("reason", o.Refusal.Reason), slog.String("detail", live.ForLog(detail, secrets...)))
 		if hint != "" {
-			attrs = append(attrs, slog.String("hint", inforce.ForLog(hint, secrets...)))
+			attrs = append(attrs, slog.String("hint", live.ForLog(hint, secrets...)))
 		}
 	}
 	attrs = append(attrs, o.Attrs...)
 	if r := o.Request; r != nil {
-		attrs = append(attrs, slog.String("host", inforce.ForLog(r.ClientInformation.Host)), slog.String("server", r.Server.ID),
+		attrs = append(attrs, slog.String("host", live.ForLog(r.ClientInformation.Host)), slog.String("server", r.Server.ID),
 			slog.Uint64("cid", r.ClientInformation.ID))
 	}
 	s.log.LogAttrs(context.Background(), level, message, append(attrs, slog.Int64("took_us", o.Took.Microseconds()))...)

@@ -3,7 +3,7 @@ package service
 import (
 	"net/http"
 
-	"github.com/cotalctl/cotalctl/internal/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
 )
 
 // Endpoints serves /metrics, /healthz and /readyz.

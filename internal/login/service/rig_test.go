@@ -15,11 +15,11 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/identity/local"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
-	"github.com/cotalctl/cotalctl/internal/login/loopback"
 )
 
 const patience = 30 * time.Second
@@ -57,7 +57,7 @@ type rig struct {
 	*Service
 	t      *testing.T
 	dir    string
-	site   *loopback.Site
+	site   *calloutserver.Site
 	server *server.Server
 	issuer *local.Issuer
 	lines  chan string
@@ -87,7 +87,7 @@ func newRig(t *testing.T, operatorMode bool, policy, logins string) *rig {
 		return loader.Load(filepath.Join(r.dir, "logins.yaml"), loader.Options{Dir: filepath.Join(r.dir, "none")})
 	}
 	rules := must(load())
-	r.site = loopback.New(operatorMode, rules.Space, rules.Topology.Name, rules.List[0].Account)
+	r.site = calloutserver.New(operatorMode, rules.Space, rules.Topology.Name, rules.List[0].Account)
 	r.site.Config += "max_control_line: 2MB\n"
 	var admin nats.Option
 	if rules.Reader != nil {

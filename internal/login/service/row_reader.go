@@ -15,9 +15,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/broker/ledger"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/inforce"
+	"github.com/cotalctl/cotalctl/internal/login/live"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
 
@@ -118,7 +118,7 @@ func (s *Service) refreshReader(ctx context.Context) (err error) {
 	case ctx.Err() != nil:
 	case err != nil && err.Error() != r.failure:
 		r.failure = err.Error()
-		s.log.Error("reader failed", "error", inforce.ForLog(r.failure), "rows_readable", unproved == nil)
+		s.log.Error("reader failed", "error", live.ForLog(r.failure), "rows_readable", unproved == nil)
 	case err == nil && r.failure != "":
 		r.failure = ""
 		s.log.Info("reader recovered")

@@ -13,17 +13,17 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
-	"github.com/cotalctl/cotalctl/internal/daemon"
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/inforce"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
-	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/login/live"
 )
 
 // Config describes a service.
 type Config struct {
-	Keys   *keys.Keys
+	Keys   *calloutkeys.Keys
 	Load   func() (*login.Rules, error) // reads rules and contract, at the start and at each reload
 	Log    *slog.Logger                 // nil logs nothing
 	Buffer *daemon.LogBuffer            // the buffer behind Log, if any; its dropped lines are a metric
@@ -45,7 +45,7 @@ type Service struct {
 	signers map[string]*mint.Issuer // keyed by the contract's account name
 	metrics *metrics
 	reader  reader
-	rules   *inforce.Rules
+	rules   *live.Rules
 	running atomic.Pointer[callout.Service]
 }
 
@@ -70,7 +70,7 @@ func New(c Config) (*Service, error) {
 		s.signers[name] = issuer
 	}
 	var err error
-	s.rules, err = inforce.New(inforce.Config{Load: c.Load, Check: s.check, Reloaded: s.metrics.reloaded, Fetched: s.metrics.fetched, Log: s.log})
+	s.rules, err = live.New(live.Config{Load: c.Load, Check: s.check, Reloaded: s.metrics.reloaded, Fetched: s.metrics.fetched, Log: s.log})
 	if err != nil {
 		return nil, err
 	}

@@ -19,9 +19,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/identity"
-	"github.com/cotalctl/cotalctl/internal/identity/local"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
+	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 )
 
 // badTokens returns invalid tokens, grouped by the expected refusal reason.

@@ -10,10 +10,10 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/login/keys"
-	"github.com/cotalctl/cotalctl/internal/natsconf"
-	"github.com/cotalctl/cotalctl/internal/provision"
-	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
 const requestSubject jwt.Subject = "$SYS.REQ.USER.AUTH"
@@ -70,7 +70,7 @@ func namesOf(c provision.Connection) []string {
 func (s *site) exemptUsers(r *Result, set settings) {
 	const hint = "remove the setting, or accept the user with --allow NAME"
 	for _, user := range set.AuthUsers {
-		if user != keys.Public(s.Keys.UserSeed) && !s.allowed(user) && !s.unrelated(set, user) {
+		if user != calloutkeys.Public(s.Keys.UserSeed) && !s.allowed(user) && !s.unrelated(set, user) {
 			r.fail("accept the user with --allow NAME, or give its client a token and then remove the user",
 				"%s: auth_users exempts %s, which is not the service", set.where, user)
 		}

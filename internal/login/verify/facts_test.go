@@ -17,8 +17,8 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/login/verify"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const violation = "nats: Authorization Violation"

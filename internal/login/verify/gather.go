@@ -11,12 +11,12 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
-	"github.com/cotalctl/cotalctl/internal/natsconf"
-	"github.com/cotalctl/cotalctl/internal/provision"
-	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
 const (
@@ -65,7 +65,7 @@ func gather(ctx context.Context, nc *nats.Conn, req Request) (*site, error) {
 	s := &site{Request: req, accounts: map[string]seen[*jwt.AccountClaims]{}, connections: map[string]seen[provision.Connection]{}}
 	s.url, s.issuers = connect.Redacted(nc.ConnectedUrl()), map[string]bool{}
 	for _, signer := range s.Keys.Accounts {
-		s.issuers[keys.Public(signer.Seed)] = true
+		s.issuers[calloutkeys.Public(signer.Seed)] = true
 	}
 	if err := s.findServers(ctx, nc); err != nil {
 		return nil, exit.Failed(fmt.Errorf("ask the servers: %w", err), hintSystem)

@@ -17,14 +17,14 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/internal/login/verify"
-	"github.com/cotalctl/cotalctl/internal/natsconf"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -102,7 +102,7 @@ type rig struct {
 func newRig(t *testing.T, mode string) *rig {
 	r := &rig{t: t, auth: newAccount("AUTH"), app: newAccount("APP"), sys: newAccount("SYS")}
 	user, curve := newKey(nkeys.CreateUser), newKey(nkeys.CreateCurveKeys)
-	r.Request = verify.Request{Keys: &keys.Keys{Space: "shop", UserSeed: user.seed, Curve: curve.seed}, TokenBytes: 2048, Now: time.Now}
+	r.Request = verify.Request{Keys: &calloutkeys.Keys{Space: "shop", UserSeed: user.seed, Curve: curve.seed}, TokenBytes: 2048, Now: time.Now}
 	r.policy = "policy: shop\nprofiles:\n  web:\n    publish: news.{user}\n    subscribe: news.{user}\n"
 	r.logins = fmt.Sprintf(`logins: shop
 issuers: {local: {bearers: [{name: alice, sha256: "%x"}]}}
@@ -110,7 +110,7 @@ connection: {connId: "{connect.user}"}
 rules: [{id: WEB, issuer: local, profile: web, params: {user: "{sub}"}, lifetime: 1h}]
 `, sha256.Sum256([]byte(token)))
 	if mode == configured {
-		r.Keys.Callout, r.system = keys.Signer{Account: "AUTH", Seed: r.auth.signer.seed}, nats.UserInfo("sys", "p")
+		r.Keys.Callout, r.system = calloutkeys.Signer{Account: "AUTH", Seed: r.auth.signer.seed}, nats.UserInfo("sys", "p")
 		r.conf = fmt.Sprintf(`PASSWORD: p
 			accounts {AUTH {users: [{nkey: %[1]s}]}, APP {users: [{user: static, password: $PASSWORD}]}, SYS {users: [{user: sys, password: p}]}}
 			system_account: SYS
@@ -119,7 +119,7 @@ rules: [{id: WEB, issuer: local, profile: web, params: {user: "{sub}"}, lifetime
 		return r
 	}
 	r.conf, r.system = "authorization {timeout: 30}\n", r.sys.user(false)
-	r.Keys.Callout = keys.Signer{Account: r.auth.Subject, Seed: r.auth.signer.seed}
+	r.Keys.Callout = calloutkeys.Signer{Account: r.auth.Subject, Seed: r.auth.signer.seed}
 	r.Keys.UserJWT = must(jwt.NewUserClaims(user.public).Encode(r.auth.key))
 	r.auth.Authorization = jwt.ExternalAuthorization{AuthUsers: []string{user.public}, AllowedAccounts: []string{r.app.Subject},
 		XKey: curve.public}
@@ -146,9 +146,9 @@ func (r *rig) defaultSentinel(expires int64) {
 func (r *rig) start() *rig {
 	contract := must(matrix.ParsePolicy("shop.yaml", []byte(r.policy)))
 	r.Rules = must(loader.Parse("logins.yaml", []byte(r.logins), loader.Options{Loaded: contract, Space: "shop"}))
-	signer := keys.Signer{Account: "APP", Seed: r.auth.signer.seed}
+	signer := calloutkeys.Signer{Account: "APP", Seed: r.auth.signer.seed}
 	if r.Keys.OperatorMode() {
-		signer = keys.Signer{Account: r.app.Subject, Seed: r.app.signer.seed}
+		signer = calloutkeys.Signer{Account: r.app.Subject, Seed: r.app.signer.seed}
 		r.Sentinel = must(r.sentinel.Encode(r.auth.key))
 		r.Client = []nats.Option{nats.UserJWTAndSeed(r.Sentinel, r.sentinelKey.seed)}
 		r.conf += fmt.Sprintf("\noperator: %q\nsystem_account: %s\nresolver: MEMORY\nresolver_preload {\n",
@@ -158,7 +158,7 @@ func (r *rig) start() *rig {
 		}
 		r.conf += "}\n"
 	}
-	r.Keys.Topology, r.Keys.Accounts = r.Rules.Topology.Name, map[string]keys.Signer{r.Rules.Accounts()[0]: signer}
+	r.Keys.Topology, r.Keys.Accounts = r.Rules.Topology.Name, map[string]calloutkeys.Signer{r.Rules.Accounts()[0]: signer}
 	r.server = r.run("n1", r.conf)
 	return r
 }

@@ -7,9 +7,9 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/login/keys"
-	"github.com/cotalctl/cotalctl/internal/natsconf"
-	"github.com/cotalctl/cotalctl/internal/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
 // settings holds one server's callout settings, from the account JWT or from the configuration.
@@ -60,7 +60,7 @@ func (s *site) checkKeys(_ context.Context, r *Result) string {
 		}
 	}
 	for _, set := range s.settings(r) {
-		if user := keys.Public(s.Keys.UserSeed); !set.AuthUsers.Contains(user) {
+		if user := calloutkeys.Public(s.Keys.UserSeed); !set.AuthUsers.Contains(user) {
 			r.fail(hintSetup, "%s: auth_users lacks the service's user %s", set.where, user)
 		}
 		if set.config != nil {
@@ -83,7 +83,7 @@ func (s *site) checkKeys(_ context.Context, r *Result) string {
 }
 
 func (s *site) configuredKeys(r *Result, set settings) {
-	if got, want := set.block.Get("issuer").Text(), keys.Public(s.Keys.Callout.Seed); got != want {
+	if got, want := set.block.Get("issuer").Text(), calloutkeys.Public(s.Keys.Callout.Seed); got != want {
 		r.fail(hintSetup, "%s: issuer is %s, but the service signs with %s", set.where, got, want)
 	}
 	if got := cmp.Or(set.block.Get("account").Text(), natsconf.GlobalAccount); got != s.Keys.Callout.Account {
@@ -97,8 +97,8 @@ func (s *site) configuredKeys(r *Result, set settings) {
 	}
 }
 
-func (s *site) signingKey(r *Result, signer keys.Signer) {
-	key := keys.Public(signer.Seed)
+func (s *site) signingKey(r *Result, signer calloutkeys.Signer) {
+	key := calloutkeys.Public(signer.Seed)
 	for _, a := range s.accounts[signer.Account].read(r) {
 		if scope, listed := a.SigningKeys.GetScope(key); key != a.Subject && (!listed || scope != nil) {
 			r.fail(hintSetup, "account %s does not list %s as a signing key without a scope", a.Name, key)
@@ -107,7 +107,7 @@ func (s *site) signingKey(r *Result, signer keys.Signer) {
 }
 
 func (s *site) checkXKey(_ context.Context, r *Result) string {
-	want := keys.Public(s.Keys.Curve)
+	want := calloutkeys.Public(s.Keys.Curve)
 	for _, set := range s.settings(r) {
 		if set.XKey == "" {
 			r.fail(hintSetup, "%s: there is no xkey, so requests carry tokens unencrypted and the service refuses them", set.where)

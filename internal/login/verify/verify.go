@@ -10,10 +10,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/login/keys"
-	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
 // ClientName is the name of the connections that the command makes.
@@ -21,7 +21,7 @@ const ClientName = "cotalctl callout verify"
 
 // Request describes the intended setup, and how to try it.
 type Request struct {
-	Keys     *keys.Keys
+	Keys     *calloutkeys.Keys
 	Rules    *login.Rules
 	Sentinel string             // the JWT that clients connect with in operator mode; "" if it is not known
 	Configs  []*natsconf.Config // the servers' configuration files, matched to servers by digest

@@ -12,9 +12,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/broker/cotal"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/provision"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // Callout starts an auth callout that admits what p verifies, and returns the function that logs in through it. The token

@@ -13,11 +13,11 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/mint"
-	"github.com/cotalctl/cotalctl/internal/provision"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func (r *Rig) sign(label, account, profile string, params cotal.Params, now time.Time) (*mint.Credential, error) {
@@ -39,7 +39,7 @@ func (r *Rig) sign(label, account, profile string, params cotal.Params, now time
 	if err != nil {
 		return nil, err
 	}
-	issuer, err := issue.IssuerFrom(r.accounts[account].Key, r.accounts[account].PublicKey())
+	issuer, err := credential.IssuerFrom(r.accounts[account].Key, r.accounts[account].PublicKey())
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ import (
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
-	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 const uid = pt.SomeID

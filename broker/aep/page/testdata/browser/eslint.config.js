@@ -1,4 +1,4 @@
-import report from '../../../../../internal/report/testdata/browser/eslint.config.js';
+import report from '../../../../../internal/tool/report/testdata/browser/eslint.config.js';
 
 // Run from broker/aep/page. The rules are the report's, and so are the tools.
 const [recommended, all, page] = report;

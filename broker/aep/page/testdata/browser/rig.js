@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { launch } from '../../../../../internal/report/testdata/browser/browser.js';
+import { launch } from '../../../../../internal/tool/report/testdata/browser/browser.js';
 
 export const { FIRST, SECOND, RIG, SHOTS, ONLY } = process.env;
 export const phone = { width: 390, height: 844 }, narrow = { width: 320, height: 568 }, desk = { width: 1440, height: 900 };

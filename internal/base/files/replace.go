@@ -1,0 +1,162 @@
+// Package files writes files so that a kill leaves either the old content or the new, and checks that secret files are private.
+package files
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+)
+
+// File is one file for [ReplaceAll].
+type File struct {
+	Path   string
+	Data   []byte
+	Staged bool // [Stage] created its temporary file, which is kept if the write fails
+}
+
+// syncers is the number of concurrent syncs. A file system commits them together.
+const syncers = 16
+
+// ReplaceAll is [Replace] for many files, with one sync of each folder. It returns the error of each file.
+func ReplaceAll(files []File) []error {
+	errs := make([]error, len(files))
+	var wait sync.WaitGroup
+	for first := range min(syncers, len(files)) {
+		wait.Go(func() {
+			for i := first; i < len(files); i += syncers {
+				errs[i] = files[i].replace()
+			}
+		})
+	}
+	wait.Wait()
+	synced := map[string]error{}
+	for i, f := range files {
+		if errs[i] != nil {
+			continue
+		}
+		folder := filepath.Dir(f.Path)
+		if _, done := synced[folder]; !done {
+			synced[folder] = SyncDir(folder)
+		}
+		errs[i] = synced[folder]
+	}
+	return errs
+}
+
+func tempOf(path string) string {
+	return filepath.Join(filepath.Dir(path), TmpPrefix+filepath.Base(path)+TmpSuffix)
+}
+
+func (f File) replace() error {
+	tmp, flags := tempOf(f.Path), 0
+	if !f.Staged {
+		if err := os.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("leftover: %w", err)
+		}
+		flags = os.O_CREATE | os.O_EXCL
+	}
+	err := writeTo(tmp, flags, f.Data, true)
+	if err == nil {
+		err = os.Rename(tmp, f.Path)
+	}
+	if err != nil && !f.Staged {
+		_ = os.Remove(tmp) // the write error matters, and the next run removes it again
+	}
+	return notWritten(f.Path, err)
+}
+
+func notWritten(path string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return exit.WithHint(fmt.Errorf("write %s: %w", path, WithoutPath(err)),
+		"the file is as it was; check free space and permissions, then run it again: it goes on from what is there")
+}
+
+// Stage writes data to the temporary file of path, without a sync. A run after a kill finds it with [Leftover].
+func Stage(path string, data []byte) error {
+	if err := os.Remove(tempOf(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("leftover: %w", err)
+	}
+	err := writeTo(tempOf(path), os.O_CREATE|os.O_EXCL, data, false)
+	if err != nil {
+		_ = os.Remove(tempOf(path)) // the temporary file may contain part of a seed
+	}
+	return notWritten(path, err)
+}
+
+// Leftover names the temporary file of path, if a killed run has left one that is private to this user.
+func Leftover(path string) (string, bool) {
+	return tempOf(path), CheckPrivateFile(tempOf(path)) == nil
+}
+
+func writeTo(path string, flags int, data []byte, sync bool) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|flags, FileMode)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(data); err == nil && flags&os.O_EXCL == 0 {
+		err = f.Truncate(int64(len(data)))
+	}
+	if err == nil && sync {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}
+
+// Replace atomically writes data to path with mode 0600, using a temporary file, a sync and a rename. On failure path is unchanged and
+// the temporary file is removed. The temporary name is fixed, so the next run removes anything that a killed run left there, seeds
+// included.
+func Replace(path string, data []byte) error {
+	if err := (File{Path: path, Data: data}).replace(); err != nil {
+		return err
+	}
+	return SyncDir(filepath.Dir(path))
+}
+
+// Create is Replace for a file that must not exist: if the path is taken, the error is an fs.ErrExist. Of several processes
+// that create one path, one succeeds.
+func Create(path string, data []byte) error {
+	tmp := filepath.Join(filepath.Dir(path), TmpPrefix+filepath.Base(path)+"."+strconv.Itoa(os.Getpid())+TmpSuffix)
+	_ = os.Remove(tmp) // left by a killed process with the same pid
+	defer os.Remove(tmp)
+	err := writeTo(tmp, os.O_CREATE|os.O_EXCL, data, true)
+	if err == nil {
+		err = os.Link(tmp, path) // unlike a rename, a link fails if path exists
+	}
+	switch {
+	case errors.Is(err, fs.ErrExist):
+		return fmt.Errorf("%s: %w", path, fs.ErrExist)
+	case err != nil:
+		return exit.WithHint(fmt.Errorf("write %s: %w", path, WithoutPath(err)), "check the folder, its permissions and its free space")
+	}
+	return SyncDir(filepath.Dir(path))
+}
+
+// WithoutPath strips the temporary file's path from an error.
+func WithoutPath(err error) error {
+	var pe *fs.PathError
+	if errors.As(err, &pe) {
+		return pe.Err
+	}
+	return err
+}
+
+// SyncDir makes a rename durable where the system can sync directories.
+func SyncDir(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return fmt.Errorf("sync: %w", err)
+	}
+	defer f.Close()
+	if err := f.Sync(); err != nil && !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, fs.ErrInvalid) {
+		return fmt.Errorf("sync: %w", err)
+	}
+	return nil
+}

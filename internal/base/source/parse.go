@@ -1,0 +1,184 @@
+package source
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"gopkg.in/yaml.v3"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+)
+
+// Bounds of one file.
+const (
+	MaxBytes = 1 << 20
+	MaxDepth = 64 // nested maps and lists
+)
+
+// Parse reads data as one strict YAML document and returns its root. Errors go to r, with file as the file name. It returns the zero Node
+// if the document is unusable.
+func Parse(r *Report, file string, data []byte) Node { return parse(r, file, data, false) }
+
+// parse implements Parse. If words is set no value is prose, so invisible characters are refused anywhere in an unquoted value.
+func parse(r *Report, file string, data []byte, words bool) Node {
+	if len(data) > MaxBytes {
+		r.Add(Error{Pos: At(file, nil, 0), What: "file is too large", Got: fmt.Sprintf("%d bytes", len(data)), Want: fmt.Sprintf("at most %d", MaxBytes)})
+		return Node{}
+	}
+	text, notUTF8 := Text(file, data)
+	if text == nil {
+		r.AddErr(notUTF8)
+		return Node{}
+	}
+	if notUTF8 != nil { // bad bytes are tolerated if they are only in comments
+		text = bytes.ToValidUTF8(text, []byte(string(utf8.RuneError)))
+		if doc, err := decode(text); err != nil || doc == nil || containsRune(doc, utf8.RuneError) {
+			r.AddErr(notUTF8)
+			return Node{}
+		}
+	}
+	hidden := findInvisibles(string(text))
+	if c := hidden.control; c != nil {
+		r.Add(Error{Pos: c.pos(file), What: fmt.Sprintf("control character %U", c.char), Want: "text", Hint: "remove it"})
+		return Node{}
+	}
+	tabbed := hidden.tabbed > 0 && !isJSON(text)
+	if tabbed {
+		r.Add(hidden.tabs(file))
+	}
+	doc, err := decode(text)
+	switch {
+	case err != nil && tabbed: // the tab, reported above, is the cause
+		return Node{}
+	case err != nil:
+		r.Add(hidden.cause(file, text, err))
+		return Node{}
+	case doc == nil:
+		r.Add(Error{Pos: At(file, nil, 0), What: "file is empty", Want: "one YAML document"})
+		return Node{}
+	}
+	c := checker{r: r, file: file, blanks: hidden.blanks, words: words}
+	if !c.tree(doc, 0) {
+		return Node{}
+	}
+	return Node{y: doc, file: file, r: r, bare: doc.Kind == yaml.ScalarNode && doc.ShortTag() != "!!null"}
+}
+
+// containsRune reports whether any key or value contains r.
+func containsRune(n *yaml.Node, r rune) bool {
+	return strings.ContainsRune(n.Value, r) || slices.ContainsFunc(n.Content, func(n *yaml.Node) bool { return containsRune(n, r) })
+}
+
+// isJSON reports whether text looks like JSON, where tabs are valid indentation.
+func isJSON(text []byte) bool {
+	text = bytes.TrimLeft(text, " \t\r\n")
+	return len(text) > 0 && (text[0] == '{' || text[0] == '[')
+}
+
+// tabs returns one error for all tabs, because a file indented with tabs has one in every line.
+func (u invisibles) tabs(file string) Error {
+	e := Error{Pos: u.tab.pos(file), What: "tab character", Want: "spaces"}
+	if u.tabbed > 1 {
+		e.What = fmt.Sprintf("tab character, the first of %d lines with one", u.tabbed)
+	}
+	return e
+}
+
+// decode returns the content of the only document, or nil if there is none. It turns a parser panic into an error.
+func decode(text []byte) (root *yaml.Node, err error) {
+	dec := yaml.NewDecoder(bytes.NewReader(text))
+	defer func() {
+		if p := recover(); p != nil {
+			root, err = nil, fmt.Errorf("yaml: cannot be parsed: %v", p)
+		}
+		if err != nil {
+			err = stoppedAt(dec, text, err)
+		}
+	}()
+	var doc, next yaml.Node
+	if err := dec.Decode(&doc); err != nil {
+		if errors.Is(err, io.EOF) {
+			return nil, nil
+		}
+		return nil, err
+	}
+	switch err := dec.Decode(&next); {
+	case err == nil:
+		return nil, &syntaxError{mark{next.Line, next.Column}, "several documents in one file, want one"}
+	case !errors.Is(err, io.EOF):
+		return nil, err
+	case len(doc.Content) == 0:
+		return nil, nil
+	}
+	return doc.Content[0], nil
+}
+
+// checker refuses the YAML features that go beyond plain data.
+type checker struct {
+	r      *Report
+	file   string
+	blanks []blank
+	words  bool // see parse
+}
+
+func (c *checker) fail(n *yaml.Node, what, got, want string) {
+	c.r.Add(Error{Pos: problem.Pos{File: c.file, Line: n.Line, Col: n.Column}, What: what, Got: got, Want: want})
+}
+
+// tree checks n and its children. It returns false only if they nest too deep.
+func (c *checker) tree(n *yaml.Node, depth int) bool {
+	if depth > MaxDepth {
+		c.fail(n, "nested too deep", fmt.Sprintf("more than %d levels", MaxDepth), "a flatter file")
+		return false
+	}
+	switch {
+	case n.Kind == yaml.AliasNode:
+		c.fail(n, "alias", "*"+n.Value, "the value written out")
+		return true
+	case n.Anchor != "":
+		c.fail(n, "anchor", "&"+n.Anchor, "no anchors")
+	case n.Style&yaml.TaggedStyle != 0:
+		c.fail(n, "tag", n.Tag, "no tags")
+	}
+	if n.Kind == yaml.MappingNode {
+		c.keys(n)
+	}
+	trimBlanks(n)
+	if edges := strings.TrimFunc(n.Value, isBlank); c.words || edges != n.Value { // blanks inside prose are harmless
+		c.word(n)
+	}
+	for _, child := range n.Content {
+		if !c.tree(child, depth+1) {
+			return false
+		}
+	}
+	return true
+}
+
+func (c *checker) keys(n *yaml.Node) {
+	seen := make(map[string]int, len(n.Content)/2)
+	for i := 0; i < len(n.Content); i += 2 {
+		k := n.Content[i]
+		switch {
+		case k.Kind == yaml.AliasNode:
+			continue // reported by tree
+		case k.Kind != yaml.ScalarNode:
+			c.fail(k, "map key is not a word", describe(k), "a string")
+			continue
+		case k.ShortTag() == "!!merge":
+			c.fail(k, "merge key", "<<", "the keys written out")
+			continue
+		}
+		c.word(k)
+		if line, dup := seen[k.Value]; dup {
+			c.fail(k, fmt.Sprintf("duplicate key %q, first given in line %d", k.Value, line), "", "")
+			continue
+		}
+		seen[k.Value] = k.Line
+	}
+}

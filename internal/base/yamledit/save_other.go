@@ -1,0 +1,5 @@
+//go:build !linux && !darwin
+
+package yamledit
+
+func lock(string) (unlock func()) { return func() {} }

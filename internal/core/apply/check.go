@@ -1,0 +1,177 @@
+package apply
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Audit refuses a policy whose audit has errors.
+func Audit(c *contract.Contract, now time.Time) error {
+	report, err := audit.Contract(audit.Config{Contract: c, Space: c.Name, Now: now})
+	if err != nil {
+		return err
+	}
+	probs := report.Failed()
+	for _, f := range report.Findings {
+		if f.Severity == audit.Error && f.Counts() {
+			probs = append(probs, &problem.Problem{Pos: problem.Pos{File: f.File, Line: max(1, f.Line), Col: 1},
+				What: fmt.Sprintf("audit %s: %s: %s", f.Code, f.Subject, f.Message), Hint: "cotalctl explain " + f.Code + " says what to do"})
+		}
+	}
+	return refuse(probs)
+}
+
+func refuse(probs problem.Problems) error {
+	if len(probs) == 0 {
+		return nil
+	}
+	return exit.Refused(probs.Err(), "")
+}
+
+// Invalid returns err as a problem at the position of the test or user that caused it.
+func Invalid(pos problem.Pos, who string, err error) error {
+	p := &problem.Problem{What: err.Error()}
+	if probs := (problem.Problems{}); errors.As(err, &probs) {
+		p = probs[0]
+	}
+	return &problem.Problem{Pos: pos, What: who + ": " + p.What, Got: p.Got, Want: p.Want, Hint: p.Hint}
+}
+
+// CheckUsers fails at the first listed user whose values do not fit the profile.
+func CheckUsers(c *contract.Contract) error {
+	topology, _ := c.Topology("")
+	for _, u := range c.Users {
+		in, err := Input(c, c.Profiles[u.Profile], u.Values)
+		if err == nil {
+			_, err = compile.NewScope(c, topology, c.Profiles[u.Profile], in)
+		}
+		if err != nil {
+			return Invalid(u.Pos, "user "+u.Name, err)
+		}
+	}
+	return nil
+}
+
+// RunTests refuses a policy that fails one of its tests. A test that cannot be run is an error in the file, not a refusal.
+func RunTests(c *contract.Contract) error {
+	var failed problem.Problems
+	for _, t := range c.Tests {
+		failure, err := runTest(c, t)
+		if err != nil {
+			return Invalid(t.Pos, "test "+t.User, err)
+		}
+		if failure != nil {
+			failed = append(failed, failure)
+		}
+	}
+	return refuse(failed)
+}
+
+// runTest returns how a test fails, or nil.
+func runTest(c *contract.Contract, t contract.Test) (*problem.Problem, error) {
+	u, err := userWith(c, t.Profile, t.Values)
+	if err != nil {
+		return nil, err
+	}
+	stores, err := u.stores()
+	if err != nil {
+		return nil, err
+	}
+	parts, err := testedSubjects(t, stores[t.Resource])
+	if err != nil {
+		return nil, err
+	}
+	for _, part := range parts {
+		if t.Can {
+			if witness := u.refused(t, part, stores[t.Resource]); witness != "" {
+				return &problem.Problem{Pos: t.Pos,
+					What: fmt.Sprintf("test failed: %s must be able to %s %s, but %s is not granted for that", t.User, t.Op, t.Target, witness),
+					Hint: fmt.Sprintf("grant it with %s in profile %s at %s, or correct the test", t.Op, t.Profile, c.Profiles[t.Profile].Pos)}, nil
+			}
+		} else if p := u.admitted(t, part, stores); p != nil {
+			return &problem.Problem{Pos: t.Pos,
+				What: fmt.Sprintf("test failed: %s must not be able to %s %s, but can %s", t.User, t.Op, t.Target, p.does),
+				Hint: grantedBy(p.row)}, nil
+		}
+	}
+	return nil, nil
+}
+
+func grantedBy(row *contract.Row) string {
+	if row.Builtin {
+		return "every profile is granted its inbox and $SYS.REQ.USER.INFO"
+	}
+	return "granted at " + row.Pos.String()
+}
+
+// testedSubjects are the subjects that a test is about. s is the store that it names, or nil.
+func testedSubjects(t contract.Test, s *store) ([]subject.Pattern, error) {
+	switch {
+	case s == nil:
+		return []subject.Pattern{subject.Pattern(t.Subject)}, nil
+	case t.Subject == "":
+		return s.subjects, nil
+	case s.Bucket:
+		return []subject.Pattern{subject.Pattern("$KV." + s.Name.Source + "." + t.Subject)}, nil
+	}
+	parts := s.holds(subject.Pattern(t.Subject))
+	if len(parts) == 0 {
+		return nil, fmt.Errorf("filter %q matches nothing that stream %s stores, want a part of %s", t.Subject, s.stream, s.subjects)
+	}
+	return parts, nil
+}
+
+// refused returns a subject of part on which the user cannot do the operation of a test, or "".
+func (u *user) refused(t contract.Test, part subject.Pattern, s *store) string {
+	switch {
+	case s != nil && !s.local:
+		return part.Witness()
+	case t.Op == "publish":
+		return u.lacks(subject.Pub, part)
+	case t.Op == "request": // a service cannot answer a profile that only publishes
+		return u.lacks(subject.Pub, part, "publish")
+	case t.Op == "subscribe":
+		return u.lacks(subject.Sub, part)
+	case t.Op == "serve":
+		return u.lacks(subject.Sub, part, "subscribe")
+	case t.Op == "kv write":
+		return u.lacks(subject.Pub, s.written(part))
+	}
+	var allowed []subject.Pattern
+	for _, w := range u.ways(s) {
+		if short := w.row.Short; w.usual && (short == t.Op || short == "kv" || short == "admin" || short == "") {
+			allowed = append(allowed, w.filter)
+		}
+	}
+	if witness, ok := subject.WitnessOutside(part, allowed); ok {
+		return witness
+	}
+	return ""
+}
+
+// admitted returns proof that the user can do the test's operation on some subject of part, or nil.
+func (u *user) admitted(t contract.Test, part subject.Pattern, stores map[string]*store) *proof {
+	switch s := stores[t.Resource]; {
+	case s != nil && !s.local:
+		return nil
+	case t.Op == "publish" || t.Op == "request":
+		return u.some(subject.Pub, part)
+	case t.Op == "kv write":
+		return u.some(subject.Pub, part, s.written(part))
+	case t.Op == "serve":
+		return u.some(subject.Sub, part)
+	case t.Op == "subscribe" || t.Op == "kv read":
+		if p := u.some(subject.Sub, part); p != nil {
+			return p
+		}
+	}
+	return u.readsStored(part, stores)
+}

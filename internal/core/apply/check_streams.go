@@ -1,0 +1,137 @@
+package apply
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// store is a stream or bucket as one user sees it.
+type store struct {
+	*contract.Resource
+	stream   string
+	subjects []subject.Pattern
+	local    bool // true if it is in the user's account
+}
+
+// stores returns the policy's streams and buckets, by id. A store without declared subjects is assumed to capture every subject.
+func (u *user) stores() (map[string]*store, error) {
+	out := map[string]*store{}
+	for _, r := range sorted.Values(u.policy.Resources) {
+		s := &store{Resource: r, local: u.scope.Account(r.ID) == u.account}
+		for _, origin := range u.policy.Origins(r) { // the first is r itself
+			stream, subjects, err := u.scope.Captured(origin.ID)
+			if err != nil {
+				return nil, err
+			}
+			if len(subjects) == 0 && (origin.Unmanaged || len(u.policy.Origins(origin)) == 1) {
+				subjects = []subject.Pattern{">"}
+			}
+			s.stream, s.subjects = cmp.Or(s.stream, stream), append(s.subjects, subjects...)
+		}
+		out[r.ID] = s
+	}
+	return out, nil
+}
+
+// holds returns the parts of a pattern that the store captures.
+func (s *store) holds(p subject.Pattern) []subject.Pattern {
+	var out []subject.Pattern
+	for _, stored := range s.subjects {
+		if part, ok := subject.Intersect(stored, p); ok {
+			out = append(out, part)
+		}
+	}
+	return out
+}
+
+// api is a subject of the JetStream API in the store's domain. In tail, @ stands for the name of the stream.
+func (s *store) api(tail string) subject.Pattern {
+	tail = strings.Replace(tail, "@", s.stream, 1)
+	if s.Domain != "" {
+		return subject.Pattern("$JS." + s.Domain + ".API." + tail)
+	}
+	return subject.Pattern("$JS.API." + tail)
+}
+
+// written is the subject on which a client writes keys of a bucket.
+func (s *store) written(keys subject.Pattern) subject.Pattern {
+	if s.Domain != "" {
+		return s.api("") + keys
+	}
+	return keys
+}
+
+// way is a filter through which a user can read a store.
+type way struct {
+	filter subject.Pattern
+	row    *contract.Row
+	usual  bool // true if ordinary client calls can use it
+}
+
+// ways lists what the user's requests to the JetStream API can get out of a store.
+func (u *user) ways(s *store) []way {
+	var out []way
+	reader := deputy.NewReader(string(s.api("")), s.stream)
+	for _, g := range u.allows(subject.Pub) {
+		for _, r := range reader.Reads(&u.perms, subject.Allow(subject.Pub, g.Entry.Pattern)) {
+			switch {
+			case r.Consumer == "":
+				out = append(out, way{r.Filter, g.Row, r.Usual})
+			case g.Row.Short == "consume" || g.Row.Short == "":
+				// An existing consumer delivers whatever its filter selects. Policy keys other than consume only pull from the user's own
+				// consumers.
+				for _, stored := range u.pulled(g) {
+					out = append(out, way{stored, g.Row, true})
+				}
+			}
+		}
+	}
+	return out
+}
+
+// pulled are the subjects that a grant to pull from a consumer delivers.
+func (u *user) pulled(g compile.Grant) []subject.Pattern {
+	d := u.policy.Consumers[g.Row.Op.Consumer]
+	if d == nil || len(d.Filters) == 0 {
+		return g.Stored
+	}
+	var out []subject.Pattern
+	for _, filter := range d.Filters {
+		text, err := u.scope.Text(filter)
+		if err != nil {
+			return g.Stored
+		}
+		out = append(out, subject.Pattern(text))
+	}
+	return out
+}
+
+// readsStored finds a subject of p that the user can read out of a store, or returns nil.
+func (u *user) readsStored(p subject.Pattern, stores map[string]*store) *proof {
+	for _, s := range sorted.Values(stores) {
+		if !s.local {
+			continue
+		}
+		name := "stream " + s.stream
+		if s.Bucket {
+			name = "bucket " + s.Name.Source
+		}
+		for _, part := range s.holds(p) {
+			for _, w := range u.ways(s) {
+				if both, ok := subject.Intersect(part, w.filter); ok {
+					return &proof{"read " + both.Witness() + " from " + name, w.row}
+				}
+			}
+		}
+		if found := u.some(subject.Pub, deputy.Configuring(string(s.api("")))...); found != nil {
+			return &proof{"configure a stream to capture " + p.Witness() + " and pass it on", found.row}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,104 @@
+package apply
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// user is a profile compiled with one set of parameters.
+type user struct {
+	policy  *contract.Contract
+	scope   *compile.Scope
+	account string
+	grants  []compile.Grant     // the grants of the rows, without the denies that the compiler adds
+	perms   subject.Permissions // the effective permissions, as the server reads them
+}
+
+// Input turns the values of a test or a listed user into the compiler's input.
+func Input(c *contract.Contract, p *contract.Profile, written map[string]string) (compile.Input, error) {
+	var sets []string
+	for _, name := range sorted.Keys(written) {
+		sets = append(sets, name+"="+written[name])
+	}
+	values, err := compile.ParseSet(p, sets)
+	if err == nil {
+		values[compile.SpaceParam] = c.Name
+	}
+	return compile.Input{Values: values}, err
+}
+
+func userWith(c *contract.Contract, profile string, written map[string]string) (*user, error) {
+	in, err := Input(c, c.Profiles[profile], written)
+	if err != nil {
+		return nil, err
+	}
+	return newUser(c, c.Profiles[profile], in)
+}
+
+func newUser(c *contract.Contract, p *contract.Profile, in compile.Input) (*user, error) {
+	topology, _ := c.Topology("")
+	u := &user{policy: c, account: topology.Account(p.Name, p.Home)}
+	var err error
+	if u.scope, err = compile.NewScope(c, topology, p, in); err != nil {
+		return nil, err
+	}
+	if u.grants, err = compile.Resolve(u.scope, u.account); err != nil {
+		return nil, err
+	}
+	set, err := compile.Compile(u.scope, u.account)
+	if err != nil {
+		return nil, err
+	}
+	written := set.JWT()
+	perms, errs := subject.Read(subject.Texts{Allow: written.Pub.Allow, Deny: written.Pub.Deny},
+		subject.Texts{Allow: written.Sub.Allow, Deny: written.Sub.Deny})
+	u.perms = perms
+	return u, errors.Join(errs...)
+}
+
+// proof shows that a user can do something.
+type proof struct {
+	does string // "publish a.b"
+	row  *contract.Row
+}
+
+// allows are the allow entries of one direction.
+func (u *user) allows(dir subject.Dir) []compile.Grant {
+	return slices.DeleteFunc(slices.Clone(u.grants), func(g compile.Grant) bool {
+		return g.Deny || (g.Dir == compile.Pub) != (dir == subject.Pub)
+	})
+}
+
+// some finds a subject of the patterns that the user may publish or subscribe, or returns nil.
+func (u *user) some(dir subject.Dir, patterns ...subject.Pattern) *proof {
+	for _, g := range u.allows(dir) {
+		if witness, ok := u.perms.ReachesAny(subject.Grant{Entry: g.Entry, Dir: dir}, patterns...); ok {
+			return &proof{dir.Verb() + " " + witness, g.Row}
+		}
+	}
+	return nil
+}
+
+// lacks returns a subject of p that the user may not publish or subscribe to, or "". It ignores grants from the policy keys in except.
+func (u *user) lacks(dir subject.Dir, p subject.Pattern, except ...string) string {
+	var allowed []subject.Pattern
+	for _, g := range u.allows(dir) {
+		if g.Entry.Queue == "" && !slices.Contains(except, g.Row.Short) {
+			allowed = append(allowed, g.Entry.Pattern)
+		}
+	}
+	if witness, ok := subject.WitnessOutside(p, allowed); ok {
+		return witness
+	}
+	for _, deny := range u.perms.Denied(subject.Allow(dir, p)) {
+		if both, ok := subject.Intersect(deny, p); ok {
+			return both.Witness()
+		}
+	}
+	return ""
+}

@@ -1,0 +1,119 @@
+package conf
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+)
+
+// candidates returns the configuration's accounts that can take the users of a policy.
+func (s *site) candidates() (names []string) {
+	for _, n := range s.Accounts() {
+		if name := natsconf.AccountName(n); name != s.SystemAccount() && (name != calloutAccount || !s.hasCalloutAccount()) {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 || s.list(place{natsconf.GlobalAccount, usersKey}) != nil {
+		names = append(names, natsconf.GlobalAccount)
+	}
+	return names
+}
+
+// chooseAccounts maps each account of the policy to an account of the configuration. It never creates one: adding the first accounts block
+// would disable JetStream for all users outside it at the next restart.
+func (r *rollout) chooseAccounts() error {
+	r.accounts = map[string]string{}
+	free := r.site.candidates()
+	for i, name := range r.topology.Accounts {
+		was := r.appliedAccount(name)
+		chosen := cmp.Or(was, name)
+		if i == 0 && r.Account != "" {
+			chosen = r.Account
+		} else if len(r.topology.Accounts) == 1 && len(free) == 1 {
+			chosen = free[0]
+		}
+		at := slices.Index(free, chosen)
+		if at < 0 {
+			at = slices.IndexFunc(free, func(other string) bool { return strings.EqualFold(other, chosen) })
+		}
+		if at < 0 {
+			return r.noAccount(chosen)
+		}
+		if was != "" && was != free[at] {
+			return refusal(r.site.block(was).At, "policy "+r.Policy.Name+" is in account "+was+", and its streams cannot move",
+				"leave out --account, or give the policy for the other account another name")
+		}
+		r.accounts[name] = free[at]
+		free = slices.Delete(free, at, at+1)
+	}
+	return nil
+}
+
+// planMoves adds the profiles that land in another of the configuration's accounts.
+func (r *rollout) planMoves() error {
+	was := func(name string) string {
+		return cmp.Or(r.rec.Accounts[name], r.accounts[name], r.accounts[r.topology.Accounts[0]])
+	}
+	r.plan.Add(apply.Moves(r.old, r.Policy, was, func(name string) string { return r.accounts[name] })...)
+	return nil
+}
+
+// appliedAccount returns the configuration's account that an earlier run used for a policy account, if it still exists.
+func (r *rollout) appliedAccount(name string) string {
+	if was := r.rec.Accounts[name]; was != "" && r.site.block(was) != nil {
+		return was
+	}
+	if len(r.topology.Accounts) == 1 && len(r.site.sections) == 1 {
+		for p := range r.site.sections {
+			return p.account
+		}
+	}
+	return ""
+}
+
+func (r *rollout) noAccount(name string) error {
+	at, known := cmp.Or(r.site.Root.Get("accounts"), r.site.Root).At, strings.Join(r.site.candidates(), ", ")
+	switch {
+	case name == r.Account:
+		return exit.Usage(fmt.Errorf("--account, got %q, want one of %s", name, known), "")
+	case len(r.topology.Accounts) == 1:
+		return refusal(at, "the configuration has several accounts: "+known, "name one with --account NAME")
+	}
+	return refusal(r.position("accounts"), r.Path+" has no account "+name+", and apply makes none",
+		"add "+name+": {} to its accounts block; a first such block takes JetStream from the users outside it at the next restart")
+}
+
+// checkAccounts refuses accounts in which the policy would not be in force, and a change that locks out anonymous clients.
+func (r *rollout) checkAccounts() error {
+	callout := r.site.callout()
+	delegated := callout.Get("allowed_accounts").Items()
+	for _, name := range r.topology.Accounts {
+		account := r.accounts[name]
+		global := account == natsconf.GlobalAccount
+		if callout != nil && (global || len(delegated) == 0 ||
+			slices.ContainsFunc(delegated, func(n *natsconf.Node) bool { return n.Unknown() || n.Text() == account })) {
+			return refusal(callout.At, "the callout service decides on the logins of account "+account+", and ignores its list of users",
+				"use an account that allowed_accounts of the callout leaves out")
+		}
+	}
+	if callout != nil && slices.ContainsFunc(apply.Profiles(r.Policy), (*contract.Profile).Leaf) {
+		r.warn(apply.Note, "the callout decides on every leaf node that its auth_users does not list: run callout provision after adding one")
+	}
+	if r.site.open() {
+		const what = "clients connect without a login now, and the first user locks them out"
+		if !r.Force {
+			return refusal(r.site.Root.At, what, "add --force if that is meant; to keep them, list {user: anonymous} and set no_auth_user: anonymous")
+		}
+		r.warn(apply.Change, what)
+	}
+	for _, n := range r.site.anonymous() {
+		r.warn(apply.Note, fmt.Sprintf("%s: clients without a login act as %s, which the policy does not limit", n.At.File, n.Text()))
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package conf
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+)
+
+// change is a draft with the files that result from it.
+type change struct {
+	draft
+	digest string
+	texts  map[string]string // new contents of the changed files, by path
+	after  *site
+	order  []string
+}
+
+func (r *rollout) changeTo(revision int, kept map[place][]string) (c change, err error) {
+	if c.draft, c.digest, err = r.withOwnLogins(revision, kept); err == nil {
+		c.texts, err = r.site.edit(c.draft)
+	}
+	return c, err
+}
+
+// planChange edits the configuration in memory, if it differs from the draft, and proves the result.
+func (r *rollout) planChange() error {
+	kept := r.keptVariables()
+	r.rec.Deletes = r.rec.Deletes || r.DeleteConsumers
+	if c, err := r.changeTo(r.rec.Revision, kept); err != nil || len(c.texts) == 0 && !r.drifted && c.digest == r.rec.Digest {
+		return err
+	}
+	r.rec.Deletes = r.DeleteConsumers
+	var c change
+	var err error
+	for again := true; again; again = r.keep(kept, unused(r.site, c.after, c.draft)) {
+		if c, err = r.changeTo(r.rec.Revision+1, kept); err != nil {
+			return err
+		}
+		if c.after, err = r.site.with(c.texts); err != nil {
+			return err
+		}
+	}
+	if err := prove(r.site, c.after, c.draft); err != nil {
+		return err
+	}
+	known, err := accepted(r.site, c.after)
+	if err != nil {
+		return err
+	}
+	for _, k := range known {
+		r.warn(apply.Note, fmt.Sprintf("%s: your server may refuse to reload: %s", k.At, k.Reason))
+	}
+	r.change = &c
+	c.order, err = writeOrder(r.site, c.texts)
+	return err
+}
+
+// keptVariables returns the variables that apply's own login refers to only to keep them in use. That login is the first entry of a
+// section.
+func (r *rollout) keptVariables() map[place][]string {
+	kept := map[place][]string{}
+	for p, c := range r.site.sections {
+		entries := r.site.entries(p)
+		if i := slices.IndexFunc(entries, func(e entry) bool { return c.holds(e.span) }); i >= 0 {
+			for _, field := range entries[i].span.Children {
+				if name, ok := strings.CutPrefix(r.site.text(field), "nkey: $"); ok && r.site.defines(name) {
+					kept[p] = append(kept[p], "$"+name)
+				}
+			}
+		}
+	}
+	return kept
+}
+
+func (s *site) defines(variable string) bool {
+	for n := range s.Root.All() {
+		if n.Used && n.Key == variable {
+			return true
+		}
+	}
+	return false
+}
+
+// keep adds each named variable to kept, for every list whose entries referred to it. It reports whether it added any.
+func (r *rollout) keep(kept map[place][]string, names []string) (added bool) {
+	for _, name := range names {
+		for _, e := range slices.Concat(r.draft.cuts, sorted.Values(r.inside)) {
+			if variable := "$" + name; r.site.refers(e.span, variable) && !slices.Contains(kept[e.place], variable) {
+				kept[e.place], added = append(kept[e.place], variable), true
+			}
+		}
+	}
+	return added
+}
+
+func (s *site) refers(span *natsconf.Span, variable string) bool {
+	return s.texts[span.File][span.Start:span.End] == variable ||
+		slices.ContainsFunc(span.Children, func(c *natsconf.Span) bool { return s.refers(c, variable) })
+}
+
+// recordChange updates the record to match the edited configuration, and writes it.
+func (r *rollout) recordChange() error {
+	rec, c := r.rec, r.change
+	rec.Revision, rec.Digest, rec.Accounts, rec.Sections, rec.Files = c.revision, c.digest, r.accounts, map[string]string{}, nil
+	for p, section := range c.after.sections {
+		file, err := filepath.Rel(filepath.Dir(r.Path), section.file)
+		if err != nil {
+			return err
+		}
+		rec.Sections[p.String()], rec.Files = checksum(section.text), append(rec.Files, filepath.ToSlash(file))
+	}
+	slices.Sort(rec.Files)
+	rec.Files = slices.Compact(rec.Files)
+	return r.writeRecord()
+}

@@ -1,0 +1,132 @@
+package conf
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+)
+
+// draft is the content that a policy wants between its marks.
+type draft struct {
+	revision int
+	lines    map[place][]string // entries and comments
+	cuts     []entry            // logins that move between the marks
+}
+
+// splice replaces a range of a file.
+type splice struct {
+	file       string
+	start, end int
+	text       string
+}
+
+// edit returns the new texts of the files that a draft changes.
+func (s *site) edit(d draft) (map[string]string, error) {
+	var splices []splice
+	for _, p := range s.places() {
+		var lines []string
+		if len(d.lines[p]) > 0 {
+			lines = slices.Concat([]string{fmt.Sprintf(beginMark, s.policy, d.revision)}, d.lines[p], []string{fmt.Sprintf(endMark, s.policy)})
+		}
+		if c := s.sections[p]; c != nil {
+			splices = append(splices, splice{c.file, c.start, c.end, joinLines(lines, c.indent, lineEnd(c.text))})
+		} else if lines != nil {
+			inserted, err := s.insert(p, lines)
+			if err != nil {
+				return nil, err
+			}
+			splices = append(splices, inserted)
+		}
+	}
+	for _, e := range d.cuts {
+		splices = append(splices, s.cut(e.span))
+	}
+	return s.spliced(splices), nil
+}
+
+// spliced returns the new texts of the files that change.
+func (s *site) spliced(splices []splice) map[string]string {
+	slices.SortStableFunc(splices, func(a, b splice) int { return cmp.Or(a.start-b.start, a.end-b.end) })
+	texts := maps.Clone(s.texts)
+	for _, x := range slices.Backward(splices) {
+		texts[x.file] = texts[x.file][:x.start] + x.text + texts[x.file][x.end:]
+	}
+	maps.DeleteFunc(texts, func(file, text string) bool { return text == s.texts[file] })
+	return texts
+}
+
+// insert puts a new section at the top of its list. A missing list is made outside the marks, so that other policies can share it.
+func (s *site) insert(p place, lines []string) (splice, error) {
+	block, list := s.block(p.account), s.list(p)
+	switch {
+	case list != nil && list.List && s.spans[list] != nil:
+		return s.atTop(s.spans[list], lines), nil
+	case list == nil && block.IsBlock() && s.spans[block] != nil:
+		return s.atTop(s.spans[block], enclose(p.key+": [", lines, "]")), nil
+	case block != nil:
+		return splice{}, notExtensible(cmp.Or(list, block))
+	}
+	return s.atEnd(enclose("authorization {", enclose(p.key+": [", lines, "]"), "}")), nil
+}
+
+// atEnd appends lines to the main file.
+func (s *site) atEnd(lines []string) splice {
+	text := s.texts[s.path]
+	return splice{s.path, len(text), len(text), lineEnd(text) + joinLines(lines, "", lineEnd(text))}
+}
+
+var (
+	restOfLine = regexp.MustCompile(`^[ \t]*(?:(?:#|//)[^\r\n]*)?\r?\n`)
+	afterEntry = regexp.MustCompile(`^([ \t]*,?)([ \t]*\r?\n)?`)
+)
+
+// atTop inserts lines after the opening bracket of a list or block.
+func (s *site) atTop(span *natsconf.Span, lines []string) splice {
+	text, at := s.texts[span.File], span.Start+1
+	line := text[lineStart(text, at):at]
+	indent := line[:len(line)-len(strings.TrimLeft(line, " \t"))] + "  "
+	if rest := restOfLine.FindString(text[at:]); rest != "" {
+		return splice{span.File, at + len(rest), at + len(rest), joinLines(lines, indent, lineEnd(rest))}
+	}
+	return splice{span.File, at, at, lineEnd(text) + joinLines(lines, indent, lineEnd(text)) + indent}
+}
+
+// cut removes an entry with its comma, and its line if that is then empty.
+func (s *site) cut(span *natsconf.Span) splice {
+	text := s.texts[span.File]
+	start, after := lineStart(text, span.From), afterEntry.FindStringSubmatch(text[span.End:])
+	if after[2] != "" && strings.TrimSpace(text[start:span.From]) == "" {
+		return splice{span.File, start, span.End + len(after[0]), ""}
+	}
+	return splice{span.File, span.From, span.End + len(after[1]), ""}
+}
+
+func lineStart(text string, at int) int { return strings.LastIndexByte(text[:at], '\n') + 1 }
+
+// lineEnd is the line end of the first line.
+func lineEnd(text string) string {
+	if first, _, _ := strings.Cut(text, "\n"); strings.HasSuffix(first, "\r") {
+		return "\r\n"
+	}
+	return "\n"
+}
+
+func enclose(first string, lines []string, last string) []string {
+	out := []string{first}
+	for _, line := range lines {
+		out = append(out, "  "+line)
+	}
+	return append(out, last)
+}
+
+func joinLines(lines []string, indent, end string) string {
+	if len(lines) == 0 {
+		return ""
+	}
+	return indent + strings.Join(lines, end+indent) + end
+}

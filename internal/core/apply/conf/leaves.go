@@ -1,0 +1,118 @@
+package conf
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+)
+
+const connections = "$SYS.REQ.ACCOUNT.PING.CONNZ"
+
+// staleLeaf is a login of leaf nodes that was changed or ended. A reload checks clients again, but a leaf node keeps its connection
+// and its old grants.
+type staleLeaf struct {
+	User    string    `json:"user"`
+	Account string    `json:"account"`
+	Before  time.Time `json:"before"` // connections opened before this time have the old grants
+}
+
+func (s *site) takesLeaves() bool {
+	return cmp.Or(s.Root.Get("leafnodes", "port"), s.Root.Get("leafnodes", "listen")) != nil
+}
+
+// planLeaves drops the stale logins that no leaf node uses any more, and adds those of this change.
+func (r *rollout) planLeaves() error {
+	r.lingering = r.checkLeaves()
+	if r.change == nil || !r.site.takesLeaves() {
+		return nil
+	}
+	after, _ := r.change.after.logins()
+	for _, e := range slices.Concat(r.draft.cuts, sorted.Values(r.inside)) {
+		p := contract.Profile{ConnTypes: natsconf.User{Node: e.Node}.Types()}
+		if next, stays := after[e.id()]; (p.ConnTypes == nil || p.Leaf()) &&
+			(!stays || next.place != e.place || r.change.after.text(next.span) != r.site.text(e.span)) {
+			name := e.id()
+			if m := entryComment.FindStringSubmatch(r.site.texts[e.span.File][e.span.End:]); m != nil {
+				name = m[1]
+			}
+			r.markStale(e.id(), name, e.place.account)
+		}
+	}
+	for _, l := range r.deleted {
+		if r.markStale(l.ID, l.User, l.Account); l.Old != nil {
+			r.markStale(l.Old.ID, l.User, l.Account)
+		}
+	}
+	return nil
+}
+
+func (r *rollout) markStale(id, user, account string) {
+	r.rec.Stale[id] = staleLeaf{user, account, r.Now()}
+	r.say(apply.Look, apply.Note, user, "a leaf node with this login keeps its old grants until it reconnects")
+}
+
+// settleLeaves moves each stale login's cutoff to now. It runs after the reload, because until then a leaf node could still connect with
+// the old grants.
+func (r *rollout) settleLeaves() {
+	for id, stale := range r.rec.Stale {
+		stale.Before = r.Now()
+		r.rec.Stale[id] = stale
+	}
+	r.lingering = r.checkLeaves()
+}
+
+// checkLeaves names the leaf nodes that still have old grants, once every server has the new ones.
+func (r *rollout) checkLeaves() (found []string) {
+	if len(r.servers) == 0 || len(r.lacking()) > 0 {
+		return nil
+	}
+	visible := r.site.takesLeaves() && !r.site.Root.Get("no_system_account").True()
+	for _, id := range sorted.Keys(r.rec.Stale) {
+		stale, before := r.rec.Stale[id], len(found)
+		for _, s := range r.servers {
+			if !visible || !slices.Contains(sorted.Values(r.rec.Accounts), stale.Account) {
+				break
+			}
+			if connected, err := r.hasLeaf(s, id, stale); err != nil {
+				found = append(found, fmt.Sprintf("%s on %s (cannot be asked: %v)", stale.User, s, err))
+			} else if connected {
+				found = append(found, fmt.Sprintf("%s on %s", stale.User, s))
+			}
+		}
+		if len(found) == before {
+			delete(r.rec.Stale, id)
+		}
+	}
+	return found
+}
+
+// hasLeaf reports whether a leaf node with the old grants is connected. It compares ages instead of times, because the server's clock may
+// differ.
+func (r *rollout) hasLeaf(s server, id string, stale staleLeaf) (bool, error) {
+	conn, err := r.dial(s.url, stale.Account)
+	if err != nil {
+		return false, err
+	}
+	defer conn.Close()
+	var answer struct {
+		Now         time.Time
+		Connections []struct {
+			Kind  string
+			Start time.Time
+		}
+	}
+	age := r.Now().Sub(stale.Before)
+	err = r.request(conn.NATS(), connections, map[string]any{"server_name": s.name, "exact_match": true, "auth": true, "user": id}, &answer)
+	for _, c := range answer.Connections {
+		if c.Kind == "Leafnode" && answer.Now.Sub(c.Start) >= age {
+			return true, nil
+		}
+	}
+	return false, err
+}

@@ -1,0 +1,87 @@
+package conf
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+const expiresKey = "expires"
+
+// limits are the profile settings that a configuration without JWTs cannot enforce for one user.
+var limits = map[string]func(*contract.Profile) bool{
+	"max_payload":       func(p *contract.Profile) bool { return p.MaxPayload > 0 },
+	"max_subscriptions": func(p *contract.Profile) bool { return p.Subs > 0 },
+	"source_networks":   func(p *contract.Profile) bool { return len(p.SourceNetworks) > 0 },
+}
+
+// position returns the position of a key path in the policy file, or of its nearest existing parent.
+func (r *rollout) position(keys ...string) problem.Pos {
+	file := r.Policy.Name
+	if profiles := apply.Profiles(r.Policy); len(profiles) > 0 {
+		file = profiles[0].Pos.File
+	}
+	n := source.Parse(&source.Report{}, file, r.Text)
+	for _, key := range keys {
+		for _, f := range n.Entries() {
+			if f.Name == key {
+				n = f.Value
+			}
+		}
+	}
+	return n.Pos()
+}
+
+// checkLimits refuses each unenforceable limit that is not named in --without.
+func (r *rollout) checkLimits() error {
+	known := append(sorted.Keys(limits), expiresKey)
+	for _, key := range r.Without {
+		if !slices.Contains(known, key) {
+			return exit.Usage(fmt.Errorf("--without, got %q, want one of %s", key, strings.Join(known, ", ")), source.Suggest(key, known))
+		}
+	}
+	var probs problem.Problems
+	for _, p := range apply.Profiles(r.Policy) {
+		for _, key := range sorted.Keys(limits) {
+			switch {
+			case !limits[key](p):
+			case slices.Contains(r.Without, key):
+				r.plan.Warn(apply.Note, apply.KindProfile, p.Name, key+" is not enforced (--without)")
+			default:
+				probs = append(probs, &problem.Problem{Pos: r.position("profiles", p.Name, key),
+					What: p.Name + ": " + key + ": a plain configuration has no limits for one user",
+					Hint: "add --without " + key + " to apply the policy without this limit"})
+			}
+		}
+	}
+	if len(probs) > 0 {
+		return exit.Refused(probs.Err(), "")
+	}
+	return nil
+}
+
+// checkListeners refuses a login that its listener would not look up in the list.
+func (s *site) checkListeners(l *login, p *contract.Profile) error {
+	own := s.Root.Get("leafnodes", "authorization")
+	if n := cmp.Or(own.Get("user"), own.Get("nkey"), own.Get(usersKey)); n != nil && p.Leaf() {
+		return refusal(n.At, "leaf nodes have logins of their own here, so "+l.User+" could not connect",
+			"move them to the users of their accounts")
+	}
+	for _, via := range [][2]string{{contract.ViaMQTT, "mqtt"}, {contract.ViaMQTTWS, "mqtt"}, {contract.ViaWebSocket, "websocket"},
+		{contract.ViaStandard, ""}} {
+		n := s.Root.Get(strings.Fields(via[1] + " tls verify_and_map")...)
+		if l.Kind == madePassword && p.ConnectsVia(via[0]) && (n.True() || n.Unknown()) {
+			return refusal(n.At, "this listener takes user names from certificates, so the password of "+l.User+" would not work",
+				"list the certificate's name as a user, and take it over with --adopt-login NAME="+l.User)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,232 @@
+package conf
+
+import (
+	"errors"
+	"fmt"
+	mathrand "math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+// randomPolicy returns a policy with users in each account, and what each user may publish.
+func randomPolicy(random *mathrand.Rand) (policy string, granted map[string]string) {
+	profiles, users, granted := "", "", map[string]string{}
+	for _, account := range []string{"a", "b", "c"} {
+		topic := fmt.Sprint("t", random.IntN(4))
+		profiles += fmt.Sprintf("  %s: {account: %s, publish: %s}\n", account, account, topic)
+		var names []string
+		for _, n := range random.Perm(5)[:1+random.IntN(3)] {
+			names, granted[fmt.Sprint(account, ".n", n)] = append(names, fmt.Sprint("n", n)), "pub "+topic
+		}
+		users += fmt.Sprintf("  %s: [%s]\n", account, strings.Join(names, ", "))
+	}
+	return "accounts: [a, b, c]\nprofiles:\n" + profiles + "users:\n" + users, granted
+}
+
+func TestOthersKeepTheirRights(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "accounts {\nA {include a.conf}\nB {include b.conf}\nC {include c.conf}\n}\nno_auth_user: a1\n")
+	topics, files, logins := []string{"t0", "t1", "t2", "t3"}, map[string]string{}, []nats.Option{nats.Name("anonymous")}
+	for _, account := range []string{"a", "b", "c"} {
+		text := "default_permissions: {publish: t0, subscribe: {deny: t1}}\nusers: [\n"
+		for i := range 10 {
+			own := []string{"", fmt.Sprintf(", permissions: {publish: t%d, subscribe: t%d}", i%4, i%3), ", permissions: {publish: {deny: t2}}"}
+			text += fmt.Sprintf("  {user: %s%d, password: pw%s}\n", account, i, own[i%3])
+			logins = append(logins, siteUser(fmt.Sprint(account, i)))
+		}
+		files[account+".conf"] = text + "]\n"
+		f.write(account+".conf", text+"]\n")
+	}
+	f.start("nats.conf")
+	rights := func() (all []string) {
+		for _, login := range logins {
+			nc := f.connect(login)
+			all = append(all, f.can(nc, topics...))
+			nc.Close()
+		}
+		return all
+	}
+	before, connected, random, keys := rights(), f.connect(logins[1]), mathrand.New(mathrand.NewPCG(1, 2)), map[string]nats.Option{}
+	f.equal(before[1], "pub t0, sub t0, sub t2, sub t3")
+	for range 11 {
+		policy, granted := randomPolicy(random)
+		for _, cred := range f.apply(policy).Written {
+			keys[cred.User] = f.key(cred.User)
+		}
+		for user, key := range keys {
+			if nc := f.connect(key); nc != nil || granted[user] != "" {
+				f.equal(f.can(nc, topics...), granted[user])
+			}
+		}
+		f.equal(rights(), before)
+	}
+	f.equal(f.can(connected, topics...), before[1])
+	for name, text := range files {
+		f.equal(sections.ReplaceAllString(f.read(name), ""), text)
+	}
+}
+
+func TestKilledAfterEachStep(t *testing.T) {
+	t.Parallel()
+	const next = stream + web + "users: {web: [alice, app, carol]}"
+	killed := errors.New("killed")
+	for at := 1; ; at++ {
+		f, steps := running(t, jetstream+twoUsers), 0
+		f.apply(aliceBob)
+		first, bob := f.key("web.alice"), f.key("web.bob")
+		f.now = f.now.AddDate(0, 0, 25)
+		_, err := f.try(next, adopting("app"), atSteps(func(string) error {
+			if steps++; steps == at {
+				return killed
+			}
+			return nil
+		}))
+		if !errors.Is(err, killed) {
+			f.check(err)
+			f.equal(steps, 12)
+			return
+		}
+		for range 2 { // check before and after the server reloads what the killed run left
+			f.equal(f.admits(first, f.key("web.alice"), siteUser("app"), siteUser("admin")), []bool{true, true, true, true})
+			f.check(f.servers[0].Reload())
+		}
+		f.apply(next, adopting("app"))
+		f.equal(f.admits(first, f.key("web.alice"), f.key("web.carol"), siteUser("app"), bob), []bool{true, true, true, true, false})
+		f.equal(strings.Count(f.read("nats.conf"), " # web."), 4)
+		f.equal(strings.Contains(f.read("cotalctl/shop/logins.json"), "secret"), false)
+		f.equal(f.servers[0].GlobalAccount().JetStreamUsage().Streams, 1)
+	}
+}
+
+func TestSeveralAtOnce(t *testing.T) {
+	t.Parallel()
+	f := running(t, twoUsers)
+	policies := []string{alice, alice, "policy: other\n" + web + "users: {web: [bob]}"}
+	errs := make([]error, len(policies))
+	var group sync.WaitGroup
+	for i, policy := range policies {
+		group.Go(func() { _, errs[i] = f.try(policy) })
+	}
+	group.Wait()
+	f.check(errors.Join(errs...))
+	f.equal(f.admits(f.key("web.alice"), f.key("web.bob"), siteUser("app")), []bool{true, true, true})
+	f.equal(strings.Count(f.read("nats.conf"), " # web."), 2)
+	for _, policy := range policies {
+		f.equal(f.apply(policy).Pending(), false)
+	}
+}
+
+func TestServerThatDidNotReloadIsNamed(t *testing.T) {
+	t.Parallel()
+	f, routes := newFixture(t, ""), ""
+	f.write("users.conf", twoUsers)
+	for i, file := range []string{"nats.conf", "n2.conf", "n3.conf"} {
+		f.write(file, fmt.Sprintf("%sserver_name: n%d\ninclude users.conf\ncluster {name: c, %s%s}", listen, i+1, listen, routes))
+		f.start(file)
+		routes = fmt.Sprintf("routes: ['nats://%s']", f.servers[0].ClusterAddr())
+	}
+	natstest.Await(t, func() string {
+		if len(f.connect(siteUser("admin")).Servers()) < 3 {
+			return "three servers"
+		}
+		return ""
+	})
+	two := func(t *Target, r *target.Request) {
+		t.Wait, r.Notes = 0, natstest.Reloader(f, f.servers[0], f.servers[2])
+	}
+	for _, policy := range []string{alice, aliceBob} { // n2 first lacks apply's own login, then only the digest
+		f.refused("^in force on 2 of 3 servers, not on n2$", policy, two)
+		plan := f.apply(policy)
+		f.says(plan, "not in force on n2")
+		f.equal(plan.Outcome(""), "in force on 3 of 3 servers: n1, n2, n3")
+	}
+	f.refused("3 of 4 servers", aliceBob, noReload, func(_ *Target, r *target.Request) { r.Servers = 4 })
+	f.refused("3 of 6 servers", aliceBob, noReload, func(_ *Target, r *target.Request) { r.Servers = 6 })
+	f.refused("not on n2$", stream+alice, two) // the stream fails too: there is no JetStream
+	f.says(f.plan(stream+alice), "(?s)not in force on n2.*cannot be compared")
+}
+
+func TestProofWithoutSystemAccount(t *testing.T) {
+	t.Parallel()
+	f := running(t, "no_system_account: true\n"+twoUsers)
+	f.apply(alice)
+	f.refused("in force on 0 of 1", aliceBob, noReload)
+	f.apply(aliceBob)
+}
+
+func TestExportsAcrossFiles(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "accounts {\ninclude a.conf\ninclude b.conf\n}")
+	f.write("a.conf", "A {"+someUser+"}")
+	f.write("b.conf", "B {}")
+	f.start("nats.conf")
+	readable := atSteps(func(string) error { return f.servers[0].Reload() })
+	f.apply(tenants, readable)
+	service, client := f.connect(f.key("service.s")), f.connect(f.key("client.c"), nats.CustomInboxPrefix("_INBOX_client"))
+	_, err := service.Subscribe("ask", func(m *nats.Msg) { _ = m.Respond(nil) })
+	f.check(errors.Join(err, service.Flush()))
+	_, err = client.Request("ask", nil, patience)
+	f.check(err)
+	f.apply(regexp.MustCompile("exports.*").ReplaceAllString(tenants, ""), readable)
+	_, err = client.Request("ask", nil, patience)
+	f.equal(errors.Is(err, nats.ErrNoResponders), true)
+}
+
+func TestFirstRunDeletesNoMessageUnasked(t *testing.T) {
+	t.Parallel()
+	f := running(t, jetstream+twoUsers)
+	js, _ := f.connect(siteUser("admin")).JetStream()
+	_, err := js.AddStream(&nats.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}})
+	f.check(err)
+	_, err = js.Publish("orders.1", nil)
+	f.check(err)
+	maxAge := func() time.Duration {
+		info, err := js.StreamInfo("ORDERS")
+		f.check(err)
+		return info.Config.MaxAge
+	}
+	const policy = "streams: {ORDERS: {subjects: orders.>, max_age: 1h}, NEW: {subjects: new}}\n" + alice
+	adopt := func(_ *Target, r *target.Request) { r.Adopt = []string{"ORDERS"} }
+	f.refused("did not show the changes of ORDERS", policy, adopt, forced)
+	f.equal(f.servers[0].GlobalAccount().JetStreamUsage().Streams, 2)
+	f.equal(maxAge(), time.Duration(0))
+	f.says(f.apply(policy, adopt), "can delete messages")
+	f.equal(maxAge(), time.Hour)
+}
+
+func TestEveryExample(t *testing.T) {
+	t.Parallel()
+	files, _ := filepath.Glob("../../../../examples/*.yaml")
+	if len(files) == 0 {
+		t.Fatal("no examples")
+	}
+	for _, file := range files {
+		f := running(t, jetstream+"accounts {center {jetstream: enabled, "+someUser+"}, acme {}, globex {}}")
+		text, err := os.ReadFile(file)
+		f.check(err)
+		plan := f.apply(string(text), inAccount("center"), func(t *Target, _ *target.Request) { t.Without = sorted.Keys(limits) })
+		f.equal(len(plan.Servers), 1)
+	}
+}
+
+func TestLoginsAreAppliedWithoutJetStream(t *testing.T) {
+	t.Parallel()
+	f := running(t, twoUsers)
+	f.apply(aliceBob)
+	bob := f.key("web.bob")
+	_, err := f.try(stream + alice)
+	f.matches(fmt.Sprint(err), "the logins are applied, .* JetStream is not enabled")
+	f.equal(f.admits(f.key("web.alice"), bob), []bool{true, false})
+	f.apply(alice)
+}

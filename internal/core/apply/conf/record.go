@@ -1,0 +1,190 @@
+package conf
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+)
+
+const (
+	recordFile    = "logins.json"
+	recordVersion = 1
+)
+
+// The kinds of login. The comment after each entry in the configuration uses these names.
+const (
+	madeKey      = "nkey"
+	madePassword = "password"
+	ownKey       = "own-key"
+	adopted      = "adopted"
+	removed      = "removed"  // the entry was deleted by hand
+	replaced     = "replaced" // only in comments: see login.Old
+)
+
+// record is the intended content of the sections. It is written to logins.json before the sections are.
+type record struct {
+	Version  int               `json:"version"`
+	Revision int               `json:"revision"`
+	Seed     []byte            `json:"seed"`     // the keys of apply's own logins derive from it
+	Digest   string            `json:"digest"`   // a server shows this digest once it has loaded the sections
+	Accounts map[string]string `json:"accounts"` // the configuration's name for each account of the policy
+	Files    []string          `json:"files"`    // files that contain sections, relative to the configuration's folder
+	Sections map[string]string `json:"sections"` // checksums, by place
+	Logins   map[string]*login `json:"logins"`   // keyed by user name
+	Ended    []*login          `json:"ended"`    // ended logins whose secret files still have to be removed
+
+	Stale map[string]staleLeaf `json:"stale"` // keyed by public key or user name
+
+	Leaving []login `json:"leaving,omitempty"` // logins that this revision ends; kept only until the sections are written
+	Reached bool    `json:"reached,omitempty"` // a server has answered in some run
+	Deletes bool    `json:"deletes,omitempty"` // apply's own login may delete consumers, until the sections change again
+}
+
+// login records how one listed user authenticates.
+type login struct {
+	User      string            `json:"user"`
+	Values    map[string]string `json:"values,omitempty"`
+	Kind      string            `json:"kind"`
+	ID        string            `json:"id"`             // public key or user name
+	Hash      string            `json:"hash,omitempty"` // bcrypt hash of a generated password
+	Account   string            `json:"account"`        // the account's name in the configuration
+	Since     int               `json:"since"`          // the first revision that has this login
+	Sum       string            `json:"sum,omitempty"`  // checksum of the login's entry
+	Expires   int64             `json:"expires,omitempty"`
+	Secret    string            `json:"secret,omitempty"`    // seed or password, only until its file is written
+	Protected bool              `json:"protected,omitempty"` // adopted with a password
+	Old       *oldKey           `json:"old,omitempty"`
+
+	inbox string
+}
+
+// oldKey is the previous key of a renewed login. It stays valid for a while beside the new key.
+type oldKey struct {
+	ID      string `json:"id"`
+	Expires int64  `json:"expires"`
+	Ends    int64  `json:"ends"` // 0 until the new key is in force and in its file
+}
+
+func (l *login) profile() string {
+	name, _, _ := strings.Cut(l.User, ".")
+	return name
+}
+
+// checksum hashes text, ignoring indentation and line endings.
+func checksum(text string) string {
+	h := sha256.New()
+	for line := range strings.Lines(text) {
+		fmt.Fprintln(h, strings.TrimSpace(line))
+	}
+	return fmt.Sprintf("%.12x", h.Sum(nil))
+}
+
+func date(unix int64) string { return time.Unix(unix, 0).UTC().Format(time.RFC3339) }
+
+func (rec *record) valid() bool {
+	for name, l := range rec.Logins {
+		if l == nil || l.User != name {
+			return false
+		}
+	}
+	return len(rec.Seed) == seedBytes && rec.Logins != nil && rec.Stale != nil && !slices.Contains(rec.Ended, nil)
+}
+
+func (r *rollout) readRecord() (err error) {
+	if r.stored, err = r.state.Read(recordFile); err != nil {
+		return err
+	}
+	r.rec = &record{Logins: map[string]*login{}, Stale: map[string]staleLeaf{}}
+	if r.stored == nil {
+		r.rec.Version = recordVersion
+		r.rec.Seed, err = r.random(seedBytes)
+		return err
+	}
+	switch err, path := json.Unmarshal(r.stored, r.rec), show.Path(r.state.Path(recordFile)); {
+	case r.rec.Version > recordVersion:
+		return exit.Failed(fmt.Errorf("%s: got version %d, want %d", path, r.rec.Version, recordVersion), "use the newer cotalctl that wrote it")
+	case err != nil || !r.rec.valid():
+		return exit.Failed(fmt.Errorf("%s is damaged", path), "restore it, or delete it: apply then reads the logins from the configuration")
+	}
+	return r.checkSameSite()
+}
+
+// checkSameSite keeps two configurations in one folder from getting the same logins.
+func (r *rollout) checkSameSite() error {
+	for _, name := range r.rec.Files {
+		path := filepath.Join(filepath.Dir(r.Path), name)
+		if slices.ContainsFunc(sorted.Keys(r.site.texts), func(file string) bool { return sameFile(file, path) }) {
+			continue
+		}
+		if text, _ := natsconf.ReadFile(path); bytes.Contains(text, fmt.Appendf(nil, endMark, r.Policy.Name)) {
+			return refusal(r.site.Root.At, "policy "+r.Policy.Name+" was applied to "+path+", which this configuration does not include",
+				"let the servers of a cluster include one file of users; give another deployment a folder of its own")
+		}
+	}
+	return nil
+}
+
+func (r *rollout) writeRecord() error {
+	if err := r.state.Write(r.Request, ".gitignore", []byte(recordFile+"\n.*.tmp\n")); err != nil {
+		return err
+	}
+	return r.state.WriteJSON(r.Request, recordFile, r.rec)
+}
+
+var (
+	entryComment   = regexp.MustCompile(`^,? # (\w[\w.-]*) (nkey|password|own-key|adopted|replaced)(?: until (\S+))?`)
+	removedComment = regexp.MustCompile(`(?m)^\s*# (\w[\w.-]*) removed "([^"]*)"`)
+)
+
+// catchUp rebuilds the record from the comments in the sections, if those are newer. That happens when the record was lost or another
+// machine ran apply.
+func (r *rollout) catchUp() error {
+	if r.site.revision() <= r.rec.Revision {
+		return nil
+	}
+	r.warn(apply.Change, recordFile+" is missing or older than the configuration: the logins between the marks are kept")
+	rec := r.rec
+	rec.Revision, rec.Digest, rec.Sections, rec.Logins = r.site.revision(), "", nil, map[string]*login{}
+	for _, p := range r.site.places() {
+		c := r.site.sections[p]
+		if c == nil {
+			continue
+		}
+		for _, e := range r.site.entries(p) {
+			if m := entryComment.FindStringSubmatch(r.site.texts[c.file][e.span.End:]); m != nil && c.holds(e.span) {
+				rec.recall(e, m[1], m[2], m[3])
+			}
+		}
+		for _, m := range removedComment.FindAllStringSubmatch(c.text, -1) {
+			rec.Logins[m[1]] = &login{User: m[1], Kind: removed, ID: m[2], Account: p.account}
+		}
+	}
+	return nil
+}
+
+func (rec *record) recall(e entry, user, kind, until string) {
+	l := &login{User: user, Kind: kind, ID: e.id(), Account: e.place.account}
+	if t, err := time.Parse(time.RFC3339, until); err == nil {
+		l.Expires = t.Unix()
+	}
+	if kind == madePassword {
+		l.Hash = e.Get("password").Text()
+	}
+	if kind != replaced {
+		rec.Logins[user] = l
+	} else if current := rec.Logins[user]; current != nil {
+		current.Old = &oldKey{ID: l.ID, Expires: l.Expires}
+	}
+}

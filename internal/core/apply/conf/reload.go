@@ -1,0 +1,122 @@
+package conf
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+)
+
+const reloadCommand = "nats-server --signal reload"
+
+// signal sends a signal to the server named by the configuration's pid_file, and reports success. Signal 0 only tests that it runs.
+func (r *rollout) signal(signal syscall.Signal) bool {
+	name := cmp.Or(r.site.Root.Get("pid_file"), r.site.Root.Get("pidfile")).Text()
+	for _, path := range []string{name, filepath.Join(filepath.Dir(r.Path), name)} {
+		text, _ := source.ReadFileUpTo(path, 64)
+		if pid, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && pid > 0 && signalServer(pid, r.Path, signal) {
+			return true
+		}
+	}
+	return false
+}
+
+// reload has the servers read the configuration, and waits until all show its digest or the time is over.
+func (r *rollout) reload() error {
+	if r.Offline || r.change == nil && len(r.lacking()) == 0 && !r.unreached {
+		return nil
+	}
+	for i := range r.servers {
+		r.servers[i].holds = false
+	}
+	signaled := r.signal(syscall.SIGHUP)
+	if len(r.servers) == 0 {
+		r.unproven = signaled
+		return nil
+	}
+	if signaled {
+		r.await(r.Timeout, func() bool { return r.serverThat(func(s server) bool { return s.holds }) != "" })
+	}
+	if lacking := r.lacking(); len(lacking) > 0 {
+		fmt.Fprintf(r.Notes, "waiting up to %s for %s to load the new configuration; run there: %s\n", r.Wait,
+			textfmt.Count(len(lacking), "server"), reloadCommand)
+		r.await(r.Wait, func() bool { return len(r.lacking()) == 0 })
+	}
+	r.settleLeaves()
+	return cmp.Or(r.Context.Err(), r.Step("reload"))
+}
+
+// await polls the servers at least once, until done or limit. It backs off, because each refused login adds a line to their logs.
+func (r *rollout) await(limit time.Duration, done func() bool) {
+	ctx, cancel := context.WithTimeout(r.Context, limit)
+	defer cancel()
+	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		if r.survey(); done() || ctx.Err() != nil {
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+	}
+}
+
+// serverThat returns the URL of the first server that fits, or "".
+func (r *rollout) serverThat(fits func(server) bool) string {
+	if i := slices.IndexFunc(r.servers, fits); i >= 0 {
+		return r.servers[i].url
+	}
+	return ""
+}
+
+// Conclude implements target.Rollout.
+func (r *rollout) Conclude() error {
+	if r.firstReach && !r.PlanOnly {
+		if err := r.writeRecord(); err != nil {
+			return err
+		}
+	}
+	return target.InTurn(r.checkServers, r.stores.Conclude)
+}
+
+// checkServers adds the servers that have loaded the policy to the plan, and fails if any has not.
+func (r *rollout) checkServers() error {
+	for _, s := range r.servers {
+		if s.holds {
+			r.plan.Servers = append(r.plan.Servers, s.String())
+		}
+	}
+	var what, hint string
+	switch lacking := r.lacking(); {
+	case r.unproven:
+		what = "the server was signaled, but not found at the address in " + r.Path
+		hint = "run it again with --server URL to see whether it reloaded"
+	case r.unreached:
+		what = "the files are written, but " + noAnswer
+		hint = "start the server or name the running ones with --server URL, and run it again; --offline writes only the files"
+	case len(lacking) > 0:
+		what = fmt.Sprintf("in force on %d of %s, not on %s", len(r.plan.Servers),
+			textfmt.Count(max(len(r.servers), r.Servers), "server"), strings.Join(lacking, ", "))
+		hint = "give it the new files, run " + reloadCommand + " there, then apply again; if it refuses a file, only its log says why"
+	case len(r.lingering) > 0:
+		what = "leaf nodes are still connected with their old grants: " + apply.Names(r.lingering)
+		hint = "a reload does not reach them: restart the leaf node, or the server that it is connected to"
+	default:
+		r.plan.Counted = len(r.servers) > 0 && r.counted()
+		return nil
+	}
+	r.plan.Warn(apply.Unmet, apply.KindPolicy, r.Policy.Name, what)
+	return exit.Refused(errors.New(what), hint)
+}

@@ -1,0 +1,227 @@
+package conf
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+const userInfo = "$SYS.REQ.USER.INFO"
+
+// lookups are permissions that let apply plan a stream or consumer that the current policy does not declare yet. They expose no messages.
+var lookups = []string{"$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.INFO.*.*", "$JS.API.CONSUMER.LIST.*"}
+
+func quoted(texts []string) string {
+	out := make([]string, len(texts))
+	for i, text := range texts {
+		out[i] = natsconf.Literal(text)
+	}
+	return "[" + strings.Join(out, ", ") + "]"
+}
+
+func direction(p jwt.Permission) string {
+	var fields []string
+	if len(p.Allow) > 0 {
+		fields = append(fields, "allow: "+quoted(p.Allow))
+	}
+	if len(p.Deny) > 0 {
+		fields = append(fields, "deny: "+quoted(p.Deny))
+	}
+	return "{" + strings.Join(fields, ", ") + "}"
+}
+
+// userEntry renders a user. It always writes permissions, so that the account's default_permissions do not apply.
+func userEntry(identity string, p *contract.Profile, perms jwt.Permissions) string {
+	return fmt.Sprintf("{%s, allowed_connection_types: %s, permissions: {publish: %s, subscribe: %s}}", identity,
+		quoted(p.ConnectionTypes()), direction(perms.Pub), direction(perms.Sub))
+}
+
+func keyIdentity(key string) string { return "nkey: " + natsconf.Literal(key) }
+
+// comment returns the comment that follows a user's entry. entryComment parses it.
+func comment(user, kind string, expires int64) string {
+	if expires == 0 {
+		return " # " + user + " " + kind
+	}
+	return " # " + user + " " + kind + " until " + date(expires)
+}
+
+// grants compiles a profile in an account of the policy.
+func grants(c *contract.Contract, p *contract.Profile, account string, values map[string]string,
+	key string) (jwt.Permissions, string, error) {
+	topology, _ := c.Topology("")
+	in, err := apply.Input(c, p, values)
+	if err != nil {
+		return jwt.Permissions{}, "", err
+	}
+	in.UserKey = key
+	scope, err := compile.NewScope(c, topology, p, in)
+	if err != nil {
+		return jwt.Permissions{}, "", err
+	}
+	set, err := compile.Compile(scope, account)
+	if err != nil {
+		return jwt.Permissions{}, "", err
+	}
+	inbox, err := scope.Text(p.Inbox)
+	return set.JWT(), inbox, err
+}
+
+func (r *rollout) addLine(account, key, line string) {
+	p := place{r.accounts[account], key}
+	r.draft.lines[p] = append(r.draft.lines[p], line)
+}
+
+func (r *rollout) draftLogins() error {
+	for _, l := range sorted.Values(r.rec.Logins) {
+		if l.Kind == removed {
+			r.addLine(r.topology.Accounts[0], usersKey, fmt.Sprintf("# %s removed %q", l.User, l.ID))
+		} else if err := r.draftLogin(l, r.Policy.Profiles[l.profile()]); err != nil {
+			return err
+		}
+	}
+	for _, p := range apply.Profiles(r.Policy) {
+		if r.topology.Account(p.Name, p.Home) == contract.SystemAccount {
+			r.plan.Warn(apply.Note, apply.KindProfile, p.Name, "is in the system account, where a policy cannot list users, so it gets no login")
+		}
+	}
+	return nil
+}
+
+func (r *rollout) draftLogin(l *login, p *contract.Profile) error {
+	account := r.topology.Account(p.Name, p.Home)
+	if l.Account != r.accounts[account] {
+		l.Account, l.Since = r.accounts[account], r.rec.Revision+1
+	}
+	perms, inbox, err := grants(r.Policy, p, account, l.Values, "")
+	if l.Account == "" {
+		err = errors.New("its profile has moved to the system account")
+	}
+	if err != nil {
+		return apply.Invalid(p.Pos, "user "+l.User, err)
+	}
+	identity, err := r.identity(l)
+	if err != nil {
+		return err
+	}
+	text := userEntry(identity, p, perms)
+	l.Sum, l.inbox = checksum(text), inbox
+	r.addLine(account, usersKey, text+comment(l.User, l.Kind, l.Expires))
+	if l.Old != nil {
+		r.addLine(account, usersKey, userEntry(keyIdentity(l.Old.ID), p, perms)+comment(l.User, replaced, l.Old.Expires))
+	}
+	return r.site.checkListeners(l, p)
+}
+
+// identity returns the fields of an entry that identify the user: nkey, or user and password.
+func (r *rollout) identity(l *login) (string, error) {
+	switch e, taken := r.outside[l.ID]; {
+	case l.Kind == adopted:
+		return r.adoptedIdentity(l)
+	case taken:
+		return "", refusal(e.At, "the login of "+l.User+" is already listed outside the marks",
+			"delete it there, or take it over with --adopt-login "+l.ID+"="+l.User)
+	case l.Kind == madePassword:
+		return "user: " + natsconf.Literal(l.ID) + ", password: " + natsconf.Literal(l.Hash), nil
+	}
+	return keyIdentity(l.ID), nil
+}
+
+// draftExports drafts each export, restricted to its importers, and the matching imports.
+func (r *rollout) draftExports() error {
+	for _, row := range r.Policy.Rows {
+		op := row.Op
+		if op.Kind != contract.OpShare {
+			continue
+		}
+		if err := r.checkExport(row); err != nil {
+			return err
+		}
+		var importers []string
+		shared, from := natsconf.Literal(op.Subject.Source), natsconf.Literal(r.accounts[op.From])
+		for _, to := range op.To {
+			importers = append(importers, r.accounts[to])
+			r.addLine(to, importsKey, fmt.Sprintf("{%s: {account: %s, subject: %s}}", op.Type, from, shared))
+		}
+		r.addLine(op.From, exportsKey, fmt.Sprintf("{%s: %s, accounts: %s}", op.Type, shared, quoted(importers)))
+	}
+	return nil
+}
+
+func (r *rollout) checkExport(row *contract.Row) error {
+	op := row.Op
+	for _, name := range append([]string{op.From}, op.To...) {
+		account := r.accounts[name]
+		if account == "" || account == natsconf.GlobalAccount {
+			return refusal(row.Pos, "account "+name+" cannot export or import here", "put it into an account of the accounts block")
+		}
+		if slices.ContainsFunc(sorted.Values(r.outside), func(e entry) bool { return e.place.account == account }) {
+			r.plan.Warn(apply.Note, apply.KindAccount, account, "the policy's exports and imports also apply to its other users")
+		}
+	}
+	p := place{r.accounts[op.From], exportsKey}
+	for _, e := range r.site.entries(p) { // the server merges equal exports, and picks one of two that overlap
+		if other := e.Get(op.Type).Text(); other != "" && !r.site.sections[p].holds(e.span) {
+			if _, overlap := subject.Intersect(subject.Pattern(other), subject.Pattern(op.Subject.Source)); overlap {
+				return refusal(e.At, "this export overlaps "+op.Subject.Source+" of the policy", "keep only one of the two")
+			}
+		}
+	}
+	return nil
+}
+
+// proofSubject returns a subject that contains the digest. A server allows apply's own login to subscribe to it only after loading that
+// version.
+func (r *rollout) proofSubject(digest string) string {
+	return "_cotalctl." + r.Policy.Name + "." + digest
+}
+
+// withOwnLogins completes the draft with apply's own logins, whose permissions contain the digest. The digest includes the revision, so that a
+// server which loaded a hand edit differs from one that loaded its repair. kept lists the variables that each list must keep using.
+func (r *rollout) withOwnLogins(revision int, kept map[place][]string) (d draft, digest string, err error) {
+	d = draft{revision, maps.Clone(r.draft.lines), r.draft.cuts}
+	all := []string{strconv.Itoa(revision)}
+	for _, account := range r.topology.Accounts {
+		for _, key := range []string{usersKey, exportsKey, importsKey} {
+			all = append(all, d.lines[place{r.accounts[account], key}]...)
+		}
+	}
+	digest = checksum(strings.Join(all, "\n"))
+	tool := r.Policy.Profiles[r.Policy.Roles[contract.RoleProvision]]
+	for _, account := range r.topology.Accounts {
+		p, key := place{r.accounts[account], usersKey}, r.toolKey(r.accounts[account]).public
+		perms, _, err := grants(r.Policy, tool, account, nil, key)
+		if err != nil {
+			return d, "", err
+		}
+		perms.Pub.Allow.Add(append([]string{userInfo}, lookups...)...)
+		if r.rec.Deletes {
+			perms.Pub.Allow.Add("$JS.API.CONSUMER.DELETE.*.*")
+		}
+		if r.site.takesLeaves() {
+			perms.Pub.Allow.Add(connections)
+		}
+		perms.Sub.Allow.Add(r.proofSubject(digest))
+		identity, note := "", " # the login of cotalctl apply"
+		for _, variable := range kept[p] {
+			identity += "nkey: " + variable + ", "
+		}
+		if identity != "" {
+			note += "; only the last nkey counts, the others are there because the server refuses an unused variable"
+		}
+		d.lines[p] = append([]string{userEntry(identity+keyIdentity(key), tool, perms) + note}, d.lines[p]...)
+	}
+	return d, digest, nil
+}

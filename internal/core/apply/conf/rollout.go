@@ -1,0 +1,149 @@
+// Package conf applies a policy to a nats-server configuration without JWTs. It keeps the policy's users, exports and imports between
+// marker comments ("marks"), proves that nothing else changes, and asks each server whether it has reloaded. Plan and Apply in rollout.go
+// list the steps. A "site" is a parsed configuration with its includes. See docs/apply-conf.md and ADR 49.
+package conf
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+)
+
+// Target is a server configuration.
+type Target struct {
+	Path        string        // the file that the server is started with
+	Account     string        // the configuration's account for the policy's first account; "" if there is only one
+	AdoptLogins []string      // LOGIN or LOGIN=USER
+	Without     []string      // profile settings that the user agrees not to enforce
+	Wait        time.Duration // how long to wait for the user to reload the servers
+}
+
+// Home implements target.Target.
+func (t Target) Home() string { return filepath.Join(filepath.Dir(t.Path), "cotalctl") }
+
+type rollout struct {
+	Target
+	target.Request
+	state    target.State
+	topology *contract.Topology
+	now      int64
+	unlock   func()
+	plan     *apply.Plan
+	stores   *target.Stores
+	items    []apply.Item // added to the plan in one call, because every Plan.Add sorts
+
+	site            *site
+	inside, outside map[string]entry   // logins inside and outside the marks, by id
+	accounts        map[string]string  // the configuration's name for each account of the policy
+	old             *contract.Contract // the policy as last applied, or nil
+	stored          []byte             // the record as it was read
+	rec             *record
+	drifted         bool             // the sections differ from what apply last wrote
+	deleted         []*login         // logins deleted by hand since the last run
+	strays          map[string]entry // logins between the marks that are not on record, by id
+
+	draft  draft
+	change *change // nil if the configuration stays
+
+	addresses  []string
+	servers    []server
+	unreached  bool     // no server answers, although one is expected to run
+	firstReach bool     // this is the first run that reached a server
+	unproven   bool     // a server was signaled, but cannot be asked whether it reloaded
+	lingering  []string // leaf nodes that have old grants
+}
+
+// Plan implements target.Target.
+func (t Target) Plan(req target.Request) (target.Rollout, error) {
+	r := &rollout{Target: t, Request: req, state: target.State{Home: t.Home(), Policy: req.Policy.Name}, now: req.Now().Unix(),
+		unlock: func() {}, plan: apply.NewPlan(req.Policy.Name, t.Path), draft: draft{lines: map[place][]string{}}}
+	r.topology, _ = req.Policy.Topology("")
+	if err := target.InTurn(r.checkLimits, r.open, r.readRecord, r.catchUp, r.chooseAccounts, r.planMoves, r.checkAccounts, r.review, r.findServers,
+		r.planUsers, r.reportStrays, r.draftLogins, r.draftExports, r.planFiles, r.planChange, r.planLeaves,
+		r.planStores, r.finishPlan); err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+func (r *rollout) open() error {
+	if _, err := os.Stat(r.Path); err == nil { // lock only if the file exists: locking would create the folders of a mistyped path
+		unlock, err := target.Lock(r.Request, r.Home())
+		if err != nil {
+			return err
+		}
+		r.unlock = unlock
+	}
+	var err error
+	if r.site, err = readSite(r.Path, r.Policy.Name, natsconf.ReadFile); err == nil {
+		r.old, err = r.state.Applied()
+	}
+	return err
+}
+
+func (r *rollout) say(mark string, effect apply.Effect, user, text string) {
+	r.items = append(r.items, apply.Item{Mark: mark, Kind: apply.KindUser, Name: user, Text: text, Effect: effect})
+}
+
+func (r *rollout) warn(effect apply.Effect, text string) {
+	r.plan.Warn(effect, apply.KindPolicy, r.Policy.Name, text)
+}
+
+func (r *rollout) step(name string) func() error { return func() error { return r.Step(name) } }
+
+// finishPlan adds the policy's own changes to the plan. If there is work to do but no item for it, it adds one.
+func (r *rollout) finishPlan() error {
+	if names := sorted.Values(r.accounts); len(names) > 1 {
+		r.plan.Target = "accounts " + apply.Names(names) + " of " + r.Path
+	} else if names[0] != natsconf.GlobalAccount {
+		r.plan.Target = "account " + names[0] + " of " + r.Path
+	}
+	diff := apply.Diff(r.old, r.Policy)
+	r.items = append(r.items, slices.DeleteFunc(slices.Clone(diff), apply.Item.AboutStore)...)
+	r.plan.Add(append(r.items, apply.Notes(r.old, r.Policy)...)...)
+	switch {
+	case r.plan.Pending():
+	case r.change != nil:
+		r.warn(apply.Change, "the lines between the marks are out of date: written again")
+	case len(diff) > 0 || len(r.rec.Ended) > 0 || r.old == nil || len(r.old.Users) != len(r.Policy.Users):
+		r.warn(apply.Change, "only the records in "+r.state.Path("")+" change")
+	}
+	if r.site.callout() != nil {
+		r.plan.NoteCallout()
+		if r.change != nil || len(r.lacking()) > 0 {
+			r.warn(apply.Note, "the reload disconnects the logins through the callout, and their clients must log in again")
+		}
+	}
+	return nil
+}
+
+// Plan implements target.Rollout.
+func (r *rollout) Plan() *apply.Plan { return r.plan }
+
+// Close implements target.Rollout.
+func (r *rollout) Close() {
+	r.stores.Close()
+	r.unlock()
+}
+
+// Apply implements target.Rollout. New secrets are on record before the configuration names them, and stay there until their files
+// are written, so the next run can finish a killed one.
+func (r *rollout) Apply() error {
+	if len(r.undelivered()) > 0 {
+		if err := r.Out.Prepare(); err != nil {
+			return err
+		}
+	}
+	policy := func() error { return r.state.Record(r.Request) }
+	err := target.InTurn(r.writeChange, policy, r.reload, r.deliver, r.applyStores)
+	r.plan.Applied = err == nil
+	return err
+}

@@ -1,0 +1,165 @@
+package conf
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/nats-io/nkeys"
+	"golang.org/x/crypto/bcrypt"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+)
+
+const (
+	seedBytes     = 32
+	passwordBytes = 18 // 144 bits cannot be guessed, so the lowest cost of bcrypt is enough, and keeps logins fast
+)
+
+func (r *rollout) random(n int) ([]byte, error) {
+	data := make([]byte, n)
+	_, err := io.ReadFull(r.Rand, data)
+	return data, err
+}
+
+type userKey struct {
+	nkeys.KeyPair
+	public, seed string
+}
+
+// keyFrom cannot fail, since any 32 bytes are a seed.
+func keyFrom(raw [seedBytes]byte) userKey {
+	pair, _ := nkeys.FromRawSeed(nkeys.PrefixByteUser, raw[:])
+	public, _ := pair.PublicKey()
+	seed, _ := pair.Seed()
+	return userKey{pair, public, string(seed)}
+}
+
+// toolKey derives the key of apply's own login in an account.
+func (r *rollout) toolKey(account string) userKey {
+	return keyFrom(sha256.Sum256(slices.Concat(r.rec.Seed, []byte(account))))
+}
+
+func (r *rollout) newSecret(l *login) error {
+	raw, err := r.random(seedBytes)
+	if err != nil {
+		return err
+	}
+	if life := r.lifetime(l); life > 0 {
+		l.Expires = r.now + life
+	}
+	if l.Kind == madeKey {
+		key := keyFrom([seedBytes]byte(raw))
+		l.ID, l.Secret = key.public, key.seed
+		return nil
+	}
+	l.ID, l.Secret = l.User, hex.EncodeToString(raw[:passwordBytes])
+	hash, err := bcrypt.GenerateFromPassword([]byte(l.Secret), bcrypt.MinCost)
+	l.Hash = string(hash)
+	return err
+}
+
+// file is the name of the file with the login's secret, or "" if apply did not make one.
+func (l *login) file() string {
+	switch l.Kind {
+	case madeKey:
+		return l.User + ".nk"
+	case madePassword:
+		return l.User + ".password"
+	}
+	return ""
+}
+
+// matchesSecret reports whether text is the login's password or seed.
+func (l *login) matchesSecret(text []byte) bool {
+	if text = bytes.TrimSpace(text); l.Kind == madePassword {
+		return bcrypt.CompareHashAndPassword([]byte(l.Hash), text) == nil
+	}
+	pair, err := nkeys.FromSeed(text)
+	if err != nil {
+		return false
+	}
+	public, _ := pair.PublicKey()
+	return public == l.ID || l.Old != nil && public == l.Old.ID
+}
+
+// undelivered are the logins whose files are yet to be written.
+func (r *rollout) undelivered() []*login {
+	return slices.DeleteFunc(sorted.Values(r.rec.Logins), func(l *login) bool { return l.Secret == "" })
+}
+
+// planFiles refuses to replace a file that holds anything but a secret of the same user.
+func (r *rollout) planFiles() error {
+	due := r.undelivered()
+	for _, l := range due {
+		text, err := target.ReadFile(r.Out.Path(l.file()))
+		if !errors.Is(err, fs.ErrNotExist) && !l.matchesSecret(text) &&
+			!slices.ContainsFunc(r.rec.Ended, func(e *login) bool { return e.User == l.User && e.matchesSecret(text) }) {
+			r.items = append(r.items, r.Out.Occupied(l.User))
+		} else if l.Since <= r.rec.Revision {
+			r.say(apply.Add, apply.Change, l.User, "its file is still to be written")
+		}
+	}
+	if len(due) == 0 {
+		return nil
+	}
+	return r.Out.Check()
+}
+
+// deliver writes the secret files and removes the secrets from the record. A renewed key replaces a working one, so its file waits until
+// every server accepts it. The file of an ended login stays until one server accepts the new login.
+func (r *rollout) deliver() error {
+	inForce := len(r.servers) > 0 && len(r.lacking()) == 0
+	unloaded := (r.unreached || len(r.servers) > 0) && r.serverThat(func(s server) bool { return s.holds }) == ""
+	due := slices.DeleteFunc(r.undelivered(), func(l *login) bool {
+		return l.Old != nil && !inForce || unloaded && slices.ContainsFunc(r.rec.Ended, func(e *login) bool { return e.User == l.User })
+	})
+	files := map[string][]byte{}
+	for _, l := range due {
+		files[r.Out.Path(l.file())] = []byte(l.Secret + "\n")
+	}
+	if err := target.WriteFiles(r.Context, files); err != nil {
+		return err
+	}
+	for _, l := range due {
+		cred := apply.Credential{User: l.User, Key: l.ID, File: r.Out.Path(l.file()), Inbox: l.inbox, Expires: l.Expires}
+		if l.Kind == madePassword {
+			cred.Key, cred.Password = "", l.Secret
+		}
+		r.plan.Written, l.Secret = append(r.plan.Written, cred), ""
+	}
+	for _, l := range r.rec.Logins {
+		if l.Old != nil && l.Old.Ends == 0 && inForce {
+			l.Old.Ends = max(l.Old.Expires, r.now+r.lifetime(l)/3)
+		}
+	}
+	return target.InTurn(r.step("credentials"), r.removeEnded, r.writeRecord)
+}
+
+// removeEnded removes the files that still hold the secret of an ended login. It keeps a file whose key the user now lists as its own.
+func (r *rollout) removeEnded() error {
+	var waiting []*login
+	for _, l := range r.rec.Ended {
+		path, next := r.Out.Path(l.file()), r.rec.Logins[l.User]
+		if next != nil && next.Secret != "" {
+			waiting = append(waiting, l)
+			continue
+		}
+		if text, err := target.ReadFile(path); err != nil || !l.matchesSecret(text) || r.outside[l.ID].Node != nil ||
+			next != nil && (next.Kind == ownKey || next.Kind == adopted) && next.ID == l.ID {
+			continue
+		}
+		if err := os.Remove(path); err != nil {
+			return err
+		}
+	}
+	r.rec.Ended = waiting
+	return nil
+}

@@ -1,0 +1,276 @@
+package conf
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/greeting"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// maxAddresses bounds how many addresses are asked, whatever the servers advertise.
+const maxAddresses = 256
+
+// server is the result of querying one address.
+type server struct {
+	url, id, name string
+	admits        bool  // the server accepts apply's own logins
+	holds         bool  // the server has loaded the record's digest
+	err           error // why the server could not be asked
+	peers         []string
+}
+
+// String names the server for the user.
+func (s server) String() string {
+	if s.name == s.id { // the server has no configured name
+		return connect.Redacted(s.url)
+	}
+	return s.name
+}
+
+// listener returns the URL of the configuration's client port, or "" if the file does not determine it.
+func (s *site) listener() string {
+	host, port, listen := s.Root.Get("host"), s.Root.Get("port"), s.Root.Get("listen")
+	name, number := host.Text(), strconv.FormatInt(cmp.Or(listen.Int(), port.Int(), nats.DefaultPort), 10)
+	if listen.Text() != "" {
+		name, number, _ = net.SplitHostPort(listen.Text())
+	}
+	if host.Unknown() || port.Unknown() || number == "" || number == "-1" {
+		return ""
+	}
+	if name == "" || net.ParseIP(name).IsUnspecified() {
+		name = "localhost"
+	}
+	return "nats://" + net.JoinHostPort(name, number)
+}
+
+// urls returns the URLs of --server, or else that of the configuration's client port. It strips user and password, which would override
+// apply's own login.
+func (r *rollout) urls() []string {
+	return strings.Fields(strings.ReplaceAll(connect.Redacted(cmp.Or(r.Server, r.site.listener())), ",", " "))
+}
+
+const noAnswer = "no server answers, so the policy is not known to be in force"
+
+// findServers looks for running servers. Finding none is acceptable only for a single server that no earlier run has reached.
+func (r *rollout) findServers() error {
+	switch err := r.askServers(); {
+	case err != nil || r.Offline:
+		return err
+	case len(r.servers) > 0:
+		r.firstReach, r.rec.Reached = !r.rec.Reached, true
+	case r.rec.Reached || r.Servers > 0 || cmp.Or(r.site.Root.Get("cluster"), r.site.Root.Get("gateway")) != nil || r.signal(0):
+		r.unreached = true
+		r.warn(apply.Repair, noAnswer+": name one with --server, or add --offline")
+	}
+	return nil
+}
+
+// askServers asks the servers which version they have loaded. It is not an error if nothing listens on the configuration's own port.
+func (r *rollout) askServers() error {
+	if r.addresses = r.urls(); r.Offline || len(r.addresses) == 0 {
+		return nil
+	}
+	r.survey()
+	if !slices.ContainsFunc(r.servers, func(s server) bool { return s.err == nil }) {
+		first := r.servers[0]
+		if r.servers = nil; r.Server == "" && errors.Is(first.err, nats.ErrNoServers) {
+			return nil
+		}
+		return connect.Explained("server "+first.url, first.err)
+	}
+	if lacking := r.lacking(); r.rec.Digest != "" && len(lacking) > 0 {
+		r.warn(apply.Repair, "not in force on "+strings.Join(lacking, ", "))
+	}
+	return r.Context.Err()
+}
+
+// survey queries each address, and each address that a server advertises. It skips servers that have already loaded the digest.
+func (r *rollout) survey() {
+	var found []server
+	seen := map[string]bool{}
+	for done := 0; done < len(r.addresses); {
+		for _, s := range r.askAll(r.addresses[done:]) {
+			// If --server names several URLs, treat them as the complete list and ignore advertised addresses that are unreachable.
+			hidden := s.id == "" && s.err != nil && len(r.urls()) > 1 && done >= len(r.urls())
+			if id := cmp.Or(s.id, s.url); !seen[id] && !hidden {
+				found, seen[id] = append(found, s), true
+			}
+			for _, peer := range s.peers {
+				if !slices.Contains(r.addresses, peer) && len(r.addresses) < maxAddresses {
+					r.addresses = append(r.addresses, peer)
+				}
+			}
+			done++
+		}
+	}
+	slices.SortStableFunc(found, func(a, b server) int { return cmp.Compare(a.String(), b.String()) })
+	r.servers = found
+}
+
+func (r *rollout) askAll(addresses []string) []server {
+	out := make([]server, len(addresses))
+	var group sync.WaitGroup
+	for i, address := range addresses {
+		if at := slices.IndexFunc(r.servers, func(s server) bool { return s.url == address && s.holds }); at >= 0 {
+			out[i] = r.servers[at]
+		} else {
+			group.Go(func() { out[i] = r.ask(address) })
+		}
+	}
+	group.Wait()
+	return out
+}
+
+// ask queries one server. It logs in to each account, because the accounts may be in different files.
+func (r *rollout) ask(address string) server {
+	s, accounts, holds := server{url: address}, r.rec.Accounts, true
+	if len(accounts) == 0 {
+		accounts = r.accounts
+	}
+	for _, account := range sorted.Values(accounts) {
+		conn, err := r.dial(address, account)
+		if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrNkeysNotSupported) {
+			return r.readName(s)
+		} else if s.err = err; err != nil {
+			return s
+		}
+		nc := conn.NATS()
+		holds = holds && r.granted(nc, r.proofSubject(r.rec.Digest))
+		s.id, s.name = nc.ConnectedServerId(), nc.ConnectedServerName()
+		conn.Close()
+	}
+	s.peers, s.err = r.advertised(address, sorted.Values(accounts)[0])
+	s.admits, s.holds = true, holds && s.err == nil
+	return s
+}
+
+// readName reads the name of a server that refuses the tool's login. If that fails, its URL names it.
+func (r *rollout) readName(s server) server {
+	ctx, cancel := context.WithTimeout(r.Context, r.Timeout)
+	defer cancel()
+	if !strings.Contains(s.url, "ws://") && !strings.Contains(s.url, "wss://") {
+		info, _ := greeting.Way{}.Ask(ctx, hostPort(s.url))
+		s.id, s.name = info.ID, info.Name
+	}
+	return s
+}
+
+func hostPort(url string) string {
+	url = strings.TrimRight(url, "/")
+	address := url[strings.LastIndexByte(url, '/')+1:]
+	if _, _, err := net.SplitHostPort(address); err != nil {
+		address += ":" + strconv.Itoa(nats.DefaultPort)
+	}
+	return address
+}
+
+// dial connects to exactly one address. By default the client library would fail over to advertised addresses and report their result.
+func (r *rollout) dial(address, account string) (*provision.Conn, error) {
+	return r.dialWith(address, account, nats.IgnoreDiscoveredServers())
+}
+
+func (r *rollout) dialWith(address, account string, more ...nats.Option) (*provision.Conn, error) {
+	key := r.toolKey(account)
+	opts := slices.Concat([]nats.Option{nats.Nkey(key.public, key.Sign), nats.CustomInboxPrefix(subject.Inbox + "_" + key.public),
+		nats.Name("cotalctl"), nats.Timeout(r.Timeout), nats.NoReconnect()}, r.Options, more,
+		[]nats.Option{r.hostName(address), connect.Reach(r.Timeout)})
+	return connect.Interruptible(r.Context, func() (*provision.Conn, error) { return provision.Dial(address, opts...) })
+}
+
+// advertised returns the URLs that a server gives its clients.
+func (r *rollout) advertised(address, account string) ([]string, error) {
+	conn, err := r.dialWith(address, account)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	err = conn.NATS().FlushTimeout(r.Timeout) // the server may send the URLs only after the login
+	return slices.Sorted(slices.Values(conn.NATS().DiscoveredServers())), err
+}
+
+// hostName returns an option for connecting to an advertised IP address. It verifies the certificate against the host name that the user
+// gave.
+func (r *rollout) hostName(address string) nats.Option {
+	return func(o *nats.Options) error {
+		name := greeting.HostName(r.addresses[:1])
+		if name == "" || greeting.HostName([]string{address}) != "" {
+			return nil
+		}
+		way, err := connect.Way(&nats.Conn{Opts: *o})
+		way.Name = name
+		o.TLSConfig = way.Config(hostPort(address))
+		return err
+	}
+}
+
+// granted reports whether the server lets this login subscribe to the proof subject by name.
+func (r *rollout) granted(nc *nats.Conn, proof string) bool {
+	if r.site.Root.Get("no_system_account").True() { // without a system account, userInfo gets no answer
+		allowed := func(name string) bool {
+			_, err := nc.SubscribeSync(name)
+			return cmp.Or(err, nc.FlushTimeout(r.Timeout), nc.LastError()) == nil
+		}
+		return allowed(proof) && !allowed(r.proofSubject("other"))
+	}
+	var answer struct {
+		Permissions struct{ Subscribe struct{ Allow []string } }
+	}
+	return r.request(nc, userInfo, nil, &answer) == nil && slices.Contains(answer.Permissions.Subscribe.Allow, proof)
+}
+
+// request sends a system request and decodes the "data" field of the answer.
+func (r *rollout) request(nc *nats.Conn, name string, options map[string]any, data any) error {
+	ctx, cancel := context.WithTimeout(r.Context, r.Timeout)
+	defer cancel()
+	body, _ := json.Marshal(options) // cannot fail: options holds only strings and booleans
+	msg, err := nc.RequestWithContext(ctx, name, body)
+	if err != nil {
+		return err
+	}
+	answer := struct {
+		Data  any
+		Error *struct{ Description string }
+	}{Data: data}
+	if err := json.Unmarshal(msg.Data, &answer); err != nil || answer.Error == nil {
+		return err
+	}
+	return errors.New(answer.Error.Description)
+}
+
+// lacking names the servers that do not show the digest.
+func (r *rollout) lacking() (names []string) {
+	for _, s := range r.servers {
+		if s.err != nil {
+			names = append(names, fmt.Sprintf("%s (cannot be asked: %v)", s, s.err))
+		} else if !s.holds {
+			names = append(names, s.String())
+		}
+	}
+	if missing := r.Servers - len(r.servers); missing > 0 && !r.Offline {
+		names = append(names, textfmt.Count(missing, "server")+" of --servers that cannot be found")
+	}
+	return names
+}
+
+// counted reports whether the servers that were found are known to be all.
+func (r *rollout) counted() bool {
+	cluster := r.site.Root.Get("cluster")
+	return r.Servers > 0 ||
+		r.site.Root.Get("gateway") == nil && !cluster.Get("no_advertise").True() && len(cluster.Get("routes").Items()) <= len(r.servers)
+}

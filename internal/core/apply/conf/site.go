@@ -1,0 +1,196 @@
+package conf
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+)
+
+// The lists of an account that a policy writes into.
+const (
+	usersKey   = "users"
+	exportsKey = "exports"
+	importsKey = "imports"
+)
+
+// place names a list. The users of the authorization block are those of the global account.
+type place struct{ account, key string }
+
+// String names the list in messages and in the record.
+func (p place) String() string { return p.key + " of account " + p.account }
+
+// site is a configuration as the server reads it, with the sections of one policy.
+type site struct {
+	*natsconf.Config
+	path, policy string
+	texts        map[string]string // file contents, by path
+	spans        map[*natsconf.Node]*natsconf.Span
+	sections     map[place]*section
+	marked       []*section // the sections of all policies
+}
+
+func refusal(at problem.Pos, what, hint string) error {
+	at.Line, at.Col = max(1, at.Line), max(1, at.Col)
+	return exit.Refused(problem.Problems{{Pos: at, What: what, Hint: hint}}.Err(), "")
+}
+
+// readSite parses a configuration. It leaves environment variables unresolved, because the server's environment differs from this
+// process's.
+func readSite(path, policy string, read func(string) ([]byte, error)) (*site, error) {
+	s := &site{path: path, policy: policy, texts: map[string]string{}, sections: map[place]*section{}}
+	keep := func(path string) ([]byte, error) {
+		data, err := read(path)
+		if err == nil {
+			s.texts[path] = string(data)
+		}
+		return data, err
+	}
+	data, err := keep(path)
+	if err != nil {
+		return nil, exit.Failed(err, "--conf takes the file that nats-server is started with")
+	}
+	if s.Config, err = natsconf.Load(natsconf.Options{Read: keep}, path, data); err != nil {
+		return nil, err
+	}
+	s.spans = s.Spans(s.texts)
+	return s, target.InTurn(s.checkMode, s.checkRepeats, s.findSections)
+}
+
+// with parses the configuration again, with the contents of some files replaced.
+func (s *site) with(changed map[string]string) (*site, error) {
+	return readSite(s.path, s.policy, func(path string) ([]byte, error) { return []byte(cmp.Or(changed[path], s.texts[path])), nil })
+}
+
+// checkMode refuses a configuration in which the server would not use a list of users.
+func (s *site) checkMode() error {
+	auth := s.Root.Get("authorization")
+	if n := cmp.Or(s.Root.Get("operator"), s.Root.Get("trusted")); n != nil {
+		return refusal(n.At, "this server trusts an operator and reads no list of users", "use --nsc ACCOUNT or --dir D in place of --conf")
+	}
+	if n := auth.Get("token"); n != nil {
+		return refusal(n.At, "a server takes a token or a list of users, not both",
+			"move the token's clients to a login first: users: [{user: NAME, password: PASSWORD}]")
+	}
+	if n := auth.Get("user"); n != nil {
+		return refusal(n.At, "a server takes a single user or a list of users, not both",
+			"write that login as users: [{user: NAME, password: PASSWORD}]; its clients need not change")
+	}
+	for _, n := range []*natsconf.Node{auth, s.Root.Get("accounts")} {
+		if n.Unknown() {
+			return notExtensible(n)
+		}
+	}
+	return nil
+}
+
+func notExtensible(n *natsconf.Node) error {
+	if n.Unknown() {
+		return refusal(n.At, n.Key+" comes from the server's environment and cannot be extended", "write it in a file of the configuration")
+	}
+	return refusal(n.At, natsconf.AccountName(n)+" cannot be extended",
+		"write an account as NAME: { ... }, and its users, exports and imports as lists in [ ]")
+}
+
+// checkRepeats refuses a block or user list that a later one overrides, because the server silently drops the logins in it.
+func (s *site) checkRepeats() error {
+	repeated := slices.Clone(s.Overwritten)
+	for n := range s.Root.All() {
+		if n.Shadowed {
+			repeated = append(repeated, n)
+		}
+	}
+	for _, n := range repeated {
+		if slices.Contains([]string{"authorization", "accounts", usersKey}, strings.ToLower(n.Key)) {
+			return refusal(n.At, n.Key+" is written twice, and the server silently drops one", "merge the two, also across included files")
+		}
+	}
+	return nil
+}
+
+// block is the block of an account, or nil.
+func (s *site) block(account string) *natsconf.Node {
+	if account == natsconf.GlobalAccount {
+		return s.Root.Get("authorization")
+	}
+	for _, n := range s.Accounts() {
+		if natsconf.AccountName(n) == account {
+			return n
+		}
+	}
+	return nil
+}
+
+func (s *site) list(p place) *natsconf.Node { return s.block(p.account).Get(p.key) }
+
+// places returns every user, export and import list that the configuration has or could have.
+func (s *site) places() []place {
+	out := []place{{natsconf.GlobalAccount, usersKey}}
+	for _, n := range s.Accounts() {
+		for _, key := range []string{usersKey, exportsKey, importsKey} {
+			out = append(out, place{natsconf.AccountName(n), key})
+		}
+	}
+	return out
+}
+
+// open reports whether clients can connect without credentials, because the configuration lists no users.
+func (s *site) open() bool {
+	accounts := s.Accounts()
+	if len(accounts) == 1 && natsconf.AccountName(accounts[0]) == s.SystemAccount() &&
+		s.Root.Get("authorization") == nil && s.Root.Get("no_auth_user") == nil {
+		return true
+	}
+	return !slices.ContainsFunc(s.places(), func(p place) bool { return p.key == usersKey && len(s.list(p).Items()) > 0 })
+}
+
+// entry is an element of a list.
+type entry struct {
+	*natsconf.Node
+	span  *natsconf.Span
+	place place
+}
+
+// id is the nkey or the user name.
+func (e entry) id() string { return cmp.Or(e.Get("nkey").Text(), e.Get("user").Text()) }
+
+func (s *site) entries(p place) (out []entry) {
+	if list := s.list(p); s.spans[list] != nil && list.List {
+		for i, span := range s.spans[list].Children {
+			out = append(out, entry{list.Children[i], span, p})
+		}
+	}
+	return out
+}
+
+// logins returns the users between the policy's marks and all others, by id.
+func (s *site) logins() (inside, outside map[string]entry) {
+	inside, outside = map[string]entry{}, map[string]entry{}
+	for _, p := range s.places() {
+		for _, e := range s.entries(p) {
+			switch {
+			case e.id() == "":
+			case s.sections[p].holds(e.span):
+				inside[e.id()] = e
+			default:
+				outside[e.id()] = e
+			}
+		}
+	}
+	return inside, outside
+}
+
+// text returns the source text of a value, including its key.
+func (s *site) text(span *natsconf.Span) string { return s.texts[span.File][span.From:span.End] }
+
+// anonymous returns the no_auth_user settings.
+func (s *site) anonymous() []*natsconf.Node {
+	const key = "no_auth_user"
+	return slices.Concat(s.Root.Get(key).Items(), s.Root.Get("websocket", key).Items(), s.Root.Get("mqtt", key).Items())
+}
+
+func (s *site) callout() *natsconf.Node { return s.Root.Get("authorization", "auth_callout") }

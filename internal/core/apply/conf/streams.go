@@ -1,0 +1,145 @@
+package conf
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+)
+
+// compareStores adds to the plan of the stores how the server at a URL differs. Accounts without stores are not asked: they may lack
+// JetStream.
+func (r *rollout) compareStores(url string) error {
+	space := &provision.Space{Contract: r.Policy, Topology: r.topology, Name: r.Policy.Name, Replicas: 1, Servers: len(r.servers),
+		Connect: func(_ context.Context, account, _ string, _ compile.Input) (*provision.Conn, error) {
+			return r.dial(url, r.accounts[account])
+		}}
+	unasked := slices.DeleteFunc(slices.Clone(r.topology.Accounts), func(name string) bool {
+		return slices.Contains(sorted.Values(r.rec.Accounts), r.accounts[name]) && r.stores.Concern(name)
+	})
+	err := r.stores.Compare(space, unasked)
+	switch {
+	case !errors.Is(err, nats.ErrNoResponders):
+		return err
+	case len(r.Policy.Resources) == 0: // only an earlier policy had stores, and they were never made
+		return r.stores.Compare(space, r.topology.Accounts)
+	}
+	return fmt.Errorf("JetStream is not enabled on the server: %w", err)
+}
+
+// checkJetStream refuses stores in an account without JetStream.
+func (r *rollout) checkJetStream() error {
+	for _, name := range r.topology.Accounts {
+		account := r.accounts[name]
+		js := r.site.block(account).Get("jetstream")
+		if account != natsconf.GlobalAccount && target.HasStores(r.Policy, name) && !js.Enabled() && !js.Unknown() {
+			return refusal(r.site.block(account).At, "account "+account+" has no JetStream for the policy's streams and buckets",
+				"add jetstream: enabled to it")
+		}
+	}
+	return nil
+}
+
+// planStores compares streams and buckets with a server. If none accepts apply's login yet, it shows only the policy's changes. A JetStream
+// failure must not block the removal of grants, so it fails the run only after the reload.
+func (r *rollout) planStores() (err error) {
+	r.plan.Add(r.items...)
+	if r.stores, err = target.NewStores(r.Request, r.state, r.plan, r.old); err != nil {
+		return err
+	}
+	if err := r.checkJetStream(); err != nil {
+		return r.stores.Refuse(err)
+	}
+	if url := r.serverThat(func(s server) bool { return s.admits }); url != "" {
+		if err = r.compareStores(url); err == nil {
+			return nil
+		} else if r.change == nil && len(r.lacking()) == 0 {
+			return r.storesFailed(err)
+		}
+		r.warn(apply.Note, "streams and buckets cannot be compared now: "+err.Error())
+	}
+	for _, item := range apply.Diff(r.old, r.Policy) {
+		if !item.AboutStore() {
+			continue
+		}
+		if item.Mark == apply.Remove && item.Text == "" {
+			item.Mark, item.Text = apply.Look, "no longer in the policy: not deleted"
+		}
+		r.items = append(r.items, item)
+	}
+	if len(r.Policy.Resources) > 0 {
+		r.warn(apply.Note, "streams and buckets are compared and made once a server has loaded this configuration")
+	}
+	return nil
+}
+
+// storesFailed wraps a stream or bucket error with the names of the servers on which the logins are already in force.
+func (r *rollout) storesFailed(err error) error {
+	if unmet := r.checkServers(); unmet != nil {
+		r.printLine("! streams and buckets: " + err.Error())
+		return unmet
+	}
+	return fmt.Errorf("the logins are applied, on %s, but not all streams and buckets: %w", apply.Names(r.plan.Servers), err)
+}
+
+// printLine prints a line after the plan. It escapes control characters, because the line may contain names that a server sent.
+func (r *rollout) printLine(line string) {
+	line = strconv.QuoteToGraphic(line)
+	fmt.Fprintln(r.Notes, strings.NewReplacer(`\"`, `"`, `\\`, `\`).Replace(line[1:len(line)-1]))
+}
+
+func (r *rollout) applyStores() error {
+	url := r.serverThat(func(s server) bool { return s.holds })
+	if url == "" || len(r.plan.Undone) > 0 {
+		return nil
+	}
+	if err := r.applyShownStores(url); err != nil {
+		return r.storesFailed(err)
+	}
+	return r.Step("stores")
+}
+
+// applyShownStores compares again, now that apply's login has its new permissions. It changes existing streams only as the plan showed.
+func (r *rollout) applyShownStores(url string) error {
+	found, news := apply.NewPlan(r.Policy.Name, r.plan.Target), apply.NewPlan(r.Policy.Name, r.plan.Target)
+	r.stores.Plan = found
+	err := r.compareStores(url)
+	if r.stores.Plan = r.plan; err != nil {
+		return err
+	}
+	for _, item := range found.Items {
+		shown := slices.ContainsFunc(r.plan.Items, func(i apply.Item) bool { return i.Name == item.Name && i.Text == item.Text })
+		if !shown && item.Text != "" {
+			news.Add(item)
+			r.printLine(item.Mark + " " + item.Name + "  " + item.Text)
+		}
+	}
+	r.plan.Items = slices.DeleteFunc(r.plan.Items, func(i apply.Item) bool {
+		return i.Effect == apply.Unmet && !slices.Contains(found.Items, i)
+	})
+	r.plan.Add(news.Items...)
+	if refused := news.With(apply.Refused); len(refused) > 0 {
+		return exit.Refused(fmt.Errorf("%s cannot be applied", apply.Names(refused)), "the lines with ! say why")
+	}
+	postponed := r.stores.Postpone(news.With(apply.Change, apply.Repair, apply.Deletes, apply.Widens))
+	postponed = slices.Compact(slices.Sorted(slices.Values(append(postponed, news.With(apply.Deletes)...)))) // and consumers to delete
+	if err = r.stores.Apply(); len(postponed) == 0 {
+		return err
+	} else if err != nil { // a new stream may need subjects that a postponed change frees
+		r.printLine("! " + err.Error())
+	}
+	return exit.Refused(fmt.Errorf("the plan did not show the changes of %s", apply.Names(postponed)),
+		"read them above, then run it again to apply them")
+}

@@ -1,0 +1,196 @@
+package conf
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+const staysOutside = "leaves the policy, but its login is outside the marks and keeps working"
+
+// lists reports whether a policy, which may be nil, has the user.
+func lists(c *contract.Contract, user string) bool {
+	return c != nil && slices.ContainsFunc(c.Users, func(u contract.User) bool { return u.Name == user })
+}
+
+// planUsers brings the logins of the record in line with the users that the policy lists.
+func (r *rollout) planUsers() error {
+	adoptions, err := r.adoptions()
+	if err != nil {
+		return err
+	}
+	r.removeUnlisted()
+	barred := map[string]string{}
+	for _, l := range sorted.Values(r.rec.Logins) {
+		if l.Kind == removed {
+			barred[l.ID] = l.User
+		}
+	}
+	for _, u := range r.Policy.Users {
+		l := r.rec.Logins[u.Name]
+		switch id := adoptions[u.Name]; {
+		case id != "" && (l == nil || l.ID != id || l.Kind == removed && r.adoptable(id).Node != nil):
+			err = r.adopt(u, id)
+		case u.Key != "" && barred[u.Key] != "" && (l == nil || l.ID != u.Key) && !slices.Contains(r.Renew, u.Name):
+			err = refusal(u.Pos, "user "+u.Name+": its key was removed by hand as "+barred[u.Key], "use another key, or give the name to --renew")
+		default:
+			err = r.planUser(u, l)
+		}
+		if err != nil {
+			return err
+		}
+		r.rec.Logins[u.Name].Values = u.Values
+	}
+	return nil
+}
+
+// removeUnlisted ends the logins of users that the policy no longer lists. Users removed by hand stay on record, so that an older version
+// of the policy cannot readmit them.
+func (r *rollout) removeUnlisted() {
+	listed, before, gone := map[string]bool{}, 0, 0
+	for _, u := range r.Policy.Users {
+		listed[u.Name] = true
+	}
+	for _, l := range sorted.Values(r.rec.Logins) {
+		if l.Kind == removed {
+			if r.outside[l.ID].Node != nil && !listed[l.User] &&
+				(lists(r.old, l.User) || slices.ContainsFunc(r.deleted, func(d *login) bool { return d.User == l.User })) {
+				r.say(apply.Look, apply.Change, l.User, staysOutside)
+			}
+			continue
+		}
+		if before++; listed[l.User] || r.Policy.Users == nil && r.Policy.Profiles[l.profile()] != nil {
+			continue
+		}
+		gone++
+		r.rec.Leaving = append(r.rec.Leaving, *l)
+		r.end(l)
+		if _, stays := r.outside[l.ID]; stays {
+			r.say(apply.Look, apply.Change, l.User, staysOutside)
+		} else {
+			r.say(apply.Remove, apply.Change, l.User, "revoked")
+		}
+	}
+	r.plan.NoteRemoved(gone, before)
+	if r.Policy.Users == nil && before > gone {
+		r.plan.NoteUnlisted(before - gone)
+	} else if r.Policy.Users == nil && r.site.callout() == nil {
+		r.warn(apply.Note, "lists no users, so no login is created: add users: {PROFILE: [alice, bob]}")
+	}
+}
+
+func (r *rollout) end(l *login) {
+	if l.Kind == adopted && r.inside[l.ID].Get("password") != nil && r.outside[l.ID].Node == nil {
+		r.say(apply.Look, apply.Revokes, l.User, "the adopted login "+l.ID+" is deleted with its password, and no later run brings it back; "+
+			"to return it to the site, first move its line outside the marks")
+	}
+	delete(r.rec.Logins, l.User)
+	if l.Secret = ""; l.file() != "" {
+		r.rec.Ended = append(r.rec.Ended, l)
+	}
+}
+
+// kindOf is the kind of login that a user is given.
+func (r *rollout) kindOf(u contract.User) string {
+	switch {
+	case r.Policy.Profiles[u.Profile].Bearer():
+		return madePassword
+	case u.Key != "":
+		return ownKey
+	}
+	return madeKey
+}
+
+// planUser plans a user whose present login is l, or nil.
+func (r *rollout) planUser(u contract.User, l *login) error {
+	var reason string
+	switch named, all := slices.Contains(r.Renew, u.Name), slices.Contains(r.Renew, u.Profile); {
+	case l == nil:
+		r.say(apply.Add, apply.Change, u.Name, "")
+		return r.create(u)
+	case l.Kind == removed && r.outside[l.ID].Node != nil:
+		return refusal(r.outside[l.ID].At, "the login of "+u.Name+" was moved outside the marks, where the policy does not limit it",
+			"move it back, or take the user out of the policy")
+	case l.Kind == removed && (named || all && r.Force):
+		reason = "--renew, although it was removed by hand"
+	case l.Kind == removed:
+		r.say(apply.Look, apply.Note, u.Name, "removed by hand: stays out until you give the name to --renew")
+		return nil
+	case u.Key != "" && u.Key != l.ID:
+		reason, r.rec.Leaving = "another key", append(r.rec.Leaving, *l)
+	case l.Kind != adopted && l.Kind != r.kindOf(u):
+		reason, r.rec.Leaving = "another kind of login", append(r.rec.Leaving, *l)
+	case named && u.Key != "":
+		return refusal(u.Pos, "user "+u.Name+" keeps its own key, which apply cannot renew", "write the holder's new public key as key")
+	case named || all && u.Key == "":
+		reason = "--renew"
+	default:
+		if l.Sum != "" && !maps.Equal(u.Values, l.Values) {
+			r.say(apply.Look, apply.Change, u.Name, "other parameters: its grants change, its login stays")
+		}
+		return r.planExpiry(l)
+	}
+	r.end(l)
+	r.say(apply.Look, apply.Change, u.Name, "new login, and the old one ends: "+reason)
+	return r.create(u)
+}
+
+func (r *rollout) create(u contract.User) error {
+	l := &login{User: u.Name, Kind: r.kindOf(u), ID: u.Key, Since: r.rec.Revision + 1}
+	r.rec.Logins[u.Name] = l
+	switch {
+	case u.Key == "":
+		return r.newSecret(l)
+	case l.Kind == madePassword:
+		return refusal(u.Pos, "user "+u.Name+": an MQTT client cannot log in with a key", "leave out key: apply makes a password")
+	case !nkeys.IsValidPublicUserKey(u.Key):
+		return apply.Invalid(u.Pos, "user "+u.Name, errors.New("key is not a public user key: its checksum is wrong"))
+	}
+	return nil
+}
+
+// lifetime is in seconds, and 0 for a login that does not expire.
+func (r *rollout) lifetime(l *login) int64 {
+	if l.file() == "" || slices.Contains(r.Without, expiresKey) {
+		return 0
+	}
+	return int64(r.Policy.Profiles[l.profile()].Lifetime.Default.Seconds())
+}
+
+// planExpiry renews a key in two runs: the first adds a new key and announces when the old one ends, and a later run removes the old key. A
+// user name has only one password, so passwords are replaced only by --renew.
+func (r *rollout) planExpiry(l *login) error {
+	life := r.lifetime(l)
+	switch {
+	case l.Old == nil, l.Old.Ends == 0 && (l.Secret != "" || len(r.servers) == 0):
+	case l.Old.Ends == 0: // the record was lost
+		r.say(apply.Look, apply.Change, l.User, "the key from before its renewal gets a new end date")
+	case r.now > l.Old.Ends:
+		l.Old = nil
+		r.say(apply.Remove, apply.Change, l.User, "the key from before its renewal ends")
+	default:
+		r.say(apply.Look, apply.Note, l.User, "was renewed: hand out the new file; the first run after "+date(l.Old.Ends)+" ends the old key")
+	}
+	switch {
+	case life == 0:
+		l.Expires = 0
+	case l.Expires == 0:
+		l.Expires = r.now + life
+	case r.now <= l.Expires-life/3 || l.Old != nil || l.Secret != "":
+	case l.Kind == madePassword:
+		r.say(apply.Look, apply.Note, l.User, "its password is due on "+date(l.Expires)+", and works until you give the name to --renew")
+	case len(r.servers) == 0:
+		r.say(apply.Look, apply.Note, l.User, "is due for renewal, which waits for a run that reaches the servers")
+	default:
+		l.Old, l.Since = &oldKey{ID: l.ID, Expires: l.Expires}, r.rec.Revision+1
+		r.say(apply.Add, apply.Change, l.User, "renewed: hand out the new file; the old key works for at least a third of the lifetime")
+		return r.newSecret(l)
+	}
+	return nil
+}

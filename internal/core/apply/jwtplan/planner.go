@@ -1,0 +1,87 @@
+// Package jwtplan makes the decisions that all targets with account JWTs share: which profile has which scoped signing key, who gets a
+// credential, and whose credential is revoked. The target stores the results. Start in planner.go.
+package jwtplan
+
+import (
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// Planner plans one run. The target fills in its current state, then calls PlanProfiles and PlanUsers.
+type Planner struct {
+	Req      target.Request
+	Plan     *apply.Plan
+	Topology *contract.Topology
+	Old      *contract.Contract // the policy as last applied, or nil
+	Diff     []apply.Item       // the changes from Old to the new policy
+
+	// For PlanProfiles.
+	Keys          []keydir.ScopedKey                   // PlanProfiles replaces them with the keys of the new policy
+	Issued        []keydir.Issued                      // credentials that the accounts admit
+	System        string                               // public key of the system account
+	OwnSystemKeys bool                                 // the target plans the keys of that account itself
+	Usable        func(keydir.ScopedKey) (bool, error) // false if the key's seed is lost for good
+	NewKey        func(profile string) (string, error) // returns the public key
+
+	// For PlanUsers.
+	Roster   *keydir.Roster
+	Accounts map[string]*Account // keyed by the account's public key
+	Altered  map[string]bool     // names of the users whose JWT another program has signed again
+	Unfiled  map[string]bool     // names of the users whose JWT the target has yet to store
+	Marks    []string            // further tags for each credential
+
+	// The results.
+	Dropped []string // signing keys that leave their account
+	Revoke  []keydir.Issued
+	Orders  []UserOrder
+
+	due     []contract.User // the user of each entry in Orders
+	files   map[string][]byte
+	written []apply.Credential
+}
+
+// New starts a plan. old is nil if the policy was never applied.
+func New(req target.Request, plan *apply.Plan, old *contract.Contract) *Planner {
+	topology, _ := req.Policy.Topology("")
+	plan.Add(append(apply.Notes(old, req.Policy), apply.MovesByPlace(old, req.Policy)...)...)
+	return &Planner{Req: req, Plan: plan, Topology: topology, Old: old, Diff: apply.Diff(old, req.Policy), Roster: &keydir.Roster{},
+		Accounts: map[string]*Account{}, Altered: map[string]bool{}, Unfiled: map[string]bool{}, files: map[string][]byte{}}
+}
+
+// Minter uses the clock and the randomness of the request.
+func (r *Planner) Minter() credential.Minter {
+	return credential.Minter{Context: r.Req.Context, Now: r.Req.Now, Rand: r.Req.Rand}
+}
+
+func (r *Planner) keyNamed(name string) (keydir.ScopedKey, bool) {
+	return keydir.SpaceInfo{Scoped: r.Keys}.ScopedKey(name)
+}
+
+func (r *Planner) setKey(name string, k *keydir.ScopedKey) {
+	r.Keys = keydir.SpaceInfo{Scoped: r.Keys}.WithScoped(name, k).Scoped
+}
+
+// Account is an account before the run.
+type Account struct {
+	Claims  *jwt.AccountClaims   // the version in the target
+	Held    []*jwt.AccountClaims // the versions on the servers
+	Signing string               // the key that must have signed full credentials; "" if any will do
+}
+
+// Trusts reports whether a key may sign users of the account.
+func (a *Account) Trusts(key string) bool {
+	return key == a.Claims.Subject || a.Claims.SigningKeys.Contains(key)
+}
+
+// Revokes reports whether the target or a server revokes a credential. a may be nil.
+func (a *Account) Revokes(i keydir.Issued) bool {
+	in := func(c *jwt.AccountClaims) bool { return IsRevoked(c.Revocations, i) }
+	return a != nil && (in(a.Claims) || slices.ContainsFunc(a.Held, in))
+}

@@ -1,0 +1,208 @@
+package jwtplan
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// PlanProfiles decides which scoped keys the policy keeps, gets and loses, and which credentials end.
+func (r *Planner) PlanProfiles() error {
+	for _, item := range r.Diff {
+		if item.Kind == apply.KindProfile && item.Mark == apply.Remove && item.Text == "" {
+			n := len(r.Credentials(func(i keydir.Issued) bool { return i.Profile == item.Name }))
+			item.Text, item.Ends = "profile removed: "+textfmt.Count(n, "credential")+" will be refused for good", true
+		}
+		if !item.AboutStore() {
+			r.Plan.Add(item)
+		}
+	}
+	r.planFull()
+	for _, k := range slices.Clone(r.Keys) {
+		if err := r.reviewKey(k); err != nil {
+			return err
+		}
+	}
+	for _, p := range apply.Profiles(r.Req.Policy) {
+		if err := r.ensureKey(p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Recorded reports whether a key belongs to a profile.
+func (r *Planner) Recorded(key string) bool {
+	return slices.ContainsFunc(r.Keys, func(k keydir.ScopedKey) bool { return k.Key == key })
+}
+
+// Credentials returns the entries of Issued that match.
+func (r *Planner) Credentials(match func(keydir.Issued) bool) []keydir.Issued {
+	return slices.DeleteFunc(slices.Clone(r.Issued), func(i keydir.Issued) bool { return !match(i) })
+}
+
+// Reissue adds to the plan that creds must be replaced, unless there are none or their profile was removed.
+func (r *Planner) Reissue(creds []keydir.Issued, ended bool, reason string) {
+	if len(creds) > 0 && r.Req.Policy.Profiles[creds[0].Profile] != nil {
+		r.Plan.Reissue = append(r.Plan.Reissue, apply.Reissue{Profile: creds[0].Profile, Credentials: len(creds), Ended: ended, Reason: reason})
+	}
+}
+
+// planFull handles credentials that carry their own permissions. A push cannot change those, so it revokes the ones that allow too much.
+func (r *Planner) planFull() {
+	byProfile := map[string][]keydir.Issued{}
+	for _, i := range r.Credentials(func(i keydir.Issued) bool { return !r.Recorded(i.Issuer) && i.Account != r.System }) {
+		byProfile[i.Profile] = append(byProfile[i.Profile], i)
+	}
+	for _, name := range sorted.Keys(byProfile) {
+		switch creds := byProfile[name]; {
+		case r.Old != nil && len(r.Diff) == 0:
+		case !apply.Within(r.Old, r.Req.Policy, name):
+			r.Revoke = append(r.Revoke, creds...)
+			r.Reissue(creds, true, "a full credential would keep the old grants")
+		case !apply.Within(r.Req.Policy, r.Old, name):
+			r.Reissue(creds, false, "a full credential does not get the new grants")
+		}
+	}
+}
+
+// reviewKey keeps a key on record, or drops it together with its users.
+func (r *Planner) reviewKey(k keydir.ScopedKey) error {
+	hasSeed, err := r.Usable(k)
+	if err != nil {
+		return err
+	}
+	was := r.OldTemplate(k)
+	if !slices.Contains(r.Topology.Accounts, k.Account) && k.Account != contract.SystemAccount { // the first account was renamed
+		k.Account = r.Topology.Accounts[0]
+	}
+	users := r.Credentials(func(i keydir.Issued) bool { return i.Issuer == k.Key })
+	is, reason := r.nextTemplate(k, was)
+	if reason == "" && !hasSeed {
+		reason = "the seed of the profile's signing key is lost"
+	}
+	if reason == "" {
+		reason = r.Revived(k.Profile, users)
+	}
+	if reason != "" {
+		r.setKey(k.Name, nil)
+		r.Dropped = append(r.Dropped, k.Key)
+		r.Reissue(users, true, reason)
+		return nil
+	}
+	r.setKey(k.Name, &k)
+	if added := apply.NewParams(r.Old, r.Req.Policy, k.Profile); added != "" {
+		r.Reissue(users, false, "the profile has the new parameter "+added)
+	} else if !slices.EqualFunc(was.Tags, is.Tags, func(a, b *compile.Tag) bool { return a.Name == b.Name }) {
+		r.Reissue(users, false, "the profile uses other parameters")
+	}
+	return nil
+}
+
+// Revived returns why a profile needs a new key, or "": one of its credentials has a tag that the profile did not read and now does. The
+// credential got the tag for a parameter that was removed since, and its old value would fill the new lines.
+func (r *Planner) Revived(profile string, users []keydir.Issued) string {
+	p := r.Req.Policy.Profiles[profile]
+	k := keydir.ScopedKey{Profile: profile, Account: r.Topology.Account(p.Name, p.Home)}
+	was := r.OldTemplate(k)
+	is, err := Template(r.Req.Policy, k)
+	if was == nil || err != nil {
+		return ""
+	}
+	names := strings.Split(apply.NewParams(r.Old, r.Req.Policy, profile), ", ")
+	for _, tag := range is.Tags {
+		if tag.Param == "" && !slices.ContainsFunc(was.Tags, func(t *compile.Tag) bool { return t.Name == tag.Name }) {
+			names = append(names, tag.Name)
+		}
+	}
+	for _, name := range names {
+		has := func(tag string) bool { return strings.HasPrefix(strings.ToLower(tag), strings.ToLower(name)+":") }
+		if slices.ContainsFunc(users, func(i keydir.Issued) bool { return slices.ContainsFunc(i.Tags, has) }) {
+			r.Plan.Warn(apply.Widens, apply.KindProfile, profile,
+				"old credentials still carry a value for "+name+", which would fill the new lines: the profile gets a new key")
+			return "it carries an old value for " + name
+		}
+	}
+	return ""
+}
+
+// OldTemplate is the template of a key under the policy as last applied, or nil.
+func (r *Planner) OldTemplate(k keydir.ScopedKey) *compile.Template {
+	if r.Old == nil || r.Old.Profiles[k.Profile] == nil {
+		return nil
+	}
+	topology, _ := r.Old.Topology("")
+	if !slices.Contains(topology.Accounts, k.Account) && k.Account != contract.SystemAccount { // a killed run has already renamed the account
+		k.Account = topology.Accounts[0]
+	}
+	t, err := Template(r.Old, k)
+	if err != nil {
+		return nil
+	}
+	return t
+}
+
+// nextTemplate returns the new template of a key, or the reason why the key's users need new credentials.
+func (r *Planner) nextTemplate(k keydir.ScopedKey, was *compile.Template) (*compile.Template, string) {
+	p := r.Req.Policy.Profiles[k.Profile]
+	if p == nil || r.Topology.Account(p.Name, p.Home) != k.Account {
+		return nil, "the profile left its account"
+	}
+	is, err := Template(r.Req.Policy, k)
+	switch {
+	case err != nil:
+		return nil, "the profile can no longer be a template"
+	case was == nil:
+		return nil, "the signing key was not made by apply"
+	}
+	if name := apply.ChangedParam(r.Old.Profiles[p.Name], p); name != "" {
+		return nil, "the parameter " + name + " takes other values"
+	}
+	for _, tag := range is.Tags {
+		if slices.ContainsFunc(was.Tags, func(t *compile.Tag) bool { return t.Name == tag.Name && t.Text != tag.Text }) {
+			return nil, "the tag " + tag.Name + " holds a part of a changed grant"
+		}
+	}
+	return is, ""
+}
+
+// ensureKey generates a scoped key for a profile that has none, if the profile can be a template.
+func (r *Planner) ensureKey(p *contract.Profile) error {
+	k := keydir.ScopedKey{Name: p.Name, Profile: p.Name, Account: r.Topology.Account(p.Name, p.Home)}
+	if _, has := r.keyNamed(p.Name); has || k.Account == contract.SystemAccount && r.OwnSystemKeys {
+		return nil
+	}
+	var probs problem.Problems
+	if _, err := Template(r.Req.Policy, k); errors.As(err, &probs) {
+		if r.Edited(apply.KindProfile, p.Name) {
+			r.Plan.Warn(apply.Note, apply.KindProfile, p.Name, "gets full credentials, to be handed out again after each change: "+
+				probs[0].Pos.String()+" cannot be a template")
+		}
+		return nil
+	} else if err != nil {
+		return err
+	}
+	public, err := r.NewKey(p.Name)
+	if err != nil {
+		return err
+	}
+	k.Key = public
+	r.setKey(k.Name, &k)
+	if !r.Edited(apply.KindProfile, p.Name) {
+		r.Plan.Warn(apply.Repair, apply.KindProfile, p.Name, "gets a new signing key")
+	}
+	return nil
+}
+
+// Edited reports whether the policy's lines for a profile or store have changed since the last apply.
+func (r *Planner) Edited(kind, name string) bool {
+	return slices.ContainsFunc(r.Diff, func(item apply.Item) bool { return item.Kind == kind && item.Name == name })
+}

@@ -1,0 +1,206 @@
+package jwtplan
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// userPlan compares the users that a policy lists with the roster.
+type userPlan struct {
+	*Planner
+	outdated map[string]bool   // user keys whose full credential allows too much
+	barred   map[string]string // names of the users revoked by hand, by user key
+	items    []apply.Item
+}
+
+// KeepUnrevoked puts listed users back on the roster if a killed run removed them without revoking them. Call it before PlanUsers.
+func (r *Planner) KeepUnrevoked() {
+	for _, u := range r.Req.Policy.Users {
+		m := r.Roster.Leaving[u.Name]
+		delete(r.Roster.Leaving, u.Name)
+		if m == nil || len(m.Issued) == 0 || r.Accounts[m.Newest().Account].Revokes(m.Newest()) {
+			continue
+		}
+		r.Roster.Users[u.Name] = m
+		r.Roster.Ended = slices.DeleteFunc(r.Roster.Ended, func(i keydir.Issued) bool {
+			return slices.ContainsFunc(m.Issued, func(own keydir.Issued) bool { return own.User == i.User && own.IssuedAt == i.IssuedAt })
+		})
+		r.Plan.Warn(apply.Repair, apply.KindUser, u.Name, "the last run stopped before it revoked this user")
+	}
+}
+
+// PlanUsers decides who gets a credential and whose are revoked. It edits the roster, which the target writes.
+func (r *Planner) PlanUsers() error {
+	p := &userPlan{Planner: r, outdated: map[string]bool{}}
+	for _, i := range r.Revoke {
+		p.outdated[i.User] = true
+	}
+	r.Roster.InUse = r.Roster.InUse || len(r.Req.Policy.Users) > 0
+	p.reviewRoster()
+	if r.Req.Policy.Users != nil {
+		p.removeUnlisted()
+	} else if n := len(r.Roster.Admitted()); n > 0 {
+		r.Plan.NoteUnlisted(n)
+	}
+	for _, u := range r.Req.Policy.Users {
+		if p.needsCredential(u) {
+			r.due = append(r.due, u)
+		}
+	}
+	p.revokeEnded()
+	r.Plan.Add(p.items...)
+	return target.InTurn(r.tryIssuing, r.checkFiles)
+}
+
+// reviewRoster records revocations by other programs, and the effect of changed profiles on credentials. It also runs for a policy without
+// users.
+func (p *userPlan) reviewRoster() {
+	p.barred = map[string]string{}
+	for _, name := range sorted.Keys(p.Roster.Users) {
+		m := p.Roster.Users[name]
+		newest := m.Newest()
+		switch {
+		case m.Revoked || p.Accounts[newest.Account].Revokes(newest):
+			m.Revoked, p.barred[newest.User] = true, name
+		case p.outdated[newest.User] && p.Req.Policy.Users == nil: // otherwise a later run would take it for revoked by hand
+			p.Roster.End(name)
+		case slices.ContainsFunc(p.Plan.Reissue, func(r apply.Reissue) bool { return r.Profile == newest.Profile && !r.Ended }):
+			m.Digest = ""
+		}
+	}
+}
+
+func (p *userPlan) say(mark string, effect apply.Effect, name, text string) {
+	p.items = append(p.items, apply.Item{Mark: mark, Kind: apply.KindUser, Name: name, Text: text, Effect: effect})
+}
+
+// takeOff ends a user's credentials. If they may have leaked, they stay ended even if the run is killed.
+func (p *userPlan) takeOff(name string) {
+	if p.Altered[name] || slices.Contains(p.Req.Renew, name) || slices.Contains(p.Req.Renew, p.Roster.Users[name].Newest().Profile) {
+		p.Roster.End(name)
+	} else {
+		p.Roster.Leave(name)
+	}
+}
+
+// removeUnlisted revokes the users that the policy no longer lists. Users revoked by hand stay on the roster, so that an older version of
+// the policy cannot readmit them.
+func (p *userPlan) removeUnlisted() {
+	gone := p.Roster.Admitted()
+	before := len(gone)
+	for _, u := range p.Req.Policy.Users {
+		delete(gone, u.Name)
+	}
+	byAlias := map[string]*keydir.Member{}
+	for _, m := range sorted.Values(gone) {
+		byAlias[cmp.Or(m.Newest().Alias, m.Newest().Name)] = m
+	}
+	for _, i := range p.Issued {
+		if m := byAlias[i.Name]; m != nil && m.Newest().User != i.User && !slices.Contains(p.Dropped, i.Issuer) {
+			p.say(apply.Look, apply.Note, i.Name, "a credential from mint goes on working: give the name to cotalctl revoke to end it")
+		}
+	}
+	for _, name := range sorted.Keys(gone) {
+		p.takeOff(name)
+		p.say(apply.Remove, apply.Change, name, "revoked")
+	}
+	p.Plan.NoteRemoved(len(gone), before)
+}
+
+// needsCredential plans one listed user, and reports whether it needs a new credential.
+func (p *userPlan) needsCredential(u contract.User) bool {
+	m := p.Roster.Users[u.Name]
+	if other := p.barred[u.Key]; other != "" && (m == nil || m.Newest().User != u.Key) && !slices.Contains(p.Req.Renew, u.Name) {
+		p.say(apply.Look, apply.Refused, u.Name,
+			"refused: its key was revoked by hand as "+other+"; use another key, or give the name to --renew")
+		return false
+	}
+	if m == nil {
+		p.say(apply.Add, apply.Change, u.Name, "")
+		return true
+	}
+	reason := p.whyReplaced(u, m)
+	if slices.Contains(p.Req.Renew, u.Name) || slices.Contains(p.Req.Renew, u.Profile) && (!m.Revoked || p.Req.Force) {
+		if reason = "--renew"; m.Revoked {
+			reason += ", although it was revoked by hand"
+		}
+	} else if m.Revoked {
+		p.say(apply.Look, apply.Note, u.Name, "revoked by hand: stays out until you give the name to --renew")
+		return false
+	}
+	if reason != "" {
+		p.takeOff(u.Name)
+		p.say(apply.Look, apply.Change, u.Name, "new credential, and the old one ends: "+reason)
+		return true
+	}
+	if reason = p.whyRenewed(u, m); reason != "" {
+		p.say(apply.Add, apply.Change, u.Name, "renewed: "+reason)
+	}
+	return reason != ""
+}
+
+// whyReplaced is why a user's credential must stop working, or "".
+func (p *userPlan) whyReplaced(u contract.User, m *keydir.Member) string {
+	newest := m.Newest()
+	switch acc := p.Accounts[newest.Account]; {
+	case (u.Key == "") != (m.Seed != nil || m.Stored) || u.Key != "" && u.Key != newest.User:
+		return "another key"
+	case !maps.Equal(u.Values, m.Values):
+		return "other parameters"
+	case acc == nil || !acc.Trusts(newest.Issuer) || slices.Contains(p.Dropped, newest.Issuer):
+		return "its signing key is gone"
+	case p.outdated[newest.User]:
+		return "it holds the old grants"
+	case p.Altered[u.Name]:
+		return "somebody changed its JWT"
+	}
+	return ""
+}
+
+// whyRenewed is why a user gets a further credential for the same key, or "".
+func (p *userPlan) whyRenewed(u contract.User, m *keydir.Member) string {
+	switch newest := m.Newest(); {
+	case p.Req.Now().Unix() > m.RenewAt:
+		return "less than a third of the lifetime is left"
+	case m.Digest == "":
+		return "the profile changed"
+	case !p.Recorded(newest.Issuer) && newest.Issuer != cmp.Or(p.Accounts[newest.Account].Signing, newest.Issuer):
+		return "the account has a new signing key"
+	}
+	if text, err := target.ReadFile(p.fileOf(u)); err != nil || Digest(text) != m.Digest || p.Unfiled[u.Name] {
+		return "the file is missing or out of date"
+	}
+	return ""
+}
+
+// revokeEnded revokes every ended credential that its account still admits, also those that a killed run left.
+func (p *userPlan) revokeEnded() {
+	ended := slices.Clone(p.Roster.Ended)
+	for _, m := range sorted.Values(p.Roster.Users) {
+		if m.Revoked {
+			ended = append(ended, m.Issued...)
+		}
+	}
+	told := map[string]bool{}
+	for _, item := range p.items {
+		told[item.Name] = told[item.Name] || item.Effect == apply.Change
+	}
+	for _, i := range ended {
+		acc := p.Accounts[i.Account]
+		if acc == nil || i.Expires < p.Req.Now().Unix() || !acc.Trusts(i.Issuer) ||
+			slices.Contains(p.Dropped, i.Issuer) || IsRevoked(acc.Claims.Revocations, i) {
+			continue
+		}
+		p.Revoke = append(p.Revoke, i)
+		if !told[i.Name] {
+			p.say(apply.Remove, apply.Repair, i.Name, "revoked")
+		}
+	}
+}

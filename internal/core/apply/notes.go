@@ -1,0 +1,137 @@
+package apply
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// TokensStay is the warning for revoking a credential in a space that has a callout.
+const TokensStay = "revoking a credential does not stop a login with a token: add a rule with refuse: true to the logins file"
+
+// NoteCallout adds notes about changes that do not affect logins through the callout. Call it once the plan is complete.
+func (p *Plan) NoteCallout() {
+	if slices.ContainsFunc(p.Items, func(i Item) bool { return i.Kind == KindProfile && i.Effect != Note }) {
+		p.Warn(Note, KindPolicy, p.Policy,
+			"logins through the callout get changed grants only from the service's copy of the policy, and only at their next login")
+	}
+	if slices.ContainsFunc(p.Items, func(i Item) bool { return i.Kind == KindUser && i.Mark == Remove }) {
+		p.Warn(Note, KindPolicy, p.Policy, TokensStay)
+	}
+}
+
+// Notes returns the loader's warnings, a warning about shared inboxes, and the follow-up steps that a policy change needs.
+func Notes(old, next *contract.Contract) []Item {
+	var out []Item
+	note := func(kind, name, text string) {
+		out = append(out, Item{Mark: Look, Kind: kind, Name: name, Text: text, Effect: Note})
+	}
+	for _, w := range next.Warnings {
+		note(KindPolicy, next.Name, w.Error())
+	}
+	var shared []string
+	for _, p := range Profiles(next) {
+		admin := slices.ContainsFunc(next.Rows, func(r *contract.Row) bool { return r.Short == "admin" && r.Holds(p.Name) })
+		if p.Inbox.Source == "_INBOX" && !admin {
+			shared = append(shared, p.Name)
+		}
+		if old == nil || old.Profiles[p.Name] == nil {
+			continue
+		}
+		was := old.Profiles[p.Name]
+		if was.Inbox.Source != p.Inbox.Source && !admin {
+			note(KindProfile, p.Name, "its clients must set the inbox prefix "+p.Inbox.Source+" in place of "+was.Inbox.Source)
+		}
+		if p.Lifetime.Default < was.Lifetime.Default {
+			note(KindProfile, p.Name, "credentials that exist keep their expiry date")
+		}
+	}
+	if len(shared) > 0 {
+		note(KindPolicy, next.Name, "shared inbox: every user of "+Names(shared)+" can read the answers and stored messages sent to the others")
+	}
+	for _, name := range refiltered(old, next) {
+		note(KindConsumer, name, "a consumer that exists keeps its old filter until its client updates it or you delete it")
+	}
+	return out
+}
+
+// refiltered names the consumers that clients create themselves and whose filter changes.
+func refiltered(old, next *contract.Contract) []string {
+	if old == nil {
+		return nil
+	}
+	was, is := clientFilters(old), clientFilters(next)
+	for _, d := range old.Consumers { // apply created these, but clients manage them from now on
+		was[d.Resource+"/"+d.Name.Source] = filterText(d.Filter)
+	}
+	return slices.DeleteFunc(sorted.Keys(is), func(name string) bool { return was[name] == "" || was[name] == is[name] })
+}
+
+// clientFilters are the filters of the consumers that clients create, by stream and name.
+func clientFilters(c *contract.Contract) map[string]string {
+	out := map[string]string{}
+	for _, row := range c.Rows {
+		if op := row.Op; row.Short == "consume" && op.Kind == contract.OpConsume && op.Consumer == "" {
+			out[op.Resource+"/"+op.Name.Source] = filterText(op.Filter)
+		}
+	}
+	return out
+}
+
+// place identifies the account of a target with JWTs into which an account of a policy goes. The first goes by its position, and its
+// place is ""; the others go by their names.
+func place(c *contract.Contract, account string) string {
+	if account == c.Topologies[0].Accounts[0] {
+		return ""
+	}
+	return strings.ToLower(account)
+}
+
+// Moves returns an item for each profile that lands in another account of the target, where the same grants reach other messages. was and
+// is map the accounts of the two policies to those of the target.
+func Moves(old, next *contract.Contract, was, is func(account string) string) (items []Item) {
+	if old == nil {
+		return nil
+	}
+	before := old.Topologies[0]
+	for _, p := range Profiles(next) {
+		to := next.Topologies[0].Account(p.Name, p.Home)
+		from, text := to, "lands in another account, because account "+to+" changed its place in the list of accounts"
+		if q := old.Profiles[p.Name]; q != nil && before.Account(q.Name, q.Home) != to {
+			from = before.Account(q.Name, q.Home)
+			text = "moves from account " + from + " to " + to
+		}
+		if (from == contract.SystemAccount || slices.Contains(before.Accounts, from)) && was(from) != is(to) {
+			items = append(items, Item{Mark: Look, Kind: KindProfile, Name: p.Name, Effect: Widens, Text: text + ": its grants reach the messages there"})
+		}
+	}
+	return items
+}
+
+// MovesByPlace is Moves for a target with JWTs.
+func MovesByPlace(old, next *contract.Contract) []Item {
+	return Moves(old, next, func(account string) string { return place(old, account) }, func(account string) string { return place(next, account) })
+}
+
+// NoteRemoved asks for confirmation if a run removes more than half of the users.
+func (p *Plan) NoteRemoved(removed, before int) {
+	if 2*removed > before {
+		p.Warn(Revokes, KindPolicy, p.Policy, fmt.Sprintf("takes out %d of %s", removed, textfmt.Count(before, "user")))
+	}
+}
+
+// NoteUnlisted reports n users of earlier runs that stay as they are, because the policy has no "users" key.
+func (p *Plan) NoteUnlisted(n int) {
+	p.Warn(Note, KindPolicy, p.Policy, textfmt.Count(n, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
+}
+
+func filterText(filter *contract.Template) string {
+	if filter == nil {
+		return ">"
+	}
+	return filter.Source
+}

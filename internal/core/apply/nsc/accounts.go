@@ -1,0 +1,290 @@
+package nsc
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// account is one account of the store during a run.
+type account struct {
+	name    string // the account's name in the store
+	role    string // the account's name in the policy; "" if the policy no longer uses it
+	stored  version
+	held    map[string]version // each server's version, by server id; empty if the server does not know the account
+	users   map[string]storedUser
+	part    part
+	next    version // the stored version with the policy's part applied; signAccounts signs it
+	changes bool
+}
+
+// versions returns the stored JWT of the account, followed by each different one that a server has.
+func (a *account) versions() []version {
+	out := []version{a.stored}
+	for _, v := range sorted.Values(a.held) {
+		if v.token != "" && !slices.ContainsFunc(out, func(o version) bool { return o.token == v.token }) {
+			out = append(out, v)
+		}
+	}
+	return out
+}
+
+func (a *account) lastIssued() (last int64) {
+	for _, v := range a.versions() {
+		last = max(last, v.IssuedAt)
+	}
+	return last
+}
+
+func (r *rollout) find(match func(*account) bool) *account {
+	if i := slices.IndexFunc(r.accounts, match); i >= 0 {
+		return r.accounts[i]
+	}
+	return nil
+}
+
+func (r *rollout) accountFor(role string) *account {
+	return r.find(func(a *account) bool { return a.role == role })
+}
+
+func (r *rollout) accountOf(i keydir.Issued) *account {
+	return r.find(func(a *account) bool { return a.stored.Subject == i.Account })
+}
+
+// readTopology maps the policy's first account to the account named by --nsc. It matches the others by name, ignoring case.
+func (r *rollout) readTopology() error {
+	all := r.store.accounts()
+	for n, role := range r.Topology.Accounts {
+		alike := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !strings.EqualFold(name, role) })
+		name := role
+		switch {
+		case n == 0:
+			name = r.store.Account
+		case len(alike) == 1:
+			name = alike[0]
+		case !slices.Contains(all, name):
+			return exit.Refused(fmt.Errorf("the store lacks the policy's account %s", role), "make it: nsc add account "+role)
+		}
+		if err := r.addAccount(name, role); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *rollout) readAccounts() error {
+	all := r.store.accounts()
+	if err := target.InTurn(r.readTopology, r.addSystemAccount); err != nil {
+		return err
+	}
+	for _, name := range r.rec.Accounts {
+		if slices.Contains(all, name) && r.find(func(a *account) bool { return a.name == name }) == nil {
+			if err := r.addAccount(name, ""); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (r *rollout) profilesIn(role string) []*contract.Profile {
+	return slices.DeleteFunc(apply.Profiles(r.Req.Policy), func(p *contract.Profile) bool {
+		return r.Topology.Account(p.Name, p.Home) != role
+	})
+}
+
+func (r *rollout) addSystemAccount() error {
+	profiles := r.profilesIn(contract.SystemAccount)
+	if len(profiles) == 0 {
+		return nil
+	}
+	name, _ := r.systemAccount()
+	for _, p := range profiles {
+		_, err := jwtplan.Template(r.Req.Policy, keydir.ScopedKey{Profile: p.Name, Account: contract.SystemAccount})
+		if name == "" {
+			err = errors.New("the store has no system account")
+		}
+		if err != nil {
+			return exit.Refused(apply.Invalid(p.Pos, "profile "+p.Name+" needs a scoped key in the system account", err), "")
+		}
+	}
+	return r.addAccount(name, contract.SystemAccount)
+}
+
+// systemAccount returns "" if the operator names none, or the store lacks it.
+func (r *rollout) systemAccount() (string, version) {
+	for _, name := range append([]string{"SYS"}, r.store.accounts()...) {
+		if v, err := r.store.readAccount(name); err == nil && v.Subject == r.operator.SystemAccount {
+			return name, v
+		}
+	}
+	return "", version{}
+}
+
+func (r *rollout) addAccount(name, role string) (err error) {
+	a := &account{name: name, role: role, part: part{Policy: r.state.Policy, Users: map[string]int64{}}}
+	switch a.stored, err = r.store.readAccount(name); {
+	case err != nil:
+		return err
+	case !isKeyOf(r.operator, a.stored.Issuer):
+		return exit.Refused(fmt.Errorf("account %s is not signed by operator %s", name, r.operator.Name), "nsc validate says more")
+	case a.stored.Subject == r.operator.SystemAccount && slices.Contains(r.Topology.Accounts, role):
+		return exit.Refused(fmt.Errorf("%s is the system account", name), "name another one; a profile gets there with account: system")
+	case r.Accounts[a.stored.Subject] != nil:
+		return exit.Refused(fmt.Errorf("two accounts of the policy would go into %s", name),
+			"--nsc names the account for the first one, "+r.Topology.Accounts[0])
+	}
+	r.accounts, r.Accounts[a.stored.Subject] = append(r.accounts, a), &jwtplan.Account{Claims: a.stored.AccountClaims}
+	a.users, err = r.store.readUsers(name)
+	return err
+}
+
+func isKeyOf(operator *jwt.OperatorClaims, key string) bool {
+	return key == operator.Subject || operator.SigningKeys.Contains(key)
+}
+
+// draft builds the next version of an account. It signs with a throwaway key, so that planning needs no secret.
+func (r *rollout) draft(a *account) (changes []string, err error) {
+	key, err := nkeys.CreatePairWithRand(nkeys.PrefixByteOperator, r.Req.Rand)
+	if err != nil {
+		return nil, err
+	}
+	if a.next, err = a.part.signInto(a.stored, key, r.Req.Now(), 0); err != nil {
+		return nil, err
+	}
+	changes = edits(a.stored, a.next)
+	if a.changes = len(changes) > 0; !a.changes {
+		a.next = a.stored
+	}
+	return changes, nil
+}
+
+func (r *rollout) planAccounts() error {
+	for _, a := range r.accounts {
+		r.planRevocations(a)
+		if err := errors.Join(r.planScopes(a), r.planExports(a)); err != nil {
+			return err
+		}
+		changes, err := r.draft(a)
+		if err != nil {
+			return err
+		}
+		r.noteSetBack(a, changes)
+		r.checkLimits(a)
+		if err := r.compareServers(a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteSetBack reports the changes of an account that nothing else in the plan explains.
+func (r *rollout) noteSetBack(a *account, changes []string) {
+	if r.Plan().Pending() {
+		edited := r.Edited(apply.KindPolicy, r.state.Policy)
+		changes = slices.DeleteFunc(changes, func(line string) bool {
+			kind := strings.Fields(line)[1]
+			return edited || r.Old == nil || kind != "export" && kind != "import"
+		})
+	}
+	if len(changes) > 0 {
+		r.Plan().Warn(apply.Repair, apply.KindAccount, a.name, "set back: "+apply.Names(changes))
+	}
+}
+
+// compareServers refuses to push if a server's account differs from the store outside the policy's part.
+func (r *rollout) compareServers(a *account) error {
+	var unknown, behind []string
+	for _, id := range sorted.Keys(a.held) {
+		held, server := a.held[id], r.servers.names[id]
+		if held.token == "" {
+			unknown = union(unknown, []string{server})
+			continue
+		}
+		switch outside, err := a.part.differences(a.stored, held); {
+		case err != nil:
+			return err
+		case len(outside) > 0:
+			return exit.Refused(fmt.Errorf("account %s differs outside of the policy (store → server %s): %s; nothing was changed",
+				a.name, server, apply.Names(outside)),
+				fmt.Sprintf("if the store is right: nsc push -a %s; if the server is right: nsc pull -A -F, which replaces all accounts",
+					show.Arg(a.name)))
+		case !a.part.same(a.stored, held):
+			behind = union(behind, []string{server})
+		}
+	}
+	if len(behind) > 0 {
+		r.Plan().Warn(apply.Repair, apply.KindAccount, a.name,
+			"the policy's part differs from the store on "+apply.Names(behind)+": needs a push")
+	}
+	if effect := apply.Repair; len(unknown) > 0 {
+		if !slices.Contains(r.rec.Accounts, a.name) {
+			effect = apply.Change
+		}
+		r.Plan().Warn(effect, apply.KindAccount, a.name, "unknown on "+apply.Names(unknown)+": the whole account needs a push")
+	}
+	return nil
+}
+
+func moved(a *account, where string) error {
+	return exit.Refused(fmt.Errorf("somebody changed account %s %s meanwhile; it was not overwritten", a.name, where),
+		"run it again to see the new plan")
+}
+
+// checkUnmoved reads the accounts again, because nsc and other machines do not take the lock.
+func (r *rollout) checkUnmoved() error {
+	for _, a := range r.accounts {
+		if err := cmp.Or(r.checkFile(a), r.checkServerVersions(a)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *rollout) checkFile(a *account) error {
+	now, err := r.store.readAccount(a.name)
+	if err == nil && now.token != a.stored.token {
+		return moved(a, "in the store")
+	}
+	return err
+}
+
+func (r *rollout) writeAccounts() error {
+	for _, a := range r.accounts {
+		if a.next.token == a.stored.token {
+			continue
+		}
+		path, err := filepath.EvalSymlinks(r.store.accountFile(a.name))
+		if err != nil {
+			return err
+		}
+		info, err := os.Stat(path)
+		if err := cmp.Or(err, r.checkFile(a)); err != nil {
+			return err
+		}
+		if err := files.Replace(path, []byte(a.next.token)); err != nil {
+			return err
+		}
+		if err := cmp.Or(os.Chmod(path, info.Mode().Perm()), r.Req.Step("account "+a.name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,176 @@
+package nsc
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+const (
+	clientName    = "cotalctl"
+	loginLifetime = 30 * time.Minute // lifetime of the temporary system user
+)
+
+// servers holds a run's connections and what it knows about the servers.
+type servers struct {
+	links    []link            // one link per group of servers that are connected to each other
+	names    map[string]string // server names, by id
+	silent   []string          // names or URLs of the servers that did not answer
+	expected int
+	pushErr  error
+}
+
+type link struct {
+	url string
+	nc  *nats.Conn
+	ids []string
+}
+
+func (s *servers) close() {
+	for _, l := range s.links {
+		l.nc.Close()
+	}
+}
+
+// urls returns the URLs of --server, or else the URLs in the operator's JWT.
+func (r *rollout) urls() []string {
+	switch pushURL := r.operator.AccountServerURL; {
+	case r.Req.Offline:
+	case r.Req.Server != "":
+		return strings.Split(r.Req.Server, ",")
+	case len(r.operator.OperatorServiceURLs) > 0:
+		return r.operator.OperatorServiceURLs
+	case pushURL != "" && !strings.HasPrefix(pushURL, "http"):
+		return strings.Split(pushURL, ",")
+	}
+	return nil
+}
+
+// connect finds the servers and fetches their versions of the accounts.
+func (r *rollout) connect() error {
+	urls := r.urls()
+	if len(urls) == 0 {
+		return nil
+	}
+	login, err := r.systemLogin()
+	switch {
+	case err != nil:
+		return err
+	case login == nil && r.Req.PlanOnly && r.Req.Server == "":
+		r.Plan().Warn(apply.Note, apply.KindPolicy, r.state.Policy, "the servers are not asked without a key of the system account, or --creds")
+		return nil
+	case login == nil:
+		return r.store.noSeed("a key of the operator's system account", "give a system user with --creds; --offline asks no server")
+	}
+	r.servers.names = map[string]string{}
+	for _, url := range urls {
+		if failed := r.join(url, login); failed != nil {
+			err, r.servers.silent = cmp.Or(err, failed), append(r.servers.silent, connect.Redacted(url))
+		}
+	}
+	if len(r.servers.links) == 0 {
+		return err
+	}
+	for _, a := range r.accounts {
+		if a.held, err = r.serverVersions(a); err != nil {
+			return err
+		}
+		planned := r.Accounts[a.stored.Subject]
+		for _, v := range a.versions()[1:] {
+			planned.Held = append(planned.Held, v.AccountClaims)
+		}
+	}
+	return nil
+}
+
+// join adds the servers behind a URL, unless an earlier URL led to them.
+func (r *rollout) join(url string, login []nats.Option) error {
+	s, what := &r.servers, "server "+connect.Redacted(url)
+	nc, err := connect.Interruptible(r.Req.Context, func() (*nats.Conn, error) { return nats.Connect(url, r.options(login)...) })
+	if err != nil {
+		return connect.Explained(what, err)
+	}
+	err = connect.CheckVersion(nc.ConnectedServerVersion(), r.Req.Policy.Broker.Floor)
+	if err != nil || s.names[nc.ConnectedServerId()] != "" {
+		nc.Close()
+		return err
+	}
+	census, err := provision.Count(r.Req.Context, nc)
+	if err != nil {
+		nc.Close()
+		return connect.Explained(what, err)
+	}
+	maps.Copy(s.names, census.Names)
+	s.links = append(s.links, link{url, nc, sorted.Keys(census.Names)})
+	s.silent, s.expected = union(s.silent, census.Silent), s.expected+census.Expected
+	return nil
+}
+
+func (r *rollout) options(login []nats.Option) []nats.Option {
+	own := []nats.Option{nats.Timeout(r.Req.Timeout), connect.Reach(r.Req.Timeout), nats.NoReconnect(), nats.Name(clientName), connect.Quiet()}
+	return slices.Concat(login, own, r.Req.Options)
+}
+
+// systemLogin returns the options to log in to the system account. It tries --creds, then a temporary user as nsc push does, then a stored
+// user. It returns nil if none is available.
+func (r *rollout) systemLogin() ([]nats.Option, error) {
+	if r.Req.Creds != "" {
+		login, _, err := connect.File(r.Req.Creds)
+		return login, err
+	}
+	name, system := r.systemAccount()
+	if name == "" {
+		return nil, nil
+	}
+	if public := r.plainKey(system); public != "" {
+		return r.temporaryLogin(public)
+	}
+	users, err := r.store.readUsers(name)
+	for _, u := range append([]storedUser{users["sys"]}, sorted.Values(users)...) {
+		if r.store.firstWithSeed(u.User) != "" && u.Expires > r.Req.Now().Unix() && !jwtplan.IsRevoked(system.Revocations, u.Issued) {
+			key, err := r.store.key(u.User)
+			if err != nil {
+				return nil, err
+			}
+			return loginWith(u.token, key), nil
+		}
+	}
+	return nil, err
+}
+
+func (r *rollout) temporaryLogin(signingKey string) ([]nats.Option, error) {
+	signer, err := r.store.key(signingKey)
+	if err != nil {
+		return nil, err
+	}
+	defer signer.Wipe()
+	seed, public, err := r.Minter().NewUserKey()
+	if err != nil {
+		return nil, err
+	}
+	key, err := nkeys.FromRawSeed(nkeys.PrefixByteUser, seed)
+	if err != nil {
+		return nil, err
+	}
+	claims := jwt.NewUserClaims(public)
+	claims.Name, claims.IssuerAccount, claims.Expires = clientName, r.operator.SystemAccount, r.Req.Now().Add(loginLifetime).Unix()
+	claims.Pub.Allow, claims.Sub.Allow = provision.SystemRequests(), []string{connect.OwnInbox(public) + ".>"}
+	token, err := claims.Encode(signer)
+	return append(loginWith(token, key), nats.CustomInboxPrefix(connect.OwnInbox(public))), err
+}
+
+func loginWith(token string, key nkeys.KeyPair) []nats.Option {
+	return []nats.Option{nats.UserJWT(func() (string, error) { return token, nil }, key.Sign)}
+}

@@ -1,0 +1,210 @@
+package nsc
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// planKeys decides on the signing keys. A key that was removed from the account by hand is not put back, because it may have leaked.
+func (r *rollout) planKeys() error {
+	for _, a := range r.accounts {
+		r.readKeys(a)
+	}
+	r.NewKey = r.newKey
+	r.Usable = func(k keydir.ScopedKey) (bool, error) { // a seed that is missing here may be in a colleague's key store
+		return !r.Req.Force || !slices.Contains(r.Req.Renew, k.Profile) || r.store.firstWithSeed(k.Key) != "", nil
+	}
+	for _, i := range r.rec.Records() {
+		acc := r.Accounts[i.Account]
+		if acc != nil && acc.Trusts(i.Issuer) && i.Expires >= r.Req.Now().Unix() && !jwtplan.IsRevoked(acc.Claims.Revocations, i) {
+			r.Issued = append(r.Issued, i)
+		}
+	}
+	if err := r.PlanProfiles(); err != nil {
+		return err
+	}
+	for _, a := range r.accounts {
+		if err := r.dropStrays(a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readKeys finds the recorded keys of an account, and the users that people have made with them.
+func (r *rollout) readKeys(a *account) {
+	a.part.Keys = sorted.Values(r.rec.Keys)
+	users := sorted.Keys(a.users)
+	for _, profile := range sorted.Keys(r.rec.Keys) {
+		key := r.rec.Keys[profile]
+		if !a.stored.SigningKeys.Contains(key) {
+			continue
+		}
+		if a.role == "" {
+			r.Dropped = append(r.Dropped, key)
+		} else {
+			r.Keys = append(r.Keys, keydir.ScopedKey{Name: profile, Profile: profile, Account: a.role, Key: key})
+		}
+		for _, name := range users {
+			if u := a.users[name]; u.Issuer == key && r.rec.Users[name] == nil {
+				u.Profile = profile
+				r.Issued = append(r.Issued, u.Issued)
+			}
+		}
+	}
+}
+
+// newKey returns a new signing key for a profile. It reuses the key that an earlier run generated, which the operator may have signed
+// since.
+func (r *rollout) newKey(profile string) (string, error) {
+	if r.drawn[profile] = r.store.firstWithSeed(r.rec.Drawn[profile]); r.drawn[profile] != "" {
+		return r.drawn[profile], nil
+	}
+	key, public, err := keydir.NewSigningKey(r.Req.Rand)
+	if err == nil {
+		r.drawn[profile] = public
+		r.seeds[public], err = key.Seed()
+	}
+	return public, err
+}
+
+// dropStrays finds the keys that have a role of the policy and are not on record.
+func (r *rollout) dropStrays(a *account) error {
+	for _, v := range a.versions() {
+		for _, key := range sorted.Keys(v.SigningKeys) {
+			scope := jwtplan.ScopeIn(v.AccountClaims, key)
+			if scope == nil || !a.part.owns(scope.Role) || r.Recorded(key) || slices.Contains(r.Dropped, key) {
+				continue
+			}
+			if !slices.Contains(r.rec.Accounts, a.name) && !r.Req.Force {
+				return exit.Refused(fmt.Errorf("account %s has a signing key with the role %s, of which there is no record", a.name, scope.Role),
+					"restore "+show.Path(r.state.Path(""))+", or rename the policy; --force replaces the key, which locks its users out")
+			}
+			r.Dropped = append(r.Dropped, key)
+			r.Plan().Warn(apply.Repair, apply.KindAccount, a.name,
+				fmt.Sprintf("the signing key %.8s with the role %s is not the policy's: removed, and its users are refused", key, scope.Role))
+		}
+	}
+	return nil
+}
+
+// planScopes puts the keys into the part, and says how the store and the servers differ from them.
+func (r *rollout) planScopes(a *account) error {
+	changed := map[string]string{} // profile names, by signing key
+	for _, k := range r.Keys {
+		if k.Account != a.role {
+			continue
+		}
+		template, err := jwtplan.Template(r.Req.Policy, k)
+		if err != nil {
+			return err
+		}
+		for _, tag := range template.Tags {
+			if tag.Name == markTag {
+				return apply.Invalid(r.Req.Policy.Profiles[k.Profile].Pos, "profile "+k.Profile,
+					fmt.Errorf("the tag %s marks listed users in an nsc store; rename the parameter", markTag))
+			}
+		}
+		next := jwtplan.Scope(r.Req.Policy, template, k, r.state.Policy+"/"+k.Profile)
+		a.part.Scopes = append(a.part.Scopes, next)
+		for _, v := range a.versions() {
+			found := jwtplan.ScopeIn(v.AccountClaims, k.Key)
+			if r.drawn[k.Profile] != "" || len(jwtplan.ScopeEdits(next, found)) == 0 {
+				continue
+			}
+			changed[k.Key] = k.Profile
+			applied := jwtplan.Scope(r.Old, r.OldTemplate(k), k, next.Role) // the old template exists, or the key would have been replaced
+			r.NoteScope(k.Profile, applied, next)
+			if v.IssuedAt >= a.stored.IssuedAt { // an older version is not drift: that server is only behind
+				r.NoteDrift(k.Profile, applied, found)
+			}
+		}
+	}
+	return r.countReconnects(a, changed)
+}
+
+// plainKey returns a key without a scope that may sign for an account and whose seed is at hand, or "".
+func (r *rollout) plainKey(v version) string {
+	keys := slices.DeleteFunc(sorted.Keys(v.SigningKeys), func(key string) bool {
+		return v.SigningKeys[key] != nil || slices.Contains(sorted.Values(r.rec.Keys), key)
+	})
+	if !r.operator.StrictSigningKeyUsage {
+		keys = append(keys, v.Subject)
+	}
+	return r.store.firstWithSeed(keys...)
+}
+
+func (r *rollout) noPlainKey(a *account, purpose string) error {
+	return r.store.noSeed("a key of account "+a.name+", which is needed for "+purpose,
+		"add one: nsc edit account "+show.Arg(a.name)+" --sk generate")
+}
+
+// signer opens a profile's key, or the plain key of an account.
+func (r *rollout) signer(id jwtplan.SignerID) (*jwtplan.Signer, error) {
+	a := r.accountFor(id.Account)
+	public := cmp.Or(id.Scoped, r.plainKey(a.stored))
+	if public == "" {
+		return nil, r.noPlainKey(a, "full credentials")
+	}
+	key, err := r.store.key(public)
+	if err != nil {
+		return nil, err
+	}
+	defer key.Wipe()
+	issuer, err := credential.IssuerFrom(key, a.stored.Subject)
+	return &jwtplan.Signer{Issuer: issuer, Revoked: a.next.Revocations}, err
+}
+
+// checkSeeds proves that every order can be signed, before an old credential is ended.
+func (r *rollout) checkSeeds() error {
+	tried := map[jwtplan.SignerID]bool{}
+	for n, o := range r.Orders {
+		if key := o.Signer.Scoped; !tried[o.Signer] && r.seeds[key] == nil {
+			if tried[o.Signer] = true; key != "" && r.store.firstWithSeed(key) == "" {
+				return r.store.noSeed("the signing key of profile "+o.Profile.Name,
+					"replace it and all its credentials: --renew "+o.Profile.Name+" --force")
+			}
+			if _, err := r.signer(o.Signer); err != nil {
+				return err
+			}
+		}
+		if err := r.userSeed(&r.Orders[n]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// userSeed queues a new user's seed for the key store, or reads a renewed user's seed from it.
+func (r *rollout) userSeed(o *jwtplan.UserOrder) (err error) {
+	switch m := r.rec.Users[o.Name]; {
+	case o.Seed != nil:
+		r.seeds[o.Key], err = nkeys.EncodeSeed(nkeys.PrefixByteUser, o.Seed)
+		return err
+	case m == nil || !m.Stored:
+		return nil
+	case r.store.firstWithSeed(o.Key) == "":
+		return r.store.noSeed("the key of user "+o.Name, "replace it: --renew "+o.Name)
+	}
+	key, err := r.store.key(o.Key)
+	if err != nil {
+		return err
+	}
+	defer key.Wipe()
+	seed, err := key.Seed()
+	if err == nil {
+		_, o.Seed, err = nkeys.DecodeSeed(seed)
+	}
+	return err
+}

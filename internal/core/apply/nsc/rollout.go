@@ -1,0 +1,215 @@
+// Package nsc applies a policy to accounts of an existing nsc store. It changes only the policy's part of each account, and stores listed
+// users where nsc looks for them (ADR 48). Plan and Apply in rollout.go list the steps.
+package nsc
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// rollout is one run against a store.
+type rollout struct {
+	*jwtplan.Planner
+	store    Target
+	state    target.State
+	rec      *record
+	operator *jwt.OperatorClaims
+	accounts []*account // the policy's accounts, followed by those that it no longer uses
+	servers  servers
+	stores   *target.Stores
+	unlock   func()
+
+	drawn     map[string]string // new signing keys, by profile
+	seeds     map[string][]byte // seeds that are not yet in the key store, by public key
+	missing   error             // reports a missing key that only Apply needs
+	storesErr error             // why the streams could not be compared
+}
+
+// Plan implements target.Target.
+func (t Target) Plan(req target.Request) (_ target.Rollout, err error) {
+	r := &rollout{store: t, state: target.State{Home: t.Home(), Policy: req.Policy.Name}, drawn: map[string]string{},
+		seeds: map[string][]byte{}}
+	if r.operator, err = t.readOperator(); err != nil {
+		return nil, err
+	}
+	if r.unlock, err = target.Lock(req, filepath.Dir(t.Home())); err != nil { // one lock for all accounts, because a policy may span several
+		return nil, err
+	}
+	read := func() error {
+		old, err := r.state.Applied()
+		if err != nil {
+			return err
+		}
+		r.Planner = jwtplan.New(req, apply.NewPlan(req.Policy.Name, "account "+t.Account+" of operator "+filepath.Base(t.Dir)), old)
+		r.rec, err = readRecord(r.state)
+		return err
+	}
+	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.connect, r.planKeys, r.repairRoster, r.planUsers, r.planAccounts,
+		r.planStores, r.planRecord); err != nil {
+		r.Close()
+		return nil, err
+	}
+	if exists(r.state.Path(keydir.CalloutFile)) {
+		r.Plan().NoteCallout()
+	}
+	return r, nil
+}
+
+// Plan implements target.Rollout.
+func (r *rollout) Plan() *apply.Plan { return r.Planner.Plan }
+
+// Close implements target.Rollout.
+func (r *rollout) Close() {
+	for _, seed := range r.seeds {
+		clear(seed)
+	}
+	r.stores.Close()
+	r.servers.close()
+	r.unlock()
+}
+
+func (r *rollout) planRecord() error {
+	if r.rec.Unfinished {
+		r.Plan().Warn(apply.Repair, apply.KindPolicy, r.state.Policy, "the last run did not finish")
+	}
+	if !r.Plan().Pending() && (len(r.Diff) > 0 || r.Old == nil) {
+		r.Plan().Warn(apply.Change, apply.KindPolicy, r.state.Policy, "only the store's copy of the policy changes")
+	}
+	return nil
+}
+
+// Apply implements target.Rollout. A seed is stored before an account names its key, an account is written before the old policy is
+// forgotten, and a credential is on record before a file holds it.
+func (r *rollout) Apply() error {
+	if r.missing != nil {
+		return r.missing
+	}
+	err := target.InTurn(r.checkSeeds, r.checkUnmoved, r.signAccounts, r.checkRoom, r.PrepareOut, r.begin, r.writeAccounts, r.recordPolicy,
+		r.push, r.issueUsers, r.finish, r.applyStores)
+	r.Plan().Applied = err == nil
+	return err
+}
+
+// checkRoom writes and removes about as many bytes as the run needs, so that a full disk stops it before anything has changed.
+func (r *rollout) checkRoom() error {
+	const block = 4096
+	size := 3*len(r.Req.Text) + block*(8+2*len(r.Orders)) + block/2*(len(r.rec.Users)+len(r.rec.Ended))
+	for _, a := range r.accounts {
+		size += len(a.next.token)
+	}
+	needs := map[string]int{filepath.Dir(r.store.Home()): size, r.store.Keys: 2 * block * len(r.seeds)}
+	needs[string(r.Req.Out)] += block * len(r.Orders)
+	for n, dir := range sorted.Keys(needs) {
+		size := needs[dir]
+		if size == 0 {
+			continue
+		}
+		for !exists(dir) && dir != filepath.Dir(dir) {
+			dir = filepath.Dir(dir)
+		}
+		probe := filepath.Join(dir, fmt.Sprintf(".cotalctl-room-%d.tmp", n))
+		defer os.Remove(probe) //nolint:errcheck // the next run replaces it
+		if err := files.Replace(probe, make([]byte, size)); err != nil {
+			return exit.Failed(fmt.Errorf("%s; nothing was changed", err.Error()), "check free space and permissions of "+show.Path(dir))
+		}
+	}
+	return nil
+}
+
+// begin records whose credentials end, and stores the new seeds.
+func (r *rollout) begin() error {
+	for _, o := range r.Orders {
+		delete(r.rec.Filed, o.Name)
+	}
+	r.rec.Unfinished = true
+	if err := r.state.Begin(r.Req); err != nil {
+		return err
+	}
+	return r.storeSeeds()
+}
+
+// storeSeeds writes the new seeds to the key store. It records their keys first, so that a later run can remove a seed that was never used.
+func (r *rollout) storeSeeds() error {
+	for _, a := range r.accounts {
+		r.rec.Accounts = union(r.rec.Accounts, []string{a.name})
+	}
+	r.rec.Drawn, r.rec.Seeds = r.drawn, union(r.rec.Seeds, sorted.Keys(r.seeds))
+	files := map[string][]byte{}
+	for public, seed := range r.seeds {
+		files[r.store.seedFile(public)] = seed
+	}
+	if err := r.writeRecord(); err != nil {
+		return err
+	}
+	return writeFiles(r.Req, "seeds", files)
+}
+
+func (r *rollout) recordPolicy() error {
+	if err := r.state.Record(r.Req); err != nil {
+		return err
+	}
+	r.rec.Keys, r.rec.Drawn = map[string]string{}, nil
+	for _, k := range r.Keys {
+		r.rec.Keys[k.Profile] = k.Key
+	}
+	return r.writeRecord()
+}
+
+// finish removes unused files and seeds. An account that the policy no longer uses stays on record until all servers have its cleaned
+// version.
+func (r *rollout) finish() error {
+	if err := target.InTurn(r.RemoveEndedFiles, r.removeEndedUsers, r.removeSeeds); err != nil {
+		return err
+	}
+	if err := remove(r.state.Path(changeFile)); err != nil {
+		return err
+	}
+	for _, a := range r.accounts {
+		if a.role == "" && len(r.servers.links) > 0 && len(r.lacking(a))+len(r.servers.silent) == 0 {
+			r.rec.Accounts = slices.DeleteFunc(r.rec.Accounts, func(name string) bool { return name == a.name })
+		}
+	}
+	r.rec.Unfinished = false
+	return r.writeRecord()
+}
+
+func (r *rollout) removeSeeds() error {
+	used := map[string]bool{}
+	for _, m := range r.rec.Users {
+		used[m.Newest().User] = true
+	}
+	var kept []string
+	for _, public := range r.rec.Seeds {
+		if used[public] || r.Recorded(public) {
+			kept = append(kept, public)
+		} else if r.store.firstWithSeed(public) != "" {
+			if err := remove(r.store.seedFile(public)); err != nil {
+				return err
+			}
+		}
+	}
+	r.rec.Seeds = kept
+	return nil
+}
+
+// Conclude implements target.Rollout.
+func (r *rollout) Conclude() error {
+	if err := cmp.Or(r.proveInForce("policy", "apply"), r.storesErr); err != nil {
+		return err
+	}
+	return r.stores.Conclude()
+}

@@ -1,0 +1,221 @@
+package nsc
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// Target is one account of an nsc store.
+type Target struct {
+	Dir     string // the operator's directory
+	Keys    string // the key store
+	Account string
+}
+
+// Home implements target.Target. nsc reads nothing beside the operator's JWT and accounts/.
+func (t Target) Home() string { return filepath.Join(t.Dir, "cotalctl", t.Account) }
+
+func (t Target) accountFile(name string) string {
+	return filepath.Join(t.Dir, "accounts", name, name+".jwt")
+}
+
+func (t Target) usersDir(account string) string {
+	return filepath.Join(t.Dir, "accounts", account, "users")
+}
+
+func (t Target) seedFile(public string) string {
+	return filepath.Join(t.Keys, "keys", public[:1], public[1:3], public+".nk")
+}
+
+func (t Target) accounts() []string {
+	return namesIn(filepath.Join(t.Dir, "accounts"), func(name string) bool { return exists(t.accountFile(name)) })
+}
+
+// readFile follows links, as nsc does: mounted secrets are links.
+func readFile(path string) ([]byte, error) {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		path = resolved
+	}
+	data, err := target.ReadFile(path)
+	return plainText(data), err
+}
+
+// plainText undoes the encoding changes of Windows editors and shells. It leaves binary data for the parser to reject.
+func plainText(data []byte) []byte {
+	if text, err := source.Text("", data); err == nil {
+		data = text
+	}
+	return bytes.TrimSpace(data)
+}
+
+func readJSON(path string, into any) error {
+	data, err := readFile(path)
+	if err != nil {
+		return err
+	}
+	return inFile(path, json.Unmarshal(data, into))
+}
+
+func inFile(path string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", show.Path(path), err)
+}
+
+// tokenIn returns the JWT in the text of a file, which may have the lines of nsc's decoration around it.
+func tokenIn(data []byte) string {
+	if bytes.Contains(data, []byte("BEGIN ")) {
+		if token, err := jwt.ParseDecoratedJWT(data); err == nil {
+			return token
+		}
+	}
+	return string(bytes.TrimSpace(data))
+}
+
+func (t Target) readOperator() (*jwt.OperatorClaims, error) {
+	var info struct {
+		Name    string
+		Managed bool
+	}
+	if err := readJSON(filepath.Join(t.Dir, ".nsc"), &info); err != nil {
+		return nil, err
+	}
+	path := filepath.Join(t.Dir, info.Name+".jwt")
+	data, err := readFile(path)
+	if err != nil {
+		return nil, err
+	}
+	claims, err := jwt.DecodeOperatorClaims(tokenIn(data))
+	if err == nil && info.Managed && strings.HasPrefix(claims.AccountServerURL, "http") {
+		return nil, exit.Refused(fmt.Errorf("the accounts of operator %s are signed by a service", info.Name),
+			"apply needs an operator whose key you or a colleague can sign with")
+	}
+	return claims, inFile(path, err)
+}
+
+// version is one JWT of an account.
+type version struct {
+	*jwt.AccountClaims
+	token string
+}
+
+func decodeAccount(token string) (version, error) {
+	claims, err := jwt.DecodeAccountClaims(token)
+	if err == nil && claims.Version != 2 {
+		err = exit.Refused(fmt.Errorf("JWT version, got %d, want 2", claims.Version), "run nsc upgrade-jwt")
+	}
+	return version{claims, token}, err
+}
+
+func (t Target) readAccount(name string) (version, error) {
+	data, err := readFile(t.accountFile(name))
+	if err != nil {
+		return version{}, err
+	}
+	v, err := decodeAccount(tokenIn(data))
+	return v, inFile(t.accountFile(name), err)
+}
+
+// storedUser is a file in an account's users/ folder. Its signature is not verified, so it may cause a revocation but never a grant.
+type storedUser struct {
+	keydir.Issued // empty if the file holds no JWT
+	path, token   string
+}
+
+// readUsers returns the users of an account by name.
+func (t Target) readUsers(account string) (map[string]storedUser, error) {
+	entries, err := os.ReadDir(t.usersDir(account))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	users := map[string]storedUser{}
+	for _, e := range entries {
+		name, ok := strings.CutSuffix(e.Name(), ".jwt")
+		if !ok {
+			continue
+		}
+		u := storedUser{path: filepath.Join(t.usersDir(account), e.Name())}
+		data, err := readFile(u.path)
+		if err != nil {
+			return nil, err
+		}
+		var claims jwt.UserClaims
+		if u.token = tokenIn(data); keydir.Payload(u.token, &claims) == nil {
+			u.Issued = credential.RecordOf(&claims)
+		}
+		users[name] = u
+	}
+	return users, nil
+}
+
+// firstWithSeed returns the first key whose seed is in the key store, or "".
+func (t Target) firstWithSeed(keys ...string) string {
+	for _, public := range keys {
+		if nkeys.IsValidPublicKey(public) && exists(t.seedFile(public)) {
+			return public
+		}
+	}
+	return ""
+}
+
+// key reads the seed of a valid public key. The caller wipes it.
+func (t Target) key(public string) (nkeys.KeyPair, error) {
+	data, err := readFile(t.seedFile(public))
+	if err != nil {
+		return nil, err
+	}
+	defer clear(data)
+	if key, err := nkeys.ParseDecoratedNKey(data); err == nil {
+		if got, _ := key.PublicKey(); got == public {
+			return key, nil
+		}
+	}
+	return nil, inFile(t.seedFile(public), errors.New("want the seed of the key that names the file"))
+}
+
+// noSeed refuses a run that needs a key which the key store lacks.
+func (t Target) noSeed(what, otherwise string) error {
+	return exit.Refused(fmt.Errorf("%s lacks %s; nothing was changed", show.Path(t.Keys), what),
+		"name the key store that has it with --nsc-keys, or "+otherwise)
+}
+
+// writeFiles writes files, creating their directories, and reports the step.
+func writeFiles(req target.Request, step string, files map[string][]byte) error {
+	if len(files) == 0 {
+		return nil
+	}
+	for _, path := range sorted.Keys(files) {
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			return err
+		}
+	}
+	if err := target.WriteFiles(req.Context, files); err != nil {
+		return err
+	}
+	return req.Step(step)
+}
+
+func remove(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,159 @@
+package apply
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+)
+
+// Lines is the plan as text: the target, the items, and what happens to users. Without changes it is only the notes.
+func (p *Plan) Lines() []string {
+	var out []string
+	if p.Pending() {
+		out = append(out, p.Policy+" into "+p.Target)
+	}
+	items, width := p.folded(), 0
+	for _, item := range items {
+		if item.Text != "" {
+			width = max(width, len(item.Name))
+		}
+	}
+	for _, mark := range []string{Look, Remove, Add} {
+		if whole := p.whole(mark); whole != "" {
+			out = append(out, mark+" "+whole)
+		}
+		for _, item := range items {
+			if item.Mark != mark || item.Text == "" {
+				continue
+			}
+			line := fmt.Sprintf("%s %-*s  %s", mark, width, item.Name, item.Text)
+			if item.Messages != nil && item.Kind == KindConsumer {
+				line += " (at stake: up to " + textfmt.Count(*item.Messages, "message") + ")"
+			} else if item.Messages != nil {
+				line += " (it holds " + textfmt.Count(*item.Messages, "message") + ")"
+			}
+			out = append(out, line)
+		}
+	}
+	if len(p.Undone) > 0 {
+		out = append(out, "left undone, so that the rest can be applied: "+strings.Join(p.Undone, ", "))
+	}
+	return append(out, p.users()...)
+}
+
+// LinesSince is the text of the items about consumers that were found after an earlier state of the plan.
+func (p *Plan) LinesSince(earlier []Item) (out []string) {
+	shown := map[[2]string]bool{}
+	for _, item := range earlier {
+		shown[[2]string{item.Name, item.Text}] = true
+	}
+	for _, item := range p.Items {
+		if item.Kind == KindConsumer && !shown[[2]string{item.Name, item.Text}] {
+			out = append(out, item.Mark+" "+item.Name+"  "+item.Text)
+		}
+	}
+	return out
+}
+
+// folded merges user items that differ only in the name into one item.
+func (p *Plan) folded() []Item {
+	var out []Item
+	names := map[Item][]string{}
+	for _, item := range p.Items {
+		if name := item.Name; item.Kind == KindUser {
+			item.Name = ""
+			names[item] = append(names[item], name)
+		}
+		if len(names[item]) <= 1 {
+			out = append(out, item)
+		}
+	}
+	for i, item := range out {
+		if item.Kind == KindUser {
+			out[i].Name = Names(names[item])
+		}
+	}
+	return out
+}
+
+// Files says how many credentials were written into dir and when the first expires, if any were.
+func (p *Plan) Files(dir string) []string {
+	if len(p.Written) == 0 {
+		return nil
+	}
+	first := slices.MinFunc(p.Written, func(a, b Credential) int { return cmp.Compare(a.Expires, b.Expires) })
+	line := textfmt.Count(len(p.Written), "credential") + " in " + dir
+	if first.Expires != 0 {
+		line += ", valid at least until " + time.Unix(first.Expires, 0).UTC().Format(time.RFC3339)
+	}
+	return []string{line, fmt.Sprintf("each client sets its inbox prefix, such as %s for %s", first.Inbox, first.User)}
+}
+
+// whole lists the items that are added or removed entirely: "profiles billing, web; bucket sessions".
+func (p *Plan) whole(mark string) string {
+	var groups []string
+	for _, kind := range kinds {
+		var names []string
+		for _, item := range p.Items {
+			if item.Mark == mark && item.Kind == kind && item.Text == "" {
+				names = append(names, item.Name)
+			}
+		}
+		if len(names) > 1 {
+			kind += "s"
+		}
+		if len(names) > 0 {
+			groups = append(groups, kind+" "+Names(names))
+		}
+	}
+	return strings.Join(groups, "; ")
+}
+
+// users says who needs a new credential and who reconnects.
+func (p *Plan) users() []string {
+	var out []string
+	for _, r := range p.Reissue {
+		verb := "must be handed out again"
+		if r.Ended {
+			verb = "will be refused and " + verb
+		}
+		out = append(out, fmt.Sprintf("%s of %s %s: %s", textfmt.Count(r.Credentials, "credential"), r.Profile, verb, r.Reason))
+	}
+	users := 0
+	for _, n := range p.Reconnect {
+		users += n
+	}
+	if users == 0 {
+		return out
+	}
+	line := textfmt.Count(users, "user") + " of " + Names(sorted.Keys(p.Reconnect)) + " reconnect"
+	if users == 1 {
+		line += "s"
+	}
+	if len(p.Reissue) == 0 && !slices.ContainsFunc(p.Items, func(i Item) bool { return i.Kind == KindUser && i.Effect != Note }) {
+		line += ", no credential changes"
+	}
+	return append(out, line)
+}
+
+// Outcome is the last line of a run: where the policy is in force. noServer is the text for a target without a running server.
+func (p *Plan) Outcome(noServer string) string {
+	line := noServer
+	if n := len(p.Servers); n > 0 && p.Counted {
+		line = fmt.Sprintf("in force on %d of %s: %s", n, textfmt.Count(n, "server"), Names(p.Servers))
+	} else if n > 0 {
+		line = "in force on " + Names(p.Servers) + "; there may be other servers"
+	}
+	if !p.Pending() {
+		line = p.Policy + ": nothing to do, " + line
+	}
+	return line
+}
+
+// Names lists three names and counts the rest.
+func Names(names []string) string { return textfmt.Some(names, 3) }

@@ -1,0 +1,265 @@
+package target
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// consumer is a consumer on a server, as the policy judges it.
+type consumer struct {
+	resources.Existing
+	info         provision.ConsumerInfo
+	store        *provision.Store
+	stream, name string
+	named        bool       // a line of the policy names it
+	ours         bool       // apply or a user of the policy made it
+	excess       string     // why it is in the way of the policy, or ""
+	deletable    bool       // it is ours, and apply would not have to make it again
+	madeUnder    []*version // the versions that explain the excess, or an excess that may return
+}
+
+func (c *consumer) id() string { return c.stream + "/" + c.name }
+
+// key identifies the consumer in the history. A client that changes the filters does so under its new grants.
+func (c *consumer) key() string { return fmt.Sprint(c.id(), c.Config.Filters()) }
+
+// madeUnmarked reports whether a release without marks made a consumer: the last policy whose consumers were made declares it with
+// exactly its settings, and no run has seen that somebody else made it.
+func (s *Stores) madeUnmarked(id string, actual resources.Config) bool {
+	last := s.old
+	if i := slices.IndexFunc(s.history.Versions, (*version).unchecked); i >= 0 {
+		last = s.history.Versions[i].shape
+	}
+	return last != nil && actual.Metadata()[resources.PolicyMark] == nil && !slices.Contains(s.history.Foreign, id) &&
+		slices.ContainsFunc(last.Durables, func(d resources.Consumer) bool {
+			return d.Stream+"/"+d.Name == id && len(resources.DiffConsumer(actual, d.Config)) == 0
+		})
+}
+
+// readConsumers judges the consumers of the streams that the policy's users can or could read. The consumers in planned, by account and
+// name, are judged as the plan leaves them.
+func (s *Stores) readConsumers(planned map[[2]string]*provision.Durable) {
+	s.Plan.Items = slices.DeleteFunc(s.Plan.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet && i.Kind == apply.KindConsumer })
+	s.consumers, s.blind = nil, false
+	for _, a := range s.steps.Actions {
+		read := func(v *version) bool { return v.shape != nil && s.shape.MayHaveRead(v.shape, a.Name) }
+		if a.Store == nil || a.Store.Actual == nil || s.shape.Declares(a.Name) == nil && !slices.ContainsFunc(s.history.Versions, read) {
+			continue
+		}
+		found, err := s.session.ConsumerInfos(s.req.Context, a.Account, a.Name)
+		if err != nil { // a busy or broken consumer must not block the removal of grants
+			s.blind = true
+			s.Plan.Warn(apply.Unmet, apply.KindConsumer, a.Name, "its consumers cannot be checked: "+err.Error())
+		}
+		holdsOthers := sync.OnceValue(func() bool { return s.session.HoldsOthers(s.req.Context, a.Account, a.Store.Next()) })
+		for _, info := range found {
+			c := &consumer{info: info, store: a.Store, stream: a.Name, name: fmt.Sprint(info.Config["name"]),
+				Existing: resources.Existing{Account: a.Account, First: s.isFirst(a.Account), Stream: a.Store.Next(), Config: info.Config}}
+			if d := planned[[2]string{a.Account, c.id()}]; d != nil && d.Ownership != provision.Unmarked {
+				c.Config = d.Declared
+			}
+			s.judge(c, holdsOthers)
+			s.consumers = append(s.consumers, c)
+		}
+	}
+}
+
+// judge finds out whether a consumer is in the way, and whether apply may delete it.
+func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
+	versions := slices.DeleteFunc(slices.Clone(s.history.Versions), func(v *version) bool {
+		return v.shape == nil || !v.unchecked() && !slices.Contains(v.Suspects, c.key())
+	})
+	ours := c.Config.Metadata()[resources.PolicyMark] == s.req.Policy.Name ||
+		c.store.Ownership.TookConsumers() && s.madeUnmarked(c.id(), c.Config) ||
+		slices.Contains(s.req.Adopt, c.id()) || slices.Contains(s.history.Own, c.key()) || s.shape.ToOwnInbox(c.Existing) ||
+		slices.ContainsFunc(versions, func(v *version) bool { return v.shape.ClientMade(c.Existing) })
+	c.Pulled = c.info.Pulls > 0 && (ours || !c.Durable())
+	excess, under := s.excess(c.Existing, versions)
+	if excess == "" && c.store.Messages > 0 { // asking the server is costly, so only if its answer matters
+		unbounded := c.Existing
+		unbounded.Stream = resources.Config{"name": c.stream}
+		if wider, widerUnder := s.excess(unbounded, versions); wider != "" && holdsOthers() {
+			excess, under = wider, widerUnder
+		}
+	}
+	if excess != "" {
+		c.excess, c.madeUnder = fmt.Sprintf("still delivers %s, which is more than the policy grants", excess), under
+	} else if filters := c.info.Redelivers(); filters != nil {
+		before := c.Existing
+		before.Config = maps.Clone(c.info.Config)
+		if before.Config["filter_subjects"] = filters; s.shape.Excess(before) != "" {
+			c.excess = "can deliver messages of its old filter again, until they are acknowledged"
+		}
+	}
+	if excess == "" {
+		c.madeUnder = slices.DeleteFunc(versions, func(v *version) bool { return !s.shape.Outlives(v.shape, c.Existing) })
+	}
+	lines := s.shape.Names(c.Existing)
+	c.named, c.ours = len(lines) > 0, ours || len(under) > 0 && !c.Durable()
+	c.deletable = c.ours && !(c.named && lines[0].Standing)
+}
+
+// excess returns subjects that a consumer delivers without a grant, and the versions under which a user may have been granted them.
+func (s *Stores) excess(c resources.Existing, versions []*version) (excess subject.Pattern, under []*version) {
+	for _, v := range versions {
+		if lost := s.shape.Lost(v.shape, c); lost != "" {
+			excess, under = lost, append(under, v)
+		}
+	}
+	return cmp.Or(s.shape.Excess(c), excess), under
+}
+
+// loses returns the number of messages that an interest stream may delete together with the consumer.
+func (c *consumer) loses() uint64 {
+	if c.Stream["retention"] != "interest" {
+		return 0
+	}
+	return c.info.Waiting(c.store)
+}
+
+// deletion is the item for deleting a consumer.
+func (c *consumer) deletion(why string) apply.Item {
+	item := apply.Item{Mark: apply.Remove, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Change, Text: "deleted, because it " + why}
+	if n := c.loses(); n > 0 {
+		item.Effect, item.Messages, item.Text = apply.Deletes, &n, item.Text+"; that can delete messages"
+	}
+	return item
+}
+
+// report adds the consumers that are in the way to the plan. With deleting, it plans to delete those that it may.
+func (s *Stores) report(deleting bool) {
+	var items []apply.Item
+	for _, c := range s.consumers {
+		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Unmet, Text: "this consumer " + c.excess}
+		switch {
+		case c.excess == "" && c.deletable && !c.named && c.Config.Metadata()[resources.PolicyMark] != nil:
+			item.Effect, item.Text, item.Messages = apply.Note, "no longer in the policy: not deleted", new(c.info.Waiting(c.store))
+		case c.excess == "" && !c.ours && c.Starved(c.store.Actual) != "":
+			item.Effect, item.Text = apply.Note, "its stream will no longer store all of "+string(c.Starved(c.store.Actual))
+		case c.excess == "":
+			continue
+		case c.deletable && deleting:
+			item = c.deletion(c.excess)
+		case c.deletable:
+			item.Text += "; --delete-consumers deletes it"
+		case !c.ours && !c.named:
+			item.Text += "; it may be another program's: name it in a consume line with create: false, or give it to --adopt and --delete-consumers"
+		case !c.ours:
+			item.Text += "; it may be another program's: widen the line, or give it to --adopt"
+		}
+		items = append(items, item)
+	}
+	s.Plan.Add(items...)
+}
+
+// checkWorkQueues refuses a step that would give two consumers of a work queue the same subject, which the server would refuse in the
+// middle of the run. If the other consumer is left over, and the request allows it, a step that deletes it goes first.
+func (s *Stores) checkWorkQueues() {
+	var steps []provision.Action
+	queues := map[[2]string][]*consumer{} // the consumers of each work queue, as the steps so far leave them
+	for _, a := range s.steps.Actions {
+		stream, name, _ := strings.Cut(a.Name, "/")
+		queue := [2]string{a.Account, stream}
+		if a.Store != nil && a.Store.Next()["retention"] == "workqueue" {
+			queues[queue] = slices.DeleteFunc(append([]*consumer{}, s.consumers...), func(c *consumer) bool { return c.store != a.Store })
+		}
+		if a.Durable != nil && a.Action != provision.None && queues[queue] != nil {
+			left := []*consumer{{stream: stream, name: name, info: provision.ConsumerInfo{Config: a.Durable.Declared}}}
+			for _, c := range queues[queue] {
+				leftOver := c.deletable && (c.excess != "" || !c.named)
+				switch {
+				case c.name == name:
+				case !resources.Overlap(c.info.Config.Filters(), a.Durable.Declared.Filters()):
+					left = append(left, c)
+				case leftOver && s.req.DeleteConsumers:
+					steps, c.excess, c.deletable = append(steps, s.session.DeleteConsumer(c.Account, stream, c.name)), "", false
+					s.Plan.Add(c.deletion("has the subjects of " + name))
+				default:
+					a.Action, a.Reason = provision.Refuse, "a work queue gives each subject to one consumer, and its filter overlaps that of "+c.name
+					if left = append(left, c); leftOver {
+						a.Reason += "; --delete-consumers deletes that one"
+					} else {
+						a.Reason += "; change that one first, in a run of its own"
+					}
+				}
+			}
+			queues[queue] = left
+		}
+		steps = append(steps, a)
+	}
+	s.steps.Actions = steps
+}
+
+// checkLimits refuses to create a consumer that its stream has no room for.
+func (s *Stores) checkLimits() {
+	room := map[[2]string]int64{}
+	for i, a := range s.steps.Actions {
+		stream, _, _ := strings.Cut(a.Name, "/")
+		key := [2]string{a.Account, stream}
+		switch left, limited := room[key]; {
+		case a.Store != nil && resources.Number(a.Store.Next()["max_consumers"]) > 0:
+			room[key] = resources.Number(a.Store.Next()["max_consumers"]) - a.Store.Consumers
+		case limited && a.Action == provision.Delete:
+			room[key]++
+		case limited && a.Action == provision.Create && left > 0:
+			room[key]--
+		case limited && a.Action == provision.Create:
+			s.steps.Actions[i].Action, s.steps.Actions[i].Reason = provision.Refuse, "its stream is at max_consumers: raise that, or delete a consumer"
+		}
+	}
+}
+
+// deleteExcess deletes the consumers in the way that it may. One that takes messages with it must have been in the plan.
+func (s *Stores) deleteExcess() error {
+	announced := s.Plan.With(apply.Deletes)
+	var deleted []apply.Item
+	defer func() { s.Plan.Add(deleted...) }()
+	for _, c := range s.consumers {
+		if c.excess == "" || !c.deletable || c.loses() > 0 && !slices.Contains(announced, c.id()) {
+			continue
+		}
+		step := provision.Plan{Actions: []provision.Action{s.session.DeleteConsumer(c.Account, c.stream, c.name)}}
+		if err := step.Apply(s.req.Context, nil); err != nil {
+			return err
+		}
+		deleted = append(deleted, c.deletion(c.excess))
+		c.excess, c.deletable, c.madeUnder = "", false, nil
+	}
+	return nil
+}
+
+// remember keeps of the history only what the consumers that are or may get in the way still need, so that a later run finds them again.
+func (s *Stores) remember() error {
+	h := &history{Schema: historySchema}
+	for _, v := range s.history.Versions {
+		kept := &version{Text: v.Text}
+		for _, c := range s.consumers {
+			if slices.Contains(c.madeUnder, v) {
+				kept.Suspects = append(kept.Suspects, c.key())
+			}
+		}
+		if kept.Suspects != nil {
+			h.Versions = append(h.Versions, kept)
+		}
+	}
+	for _, c := range s.consumers {
+		if c.excess != "" && c.deletable {
+			h.Own = append(h.Own, c.key())
+		}
+	}
+	for _, a := range s.steps.Actions {
+		if a.Kind == provision.KindConsumer && a.Action == provision.None && (a.Durable == nil || a.Durable.Ownership == provision.Unmarked) {
+			h.Foreign = append(h.Foreign, a.Name)
+		}
+	}
+	return s.state.writeHistory(s.req, h)
+}

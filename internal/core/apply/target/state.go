@@ -1,0 +1,188 @@
+package target
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/gofrs/flock"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+const (
+	appliedFile   = "policy.yaml"
+	previousFile  = "previous.yaml"
+	returningFile = "returning.yaml" // the policy that --previous applies while a run is unfinished
+)
+
+// State is the folder in which apply keeps its records of one policy.
+type State struct{ Home, Policy string }
+
+// Path is a file in the folder.
+func (s State) Path(name string) string { return filepath.Join(s.Home, s.Policy, name) }
+
+// Read returns nil for a file that does not exist.
+func (s State) Read(name string) ([]byte, error) {
+	data, err := ReadFile(s.Path(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return data, err
+}
+
+// Write replaces a file, private to this user, as one step of the request.
+func (s State) Write(req Request, name string, data []byte) error {
+	if old, err := s.Read(name); err == nil && old != nil && bytes.Equal(old, data) {
+		return nil
+	}
+	if err := os.MkdirAll(s.Path(""), 0o700); err != nil {
+		return err
+	}
+	if err := files.Replace(s.Path(name), data); err != nil {
+		return err
+	}
+	return req.Step(filepath.Base(s.Home) + "/" + s.Policy + "/" + name)
+}
+
+// WriteJSON is Write for a value that is stored as indented JSON.
+func (s State) WriteJSON(req Request, name string, v any) error {
+	data, err := json.MarshalIndent(v, "", " ")
+	if err != nil {
+		return err
+	}
+	return s.Write(req, name, append(data, '\n'))
+}
+
+// Applied is the policy as it was last applied, or nil.
+func (s State) Applied() (*contract.Contract, error) {
+	text, err := s.Read(appliedFile)
+	if text == nil || err != nil {
+		return nil, err
+	}
+	path := show.Path(s.Path(appliedFile))
+	policy, err := matrix.ParsePolicy(path, text)
+	if err != nil {
+		return nil, exit.Failed(fmt.Errorf("the policy as it was last applied cannot be read: %s", err.Error()),
+			"restore "+path+" from a backup or from version control")
+	}
+	return policy, nil
+}
+
+// Begin must be called before a run's first change. If the run is then killed, --previous undoes it, or finishes it if it was itself a
+// --previous run. The next run also knows under which policy the existing consumers were made.
+func (s State) Begin(req Request) error {
+	h, err := s.readHistory(req)
+	switch {
+	case err != nil || bytes.Equal(h.applied, req.Text):
+		return err
+	case h.applied != nil && req.Returning:
+		err = s.Write(req, returningFile, req.Text)
+	case h.applied != nil:
+		err = s.Write(req, returningFile, h.applied)
+	}
+	if err != nil {
+		return err
+	}
+	return s.writeHistory(req, h)
+}
+
+// Snapshot returns a function that undoes Begin and the writes of the named files, for a run that is refused after them.
+func (s State) Snapshot(req Request, names ...string) (restore func() error, err error) {
+	var steps []func() error
+	for _, name := range append(names, returningFile, historyFile) {
+		data, err := s.Read(name)
+		if err != nil {
+			return nil, err
+		}
+		steps = append(steps, func() error {
+			if data == nil {
+				return os.RemoveAll(s.Path(name))
+			}
+			return s.Write(req, name, data)
+		})
+	}
+	return func() error { return InTurn(steps...) }, nil
+}
+
+// Record keeps the policy of the request as the applied one, and the one that it replaces as the previous one.
+func (s State) Record(req Request) error {
+	old, err := s.Read(appliedFile)
+	if err == nil {
+		err = s.Begin(req)
+	}
+	if err == nil && old != nil && !bytes.Equal(old, req.Text) {
+		err = s.Write(req, previousFile, old)
+	}
+	if err != nil {
+		return err
+	}
+	return s.Write(req, appliedFile, req.Text)
+}
+
+// Settle notes that the run is finished.
+func (s State) Settle() error {
+	if _, err := os.Lstat(s.Path(returningFile)); err != nil {
+		return nil
+	}
+	return os.Remove(s.Path(returningFile))
+}
+
+// Previous is the path of the policy that --previous applies.
+func (s State) Previous() (string, error) {
+	for _, name := range []string{returningFile, previousFile} {
+		if _, err := os.Lstat(s.Path(name)); !errors.Is(err, fs.ErrNotExist) {
+			return show.Path(s.Path(name)), err
+		}
+	}
+	return "", exit.Refused(fmt.Errorf("%s holds no earlier version of policy %s", show.Path(s.Home), s.Policy),
+		"a version is kept when apply replaces it; name the same target as then")
+}
+
+// Policies names the policies that were applied to the target with this home.
+func Policies(home string) ([]string, error) {
+	entries, err := os.ReadDir(home)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	var names []string
+	for _, e := range entries {
+		if _, err := os.Lstat(State{home, e.Name()}.Path(appliedFile)); err == nil {
+			names = append(names, e.Name())
+		}
+	}
+	return names, err
+}
+
+// Lock locks a home directory against other runs until unlock is called. A plan-only run creates no lock file and needs no write access.
+func Lock(req Request, home string) (unlock func(), err error) {
+	path := filepath.Join(home, ".lock")
+	switch _, err := ReadFile(path); {
+	case err != nil && req.PlanOnly:
+		return func() {}, nil
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return nil, err
+	}
+	if err := os.MkdirAll(home, 0o700); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(req.Context, req.Timeout)
+	defer cancel()
+	lock := flock.New(path)
+	if _, err = lock.TryLockContext(ctx, 20*time.Millisecond); errors.Is(err, context.DeadlineExceeded) {
+		return nil, exit.Failed(fmt.Errorf("another apply holds %s", show.Path(path)), "wait for it to end, then run it again")
+	} else if err != nil {
+		return nil, err
+	}
+	return func() { _ = lock.Unlock() }, nil // the end of the process releases it in any case
+}

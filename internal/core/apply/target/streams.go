@@ -1,0 +1,338 @@
+package target
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// clusterReplicas is the replica count of a new stream on a broker with at least that many servers.
+const clusterReplicas = 3
+
+// storeName is the kind and name of a stream in the words of a policy.
+func storeName(stream string) (kind, name string) {
+	if name, ok := strings.CutPrefix(stream, "KV_"); ok {
+		return apply.KindBucket, name
+	}
+	if name, ok := strings.CutPrefix(stream, "OBJ_"); ok {
+		return apply.KindObjects, name
+	}
+	return apply.KindStream, stream
+}
+
+// managed returns the configurations of the streams and consumers that a policy makes, by the names of their actions. declared may be nil.
+func managed(declared *resources.Space) map[string]resources.Config {
+	out := map[string]resources.Config{}
+	if declared == nil {
+		return out
+	}
+	for _, st := range declared.Streams {
+		if !declared.Unmanaged(st.Account, st.Name) {
+			out[st.Name] = st.Config
+		}
+	}
+	for _, d := range declared.Durables {
+		out[d.Stream+"/"+d.Name] = d.Config
+	}
+	return out
+}
+
+// Adopted returns the streams and consumers behind the names given with --adopt. A run that deletes consumers may name any consumer.
+func Adopted(policy *contract.Contract, names []string, deleting bool) (adopted []string, err error) {
+	declared, err := declare(policy)
+	known := map[string]string{}
+	for action := range managed(declared) {
+		_, name := storeName(action)
+		known[name] = action
+	}
+	for _, name := range names {
+		if err == nil && known[name] == "" && !(deleting && strings.Contains(name, "/")) {
+			err = exit.Usage(fmt.Errorf("--adopt, got %q, want a stream, bucket or STREAM/CONSUMER that the policy manages", name),
+				cmp.Or(source.Suggest(name, sorted.Keys(known)), "declare it in the policy, without manage: false"))
+		}
+		adopted = append(adopted, cmp.Or(known[name], name))
+	}
+	return adopted, err
+}
+
+// Stores is the part of a rollout that concerns streams, buckets and consumers. Until Compare has succeeded, it changes nothing.
+type Stores struct {
+	Plan     *apply.Plan
+	Fleeting func(provision.Action) bool // reports a store in the memory of a broker that ends with this run; may be nil
+
+	req        Request
+	state      State
+	history    *history
+	old, shape *resources.Space // the policy as last applied, which may be nil, and the new one
+	diff       []apply.Item
+
+	session   *provision.Session
+	steps     *provision.Plan
+	consumers []*consumer
+	blind     bool // the consumers of some stream could not be read
+}
+
+// NewStores reads the history of a policy. old is the policy as last applied, or nil.
+func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contract) (s *Stores, err error) {
+	s = &Stores{Plan: plan, req: req, state: state, diff: apply.Diff(old, req.Policy)}
+	var errs [3]error
+	s.history, errs[0] = state.readHistory(req)
+	s.old, errs[1] = declare(old)
+	s.shape, errs[2] = declare(req.Policy)
+	if err = cmp.Or(errs[:]...); err == nil && s.history.load(s.old) != nil {
+		err = state.damagedHistory()
+	}
+	return s, err
+}
+
+// Concern reports whether an account may have stores of the policy, or consumers from an earlier version of it.
+func (s *Stores) Concern(account string) bool {
+	had := func(v *version) bool { return v.shape != nil && v.shape.HasStreams(account, s.isFirst(account)) }
+	return HasStores(s.req.Policy, account) || slices.ContainsFunc(s.history.Versions, had)
+}
+
+func (s *Stores) isFirst(account string) bool {
+	return account == s.req.Policy.Topologies[0].Accounts[0]
+}
+
+// Compare adds to the plan how the servers differ from the policy. The accounts in fresh are not asked, and count as empty.
+func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
+	s.Close()
+	if space.Servers >= clusterReplicas {
+		space.Replicas = max(space.Replicas, clusterReplicas)
+	}
+	space.Adopt, space.MadeUnmarked = s.req.Adopt, s.madeUnmarked
+	s.session = space.Open()
+	if s.steps, err = s.session.Plan(s.req.Context, fresh); err != nil {
+		return err
+	}
+	planned := map[[2]string]*provision.Durable{}
+	for _, a := range s.steps.Actions {
+		planned[[2]string{a.Account, a.Name}] = a.Durable
+	}
+	s.readConsumers(planned)
+	s.checkWorkQueues()
+	s.checkLimits()
+	s.report(s.req.DeleteConsumers)
+	s.describe()
+	return s.req.Context.Err()
+}
+
+// Refuse returns err, which keeps the stores from being changed. If the plan is urgent, it becomes an item instead.
+func (s *Stores) Refuse(err error) error {
+	if err == nil || !s.Plan.Urgent() || s.req.Context.Err() != nil {
+		return err
+	}
+	s.steps = nil
+	s.Plan.Warn(apply.Refused, apply.KindStream, "streams and buckets", "refused: "+err.Error())
+	return nil
+}
+
+// Exist reports whether Compare found any store.
+func (s *Stores) Exist() bool {
+	return slices.ContainsFunc(s.steps.Actions, func(a provision.Action) bool { return a.Store != nil && a.Store.Actual != nil })
+}
+
+// Postpone keeps Apply from updating the named stores and consumers, and from touching the consumers of those stores. It returns the
+// names that had an update.
+func (s *Stores) Postpone(names []string) (postponed []string) {
+	held := map[[2]string]bool{}
+	for _, a := range s.steps.Actions {
+		name := a.Name
+		if a.Store != nil {
+			_, name = storeName(name)
+		}
+		if a.Action == provision.Update && slices.Contains(names, name) {
+			postponed, held[[2]string{a.Account, a.Name}] = append(postponed, name), true
+		}
+	}
+	s.steps.Actions = slices.DeleteFunc(s.steps.Actions, func(a provision.Action) bool {
+		stream, _, _ := strings.Cut(a.Name, "/")
+		return held[[2]string{a.Account, a.Name}] || held[[2]string{a.Account, stream}]
+	})
+	return postponed
+}
+
+// Apply creates and updates what Compare found.
+func (s *Stores) Apply() error {
+	if s.steps == nil || len(s.Plan.Undone) > 0 {
+		return nil
+	}
+	return s.steps.Apply(s.req.Context, nil)
+}
+
+// Conclude fails if a change was left undone, or if a consumer or a store allows more than the policy grants. Call it once all servers
+// enforce the policy: until then, clients can make consumers with their old grants.
+func (s *Stores) Conclude() error {
+	if len(s.Plan.Undone) > 0 {
+		return exit.Refused(fmt.Errorf("the users and grants are applied, but the changes of %s are left undone", apply.Names(s.Plan.Undone)),
+			"the lines with ! say why; correct the policy, or add --force for a change that is meant")
+	}
+	if err := s.settleConsumers(); err != nil {
+		return err
+	}
+	first := slices.IndexFunc(s.Plan.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet })
+	if first < 0 {
+		return nil
+	}
+	hint := "the lines with ! say why; change that on the server, or take the stream or bucket over with --adopt"
+	if s.Plan.Items[first].Kind == apply.KindConsumer {
+		hint = "the lines with ! say what helps, then run apply again; nats consumer rm deletes any consumer, on an interest stream with its messages"
+	}
+	return exit.Refused(fmt.Errorf("the grants are applied, but the policy is not in force for %s", apply.Names(s.Plan.With(apply.Unmet))), hint)
+}
+
+// settleConsumers looks at the consumers again after a change, deletes those that it is told to, and updates the history.
+func (s *Stores) settleConsumers() (err error) {
+	if s.steps == nil || s.req.PlanOnly {
+		return nil
+	}
+	if s.Plan.Applied {
+		if s.readConsumers(nil); s.req.DeleteConsumers {
+			err = s.deleteExcess()
+		}
+		s.report(false)
+	}
+	if err := cmp.Or(err, s.req.Context.Err()); err != nil || s.blind || s.req.Offline {
+		return err
+	}
+	return s.remember()
+}
+
+// Close ends the connections. s may be nil.
+func (s *Stores) Close() {
+	if s != nil && s.session != nil {
+		s.session.Close()
+	}
+}
+
+func (s *Stores) describe() {
+	before := managed(s.old)
+	for _, a := range s.steps.Actions {
+		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: a.Name, Effect: apply.Change}
+		if a.Store != nil {
+			item.Kind, item.Name = storeName(a.Name)
+		}
+		for _, risk := range a.Risks {
+			s.Plan.Add(risky(item, risk))
+		}
+		switch {
+		case a.Action == provision.Refuse:
+			s.Plan.Warn(apply.Refused, item.Kind, item.Name, "refused: "+a.Reason)
+		case a.Action == provision.Create:
+			s.describeNew(item, before[a.Name] != nil, s.Fleeting != nil && s.Fleeting(a))
+		case a.Action == provision.Update && a.Store != nil:
+			s.describeUpdate(item, a, before[a.Name])
+		case a.Action == provision.Update && a.Durable.Ownership == provision.Adopted:
+			item.Mark, item.Text = apply.Add, strings.Join(append([]string{"adopted"}, a.Diff...), ", ")
+			s.Plan.Add(item)
+		case a.Action == provision.Update && len(a.Diff) > 0: // without a difference it only gets its mark, along with other work
+			if len(s.diff) == 0 {
+				item.Effect = apply.Repair
+			}
+			s.Plan.Warn(item.Effect, item.Kind, item.Name, strings.Join(a.Diff, ", "))
+		case a.Store != nil && a.Store.Ownership != provision.Owned:
+			s.Plan.Add(leftAlone(item, a.Store))
+			if a.Store.Rollups {
+				s.Plan.Warn(apply.Unmet, item.Kind, item.Name, "allows rollups, so a user who may write one subject can erase all its messages")
+			}
+		case a.Reason != "":
+			s.Plan.Warn(apply.Note, item.Kind, item.Name, a.Reason)
+		}
+	}
+}
+
+func risky(item apply.Item, risk provision.Risk) apply.Item {
+	if item.Effect, item.Text, item.Messages = apply.Deletes, risk.Text, risk.Messages; risk.Widens {
+		item.Effect = apply.Widens
+	}
+	return item
+}
+
+// describeNew adds a store or consumer that is created. A fleeting one is in the memory of the broker in this process.
+func (s *Stores) describeNew(item apply.Item, declaredBefore, fleeting bool) {
+	switch {
+	case declaredBefore && fleeting:
+		s.addEdits(item)
+	case declaredBefore:
+		s.Plan.Warn(apply.Repair, item.Kind, item.Name, "is missing on the server: created")
+	case fleeting:
+		s.Plan.Warn(apply.Note, item.Kind, item.Name, "in memory: cotalctl broker run makes it at each start; on other servers run apply")
+		fallthrough
+	default:
+		item.Mark = apply.Add
+		s.Plan.Add(item)
+	}
+}
+
+// addEdits adds the settings of a store that were edited in the file, and reports whether there are any.
+func (s *Stores) addEdits(store apply.Item) bool {
+	edits := slices.DeleteFunc(slices.Clone(s.diff), func(i apply.Item) bool {
+		return i.Kind != store.Kind || i.Name != store.Name || i.Text == ""
+	})
+	s.Plan.Add(edits...)
+	return len(edits) > 0
+}
+
+// describeUpdate adds the changes of an existing store. before is its configuration as last applied, or nil.
+func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before resources.Config) {
+	edited := s.addEdits(item)
+	if a.Store.Ownership == provision.Adopted {
+		s.Plan.Add(apply.Item{Mark: apply.Add, Kind: item.Kind, Name: item.Name, Text: "adopted", Effect: apply.Change})
+		before = nil
+	} else if len(a.Store.Changes) == 0 { // the stream's new replicas are still catching up
+		s.Plan.Warn(apply.Change, item.Kind, item.Name, strings.Join(a.Diff, ", "))
+	}
+	drift := resources.Diff(a.Store.Actual, before)
+	for _, c := range a.Store.Changes {
+		drifted := slices.ContainsFunc(drift, func(d resources.Change) bool { return d.Field == c.Field })
+		switch {
+		case c.Field == "metadata":
+		case before != nil && drifted && !(edited && c.Field == "num_replicas"): // if the policy stated no replica count, any count was valid
+			s.Plan.Warn(apply.Repair, item.Kind, item.Name, "differs from the policy as last applied: "+c.String())
+		case a.Store.Ownership == provision.Adopted:
+			s.Plan.Warn(apply.Change, item.Kind, item.Name, c.String()+"; if other programs need the old value, write it into the policy")
+		case before == nil || !edited:
+			s.Plan.Warn(apply.Change, item.Kind, item.Name, c.String())
+		}
+	}
+}
+
+func leftAlone(item apply.Item, store *provision.Store) apply.Item {
+	item.Effect = apply.Note
+	switch store.Ownership {
+	case provision.Unmarked:
+		item.Text = "exists and was not made by this policy: left alone; --adopt " + item.Name + " takes it over"
+	case provision.Unmanaged:
+		item.Text = "manage: false: left alone"
+	case provision.Absent:
+		item.Text = "manage: false, and it does not exist: not created"
+	case provision.Remote:
+		item.Text = "in another JetStream domain: left alone"
+	case provision.Dropped:
+		item.Text, item.Messages = "no longer in the policy: not deleted", &store.Messages
+	default:
+		item.Text = "not in the policy: left alone"
+	}
+	return item
+}
+
+// HasStores reports whether a policy, which may be nil, declares a stream or bucket in an account of these servers.
+func HasStores(c *contract.Contract, account string) bool {
+	if c == nil {
+		return false
+	}
+	topology, _ := c.Topology("")
+	return slices.ContainsFunc(sorted.Values(c.Resources), func(res *contract.Resource) bool {
+		return res.Domain == "" && topology.Account(res.ID, res.Home) == account
+	})
+}

@@ -1,0 +1,98 @@
+// Package target has the code that all targets of apply share: the request and the steps of a run (target.go), streams and buckets,
+// credential files, and the copies of the last two policies. The targets are a space directory (internal/core/space), an nsc store (../nsc) and
+// a plain server configuration (../conf).
+package target
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// Target is a place that a policy can be put into.
+type Target interface {
+	// Home is the folder that holds one State for each policy. It need not exist.
+	Home() string
+	// Plan compares the policy with the target and its servers. The target stays locked until the rollout is closed.
+	Plan(Request) (Rollout, error)
+}
+
+// Rollout is one run against a target.
+type Rollout interface {
+	Plan() *apply.Plan
+	// Apply carries out a pending plan. If it is killed, the next run can finish the work.
+	Apply() error
+	// Conclude adds the servers' names to a plan that was applied or is empty. It fails if a server does not have the policy.
+	Conclude() error
+	Close()
+}
+
+// Request asks for a policy to be put into force.
+type Request struct {
+	Policy    *contract.Contract
+	Text      []byte   // the source of Policy
+	Returning bool     // true for --previous
+	Adopt     []string // streams and consumers to take over, see Adopted
+	Out       Out
+	Renew     []string // users, or profiles, whose credentials are replaced
+	Force     bool     // also renew users revoked by hand when Renew names their profile, and recreate lost records
+	PlanOnly  bool     // nothing may be written
+
+	DeleteConsumers bool // delete the consumers that are in the way, unless they may be another program's
+
+	Server  string        // comma-separated URLs; "" uses the target's default
+	Servers int           // expected number of servers; 0 if not given
+	Offline bool          // contact no server
+	Creds   string        // path of a system credential; "" uses the target's default
+	Options []nats.Option // added to every connection
+	Timeout time.Duration // longest wait for a server or a lock
+
+	Context context.Context
+	Now     func() time.Time
+	Rand    io.Reader
+	Notes   io.Writer               // receives progress messages while the run waits
+	Wrote   func(step string) error // see Step; may be nil
+}
+
+// Step reports a write or another finished step. Tests return an error here to stop the run as a kill would.
+func (r Request) Step(name string) error {
+	if r.Wrote == nil {
+		return nil
+	}
+	return r.Wrote(name)
+}
+
+// InTurn runs steps until one fails.
+func InTurn(steps ...func() error) error {
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckRenew refuses a name after --renew that is neither a listed user nor the profile of one.
+func CheckRenew(names []string, c *contract.Contract) error {
+	var known []string
+	for _, u := range c.Users {
+		known = append(known, u.Name, u.Profile)
+	}
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return exit.Usage(fmt.Errorf("--renew, got %q, want a user or profile that is listed under users", name),
+				cmp.Or(source.Suggest(name, known), "a user is named with its profile, as in web.alice"))
+		}
+	}
+	return nil
+}

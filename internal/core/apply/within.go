@@ -1,0 +1,99 @@
+package apply
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Within reports whether policy b allows a profile everything that policy a allows it. If that cannot be proved, it returns false.
+func Within(a, b *contract.Contract, profile string) bool {
+	if a == nil || b == nil {
+		return false
+	}
+	p, q := a.Profiles[profile], b.Profiles[profile]
+	if p == nil || q == nil || !sameLimits(p, q) || ChangedParam(p, q) != "" || !slices.Equal(rawRows(a, profile), rawRows(b, profile)) {
+		return false
+	}
+	for round := range 2 { // one sample value could equal a literal token by chance
+		in := sampleUser(a, p, round)
+		was, errA := newUser(a, p, in)
+		is, errB := newUser(b, q, in)
+		if errA != nil || errB != nil || was.account != is.account || !covers(is.grants, was.grants, false) ||
+			!covers(was.grants, is.grants, true) {
+			return false
+		}
+	}
+	return true
+}
+
+// sampleUser gives each parameter a different value, so that swapping two parameters changes the grants.
+func sampleUser(c *contract.Contract, p *contract.Profile, round int) compile.Input {
+	in := compile.Input{Values: map[string]any{compile.SpaceParam: c.Name}}
+	for i, param := range p.Params {
+		if v, ok := compile.Samples(c, p, c.Name, 2*i+round)[0].Input.Values[param.Name]; ok {
+			in.Values[param.Name] = v
+		}
+	}
+	return in
+}
+
+// NewParams lists the parameters that a profile of next did not have in old, or is "".
+func NewParams(old, next *contract.Contract, profile string) string {
+	if old == nil || old.Profiles[profile] == nil {
+		return ""
+	}
+	var added []string
+	for _, is := range next.Profiles[profile].Params {
+		if !slices.ContainsFunc(old.Profiles[profile].Params, func(was *contract.Param) bool { return was.Name == is.Name }) {
+			added = append(added, is.Name)
+		}
+	}
+	return strings.Join(added, ", ")
+}
+
+func sameLimits(p, q *contract.Profile) bool {
+	return p.Subs == q.Subs && p.MaxPayload == q.MaxPayload && slices.Equal(p.ConnTypes, q.ConnTypes) &&
+		slices.Equal(p.SourceNetworks, q.SourceNetworks)
+}
+
+// rawRows are a profile's rows in the long form. They may have conditions that no sample meets, so they are compared as text.
+func rawRows(c *contract.Contract, profile string) []contract.Statement {
+	return slices.DeleteFunc(slices.Clone(c.Statements), func(s contract.Statement) bool { return s.Name != profile || s.Key != "rows" })
+}
+
+// covers reports whether each allow entry of inner, or each deny entry, lies within one of outer.
+func covers(outer, inner []compile.Grant, deny bool) bool {
+	for _, g := range inner {
+		if g.Deny == deny && !slices.ContainsFunc(outer, func(o compile.Grant) bool {
+			return o.Deny == deny && o.Dir == g.Dir && (o.Entry.Queue == "" || o.Entry.Queue == g.Entry.Queue) &&
+				subject.Covers(o.Entry.Pattern, g.Entry.Pattern)
+		}) {
+			return false
+		}
+	}
+	return true
+}
+
+// ChangedParam returns a parameter whose type or grammar differs between two versions of a profile, or "".
+func ChangedParam(p, q *contract.Profile) string {
+	for _, was := range p.Params {
+		if slices.ContainsFunc(q.Params, func(is *contract.Param) bool { return is.Name == was.Name && !sameType(was.Type, is.Type) }) {
+			return was.Name
+		}
+	}
+	return ""
+}
+
+func sameType(a, b *contract.Type) bool {
+	switch {
+	case a.Kind != b.Kind:
+		return false
+	case a.Kind == contract.TypeList:
+		return sameType(a.Elem, b.Elem)
+	}
+	return a.Kind == contract.TypeScalar && a.Grammar.Source == b.Grammar.Source && a.Grammar.Dotted == b.Grammar.Dotted
+}

@@ -1,0 +1,300 @@
+package checks
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// These checks cover exports, imports and mappings. Exports and mappings have separate codes for account JWTs and for configurations.
+var sharingChecks = []*Check{{
+	Code: "A040", Severity: Error, Title: "a mapping changes which subject permissions are checked on",
+	Cite: fact("publish-permissions-apply-after-a-mapping"), User: bypassedByMapping, Account: ofAccountJWT(jwtMappings),
+	Why: "The server maps a subject first, and checks publish permissions on the result. A user who may publish the destination may " +
+		"therefore publish the source, even if that is denied.",
+	Fix:    "remove the mapping, or write grants and denies for its destination",
+	Limits: "Destinations with `partition`, `split` and the like are reported only at the account. A weighted mapping counts as always applied.",
+}, {
+	Code: "A041", Severity: Error, Title: "an account exports too much", Cite: fact("any-account-can-import-a-public-export"),
+	Account: ofAccountJWT(jwtExports),
+	Why: "Every account of the operator can import a public export, and then receive the stream or publish to the service under any " +
+		"sender's name. A private export is reported if it covers subjects such as `$JS.API.>`, or if the contract has no share row for it.",
+	Fix: "require activation tokens; under a contract, export only what its share rows name",
+	Limits: "A holder of the account's signing key can activate any importer. An export with `account_token_position` is assumed to " +
+		"confine each importer, and is only a note.",
+}, {
+	Code: "A042", Severity: Error, Title: "an account imports what it should not", Cite: fact("mappings-and-exports"), Account: imports,
+	Why: "A stream import lets another account publish here, even into a bucket. A service import sends requests there, and can rename " +
+		"them: with `$JS.API.>` imported as `far.>`, a grant of `far.>` can delete the other account's streams.",
+	Fix: "import onto subjects that no store and no inbox uses; under a contract, only what its share rows name",
+	Limits: "The audit cannot tell whether a stream captures the local subject. The signer of a token is checked only if the exporter is " +
+		"given.",
+}, {
+	Code: "A065", Severity: Warning, Title: "a mapping in a configuration changes which subject permissions are checked on",
+	Cite: fact("publish-permissions-apply-after-a-mapping"), Account: confMappings,
+	Why: "The server checks a publish against the destination of a mapping. A grant of the destination admits every source, and a grant " +
+		"of the source alone admits nothing. The finding is an error under a contract, or if the destination belongs to the server, a " +
+		"bucket or an inbox.",
+	Fix:    "write grants and denies for the destination of the mapping",
+	Limits: "Weights and clusters are ignored. Denies that a mapping bypasses, and mappings of JWTs in `resolver_preload`, are A040.",
+}, {
+	Code: "A066", Severity: Error, Title: "an account of a configuration exports too much",
+	Cite: fact("any-account-can-import-a-public-export"), Account: confExports,
+	Why: "Any account may import an export that lists no accounts, and the permissions of the exporter's users do not apply to it. An " +
+		"export with a list is reported if it covers subjects such as `$JS.API.>`, or if the contract has no share row for it.",
+	Fix:    "list the accounts that may import it; an empty list admits all",
+	Limits: "The check does not judge what a listed account does with the export, or which data the export carries. A042 checks imports.",
+}}
+
+// about returns a hit on a subject that is not a permission entry.
+func about(p subject.Pattern, severity, says string) Hit {
+	return Hit{Grant: subject.Grant{Entry: subject.Entry{Pattern: p}}, Witness: p.Witness(), Severity: severity, Says: says}
+}
+
+// serverFamily returns the reserved tree (server, store or inbox subjects) that a pattern overlaps, or "".
+func serverFamily(p subject.Pattern) string {
+	for _, family := range []subject.Pattern{"$JS.>", "$KV.>", "$O.>", "$SYS.>", "_INBOX.>", "_R_.>", "$MQTT.>", "$NRG.>", "$JSC.>"} {
+		if subject.Overlaps(p, family) {
+			return string(family)
+		}
+	}
+	return ""
+}
+
+// mappingRisk returns the reason why a mapping is an error, or "".
+func (ctx *Context) mappingRisk(a *inventory.Account, m inventory.Mapping) string {
+	if ctx.governs(a) {
+		return ", and no contract has mappings"
+	} else if family := serverFamily(m.Lands()); family != "" {
+		return ", which reaches " + family
+	}
+	return ""
+}
+
+func jwtMappings(ctx *Context, a *inventory.Account) (hits []Hit) {
+	for _, m := range a.Mappings {
+		risk := ctx.mappingRisk(a, m)
+		hits = append(hits, when(risk != "" || !changesNothing(a, m),
+			about(m.From, errorIf(risk != "", Warning), "is mapped to "+m.To+risk+": a grant of the destination also admits the source"))...)
+	}
+	return hits
+}
+
+func confMappings(ctx *Context, a *inventory.Account) (hits []Hit) {
+	for _, m := range a.Mappings {
+		risk := ctx.mappingRisk(a, m)
+		hits = append(hits, when(a.JWT == nil && (risk != "" || !changesNothing(a, m)), Hit{Severity: errorIf(risk != "", Warning), At: m.At,
+			Says: fmt.Sprintf("%s is mapped to %s%s: who may publish the destination may publish the source", m.From, m.To, risk)})...)
+	}
+	return hits
+}
+
+// changesNothing reports whether a mapping is used, and only by users who may publish both of its ends.
+func changesNothing(a *inventory.Account, m inventory.Mapping) bool {
+	from, to := string(m.From), string(m.Lands())
+	used := false
+	for _, u := range a.Users {
+		if s := (&Set{Holder: &grantee.Holder{Powers: *u.May}}); s.publishes(from, to) {
+			if used = s.publishesAll(from) && s.publishesAll(to); !used {
+				break
+			}
+		}
+	}
+	return used
+}
+
+// bypassedByMapping finds denies that a mapping bypasses. A source that is neither allowed nor denied is harmless, because its message lands where
+// the user may publish anyway. It is reported only under a contract, which permits no mappings.
+func bypassedByMapping(ctx *Context, u *inventory.User) (hits []Hit) {
+	if u.Account == nil || u.May == nil {
+		return nil
+	}
+	for _, a := range append([]*inventory.Account{u.Account}, u.Account.SameSecond...) {
+		for _, m := range a.Mappings {
+			try := func(source subject.Pattern, why string) {
+				if g, witness := m.Admitting(&u.May.Permissions, source); witness != "" && !u.May.CanPublish(witness).Allowed {
+					hits = append(hits, Hit{Grant: g, Witness: witness,
+						Says: fmt.Sprintf("%s: %s maps %s to %s, which the entry grants", why, a.Name, m.From, m.To)})
+				}
+			}
+			for _, deny := range u.May.Denied(subject.Allow(subject.Pub, m.From)) {
+				denied, _ := subject.Intersect(m.From, deny)
+				try(denied, "the deny "+string(deny)+" does not hold")
+			}
+			if ctx.governs(a) {
+				try(m.From, "no grant names this subject")
+			}
+		}
+	}
+	return hits
+}
+
+// unshared reports whether a contract governs the account and has no share row for an export or import. An account has the name of its
+// space, with the suffix "-ACCOUNT" for all but the first account of the topology.
+func (ctx *Context) unshared(a *inventory.Account, p subject.Pattern, kind jwt.ExportType, exported bool) bool {
+	if !ctx.governs(a) {
+		return false
+	}
+	c := ctx.Contract
+	space, place := a.Label, c.Placed.Accounts[0]
+	for _, account := range slices.Backward(c.Placed.Accounts[1:]) {
+		if name, ok := strings.CutSuffix(a.Label, "-"+account); ok && c.IsSpace(name) {
+			space, place = name, account
+		}
+	}
+	return !c.IsSpace(space) || !slices.ContainsFunc(c.Space(space).Stores.Shares, func(s deputy.Share) bool {
+		return s.Subject == p && s.Service == (kind == jwt.Service) && (exported && s.From == place || !exported && s.To == place)
+	})
+}
+
+// rawExport returns the message that A004 or A034 would give for a grant of the exported subject, or "".
+func rawExport(p subject.Pattern, kind jwt.ExportType) string {
+	h := &grantee.Holder{}
+	h.Pub.Allow, h.Sub.AllowNone = []subject.Entry{{Pattern: p}}, true
+	s := newSet(h)
+	if len(s.raw) > 0 {
+		return "reaches " + s.raw[0].Says
+	}
+	if kind != jwt.Service {
+		s.server = []subject.Grant{subject.Allow(subject.Sub, p)}
+	}
+	if hits := serverSubjects(s); hits != nil {
+		return hits[0].Says
+	}
+	return ""
+}
+
+func jwtExports(ctx *Context, a *inventory.Account) (hits []Hit) {
+	for _, x := range a.Exports {
+		does := "can receive it"
+		if x.Kind == jwt.Service {
+			does = "can publish it here, under any sender's name"
+		}
+		switch raw := rawExport(x.Subject, x.Kind); {
+		case ctx.unshared(a, x.Subject, x.Kind, true):
+			hits = append(hits, about(x.Subject, Error, "no share row of the contract exports this "+x.Kind.String()))
+		case x.PerAccount:
+			hits = append(hits, when(x.Public && !a.System, about(x.Subject, Note,
+				fmt.Sprintf("the export is public, and token %d confines each importer to its own account key", x.JWT.AccountTokenPosition)))...)
+		case x.Public:
+			hits = append(hits, about(x.Subject, Error, "the export is public: every account of the operator "+does))
+		case raw != "":
+			hits = append(hits, about(x.Subject, Error, "whoever imports it "+raw))
+		}
+		if x.JWT.Latency != nil {
+			to := inventory.Pattern(x.JWT.Latency.Results)
+			hits = append(hits, about(to, errorIf(ctx.governs(a) || serverFamily(to) != "", Note),
+				"the server publishes latency measurements of the service "+string(x.Subject)+" on this subject"))
+		}
+		hits = append(hits, when(x.JWT.AllowTrace,
+			Hit{Severity: Note, Says: "importers of " + string(x.Subject) + " trace messages through this account"})...)
+		hits = append(hits, when(x.JWT.IsStreamResponse() || x.JWT.IsChunkedResponse(),
+			Hit{Severity: Note, Says: "a responder of " + string(x.Subject) + " may answer many times to one request"})...)
+	}
+	return hits
+}
+
+func confExports(ctx *Context, a *inventory.Account) (hits []Hit) {
+	if a.JWT != nil {
+		return nil
+	}
+	for _, x := range a.Exports {
+		what, does, by := fmt.Sprintf("the %s %s", x.Kind, x.Subject), "hear ", ""
+		if x.Kind == jwt.Service {
+			does = "publish to "
+		}
+		for _, other := range a.Importers {
+			if slices.ContainsFunc(other.Imports, func(in inventory.Import) bool { return in.From == a.Label && in.Kind == x.Kind }) {
+				by += ", imported by " + other.Label
+			}
+		}
+		switch raw := rawExport(x.Subject, x.Kind); {
+		case ctx.unshared(a, x.Subject, x.Kind, true):
+			hits = append(hits, Hit{At: x.At, Says: "no share row of the contract exports " + what + by})
+		case x.PerAccount:
+		case x.Public:
+			hits = append(hits, Hit{At: x.At, Says: "every account may import and " + does + what + by})
+		case raw != "":
+			hits = append(hits, Hit{At: x.At, Says: "whoever imports " + what + " " + raw + by})
+		}
+	}
+	return hits
+}
+
+func imports(ctx *Context, a *inventory.Account) (hits []Hit) {
+	for _, in := range a.Imports {
+		severity, says := ctx.importRisk(a, in)
+		h := about(in.Local, severity, says)
+		h.At = in.At
+		hits = append(hits, when(says != "", h)...)
+		if in.JWT != nil && in.JWT.Token != "" {
+			fault := ctx.tokenFault(a, in)
+			hits = append(hits, when(fault != "", Hit{Says: "the activation token for " + string(in.Subject) + " " + fault})...)
+		}
+	}
+	return hits
+}
+
+func (ctx *Context) importRisk(a *inventory.Account, in inventory.Import) (severity, says string) {
+	switch here := serverFamily(in.Local); {
+	case ctx.governs(a) && in.Local != in.Subject || ctx.unshared(a, in.Subject, in.Kind, false):
+		return Error, "no share row of the contract imports this " + in.Kind.String()
+	case here != "" && in.Kind == jwt.Stream:
+		return Error, "the account " + in.From + " publishes into " + here + " here"
+	case here != "":
+		return Error, "requests on " + here + " go to the account " + in.From
+	case serverFamily(in.Subject) != "":
+		severity, says = renamedPower(in)
+		if in.JWT != nil && ctx.Estate.AccountByKey[in.From] == nil {
+			says += "; that account was not given, so what it exports is not known"
+		}
+		return severity, "a grant on this subject reaches " + string(in.Subject) + " of the account " + in.From + ": it " + says
+	case in.JWT != nil && in.JWT.Share:
+		return Note, "shares details of its connections with the account " + in.From
+	}
+	return "", ""
+}
+
+// renamedPower describes what an import of server subjects under another name can do in the exporting account.
+func renamedPower(in inventory.Import) (severity, says string) {
+	if raw := rawExport(in.Subject, in.Kind); raw != "" {
+		return Error, raw
+	}
+	if in.Kind != jwt.Service {
+		return Warning, "hears " + serverFamily(in.Subject)
+	}
+	for _, v := range managingVerbs {
+		tail := subject.Pattern(v.API + apiArgs[v.API])
+		if subject.Overlaps(in.Subject, subject.API+tail) || subject.Overlaps(in.Subject, subject.DomainAPI+tail) {
+			return Error, "is " + v.API
+		}
+	}
+	return Warning, "publishes into " + serverFamily(in.Subject)
+}
+
+// tokenFault returns the reason why an activation token is invalid for the import, or "".
+func (ctx *Context) tokenFault(a *inventory.Account, in inventory.Import) string {
+	exporter := ctx.Estate.AccountByKey[in.From]
+	switch token, err := jwt.DecodeActivationClaims(in.JWT.Token); {
+	case err != nil:
+		return "is none with a valid signature"
+	case token.Subject != a.JWT.Subject:
+		return "is for the account " + token.Subject
+	case token.Issuer != in.From && token.IssuerAccount != in.From:
+		return "is not of the exporting account"
+	case token.ImportType != in.Kind || !subject.Covers(inventory.Pattern(token.ImportSubject), in.Subject):
+		return "is for another subject"
+	case ctx.past(token.Expires):
+		return "has expired"
+	case exporter != nil && token.Issuer != in.From && !exporter.JWT.SigningKeys.Contains(token.Issuer):
+		return "is signed by a key that does not speak for the exporting account"
+	}
+	return ""
+}

@@ -1,0 +1,261 @@
+package checks
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+var jetStreamChecks = []*Check{{
+	Code: "A014", Severity: Error, Title: "can create a consumer with any filter",
+	Cite: fact("a-create-grant-without-a-filter-covers-the-whole-stream"), Power: true, Set: anyFilter,
+	Why: "The server enforces a filter only if it is in the subject of the create request. Otherwise the request body can set any " +
+		"filters, and the user can read the whole stream. Denying one filter does not help: a wider one includes it.",
+	Fix: "grant CONSUMER.CREATE.<stream>.<consumer>.<filter> with a literal name and a filter that covers only what it may read",
+	Limits: "A named filter passes even if it covers all subjects of the stream. The request body can still set `deliver_subject` and make " +
+		"the consumer durable.",
+}, {
+	Code: "A015", Severity: Error, Title: "can create a durable by the old request, which has no filter",
+	Cite: fact("a-create-grant-without-a-filter-covers-the-whole-stream"), Power: true, Set: oldDurables,
+	Why: "`CONSUMER.DURABLE.CREATE` has no filter in its subject, so the request body can set any filter. The consumer outlives the " +
+		"credential.",
+	Fix:    "grant the extended create, CONSUMER.CREATE.<stream>.<consumer>.<filter>; clients of 2.9 and later use it",
+	Limits: "Client libraries from before nats-server 2.9 need this request and are reported too. Upgrade them, or give them their own stream.",
+}, {
+	Code: "A016", Severity: Error, Title: "can act on the consumers of others", Cite: fact("j4"), Power: true, Set: foreignConsumers,
+	Why: "Consumers have no owner. A create request for an existing name changes that consumer, and any user with a matching grant can " +
+		"pull from it, acknowledge, delete, pause, reset or unpin it. With a wildcard as the consumer or stream, a user can stop, " +
+		"drain or redirect the work of others.",
+	Fix:    "write out the names of the stream and of a consumer that only this user has",
+	Limits: "Each credential is judged alone, so two users with the same literal consumer name pass.",
+}, {
+	Code: "A017", Severity: Error, Title: "can read a whole stream", Cite: fact("a-get-grant-without-a-subject-covers-the-whole-stream"),
+	Power: true, Set: wholeStreams,
+	Why: "The grant lets the user read any message: either the request body selects it, or the key in the subject is a wildcard. " +
+		"`STREAM.MSG.GET` always selects by the body. Denying one key does not help: a request with a wildcard returns it anyway.",
+	Fix: "name the keys or subjects in the DIRECT.GET or the filter; if it may read all, accept it with --write-baseline",
+	Limits: "Only the key `>` and whole buckets are reported, even if another key also covers the stream. A consumer on a bucket is not " +
+		"reported if a row of the contract gives it.",
+}, {
+	Code: "A018", Severity: Warning, Title: "can read metadata of streams or consumers", Cite: fact("stream-info-lists-every-subject"),
+	Power: true, Set: metadata,
+	Why: "`STREAM.INFO` lists the stored subjects, which often name tenants and users. A list of consumers shows their filters, and a " +
+		"list of streams shows all streams of the account. A subscription below `$JS.API` is an error: it receives the requests of " +
+		"others, with their inboxes.",
+	Fix:    "remove it, unless it is STREAM.INFO of a bucket that the client opens: then keep secrets out of key names",
+	Limits: "The audit cannot tell whether the names are confidential.",
+}, {
+	Code: "A019", Severity: Warning, Title: "can pull messages by acknowledging", Cite: fact("j4c"), Power: true, Set: pullingAcks,
+	Why: "An acknowledgement with the payload `+NXT` has the next messages sent to its reply subject. So the user can pull although " +
+		"`CONSUMER.MSG.NEXT` is denied or not granted. This works with both forms of the acknowledgement subject.",
+	Fix:    "grant MSG.NEXT too if the user may pull, else drop the acknowledgement grant; a push consumer refuses the pull anyway",
+	Limits: "The user of a push consumer is reported too: permissions do not show the kind of a consumer.",
+}, {
+	Code: "A020", Severity: Error, Title: "a grant names an unknown verb of the JetStream API", Cite: "nats-server 2.15.3 jetstream_api.go",
+	Power: true, Set: unknownVerbs,
+	Why: "The server has no such request. The entry grants nothing today. If a later server adds the verb, the user gets it without any " +
+		"review.",
+	Fix:    "correct the verb: a later server may give it a meaning",
+	Limits: "The verbs are those of nats-server 2.15. A known verb with the wrong number of tokens is A036.",
+}, {
+	Code: "A021", Severity: Error, Title: "can change or delete streams or consumers", Cite: fact("jetstream-grants"), Power: true,
+	Set: management,
+	Why: "A user who creates, updates or restores a stream can make it capture any subject, source any stream and republish anywhere. Purge " +
+		"and delete destroy data, leader and peer requests move it, and pause, reset and unpin disturb a consumer.",
+	Fix:    "grant this only to a provisioning credential that expires within minutes",
+	Limits: "Creating and deleting consumers is not reported here, since clients do that with their own. See A016.",
+}, {
+	Code: "A028", Severity: Warning, Title: "can read every JetStream request of the account", Cite: "nats-server 2.15.3 JSAuditAdvisory",
+	Power: true, Set: advisories,
+	Why: "The server reports JetStream API requests on `$JS.EVENT.ADVISORY.API`: who asked, from where, the body and the answer. That " +
+		"includes the configurations and filters of streams and consumers.",
+	Fix: "name the advisories that are needed, such as $JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.<stream>.<consumer>",
+	Limits: "Other advisories, which show only names and times, are not reported. Neither is a publish grant, although a user can forge " +
+		"advisories with it.",
+}}
+
+func anyFilter(s *Set) []Hit {
+	return append(s.calling(
+		apiCall{"CONSUMER.CREATE.*", "can create a consumer with any name and any filter"},
+		apiCall{"CONSUMER.CREATE.*.*", "can create a consumer with any filter, or with several"},
+		apiCall{"CONSUMER.CREATE.*.*.{>}", "can create a consumer with the filter >"},
+		apiCall{"CONSUMER.CREATE.*.*.{}.{>}", "can create a consumer with the filter *.>"},
+	), s.bypassedDenies("CONSUMER.CREATE", 2)...)
+}
+
+func oldDurables(s *Set) []Hit {
+	return s.calling(apiCall{"CONSUMER.DURABLE.CREATE.*.*", "can create a durable with any filter"})
+}
+
+var foreignCalls = func() (calls []apiCall) {
+	add := func(verb, filter string) {
+		calls = append(calls,
+			apiCall{"CONSUMER." + verb + ".*.{}" + filter, "can send " + verb + " for the consumers of others: the name is left open"},
+			apiCall{"CONSUMER." + verb + ".{}.*" + filter, "can send " + verb + " for consumers of every stream: the stream is left open"})
+	}
+	for verb := range strings.FieldsSeq("CREATE DURABLE.CREATE MSG.NEXT DELETE PAUSE RESET UNPIN LEADER.STEPDOWN PEER.REMOVE PEER.EVACUATE") {
+		add(verb, "")
+	}
+	add("CREATE", ".>")
+	return calls
+}()
+
+func foreignConsumers(s *Set) []Hit {
+	hits := s.calling(foreignCalls...)
+	for _, a := range s.acks() {
+		a.Says = "can acknowledge for the consumers of others: the name is left open"
+		if a.stream == "*" || a.consumer == "*" {
+			hits = append(hits, a.Hit)
+		} else if witness, ok := s.Reaches(a.Grant, s.family(subject.Ack+"{}.{}.*.*.*.*.*")); ok {
+			hits = append(hits, Hit{Grant: a.Grant, Witness: witness, Says: "also matches the short acknowledgements of every other consumer",
+				Fix: "write $JS.ACK.*.*.<stream>.<consumer>.*.*.*.*.>, which only the long form matches"})
+		}
+	}
+	return hits
+}
+
+func wholeStreams(s *Set) []Hit {
+	return slices.Concat(bucketConsumers(s), s.calling(
+		apiCall{"DIRECT.GET.*", "can read every message of the stream: the body of the request selects it"},
+		apiCall{"DIRECT.GET.*.{>}", "can read every message of the stream, by the key >"},
+		apiCall{"DIRECT.GET.*.{}.{>}", "can read every message of the stream, by the key *.>"},
+		apiCall{"DIRECT.GET.*.$KV.*.{>}", "can read every key of the bucket"},
+		apiCall{"DIRECT.GET.*.$KV.*.{}.{>}", "can read every key of the bucket that has a dot"},
+		apiCall{"DIRECT.GET.*.$O.*.{>}", "can read every object of the store"},
+		apiCall{"STREAM.MSG.GET.*", "can read every message of the stream: the body of the request selects it"},
+		apiCall{"STREAM.SNAPSHOT.*", "can have every message of the stream delivered to a subject of its choice"},
+	), s.bypassedDenies("DIRECT.GET", 1))
+}
+
+// bucketConsumers finds consumers whose filter is a whole bucket. It skips entries that a row of the contract gives on purpose.
+func bucketConsumers(s *Set) (hits []Hit) {
+	for _, r := range s.requests {
+		if r.verb != "CONSUMER.CREATE" || len(s.Rows[r.Grant]) > 0 {
+			continue
+		}
+		args := strings.SplitN(string(r.Pattern[len(r.root+r.verb)+1:]), ".", 3) // stream, consumer, filter
+		if len(args) == 3 && subject.Covers(subject.Pattern(args[2]), keysOf(args[0])) && bucketStream(subject.Pattern(args[2])) == args[0] {
+			if witness, ok := s.Reaches(r.Grant, r.Pattern); ok {
+				hits = append(hits, Hit{Grant: r.Grant, Witness: endInFullWildcard(witness), Says: "can create a consumer that reads the whole bucket"})
+			}
+		}
+	}
+	return hits
+}
+
+// bypassedDenies finds denies that a wider request gets around. Permissions treat a wildcard in a request as plain text, but the API
+// expands it. So …GET.S.o.> returns the messages that a deny of …GET.S.o.secret should hide. names is the number of tokens between the verb
+// and the key or filter.
+func (s *Set) bypassedDenies(verb string, names int) (hits []Hit) {
+	for _, r := range s.requests {
+		if r.verb != verb {
+			continue
+		}
+		tokens, head, denies := r.Pattern.Tokens(), r.below(verb).NumTokens()+names, s.Denied(r.Grant)
+		if head >= len(tokens) || !subject.Pattern(strings.Join(tokens[:head], ".")).IsLiteral() {
+			continue // another check reports a wildcard in a name
+		}
+		for _, text := range widestRequests(r.Pattern, denies) {
+			i := slices.IndexFunc(denies, func(deny subject.Pattern) bool { return subject.Overlaps(deny, subject.Pattern(text)) })
+			if i >= 0 && s.CanPublish(text).Allowed {
+				hits = append(hits, Hit{Grant: r.Grant, Witness: text,
+					Says: fmt.Sprintf("the deny %s is bypassed: the API expands the wildcards of this request and returns the denied messages too", denies[i])})
+				break
+			}
+		}
+	}
+	return hits
+}
+
+// widestRequests returns the requests to try against the denies: the grant's own text and, if it ends in ">", wildcard requests down to the
+// depth of the longest deny.
+func widestRequests(p subject.Pattern, denies []subject.Pattern) []string {
+	texts, depth := []string{string(p)}, p.NumTokens()
+	base, open := strings.CutSuffix(string(p), ">")
+	for _, deny := range denies {
+		for ; open && depth <= deny.NumTokens(); depth++ {
+			texts, base = append(texts, base+"*.>", base+"*"), base+"*."
+		}
+	}
+	return texts
+}
+
+func metadata(s *Set) []Hit {
+	hits := s.calling(
+		apiCall{"INFO", "can read the account's limits and usage"},
+		apiCall{"STREAM.INFO.*", "can read every subject name of the stream"},
+		apiCall{"STREAM.NAMES", "can read the names of all streams"},
+		apiCall{"STREAM.LIST", "can read the configurations of all streams"},
+		apiCall{"CONSUMER.NAMES.*", "can read the names of all consumers"},
+		apiCall{"CONSUMER.LIST.*", "can read the configurations of all consumers, with their filters"},
+		apiCall{"CONSUMER.INFO.*.{}", "can read the configuration of every consumer of the stream"},
+		apiCall{"CONSUMER.INFO.{}.*", "can read the configurations of consumers of every stream"},
+	)
+	for _, g := range s.listening() {
+		r, _ := parseRequest(g)
+		witness, ok := s.ReachesAny(g, subject.API+">", s.family("$JS.{}.API.>"), "$JS"+r.below(">")[strings.IndexByte(r.root, '.'):])
+		hits = append(hits, when(ok, Hit{Severity: Error, Grant: g, Witness: witness,
+			Says: "hears what others ask of the JetStream API, with the inbox of each, and can answer before the server does"})...)
+	}
+	return hits
+}
+
+// listening returns the subscribe grants that may reach JetStream's subjects.
+func (s *Set) listening() []subject.Grant {
+	return filterGrants(s.server, func(g subject.Grant) bool { return g.Dir == subject.Sub && !s.NoJetStream })
+}
+
+func pullingAcks(s *Set) (hits []Hit) {
+	for _, a := range s.acks() {
+		next := "CONSUMER.MSG.NEXT." + a.stream + "." + a.consumer
+		a.Says = "acknowledging with +NXT pulls messages, and no entry grants " + next
+		granted := s.publishesAll(subject.API+next) || a.domain != "" && s.publishesAll("$JS."+a.domain+".API."+next)
+		hits = append(hits, when(!granted, a.Hit)...)
+	}
+	return hits
+}
+
+func (s *Set) publishesAll(text string) bool {
+	family := subject.Pattern(text)
+	near := slices.DeleteFunc(s.allowed(), func(p subject.Pattern) bool { return !subject.Overlaps(p, family) })
+	return subject.CoveredBy(family, near) && len(s.Denied(subject.Allow(subject.Pub, family))) == 0
+}
+
+func unknownVerbs(s *Set) (hits []Hit) {
+	for _, r := range s.requests {
+		if r.verb != "" {
+			continue
+		}
+		var known []subject.Pattern
+		for _, verb := range apiVerbs {
+			known = append(known, r.below(verb), r.below(verb+".>"))
+		}
+		witness, ok := s.Reaches(r.Grant, r.below(">"), known...)
+		hits = append(hits, when(ok, Hit{Grant: r.Grant, Witness: witness,
+			Says: "reaches a verb of the JetStream API that nats-server 2.15 does not have"})...)
+	}
+	return hits
+}
+
+// managingVerbs lists the API verbs that change or destroy streams, consumers or accounts. It omits creating and deleting consumers, which
+// every client does.
+var managingVerbs = slices.DeleteFunc(contract.APIVerbs(), func(v contract.Verb) bool {
+	return !strings.HasSuffix(v.Group, ".manage") || v.Name == "consumer.create" || v.Name == "consumer.delete"
+})
+
+var managingCalls = func() (calls []apiCall) {
+	for _, v := range managingVerbs {
+		calls = append(calls, apiCall{v.API + apiArgs[v.API], "can send " + v.API})
+	}
+	return calls
+}()
+
+func management(s *Set) []Hit { return s.calling(managingCalls...) }
+
+func advisories(s *Set) []Hit {
+	return s.reaching(s.listening(),
+		target{subject.Sub, "$JS.EVENT.ADVISORY.API", "hears each JetStream request of the account: who sent it, its body and its answer"})
+}

@@ -1,0 +1,191 @@
+package checks
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// These checks find grants that do not work for a client.
+var uselessGrantChecks = []*Check{{
+	Code: "A025", Severity: Warning, Title: "a grant is wholly denied, or its answers cannot be heard", Cite: fact("a-request-needs-an-inbox"),
+	Set: uselessGrants, Samples: policyWarnings,
+	Why: "A deny wins over an allow, so a wholly denied entry grants nothing. A user that may send JetStream or system requests but has " +
+		"no inbox gets no answers. Either that is a mistake, or the user sends the answers elsewhere (A072). In a policy, this check " +
+		"also reports any line that cannot work as written.",
+	Fix:    "grant an inbox, _INBOX_<nonce>.>, that no deny withholds, or remove the entry",
+	Limits: "Inboxes are guessed from their names. Requests to the application's own services are recognised only in a policy.",
+}, {
+	Code: "A026", Severity: Note, Title: "a client needs another grant to use this one", Cite: "nats.go 1.55: the requests behind each call",
+	Shown: true, Set: missingCompanionGrants,
+	Why: "A client looks up a consumer before it pulls, looks up a bucket (`STREAM.INFO`) before it uses it, and acknowledges what it " +
+		"pulls. Without these grants the call times out, or messages are delivered again.",
+	Fix:    "grant what is missing, or remove this entry",
+	Limits: "Users with a profile of the contract are not checked. A program that uses no client library may need less.",
+}, {
+	Code: "A036", Severity: Warning, Title: "an entry does not match what it seems to name", Cite: fact("grants-that-do-not-work"),
+	Set: misspelt,
+	Why: "The server accepts the entry, but what clients send does not match it. As an allow it makes calls time out; as a deny it protects " +
+		"nothing.",
+	Fix: "correct the entry, or remove it",
+	Limits: "The check finds only common mistakes, and skips entries that a contract gives. The server's domain is known only from its " +
+		"configuration.",
+}, {
+	Code: "A037", Severity: Warning, Title: "js_ack_fc_v2 moves acknowledgements out of their grant",
+	Cite: fact("acknowledgement-subjects-have-two-forms"), Set: shortAcks,
+	Why: "With this feature flag, acknowledgement and flow control subjects have a domain and an account hash before the stream. A grant of " +
+		"the short form no longer matches, so acknowledgements are refused and messages are delivered again.",
+	Fix:    "also grant the long form, $JS.ACK.*.*.<stream>.<consumer>.*.*.*.*.>, and $JS.FC.*.*.<stream>.<consumer>.>",
+	Limits: "The server's configuration must be in the same run. A user with `allow_responses` is not reported.",
+}, {
+	Code: "A038", Severity: Warning, Title: "JetStream grants in an account without JetStream",
+	Cite: fact("jetstream-grants-need-an-account-with-jetstream"), Set: withoutJetStream,
+	Why:    "The grants do nothing today, so the JetStream checks skip them. They take effect as soon as the account gets JetStream.",
+	Fix:    "enable JetStream for the account and audit again, or remove the grants",
+	Limits: "The account must be in the same run. For an account JWT, the audit does not see JetStream that is reached through a leaf node.",
+}}
+
+// inboxLike matches the usual names of inbox prefixes. A contract may choose any.
+var inboxLike = lazy.Regexp(`(?i)^[_*>]|inbox|repl|resp|answer`)
+
+func uselessGrants(s *Set) (hits []Hit) {
+	hasInbox := s.Pub.Open()
+	for g := range s.Allows(subject.Pub, subject.Sub) {
+		grants := len(s.Denied(g)) == 0
+		if !grants {
+			_, grants = s.Reaches(g, ">")
+		}
+		if !grants && !s.List(g.Dir).Open() {
+			hits = append(hits, Hit{Grant: g, Says: "grants nothing: the denies of " + g.Dir.Verb() + " withhold all of it"})
+		}
+		// Clients wait for answers on a subject that ends in a wildcard.
+		hasInbox = hasInbox || grants && g.Dir == subject.Sub && g.Queue == "" && strings.HasSuffix(string(g.Wide()), ">") &&
+			(s.Profile != nil || inboxLike().MatchString(string(g.Pattern)))
+	}
+	for g := range s.Allows(subject.Pub) {
+		if hasInbox || !begins(g, "$") {
+			continue
+		}
+		if witness, ok := s.ReachesAny(g, subject.API+">", subject.DomainAPI+">", "$SYS.REQ.>"); ok {
+			return append(hits, Hit{Grant: g, Witness: witness, Says: "sends requests and has no subscription that looks like an inbox: no answer is heard"})
+		}
+	}
+	return hits
+}
+
+// missingCompanionGrants skips users with a profile, because the grants of a contract are deliberate.
+func missingCompanionGrants(s *Set) (hits []Hit) {
+	if s.Profile != nil || s.NoJetStream {
+		return nil
+	}
+	seen := map[string]bool{"": true}
+	for _, g := range filterGrants(s.server, func(g subject.Grant) bool { return g.Dir == subject.Pub }) {
+		if id, ok := strings.CutPrefix(string(g.Pattern), subject.API+"CONSUMER.MSG.NEXT."); ok {
+			says := s.pullLacks(id)
+			hits = append(hits, when(says != "", Hit{Grant: g, Says: says})...)
+		}
+		stream := bucketStream(g.Pattern)
+		if seen[stream] || begins(g, subject.API+"CONSUMER.CREATE.") && s.publishes(subject.API+"CONSUMER.MSG.NEXT."+stream+".*") {
+			continue // a client that pulls from the bucket's stream does not open the bucket
+		}
+		seen[stream] = true
+		info := subject.API + "STREAM.INFO." + stream
+		hits = append(hits, when(!s.publishes(info), Hit{Grant: g, Says: "opening the bucket needs " + info + ": the client times out"})...)
+	}
+	return hits
+}
+
+// pullLacks describes the grant that a client lacks to pull from the consumer "STREAM.NAME", or returns "".
+func (s *Set) pullLacks(id string) string {
+	const create = subject.API + "CONSUMER.CREATE."
+	switch stream, name, _ := strings.Cut(id, "."); {
+	case !subject.IsToken(stream) || !subject.IsToken(name):
+	case s.publishes(create+stream, create+id, create+id+".>", subject.API+"CONSUMER.DURABLE.CREATE."+id): // the client creates the consumer
+	case !s.publishes(subject.API + "CONSUMER.INFO." + id):
+		return "looking the consumer up needs " + subject.API + "CONSUMER.INFO." + id + ": the client times out"
+	case !s.Responses && !s.publishes(subject.Ack+id+".>", subject.LongAck+id+".>"):
+		return "acknowledging needs " + subject.Ack + id + ".>: messages come again, unless the consumer asks for no acknowledgement"
+	}
+	return ""
+}
+
+func misspelt(s *Set) (hits []Hit) {
+	for g := range s.Written() {
+		if len(s.Rows[g]) == 0 {
+			says, fix := s.misspelling(g)
+			hits = append(hits, when(says != "", Hit{Grant: g, Says: says, Fix: fix})...)
+		}
+	}
+	return hits
+}
+
+var lostDollar = lazy.Regexp(`^(JS\.(API|ACK|FC|EVENT)|SYS\.REQ|SRV\.(PING|INFO|STATS))(\.|$)`)
+
+// lacksDollar reports whether an entry looks like a server subject without its "$". KV.<bucket> and O.<store> count only if another entry
+// names that bucket.
+func (s *Set) lacksDollar(g subject.Grant) bool {
+	if begins(g, "KV.") || begins(g, "O.") {
+		stream := bucketStream("$" + g.Pattern)
+		return !s.Aliases && slices.ContainsFunc(s.requests, func(r request) bool { return slices.Contains(r.Pattern.Tokens(), stream) })
+	}
+	return !s.Aliases && lostDollar().MatchString(string(g.Pattern))
+}
+
+func (s *Set) misspelling(g subject.Grant) (says, fix string) {
+	r, _ := parseRequest(g)
+	switch first, rest, _ := strings.Cut(string(g.Pattern), "."); {
+	case s.lacksDollar(g):
+		return "the entry lacks its $, so it matches nothing of the server",
+			"write $" + first + "." + strings.Split(rest, ".")[0] + "…, in single quotes where a shell reads it"
+	case s.inOwnDomain(g) && s.publishes(subject.API+strings.TrimPrefix(string(g.Pattern), r.root)) == g.Deny:
+		return "the server maps requests to its own domain before it checks them, so none matches", "write $JS.API… without the domain"
+	case r.misshapen():
+		return "no request has this number of tokens: the server listens on " + string(r.below(r.verb+apiArgs[r.verb])), ""
+	case g.Dir == subject.Pub && begins(g, subject.Ack) && ackTooShort(g):
+		return "an acknowledgement has nine tokens or more, so none matches", "write $JS.ACK.<stream>.<consumer>.>"
+	case g.Deny || g.Queue != "":
+	case (first == "$KV" || first == "$O") && subject.IsToken(rest):
+		return "names a bucket and no key, so it matches no write", "add the keys, or .> for all"
+	case g.Dir == subject.Pub && (g.Pattern == "*" || g.Pattern == "$JS.*") && !s.publishes(subject.API+">"):
+		return "* is one token: this grants no deeper subject, so the user cannot create a stream or answer a request",
+			"list the subjects; > matches any depth"
+	case strings.HasPrefix(first, subject.Inbox) && (rest == "*" || rest == ""):
+		if g.Dir == subject.Sub && !s.CanSubscribe(first+"."+s.Fresh()+".*", "").Allowed ||
+			g.Dir == subject.Pub && !s.publishes(first+".*.*") && !s.Responses {
+			return "clients wait on " + first + ".<id>.*, which this does not admit: requests time out", "end the entry in .>"
+		}
+	}
+	return "", ""
+}
+
+func shortAcks(s *Set) (hits []Hit) {
+	if !s.LongAcks || s.Responses || s.NoJetStream {
+		return nil
+	}
+	for _, g := range s.server {
+		t := g.Pattern.Tokens()
+		if g.Dir != subject.Pub || !begins(g, subject.Ack) && !begins(g, "$JS.FC.") || !subject.IsToken(t[2]) || t[2] == subject.NoDomain ||
+			len(t) > 5 && subject.IsToken(t[4]) {
+			continue
+		}
+		long := "$JS." + t[1] + ".*.*." + t[2] + ".>"
+		granted := slices.ContainsFunc(s.allowed(), func(p subject.Pattern) bool {
+			short := subject.ShortAck(subject.Pattern(strings.Replace(string(p), "$JS.FC.", subject.Ack, 1)))
+			return !short && !subject.Covers(subject.Pattern("$JS."+t[1]+"."+t[2]+".>"), p) && subject.Overlaps(p, subject.Pattern(long))
+		})
+		hits = append(hits, when(!granted, Hit{Grant: g,
+			Says: "the server has js_ack_fc_v2, so acknowledgements and flow control go to $JS." + t[1] + ".<domain>.<hash>." + t[2] + ".… and are refused"})...)
+	}
+	return hits
+}
+
+func withoutJetStream(s *Set) []Hit {
+	for _, g := range s.server {
+		if s.NoJetStream && g.Dir == subject.Pub && (begins(g, "$JS.") || begins(g, "$KV.") || begins(g, "$O.")) {
+			return []Hit{{Grant: g, Says: "its account has no JetStream, so its JetStream grants do nothing and were not judged"}}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,110 @@
+package checks
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+var wildcardChecks = []*Check{{
+	Code: "A005", Severity: Error, Title: "a subscribe allow that ends in * admits deeper subjects", Cite: fact("p1"), Set: finalStars,
+	Why: "The server matches the text of a subscription against the allow list, so a final `*` also matches the token `>`, and all " +
+		"deeper subjects are delivered. A closing deny, which is the entry with `.>` appended, prevents that. The check also reports a " +
+		"closing deny that blocks what another entry grants.",
+	Fix: "list the last tokens, write > if all depths are meant, or add the deny <entry>.> if no other entry needs those subjects",
+	Limits: "A closing deny can also block messages pulled from JetStream. The audit sees that only if their subjects are subscribe " +
+		"entries too.",
+}, {
+	Code: "A006", Severity: Error, Title: "a key or filter that ends in * admits >", Cite: fact("j1"), Set: filterStars,
+	Why: "A final `*` in the key of a direct get or the filter of a consumer also matches the token `>`. The JetStream API reads that as a " +
+		"wildcard, and returns deeper keys or subjects than the grant names.",
+	Fix: "replace the final * by literal tokens; a deny cannot block the > request alone",
+	Limits: "The audit cannot tell whether deeper keys exist. A final `*` in place of a stream or consumer name is not reported, because " +
+		"`>` matches nothing there.",
+}, {
+	Code: "A007", Severity: Error, Title: "a wildcard is inside a token", Cite: fact("p13"), Set: starsInTokens,
+	Why: "`*` and `>` are wildcards only as whole tokens. Inside a token they are ordinary characters, so the entry does not allow or deny " +
+		"what was meant. Spaces, control characters and invalid UTF-8 are reported too.",
+	Fix:    "make the wildcard a whole token, or list the names; as a deny this entry does not deny what was meant",
+	Limits: "A name that contains `*` on purpose is also reported.",
+}, {
+	Code: "A012", Severity: Error, Title: "the server ignores an entry", Cite: fact("p15"), FilesOnly: true, Set: ignoredEntries,
+	Why:    "The server skips an entry that is no valid subject. Such a deny denies nothing, and a list of only such allows admits nothing.",
+	Fix:    "correct the entry: an ignored deny denies nothing",
+	Limits: "This is how nats-server 2.15 reads entries. Another version may differ.",
+}}
+
+// finalStars ignores deeper subjects that other entries grant anyway.
+func finalStars(s *Set) (hits []Hit) {
+	var granted []subject.Pattern
+	for _, e := range s.Sub.Allow {
+		if _, open := subject.Closing(e); !open && e.Queue == "" {
+			granted = append(granted, e.Pattern)
+		}
+	}
+	for g := range s.Allows(subject.Sub) {
+		closing, open := subject.Closing(g.Entry)
+		if !open || g.Queue == "" && subject.CoveredBy(closing.Pattern, granted) {
+			continue
+		}
+		if witness, ok := s.Reaches(g, closing.Pattern, granted...); ok {
+			hits = append(hits, Hit{Grant: g, Witness: witness, Says: "the final * admits SUB " + string(g.Wide()) + ", which delivers deeper subjects"})
+		} else {
+			hits = append(hits, s.closesTooMuch(g, closing.Pattern)...)
+		}
+	}
+	return hits
+}
+
+// closesTooMuch finds a closing deny that also blocks what another entry allows.
+func (s *Set) closesTooMuch(g subject.Grant, closing subject.Pattern) []Hit {
+	for _, deny := range s.Sub.Deny {
+		if !subject.Overlaps(deny.Pattern, closing) {
+			continue
+		}
+		for _, other := range s.Sub.Allow {
+			both, ok := subject.Intersect(other.Pattern, deny.Pattern)
+			sameQueue := deny.Queue == "" || other.Queue != "" && subject.Overlaps(subject.Pattern(deny.Queue), subject.Pattern(other.Queue))
+			if ok && sameQueue && other != g.Entry && subject.Overlaps(both, closing) {
+				return []Hit{{Grant: g, Witness: both.Witness(), Says: fmt.Sprintf("its closing deny %s also withholds what the entry %s grants", deny, other)}}
+			}
+		}
+	}
+	return nil
+}
+
+// filterStars checks only keys and filters. As a stream or consumer name, ">" matches nothing.
+func filterStars(s *Set) (hits []Hit) {
+	for g := range s.Allows(subject.Pub) {
+		if s.NoJetStream || s.inOwnDomain(g) || !strings.HasSuffix(string(g.Pattern), ".*") {
+			continue
+		}
+		r, _ := parseRequest(g)
+		if witness, ok := s.ReachesAny(g, r.below("DIRECT.GET.*.>"), r.below("CONSUMER.CREATE.*.*.>")); ok {
+			hits = append(hits, Hit{Grant: g, Witness: endInFullWildcard(witness), Says: "the final * also admits the token >, and so every deeper key or subject"})
+		}
+	}
+	return hits
+}
+
+// endInFullWildcard replaces the last token by ">".
+func endInFullWildcard(witness string) string {
+	return witness[:strings.LastIndexByte(witness, '.')] + ".>"
+}
+
+func starsInTokens(s *Set) (hits []Hit) {
+	for g := range s.Written() {
+		if _, err := subject.ParseStrict(string(g.Pattern)); err != nil {
+			hits = append(hits, Hit{Grant: g, Says: g.Dir.Verb() + " entry: " + err.Error()})
+		}
+	}
+	return hits
+}
+
+func ignoredEntries(s *Set) (hits []Hit) {
+	for _, why := range s.Ignored {
+		hits = append(hits, Hit{Says: why})
+	}
+	return hits
+}

@@ -1,0 +1,164 @@
+// Package checks has the generic checks of the audit, which run with or without a contract. Each check_*.go file has one group of checks,
+// with all text of their findings and pages.
+//
+// To add a check, add an entry with a new code to a group, add an example to testdata/examples, and run go generate to write its page. To
+// reword a finding, see [Hit.Was].
+package checks
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+//go:generate go test . -count=1 -run ^TestPages$ -update
+
+// Severities.
+const (
+	Error   = "error"
+	Warning = "warning"
+	Note    = "note"
+)
+
+// Check is one generic check.
+type Check struct {
+	Code, Severity, Title string
+	Why                   string // what the server does, and why that matters
+	Fix                   string // what to do about a finding
+	Limits                string // the cases that the check cannot detect
+	Cite                  string // the measured fact or source that justifies the check
+
+	Brief     string // short text, used when the finding is listed as a consequence of another
+	Under     string // code of the same user's finding under which a finding without an entry is listed
+	Door      bool   // a client can log in without a secret; such findings are reported first
+	Shown     bool   // notes of this check are shown without --notes
+	Power     bool   // an error under a contract, unless a residual accepts it
+	FilesOnly bool   // a Set check that never fires on a compiled contract
+
+	// The function that runs the check. Most checks set exactly one.
+	Set      func(*Set) []Hit // runs once for all users with the same permissions
+	User     func(*Context, *inventory.User) []Hit
+	Account  func(*Context, *inventory.Account) []Hit
+	Operator func(*Context, *inventory.Operator) []Hit
+	Server   func(*Context, *inventory.Server) []Hit
+	Estate   func(*Context) []Hit
+	Samples  func(*Context, []*grantee.Holder) []Hit // runs in the audit of a contract itself
+}
+
+// Hit is one result of a check. It becomes one finding.
+type Hit struct {
+	Says string
+	// Was identifies a hit without a grant in baselines and SARIF fingerprints. It defaults to Says. When you reword a released message of
+	// such a hit, put the old text here.
+	Was      string
+	Grant    subject.Grant // zero if the hit is not about an entry
+	Witness  string        // an example subject that shows the problem
+	Ended    bool          // the credential has expired or is revoked
+	LocksOut bool          // the server now refuses every login of the user, for a reason other than Ended
+	OffHours bool          // LocksOut is true only because it is outside the user's login hours
+	Headline string        // first sentence of the report; set for a Door check or a server that was not judged
+
+	// If these fields are empty, they are taken from the check and from the thing that was checked.
+	Code, Severity, Fix, Cite, Brief string
+	Subject                          string
+	At                               problem.Pos
+	Rows                             []string
+
+	Residuals  []string       // ids of the residuals, for A100
+	DeclaredBy string         // the residual that lowers the hit to a note
+	Writes     *deputy.Writes // hits with this field are merged per user and code
+}
+
+// Context has what checks need in addition to the thing that they check.
+type Context struct {
+	Estate      *inventory.Estate
+	Contract    *grantee.Contract // nil without a contract
+	Dropped     bool              // the default contract was dropped, because no input belongs to it
+	OneFile     bool              // the input is a single file by design, as in audit.Bytes
+	Now         time.Time         // zero turns off the checks that need a clock
+	ControlLine int               // the servers' max_control_line, from the caller; 0 if not given
+}
+
+// All lists the checks, sorted by code. A code is never reused.
+var All = slices.SortedFunc(slices.Values(slices.Concat(
+	allowAllChecks, inboxChecks, wildcardChecks, jetStreamChecks, bucketChecks, systemChecks, uselessGrantChecks, deputyChecks, contractChecks,
+	userJWTChecks, scopedChecks, signerChecks, accountChecks, sharingChecks, unjudgedChecks, waiverChecks,
+	confLoginChecks, confSecretChecks, confServerChecks, confSettingChecks,
+)), func(a, b *Check) int { return strings.Compare(a.Code, b.Code) })
+
+var noCheck = &Check{}
+
+// Lookup returns the check with a code, or an empty check.
+func Lookup(code string) *Check {
+	if i, ok := slices.BinarySearchFunc(All, code, func(c *Check, code string) int { return strings.Compare(c.Code, code) }); ok {
+		return All[i]
+	}
+	return noCheck
+}
+
+// Complete sets the hit's code, and fills its empty fields from the check.
+func (c *Check) Complete(h Hit) Hit {
+	h.Code, h.Severity, h.Fix, h.Cite = c.Code, cmp.Or(h.Severity, c.Severity), cmp.Or(h.Fix, c.Fix), cmp.Or(h.Cite, c.Cite)
+	h.Brief = cmp.Or(h.Brief, c.Brief)
+	return h
+}
+
+// Run runs the checks that apply to on: a user, account, operator, server or estate of the inventory, or the samples of a contract.
+func (ctx *Context) Run(on any) (hits []Hit) {
+	for _, c := range All {
+		found := slices.Concat(call(c.User, ctx, on), call(c.Account, ctx, on), call(c.Operator, ctx, on), call(c.Server, ctx, on),
+			call(c.Samples, ctx, on))
+		if _, whole := on.(*inventory.Estate); whole && c.Estate != nil {
+			found = c.Estate(ctx)
+		}
+		for _, h := range found {
+			hits = append(hits, c.Complete(h))
+		}
+	}
+	return hits
+}
+
+func call[T any](check func(*Context, T) []Hit, ctx *Context, on any) []Hit {
+	if thing, ok := on.(T); ok && check != nil {
+		return check(ctx, thing)
+	}
+	return nil
+}
+
+// PagesURL is where the files of the project are published.
+const PagesURL = "https://github.com/cotalctl/cotalctl/blob/main/"
+
+// page links to a page of the manual, and to a heading of it if the name has one after "#".
+func page(name string) string {
+	name, anchor, _ := strings.Cut(name, "#")
+	return strings.TrimSuffix(PagesURL+"docs/"+name+".md#"+anchor, "#")
+}
+
+// fact links to a measured fact about nats-server.
+func fact(anchor string) string { return page("broker-facts#" + anchor) }
+
+// confFact links to a section of the page on configurations.
+func confFact(anchor string) string { return page("audit-configurations#" + anchor) }
+
+// when returns the hit if the condition holds.
+func when(condition bool, h Hit) []Hit {
+	if !condition {
+		return nil
+	}
+	return []Hit{h}
+}
+
+func clock(unix int64) string { return time.Unix(unix, 0).UTC().Format(time.RFC3339) }
+
+// past and future compare a time of a JWT with the clock. Without a clock, or for the time 0, both are false.
+func (ctx *Context) past(unix int64) bool {
+	return !ctx.Now.IsZero() && unix != 0 && unix <= ctx.Now.Unix()
+}
+func (ctx *Context) future(unix int64) bool { return !ctx.Now.IsZero() && unix > ctx.Now.Unix() }

@@ -1,0 +1,179 @@
+package checks_test
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/nats-io/nkeys"
+	"github.com/rogpeppe/go-internal/txtar"
+	"gopkg.in/yaml.v3"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+var exampleClock = time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
+
+// readExample reads testdata/examples/CODE.txtar. Its comment is Markdown for the notes of the page. Its files are below bad/ and good/,
+// or at the top if both sides have them:
+//
+//	operator.yaml, account.yaml, user.yaml, activation.yaml   claims, which are signed
+//	rows.yaml, resources.yaml, contract.yaml                  completed by testdata/example-contract.txtar
+//	nats.conf, baseline.json                                  as they are
+//	flags                                                     --control-line N
+//
+// <account> and the other names in signExample stand for public keys, and <account.jwt> for the signed account.yaml.
+func readExample(t *testing.T, code string) *txtar.Archive {
+	t.Helper()
+	a, err := txtar.ParseFile("testdata/examples/" + code + ".txtar")
+	Must(t, err)
+	return a
+}
+
+func TestExamples(t *testing.T) {
+	t.Parallel()
+	if files, _ := filepath.Glob("testdata/examples/*"); len(files) != len(checks.All) {
+		t.Errorf("got %d examples for %d checks", len(files), len(checks.All))
+	}
+	for _, c := range checks.All {
+		t.Run(c.Code, func(t *testing.T) {
+			a := readExample(t, c.Code)
+			if bad := auditExample(t, a, "bad/"); len(Messages(bad, c.Code)) == 0 {
+				t.Errorf("bad: got only %v", Codes(bad))
+			}
+			for _, f := range auditExample(t, a, "good/").Findings {
+				unjudged := f.Severity == audit.Error && slices.Contains([]string{checks.Unjudged, "A068", "A096"}, f.Code)
+				if f.Code == c.Code || unjudged || f.Code == "A038" || f.Code == "A055" { // A055: a misspelt claim
+					t.Errorf("good: got %s: %s", f.Code, f.Message)
+				}
+			}
+		})
+	}
+}
+
+// auditExample audits the files of one side, or its contract if it has no others.
+func auditExample(t *testing.T, a *txtar.Archive, side string) *audit.Report {
+	files := map[string]string{}
+	for _, f := range a.Files {
+		if dir, name := path.Split(f.Name); dir == "" || dir == side {
+			files[name] = string(f.Data)
+		}
+	}
+	cfg := audit.Config{Now: exampleClock, Contract: exampleContract(t, files)}
+	if flags := takeFile(files, "flags"); flags != "" {
+		_, err := fmt.Sscanf(flags, "--control-line %d", &cfg.ControlLine)
+		Must(t, err)
+	}
+	if len(files) == 0 {
+		return JudgedContract(t, cfg)
+	}
+	signExample(t, files)
+	dir, baseline := t.TempDir(), takeFile(files, "baseline.json")
+	r := JudgedFiles(t, cfg, dir, files)
+	if side == "good/" && r.Checked.Files < len(files) {
+		t.Errorf("good: judged %d of %d files", r.Checked.Files, len(files))
+	}
+	if file := filepath.Join(dir, "baseline.json"); baseline != "" {
+		WriteFile(t, file, []byte(baseline))
+		b, err := audit.ReadBaseline(file)
+		Must(t, err)
+		r.Known(b)
+	}
+	return r
+}
+
+func takeFile(files map[string]string, name string) string {
+	defer delete(files, name)
+	return files[name]
+}
+
+// exampleContract removes the parts of a contract from the files and loads them. It returns nil if there are no rows.
+func exampleContract(t *testing.T, files map[string]string) *contract.Contract {
+	if files["rows.yaml"] == "" {
+		return nil
+	}
+	base, err := txtar.ParseFile("testdata/example-contract.txtar")
+	Must(t, err)
+	fsys := fstest.MapFS{}
+	for _, f := range append(base.Files, txtar.File{Name: "rows.yaml"}) {
+		own := takeFile(files, f.Name)
+		if own == "" || f.Name == "contract.yaml" {
+			own = string(f.Data) + own
+		}
+		fsys["app/"+f.Name] = &fstest.MapFile{Data: []byte(own)}
+	}
+	c, err := matrix.Load(fsys, "app")
+	Must(t, err)
+	return c
+}
+
+// signExample replaces the files of claims by JWTs, and fills in the placeholders.
+func signExample(t *testing.T, files map[string]string) {
+	fill := func(name, value string) {
+		for file, text := range files {
+			files[file] = strings.ReplaceAll(text, "<"+name+">", value)
+		}
+	}
+	public, pairs := map[string]string{}, map[any]nkeys.KeyPair{}
+	for name, create := range map[string]func() (nkeys.KeyPair, error){
+		"operator": nkeys.CreateOperator, "operator-signer": nkeys.CreateOperator, "user": nkeys.CreateUser,
+		"account": nkeys.CreateAccount, "signer": nkeys.CreateAccount, "other": nkeys.CreateAccount,
+	} {
+		key := NewKey(t, create)
+		public[name] = PublicKey(t, key)
+		pairs[public[name]] = key
+		fill(name, public[name])
+	}
+	encode := base64.RawURLEncoding.EncodeToString
+	for _, j := range []struct{ kind, sub, iss string }{
+		{"operator", "operator", "operator"}, {"account", "account", "operator"}, {"user", "user", "account"}, {"activation", "other", "account"},
+	} {
+		if text := takeFile(files, j.kind+".yaml"); text != "" {
+			claims := exampleClaims(t, text, j.kind, public[j.sub], public[j.iss])
+			body, err := json.Marshal(claims)
+			Must(t, err)
+			token := encode([]byte(`{"typ":"JWT","alg":"ed25519-nkey"}`)) + "." + encode(body)
+			sig, err := pairs[claims["iss"]].Sign([]byte(token))
+			Must(t, err)
+			files[j.kind+".jwt"] = token + "." + encode(sig)
+			fill(j.kind+".jwt", files[j.kind+".jwt"])
+		}
+	}
+}
+
+// exampleClaims reads YAML that has the standard claims and those of the "nats" object side by side.
+func exampleClaims(t *testing.T, text, kind, sub, iss string) map[string]any {
+	nats := map[string]any{"type": kind, "version": 2}
+	Must(t, yaml.Unmarshal([]byte(text), &nats))
+	datesToUnix(nats)
+	claims := map[string]any{"sub": sub, "iss": iss, "iat": exampleClock.AddDate(0, 0, -7).Unix(), "nats": nats}
+	for _, key := range []string{"name", "iss", "iat", "nbf", "exp"} {
+		if value, ok := nats[key]; ok {
+			claims[key] = value
+			delete(nats, key)
+		}
+	}
+	return claims
+}
+
+func datesToUnix(m map[string]any) {
+	for key, value := range m {
+		switch v := value.(type) {
+		case time.Time:
+			m[key] = v.Unix()
+		case map[string]any:
+			datesToUnix(v)
+		}
+	}
+}

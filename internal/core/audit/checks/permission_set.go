@@ -1,0 +1,129 @@
+package checks
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Set is the permission set being checked, with its allow entries classified.
+type Set struct {
+	*grantee.Holder
+	raw      []Hit           // grants that cover a whole tree of server subjects; only A004 reports them
+	narrow   []subject.Grant // all other grants
+	server   []subject.Grant // the narrow grants that may reach a server subject or an inbox
+	requests []request       // the server grants that reach the JetStream API
+}
+
+// RunSet runs all checks that have a Set function on the permissions of a holder.
+func RunSet(h *grantee.Holder) (hits []Hit) {
+	s := newSet(h)
+	for _, c := range All {
+		if c.Set == nil || h.Unknown {
+			continue
+		}
+		for _, hit := range c.Set(s) {
+			if hit.Severity == "" && c.Power && h.Concerns(hit.Grant) {
+				hit.Severity = Error
+			}
+			hits = append(hits, s.accepted(c.Complete(hit)))
+		}
+	}
+	if h.Contract.IsPolicy() {
+		return s.inPolicyTerms(hits)
+	}
+	return hits
+}
+
+func newSet(h *grantee.Holder) *Set {
+	s := &Set{Holder: h}
+	for g := range h.Allows(subject.Pub, subject.Sub) {
+		if strings.IndexByte("$*>_", g.Pattern[0]) >= 0 && !s.inOwnDomain(g) {
+			if witness, what := s.rawAuthority(g); what != "" {
+				s.raw = append(s.raw, Hit{Grant: g, Witness: witness, Says: what})
+				continue
+			}
+			s.server = append(s.server, g)
+			if r, ok := parseRequest(g); ok && g.Dir == subject.Pub && !h.NoJetStream && !r.misshapen() {
+				s.requests = append(s.requests, r)
+			}
+		}
+		s.narrow = append(s.narrow, g)
+	}
+	return s
+}
+
+// accepted lowers a hit to a note if a residual of one of its rows covers its code.
+func (s *Set) accepted(hit Hit) Hit {
+	if hit.Rows == nil {
+		hit.Rows = s.Rows[hit.Grant]
+	}
+	for _, row := range hit.Rows {
+		for r := range s.Contract.ResidualsOf(row) {
+			if slices.Contains(r.Covers, hit.Code) {
+				hit.Severity, hit.DeclaredBy = Note, r.ID
+				hit.Says += fmt.Sprintf("; declared by residual %s of row %s", r.ID, row)
+				return hit
+			}
+		}
+	}
+	return hit
+}
+
+// target is a pattern that a check looks for, with the message for a grant that reaches it.
+type target struct {
+	dir    subject.Dir
+	family string // {} stands for a token that no entry names
+	says   string
+}
+
+// reaching returns one hit per grant, for the first target that the grant reaches.
+func (s *Set) reaching(grants []subject.Grant, targets ...target) (hits []Hit) {
+	for _, g := range grants {
+		for _, t := range targets {
+			if t.dir != g.Dir {
+				continue
+			}
+			if witness, ok := s.Reaches(g, s.family(t.family)); ok {
+				hits = append(hits, Hit{Grant: g, Witness: witness, Says: t.says})
+				break
+			}
+		}
+	}
+	return hits
+}
+
+// family replaces each {} by a token that no entry names.
+func (s *Set) family(text string) subject.Pattern {
+	return subject.Pattern(strings.ReplaceAll(text, "{}", s.Fresh()))
+}
+
+// publishes reports whether the set may publish some subject of the families.
+func (s *Set) publishes(families ...string) bool {
+	return slices.ContainsFunc(families, func(f string) bool { _, ok := s.MaySome(subject.Pub, subject.Pattern(f)); return ok })
+}
+
+// allowed lists the patterns of the publish allow list.
+func (s *Set) allowed() (patterns []subject.Pattern) {
+	for g := range s.Allows(subject.Pub) {
+		patterns = append(patterns, g.Pattern)
+	}
+	return patterns
+}
+
+// filterGrants returns the grants for which keep is true.
+func filterGrants(grants []subject.Grant, keep func(subject.Grant) bool) (kept []subject.Grant) {
+	for _, g := range grants {
+		if keep(g) {
+			kept = append(kept, g)
+		}
+	}
+	return kept
+}
+
+func notEverything(g subject.Grant) bool { return g.Pattern != ">" }
+
+func begins(g subject.Grant, prefix string) bool { return strings.HasPrefix(string(g.Pattern), prefix) }

@@ -1,0 +1,83 @@
+package deputy
+
+import (
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Read is a way to get messages out of a stream through the JetStream API.
+type Read struct {
+	How      string          // a description, such as "get messages"
+	Filter   subject.Pattern // the stored subjects that can be read this way
+	Usual    bool            // ordinary client calls read this way
+	Consumer string          // the consumer of a pull: a name or a wildcard. That consumer's own filter applies too.
+}
+
+// readRequests lists the API requests that read messages. The stream name goes between verb and tail. A final ">" is a filter.
+var readRequests = []struct{ verb, tail, how string }{
+	{"CONSUMER.CREATE.", "", "create a consumer"},
+	{"CONSUMER.CREATE.", ".*", "create a consumer"},
+	{"CONSUMER.DURABLE.CREATE.", ".*", "create a consumer"},
+	{"STREAM.MSG.GET.", "", "get messages"},
+	{"DIRECT.GET.", "", "get messages"},
+	{"STREAM.SNAPSHOT.", "", "take a snapshot"},
+	{"CONSUMER.CREATE.", ".*.>", "create a consumer"},
+	{"DIRECT.GET.", ".>", "get messages"},
+	{pullVerb, ".*", "pull from a consumer"},
+}
+
+const pullVerb = "CONSUMER.MSG.NEXT."
+
+// Reader finds the ways to read one stream.
+type Reader struct {
+	Requests []subject.Pattern // one pattern per element of readRequests
+}
+
+// NewReader takes the prefix of the API, such as "$JS.API.", and the name of a stream or "*".
+func NewReader(api, stream string) (r Reader) {
+	for _, request := range readRequests {
+		r.Requests = append(r.Requests, subject.Pattern(api+request.verb+stream+request.tail))
+	}
+	return r
+}
+
+// Reads lists the ways in which one publish grant can read the stream.
+func (r Reader) Reads(may *subject.Permissions, g subject.Grant) (reads []Read) {
+	for i, requests := range r.Requests {
+		if _, ok := may.Reaches(g, requests); !ok {
+			continue
+		}
+		granted, _ := subject.Intersect(g.Pattern, requests)
+		last := strings.Join(granted.Tokens()[requests.NumTokens()-1:], ".")
+		switch kind := readRequests[i]; {
+		case kind.verb == pullVerb:
+			reads = append(reads, Read{kind.how, ">", true, last})
+		case strings.HasSuffix(kind.tail, ">"):
+			// The server matches the request as text, so a grant that ends in "*" also admits the filter that ends in ">".
+			filter := subject.Pattern(last)
+			reads = append(reads, Read{kind.how, filter, true, ""}, Read{kind.how, subject.Widen(filter), false, ""})
+		default:
+			reads = append(reads, Read{kind.how, ">", true, ""})
+		}
+	}
+	return reads
+}
+
+// Streams returns the streams that a publish grant can read. r must be a Reader for "*". In the result, "*" means any stream that no deny
+// names.
+func (r Reader) Streams(may *subject.Permissions, g subject.Grant) (names []string) {
+	for i, requests := range r.Requests {
+		if _, ok := may.Reaches(g, requests); ok {
+			granted, _ := subject.Intersect(g.Pattern, requests)
+			names = Union(names, granted.Tokens()[requests.NumTokens()-1-strings.Count(readRequests[i].tail, ".")])
+		}
+	}
+	return names
+}
+
+// Configuring returns the requests that configure a stream. Their body can make it capture any subject or copy any other stream.
+func Configuring(api string) []subject.Pattern {
+	prefix := subject.Pattern(api)
+	return []subject.Pattern{prefix + "STREAM.CREATE.*", prefix + "STREAM.UPDATE.*", prefix + "STREAM.RESTORE.*"}
+}

@@ -1,0 +1,262 @@
+package deputy
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Store is a stream or bucket of a contract, in one space.
+type Store struct {
+	*contract.Resource
+	Stream, Account string
+	Captures        []subject.Pattern
+}
+
+// On reports whether a setting of the stream is true, or above zero.
+func (s *Store) On(key string) bool {
+	n, _ := s.Config[key].(int64)
+	return s.Config[key] == true || n > 0
+}
+
+// Keeps reports whether the store refuses a second message on a subject, so that existing messages survive.
+func (s *Store) Keeps() bool {
+	return s.Config["max_msgs_per_subject"] == int64(1) && s.Config["discard"] == "new" && s.On("discard_new_per_subject")
+}
+
+// Route is a way from an account into a store: the store's own subjects, or those that a share carries from another account.
+type Route struct {
+	*Store
+	Via     []subject.Pattern
+	Witness string // in a [Reach]: one subject that gets stored
+	acksIn  string // the account in which the store acknowledges
+}
+
+// Stores has the stores of one space.
+type Stores struct {
+	All      []*Store // sorted by id
+	Shares   []Share
+	byStream map[string]*Store
+	routes   map[string][]Route // keyed by account
+	reaches  map[reachKey]*Reach
+
+	byCapture subject.Index             // gives positions in All
+	byVia     map[string]*subject.Index // positions in routes, keyed by account
+}
+
+// NewStores resolves the resources and shares of a contract in the space of a scope.
+func NewStores(c *contract.Contract, t *contract.Topology, scope *compile.Scope) (*Stores, error) {
+	all := &Stores{byStream: map[string]*Store{}, routes: map[string][]Route{}, reaches: map[reachKey]*Reach{}}
+	for _, r := range sorted.Values(c.Resources) {
+		stream, captures, err := scope.Captured(r.ID)
+		if err != nil {
+			return all, err
+		}
+		s := &Store{r, stream, scope.Account(r.ID), captures}
+		all.All, all.byStream[stream] = append(all.All, s), s
+		all.routes[s.Account] = append(all.routes[s.Account], Route{Store: s, Via: captures, acksIn: s.Account})
+	}
+	var err error
+	all.Shares, err = resolveShares(c, t, scope)
+	for _, share := range all.Shares {
+		all.carry(share)
+	}
+	all.index()
+	return all, err
+}
+
+func (all *Stores) index() {
+	for i, s := range all.All {
+		for _, p := range s.Captures {
+			all.byCapture.Add(p, i)
+		}
+	}
+	all.byVia = map[string]*subject.Index{}
+	for account, routes := range all.routes {
+		all.byVia[account] = &subject.Index{}
+		for i, route := range routes {
+			for _, p := range route.Via {
+				all.byVia[account].Add(p, i)
+			}
+		}
+	}
+}
+
+// Near returns the stores that capture some subject of the patterns, in the order of All.
+func (all *Stores) Near(patterns ...subject.Pattern) (stores []*Store) {
+	var found []int
+	for _, p := range patterns {
+		found = append(found, all.byCapture.Overlapping(p)...)
+	}
+	slices.Sort(found)
+	for _, i := range slices.Compact(found) {
+		stores = append(stores, all.All[i])
+	}
+	return stores
+}
+
+// Share is a subject that one account of a space exports to another.
+type Share struct {
+	Subject  subject.Pattern
+	Service  bool
+	From, To string
+}
+
+func resolveShares(c *contract.Contract, t *contract.Topology, scope *compile.Scope) (shares []Share, err error) {
+	for _, row := range c.Rows {
+		if row.Op.Kind != contract.OpShare || !row.In(t.Name) {
+			continue
+		}
+		text, err := scope.Text(row.Op.Subject)
+		if err != nil {
+			return nil, &problem.Problem{Pos: row.Pos, Row: row.ID, What: err.Error()}
+		}
+		for _, name := range row.Op.To {
+			if from, to := t.Account(row.ID, row.Op.From), t.Account(row.ID, name); from != to {
+				shares = append(shares, Share{subject.Pattern(text), row.Op.Type == "service", from, to})
+			}
+		}
+	}
+	return shares, nil
+}
+
+// carry adds the routes of a share. A stream export carries messages to the importer, and a service export to the exporter. In both cases
+// the acknowledgement arrives in the importer's account.
+func (all *Stores) carry(share Share) {
+	from, into := share.From, share.To
+	if share.Service {
+		from, into = into, from
+	}
+	for _, s := range all.All {
+		route := Route{Store: s, acksIn: share.To}
+		for _, p := range s.Captures {
+			if both, ok := subject.Intersect(p, share.Subject); ok && s.Account == into {
+				route.Via = append(route.Via, both)
+			}
+		}
+		if len(route.Via) > 0 {
+			all.routes[from] = append(all.routes[from], route)
+		}
+	}
+}
+
+// Touched returns the stores that a publish grant affects: those that capture its subjects, or that its API request names. A wildcard as
+// the stream name affects all stores.
+func (all *Stores) Touched(may *subject.Permissions, g subject.Grant) (touched []*Store) {
+	if !strings.HasPrefix(string(g.Pattern), "$JS.") {
+		for _, s := range all.Near(g.Wide()) {
+			if _, ok := may.ReachesAny(g, s.Captures...); ok {
+				touched = append(touched, s)
+			}
+		}
+		return touched
+	}
+	for _, token := range g.Pattern.Tokens() {
+		if s := all.byStream[token]; s != nil {
+			touched = append(touched, s)
+		}
+	}
+	if touched == nil && streamOpen(g.Pattern) {
+		return all.All
+	}
+	return touched
+}
+
+// Reach has the subjects on which the server can be made to publish, and the stores that capture them.
+type Reach struct {
+	Targets, Except []subject.Pattern
+
+	routes    []Route        // the account's routes; shared between reaches
+	witnesses map[int]string // overrides Route.Witness by route index; "" disables the route
+	summary   string
+}
+
+// Routes yields the ways into stores.
+func (r *Reach) Routes(yield func(Route) bool) {
+	for i, route := range r.routes {
+		if witness, ok := r.witnesses[i]; ok {
+			route.Witness = witness
+		}
+		if route.Witness != "" && !yield(route) {
+			return
+		}
+	}
+}
+
+// Witness returns a subject that gets stored, or "".
+func (r *Reach) Witness() string {
+	for route := range r.Routes {
+		return route.Witness
+	}
+	return ""
+}
+
+// Summary names the first stores and counts the others.
+func (r *Reach) Summary() string {
+	if r.summary == "" {
+		ids := make([]string, 0, len(r.routes))
+		for route := range r.Routes {
+			ids = append(ids, route.ID)
+		}
+		slices.Sort(ids)
+		r.summary = textfmt.Some(slices.Compact(ids), 6)
+	}
+	return r.summary
+}
+
+// reachKey identifies a Reach. It covers all subjects of the account, minus the subjects of not if that is set, or just the subjects of
+// only if that is set.
+type reachKey struct {
+	account   string
+	not, only *Store
+}
+
+// reserved lists the subjects that the server refuses as a reply or delivery subject (nats-server 2.15.3 isReservedReply,
+// isReservedDestination).
+var reserved = []subject.Pattern{"$JS.>", "_R_.>", "_GR_.>", "$GR.>"}
+
+func (all *Stores) reach(key reachKey) *Reach {
+	if r := all.reaches[key]; r != nil {
+		return r
+	}
+	r := &Reach{Targets: []subject.Pattern{">"}, Except: reserved}
+	if key.only != nil {
+		r.Targets, r.Except = key.only.Captures, nil
+	}
+	if key.not != nil {
+		r.Except = slices.Concat(reserved, key.not.Captures)
+		r.routes, r.witnesses = all.reach(reachKey{account: key.account}).routes, map[int]string{}
+		for _, p := range key.not.Captures {
+			for _, i := range all.byVia[key.account].Overlapping(p) {
+				r.witnesses[i] = r.routes[i].Outside(r.Except)
+			}
+		}
+	} else {
+		for _, route := range all.routes[key.account] {
+			if key.only == nil || key.only == route.Store {
+				route.Witness = route.Outside(r.Except)
+				r.routes = append(r.routes, route)
+			}
+		}
+	}
+	if all.reaches != nil {
+		all.reaches[key] = r
+	}
+	return r
+}
+
+// Outside returns a subject of the route that none of the patterns matches, or "".
+func (r Route) Outside(patterns []subject.Pattern) string {
+	for _, via := range r.Via {
+		if witness, ok := subject.WitnessOutside(via, patterns); ok {
+			return witness
+		}
+	}
+	return ""
+}

@@ -1,0 +1,88 @@
+package grantee
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// rowsOf indexes the rows that a compiled set names for its entries.
+func rowsOf(set *compile.PermissionSet) map[subject.Grant][]string {
+	rows := make(map[subject.Grant][]string, len(set.Pub.Allow)+len(set.Sub.Allow))
+	for i, list := range [][]compile.Entry{set.Pub.Allow, set.Pub.Deny, set.Sub.Allow, set.Sub.Deny} {
+		for _, e := range list {
+			rows[subject.Grant{Entry: subject.Entry{Pattern: subject.Pattern(e.Pattern), Queue: e.Queue}, Dir: subject.Dirs[i/2], Deny: i%2 == 1}] = e.Rows
+		}
+	}
+	return rows
+}
+
+// Dir converts a direction to the compiler's type.
+func Dir(d subject.Dir) compile.Dir { return compile.Dir(d.String()) }
+
+// WasRead reports whether the holder comes from a file and claims a profile, so that its entries are compared with that profile's rows.
+func (h *Holder) WasRead() bool {
+	return h.Profile != nil && !h.Unknown && (h.Source == JWT || h.Source == SetFile)
+}
+
+// Join sets h.Rows for a holder read from a file, by comparing its entries with its profile. Row names in the file are not trusted.
+func (h *Holder) Join() {
+	if h.Contract != nil && h.Source == SetFile {
+		h.Rows = nil
+	}
+	if !h.WasRead() {
+		return
+	}
+	if expected, err := h.Expected(); err == nil { // A013 reports the error
+		h.Rows = make(map[subject.Grant][]string, h.Len())
+		for g := range h.Written() {
+			h.Rows[g] = expected.Rows(Dir(g.Dir), g.Deny, g.Entry)
+		}
+	}
+}
+
+// Expected returns what the holder's profile compiles to, as far as its parameters are known.
+func (h *Holder) Expected() (_ *compile.OpenSet, err error) {
+	switch {
+	case h.open != nil:
+	case h.Scope != nil:
+		h.open, err = compile.ExactSet(h.Scope, h.Account)
+	case !h.Contract.IsSpace(h.Space):
+		err = errors.New("no space is stated: not compared with what the profile compiles to")
+	default:
+		if h.open, err = h.Contract.Eval.Open(h.Profile, h.Space, h.stated()); err != nil {
+			err = fmt.Errorf("the stated identity does not fit the profile: %w", Problems(err)[0])
+		}
+	}
+	return h.open, err
+}
+
+// stated returns the parameters from the holder's tags, and the nonce from its inbox.
+func (h *Holder) stated() map[string]string {
+	values := map[string]string{}
+	for _, param := range h.Profile.Params {
+		switch value, ok := h.tags[param.Name]; {
+		case param.Type.Kind == contract.TypeList: // one tag is not the whole list
+		case ok:
+			values[param.Name] = value
+		case param.Default == contract.DefaultUserKey && h.Nonce() != "":
+			values[param.Name] = h.Nonce()
+		}
+	}
+	return values
+}
+
+// UntrustedRows lists the rows of all untrusted profiles that give a grant to some holder.
+func (h *Holder) UntrustedRows(g subject.Grant) (rows []string) {
+	for _, name := range h.Contract.Untrusted {
+		if set, err := h.Contract.Eval.Open(h.Contract.Profiles[name], cmp.Or(h.Space, h.Contract.SampleSpace), nil); err == nil {
+			rows = deputy.Union(rows, set.Rows(Dir(g.Dir), false, g.Entry)...)
+		}
+	}
+	return rows
+}

@@ -1,0 +1,40 @@
+package invariants
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+var setting = &Kind{
+	Fix:        "configure the resource as the invariant says, and keep the setting in its protect:",
+	NoSubjects: true,
+	title: func(inv *contract.Invariant) string {
+		return some(inv.On, "") + " has the settings and protects the keys that are listed"
+	},
+	declared: func(c *grantee.Contract, r *Rule) (hits []checks.Hit) {
+		for _, id := range r.On {
+			res := c.Resources[id]
+			if res == nil {
+				continue
+			}
+			report := func(says string) { hits = append(hits, checks.Hit{Subject: res.ID, At: res.Pos, Says: says}) }
+			for _, key := range sorted.Keys(r.Settings) {
+				if got, want := res.Setting(key), r.Settings[key]; got != want {
+					report(fmt.Sprintf("%s is %v, want %v", key, cmp.Or[any](got, "none"), cmp.Or[any](want, "none")))
+				}
+			}
+			for _, key := range r.Protect {
+				if !slices.Contains(res.Protect, key) {
+					report(key + " is not protected: nothing refuses that it is weakened")
+				}
+			}
+		}
+		return hits
+	},
+}

@@ -1,0 +1,88 @@
+package invariants
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// verbHolders reports API verbs that are reserved for other profiles, and rows of the permitted profiles that lack the required why:.
+var verbHolders = &Kind{
+	Fix: "remove the grant, or add the profile to the invariant's by: if it needs the verb",
+	title: func(inv *contract.Invariant) string {
+		return may("hold "+some(inv.AllVerbs(), ""), inv.By) + " on " + some(inv.On, "any stream")
+	},
+	resolve:     func(space *grantee.Space, r *Rule) error { return r.addVerbs(space, 0, r.AllVerbs(), r.On) },
+	alsoHolders: func(r *Rule) bool { return len(r.Why) > 0 },
+	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) {
+		if !r.heldBy(j.Holder) {
+			return j.ifReached(g, f, "holds "+f.verb+", which is for "+only(r.By))
+		}
+		for _, id := range j.Rows[g] {
+			if row := j.Contract.Row[id]; row == nil || !slices.Contains(r.Why, row.Op.Why) {
+				return j.ifReached(g, f, "holds "+f.verb+" by row "+id+", which does not say that it is for "+strings.Join(r.Why, " or "))
+			}
+		}
+		return "", ""
+	},
+}
+
+var verbAliases = map[string]string{"ack": "consumer.ack", "direct-get": "stream.direct-get", "consumer.msg-next": "consumer.next"}
+
+// addVerbs adds the API subjects of the verbs for the resources, or for any stream if there are no resources. It includes the API of a
+// domain, which reaches the same streams from behind a leaf node.
+func (r *Rule) addVerbs(space *grantee.Space, side int, names, resources []string) error {
+	streams := []string{"*"}
+	for i, id := range resources {
+		stream, err := space.Scope.StreamName(id)
+		if err != nil {
+			return err
+		}
+		streams = append(streams[:i], stream)
+	}
+	for _, name := range names {
+		verbs := contract.Verbs(cmp.Or(verbAliases[name], name))
+		if len(verbs) == 0 {
+			return fmt.Errorf("verb is not known, got %q", name)
+		}
+		for _, v := range verbs {
+			like := Family{Dir: subject.Pub, verb: v.Name, side: side}
+			for _, p := range VerbSubjects(v, streams...) {
+				r.add(like, p)
+				if rest, api := strings.CutPrefix(string(p), subject.API); api {
+					r.add(like, subject.Pattern(subject.DomainAPI+rest))
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// VerbSubjects returns the API subjects of a verb for the given streams.
+func VerbSubjects(v contract.Verb, streams ...string) (patterns []subject.Pattern) {
+	api := subject.Pattern(subject.API + v.API)
+	if v.Account {
+		return []subject.Pattern{api, api + ".>"}
+	}
+	for _, name := range streams {
+		stream := subject.Pattern(name)
+		switch on := api + "." + stream; {
+		case v.Name == "consumer.ack":
+			patterns = append(patterns, subject.Ack+stream+".>", subject.LongAck+stream+".>")
+		case v.Name == "consumer.create":
+			patterns = append(patterns, on, on+".>", subject.API+"CONSUMER.DURABLE.CREATE."+stream+".*")
+		case v.Name == "stream.direct-get":
+			patterns = append(patterns, on, on+".>")
+		case v.Name == "consumer.list" || v.Name == "consumer.names" || strings.HasPrefix(v.API, "STREAM."):
+			patterns = append(patterns, on)
+		default:
+			patterns = append(patterns, on+".*")
+		}
+	}
+	return patterns
+}

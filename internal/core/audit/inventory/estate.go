@@ -1,0 +1,160 @@
+// Package inventory reads operators, accounts, users and servers from files, nsc stores and server configurations. Each has its position,
+// and users have the permissions that a server would give them. The package runs no checks and knows no contract.
+//
+// Start at [Read] in read.go. formats.go lists the input formats, and link.go links users to their accounts.
+package inventory
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Estate is everything that was read.
+type Estate struct {
+	Operators []*Operator
+	Accounts  []*Account // one for each different JWT, and for each account of a configuration
+	Users     []*User
+	Servers   []*Server
+
+	Files     map[string]bool  // the files that were read, with their includes
+	Documents int              // number of JWT files, configurations and compiled sets
+	Skipped   []Skipped        // files of a directory in no known format
+	Unread    problem.Problems // files that could not be read
+
+	// The newest JWT of each public key. These maps also contain entries that the lists above omit, such as [Options.Provisioned].
+	OperatorByKey map[string]*Operator
+	AccountByKey  map[string]*Account
+
+	KeyOwner map[string]string // maps a signing key to its account's public key; the lowest wins if several accounts have the key
+
+	signers map[string][]*Operator // indexed by identity key and signing keys; may contain superseded JWTs
+}
+
+// Skipped is a file that was ignored.
+type Skipped struct {
+	File    string
+	JWTType string // set if the file is a JWT, but not of a user, account or operator
+}
+
+// Origin is the name and position of an operator, account, user or server.
+type Origin struct {
+	Name   string      // the name in findings: "alice", "bob (account APP)", "account APP"
+	At     problem.Pos // Line is 0 for a whole file
+	Server *Server     // the server whose configuration defines it, or nil
+
+	// The remaining fields are set only for JWTs.
+	Copies        []string          // other files with the same JWT
+	Misfiled      map[string]string // maps a file in an nsc store to the owner of its folder, if the owner is not the signer
+	UnknownFields []string          // claims that jwt/v2 drops
+}
+
+// Operator is an operator JWT.
+type Operator struct {
+	Origin
+	JWT         *jwt.OperatorClaims
+	Provisioned bool
+}
+
+// Account is an account JWT or an account of a configuration.
+type Account struct {
+	Origin
+	Label    string // the bare name
+	System   bool
+	Users    []*User // the account's users in the input
+	Exports  []Export
+	Imports  []Import
+	Mappings []Mapping
+	// Importers are the accounts of the same configuration that import from this one.
+	Importers []*Account
+	// NoJetStream is set where the file says for certain that JetStream is off for the account.
+	NoJetStream bool
+	// NoLocalJetStream is set if this configuration gives the account no JetStream. A connected server may still provide it.
+	NoLocalJetStream bool
+
+	JWT         *jwt.AccountClaims // nil for an account of a configuration, like the fields below
+	Operator    *Operator          // the operator that signed the account, if known
+	Defaults    *Powers            // default permissions; nil if the account has none
+	SameSecond  []*Account         // other JWTs of the account with the same iat; a server may use any of them
+	Provisioned bool
+}
+
+// ID returns the account's public key if it has a JWT, else its name. Imports and the servers of a cluster identify it that way.
+func (a *Account) ID() string {
+	if a.JWT != nil {
+		return a.JWT.Subject
+	}
+	return a.Label
+}
+
+// Export is a subject that an account offers to others.
+type Export struct {
+	Node       *natsconf.Node // the entry in a server configuration
+	At         problem.Pos    // set only for a configuration
+	Subject    subject.Pattern
+	Kind       jwt.ExportType
+	Public     bool // any account may import it
+	PerAccount bool // account_token_position confines each importer to its own key
+	JWT        *jwt.Export
+
+	Accounts    []string // the accounts that may import it; set only for a configuration
+	ManyReplies bool     // true if the response type is stream or chunked
+}
+
+// Import is a subject that an account takes from another.
+type Import struct {
+	Node           *natsconf.Node  // the entry in a server configuration
+	At             problem.Pos     // set only for a configuration
+	From           string          // the exporter's key, or its name in a configuration
+	Subject, Local subject.Pattern // the subject in the exporting and in the importing account
+	To             string          // Local as written, with references such as $1; may be ""
+	Kind           jwt.ExportType
+	JWT            *jwt.Import
+}
+
+// User is a user JWT, a user of a configuration, or a compiled set.
+type User struct {
+	Origin
+	Label   string    // the bare name
+	Account *Account  // nil if the account is not in the input
+	Servers []*Server // the servers in the input that the user can log in to
+	May     *Powers   // nil where the server refuses the user because its template does not expand
+	Types   []string  // allowed connection types; empty allows all
+
+	Login  Login                         // set only for a user of a configuration
+	Places map[subject.Grant]problem.Pos // position of each entry, for a user of a configuration
+
+	JWT         *jwt.UserClaims           // the claims without their permissions, which are in May
+	Size        int                       // length of the encoded JWT
+	Tags        map[string]string         // the JWT's name:value tags
+	DoubledTags []string                  // names of tags with two different values; Tags omits them
+	Limits      *jwt.UserPermissionLimits // effective limits: the user's own, or those of its scoped key
+	Scope       *jwt.UserScope            // scope of the user's signing key, or nil
+	Expansion   *Expansion                // result of expanding the scope's template, or nil
+
+	Set   *compile.PermissionSet
+	Reads int // number of reads in a compiled handle; they are not permission entries
+}
+
+// AccountKey is the public key of the account that a user JWT names.
+func (u *User) AccountKey() string { return cmp.Or(u.JWT.IssuerAccount, u.JWT.Issuer) }
+
+// Admits reports whether the user may connect by one of these types.
+func (u *User) Admits(types ...string) bool {
+	return len(u.Types) == 0 || slices.ContainsFunc(u.Types, func(t string) bool { return slices.Contains(types, strings.ToUpper(t)) })
+}
+
+// Pattern parses the subject of an export, import or mapping. An invalid subject is kept as text.
+func Pattern[S ~string](s S) subject.Pattern {
+	if p, err := subject.Parse(string(s)); err == nil {
+		return p
+	}
+	return subject.Pattern(cmp.Or(strings.Join(strings.Fields(string(s)), "_"), "_"))
+}

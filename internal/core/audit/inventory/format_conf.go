@@ -1,0 +1,170 @@
+package inventory
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+)
+
+// confState collects configurations until all files are read, so that an included file is not also listed as a server.
+type confState struct {
+	loaded   []loadedConf
+	includes []string
+}
+
+type loadedConf struct {
+	*natsconf.Config
+	name  string // the server's name in findings
+	named bool
+}
+
+// natsKeys are top-level keys that hardly any other program's configuration has.
+const natsKeys = "authorization|accounts|operator|no_auth_user|system_account|resolver_preload|leafnodes|jetstream|mqtt|" +
+	"max_control_line|max_payload"
+
+var (
+	natsKeyInText = lazy.Regexp(`(?i)(?:^|[\n{;,])[ \t\r]*["']?(?:` + natsKeys + `)["']?[ \t]*[:={ ]`)
+	natsPort      = lazy.Regexp(`(?m)^\s*(?:port|listen)\b.*\b4222["']?\s*$`)
+	natsKey       = lazy.Regexp(`^(?:` + natsKeys + `|cluster|gateway|websocket)$`)
+	commonKey     = lazy.Regexp(`^(?:port|host|listen|debug|trace|log_?file|pid_?file|syslog|server_name|max_connections)$`)
+)
+
+// isConf reports whether a file is worth parsing as a nats-server configuration.
+func isConf(f *file) bool {
+	switch {
+	case bytes.IndexByte(f.text, 0) >= 0:
+		return false
+	case Ext(f.name) == ".conf":
+		return true
+	}
+	return !bytes.HasPrefix(bytes.TrimSpace(f.text), []byte(tokenStart)) && !bytes.Contains(f.text, []byte("-----BEGIN ")) &&
+		utf8.Valid(f.text) && natsKeyInText().Match(f.text) && !isCompiled(f)
+}
+
+func readConf(r *reader, f *file) error {
+	o := natsconf.Options{Env: os.LookupEnv}
+	if f.dir != "" {
+		o.Read = natsconf.ReadFile
+	}
+	c, err := loadConf(o, f)
+	if err == nil {
+		r.confs.loaded = append(r.confs.loaded, loadedConf{c, "server", f.named})
+		r.confs.includes = append(r.confs.includes, c.Includes...)
+	}
+	return err
+}
+
+// loadConf parses a file and decides by its name and its top-level keys whether it is for nats-server.
+func loadConf(o natsconf.Options, f *file) (*natsconf.Config, error) {
+	dotConf := Ext(f.name) == ".conf"
+	expected := dotConf && (f.named || strings.Contains(strings.ToLower(filepath.Base(f.name)), "nats") || natsPort().Match(f.text))
+	c, err := natsconf.Load(o, f.name, f.text)
+	ours := expected || dotConf && natsKeyInText().Match(f.text)
+	if err == nil {
+		var known, foreign, telling, uncommon bool
+		for _, n := range c.Root.Fields() {
+			ok := natsconf.KnownKey(n.Key)
+			known, foreign = known || ok, foreign || !ok && !n.Used
+			telling, uncommon = telling || natsKey().MatchString(n.Name), uncommon || ok && !commonKey().MatchString(n.Name)
+		}
+		fragment := len(c.Root.Fields()) == 1 && c.Root.Get("default_sentinel") != nil // "cotalctl callout provision" writes such a file
+		ours = expected && known || telling && (dotConf || !foreign) || dotConf && uncommon && !foreign && !fragment
+	}
+	switch {
+	case !ours && expected && gluedKey(c) != nil:
+		return nil, gluedKey(c)
+	case !ours:
+		return nil, errors.Join(err, errForeign)
+	case len(f.raw) != len(f.text): // Load reports the byte order mark
+		return natsconf.Load(o, f.name, f.raw)
+	}
+	return c, err
+}
+
+// gluedKey reports a text such as "authorization{users", which the server reads as one unknown key.
+func gluedKey(c *natsconf.Config) error {
+	for _, n := range c.Root.Fields() {
+		if key, _, glued := strings.Cut(n.Key, "{"); glued && natsconf.KnownKey(key) {
+			return &problem.Problem{Pos: n.At, What: "the server reads { as part of the key " + key, Want: "a space before {"}
+		}
+	}
+	return nil
+}
+
+// finishConfs lists the servers with their accounts and users.
+func finishConfs(r *reader) {
+	included := map[string]bool{}
+	for _, path := range r.confs.includes {
+		r.Files[path], included[realPath(path)] = true, true
+	}
+	r.Skipped = slices.DeleteFunc(r.Skipped, func(s Skipped) bool { return len(included) > 0 && included[realPath(s.File)] })
+	for _, c := range r.confs.loaded {
+		if !c.named && included[realPath(c.Root.At.File)] {
+			continue
+		}
+		s := newServer(c.name, c.Config)
+		r.Documents++
+		r.Files[s.At.File] = true
+		r.Servers, r.Accounts = append(r.Servers, s), append(r.Accounts, s.Accounts...)
+		r.Users = append(r.Users, slices.DeleteFunc(slices.Clone(s.Users), func(u *User) bool { return u.May == nil })...)
+		r.readOperators(s)
+		r.readPreloads(s)
+	}
+	for _, s := range r.Servers {
+		if s.Sentinel != nil {
+			r.join(s.Sentinel)
+		}
+	}
+}
+
+func realPath(path string) string {
+	abs, _ := filepath.Abs(path)
+	real, _ := filepath.EvalSymlinks(abs)
+	return cmp.Or(real, abs)
+}
+
+// readOperators indexes the operators that the server trusts. It does not add them to Estate.Operators.
+func (r *reader) readOperators(s *Server) {
+	if key := s.Conf.SystemAccount(); s.OperatorMode && !strings.HasPrefix(key, "$") {
+		s.SystemKey = key
+	}
+	missing := false
+	for _, n := range s.Conf.Root.Get("trusted").Items() {
+		s.TrustedKeys, missing = append(s.TrustedKeys, n.Text()), missing || n.Unset
+	}
+	for _, op := range s.Conf.Operators() {
+		claims, err := jwt.DecodeOperatorClaims(op.JWT)
+		if err != nil {
+			missing = true
+			continue
+		}
+		r.knowOperator(Origin{At: problem.Pos{File: cmp.Or(op.File, s.At.File)}}, claims)
+		s.TrustedKeys = append(append(s.TrustedKeys, claims.Subject), claims.SigningKeys...)
+		s.SystemKey = cmp.Or(s.SystemKey, claims.SystemAccount)
+	}
+	if missing {
+		s.TrustedKeys = nil
+	}
+}
+
+// readPreloads adds the accounts of resolver_preload. It skips invalid entries, which Server.Refusals reports.
+func (r *reader) readPreloads(s *Server) {
+	for _, n := range s.Conf.Root.Get("resolver_preload").Fields() {
+		if claims, err := jwt.DecodeAccountClaims(n.Text()); err == nil {
+			if err := r.addClaims(Origin{At: s.At, Server: s}, n.Text(), claims); err != nil {
+				r.fail(s.At.File, err)
+			}
+		}
+	}
+}

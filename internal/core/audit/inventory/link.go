@@ -1,0 +1,153 @@
+package inventory
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// link links accounts to operators and users to accounts, and computes each user's permissions. It runs after the last file, so the order
+// of files does not matter.
+func (e *Estate) link() {
+	system := e.systemKeys()
+	e.KeyOwner = e.keyOwners()
+	for _, a := range slices.Concat(e.Accounts, sorted.Values(e.AccountByKey)) {
+		if a.JWT == nil {
+			continue
+		}
+		a.Operator, a.System = e.signer(a.JWT), system[a.JWT.Subject]
+		if !unset(a.JWT.DefaultPermissions) {
+			a.Defaults = NewPowers(a.JWT.DefaultPermissions)
+			a.Defaults.System, a.Defaults.SystemKnown, a.Defaults.NoJetStream = a.System, len(system) > 0, a.withoutJetStream(a.Defaults)
+		}
+	}
+	shared := map[[sha256.Size]byte]*Powers{}
+	var key []byte
+	for _, u := range e.Users {
+		if u.JWT != nil {
+			e.join(u)
+		} else if u.Server != nil {
+			u.Servers = []*Server{u.Server}
+		}
+		if u.May == nil {
+			continue
+		}
+		if u.Account != nil {
+			u.Account.Users = append(u.Account.Users, u)
+		}
+		may := u.effectivePowers(system)
+		key = may.AppendKey(key[:0])
+		sum := sha256.Sum256(key)
+		u.May = cmp.Or(shared[sum], may)
+		shared[sum] = u.May
+	}
+}
+
+func (e *Estate) keyOwners() map[string]string {
+	owners := map[string]string{}
+	for _, a := range sorted.Values(e.AccountByKey) {
+		for key := range a.JWT.SigningKeys {
+			owners[key] = cmp.Or(owners[key], a.JWT.Subject)
+		}
+	}
+	return owners
+}
+
+// systemKeys returns the accounts that an operator or server names as its system account. The name SYS is no evidence, because any account
+// may have it.
+func (e *Estate) systemKeys() map[string]bool {
+	keys := map[string]bool{}
+	for _, op := range e.OperatorByKey {
+		keys[op.JWT.SystemAccount] = true
+	}
+	for _, s := range e.Servers {
+		keys[s.SystemKey] = true
+	}
+	delete(keys, "")
+	return keys
+}
+
+// join sets a JWT user's account, servers and permissions. The permissions are those of its scoped key, else its own, else the account's
+// defaults.
+func (e *Estate) join(u *User) {
+	u.Account, u.Limits = e.AccountByKey[u.AccountKey()], &u.JWT.UserPermissionLimits
+	for _, s := range e.Servers {
+		if s.Trusts(u.Account) {
+			u.Servers = append(u.Servers, s)
+		}
+	}
+	perms, signed := u.JWT.Permissions, u.SignedByAccount()
+	if signed {
+		scope, _ := u.Account.JWT.SigningKeys.GetScope(u.JWT.Issuer)
+		u.Scope, _ = scope.(*jwt.UserScope)
+	}
+	if u.Scope != nil && u.JWT.HasEmptyPermissions() {
+		u.Limits = &u.Scope.Template
+		perms, u.Expansion = Expand(u.Scope.Template.Permissions, u.JWT, u.Account.JWT)
+	}
+	if signed && unset(perms) {
+		perms = u.Account.JWT.DefaultPermissions
+	}
+	u.Types = u.Limits.AllowedConnectionTypes
+	if u.Expansion == nil || len(u.Expansion.Refused) == 0 {
+		u.May = NewPowers(perms)
+		u.May.Unknown = !signed && u.JWT.IssuerAccount != "" && u.JWT.HasEmptyPermissions()
+	}
+	u.JWT.Permissions = jwt.Permissions{}
+}
+
+// SignedByAccount reports whether the account of a user JWT is known and has the key that signed it.
+func (u *User) SignedByAccount() bool {
+	return u.Account != nil && (u.JWT.Issuer == u.Account.JWT.Subject || u.Account.JWT.SigningKeys.Contains(u.JWT.Issuer))
+}
+
+func unset(p jwt.Permissions) bool { return p.Pub.Empty() && p.Sub.Empty() && p.Resp == nil }
+
+// effectivePowers returns the user's powers, with the flags that depend on its account, servers and connection types.
+func (u *User) effectivePowers(system map[string]bool) *Powers {
+	may := *u.May
+	if u.JWT != nil {
+		may.System, may.SystemKnown = system[u.AccountKey()], len(system) > 0
+	} else if u.Account != nil {
+		may.System, may.SystemKnown, may.Domain = u.Account.System, u.Server.systemKnown(), u.Server.Domain
+	}
+	may.NoJetStream = u.Account != nil && u.Account.withoutJetStream(&may) || !may.System && u.serversLackJetStream()
+	may.Aliases = u.Account != nil && u.Account.hasAliases()
+	may.MQTTOnly = !u.Admits(jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket, jwt.ConnectionTypeLeafnode, jwt.ConnectionTypeLeafnodeWS,
+		jwt.ConnectionTypeInProcess) && u.Admits(jwt.ConnectionTypeMqtt, jwt.ConnectionTypeMqttWS)
+	may.LongAcks = slices.ContainsFunc(u.Servers, func(s *Server) bool { return s.LongAcks })
+	return &may
+}
+
+// withoutJetStream reports whether a user of the account can reach no JetStream. Even if the account has none, JetStream can answer in the
+// system account, through an import, or in a domain behind a leaf node.
+func (a *Account) withoutJetStream(may *Powers) bool {
+	return a.NoJetStream && !a.System &&
+		!slices.ContainsFunc(a.SameSecond, func(other *Account) bool { return !other.withoutJetStream(may) }) &&
+		!slices.ContainsFunc(a.Imports, func(in Import) bool { return ofJetStream(in.Subject) }) &&
+		!slices.ContainsFunc(may.Pub.Allow, func(e subject.Entry) bool { return subject.Covers(subject.DomainAPI+">", e.Pattern) })
+}
+
+// serversLackJetStream reports whether none of the user's servers configures JetStream. A grant that names JetStream suggests the flag
+// -js, and is judged as if it were set.
+func (u *User) serversLackJetStream() bool {
+	return len(u.Servers) > 0 && !slices.ContainsFunc(u.Servers, func(s *Server) bool { return !s.NoJetStream }) &&
+		!slices.ContainsFunc(slices.Concat(u.May.Pub.Allow, u.May.Sub.Allow), func(e subject.Entry) bool {
+			return e.Pattern != ">" && ofJetStream(e.Pattern)
+		})
+}
+
+func ofJetStream(p subject.Pattern) bool {
+	return slices.ContainsFunc([]subject.Pattern{"$JS.>", "$KV.>", "$O.>", "$JSC.>", "$NRG.>"}, func(root subject.Pattern) bool { return subject.Overlaps(p, root) })
+}
+
+func (a *Account) hasAliases() bool {
+	return slices.ContainsFunc(a.Imports, func(in Import) bool { return in.Subject[0] == '$' && in.Local != in.Subject }) ||
+		slices.ContainsFunc(a.Mappings, func(m Mapping) bool { return strings.HasPrefix(m.To, "$") })
+}

@@ -1,0 +1,242 @@
+package inventory
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+)
+
+// Options configures [Read].
+type Options struct {
+	Stdin io.Reader // read for the path "-"; if nil, "-" is the name of a file
+	// Stream reads "-" and pipes, in place of Stdin. If nil, pipes are refused.
+	Stream func(path string, most int64) ([]byte, error)
+	// Provisioned lists operator and account JWTs of space directories. Users are linked to them, but the estate lists them only if they
+	// are also in the input.
+	Provisioned []string
+	// NoUnknownFields leaves [Origin.UnknownFields] empty, which saves a second pass over each JWT.
+	NoUnknownFields bool
+}
+
+// reader is the state of one Read.
+type reader struct {
+	*Estate
+	visited map[string]bool               // records whether each real path contained any input
+	tokens  map[[sha256.Size]byte]*Origin // the JWTs already added, by hash
+	owners  map[string]string             // maps a folder of an nsc store to the key of its operator or account
+	made    map[string]bool               // the set of Options.Provisioned
+	confs   confState
+
+	noUnknownFields bool
+}
+
+// Read reads files and directories. It reads directories in name order and each real file once, so symlink loops end. A named file must
+// have a known format, and a named directory must contain such a file. Unreadable files are listed in [Estate.Unread]. The error is only
+// for pipes.
+func Read(o Options, paths ...string) (*Estate, error) {
+	r := newReader(o.Provisioned)
+	r.noUnknownFields = o.NoUnknownFields
+	stream := o.Stream
+	if stream == nil {
+		stream = (&source.Files{Stdin: o.Stdin}).Read
+	}
+	for i, path := range paths {
+		name, skipped := o.streamName(path), len(r.Skipped)
+		if name == "" && !r.visit(path, true) {
+			r.Unread = append(r.Unread, nothingIn(path, r.Skipped[skipped:]))
+		}
+		if name != "" && !slices.Contains(paths[:i], path) {
+			data, err := stream(path, MaxFile)
+			if err != nil {
+				return nil, err
+			}
+			r.add(&file{name: name, named: true, raw: data})
+		}
+	}
+	return r.finish(), nil
+}
+
+// ReadBytes reads the content of one file. It opens no other.
+func ReadBytes(name string, data []byte) *Estate {
+	r := newReader(nil)
+	r.add(&file{name: name, named: true, raw: data})
+	return r.finish()
+}
+
+func newReader(provisioned []string) *reader {
+	r := &reader{
+		Estate: &Estate{Files: map[string]bool{}, OperatorByKey: map[string]*Operator{}, AccountByKey: map[string]*Account{},
+			signers: map[string][]*Operator{}},
+		visited: map[string]bool{}, tokens: map[[sha256.Size]byte]*Origin{}, owners: map[string]string{}, made: map[string]bool{},
+	}
+	r.provision(provisioned)
+	return r
+}
+
+func (r *reader) finish() *Estate {
+	for _, format := range formats {
+		if format.finish != nil {
+			format.finish(r)
+		}
+	}
+	r.link()
+	return r.Estate
+}
+
+// streamName returns the name in findings for standard input or a pipe, and "" for any other path.
+func (o *Options) streamName(path string) string {
+	if path == source.StdinPath && (o.Stdin != nil || o.Stream != nil) {
+		return "stdin"
+	}
+	if info, err := os.Stat(path); err == nil && o.Stream != nil && source.Streams(info.Mode()) {
+		return path
+	}
+	return ""
+}
+
+func nothingIn(dir string, skipped []Skipped) *problem.Problem {
+	p := &problem.Problem{What: "nothing to audit in " + dir, Got: fmt.Sprintf("%d other files", len(skipped)),
+		Want: "credentials or compiled sets", Hint: "name a directory that holds .creds files, JWTs, server configurations or compiled sets"}
+	if _, err := os.Stat(filepath.Join(dir, "contract.yaml")); err == nil {
+		p.Hint = "it is a contract: judge it with --contract " + dir + " and no path"
+	} else if len(skipped) > 0 {
+		p.Hint += "; skipped: " + textfmt.Some(SkippedFiles(skipped), 5)
+	}
+	return p
+}
+
+// SkippedFiles returns the names of skipped files, with secrets removed.
+func SkippedFiles(skipped []Skipped) []string {
+	names := make([]string, len(skipped))
+	for i, s := range skipped {
+		names[i] = problem.Redact(s.File)
+	}
+	return names
+}
+
+// visit reads one path. It reports whether the path contained any input, even unreadable input.
+func (r *reader) visit(path string, named bool) bool {
+	real, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return r.fail(path, err)
+	}
+	return r.visitReal(path, real, named)
+}
+
+func (r *reader) visitReal(path, real string, named bool) (held bool) {
+	if held, before := r.visited[real]; before {
+		return held
+	}
+	r.visited[real] = false
+	defer func() { r.visited[real] = held }()
+	info, err := os.Stat(real)
+	switch {
+	case err != nil:
+		return r.fail(path, err)
+	case info.IsDir():
+		return r.directory(path, real)
+	case !info.Mode().IsRegular():
+		return r.skip(path, named, errors.New("is no regular file"))
+	case info.Size() > MaxFile:
+		return r.skip(path, named || Suggestive(path), fmt.Errorf("is too large, got more than %d bytes", MaxFile))
+	}
+	data, err := source.ReadFileUpTo(path, MaxFile)
+	if err != nil {
+		return r.fail(path, err)
+	}
+	return r.add(&file{name: path, dir: filepath.Dir(path), named: named, raw: data})
+}
+
+// Ext returns a file's extension in lower case, so that APP.CREDS counts as a credential.
+func Ext(path string) string { return strings.ToLower(filepath.Ext(path)) }
+
+// Suggestive reports whether a file has the extension of a credential, JWT or configuration.
+func Suggestive(path string) bool {
+	return slices.Contains([]string{".creds", ".jwt", ".conf"}, Ext(path))
+}
+
+func (r *reader) directory(path, real string) (held bool) {
+	entries, err := os.ReadDir(path)
+	if err != nil {
+		return r.fail(path, err)
+	}
+	for _, e := range entries {
+		switch below := filepath.Join(path, e.Name()); {
+		case source.Junk(e.Name()):
+		case e.IsDir() || e.Type().IsRegular():
+			held = r.visitReal(below, filepath.Join(real, e.Name()), false) || held
+		default:
+			held = r.visit(below, false) || held
+		}
+	}
+	return held
+}
+
+func (r *reader) add(f *file) bool {
+	switch err := r.decode(f); {
+	case errors.Is(err, errForeign):
+		if len(f.raw) == 0 {
+			err = errors.New("is empty")
+		}
+		return r.skip(f.name, f.named || Ext(f.name) == ".creds", err)
+	case errors.Is(err, errTooLarge):
+		return r.skip(f.name, f.named || Suggestive(f.name) || isCompiled(f), err)
+	case err != nil:
+		return r.fail(f.name, err)
+	}
+	return true
+}
+
+// isApplyState reports whether a file is in the folder that apply keeps in an nsc store.
+func isApplyState(path string) bool {
+	dir := filepath.Dir(path)
+	if filepath.Base(path) != ".lock" {
+		dir = filepath.Join(dir, "..", "..") // cotalctl/ACCOUNT/POLICY
+	}
+	_, err := os.Stat(filepath.Join(dir, "..", ".nsc"))
+	return err == nil && filepath.Base(dir) == "cotalctl"
+}
+
+// skip records a file as skipped. If the file was expected to be readable, it records an error instead.
+func (r *reader) skip(path string, expected bool, err error) bool {
+	if expected {
+		return r.fail(path, err)
+	}
+	if isApplyState(path) {
+		return false
+	}
+	s := Skipped{File: path}
+	if other, ok := errors.AsType[otherJWT](err); ok {
+		s.JWTType, r.Files[path] = string(other), true
+	}
+	r.Skipped = append(r.Skipped, s)
+	return false
+}
+
+// fail records that a file could not be read.
+func (r *reader) fail(path string, err error) bool {
+	p := problem.Problem{What: err.Error()}
+	if positioned, ok := errors.AsType[*problem.Problem](err); ok {
+		p = *positioned
+	} else if ofPath, ok := errors.AsType[*fs.PathError](err); ok {
+		p.What = "cannot be read: " + ofPath.Err.Error()
+	}
+	if p.Pos.Line > 0 {
+		p.Pos.File = cmp.Or(p.Pos.File, path)
+	} else if p.Pos.File == "" {
+		p.What = path + ": " + strings.TrimPrefix(p.What, path+" ")
+	}
+	r.Unread = append(r.Unread, &p)
+	return true
+}

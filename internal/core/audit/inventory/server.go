@@ -1,0 +1,136 @@
+package inventory
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+)
+
+// Server is a nats-server configuration.
+type Server struct {
+	Origin                // Name is "server", and Origin.Server is the server itself
+	Accounts  []*Account  // the accounts that the configuration defines; also in Estate.Accounts
+	Users     []*User     // also in Estate.Users, unless an unset variable hides their permissions (May is nil)
+	Listeners []*Listener // the open ports; the client port comes first
+
+	Conf     *natsconf.Config // every setting, with its position
+	Refusals []natsconf.Refusal
+	Unknowns []natsconf.Unknown
+
+	OperatorMode bool     // users log in with JWTs
+	TrustedKeys  []string // keys that may sign accounts; nil if an operator JWT is missing
+	Sentinel     *User    // default_sentinel; not among the users of the estate
+	SystemKey    string   // public key of the system account under an operator, else ""
+
+	ConnectLine int    // size limit of a CONNECT line in bytes; 0 if unknown
+	ConnectKey  string // the setting of that limit: max_connect_line or max_control_line
+	ConnectAt   problem.Pos
+	LongAcks    bool   // js_ack_fc_v2
+	Domain      string // the JetStream domain
+	NoJetStream bool   // true if the server has no jetstream block and joins no other server; the flag -js may still turn JetStream on
+}
+
+// Listener is a port of a server.
+type Listener struct {
+	Kind         string         // "client", "websocket", "mqtt", "leafnodes", "cluster" or "gateway"
+	Block        *natsconf.Node // the listener's settings
+	Logins       []Login        // logins of the listener's authorization block, except the client port's users list
+	Unknown      bool           // the logins depend on an unset variable
+	Certificates bool           // true if the listener requires a client certificate
+	MapsUsers    bool           // verify_and_map: the certificate names the user
+}
+
+// Login is how a user of a configuration, or another server, proves who it is.
+type Login struct {
+	ID      *natsconf.Node // the user name, nkey or token; its Name says which
+	Secret  *natsconf.Node // the password or token, or nil
+	Account string         // the account that the login enters
+	Shared  bool           // the single user or token of a listener, not an entry of a users list
+}
+
+// listenerKinds lists the blocks that open a port in addition to the client port.
+var listenerKinds = []string{"websocket", "mqtt", "leafnodes", "cluster", "gateway"}
+
+// Listener returns the listener of a kind, or nil if the server does not open that port.
+func (s *Server) Listener(kind string) *Listener {
+	for _, l := range s.Listeners {
+		if l.Kind == kind {
+			return l
+		}
+	}
+	return nil
+}
+
+// Peers reports whether the listener is for routes or gateways, which carry every account.
+func (l *Listener) Peers() bool { return l.Kind == "cluster" || l.Kind == "gateway" }
+
+// Clients reports whether the listener is for clients and not for other servers.
+func (l *Listener) Clients() bool { return !l.Peers() && l.Kind != "leafnodes" }
+
+// Trusts reports whether users of an account JWT may log in to the server. An unknown (nil) account or a missing operator JWT counts as
+// trusted.
+func (s *Server) Trusts(a *Account) bool {
+	return s.OperatorMode && (a == nil || s.TrustedKeys == nil || slices.Contains(s.TrustedKeys, a.JWT.Issuer))
+}
+
+// Hide removes the secrets of the configuration from a text. The server may be nil.
+func (s *Server) Hide(text string) string {
+	if s == nil {
+		return text
+	}
+	return s.Conf.Hide(text)
+}
+
+func newServer(name string, c *natsconf.Config) *Server {
+	top := c.Root
+	s := &Server{Conf: c, Refusals: c.Refusals(), Unknowns: c.Unknowns(), LongAcks: top.Get("feature_flags", "js_ack_fc_v2").True(),
+		OperatorMode: len(top.Get("operator").Items())+len(top.Get("trusted").Items()) > 0,
+		ConnectLine:  4096, ConnectKey: "max_control_line", ConnectAt: top.At}
+	s.Origin = Origin{Name: name, At: top.At, Server: s}
+	if claims, err := jwt.DecodeUserClaims(top.Get("default_sentinel").Text()); err == nil {
+		s.Sentinel = newUser(s.Origin, claims, 0)
+	}
+	for _, key := range []string{"max_control_line", "max_connect_line"} { // the second, if set, applies to CONNECT instead
+		if n := top.Get(key); n.Int() > 0 || n.Unknown() {
+			s.ConnectLine, s.ConnectKey, s.ConnectAt = int(n.Int()), key, n.At
+		}
+	}
+	s.Listeners = []*Listener{newListener("client", top)}
+	for _, kind := range listenerKinds {
+		block := top.Get(kind)
+		if port := cmp.Or(block.Get("listen"), block.Get("port")); block.Unknown() || port != nil && port.Value != int64(0) {
+			s.Listeners = append(s.Listeners, newListener(kind, block))
+		}
+	}
+	s.readAccounts()
+	s.readUsers()
+	return s
+}
+
+func newListener(kind string, block *natsconf.Node) *Listener {
+	auth, tls := block.Get("authorization"), block.Get("tls")
+	l := &Listener{Kind: kind, Block: block, MapsUsers: tls.Get("verify_and_map").True() || tls.Get("verify_and_map").Unknown(),
+		Unknown: block.Unknown() || auth.Unknown() || slices.ContainsFunc(auth.Get("users").Items(), (*natsconf.Node).Unknown)}
+	l.Certificates = (l.MapsUsers || tls.Get("verify").True()) && !block.Get("allow_non_tls").True() || l.Peers() && tls != nil
+	blocks := []*natsconf.Node{auth}
+	if kind == "leafnodes" {
+		blocks = append(blocks, auth.Get("users").Items()...)
+	}
+	for _, n := range blocks {
+		for _, key := range []string{"user", "nkey", "token"} {
+			login := Login{n.Get(key), n.Get("password"), cmp.Or(n.Get("account").Text(), natsconf.GlobalAccount), n == auth}
+			if key == "token" {
+				login.Secret = login.ID
+			}
+			if login.ID != nil && (login.ID.Value != "" || n != auth) { // the server treats "" as not set
+				l.Logins = append(l.Logins, login)
+				break
+			}
+		}
+	}
+	return l
+}

@@ -1,0 +1,151 @@
+package connect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/url"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"golang.org/x/mod/semver"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+)
+
+// Interruptible calls dial, but returns early if ctx ends. A connection that arrives later is closed.
+func Interruptible[C interface{ Close() }](ctx context.Context, dial func() (C, error)) (C, error) {
+	type outcome struct {
+		conn C
+		err  error
+	}
+	done := make(chan outcome, 1)
+	go func() {
+		conn, err := dial()
+		done <- outcome{conn, err}
+	}()
+	select {
+	case o := <-done:
+		return o.conn, o.err
+	case <-ctx.Done():
+		go func() {
+			if o := <-done; o.err == nil {
+				o.conn.Close()
+			}
+		}()
+		var none C
+		return none, ctx.Err()
+	}
+}
+
+// Quiet suppresses asynchronous errors. A command reports their effects in its own result.
+func Quiet() nats.Option { return nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}) }
+
+// User returns the options to connect with an in-memory credential, using an inbox prefix that it may subscribe to.
+func User(cred *mint.Credential) ([]nats.Option, error) {
+	text, err := cred.Creds()
+	if err != nil {
+		return nil, err
+	}
+	claims, err := jwt.DecodeUserClaims(cred.JWT)
+	if err != nil {
+		return nil, err
+	}
+	return []nats.Option{nats.UserCredentialBytes(text), inboxOf(claims)}, nil
+}
+
+// File is User for a .creds file. It also returns the size of the CONNECT line for a client without a name.
+func File(path string) ([]nats.Option, int, error) {
+	data, err := source.ReadFile(path)
+	if err != nil {
+		return nil, 0, err
+	}
+	data = mint.SplitUsers(data)[0] // clients use the first user in a file
+	parsed, err := mint.ReadCreds(data)
+	if err != nil {
+		return nil, 0, fmt.Errorf("%s: %w", show.Path(path), err)
+	}
+	return []nats.Option{nats.UserCredentialBytes(data), inboxOf(parsed.Claims)}, mint.ConnectBytes(len(parsed.JWT), ""), nil
+}
+
+// Redacted is a URL list without user information.
+func Redacted(urls string) string {
+	parts := strings.Split(urls, ",")
+	for i, u := range parts {
+		scheme, rest, ok := strings.Cut(u, "://")
+		if !ok { // nats.go assumes nats://
+			scheme, rest = "", u
+		}
+		if at := strings.LastIndex(rest, "@"); at >= 0 {
+			parts[i] = strings.TrimPrefix(scheme+"://", "://") + rest[at+1:]
+		}
+	}
+	return strings.Join(parts, ",")
+}
+
+// NotConnected is Explained for a failed connect whose CONNECT line has line bytes. If the line was too long, the error names the
+// max_control_line that is needed. A server does not reveal its limit before login (§13.12).
+func NotConnected(what string, err error, line, margin int) error {
+	want := line + margin
+	hint := fmt.Sprintf("set max_control_line to at least %d on every server, and max_connect_line where it is set, or mint a smaller credential; "+
+		"cotalctl doctor reads what each server has", want)
+	text := strings.ToLower(err.Error())
+	switch {
+	case strings.Contains(text, "maximum control line exceeded"):
+		return exit.Failed(fmt.Errorf("%s: the CONNECT line is larger than the server's max_control_line, got %d bytes, "+
+			"want a max_control_line of at least %d", what, line, want), hint)
+	case strings.Contains(text, "connection reset by peer") || strings.Contains(text, "broken pipe"):
+		return exit.Failed(fmt.Errorf("%s: the server hung up while a CONNECT line of %d bytes was being written: "+
+			"it may be larger than its max_control_line", what, line), hint)
+	}
+	return Explained(what, err)
+}
+
+// Explained turns a connect or request error into a one-line message with a hint.
+func Explained(what string, err error) error {
+	if errors.Is(err, context.Canceled) {
+		return err
+	}
+	if refused := (*url.Error)(nil); errors.As(err, &refused) && refused.Op == "parse" { // the error text may contain the password
+		return exit.Failed(fmt.Errorf("%s: this is no URL", what), "want nats://HOST:PORT; in a name or password write special characters as %XX")
+	}
+	text, hint, _ := strings.Cut(doctor.Explain(err), "; hint: ")
+	return exit.Failed(&explained{what + ": " + text, err}, hint)
+}
+
+type explained struct {
+	text  string
+	cause error
+}
+
+func (e *explained) Error() string { return e.text }
+
+// Cause returns the original error behind [Explained], or else err. Its text may contain a password.
+func Cause(err error) error {
+	if e, ok := errors.AsType[*explained](err); ok {
+		return e.cause
+	}
+	return err
+}
+
+// Unreachable reports whether a connect failed because no server is there yet.
+func Unreachable(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial" || errors.Is(err, nats.ErrNoServers) || errors.Is(err, io.EOF)
+}
+
+// CheckVersion refuses a server version below the contract's floor.
+func CheckVersion(got, floor string) error {
+	if floor != "" && semver.Compare("v"+got, "v"+floor) < 0 {
+		return exit.Refused(fmt.Errorf("server version, got %s, want at least %s", got, floor),
+			"upgrade nats-server before a space is provisioned on it")
+	}
+	return nil
+}

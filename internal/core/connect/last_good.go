@@ -1,0 +1,58 @@
+package connect
+
+import (
+	"fmt"
+	"log/slog"
+	"sync"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/source"
+)
+
+// LastGood lets a connection that reads a file at each reconnect fall back on what it read last. It logs the first failure of a series.
+// read may be nil.
+func LastGood[T any](read func() (T, error)) func() (T, error) {
+	if read == nil {
+		return nil
+	}
+	var mu sync.Mutex
+	var last *T
+	var logged bool
+	return func() (T, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		now, err := read()
+		switch {
+		case err == nil:
+			last, logged = &now, false
+		case last == nil:
+			return now, err
+		case !logged:
+			logged = true
+			slog.Error("a file cannot be read again", "error", err, "hint", "the last good version stays in use")
+		}
+		return *last, nil
+	}
+}
+
+// Rereading is nats.UserCredentials with [LastGood].
+func Rereading(path string) nats.Option {
+	var key nkeys.KeyPair // of the JWT that was asked for last
+	read := LastGood(func() ([]byte, error) {
+		text, err := source.ReadFile(path)
+		if _, bad := nkeys.ParseDecoratedUserNKey(text); err == nil && bad != nil { // the seed is at the file's end
+			err = fmt.Errorf("%s: %w", path, bad)
+		}
+		return text, err
+	})
+	return nats.UserJWT(func() (string, error) {
+		text, err := read()
+		if err != nil {
+			return "", err
+		}
+		key, _ = nkeys.ParseDecoratedUserNKey(text) // read has checked it
+		return nkeys.ParseDecoratedJWT(text)
+	}, func(nonce []byte) ([]byte, error) { return key.Sign(nonce) })
+}

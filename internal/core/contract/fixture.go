@@ -1,0 +1,61 @@
+package contract
+
+import (
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+)
+
+// Fixtures are the credentials and messages whose bytes a contract fixes, and the tables of sizes that follow from them.
+type Fixtures struct {
+	Pos         problem.Pos
+	Epoch       time.Time // issue time of every credential
+	Credentials []*Fixture
+	Payloads    []*Payload
+	Tables      []*SizeTable
+}
+
+// Fixture is one credential. A profile that no fixture names gets one per account, with generated parameters.
+type Fixture struct {
+	Name     string
+	Pos      problem.Pos
+	Profile  string
+	Topology string                 // "" means the default topology
+	Account  string                 // "" means the profile's account
+	Params   map[string]any         // the content of a parameter file, including the space
+	At       map[string]problem.Pos // position of each parameter, by dotted path
+	Refused  bool                   // minting must refuse the credential as too large
+	Cite     string
+}
+
+// Payload is the largest message of its kind: the headers and one JSON value, which is written in its canonical form.
+type Payload struct {
+	Name    string
+	Pos     problem.Pos
+	Headers map[string]string
+	JSON    any // string, int64, bool, []any, map[string]any
+	Bytes   int // required length of the JSON; 0 if not stated
+	Cite    string
+}
+
+// SizeTable shows how a fixture's credential grows. It has a row for each length of the space's name and a column for each list length.
+type SizeTable struct {
+	Name   string
+	Pos    problem.Pos
+	Like   *Fixture // the base fixture, with the table's own parameters applied
+	Lists  []string // the list parameters that are filled
+	Text   string   // text of each element; "{n}" becomes its three-digit number
+	Counts []int
+	Spaces []int // lengths of the space's name
+	Cite   string
+}
+
+// The fixtures' account keys are derived from published labels, so anyone can sign with them and no space may trust them. A test in
+// internal/core/mint/fixtures checks them against the labels.
+const (
+	FixtureAccount = "AADL4PQA2PCUBG6OV5IETYGLF7KPETDKXS45PX22V5FHQUSY6X45PWOM"
+	FixtureSigner  = "ACPD474TX2C35WZMGG63ICKX47A2YL2O3ULCK5UAQ6WLLU4E2IEMPVQA"
+)
+
+// IsFixtureKey reports whether public is one of the fixture keys, whose seeds are public.
+func IsFixtureKey(public string) bool { return public == FixtureAccount || public == FixtureSigner }

@@ -1,0 +1,166 @@
+package resources
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+)
+
+// PolicyMark is the metadata key under which a stream or consumer names the policy that manages it.
+const PolicyMark = "cotalctl.policy"
+
+// Change is one setting that differs.
+type Change struct {
+	Field    string
+	Old, New any // nil if not set
+}
+
+// String renders "field: old → new".
+func (c Change) String() string {
+	return fmt.Sprintf("%s: %s → %s", c.Field, c.render(c.Old, c.New), c.render(c.New, c.Old))
+}
+
+// durations are the settings that count nanoseconds.
+var durations = []string{"max_age", "duplicate_window", "subject_delete_marker_ttl", "ack_wait", "inactive_threshold"}
+
+// render formats one side of a change. Durations get units, and an unset value becomes the zero value of the other side's type.
+func (c Change) render(v, other any) string {
+	if v == nil {
+		switch other.(type) {
+		case bool:
+			return "false"
+		case json.Number:
+			v = json.Number("0")
+		default:
+			return "unset"
+		}
+	}
+	if n, ok := v.(json.Number); ok && slices.Contains(durations, c.Field) {
+		if ns, err := n.Int64(); err == nil {
+			return time.Duration(ns).String()
+		}
+	}
+	var b strings.Builder
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false) // ">" is a subject token here
+	if err := enc.Encode(v); err != nil {
+		return fmt.Sprint(v)
+	}
+	return strings.TrimSuffix(b.String(), "\n")
+}
+
+// Diff compares the broker's configuration with the declared one, sorted by field. An undeclared field with a non-zero value counts,
+// because a mirror, source or republish added by hand is drift. The server's own "_nats." metadata is ignored.
+func Diff(actual, declared Config) []Change {
+	var out []Change
+	fields := slices.AppendSeq(slices.Collect(maps.Keys(actual)), maps.Keys(declared))
+	slices.Sort(fields)
+	for _, f := range slices.Compact(fields) {
+		old, want := significant(f, actual[f]), significant(f, declared[f])
+		if !reflect.DeepEqual(old, want) && (f != "mirror_direct" || declared["mirror"] == nil) { // a mirror takes that from its origin
+			out = append(out, Change{Field: f, Old: old, New: want})
+		}
+	}
+	return out
+}
+
+// serverFilled are consumer settings that the broker fills in; a difference counts only where the contract declares a value.
+var serverFilled = []string{"max_ack_pending", "max_waiting", "replay_policy", "num_replicas", "metadata"}
+
+// DiffConsumer is Diff for a consumer. It ignores defaults that the server fills in, but not the start position: a consumer that starts too
+// early reads messages that predate its holder.
+func DiffConsumer(actual, declared Config) []Change {
+	return slices.DeleteFunc(Diff(actual, declared), func(c Change) bool {
+		return c.New == nil && slices.Contains(serverFilled, c.Field)
+	})
+}
+
+// unsetTexts are values that mean the same as leaving the setting out.
+var unsetTexts = map[string]string{"persist_mode": "default", "pause_until": "0001-01-01T00:00:00Z"}
+
+// significant maps zero values to nil, so that "unset" and "set to nothing" compare equal.
+func significant(field string, v any) any {
+	switch v := v.(type) {
+	case bool:
+		if !v {
+			return nil
+		}
+	case string:
+		if v == "" || v == unsetTexts[field] {
+			return nil
+		}
+	case json.Number:
+		if v == "0" {
+			return nil
+		}
+	case []any:
+		if len(v) == 0 {
+			return nil
+		}
+	case map[string]any:
+		kept := map[string]any{}
+		for k, e := range v {
+			if field == "metadata" && strings.HasPrefix(k, "_nats.") {
+				continue
+			}
+			if e = significant("", e); e != nil {
+				kept[k] = e
+			}
+		}
+		if len(kept) == 0 {
+			return nil
+		}
+		return kept
+	}
+	return v
+}
+
+// Weakens reports whether a change removes protection. To fail closed, any change to a setting without a known safe direction counts.
+func Weakens(c Change) bool {
+	switch {
+	case strings.HasPrefix(c.Field, "deny_") || c.Field == "sealed" || c.Field == "discard_new_per_subject":
+		return c.New == nil // the protection was on and is now unset
+	case strings.HasPrefix(c.Field, "allow_") || slices.Contains(opening, c.Field):
+		return c.New != nil // these are safest when unset, so removing one is a repair
+	case strings.HasPrefix(c.Field, "max_") || c.Field == "num_replicas" || c.Field == "duplicate_window":
+		return limit(c.New) < limit(c.Old)
+	}
+	return true
+}
+
+// Irreversible reports whether the server refuses this change to an existing stream (nats-server's configUpdateCheck). The stream would
+// have to be recreated, losing its messages.
+func Irreversible(c Change) bool {
+	switch c.Field {
+	case "storage", "persist_mode", "allow_msg_counter":
+		return true
+	case "mirror":
+		return c.New != nil
+	case "retention":
+		return c.Old == "workqueue" || c.New == "workqueue"
+	case "sealed", "deny_delete", "deny_purge", "allow_msg_ttl", "allow_msg_schedules":
+		return c.New == nil
+	}
+	return false
+}
+
+// opening are settings that each open a way into or out of a stream, or onto its other subjects.
+var opening = []string{"no_ack", "mirror", "mirror_direct", "sources", "republish", "subject_transform", "subject_delete_marker_ttl"}
+
+// limit converts a retention limit for comparison. No limit counts as infinite, because it keeps the most messages.
+func limit(v any) float64 {
+	n, ok := v.(json.Number)
+	if !ok {
+		return math.MaxFloat64
+	}
+	f, err := n.Float64()
+	if err != nil || f <= 0 {
+		return math.MaxFloat64
+	}
+	return f
+}

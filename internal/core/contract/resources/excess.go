@@ -1,0 +1,272 @@
+package resources
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Existing is a consumer on a server. The server checks a filter only when a consumer is created, so an existing consumer can deliver
+// more than a policy now grants.
+type Existing struct {
+	Account string // name in the topology
+	First   bool   // Account is the first one, which an earlier version of the policy may have called otherwise
+	Stream  Config
+	Config  Config
+	Pulled  bool // pull requests of the policy's users are open, and the server answers them without looking at permissions
+}
+
+func (c Existing) stream() string { return fmt.Sprint(c.Stream["name"]) }
+
+// deliverTo is "" for a pull consumer.
+func (c Existing) deliverTo() subject.Pattern {
+	to, _ := c.Config["deliver_subject"].(string)
+	return subject.Pattern(to)
+}
+
+// Durable reports whether the consumer has a durable name.
+func (c Existing) Durable() bool { return c.Config["durable_name"] != nil }
+
+// Patterns reads a setting that is a subject or a list of subjects.
+func (c Config) Patterns(key string) (out []subject.Pattern) {
+	if text, _ := c[key].(string); text != "" {
+		return []subject.Pattern{subject.Pattern(text)}
+	}
+	list, _ := c[key].([]any)
+	for _, v := range list {
+		out = append(out, subject.Pattern(fmt.Sprint(v)))
+	}
+	return out
+}
+
+// Filters returns the filters of a consumer, which are ">" if it has none.
+func (c Config) Filters() []subject.Pattern {
+	if filters := append(c.Patterns("filter_subject"), c.Patterns("filter_subjects")...); len(filters) > 0 {
+		return filters
+	}
+	return []subject.Pattern{">"}
+}
+
+// Uncovered returns the first of the patterns that has a subject outside of all covers, or "".
+func Uncovered(patterns, covers []subject.Pattern) subject.Pattern {
+	for _, p := range patterns {
+		if !subject.CoveredBy(p, covers) {
+			return p
+		}
+	}
+	return ""
+}
+
+// Overlap reports whether two lists of patterns share a subject.
+func Overlap(a, b []subject.Pattern) bool {
+	return slices.ContainsFunc(a, func(p subject.Pattern) bool {
+		return slices.ContainsFunc(b, func(q subject.Pattern) bool { return subject.Overlaps(p, q) })
+	})
+}
+
+// Declares returns the declaration of a stream, or nil.
+func (s *Space) Declares(stream string) *Stream {
+	if i := slices.IndexFunc(s.Streams, func(st Stream) bool { return st.Name == stream }); i >= 0 {
+		return &s.Streams[i]
+	}
+	return nil
+}
+
+// declaration returns the declaration of a consumer's stream, or nil.
+func (s *Space) declaration(c Existing) *Stream {
+	if st := s.Declares(c.stream()); st != nil && s.isIn(*st, c.Account, c.First) {
+		return st
+	}
+	return nil
+}
+
+// HasStreams reports whether a stream is declared in an account. first is as in Existing.
+func (s *Space) HasStreams(account string, first bool) bool {
+	return slices.ContainsFunc(s.Streams, func(st Stream) bool { return s.isIn(st, account, first) })
+}
+
+func (s *Space) isIn(st Stream, account string, first bool) bool {
+	return !s.Remote(st) && (st.Account == account || first && st.Account == s.t.Accounts[0])
+}
+
+// Names returns the declarations that have the consumer's name.
+func (s *Space) Names(c Existing) []Consumer {
+	if st := s.declaration(c); st != nil {
+		return s.Recognize(st.Account, st.Name, fmt.Sprint(c.Config["name"]))
+	}
+	return nil
+}
+
+// ClientMade reports whether a line lets its client create the consumer, with its name and its filters.
+func (s *Space) ClientMade(c Existing) bool {
+	lines := s.Names(c)
+	return len(lines) > 0 && !lines[0].Standing &&
+		!slices.ContainsFunc(c.Config.Filters(), func(filter subject.Pattern) bool { return outside(lines, filter) })
+}
+
+// parts returns the subjects of a filter that the consumer's stream stores.
+func (c Existing) parts(filter subject.Pattern) (out []subject.Pattern) {
+	stored := c.Stream.Patterns("subjects")
+	if len(stored) == 0 || c.Stream["sources"] != nil || c.Stream["subject_transform"] != nil {
+		return []subject.Pattern{filter}
+	}
+	for _, p := range stored {
+		if part, ok := subject.Intersect(filter, p); ok {
+			out = append(out, part)
+		}
+	}
+	return out
+}
+
+// Starved returns subjects of the consumer that its stream stored under an earlier configuration and no longer does, or "".
+func (c Existing) Starved(before Config) subject.Pattern {
+	for _, filter := range c.Config.Filters() {
+		if lost := Uncovered(Existing{Stream: before}.parts(filter), c.parts(filter)); lost != "" {
+			return lost
+		}
+	}
+	return ""
+}
+
+// outside reports whether the lines that name a consumer leave out a subject of part.
+func outside(lines []Consumer, part subject.Pattern) bool {
+	var granted []subject.Pattern
+	for _, line := range lines {
+		if line.Standing {
+			granted = append(granted, line.Config.Filters()...)
+		} else if len(line.Filters) == 0 {
+			return false
+		}
+		for _, filter := range line.Filters {
+			if known, _, open := strings.Cut(filter, "{"); open { // the name does not determine the rest
+				filter = known + ">"
+			}
+			granted = append(granted, subject.Pattern(filter))
+		}
+	}
+	return len(lines) > 0 && !subject.CoveredBy(part, granted)
+}
+
+// Excess returns subjects that a user of the policy can get from a consumer although no line grants them, or "". It judges only the
+// consumers of declared streams.
+func (s *Space) Excess(c Existing) subject.Pattern {
+	if !s.Policy() || s.declaration(c) == nil {
+		return ""
+	}
+	lines := s.Names(c)
+	for _, filter := range c.Config.Filters() {
+		for _, part := range c.parts(filter) {
+			if outside(lines, part) || s.leaks(c, len(lines) > 0, part) {
+				return part
+			}
+		}
+	}
+	return ""
+}
+
+// leaks reports whether part reaches a user who may not read it. Every reader can guess the name of a durable. A temporary consumer has
+// a random name, and users who share an inbox read each other's messages anyway, so these pass if they can belong to any user.
+func (s *Space) leaks(c Existing, named bool, part subject.Pattern) (reached bool) {
+	stream, to := c.stream(), c.deliverTo()
+	if named && (to == "" || subject.Covers(subject.Inbox+".>", to)) {
+		return false
+	}
+	for _, name := range s.profiles {
+		r := s.readers[name]
+		switch {
+		case r.account != c.Account:
+		case to != "":
+			for _, inbox := range r.matching([]string{r.inbox}, to, nil, true) {
+				mayRead := func(user values) bool { return r.reads(stream, part, user, true) != nil }
+				if reached = true; len(r.rows) > 0 || slices.ContainsFunc(r.listed(inbox, r), mayRead) {
+					return false
+				}
+			}
+		case c.Durable():
+			reached = reached || r.pulls[stream] && r.reads(stream, part, nil, false) == nil
+		case len(r.rows) > 0 || r.reads(stream, part, nil, true) != nil:
+			return false
+		default:
+			reached = reached || r.pulls[stream]
+		}
+	}
+	return reached
+}
+
+// Lost returns subjects that a user may have been getting from a consumer under a former version of the policy, can still get from it,
+// and is no longer granted. The server does not say who created a consumer, so it counts if any such user could have.
+func (s *Space) Lost(former *Space, c Existing) subject.Pattern {
+	lines := s.Names(c)
+	c.Pulled = c.Pulled && (!c.Durable() || len(former.Names(c)) > 0)
+	for _, filter := range c.Config.Filters() {
+		for _, part := range c.parts(filter) {
+			lost := func(name string) bool {
+				return s.readers[name].lost(former.readers[name], c, len(lines) > 0, filter, part)
+			}
+			if outside(lines, part) || slices.ContainsFunc(s.profiles, lost) {
+				return part
+			}
+		}
+	}
+	return ""
+}
+
+// lost reports whether a user of the profile has lost part, which is the stored part of filter. was is the profile's former version.
+func (r *reader) lost(was *reader, c Existing, named bool, filter, part subject.Pattern) bool {
+	if was == nil || r.account != c.Account {
+		return false
+	}
+	stream, receivers := c.stream(), []values{nil}
+	switch to := c.deliverTo(); {
+	case to != "": // whoever created it, the user got the part
+		receivers, filter = r.matching(r.hears, to, nil, true), part
+	case named || !r.pulls[stream] && !c.Pulled:
+		return false
+	}
+	for _, receiver := range receivers {
+		creators := was.reads(stream, filter, receiver, true)
+		if r.lostRows(was) {
+			creators = append(creators, receiver)
+		}
+		for _, creator := range creators {
+			if slices.ContainsFunc(r.listed(creator, was), func(user values) bool { return r.reads(stream, part, user, false) == nil }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Outlives reports whether a temporary or push consumer may have been made under a grant that has ended. Even if nobody can reach it
+// now, a later version can give its creator the inbox or the pulls back.
+func (s *Space) Outlives(former *Space, c Existing) bool {
+	return (!c.Durable() || c.deliverTo() != "") && slices.ContainsFunc(former.profiles, func(name string) bool {
+		now := s.readers[name]
+		return slices.ContainsFunc(c.Config.Filters(), func(filter subject.Pattern) bool {
+			return slices.ContainsFunc(former.readers[name].reads(c.stream(), filter, nil, true), func(creator values) bool {
+				return now == nil || now.reads(c.stream(), filter, creator, false) == nil
+			})
+		})
+	})
+}
+
+// lostRows reports whether the profile has lost grants that may have reached any stream.
+func (r *reader) lostRows(was *reader) bool {
+	return was != nil && !r.admin && (was.admin || slices.ContainsFunc(was.rows, func(row string) bool { return !slices.Contains(r.rows, row) }))
+}
+
+// MayHaveRead reports whether users can have consumers on a stream from a former version of the policy.
+func (s *Space) MayHaveRead(former *Space, stream string) bool {
+	return former.Declares(stream) != nil ||
+		slices.ContainsFunc(s.profiles, func(name string) bool { return s.readers[name].lostRows(former.readers[name]) })
+}
+
+// ToOwnInbox reports whether a consumer delivers to an inbox that only users of the policy have.
+func (s *Space) ToOwnInbox(c Existing) bool {
+	return c.deliverTo() != "" && slices.ContainsFunc(s.profiles, func(name string) bool {
+		r := s.readers[name]
+		return r.account == c.Account && r.inbox != subject.Inbox+".>" && r.matching([]string{r.inbox}, c.deliverTo(), nil, true) != nil
+	})
+}

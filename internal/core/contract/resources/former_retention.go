@@ -1,0 +1,45 @@
+package resources
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// IsFormer reports whether a stream still has the retention of an earlier edition of the contract.
+func IsFormer(r *contract.Resource, actual Config) bool {
+	return r != nil && r.FormerRetention != "" && actual["retention"] == r.FormerRetention
+}
+
+// Keeping returns the configuration to declare for an existing stream. A stream with the former retention keeps it.
+func Keeping(r *contract.Resource, declared, actual Config) Config {
+	if !IsFormer(r, actual) {
+		return declared
+	}
+	out := maps.Clone(declared)
+	out["retention"] = r.FormerRetention
+	return out
+}
+
+// SetReplicas sets the replicas that a consumer declares, capped at its stream's (0 means 1).
+func SetReplicas(config Config, d *contract.Consumer, ofStream int) {
+	if d.Replicas > 0 {
+		config["num_replicas"] = json.Number(strconv.Itoa(min(d.Replicas, max(1, ofStream))))
+	}
+}
+
+// Former reports whether a stream of the account still has its former retention. If so, the account's consumers inherit their stream's
+// replicas, whatever they declare. held returns a stream's configuration, or nil.
+func (s *Space) Former(account string, held func(stream string) Config) bool {
+	return s.c != nil && slices.ContainsFunc(s.Streams, func(st Stream) bool {
+		return st.Account == account && IsFormer(s.c.Resources[st.ID], held(st.Name))
+	})
+}
+
+// StatesReplicas reports whether a consumer declares its number of replicas. See also [Space.Former].
+func (s *Space) StatesReplicas(c *Consumer) bool {
+	return s.c != nil && s.c.Consumers[c.ID] != nil && s.c.Consumers[c.ID].Replicas > 0
+}

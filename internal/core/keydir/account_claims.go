@@ -1,0 +1,119 @@
+package keydir
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"sort"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+)
+
+// compose builds the directory's own claims from the spec and its earlier signing keys and revocations. It reuses unchanged activation
+// tokens from had.
+func (s AccountSpec) compose(old *Account, keys accountKeys, had jwt.Imports) (*jwt.AccountClaims, error) {
+	c := jwt.NewAccountClaims(keys.Identity)
+	if old != nil {
+		c.SigningKeys, c.Revocations = old.ownKeys(), old.ownRevocations()
+	}
+	c.Name = accountName(s.Space, s.Account)
+	c.SigningKeys.Add(keys.Signing)
+	if err := errors.Join(s.rotate(c), s.untrust(c, keys)); err != nil {
+		return nil, err
+	}
+	c.Limits.JetStreamLimits = jwt.JetStreamLimits{
+		MemoryStorage: jwt.NoLimit, DiskStorage: jwt.NoLimit, Streams: jwt.NoLimit, Consumer: MaxConsumers,
+	}
+	harden(c)
+	c.Type, c.Version = jwt.AccountClaim, claimsVersion
+	if s.Claims != nil {
+		s.Claims(c)
+	}
+	keepTokens(c.Imports, had)
+	if err := errors.Join(validClaims(c), s.untrusted(c)); err != nil {
+		return nil, err
+	}
+	if c.Subject != keys.Identity || !c.SigningKeys.Contains(keys.Signing) {
+		return nil, fmt.Errorf("account %s: the claims must keep its keys", c.Name)
+	}
+	return c, nil
+}
+
+func validClaims(c *jwt.AccountClaims) error {
+	vr := jwt.CreateValidationResults()
+	c.Validate(vr)
+	if err := errors.Join(vr.Errors()...); err != nil {
+		return fmt.Errorf("account %s: claims: %w", c.Name, err)
+	}
+	return nil
+}
+
+// ownKeys are the signing keys that the directory gave the account.
+func (a *Account) ownKeys() jwt.SigningKeys {
+	out := jwt.SigningKeys{}
+	for key, scope := range a.Claims.SigningKeys {
+		if !a.ofOthers(position{claim: signingKeys, name: key}) {
+			out[key] = scope
+		}
+	}
+	return out
+}
+
+// ownRevocations returns the revocations that the directory made.
+func (a *Account) ownRevocations() jwt.RevocationList {
+	out := maps.Clone(a.Claims.Revocations)
+	maps.DeleteFunc(out, func(user string, _ int64) bool { return a.ofOthers(position{claim: revocations, name: user}) })
+	return out
+}
+
+// typed converts entries to the jwt library's claims.
+func (e entries) typed() (*jwt.AccountClaims, error) {
+	text, err := json.Marshal(e.document())
+	if err != nil {
+		return nil, fmt.Errorf("account claims: %w", err)
+	}
+	c := &jwt.AccountClaims{}
+	if err := json.Unmarshal(text, c); err != nil {
+		return nil, fmt.Errorf("account claims: %w", err)
+	}
+	sort.Sort(c.Exports) // jwt's own encoder sorts too
+	sort.Sort(c.Imports)
+	return c, nil
+}
+
+// unsigned returns a JWT without its signature. The bytes are the jwt library's, unless the library would drop or alter another writer's
+// claim, such as one that it does not know.
+func (e entries) unsigned(issuer string, now time.Time) (string, error) {
+	c, err := e.typed()
+	if err != nil {
+		return "", err
+	}
+	if err := validClaims(c); err != nil {
+		return "", err
+	}
+	known, err := claimsEntries(c)
+	if err != nil {
+		return "", err
+	}
+	var claims any = c
+	if !reflect.DeepEqual(known, e) {
+		claims = rawClaims{&c.ClaimsData, e}
+	}
+	return unsigned(claims, &c.ClaimsData, issuer, now)
+}
+
+// rawClaims marshals entries together with the issuer, time and id of one signing.
+type rawClaims struct {
+	data    *jwt.ClaimsData
+	entries entries
+}
+
+// MarshalJSON writes every entry.
+func (c rawClaims) MarshalJSON() ([]byte, error) {
+	doc := c.entries.document()
+	doc["iss"], doc["iat"], doc["jti"] = c.data.Issuer, c.data.IssuedAt, c.data.ID
+	return json.Marshal(doc)
+}

@@ -1,0 +1,117 @@
+package keydir
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+)
+
+// ErrTooLarge is returned for an account JWT that exceeds a server's max_payload.
+var ErrTooLarge = errors.New("account JWT is too large")
+
+// AccountPlan is what [Dir.EnsureAccount] would do.
+type AccountPlan struct {
+	Change Change   // relative to the newest JWT, on the servers or in the directory
+	Diff   []string // the differences from that JWT
+	Kept   []string // other writers' claims, which are preserved
+	Adopt  bool     // the servers' JWT already matches the spec, so the directory stores it unchanged
+}
+
+// accountDraft is the next JWT of an account, not yet signed.
+type accountDraft struct {
+	AccountPlan
+	text  string // the JWT without its signature; the whole JWT if Adopt is set; "" if nothing changes
+	state mergeState
+}
+
+// draft merges the spec into the newest JWT of an account.
+func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
+	news, err := d.news(s, old)
+	if err != nil {
+		return nil, err
+	}
+	base := append([]*Account{old}, news...)[len(news)] // the newest
+	m, err := s.threeWay(old, news, base)
+	if err != nil {
+		return nil, err
+	}
+	out := m.merge()
+	if len(out.diff) > 0 { // drop expired revocations only along with another change
+		over, err := d.expiredUsers(s.Space, s.Now)
+		if err != nil {
+			return nil, err
+		}
+		if m.drop(over) {
+			out = m.merge()
+		}
+	}
+	out.conflicts = slices.DeleteFunc(out.conflicts, func(c Conflict) bool { return s.Reclaim && strings.HasPrefix(c.Path, signingKeys+".") })
+	if len(out.conflicts) > 0 {
+		return nil, &ConflictError{Account: old.Name, Conflicts: out.conflicts}
+	}
+	next := &accountDraft{AccountPlan{Change: Update, Diff: out.diff, Kept: kept(out.others)}, "", old.follow(news)}
+	next.state.Others, next.state.Removed = out.others, m.takenOut()
+	if len(out.diff) == 0 && base.Claims.IssuedAt >= old.Claims.IssuedAt { // an older base must be signed again with a later date
+		if next.Change, next.Adopt = None, base != old; next.Adopt {
+			next.text = base.JWT
+		}
+		return next, nil
+	}
+	next.text, err = out.entries.unsigned(d.operator.Subject, later(s.Now, max(old.Claims.IssuedAt, base.Claims.IssuedAt)))
+	if err != nil {
+		return nil, withOthers(err, next.Kept)
+	}
+	return next, s.fits(next.text)
+}
+
+// threeWay collects the inputs of the merge.
+func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (threeWay, error) {
+	m := threeWay{removed: old.state.Removed}
+	if slices.Contains(s.Held, old.JWT) { // the servers have seen the removals, so allow re-adding, except keys that may be stolen
+		m.removed = slices.DeleteFunc(slices.Clone(old.state.Removed), func(path string) bool { return !strings.HasPrefix(path, signingKeys+".") })
+	}
+	m.removed = s.withUntrusted(m.removed)
+	c, err := s.compose(old, accountKeys{Identity: old.Public, Signing: old.Signing}, base.Claims.Imports)
+	if err != nil {
+		return m, err
+	}
+	last, lastErr := tokenEntries(old.JWT)
+	inForce, inForceErr := tokenEntries(base.JWT)
+	next, nextErr := claimsEntries(c)
+	defaults, defaultsErr := defaultEntries(old.Public)
+	if err := errors.Join(lastErr, inForceErr, nextErr, defaultsErr); err != nil {
+		return m, fmt.Errorf("account %s: %w", old.Name, err)
+	}
+	held, err := old.withNews(last, news, defaults)
+	if err != nil {
+		return m, fmt.Errorf("account %s: %w", old.Name, err)
+	}
+	others := map[string]bool{}
+	for _, path := range old.state.Others {
+		others[path] = true
+	}
+	m.last, m.next, m.held, m.defaults = last.stated(defaults, others), next.stated(defaults, nil), held, defaults
+	m.inForce = inForce
+	if s.Keep {
+		m.next = m.next.over(m.last, signingKeys, revocations)
+	}
+	// Earlier releases set no consumer limit. Adding the limit is not the user's change, so it must not cause a conflict.
+	if consumers := (position{claim: limits, name: "consumer"}); reflect.DeepEqual(m.last[consumers], any(json.Number("-1"))) {
+		m.last[consumers] = m.next[consumers]
+	}
+	return m, nil
+}
+
+// fits refuses a JWT that is too large for the servers.
+func (s AccountSpec) fits(text string) error {
+	if size := len(text) + 1 + signatureSize; s.MaxJWT > 0 && size > s.MaxJWT {
+		return exit.WithHint(fmt.Errorf("account %s: %w: it would have %d bytes, and a server takes %d", accountName(s.Space, s.Account), ErrTooLarge, size, s.MaxJWT),
+			"raise max_payload on every server; revocations are dropped once their credentials have expired")
+	}
+	return nil
+}

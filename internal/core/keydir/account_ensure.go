@@ -1,0 +1,178 @@
+package keydir
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/nats-io/nkeys"
+)
+
+// EnsureAccount creates an account or updates its JWT to match the spec, keeping other writers' changes. A matching JWT is left alone. If
+// another writer changed the same claims, it writes nothing and returns a *ConflictError.
+func (d *Dir) EnsureAccount(s AccountSpec) (*Account, Change, error) {
+	old, err := d.Account(s.Space, s.Account)
+	if errors.Is(err, ErrNotFound) {
+		return d.makeAccount(s)
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	if s.Rotation != nil {
+		if kept, err := d.HasSeed(s.Rotation.New); err != nil || !kept {
+			return nil, "", errors.Join(err, lostSeed(old, s.Rotation.New))
+		}
+	}
+	next, err := d.draft(s, old)
+	if err != nil {
+		return nil, "", err
+	}
+	if next.text == "" {
+		return old, None, errors.Join(d.noteUntrusted(s, old), d.removeLocked(pendingRel(s)))
+	}
+	if err := d.writeMerged(old, next.state); err != nil {
+		return nil, "", err
+	}
+	if err := d.writeAccount(s, next); err != nil {
+		return nil, "", err
+	}
+	a, err := d.Account(s.Space, s.Account)
+	return a, next.Change, err
+}
+
+// makeAccount makes an account that the directory does not have.
+func (d *Dir) makeAccount(s AccountSpec) (*Account, Change, error) {
+	keys, fresh, err := d.drawAccountKeys(s)
+	defer func() {
+		for _, key := range fresh {
+			key.Wipe()
+		}
+	}()
+	if err != nil {
+		return nil, "", err
+	}
+	next, err := s.first(keys, d.operator.Subject)
+	if err != nil {
+		return nil, "", err
+	}
+	if err = d.keepAccountKeys(s, keys, fresh); err == nil {
+		err = d.writeNote(mergedRel(s.Space, s.Account), mergeNote{mergeState: mergeState{Seen: []seenJWT{}, Removed: s.withUntrusted(nil)}}) // also replaces the state of a lost account
+	}
+	if err == nil {
+		err = d.writeAccount(s, next)
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	a, err := d.Account(s.Space, s.Account)
+	return a, Create, err
+}
+
+// first is the first JWT of an account.
+func (s AccountSpec) first(keys accountKeys, operator string) (*accountDraft, error) {
+	c, err := s.compose(nil, keys, nil)
+	if err != nil {
+		return nil, err
+	}
+	all, err := claimsEntries(c)
+	if err != nil {
+		return nil, err
+	}
+	text, err := all.unsigned(operator, s.Now)
+	if err != nil {
+		return nil, err
+	}
+	return &accountDraft{text: text}, s.fits(text)
+}
+
+// writeAccount signs a draft and writes the account's file.
+func (d *Dir) writeAccount(s AccountSpec, next *accountDraft) (err error) {
+	token := next.text
+	if !next.Adopt {
+		if token, err = d.sealAsOperator(token); err != nil {
+			return err
+		}
+	}
+	if _, err := d.write(accountRel(s.Space, s.Account), []byte(token)); err != nil {
+		return err
+	}
+	return d.remove(pendingRel(s))
+}
+
+// PlanAccount reports what EnsureAccount would do. It writes nothing and needs no lock.
+func (d *Dir) PlanAccount(s AccountSpec) (AccountPlan, error) {
+	old, err := d.Account(s.Space, s.Account)
+	if errors.Is(err, ErrNotFound) {
+		return AccountPlan{Change: Create, Diff: []string{}, Kept: []string{}}, nil
+	}
+	if err != nil {
+		return AccountPlan{}, err
+	}
+	next, err := d.draft(s, old)
+	if err != nil {
+		return AccountPlan{}, err
+	}
+	return next.AccountPlan, nil
+}
+
+// accountKeys are the public keys of an account that is being created.
+type accountKeys struct {
+	Identity string `json:"identity"`
+	Signing  string `json:"signing"`
+}
+
+func pendingRel(s AccountSpec) string { return accountRel(s.Space, s.Account) + pendingSuffix }
+
+// drawAccountKeys generates the two keys of a new account, reusing any that a killed run stored. It writes nothing. The caller wipes the
+// fresh keys.
+func (d *Dir) drawAccountKeys(s AccountSpec) (keys accountKeys, fresh []nkeys.KeyPair, err error) {
+	if err := checkAccount(s.Space, s.Account); err != nil {
+		return keys, nil, err
+	}
+	if s.Rand == nil {
+		return keys, nil, fmt.Errorf("account %s: got no source of keys, want one", accountName(s.Space, s.Account))
+	}
+	if keys, err = d.pendingKeys(s); err != nil {
+		return keys, nil, err
+	}
+	for _, public := range []*string{&keys.Identity, &keys.Signing} {
+		if *public != "" {
+			continue
+		}
+		key, name, err := newKey(nkeys.PrefixByteAccount, s.Rand)
+		if err != nil {
+			return keys, fresh, err
+		}
+		*public, fresh = name, append(fresh, key)
+	}
+	return keys, fresh, nil
+}
+
+// keepAccountKeys stores the fresh keys of a new account. It notes the public keys before it writes the seeds, so a run after a kill reuses
+// them and leaves no orphaned seed.
+func (d *Dir) keepAccountKeys(s AccountSpec, keys accountKeys, fresh []nkeys.KeyPair) error {
+	if err := d.writeNote(pendingRel(s), keys); err != nil {
+		return err
+	}
+	for _, key := range fresh {
+		if err := d.KeepSigningKey(key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pendingKeys returns the keys that a killed run noted. A key whose seed was not stored is "".
+func (d *Dir) pendingKeys(s AccountSpec) (accountKeys, error) {
+	var noted accountKeys
+	if there, err := d.readNote(pendingRel(s), &noted); !there {
+		return noted, err
+	}
+	for _, public := range []*string{&noted.Identity, &noted.Signing} {
+		if kept, err := d.HasSeed(*public); err != nil {
+			return noted, err
+		} else if !kept {
+			*public = ""
+		}
+	}
+	return noted, nil
+}

@@ -1,0 +1,176 @@
+package keydir
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"time"
+
+	"github.com/gofrs/flock"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/nats/greeting"
+)
+
+const infoTimeout = 2 * time.Second
+
+// Running describes a running broker.
+type Running struct {
+	PID      int    `json:"pid"`
+	URL      string `json:"url"`       // nats://host:port
+	ServerID string `json:"server_id"` // detects another server on a reused port
+
+	WebSocket string `json:"websocket,omitempty"` // ws://host:port, if that listener is open
+}
+
+// BrokerLock is the right to run the broker of a directory.
+type BrokerLock struct {
+	dir  *Dir
+	lock *flock.Flock
+}
+
+// AcquireBroker locks the broker's stores, because two brokers on one store would both start and lose acknowledged messages. It returns the
+// lock, or else the broker that already runs on the directory and answers. If another process may be using the stores and no broker is
+// found within wait, it returns ErrLocked. While the lock is held, a stock nats-server cannot write its pid file and so does not start.
+func (d *Dir) AcquireBroker(ctx context.Context, wait time.Duration) (*BrokerLock, *Running, error) {
+	waiting, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	for {
+		held, running, err := d.tryBroker(ctx)
+		if !errors.Is(err, ErrLocked) {
+			return held, running, err
+		}
+		select {
+		case <-waiting.Done():
+			return nil, nil, err
+		case <-time.After(lockRetry):
+		}
+	}
+}
+
+// tryBroker is one attempt of AcquireBroker.
+func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
+	if err := regular(d.join(brokerLock)); err != nil {
+		return nil, nil, fmt.Errorf("broker lock: %w", err)
+	}
+	l := flock.New(d.join(brokerLock), flock.SetPermissions(files.FileMode))
+	ok, err := l.TryLock()
+	if err != nil {
+		return nil, nil, fmt.Errorf("broker lock: %w", err)
+	}
+	if !ok {
+		if r := d.Announced(ctx); r != nil {
+			return nil, r, nil
+		}
+		if r, err := d.findStockServer(ctx); err == nil && r != nil { // the lock's holder may be only checking, like this process
+			return nil, r, nil
+		}
+		return nil, nil, exit.WithHint(fmt.Errorf("%s: %w: another process runs its broker and does not say where", d.path, ErrLocked),
+			"wait for that command to end, or use the --server that it serves")
+	}
+	running, err := d.findStockServer(ctx)
+	if err == nil && running == nil {
+		err = d.blockStockServer()
+	}
+	if err != nil || running != nil {
+		return nil, running, errors.Join(err, l.Unlock())
+	}
+	held := &BrokerLock{dir: d, lock: l}
+	if err := os.Remove(d.join(brokerFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, nil, errors.Join(fmt.Errorf("broker record: %w", err), held.Release())
+	}
+	return held, nil, nil
+}
+
+// brokerRecord is the content of broker.json.
+type brokerRecord struct {
+	Running
+	Dir string `json:"dir,omitempty"` // where the directory was when the broker started
+}
+
+// MovedFrom returns the path under which the announced broker keeps its stores, if that is no longer this directory.
+func (d *Dir) MovedFrom(ctx context.Context) string {
+	var r brokerRecord
+	if text, err := d.readFile(brokerFile); err != nil || json.Unmarshal(text, &r) != nil {
+		return ""
+	}
+	there, _ := os.Stat(r.Dir) // on an error the info is nil, which SameFile treats as different
+	here, _ := os.Stat(d.path)
+	if os.SameFile(here, there) || d.Announced(ctx) == nil {
+		return ""
+	}
+	return r.Dir
+}
+
+// Announce records the running broker, so that other commands connect to it.
+func (l *BrokerLock) Announce(r Running) error {
+	text, err := json.Marshal(brokerRecord{r, l.dir.path})
+	if err != nil {
+		return fmt.Errorf("broker record: %w", err)
+	}
+	return files.Replace(l.dir.join(brokerFile), append(text, '\n'))
+}
+
+// Release removes the record and the lock, and lets a stock server start again. Call it after the broker's stores are closed.
+func (l *BrokerLock) Release() error {
+	if !l.lock.Locked() {
+		return nil
+	}
+	err := os.Remove(l.dir.join(brokerFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return errors.Join(err, l.dir.unblockStockServer(), l.lock.Unlock())
+}
+
+// Announced returns the recorded broker if it answers with the recorded id. It returns nil for a stale record.
+func (d *Dir) Announced(ctx context.Context) *Running {
+	text, err := d.readFile(brokerFile)
+	if err != nil {
+		return nil
+	}
+	var r Running
+	if err := json.Unmarshal(text, &r); err != nil {
+		return nil
+	}
+	u, err := url.Parse(r.URL)
+	if err != nil {
+		return nil
+	}
+	info, err := askServer(ctx, u.Host)
+	if err != nil || info.ID != r.ServerID {
+		return nil
+	}
+	return &r
+}
+
+// Serving returns the built-in or stock server that answers on the directory, or nil. Unlike [Dir.RunningBroker], it takes no lock, so it
+// cannot get in the way of a server that is starting.
+func (d *Dir) Serving(ctx context.Context) *Running {
+	running := d.Announced(ctx)
+	if running == nil {
+		running, _ = d.findStockServer(ctx) // an error means that none is identified yet
+	}
+	return running
+}
+
+// askServer reads the INFO of the server at HOST:PORT, without sending a credential.
+func askServer(ctx context.Context, address string) (greeting.Info, error) {
+	ctx, cancel := context.WithTimeout(ctx, infoTimeout)
+	defer cancel()
+	return greeting.Way{}.Ask(ctx, address)
+}
+
+// RunningBroker returns the broker that runs on the directory, or nil if none does. It fails like [Dir.AcquireBroker], and keeps no lock.
+func (d *Dir) RunningBroker(ctx context.Context) (*Running, error) {
+	lock, running, err := d.tryBroker(ctx)
+	if lock != nil {
+		err = lock.Release()
+	}
+	return running, err
+}

@@ -1,0 +1,199 @@
+package keydir
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+)
+
+// Bundle contains all files of one space, including seeds.
+type Bundle struct {
+	Info     SpaceInfo         `json:"record"`
+	Accounts map[string]string `json:"accounts"` // JWTs, by [AccountID]
+	Seeds    map[string][]byte `json:"seeds"`    // keyed by public key
+	Files    map[string][]byte `json:"files"`    // other files below spaces/NAME, by slash-separated path
+	Issued   map[string][]byte `json:"issued"`   // files below issued/NAME
+}
+
+// Bundle reads a space. It includes only the seeds that the space's accounts name, never those of the operator or the system account.
+func (d *Dir) Bundle(space string) (*Bundle, error) {
+	b := &Bundle{Accounts: map[string]string{}, Seeds: map[string][]byte{}}
+	ids, err := d.AccountIDs(space)
+	if err != nil {
+		return nil, err
+	}
+	var infoErr, filesErr, issuedErr error
+	b.Info, infoErr = d.Space(space)
+	b.Files, filesErr = d.readTree(filepath.Join("spaces", space))
+	b.Issued, issuedErr = d.readTree(issuedRel(space))
+	if err := errors.Join(infoErr, filesErr, issuedErr); err != nil {
+		return nil, err
+	}
+	b.Info.Away = ""
+	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return name == spaceFile || name == restoringFile || name == logFile })
+	for _, id := range ids {
+		if err := d.bundleAccount(b, space, id); err != nil {
+			return nil, err
+		}
+	}
+	return b, nil
+}
+
+func (d *Dir) bundleAccount(b *Bundle, space, id string) error {
+	a, err := d.Account(space, id)
+	if err != nil {
+		return err
+	}
+	file := filepath.Base(accountRel(space, id))
+	delete(b.Files, file)
+	b.Accounts[id] = a.JWT
+	if b.Files[file+mergedSuffix], err = json.Marshal(mergeNote{mergeState: a.state}); err != nil {
+		return err
+	}
+	keys := append(a.Claims.SigningKeys.Keys(), a.Public)
+	if r, err := d.Rotation(space, id); err != nil {
+		return err
+	} else if r != nil {
+		keys = append(keys, r.Old, r.New)
+	}
+	for _, public := range keys {
+		if public == d.SystemAccount() || slices.Contains(d.SystemSigners(), public) {
+			continue
+		}
+		seed, err := d.readFile(keyPath(public))
+		switch {
+		case err == nil:
+			b.Seeds[public] = seed
+		case public == a.Signing || !errors.Is(err, ErrNotFound): // other keys may be a service's, or another writer's
+			return fmt.Errorf("key of account %s: %w", a.Name, err)
+		}
+	}
+	return nil
+}
+
+// readTree reads the regular files below a folder, except temporary and lock files.
+func (d *Dir) readTree(rel string) (map[string][]byte, error) {
+	out := map[string][]byte{}
+	err := filepath.WalkDir(d.join(rel), func(at string, e fs.DirEntry, err error) error {
+		if err == nil && e.Type().IsRegular() && !isTemp(e.Name()) && !source.Junk(e.Name()) && !strings.HasSuffix(e.Name(), ".lock") {
+			var data []byte
+			if data, err = readRegular(at); err == nil {
+				out[filepath.ToSlash(strings.TrimPrefix(at, d.join(rel)+string(filepath.Separator)))] = data
+			}
+		}
+		if errors.Is(err, fs.ErrNotExist) { // an expired record was just deleted
+			return nil
+		}
+		return err
+	})
+	return out, err
+}
+
+// Check refuses a bundle that would write anything but its own space's files and account keys.
+func (b *Bundle) Check(space string) error {
+	errs := []error{b.Info.check()}
+	for id, token := range b.Accounts {
+		_, err := jwt.DecodeAccountClaims(token)
+		errs = append(errs, checkAccount(space, id), err)
+	}
+	if b.Accounts[""] == "" {
+		errs = append(errs, errors.New("accounts, got none, want the space's own"))
+	}
+	for public, seed := range b.Seeds {
+		got := ""
+		if key, err := nkeys.FromSeed([]byte(strings.TrimSpace(string(seed)))); err == nil {
+			got, _ = key.PublicKey()
+		}
+		if got != public || !nkeys.IsValidPublicAccountKey(public) {
+			errs = append(errs, fmt.Errorf("key %q, want one of an account with its seed", public))
+		}
+	}
+	for _, name := range slices.Concat(slices.Collect(maps.Keys(b.Files)), slices.Collect(maps.Keys(b.Issued))) {
+		if !filepath.IsLocal(name) || path.Clean(name) != name || name == spaceFile || name == restoringFile {
+			errs = append(errs, fmt.Errorf("file, got %q, want one of the space", name))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Unpack writes a bundle's keys, files and accounts, but not its record. This directory's operator signs the accounts. With keep, the
+// directory's version of the space stays. In both cases an existing account gets the revocations of both versions.
+func (d *Dir) Unpack(space string, b *Bundle, keep bool) error {
+	if !keep {
+		for _, public := range slices.Sorted(maps.Keys(b.Seeds)) {
+			if _, err := d.write(keyPath(public), b.Seeds[public]); err != nil {
+				return err
+			}
+		}
+		if err := errors.Join(d.writeTree(issuedRel(space), b.Issued), d.writeTree(filepath.Join("spaces", space), b.Files)); err != nil {
+			return err
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(b.Accounts)) {
+		if err := d.unpackAccount(space, id, b.Accounts[id], keep); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *Dir) unpackAccount(space, id, token string, keep bool) error {
+	other := token
+	had, err := d.Account(space, id)
+	switch {
+	case errors.Is(err, ErrNotFound):
+	case err != nil:
+		return err
+	case keep:
+		token = had.JWT
+	default:
+		other = had.JWT
+	}
+	c, err := jwt.DecodeAccountClaims(other)
+	if err != nil {
+		return err
+	}
+	if token, err = d.signAgain(token, c.Revocations, time.Unix(newest(token, other), 0)); err != nil {
+		return err
+	}
+	if had != nil && had.JWT != token { // servers may still hold the one that is replaced
+		err = d.writeMerged(had, had.follow(nil))
+	}
+	if err == nil {
+		_, err = d.write(accountRel(space, id), []byte(token))
+	}
+	return err
+}
+
+// writeTree writes files below a folder. It groups the syncs, because there is a record for every credential.
+func (d *Dir) writeTree(rel string, list map[string][]byte) error {
+	if !d.held.Load() {
+		return ErrNotLocked
+	}
+	var all []files.File
+	for _, name := range slices.Sorted(maps.Keys(list)) {
+		to := filepath.Join(rel, filepath.FromSlash(name))
+		if err := d.mkdir(filepath.Dir(to)); err != nil {
+			return err
+		}
+		all = append(all, files.File{Path: d.join(to), Data: list[name]})
+	}
+	if err := cmp.Or(files.ReplaceAll(all)...); err != nil {
+		return err
+	}
+	return d.wrote(rel)
+}

@@ -1,0 +1,106 @@
+package keydir
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+)
+
+// ConfigHolds reports whether server.conf preloads the current JWT of each of a space's accounts.
+func (d *Dir) ConfigHolds(space string) (bool, error) {
+	config, err := d.readFile(serverFile)
+	if errors.Is(err, ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	ids, err := d.AccountIDs(space)
+	for _, id := range ids {
+		text, err := d.readFile(accountRel(space, id))
+		if err != nil || !bytes.Contains(config, text) {
+			return false, err
+		}
+	}
+	return true, err
+}
+
+// ConfigOptions returns the limits in server.conf, or zero values if there is no such file.
+func (d *Dir) ConfigOptions() ServerOptions {
+	var o ServerOptions
+	text, err := d.readFile(serverFile)
+	if err != nil {
+		return o
+	}
+	for line := range strings.Lines(string(text)) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		n, _ := strconv.Atoi(value)
+		switch key {
+		case "max_control_line":
+			o.MaxControlLine = n
+		case "max_payload":
+			o.MaxPayload = n
+		case "sync_interval":
+			o.SyncAlways = value == "always"
+		}
+	}
+	return o
+}
+
+// address returns the listen address and server name in server.conf. Both are "" if the file is missing or was copied from another
+// directory.
+func (d *Dir) address() (listen, name string) {
+	if d.CopiedFrom() != "" {
+		return "", ""
+	}
+	text, err := d.readFile(serverFile)
+	if err != nil {
+		return "", ""
+	}
+	for line := range strings.Lines(string(text)) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		switch key {
+		case "listen":
+			listen = strings.Trim(value, `"`)
+		case "server_name":
+			name = strings.Trim(value, `"`)
+		}
+	}
+	return listen, name
+}
+
+const (
+	operatorKey = "operator"
+	configHead  = 64 << 10 // bytes of server.conf to search for the operator; the account JWTs come later
+)
+
+// CopiedFrom returns the directory's old path if it was copied, restored or moved, and otherwise "". server.conf then still names the old
+// keys, and a nats-server started with it would use the old stores.
+func (d *Dir) CopiedFrom() string {
+	path := d.join(serverFile)
+	if regular(path) != nil {
+		return ""
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	for lines := bufio.NewScanner(io.LimitReader(f, configHead)); lines.Scan(); {
+		value, ok := strings.CutPrefix(lines.Text(), operatorKey+": ")
+		if !ok {
+			continue
+		}
+		operator, err := strconv.Unquote(value)
+		if err != nil || !filepath.IsAbs(operator) || sameFile(filepath.Dir(operator), d.path) {
+			return ""
+		}
+		return filepath.Dir(operator)
+	}
+	return ""
+}

@@ -1,0 +1,55 @@
+package keydir
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/files"
+)
+
+func credsRel(space, name string) (string, error) {
+	if err := checkName("credential", name); err != nil {
+		return "", err
+	}
+	if space == "" {
+		return filepath.Join("creds", name+credsSuffix), nil
+	}
+	return filepath.Join("spaces", space, "creds", name+credsSuffix), checkName("space", space)
+}
+
+// Creds returns the absolute path of a space's credential, or of a system credential if space is "". It returns ErrNotFound for a missing
+// file, and refuses a file that other users can read.
+func (d *Dir) Creds(space, name string) (string, error) {
+	rel, err := credsRel(space, name)
+	if err != nil {
+		return "", err
+	}
+	if _, err := d.readFile(rel); err != nil {
+		return "", err
+	}
+	return d.join(rel), files.CheckPrivateFile(d.join(rel))
+}
+
+// ListCreds returns the sorted names of a space's credentials, or of the system credentials if space is "".
+func (d *Dir) ListCreds(space string) ([]string, error) {
+	rel := "creds"
+	if space != "" {
+		if err := checkName("space", space); err != nil {
+			return nil, err
+		}
+		rel = filepath.Join("spaces", space, "creds")
+	}
+	files, err := d.list(rel)
+	if err != nil {
+		return nil, err
+	}
+	out := []string{}
+	for _, f := range files {
+		if name, ok := strings.CutSuffix(f, credsSuffix); ok {
+			out = append(out, name)
+		}
+	}
+	slices.Sort(out)
+	return out, nil
+}

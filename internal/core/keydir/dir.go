@@ -1,0 +1,218 @@
+package keydir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/gofrs/flock"
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+)
+
+// Files of the directory.
+const (
+	operatorFile = "operator.jwt"
+	systemFile   = "system.jwt"
+	serverFile   = "server.conf"
+	ignoreFile   = ".gitignore"
+	lockFile     = "lock"
+	brokerLock   = "jetstream.lock"
+	brokerFile   = "broker.json"
+	pidFile      = "nats-server.pid"     // written by a stock server; a directory while jetstream.lock is held
+	portsSuffix  = ".ports"              // a stock server writes PROGRAM_PID.ports
+	makingFile   = "operator.jwt.making" // creation is unfinished, so the next run may overwrite everything
+
+	lockRetry = 25 * time.Millisecond
+	maxName   = 64
+)
+
+// Dir is an open space directory. Methods that write need the lock, except RecordIssued and AppendLog. Readers need no lock, because files
+// are replaced atomically.
+type Dir struct {
+	path     string // an absolute path
+	operator *jwt.OperatorClaims
+	system   *jwt.AccountClaims
+	held     atomic.Bool
+	onWrite  func(rel string) error
+}
+
+// Open opens a directory and checks that it is complete, signed by its operator, and private to this user, every seed included. It returns
+// ErrNotMade if there is no space directory at path.
+func Open(path string) (*Dir, error) {
+	d, err := OpenRecords(path)
+	if err != nil {
+		return nil, err
+	}
+	d.hideFromGit()
+	return d, d.checkKeys()
+}
+
+const ignoreAll = "# This directory holds private keys.\n*\n"
+
+// hideFromGit keeps git from staging the seeds. It leaves an existing .gitignore alone, and does nothing in a read-only directory.
+func (d *Dir) hideFromGit() {
+	if there, err := d.exists(ignoreFile); !there && err == nil {
+		_ = files.Replace(d.join(ignoreFile), []byte(ignoreAll))
+	}
+}
+
+// OpenRecords is Open without the check of every seed file, for callers that only read records.
+func OpenRecords(path string) (*Dir, error) {
+	d, err := at(path)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.checkRoot(); err != nil {
+		return nil, err
+	}
+	if err := d.load(); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+func at(path string) (*Dir, error) {
+	abs, err := filepath.Abs(path)
+	if err != nil {
+		return nil, fmt.Errorf("directory: %w", err)
+	}
+	return &Dir{path: abs}, nil
+}
+
+func (d *Dir) join(rel string) string { return filepath.Join(d.path, rel) }
+
+// Path is the absolute path of the directory.
+func (d *Dir) Path() string { return d.path }
+
+// OperatorKey is the public key of the operator.
+func (d *Dir) OperatorKey() string { return d.operator.Subject }
+
+// SystemAccount is the public key of the system account.
+func (d *Dir) SystemAccount() string { return d.system.Subject }
+
+// Observe calls fn with the slash-separated relative path of each written file. An error from fn stops the operation without cleanup, like
+// a kill. It serves crash tests and progress output.
+func (d *Dir) Observe(fn func(rel string) error) { d.onWrite = fn }
+
+// checkRoot fails if the path is not a directory, or if other users can access it.
+func (d *Dir) checkRoot() error {
+	info, err := os.Stat(d.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return notMade(d.path)
+	}
+	if err != nil {
+		return fmt.Errorf("directory: %w", err)
+	}
+	if !info.IsDir() {
+		return fmt.Errorf("%s: got a file, want a directory", d.path)
+	}
+	return files.CheckPrivate(d.path, info)
+}
+
+func notMade(path string) error {
+	return exit.WithHint(fmt.Errorf("%s: %w", path, ErrNotMade), "provision a space first, or name its directory with --dir")
+}
+
+// Lock takes the exclusive lock for edits; it waits until ctx ends. Only one Lock of one Dir is held at a time. The returned
+// function releases it and may be called more than once.
+func (d *Dir) Lock(ctx context.Context) (unlock func(), err error) {
+	if err := regular(d.join(lockFile)); err != nil { // opening a named pipe would block regardless of ctx
+		return nil, fmt.Errorf("lock: %w", err)
+	}
+	l := flock.New(d.join(lockFile), flock.SetPermissions(files.FileMode))
+	if ok, err := l.TryLockContext(ctx, lockRetry); !ok {
+		if ctx.Err() != nil {
+			return nil, exit.WithHint(fmt.Errorf("%s: %w: another command is editing it (%w)", d.path, ErrLocked, ctx.Err()), "wait for it to end, then run again")
+		}
+		return nil, fmt.Errorf("lock: %w", err)
+	}
+	if err := d.sweep(); err != nil {
+		return nil, errors.Join(fmt.Errorf("leftovers: %w", err), l.Unlock())
+	}
+	d.held.Store(true)
+	var released atomic.Bool
+	return func() {
+		if released.CompareAndSwap(false, true) {
+			d.held.Store(false)
+			_ = l.Unlock() // closes the descriptor, which releases the lock in any case
+		}
+	}, nil
+}
+
+// checkName accepts only names that are safe as file and account names. Contracts have stricter grammars.
+func checkName(what, name string) error {
+	for i, r := range name {
+		alnum := r >= '0' && r <= '9' || r >= 'A' && r <= 'Z' || r >= 'a' && r <= 'z'
+		if !alnum && (i == 0 || r != '-' && r != '_') {
+			return badName(what, name)
+		}
+	}
+	if name == "" || len(name) > maxName {
+		return badName(what, name)
+	}
+	return nil
+}
+
+func badName(what, name string) error {
+	return fmt.Errorf("%s, got %q, want at most %d letters, digits, \"-\" and \"_\", the first a letter or digit", what, name, maxName)
+}
+
+// load reads and checks operator.jwt and system.jwt.
+func (d *Dir) load() error {
+	text, err := d.readFile(operatorFile)
+	if errors.Is(err, ErrNotFound) {
+		return notMade(d.path)
+	}
+	if err != nil {
+		return err
+	}
+	op, err := jwt.DecodeOperatorClaims(string(text))
+	if err != nil {
+		return damaged(d.join(operatorFile), err)
+	}
+	if !op.IsSelfSigned() {
+		return fmt.Errorf("%s: issuer, got %s, want %s", d.join(operatorFile), op.Issuer, op.Subject)
+	}
+	d.operator = op
+	if text, err = d.readFile(systemFile); err != nil {
+		return err
+	}
+	sys, err := d.decodeAccount(string(text))
+	if err != nil {
+		return damaged(d.join(systemFile), err)
+	}
+	if sys.Subject != op.SystemAccount {
+		return fmt.Errorf("%s: account, got %s, want %s as %s says", d.join(systemFile), sys.Subject, op.SystemAccount, operatorFile)
+	}
+	d.system = sys
+	return nil
+}
+
+// damaged is the error for a file of the directory that cannot be decoded.
+func damaged(path string, err error) error {
+	if errors.Is(err, io.EOF) {
+		err = errors.New("the file is empty")
+	}
+	return exit.WithHint(fmt.Errorf("%s: %w", path, err), "if the file is damaged, restore it from a backup")
+}
+
+// decodeAccount reads an account JWT that the operator signed.
+func (d *Dir) decodeAccount(token string) (*jwt.AccountClaims, error) {
+	c, err := jwt.DecodeAccountClaims(token)
+	if err != nil {
+		return nil, err
+	}
+	if !d.operator.DidSign(c) {
+		return nil, fmt.Errorf("issuer, got %s, want the operator %s", c.Issuer, d.operator.Subject)
+	}
+	return c, nil
+}

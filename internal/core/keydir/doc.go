@@ -1,0 +1,30 @@
+// Package keydir owns the space directory: the keys and account JWTs of a broker, and the records of its spaces. Start in dir.go.
+// The package opens no NATS connection, takes time and randomness as arguments, and puts no seed or JWT into an error.
+//
+//	DIR/                                  mode 0700; every file below is 0600
+//	  operator.jwt                        the operator; written last, so it marks the directory as complete
+//	  system.jwt                          the system account; the seed of its signing key is not kept
+//	  creds/<name>.creds                  system credentials, minted with the directory and by rotate system
+//	  keys/keys/<O|A>/<2 chars>/<key>.nk  seeds; DIR/keys is a key store of nsc (NKEYS_PATH=DIR/keys)
+//	  spaces/<space>/space.yaml           contract, topology, settings, replicas
+//	  spaces/<space>/account.jwt          the first account of a space
+//	  spaces/<space>/account-<name>.jwt   its other accounts
+//	  spaces/<space>/account….jwt.merged  which claims of that account other programs wrote, and which of its JWTs were merged
+//	  spaces/<space>/callout.json         the public keys of its auth callout service
+//	  spaces/<space>/plane/, plane.sock   the keys and logins of its authority plane, and the socket of the one that runs
+//	  spaces/<space>/revoked.json         how long each revocation is needed
+//	  spaces/<space>/creds/<name>.creds   credentials kept with the space
+//	  spaces/<space>/log.jsonl            append-only log of the doctor's result before each change
+//	  servers.json                        the external servers that use these keys
+//	  server.conf                         a configuration that a stock nats-server runs unchanged
+//	  jetstream/, resolver/               stores of the broker
+//	  lock                                held while the directory is edited
+//	  plane.lock                          held by the process that serves all spaces
+//	  jetstream.lock, broker.json         lock and address of the broker that runs on the directory
+//	  nats-server.pid                     written by a stock nats-server, which never removes it; an empty directory while
+//	                                      jetstream.lock is held, so that no stock nats-server can start
+//	  <program>_<pid>.ports               where a stock nats-server listens, with the mode of its umask; removed when it ends
+//
+// Every file is replaced atomically (file_atomic.go). A change of several files begins with a marker (….making) and ends with one commit
+// point, so the next run can redo a killed one. Other programs may push an account too, so its JWT is a three-way merge (merge.go).
+package keydir

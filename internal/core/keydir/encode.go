@@ -1,0 +1,136 @@
+package keydir
+
+import (
+	"crypto/ed25519"
+	"crypto/sha512"
+	"encoding/base32"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+)
+
+// claimsVersion is the version of claims that jwt/v2 writes.
+const claimsVersion = 2
+
+// signatureSize is the length of a signature in a JWT.
+var signatureSize = base64.RawURLEncoding.EncodedLen(ed25519.SignatureSize)
+
+// encode produces the same bytes as jwt/v2's Encode, but takes the time as an argument instead of reading the clock. The caller sets the
+// claims' type and version. data must point to the claims' own ClaimsData.
+func encode(claims any, data *jwt.ClaimsData, key nkeys.KeyPair, now time.Time) (string, error) {
+	issuer, err := key.PublicKey()
+	if err != nil {
+		return "", fmt.Errorf("issuer key: %w", err)
+	}
+	text, err := unsigned(claims, data, issuer, now)
+	if err != nil {
+		return "", err
+	}
+	return seal(text, key)
+}
+
+// unsigned is the text of a JWT up to its signature.
+func unsigned(claims any, data *jwt.ClaimsData, issuer string, now time.Time) (string, error) {
+	data.Issuer, data.IssuedAt, data.ID = issuer, now.Unix(), ""
+	seed, err := json.Marshal(data)
+	if err != nil {
+		return "", fmt.Errorf("claims: %w", err)
+	}
+	sum := sha512.Sum512_256(seed)
+	data.ID = base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(sum[:])
+	header, err := part(jwt.Header{Type: jwt.TokenTypeJwt, Algorithm: jwt.AlgorithmNkey})
+	if err != nil {
+		return "", err
+	}
+	body, err := part(claims)
+	return header + "." + body, err
+}
+
+// seal signs the text of a JWT.
+func seal(text string, key nkeys.KeyPair) (string, error) {
+	sig, err := key.Sign([]byte(text))
+	if err != nil {
+		return "", fmt.Errorf("sign: %w", err)
+	}
+	return text + "." + base64.RawURLEncoding.EncodeToString(sig), nil
+}
+
+func part(v any) (string, error) {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return "", fmt.Errorf("claims: %w", err)
+	}
+	return base64.RawURLEncoding.EncodeToString(text), nil
+}
+
+// later returns now, but at least one second after last. A resolver keeps the JWT with the later iat, and treats two JWTs from the same
+// second as equal, because jti does not cover limits or exports.
+func later(now time.Time, last int64) time.Time {
+	if now.Unix() > last {
+		return now
+	}
+	return time.Unix(last+1, 0)
+}
+
+func (d *Dir) sign(rel string, c jwt.Claims, key nkeys.KeyPair, now time.Time) error {
+	vr := jwt.CreateValidationResults()
+	c.Validate(vr)
+	if err := errors.Join(vr.Errors()...); err != nil {
+		return fmt.Errorf("%s: claims: %w", rel, err)
+	}
+	token, err := encode(c, c.Claims(), key, now)
+	if err != nil {
+		return fmt.Errorf("%s: %w", rel, err)
+	}
+	_, err = d.write(rel, []byte(token))
+	return err
+}
+
+// SignUser signs user claims that do not come from a profile.
+func SignUser(c *jwt.UserClaims, key nkeys.KeyPair, now time.Time) (string, error) {
+	c.Type, c.Version = jwt.UserClaim, claimsVersion
+	return encode(c, &c.ClaimsData, key, now)
+}
+
+// SignNewAccount signs an account whose users have no permissions by default.
+func SignNewAccount(c *jwt.AccountClaims, key nkeys.KeyPair, now time.Time) (string, error) {
+	harden(c)
+	c.Type, c.Version = jwt.AccountClaim, claimsVersion
+	return encode(c, &c.ClaimsData, key, now)
+}
+
+// Document is the JSON of an account JWT. Unlike jwt.AccountClaims, it keeps unknown fields.
+type Document map[string]any
+
+// Payload decodes the claims of a JWT without checking its signature.
+func Payload(token string, into any) error {
+	parts := strings.Split(token, ".")
+	if len(parts) != 3 {
+		return fmt.Errorf("JWT, got %d parts, want 3", len(parts))
+	}
+	dec := json.NewDecoder(base64.NewDecoder(base64.RawURLEncoding, strings.NewReader(parts[1])))
+	dec.UseNumber()
+	return dec.Decode(into)
+}
+
+// Diff lists the values that differ in next, ignoring the issuer and the issue time.
+func (d Document) Diff(next Document) []string { return d.entries().diff(next.entries()) }
+
+// Sign makes a JWT that is dated now, but at least one second after last.
+func (d Document) Sign(key nkeys.KeyPair, now time.Time, last int64) (string, error) {
+	issuer, err := key.PublicKey()
+	if err != nil {
+		return "", err
+	}
+	data := &jwt.ClaimsData{Subject: fmt.Sprint(d["sub"])}
+	d = maps.Clone(d)
+	d["iss"], d["iat"], d["jti"] = issuer, &data.IssuedAt, &data.ID // encode sets these two
+	return encode(d, data, key, later(now, last))
+}

@@ -1,0 +1,159 @@
+package keydir
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/files"
+)
+
+// issuedSuffix ends a record's name, EXPIRES-USER.json. Expired records are found without reading them.
+const issuedSuffix = ".json"
+
+// Issued is the record of a credential: who it is for and which key signed it. It holds neither seed nor JWT.
+type Issued struct {
+	User     string   `json:"user"`    // public key
+	Account  string   `json:"account"` // public key
+	Issuer   string   `json:"issuer"`  // public key that signed the credential
+	Profile  string   `json:"profile"`
+	Name     string   `json:"name,omitempty"`  // a policy user's name, such as web.alice
+	Alias    string   `json:"alias,omitempty"` // for a listed user, the name that mint would give the same values
+	Tags     []string `json:"tags"`
+	IssuedAt int64    `json:"issued_at"` // Unix seconds
+	Expires  int64    `json:"expires"`   // Unix seconds
+
+	KeyReused bool `json:"-"` // the user key existed before; only RecordIssued reads this
+}
+
+// completeFile marks a space that has recorded every credential since its creation.
+const completeFile = "complete"
+
+// BeginIssued starts the records of a new space.
+func (d *Dir) BeginIssued(space string) error {
+	if err := checkName("space", space); err != nil {
+		return err
+	}
+	_, err := d.write(filepath.Join(issuedRel(space), completeFile), nil)
+	return err
+}
+
+// IssuedComplete reports whether the records of a space began before its first credential.
+func (d *Dir) IssuedComplete(space string) (bool, error) {
+	return d.exists(filepath.Join(issuedRel(space), completeFile))
+}
+
+func issuedRel(space string) string { return filepath.Join("issued", space) }
+
+// RecordIssued stores a record of each credential and deletes the expired records. It needs no lock, because each record has its own
+// file. Minting therefore never waits for another command.
+func (d *Dir) RecordIssued(space string, now time.Time, all ...Issued) error {
+	if err := checkName("space", space); err != nil {
+		return err
+	}
+	list := make([]files.File, len(all))
+	for n, i := range all {
+		if !nkeys.IsValidPublicUserKey(i.User) {
+			return fmt.Errorf("user, got %q, want a public user key", i.User)
+		}
+		text, err := json.Marshal(i)
+		if err != nil {
+			return fmt.Errorf("record of %s: %w", i.User, err)
+		}
+		name := fmt.Sprintf("%010d-%s%s", i.Expires, i.User, issuedSuffix)
+		if i.KeyReused { // another credential of the key may expire in the same second
+			name = fmt.Sprintf("%010d-%08x-%s%s", i.Expires, crc32.ChecksumIEEE(text), i.User, issuedSuffix)
+		}
+		list[n] = files.File{Path: d.join(filepath.Join(issuedRel(space), name)), Data: text}
+	}
+	if err := d.mkdir(issuedRel(space)); err != nil {
+		return err
+	}
+	if err := cmp.Or(files.ReplaceAll(list)...); err != nil {
+		return err
+	}
+	return d.dropIssued(space, func(_ string, expires int64) bool { return expires < now.Unix() })
+}
+
+// DropEarlier deletes each user's records that expire before the one in kept. They belong to credentials that a killed run never handed
+// out.
+func (d *Dir) DropEarlier(space string, kept []Issued) error {
+	last := map[string]int64{}
+	for _, i := range kept {
+		last[i.User] = i.Expires
+	}
+	return d.dropIssued(space, func(user string, expires int64) bool { return expires < last[user] })
+}
+
+func (d *Dir) dropIssued(space string, drop func(user string, expires int64) bool) error {
+	names, err := d.list(issuedRel(space))
+	if err != nil {
+		return err
+	}
+	for _, n := range names {
+		user := strings.TrimSuffix(n[strings.LastIndex(n, "-")+1:], issuedSuffix)
+		if expires, ok := issuedName(n); ok && drop(user, expires) {
+			if err := os.Remove(d.join(filepath.Join(issuedRel(space), n))); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return fmt.Errorf("record: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+// issuedName parses the expiry from a record's file name.
+func issuedName(file string) (expires int64, ok bool) {
+	at, _, ok := strings.Cut(strings.TrimSuffix(file, issuedSuffix), "-")
+	if !ok || !strings.HasSuffix(file, issuedSuffix) || strings.HasPrefix(file, files.TmpPrefix) {
+		return 0, false
+	}
+	expires, err := strconv.ParseInt(at, 10, 64)
+	return expires, err == nil
+}
+
+// Issued returns the records of a space's unexpired credentials: first the roster's, then the others by expiry and user.
+func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
+	if err := checkName("space", space); err != nil {
+		return nil, err
+	}
+	names, err := d.list(issuedRel(space))
+	if err != nil {
+		return nil, err
+	}
+	roster, err := d.Roster(space)
+	if err != nil {
+		return nil, err
+	}
+	out := append([]Issued{}, slices.DeleteFunc(roster.Records(), func(i Issued) bool { return i.Expires < now.Unix() })...)
+	for _, n := range names {
+		expires, ok := issuedName(n)
+		if !ok || expires < now.Unix() {
+			continue
+		}
+		rel := filepath.Join(issuedRel(space), n)
+		var i Issued
+		there, err := d.readNote(rel, &i)
+		if err != nil {
+			return nil, err
+		}
+		if !there {
+			continue // the record expired and was just deleted
+		}
+		if !strings.Contains(n, "-"+i.User+issuedSuffix) || i.Expires != expires {
+			return nil, fmt.Errorf("%s: record, got one of %s, want that of the user in its name", d.join(rel), i.User)
+		}
+		out = append(out, i)
+	}
+	return out, nil
+}

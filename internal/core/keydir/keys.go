@@ -1,0 +1,146 @@
+package keydir
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"strings"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+)
+
+const keySuffix = ".nk"
+
+// keyPath returns the path of a seed in nsc's layout, for NKEYS_PATH=DIR/keys.
+func keyPath(public string) string {
+	return filepath.Join("keys", "keys", public[:1], public[1:3], public+keySuffix)
+}
+
+// newKey generates a key pair without storing it.
+func newKey(kind nkeys.PrefixByte, rand io.Reader) (nkeys.KeyPair, string, error) {
+	key, err := nkeys.CreatePairWithRand(kind, rand)
+	if err != nil {
+		return nil, "", fmt.Errorf("new key: %w", err)
+	}
+	public, err := key.PublicKey()
+	if err != nil {
+		return nil, "", fmt.Errorf("new key: %w", err)
+	}
+	return key, public, nil
+}
+
+// keepKey writes the seed of a key.
+func (d *Dir) keepKey(key nkeys.KeyPair, public string) error {
+	seed, err := key.Seed() // seed is not a copy: wiping the key clears it
+	if err != nil {
+		return fmt.Errorf("key %s: %w", public, err)
+	}
+	_, err = d.write(keyPath(public), seed)
+	return err
+}
+
+// key reads the seed of a public key. It returns ErrNotFound for a missing file, and refuses a file that other users can read or that has
+// another key's seed.
+func (d *Dir) key(public string) (nkeys.KeyPair, error) {
+	if !nkeys.IsValidPublicKey(public) {
+		return nil, fmt.Errorf("key, got %q, want a public nkey", public)
+	}
+	rel := keyPath(public)
+	if err := files.CheckPrivateFile(d.join(rel)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	seed, err := d.readFile(rel)
+	if err != nil {
+		return nil, err
+	}
+	defer clear(seed)
+	key, err := nkeys.FromSeed(bytes.TrimSpace(seed))
+	if err != nil {
+		return nil, fmt.Errorf("%s: got no seed, want the seed of the key that names the file", d.join(rel))
+	}
+	got, err := key.PublicKey()
+	if err != nil || got != public {
+		key.Wipe()
+		return nil, fmt.Errorf("%s: got the seed of %s, want that of the key that names the file", d.join(rel), got)
+	}
+	return key, nil
+}
+
+// checkKeys checks the owner and mode of every seed file, so that an exposed seed is noticed before it is needed.
+func (d *Dir) checkKeys() error {
+	return filepath.WalkDir(d.join("keys"), func(path string, e fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("keys: %w", err)
+		}
+		if e.IsDir() || source.Junk(e.Name()) || !strings.HasSuffix(e.Name(), keySuffix) {
+			return nil
+		}
+		if err := files.CheckPrivateFile(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	})
+}
+
+// OperatorSigner returns the operator's key, which signs accounts and backup manifests. The caller wipes it.
+func (d *Dir) OperatorSigner() (nkeys.KeyPair, error) {
+	key, err := d.key(d.operator.Subject)
+	if err != nil {
+		return nil, fmt.Errorf("operator key: %w", err)
+	}
+	return key, nil
+}
+
+// sealAsOperator appends the operator's signature to the text of a JWT.
+func (d *Dir) sealAsOperator(text string) (string, error) {
+	operator, err := d.OperatorSigner()
+	if err != nil {
+		return "", err
+	}
+	defer operator.Wipe()
+	return seal(text, operator)
+}
+
+// HasSeed reports whether the seed of a public key is stored. An unusable seed is an error.
+func (d *Dir) HasSeed(public string) (bool, error) {
+	key, err := d.key(public)
+	if errors.Is(err, ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	key.Wipe()
+	return true, nil
+}
+
+// NewSigningKey generates an account signing key without storing it. The caller wipes it.
+func NewSigningKey(rand io.Reader) (nkeys.KeyPair, string, error) {
+	return newKey(nkeys.PrefixByteAccount, rand)
+}
+
+// KeepSigningKey stores the seed of a key.
+func (d *Dir) KeepSigningKey(key nkeys.KeyPair) error {
+	public, err := key.PublicKey()
+	if err != nil {
+		return fmt.Errorf("signing key: %w", err)
+	}
+	return d.keepKey(key, public)
+}
+
+// DropSigningKey removes the seed of a key; an absent one is fine.
+func (d *Dir) DropSigningKey(public string) error {
+	if !nkeys.IsValidPublicAccountKey(public) {
+		return fmt.Errorf("signing key, got %q, want a public account key", public)
+	}
+	return d.remove(keyPath(public))
+}

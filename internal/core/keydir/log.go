@@ -1,0 +1,125 @@
+package keydir
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+)
+
+// LogSchema identifies the format of a log line.
+const LogSchema = "cotalctl/log/v1"
+
+// Events of a space's log.
+const (
+	LogSkipDoctor   = "skip-doctor"   // the command ran without the doctor
+	LogDoctorPassed = "doctor-passed" // the servers met every floor
+)
+
+const (
+	logFile    = "log.jsonl"
+	maxLogLine = 4096 // bytes, including the newline; real lines are much shorter
+)
+
+// LogEntry is a line of a space's log. It contains no seed, JWT or URL user information.
+type LogEntry struct {
+	Schema   string     `json:"schema"` // LogSchema
+	Time     string     `json:"time"`   // RFC 3339, UTC
+	Command  string     `json:"command"`
+	Event    string     `json:"event"`
+	Server   string     `json:"server"`             // URLs that were connected to
+	User     string     `json:"user,omitempty"`     // public key of the credential that was minted
+	Reason   string     `json:"reason,omitempty"`   // set for LogSkipDoctor
+	Skipped  []string   `json:"skipped,omitempty"`  // the check ids; set for LogSkipDoctor
+	Servers  int        `json:"servers,omitempty"`  // how many servers answered; set for LogDoctorPassed
+	Versions []string   `json:"versions,omitempty"` // the servers' versions; set for LogDoctorPassed
+	Floors   *LogFloors `json:"floors,omitempty"`   // set for LogDoctorPassed
+}
+
+// LogFloors are the floors that the servers met. A zero field was not checked.
+type LogFloors struct {
+	Version     string `json:"version"`
+	ControlLine int    `json:"max_control_line"` // bytes
+	Payload     int    `json:"max_payload"`      // bytes
+}
+
+func logRel(space string) string { return filepath.Join("spaces", space, logFile) }
+
+// AppendLog adds lines to the log of a space and syncs them, creating the space's folder if needed. It needs no lock, because it
+// appends with a single write. A partial line from a killed process is kept and ended with a newline.
+func (d *Dir) AppendLog(space string, now time.Time, entries ...LogEntry) error {
+	if err := checkName("space", space); err != nil || len(entries) == 0 {
+		return err
+	}
+	var lines bytes.Buffer
+	enc := json.NewEncoder(&lines)
+	enc.SetEscapeHTML(false)
+	for _, e := range entries {
+		e.Schema, e.Time = LogSchema, now.UTC().Format(time.RFC3339)
+		before := lines.Len()
+		if err := enc.Encode(e); err != nil {
+			return fmt.Errorf("log of space %s: %w", space, err)
+		}
+		if size := lines.Len() - before; size > maxLogLine {
+			return fmt.Errorf("log of space %s: line, got %d bytes, want at most %d", space, size, maxLogLine)
+		}
+	}
+	rel := logRel(space)
+	if err := d.mkdir(filepath.Dir(rel)); err != nil {
+		return err
+	}
+	if err := appendSynced(d.join(rel), lines.Bytes()); err != nil {
+		return exit.WithHint(fmt.Errorf("log %s: %w", d.join(rel), files.WithoutPath(err)),
+			"check free space and permissions, then run it again: no change is made without a log entry")
+	}
+	return d.wrote(rel)
+}
+
+// appendSynced appends and syncs line. If the file ends in a partial line, it adds a newline first.
+func appendSynced(path string, line []byte) error {
+	info, err := os.Lstat(path)
+	made := errors.Is(err, fs.ErrNotExist)
+	switch {
+	case made:
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular(): // a pipe would block, and a symlink could point anywhere
+		return fmt.Errorf("got %s, want a regular file", info.Mode().Type())
+	}
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE, files.FileMode)
+	if err != nil {
+		return err
+	}
+	cut, err := endsWithin(f)
+	if err == nil {
+		if cut {
+			line = append([]byte{'\n'}, line...)
+		}
+		_, err = f.Write(line)
+	}
+	if err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil && made {
+		err = errors.Join(files.SyncDir(filepath.Dir(path)), files.SyncDir(filepath.Dir(filepath.Dir(path))))
+	}
+	return err
+}
+
+// endsWithin reports whether a file ends without a newline.
+func endsWithin(f *os.File) (bool, error) {
+	info, err := f.Stat()
+	if err != nil || info.Size() == 0 {
+		return false, err
+	}
+	last := make([]byte, 1)
+	_, err = f.ReadAt(last, info.Size()-1)
+	return last[0] != '\n', err
+}

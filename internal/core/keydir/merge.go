@@ -1,0 +1,221 @@
+package keydir
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+)
+
+// threeWay merges this directory's desired claims into an account that other writers may have changed.
+type threeWay struct {
+	last     entries  // the directory's claims when it last wrote the account
+	next     entries  // the directory's claims now
+	held     entries  // the claims with all other writers' changes
+	inForce  entries  // the claims of the newest JWT on a server
+	defaults entries  // the claims of an empty account, see [defaultEntries]
+	removed  []string // positions that the directory removed earlier
+}
+
+// merged is the outcome of a three-way merge.
+type merged struct {
+	entries   entries
+	diff      []string // how it differs from the claims in force
+	others    []string // positions of other writers' entries, sorted
+	conflicts []Conflict
+}
+
+// merge sets the directory's entries, removes those that it no longer wants, and keeps everything else.
+func (m threeWay) merge() merged {
+	out := merged{entries: entries{}}
+	all := maps.Clone(m.defaults)
+	for _, e := range []entries{m.last, m.next, m.held} {
+		maps.Copy(all, e)
+	}
+	for _, p := range all.positions() {
+		if _, whole := out.entries[position{claim: p.claim, name: p.name}]; p.part != "" && !whole { // the enclosing entry was removed
+			continue
+		}
+		v, others := m.decide(p)
+		if v != nil {
+			out.entries[p] = v
+		}
+		if others {
+			out.others = append(out.others, p.String())
+		} else {
+			out.conflicts = append(out.conflicts, m.conflicts(p)...)
+		}
+	}
+	slices.Sort(out.others)
+	out.diff = m.inForce.diff(out.entries)
+	return out
+}
+
+// decide returns an entry's next value, or nil to remove it, and reports whether another writer owns it.
+func (m threeWay) decide(p position) (v any, others bool) {
+	last, stated := m.last[p]
+	next, states := m.next[p]
+	held, holds := m.held[p]
+	switch {
+	case p.claim == revocations && holds && (!stated || seconds(held) > seconds(last)):
+		if seconds(next) > seconds(held) {
+			return next, true
+		}
+		return held, true
+	case stated || states || alwaysStated(p),
+		slices.Contains(m.removed, p.String()): // another writer brought it back from an older copy
+		return m.value(m.next, p), false
+	case holds:
+		return held, !reflect.DeepEqual(held, m.defaults[p])
+	}
+	return nil, len(flat(p, m.defaults[p])) > 0 // another writer set a limit to 0, which JSON omits
+}
+
+// value returns the value at p in e, which is m.last or m.next. An unset limit has its default.
+func (m threeWay) value(e entries, p position) any {
+	if v, there := e[p]; there || alwaysStated(p) {
+		return v
+	}
+	return m.defaults[p]
+}
+
+// conflicts returns the values of an entry that both sides changed differently. A value that only other writers changed is reset without a
+// conflict. Revocations never conflict, because the later time wins.
+func (m threeWay) conflicts(p position) []Conflict {
+	last, next := m.value(m.last, p), m.value(m.next, p)
+	if p.claim == revocations || p.claim == signingKeys && next == nil { // a removed key goes even if its scope was changed
+		return nil
+	}
+	l, n, h := flat(p, last), flat(p, next), flat(p, m.held[p])
+	all := maps.Clone(l)
+	maps.Copy(all, n)
+	maps.Copy(all, h)
+	var out []Conflict
+	for _, path := range slices.Sorted(maps.Keys(all)) {
+		if l[path] == n[path] || l[path] == h[path] || n[path] == h[path] || strings.HasSuffix(path, tokenPart) { // only this directory signs its tokens
+			continue
+		}
+		out = append(out, Conflict{Path: printable(path), Last: shown(path, l[path]), Held: shown(path, h[path]), Next: shown(path, n[path])})
+	}
+	return out
+}
+
+// drop removes the directory's revocations of users, and reports whether there were any.
+func (m threeWay) drop(users []string) bool {
+	before := len(m.next)
+	for _, user := range users {
+		delete(m.next, position{claim: revocations, name: user})
+	}
+	return len(m.next) < before
+}
+
+// takenOut returns the positions that the directory has removed, now or earlier. It omits revocations: one that comes back does no harm,
+// and may be another writer's.
+func (m threeWay) takenOut() []string {
+	stays := map[string]bool{}
+	for p := range m.next {
+		stays[p.String()] = true
+	}
+	out := slices.Clone(m.removed)
+	for p := range m.last {
+		if p.claim != revocations && !alwaysStated(p) {
+			out = append(out, p.String())
+		}
+	}
+	out = slices.DeleteFunc(out, func(path string) bool { return stays[path] })
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// seconds is the time of a revocation, 0 for none.
+func seconds(v any) int64 {
+	text, _ := v.(json.Number)
+	at, err := strconv.ParseInt(text.String(), 10, 64)
+	if err != nil {
+		return 0
+	}
+	return at
+}
+
+// ownLimits are the limits that the directory sets in every account, even if to zero.
+var ownLimits = []string{"mem_storage", "disk_storage", "streams", "consumer", "max_ack_pending", "mem_max_stream_bytes", "disk_max_stream_bytes",
+	"max_bytes_required", "tiered_limits", "leaf", "disallow_bearer"}
+
+// over returns a copy of others in which the given claims come from e.
+func (e entries) over(others entries, claims ...string) entries {
+	out := maps.Clone(others)
+	maps.DeleteFunc(out, func(p position, _ any) bool { return slices.Contains(claims, p.claim) })
+	for p, v := range e {
+		if slices.Contains(claims, p.claim) {
+			out[p] = v
+		}
+	}
+	return out
+}
+
+// alwaysStated reports whether the directory sets an entry in every account, even if to its default.
+func alwaysStated(p position) bool {
+	switch p.claim {
+	case "":
+		return p.name == "name"
+	case limits:
+		return slices.Contains(ownLimits, p.name)
+	}
+	return p.claim == defaultPermissions
+}
+
+// defaultEntries returns the claims of an empty account. Most of its limits are -1 rather than absent.
+func defaultEntries(account string) (entries, error) {
+	c := jwt.NewAccountClaims(account)
+	c.Type, c.Version = jwt.AccountClaim, claimsVersion
+	return claimsEntries(c)
+}
+
+// stated returns the directory's own entries that differ from the defaults. A missing default becomes nil, because JSON omits a limit of 0.
+func (e entries) stated(defaults entries, others map[string]bool) entries {
+	out := entries{}
+	for p, v := range e {
+		if was, ok := defaults[p]; !others[p.String()] && (!ok || alwaysStated(p) || !reflect.DeepEqual(was, v)) {
+			out[p] = v
+		}
+	}
+	for p, was := range defaults {
+		if _, ok := e[p]; !ok && !others[p.String()] && len(flat(p, was)) > 0 {
+			out[p] = nil
+		}
+	}
+	return out
+}
+
+// Conflict is an account claim that this directory and another writer changed to different values.
+type Conflict struct {
+	Path string // the claim's path, as plans print it
+	Last string // the value that the directory last wrote
+	Held string // the value on the servers
+	Next string // the value that the directory would write now
+}
+
+// ConflictError reports that nothing was written because of conflicts with another writer.
+type ConflictError struct {
+	Account   string
+	Conflicts []Conflict
+}
+
+// Error has a line for each claim.
+func (e *ConflictError) Error() string {
+	lines := make([]string, len(e.Conflicts))
+	for i, c := range e.Conflicts {
+		lines[i] = fmt.Sprintf("account %s: %s: servers hold %s, want %s; this directory wrote %s before", e.Account, c.Path, c.Held, c.Next, c.Last)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// Hint says what to do next.
+func (e *ConflictError) Hint() string {
+	return "another program changed the same claims: use it to set them to the wanted or the earlier values, then run this again"
+}

@@ -1,0 +1,94 @@
+package keydir
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+)
+
+// news returns the servers' JWTs that other writers made and that are not merged yet, the newest last.
+func (d *Dir) news(s AccountSpec, old *Account) ([]*Account, error) {
+	var out []*Account
+	for _, token := range s.Held {
+		if token == "" || token == old.JWT || IsShut(token) {
+			continue
+		}
+		c, err := d.decodeAccount(token)
+		if err == nil && c.Subject != old.Public {
+			err = fmt.Errorf("subject, got %s, want %s", c.Subject, old.Public)
+		}
+		if err != nil {
+			return nil, exit.WithHint(fmt.Errorf("account %s: a JWT that the servers hold: %w", old.Name, err), "see what cotalctl doctor says of that account")
+		}
+		if old.isNews(token) {
+			out = append(out, &Account{JWT: token, Claims: c})
+		}
+	}
+	slices.SortFunc(out, func(a, b *Account) int {
+		return cmp.Or(cmp.Compare(a.Claims.IssuedAt, b.Claims.IssuedAt), strings.Compare(a.JWT, b.JWT))
+	})
+	return slices.CompactFunc(out, func(a, b *Account) bool { return a.JWT == b.JWT }), nil
+}
+
+// withNews applies the changes of each JWT in news to was. Servers may have different JWTs, and no change may be lost.
+func (a *Account) withNews(was entries, news []*Account, defaults entries) (entries, error) {
+	out := maps.Clone(was)
+	for _, n := range news {
+		now, err := tokenEntries(n.JWT)
+		if err != nil {
+			return nil, err
+		}
+		all := maps.Clone(was)
+		maps.Copy(all, now)
+		for p := range all {
+			v, there := now[p]
+			switch {
+			case reflect.DeepEqual(was[p], v), a.inDoubt(n.Claims.IssuedAt) && !a.adds(p, was, now, defaults, n.Claims.IssuedAt),
+				p.claim == revocations && there && seconds(v) < seconds(out[p]): // the later revocation wins
+			case there:
+				out[p] = v
+			default:
+				delete(out, p)
+			}
+		}
+	}
+	return out, nil
+}
+
+// adds reports whether to accept an entry from a JWT that is in doubt. Such a JWT can neither remove an entry nor change one of the
+// directory's.
+func (a *Account) adds(p position, was, now, defaults entries, issued int64) bool {
+	switch {
+	case reflect.DeepEqual(now[p], defaults[p]):
+		return false
+	case p.claim == signingKeys && issued <= a.state.Unnoted: // the directory may have removed this key because it was stolen
+		return false
+	}
+	return p.claim == revocations || a.ofOthers(p) || reflect.DeepEqual(was[p], defaults[p])
+}
+
+// DiffAccount returns plan lines that show how the directory's JWT differs from a server's.
+func (a *Account) DiffAccount(held string) ([]string, error) {
+	had, err := tokenEntries(held)
+	if err != nil {
+		return nil, err
+	}
+	has, err := tokenEntries(a.JWT)
+	if err != nil {
+		return nil, err
+	}
+	return had.diff(has), nil
+}
+
+// SignedBy reports whether an account JWT lists key as a signing key.
+func SignedBy(account, key string) bool {
+	c, err := jwt.DecodeAccountClaims(account)
+	return err == nil && c.SigningKeys.Contains(key)
+}

@@ -1,0 +1,94 @@
+package keydir
+
+import (
+	"errors"
+	"path/filepath"
+)
+
+const restoringFile = "restoring.json"
+
+// Stages of a restore, in their order.
+const (
+	RestoreFiles   = iota // no stream was touched
+	RestoreStreams        // the accounts contain only streams that the restore created
+	RestoreProven
+	RestoreOpening // clients may have been let in
+)
+
+// Restoring records the progress of a restore. It is written before the space's Away mark, and is valid only while that mark equals Mark.
+type Restoring struct {
+	Backup string   `json:"backup"`
+	Mark   string   `json:"mark"`
+	Stage  int      `json:"stage"`
+	Done   []string `json:"done"` // backup parts whose streams are restored
+
+	Before *SpaceInfo `json:"before,omitempty"` // the earlier record, if the directory had the space
+	Keep   bool       `json:"keep,omitempty"`   // the directory's version is at least as new as the backup's
+	Seeds  []string   `json:"seeds,omitempty"`  // public keys of the seeds that the restore added
+}
+
+func restoringRel(space string) string { return filepath.Join("spaces", space, restoringFile) }
+
+// Restoring is the unfinished restore of a space, or nil.
+func (d *Dir) Restoring(space string) (*Restoring, error) {
+	info, err := d.Space(space)
+	if errors.Is(err, ErrNotFound) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	var r Restoring
+	if there, err := d.readNote(restoringRel(space), &r); !there || err != nil || r.Mark != info.Away {
+		return nil, err
+	}
+	return &r, nil
+}
+
+// NoteRestoring writes the note; nil removes it.
+func (d *Dir) NoteRestoring(space string, r *Restoring) error {
+	if err := checkName("space", space); err != nil {
+		return err
+	}
+	if r == nil {
+		return d.removeFile(restoringRel(space))
+	}
+	return d.writeNote(restoringRel(space), r)
+}
+
+// NoteRestored replaces the note of a restore that has ended with one that only names its backup.
+func (d *Dir) NoteRestored(space, backup string) error {
+	return d.NoteRestoring(space, &Restoring{Backup: backup, Mark: "it was restored", Stage: RestoreOpening})
+}
+
+// RestoredFrom returns the backup id of the space's last restore, if that restore got as far as admitting clients.
+func (d *Dir) RestoredFrom(space string) (string, error) {
+	var r Restoring
+	if _, err := d.readNote(restoringRel(space), &r); err != nil || r.Stage != RestoreOpening {
+		return "", err
+	}
+	return r.Backup, nil
+}
+
+// DropUnpacked removes a space that a restore brought into the directory. Its record goes last, so that a killed run can be repeated.
+func (d *Dir) DropUnpacked(space string, r *Restoring) error {
+	if !d.held.Load() {
+		return ErrNotLocked
+	}
+	folder := filepath.Join("spaces", space)
+	files, err := d.list(folder)
+	for _, name := range files {
+		if name != spaceFile && name != restoringFile {
+			err = errors.Join(err, d.remove(filepath.Join(folder, name)))
+		}
+	}
+	for _, public := range r.Seeds {
+		err = errors.Join(err, d.DropSigningKey(public))
+	}
+	if err = errors.Join(err, d.remove(issuedRel(space))); err == nil && d.CopiedFrom() == "" {
+		_, _, err = d.WriteServerConfig(d.ConfigOptions())
+	}
+	if err != nil {
+		return err
+	}
+	return d.remove(spaceRel(space), folder)
+}

@@ -1,0 +1,118 @@
+package keydir
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+)
+
+// revokedFile maps each revoked user to the latest expiry of its credentials, in Unix seconds. After that time the revocation can be
+// dropped. A user without an entry stays revoked forever.
+const revokedFile = "revoked.json"
+
+// expiryMargin is how long a revocation outlives the last credential: the clock of a server may be behind.
+const expiryMargin = 24 * time.Hour
+
+func revokedRel(space string) string { return filepath.Join("spaces", space, revokedFile) }
+
+// RecordRevoked stores how long each user's revocation is needed. Call it before EnsureAccount revokes the users. known adds credentials
+// that are not on record. A revocation stays forever if no credential of the user is known, if one never expires, or if the user was
+// revoked earlier without an entry.
+func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now time.Time) error {
+	users = slices.DeleteFunc(slices.Clone(users), func(u string) bool { return !nkeys.IsValidPublicUserKey(u) })
+	if len(users) == 0 { // "*" covers unknown users, so it never expires
+		return nil
+	}
+	records, err := d.Issued(space, now)
+	if err != nil {
+		return err
+	}
+	until, err := d.revoked(space)
+	if err != nil {
+		return err
+	}
+	revoked, err := d.revokedUsers(space)
+	if err != nil {
+		return err
+	}
+	for u, expires := range until {
+		if !revoked[u] && expired(expires, now) {
+			delete(until, u)
+		}
+	}
+	records = append(records, known...)
+	for _, user := range users {
+		last, recorded := until[user]
+		delete(until, user)
+		if recorded || !revoked[user] {
+			if expires, known := lastExpiry(user, records); known {
+				until[user] = max(last, expires)
+			}
+		}
+	}
+	return d.writeNote(revokedRel(space), until)
+}
+
+// lastExpiry returns the latest expiry of a user's credentials. known is false if there are none, or if one never expires.
+func lastExpiry(user string, all []Issued) (expires int64, known bool) {
+	for _, i := range all {
+		if i.User != user {
+			continue
+		}
+		if i.Expires <= 0 {
+			return 0, false
+		}
+		expires, known = max(expires, i.Expires), true
+	}
+	return expires, known
+}
+
+// revoked reads until when revocations are needed, by user.
+func (d *Dir) revoked(space string) (map[string]int64, error) {
+	var out map[string]int64
+	if _, err := d.readNote(revokedRel(space), &out); err != nil {
+		return nil, exit.WithHint(err, "restore the file, or remove it: revocations then stay for ever")
+	}
+	if out == nil { // the file is missing or contains null
+		out = map[string]int64{}
+	}
+	return out, nil
+}
+
+// expiredUsers returns the revoked users whose credentials have all expired.
+func (d *Dir) expiredUsers(space string, now time.Time) ([]string, error) {
+	until, err := d.revoked(space)
+	maps.DeleteFunc(until, func(_ string, expires int64) bool { return !expired(expires, now) })
+	return slices.Collect(maps.Keys(until)), err
+}
+
+// Expired reports whether a credential has expired even for a server with a slow clock.
+func (i Issued) Expired(now time.Time) bool { return expired(i.Expires, now) }
+
+func expired(expires int64, now time.Time) bool {
+	return expires < now.Add(-expiryMargin).Unix()
+}
+
+// revokedUsers are the users that any account of the space revokes.
+func (d *Dir) revokedUsers(space string) (map[string]bool, error) {
+	ids, err := d.AccountIDs(space)
+	if err != nil {
+		return nil, err
+	}
+	out := map[string]bool{}
+	for _, id := range ids {
+		a, err := d.Account(space, id)
+		if err != nil {
+			return nil, err
+		}
+		for user := range a.Claims.Revocations {
+			out[user] = true
+		}
+	}
+	return out, nil
+}

@@ -1,0 +1,164 @@
+package keydir
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+)
+
+// RotateOperator replaces the operator's key and signs all accounts with the new one. Accounts keep their identity, so streams and
+// credentials stay valid. A server trusts the new operator after a restart with the new configuration.
+//
+// The new key first becomes a signing key of the old operator. Then the accounts are signed with it, server.conf is rewritten, and the
+// operator is replaced. Both operators accept the new key, so a server can start after a kill at any step, and the next run resumes.
+func (d *Dir) RotateOperator(now time.Time, rand io.Reader) error {
+	return d.RotateOperatorKeeping(now, rand, nil)
+}
+
+// RotateOperatorKeeping is [Dir.RotateOperator] that keeps the revocations in held, the JWTs that servers have. It keeps nothing else of
+// those, because whoever stole the old key may have signed them.
+func (d *Dir) RotateOperatorKeeping(now time.Time, rand io.Reader, held []string) error {
+	if !d.held.Load() {
+		return ErrNotLocked
+	}
+	key, public, err := d.nextOperator(now, rand)
+	if err != nil {
+		return err
+	}
+	defer key.Wipe()
+	if err := d.signAll(key, now, held); err != nil {
+		return err
+	}
+	if d.CopiedFrom() == "" { // a copied server.conf must stay: only it names the old location
+		if _, _, err := d.WriteServerConfig(d.ConfigOptions()); err != nil {
+			return err
+		}
+	}
+	c := jwt.NewOperatorClaims(public)
+	c.Name, c.SystemAccount = d.operator.Name, d.operator.SystemAccount
+	c.Type, c.Version = jwt.OperatorClaim, claimsVersion
+	if err := d.sign(operatorFile, c, key, later(now, d.operator.IssuedAt)); err != nil {
+		return err
+	}
+	return errors.Join(d.load(), d.dropOperators(public))
+}
+
+// dropOperators removes the seeds of all operators except the current one, including those that a killed run left.
+func (d *Dir) dropOperators(public string) error {
+	seeds, err := filepath.Glob(d.join(filepath.Join("keys", "keys", "O", "*", "*"+keySuffix)))
+	if err != nil {
+		return err
+	}
+	for _, path := range seeds {
+		if filepath.Base(path) == public+keySuffix {
+			continue
+		}
+		rel, err := filepath.Rel(d.path, path)
+		if err == nil {
+			err = d.removeFile(rel)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// nextOperator returns the new operator key. It reuses the key of a killed run, or generates one and adds it to the operator's signing
+// keys.
+func (d *Dir) nextOperator(now time.Time, rand io.Reader) (nkeys.KeyPair, string, error) {
+	for _, public := range d.operator.SigningKeys {
+		key, err := d.key(public)
+		if err == nil || !errors.Is(err, ErrNotFound) {
+			return key, public, err
+		}
+	}
+	old, err := d.OperatorSigner()
+	if err != nil {
+		return nil, "", err
+	}
+	defer old.Wipe()
+	key, public, err := newKey(nkeys.PrefixByteOperator, rand)
+	if err != nil {
+		return nil, "", err
+	}
+	if err := d.keepKey(key, public); err != nil {
+		return nil, "", err
+	}
+	c := *d.operator
+	c.SigningKeys = jwt.StringList{public}
+	return key, public, d.sign(operatorFile, &c, old, later(now, c.IssuedAt))
+}
+
+// Resolved returns the JWTs of accounts in the resolver folder of a server's store. The store "" is the directory itself.
+func (d *Dir) Resolved(store string, accounts []string) (tokens []string) {
+	for _, key := range accounts {
+		if text, err := readRegular(filepath.Join(cmp.Or(store, d.path), "resolver", key+".jwt")); err == nil {
+			tokens = append(tokens, string(text))
+		}
+	}
+	return tokens
+}
+
+// Revocations returns the revocations in account JWTs, by account. A revocation of all users is dated now at the latest, so that it cannot
+// close an account for the future.
+func Revocations(tokens []string, now time.Time) map[string]jwt.RevocationList {
+	out := map[string]jwt.RevocationList{}
+	for _, token := range tokens {
+		c, err := jwt.DecodeAccountClaims(token)
+		if err != nil {
+			continue // "" stands for a server that lacks the account
+		}
+		if out[c.Subject] == nil {
+			out[c.Subject] = jwt.RevocationList{}
+		}
+		for user, at := range c.Revocations {
+			if user == jwt.All {
+				at = min(at, now.Unix())
+			}
+			out[c.Subject].Revoke(user, time.Unix(at, 0))
+		}
+	}
+	return out
+}
+
+// KeepRevocations adds to an account those of its revocations that it lacks, and returns their number.
+func KeepRevocations(c *jwt.AccountClaims, byAccount map[string]jwt.RevocationList) (added int) {
+	for user, at := range byAccount[c.Subject] {
+		if at > c.Revocations[user] {
+			c.RevokeAt(user, time.Unix(at, 0))
+			added++
+		}
+	}
+	return added
+}
+
+// signAll signs the system account and the accounts of every space with a key of the operator.
+func (d *Dir) signAll(key nkeys.KeyPair, now time.Time, held []string) error {
+	accounts, err := d.Accounts()
+	if err != nil {
+		return err
+	}
+	onServers := Revocations(held, now)
+	KeepRevocations(d.system, onServers)
+	if err := d.sign(systemFile, d.system, key, later(now, d.system.IssuedAt)); err != nil {
+		return fmt.Errorf("%s: %w", systemFile, err)
+	}
+	for _, a := range accounts {
+		rel := accountRel(a.Space, a.Account)
+		err := d.writeMerged(a, a.follow(nil)) // servers still hold the JWT that is replaced
+		if KeepRevocations(a.Claims, onServers); err == nil {
+			err = d.sign(rel, a.Claims, key, later(now, a.Claims.IssuedAt))
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", filepath.ToSlash(rel), err)
+		}
+	}
+	return nil
+}

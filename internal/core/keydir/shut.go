@@ -1,0 +1,147 @@
+package keydir
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+)
+
+// shutTag marks the JWT of a shut account. Only servers have such a JWT, and the directory keeps the open version.
+const shutTag = "cotalctl:shut"
+
+// IsShut reports whether an account JWT was made by [Dir.Shut].
+func IsShut(token string) bool {
+	c, err := jwt.DecodeAccountClaims(token)
+	return err == nil && c.Tags.Contains(shutTag)
+}
+
+// newest returns the latest issue time among account JWTs.
+func newest(tokens ...string) (issued int64) {
+	for _, token := range tokens {
+		if c, err := jwt.DecodeAccountClaims(token); err == nil {
+			issued = max(issued, c.IssuedAt)
+		}
+	}
+	return issued
+}
+
+// Passage lists the subjects through which the tool reaches a shut account.
+type Passage struct {
+	Services []string
+	Out, In  string // subjects of the stream export and the stream import
+}
+
+// Shut returns a JWT, newer than those in held, with which the account accepts no connections. Its users stay valid, so their clients keep
+// retrying. All exports and imports are replaced by the passage, which needs an activation token. p.In is imported only from visitor, which
+// may be nil.
+func (d *Dir) Shut(token string, held []string, p Passage, visitor nkeys.KeyPair, now time.Time) (string, error) {
+	c, err := jwt.DecodeAccountClaims(token)
+	if err != nil {
+		return "", err
+	}
+	c.Tags.Add(shutTag)
+	c.Limits.Conn, c.Limits.LeafNodeConn, c.Limits.Exports, c.Limits.WildcardExports = 0, 0, jwt.NoLimit, true
+	c.Imports, c.Mappings, c.Authorization = nil, nil, jwt.ExternalAuthorization{}
+	c.Exports = jwt.Exports{{Subject: jwt.Subject(p.Out), Type: jwt.Stream, TokenReq: true}}
+	for _, subject := range p.Services {
+		c.Exports.Add(&jwt.Export{Subject: jwt.Subject(subject), Type: jwt.Service, TokenReq: true, ResponseThreshold: time.Hour})
+	}
+	if visitor != nil {
+		in := &jwt.Import{Subject: jwt.Subject(p.In), Type: jwt.Stream}
+		in.Account, _ = visitor.PublicKey()
+		if in.Token, err = SignActivation(visitor, "", c.Subject, in.Subject, in.Type, now); err != nil {
+			return "", err
+		}
+		c.Limits.Imports, c.Imports = jwt.NoLimit, jwt.Imports{in}
+	}
+	return d.signAccount(c, later(now, max(c.IssuedAt, newest(held...))))
+}
+
+func (d *Dir) signAccount(c *jwt.AccountClaims, now time.Time) (string, error) {
+	c.Type, c.Version = jwt.AccountClaim, claimsVersion
+	if err := validClaims(c); err != nil {
+		return "", err
+	}
+	text, err := unsigned(c, &c.ClaimsData, d.operator.Subject, now)
+	if err != nil {
+		return "", err
+	}
+	return d.sealAsOperator(text)
+}
+
+// Visitor creates a temporary account that imports the passage of a shut account, with the services under prefix. It is not stored, and
+// expires at until. The returned key signs its users, and the caller wipes it.
+func (d *Dir) Visitor(a *Account, p Passage, prefix string, now, until time.Time, rand io.Reader) (nkeys.KeyPair, string, error) {
+	key, public, err := newKey(nkeys.PrefixByteAccount, rand)
+	if err != nil {
+		return nil, "", err
+	}
+	c := jwt.NewAccountClaims(public)
+	c.Name, c.Expires = a.Name+" (transfer)", until.Unix()
+	harden(c)
+	c.Exports.Add(&jwt.Export{Subject: jwt.Subject(p.In), Type: jwt.Stream, TokenReq: true})
+	c.Imports.Add(&jwt.Import{Subject: jwt.Subject(p.Out), Type: jwt.Stream})
+	for _, subject := range p.Services {
+		c.Imports.Add(&jwt.Import{Subject: jwt.Subject(subject), LocalSubject: jwt.RenamingSubject(prefix + subject), Type: jwt.Service})
+	}
+	for _, in := range c.Imports {
+		var failed error
+		in.Account = a.Public
+		in.Token, failed = d.Activation(a.Space, a.Account, public, in.Subject, in.Type, now)
+		err = errors.Join(err, failed)
+	}
+	var token string
+	if err == nil {
+		token, err = d.signAccount(c, now)
+	}
+	if err != nil {
+		key.Wipe()
+		return nil, "", err
+	}
+	return key, token, nil
+}
+
+// Reopen returns an account's JWT. If the servers have a later one, such as the JWT that shut the account, it signs the account again with
+// a newer date.
+func (d *Dir) Reopen(a *Account, held []string, now time.Time) (string, error) {
+	last := int64(0)
+	for _, token := range held {
+		if token != a.JWT {
+			last = max(last, newest(token))
+		}
+	}
+	if last < a.Claims.IssuedAt {
+		return a.JWT, nil
+	}
+	token, err := d.signAgain(a.JWT, nil, later(now, last))
+	if err == nil {
+		err = d.writeMerged(a, a.follow(nil))
+	}
+	if err == nil {
+		_, err = d.write(accountRel(a.Space, a.Account), []byte(token))
+	}
+	return token, err
+}
+
+// signAgain signs an account's claims with this operator, adding the revocations in revoked. Unknown claims are preserved.
+func (d *Dir) signAgain(token string, revoked jwt.RevocationList, at time.Time) (string, error) {
+	all, err := tokenEntries(token)
+	if err != nil {
+		return "", err
+	}
+	for user, since := range revoked {
+		if p := (position{claim: revocations, name: user}); seconds(all[p]) < since {
+			all[p] = json.Number(strconv.FormatInt(since, 10))
+		}
+	}
+	text, err := all.unsigned(d.operator.Subject, at)
+	if err != nil {
+		return "", err
+	}
+	return d.sealAsOperator(text)
+}

@@ -1,0 +1,117 @@
+package keydir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+)
+
+// findStockServer looks for a stock nats-server on the directory, which takes no lock. It returns the server if it is identified and
+// answers, ErrLocked if one may be running, and nil, nil otherwise.
+//
+// It judges the pid and ports files by their process's start time, command line and configuration, where /proc has them, and by the INFO at
+// their URL. It misses a server whose process and listener are both hidden, as in a container, or whose configuration has no pid_file.
+func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
+	claims, err := d.claims()
+	if err != nil {
+		return nil, err
+	}
+	listen, written := d.address()
+	mine := []string{written, ServerOptions{}.withDefaults(d.OperatorKey()).ServerName}
+	var locked error
+	for _, c := range claims {
+		s := d.judge(c)
+		r, name := c.dial(ctx)
+		named := r != nil && name != "" && (name == mine[0] || name == mine[1])
+		switch {
+		case r != nil && (s == certain || s == likely && named):
+			return r, nil
+		case s != stale || named: // named: a server on another machine or in a container, whose process is invisible
+			if locked == nil || r != nil { // a process may have two files; prefer the one with the URL
+				locked = d.claimed(c, r)
+			}
+		}
+	}
+	if locked != nil {
+		return nil, locked
+	}
+	if listen != "" { // a server whose configuration names no pid file
+		if info, err := askServer(ctx, listen); err == nil && info.Name == written {
+			return nil, exit.WithHint(fmt.Errorf("%s: %w: nats-server %s runs on it", d.path, ErrLocked, written), "name it with --server nats://"+listen)
+		}
+	}
+	return nil, nil
+}
+
+// claimed returns the ErrLocked error for a claim that may be true.
+func (d *Dir) claimed(c claim, r *Running) error {
+	path := d.join(c.file)
+	if c.pid == 0 {
+		return exit.WithHint(fmt.Errorf("%s: %w: %s holds no readable process id", d.path, ErrLocked, path),
+			"a nats-server may be starting: run again; if none runs on the directory, remove "+path)
+	}
+	at := "URL"
+	if r != nil {
+		at = r.URL
+	}
+	return exit.WithHint(fmt.Errorf("%s: %w: a nats-server may run on it as process %d, which %s names", d.path, ErrLocked, c.pid, path),
+		fmt.Sprintf("stop it, or name it with --server %s; if no nats-server runs on the directory, remove %s", at, path))
+}
+
+// dial tries the claim's URLs, and returns the first server that answers and its name.
+func (c claim) dial(ctx context.Context) (r *Running, name string) {
+	for _, text := range c.urls {
+		u, err := url.Parse(text)
+		if err != nil || u.Scheme != "nats" && u.Scheme != "tls" || u.Port() == "" {
+			continue
+		}
+		if info, err := askServer(ctx, u.Host); err == nil && info.ID != "" {
+			return &Running{PID: c.pid, URL: text, ServerID: info.ID}, info.Name
+		}
+	}
+	return nil, ""
+}
+
+// blockStockServer creates a directory at the pid file's path, so that a stock server exits before it opens a store. An existing pid file
+// is moved aside, judged again now that no server can write it, and removed if stale.
+func (d *Dir) blockStockServer() error {
+	path, aside := d.join(pidFile), d.join(files.TmpPrefix+pidFile+files.TmpSuffix)
+	if isDir(path) {
+		return nil // left by a killed holder of the lock
+	}
+	err := os.Rename(path, aside)
+	moved := err == nil
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("pid file: %w", err)
+	}
+	if err := os.Mkdir(path, files.DirMode); err != nil {
+		if errors.Is(err, fs.ErrExist) {
+			return d.claimed(claim{file: pidFile}, nil)
+		}
+		return fmt.Errorf("pid file: %w", err)
+	}
+	if !moved {
+		return nil
+	}
+	c, err := readPID(aside)
+	if err == nil && d.judge(c) == stale {
+		return os.Remove(aside)
+	}
+	c.file = pidFile
+	return errors.Join(d.claimed(c, nil), err, os.Remove(path), os.Rename(aside, path))
+}
+
+// unblockStockServer lets a stock server start again.
+func (d *Dir) unblockStockServer() error {
+	path := d.join(pidFile)
+	if !isDir(path) {
+		return nil
+	}
+	return os.Remove(path)
+}

@@ -1,0 +1,57 @@
+package keydir
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+)
+
+// untrust removes the keys in s.Untrust from the claims. It refuses keys that the directory needs.
+func (s AccountSpec) untrust(c *jwt.AccountClaims, keys accountKeys) error {
+	for _, key := range s.Untrust {
+		switch {
+		case !nkeys.IsValidPublicAccountKey(key): // do not print it: it may be a seed
+			return fmt.Errorf("account %s: the key to remove is not a public signing key", c.Name)
+		case key == keys.Identity:
+			return fmt.Errorf("account %s: %s is its identity key, which cannot be taken out", c.Name, key)
+		case key == keys.Signing, s.Rotation != nil && (key == s.Rotation.Old || key == s.Rotation.New):
+			return exit.WithHint(fmt.Errorf("account %s: %s is the signing key of this directory", c.Name, key), "replace it: cotalctl rotate signing-key")
+		}
+		delete(c.SigningKeys, key)
+	}
+	return nil
+}
+
+// untrusted fails if the spec's Claims added a removed key again, because every later command would add it too.
+func (s AccountSpec) untrusted(c *jwt.AccountClaims) error {
+	for _, key := range s.Untrust {
+		if c.SigningKeys.Contains(key) {
+			return exit.WithHint(fmt.Errorf("account %s: %s is a scoped key of the space", c.Name, key), "remove it: cotalctl deprovision scoped NAME")
+		}
+	}
+	return nil
+}
+
+// withUntrusted adds the keys in s.Untrust to the removed positions, so that they stay removed.
+func (s AccountSpec) withUntrusted(removed []string) []string {
+	out := slices.Clone(removed)
+	for _, key := range s.Untrust {
+		out = append(out, position{claim: signingKeys, name: key}.String())
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// noteUntrusted records the keys as removed even if the account lacks them, because a writer with an older copy may bring them back.
+func (d *Dir) noteUntrusted(s AccountSpec, a *Account) error {
+	removed := s.withUntrusted(a.state.Removed)
+	if len(removed) == len(a.state.Removed) {
+		return nil
+	}
+	a.state.Removed = removed
+	return d.writeNote(mergedRel(a.Space, a.Account), mergeNote{mergeState: a.state})
+}

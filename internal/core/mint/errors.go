@@ -1,0 +1,93 @@
+package mint
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+)
+
+// SealedError refuses a profile whose credentials may exist in process memory only.
+type SealedError struct {
+	Profile string
+	Reason  string // such as "trust sealed"
+}
+
+// Error is the one-line message.
+func (e *SealedError) Error() string { return e.problem().Error() }
+
+// Unwrap gives the message with its hint.
+func (e *SealedError) Unwrap() error { return e.problem() }
+
+func (e *SealedError) problem() *problem.Problem {
+	return &problem.Problem{
+		What: fmt.Sprintf("profile %s is not mintable", e.Profile), Got: e.Reason, Want: "a profile whose credentials expire",
+		Hint: "the process that uses this profile creates its credential in memory; it is never written to a file",
+	}
+}
+
+// LifetimeError refuses a lifetime above the profile's bound or below one second.
+type LifetimeError struct {
+	Profile string
+	Got     time.Duration
+	Max     time.Duration // the profile's bound: its declared maximum, else its default
+}
+
+// Error is the one-line message.
+func (e *LifetimeError) Error() string { return e.problem().Error() }
+
+// Unwrap gives the message with its hint.
+func (e *LifetimeError) Unwrap() error { return e.problem() }
+
+func (e *LifetimeError) problem() *problem.Problem {
+	return &problem.Problem{
+		What: fmt.Sprintf("lifetime of profile %s", e.Profile), Got: e.Got.String(), Want: fmt.Sprintf("1s to %s", e.Max),
+		Hint: "ask for a shorter lifetime, or declare lifetime.max in the profile",
+	}
+}
+
+// RowCost is the number of JWT bytes taken by one row's permission entries. An entry shared by several rows counts for each.
+type RowCost struct {
+	Row   string
+	Bytes int
+}
+
+// GateError refuses a credential whose encoded JWT would be larger than the gate. Nothing has been signed.
+type GateError struct {
+	Profile string
+	Size    int       // bytes of the encoded JWT, signature included
+	Gate    int       // bytes
+	Widest  []RowCost // every row, sorted by descending cost and then by id
+	Ways    []string  // changes that would make it fit, the cheapest first; a caller that knows the parameters adds them
+}
+
+// widestShown bounds the rows named in a message; Widest holds them all.
+const widestShown = 3
+
+// Error is the one-line message: size, gate and the widest rows.
+func (e *GateError) Error() string { return e.problem().Error() }
+
+// Unwrap gives the message with its hint.
+func (e *GateError) Unwrap() error { return e.problem() }
+
+func (e *GateError) problem() *problem.Problem {
+	var rows []string
+	for _, c := range e.Widest[:min(len(e.Widest), widestShown)] {
+		rows = append(rows, fmt.Sprintf("%s (%d bytes)", c.Row, c.Bytes))
+	}
+	what := fmt.Sprintf("user JWT of profile %s", e.Profile)
+	if len(rows) > 0 {
+		what += ", widest rows " + strings.Join(rows, ", ")
+	}
+	hint := "name fewer channels, endpoints or commands, or split the holder into two credentials"
+	if len(e.Ways) > 0 {
+		hint = "smallest change that fits: " + strings.Join(e.Ways, "; or ")
+	}
+	return &problem.Problem{What: what, Got: fmt.Sprintf("%d bytes", e.Size), Want: fmt.Sprintf("at most %d", e.Gate), Hint: hint}
+}
+
+// refuse returns the error for a request that cannot be minted.
+func refuse(what, got, want, hint string) error {
+	return &problem.Problem{What: what, Got: got, Want: want, Hint: hint}
+}

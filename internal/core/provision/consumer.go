@@ -1,0 +1,226 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+)
+
+// consumers plans the durables that are created with the space.
+func (p *planner) consumers(ctx context.Context) error {
+	first := len(p.actions)
+	for _, d := range sorted.Values(p.space.Contract.Consumers) {
+		if !d.Standing || !p.here(d.Resource) {
+			continue
+		}
+		if err := p.durable(ctx, d, p.scope, 0); err != nil {
+			return fmt.Errorf("%s: consumer %s: %w", d.Pos, d.ID, err)
+		}
+	}
+	orderDurables(p.actions[first:])
+	return nil
+}
+
+// mutable lists the consumer settings that an update may repair. A difference in any other setting makes it a different consumer.
+var mutable = []string{"ack_wait", "max_deliver", "max_ack_pending", "max_waiting", "inactive_threshold", "num_replicas", "description", "backoff"}
+
+// durable plans one durable. If it is declared to start after the frontier, it begins at frontier+1.
+func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.Scope, frontier uint64) error {
+	stream, declared, err := resources.ConsumerConfig(s, d, frontier)
+	if err != nil {
+		return err
+	}
+	if err := p.setReplicas(ctx, d, declared); err != nil {
+		return err
+	}
+	name := declared["name"].(string)
+	a := Action{Kind: KindConsumer, Name: stream + "/" + name, Account: p.account, Action: Create, Diff: []string{}}
+	owner := p.store(stream).Ownership
+	var actual *ConsumerInfo
+	if p.conn != nil && owner != Remote && owner != Absent {
+		if actual, err = p.conn.consumer(ctx, stream, name); err != nil {
+			return err
+		}
+	}
+	if actual == nil && !owner.TookConsumers() && owner != Adopted {
+		a.Action, a.Reason = None, "consumer not made, because its stream is left alone"
+		p.actions = append(p.actions, a)
+		return nil
+	}
+	verb := "create"
+	a.apply = func(ctx context.Context) error {
+		c, err := p.lazy(ctx)
+		if err != nil {
+			return err
+		}
+		return writeConsumer(ctx, c, verb, stream, name, declared)
+	}
+	if p.space.Contract.Policy {
+		p.policyDurable(&a, stream, declared, actual)
+	} else if actual != nil {
+		verb = "update"
+		decideConsumer(&a, resources.DiffConsumer(actual.Config, declared))
+	}
+	p.actions = append(p.actions, a)
+	return nil
+}
+
+// setReplicas sets the replicas that a durable declares. If a stream of the account still has its former retention, durables inherit their
+// stream's replicas instead.
+func (p *planner) setReplicas(ctx context.Context, d *contract.Consumer, declared resources.Config) error {
+	if d.Replicas == 0 {
+		return nil
+	}
+	for _, r := range sorted.Values(p.space.Contract.Resources) {
+		if r.FormerRetention == "" || p.conn == nil || !p.here(r.ID) {
+			continue
+		}
+		name, err := p.scope.StreamName(r.ID)
+		if err != nil {
+			return err
+		}
+		actual, err := p.conn.stream(ctx, name)
+		if err != nil || actual != nil && resources.IsFormer(r, actual.Config) {
+			return err
+		}
+	}
+	resources.SetReplicas(declared, d, p.space.Replicas)
+	return nil
+}
+
+// decideConsumer turns a difference into an action.
+func decideConsumer(a *Action, changes []resources.Change) {
+	a.Action = None
+	for _, c := range changes {
+		a.Diff = append(a.Diff, c.String())
+		if !slices.Contains(mutable, c.Field) {
+			a.Action, a.Reason = Refuse, c.Field+" of a durable cannot be changed in place: that would make it a different consumer"
+		} else if a.Action != Refuse {
+			a.Action = Update
+		}
+	}
+}
+
+// writeConsumer creates or updates a durable and verifies the result. After an update it reads the consumer back, because the first answer
+// after a broker restart does not show the configuration in force (measured).
+func writeConsumer(ctx context.Context, c *Conn, verb, stream, name string, declared resources.Config) error {
+	body := map[string]any{"stream_name": stream, "config": declared, "action": verb}
+	made := &ConsumerInfo{}
+	tail := "CONSUMER.CREATE." + stream + "." + name
+	if filter, ok := declared["filter_subject"].(string); ok {
+		tail += "." + filter
+	}
+	if err := c.api(ctx, tail, body, made); err != nil {
+		return err
+	}
+	if verb == "update" {
+		var err error
+		if made, err = c.consumer(ctx, stream, name); made == nil {
+			return cmp.Or(err, errors.New("another program deleted it meanwhile"))
+		}
+	}
+	if left := resources.DiffConsumer(made.Config, declared); len(left) > 0 {
+		return fmt.Errorf("the broker stored other settings than were sent: %v", left)
+	}
+	return nil
+}
+
+// consumer reads a consumer; a missing consumer or stream is (nil, nil).
+func (c *Conn) consumer(ctx context.Context, stream, name string) (*ConsumerInfo, error) {
+	info := &ConsumerInfo{}
+	switch err := c.api(ctx, "CONSUMER.INFO."+stream+"."+name, nil, info); {
+	case isCode(err, codeConsumerNotFound) || isCode(err, codeStreamNotFound):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	return info, nil
+}
+
+// consumerRole is the role that lists or deletes consumers. In a policy that is the provisioner, see [WithConsumerGrants].
+func (s *Session) consumerRole(usual string) string {
+	if s.space.Contract.Policy {
+		return contract.RoleProvision
+	}
+	return usual
+}
+
+// WithConsumerGrants returns a policy whose provisioner may inspect all streams and their consumers and, with deletes, delete those. Consumers
+// outlive the lines of a policy, so its own rows cannot name them all.
+func WithConsumerGrants(policy *contract.Contract, deletes bool) *contract.Contract {
+	requests, out := []string{"CONSUMER.LIST.>", "STREAM.INFO.>"}, *policy
+	if deletes {
+		requests = append(requests, "CONSUMER.DELETE.>")
+	}
+	topology, _ := policy.Topology("")
+	for _, account := range topology.Accounts {
+		for _, request := range requests {
+			out.Rows = append(slices.Clip(out.Rows), &contract.Row{ID: "BASE-CONSUMERS", Builtin: true, Account: account,
+				Profiles: []string{policy.Roles[contract.RoleProvision]}, Op: contract.Op{Kind: contract.OpAPI, Subject: contract.Lit(request)}})
+		}
+	}
+	return &out
+}
+
+// Consumers reads the configuration of every consumer of a stream.
+func (s *Session) Consumers(ctx context.Context, account, stream string) (configs []resources.Config, err error) {
+	all, err := s.ConsumerInfos(ctx, account, stream)
+	for _, info := range all {
+		configs = append(configs, info.Config)
+	}
+	return configs, err
+}
+
+// ConsumerInfos reads every consumer of a stream.
+func (s *Session) ConsumerInfos(ctx context.Context, account, stream string) ([]ConsumerInfo, error) {
+	c, err := s.connAs(ctx, account, s.consumerRole(contract.RoleInspect))
+	if err != nil {
+		return nil, err
+	}
+	var out []ConsumerInfo
+	for {
+		var page struct {
+			Total     int
+			Consumers []ConsumerInfo
+			Missing   []string
+		}
+		if err := c.api(ctx, "CONSUMER.LIST."+stream, map[string]int{"offset": len(out)}, &page); err != nil {
+			return nil, err
+		}
+		if len(page.Missing) > 0 {
+			return nil, fmt.Errorf("consumers %q of stream %s do not answer: a server that holds them may be down", page.Missing, stream)
+		}
+		out = append(out, page.Consumers...)
+		if len(page.Consumers) == 0 || len(out) >= page.Total {
+			return out, nil
+		}
+	}
+}
+
+// DeleteConsumer is the action that deletes a consumer with the teardown role.
+func (s *Session) DeleteConsumer(account, stream, name string) Action {
+	a := Action{Kind: KindConsumer, Name: stream + "/" + name, Account: account, Action: Delete, Diff: []string{}}
+	a.apply = func(ctx context.Context) error {
+		c, err := s.connAs(ctx, account, s.consumerRole(contract.RoleTeardown))
+		if err != nil {
+			return err
+		}
+		return c.deleteConsumer(ctx, stream, name)
+	}
+	return a
+}
+
+// deleteConsumer deletes a consumer. A missing one is no error.
+func (c *Conn) deleteConsumer(ctx context.Context, stream, name string) error {
+	if err := c.api(ctx, "CONSUMER.DELETE."+stream+"."+name, nil, nil); !isCode(err, codeConsumerNotFound) {
+		return err
+	}
+	return nil
+}

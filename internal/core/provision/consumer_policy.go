@@ -1,0 +1,155 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+)
+
+// narrowedMark is the metadata key for the last stream sequence that a consumer delivered under wider filters, followed by those.
+const narrowedMark = "cotalctl.narrowed"
+
+// ConsumerInfo is an answer to CONSUMER.INFO.
+type ConsumerInfo struct {
+	Config    resources.Config `json:"config"`
+	Pending   uint64           `json:"num_pending"`
+	Unacked   uint64           `json:"num_ack_pending"`
+	Pulls     int              `json:"num_waiting"`
+	Delivered position         `json:"delivered"`
+	AckFloor  position         `json:"ack_floor"`
+}
+
+type position struct {
+	Seq uint64 `json:"stream_seq"`
+}
+
+// Waiting is the number of messages that a stream may be keeping for the consumer. One with max_deliver does not count those that it has
+// given up on, so any of the stream's may be among them.
+func (c *ConsumerInfo) Waiting(in *Store) uint64 {
+	if resources.Number(c.Config["max_deliver"]) > 0 && c.Delivered.Seq > 0 && in.Next()["retention"] != "limits" {
+		return max(in.Messages, c.Pending+c.Unacked)
+	}
+	return c.Pending + c.Unacked
+}
+
+// Redelivers returns the filters from before a narrowing, as long as messages from then wait for their acknowledgement. The server
+// delivers those again whatever the filter is.
+func (c *ConsumerInfo) Redelivers() (filters []any) {
+	seq, rest, _ := strings.Cut(fmt.Sprint(c.Config.Metadata()[narrowedMark]), " ")
+	if last, _ := strconv.ParseUint(seq, 10, 64); c.Unacked > 0 && c.AckFloor.Seq < last {
+		for filter := range strings.FieldsSeq(rest) {
+			filters = append(filters, filter)
+		}
+	}
+	return filters
+}
+
+// Durable describes a consumer in the plan of a policy.
+type Durable struct {
+	Ownership Ownership        // Owned, Adopted or Unmarked
+	Declared  resources.Config // of an existing consumer, only the filters in it apply
+	Narrows   bool
+	rank      int // see orderDurables
+}
+
+// policyDurable plans a consumer of a policy. A policy states only filters, so an update keeps all other settings. actual may be nil.
+func (p *planner) policyDurable(a *Action, stream string, declared resources.Config, actual *ConsumerInfo) {
+	store := p.store(stream)
+	d, retention := &Durable{Declared: declared}, store.Next()["retention"]
+	a.Durable, declared["metadata"] = d, map[string]any{resources.PolicyMark: p.space.Contract.Name}
+	if retention == "workqueue" {
+		d.rank = 3
+	}
+	if actual == nil {
+		return
+	}
+	marked := actual.Config.Metadata()[resources.PolicyMark] == p.space.Contract.Name
+	switch {
+	case marked || store.Ownership.TookConsumers() && p.space.MadeUnmarked != nil && p.space.MadeUnmarked(a.Name, actual.Config):
+	case slices.Contains(p.space.Adopt, a.Name):
+		d.Ownership = Adopted
+	default:
+		d.Ownership, a.Action = Unmarked, None
+		a.Reason = "exists and was not made by this policy: left alone; --adopt " + a.Name + " takes it over"
+		return
+	}
+	next := refiltered(actual.Config, declared)
+	lost, gained := resources.Uncovered(actual.Config.Filters(), next.Filters()), resources.Uncovered(next.Filters(), actual.Config.Filters())
+	for _, c := range resources.Diff(actual.Config, next) {
+		if c.Field != "metadata" && lost+gained != "" {
+			a.Diff = append(a.Diff, c.String())
+		}
+	}
+	if a.Action = Update; marked && len(a.Diff) == 0 {
+		a.Action = None
+	}
+	if d.Narrows, d.rank = lost != "", 2; d.Narrows == (retention == "workqueue") {
+		d.rank = 1
+	}
+	if d.Narrows && retention != "limits" {
+		a.Risks = append(a.Risks, Risk{Text: narrowingRisks[retention], Messages: new(actual.Waiting(store))})
+	}
+	if gained != "" && d.Ownership == Adopted {
+		a.Risks = append(a.Risks, Risk{Text: "its present readers would also get " + string(gained), Widens: true})
+	}
+	a.apply = func(ctx context.Context) error { return p.refilter(ctx, stream, d, actual.Config) }
+}
+
+var narrowingRisks = map[any]string{
+	"interest":  "the narrower filter can delete messages, because the stream keeps only what a consumer wants",
+	"workqueue": "the narrower filter can strand messages in the work queue, where its limits can delete messages",
+}
+
+// orderDurables lets an interest stream get its new consumers and wider filters first, so that no subject is without a consumer in
+// between. A work queue refuses filters that overlap, so there the narrower filters come first and the new consumers last.
+func orderDurables(actions []Action) {
+	rank := func(a Action) int { return cmp.Or(a.Durable, &Durable{}).rank }
+	slices.SortStableFunc(actions, func(a, b Action) int { return rank(a) - rank(b) })
+}
+
+// refiltered returns a consumer's configuration with the declared filters and mark.
+func refiltered(actual, declared resources.Config) resources.Config {
+	next, metadata := maps.Clone(actual), map[string]any{}
+	maps.DeleteFunc(next, func(key string, _ any) bool { return strings.HasPrefix(key, "filter_subject") })
+	for _, key := range []string{"filter_subject", "filter_subjects"} {
+		if declared[key] != nil {
+			next[key] = declared[key]
+		}
+	}
+	maps.Copy(metadata, actual.Metadata())
+	maps.Copy(metadata, declared.Metadata())
+	next["metadata"] = metadata
+	return next
+}
+
+// refilter updates a consumer, unless it is no longer as the plan saw it.
+func (p *planner) refilter(ctx context.Context, stream string, d *Durable, planned resources.Config) error {
+	c, err := p.lazy(ctx)
+	if err != nil {
+		return err
+	}
+	name := fmt.Sprint(planned["name"])
+	now, err := c.consumer(ctx, stream, name)
+	switch {
+	case err != nil:
+		return err
+	case now == nil || len(resources.Diff(now.Config, planned)) > 0:
+		return errors.New("another program deleted or changed it after the plan was made")
+	}
+	next := refiltered(now.Config, d.Declared)
+	if d.Narrows {
+		words := append([]any{now.Delivered.Seq}, now.Redelivers()...)
+		for _, filter := range now.Config.Filters() {
+			words = append(words, filter)
+		}
+		next.Metadata()[narrowedMark] = strings.TrimSpace(fmt.Sprintln(words...))
+	}
+	return writeConsumer(ctx, c, "update", stream, name, next)
+}

@@ -1,0 +1,66 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+)
+
+const pingStats = "$SYS.REQ.SERVER.PING.STATSZ"
+
+// SystemRequests are the subjects that Count, AccountByServer, LiveUsers and Push publish.
+func SystemRequests() []string {
+	return []string{pingStats, pingAccount, pingConnections, claimsUpdate, fmt.Sprintf(claimsLookup, "*")}
+}
+
+// Census lists the servers behind one connection in the system account.
+type Census struct {
+	Names    map[string]string // names of the servers that answered, by id
+	Silent   []string          // servers that others report but that did not answer
+	Expected int               // the largest server count that any of them reports
+}
+
+type named struct{ ID, Name string }
+
+// Count waits until as many servers have answered as any of them sees, or for the connection's timeout.
+func Count(ctx context.Context, nc *nats.Conn) (*Census, error) {
+	c, known, active := &Census{Names: map[string]string{}}, map[string]bool{}, 0
+	err := collect(ctx, nc, pingStats, nil, func(msg *nats.Msg) (bool, error) {
+		var a struct {
+			Server named
+			Statsz struct {
+				Active    int `json:"active_servers"`
+				Routes    []named
+				JetStream struct {
+					Meta struct {
+						Size     int `json:"cluster_size"`
+						Replicas []named
+					}
+				}
+			}
+		}
+		err := json.Unmarshal(msg.Data, &a)
+		peers := map[string]bool{a.Server.Name: true} // a set, because routes are pooled
+		for _, route := range a.Statsz.Routes {
+			peers[cmp.Or(route.Name, a.Server.Name)] = true
+		}
+		for _, replica := range a.Statsz.JetStream.Meta.Replicas {
+			known[replica.Name] = true
+		}
+		maps.Copy(known, peers)
+		c.Names[a.Server.ID], active = a.Server.Name, max(active, a.Statsz.Active, len(peers))
+		c.Expected = max(c.Expected, active, a.Statsz.JetStream.Meta.Size)
+		return len(c.Names) >= active, err
+	})
+	for _, name := range c.Names {
+		delete(known, name)
+	}
+	c.Silent = sorted.Keys(known)
+	return c, err
+}

@@ -1,0 +1,213 @@
+package provision
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+)
+
+func (p *planner) resources(ctx context.Context) error {
+	if p.space.Contract.Policy {
+		return p.policyResources(ctx)
+	}
+	for _, r := range sorted.Values(p.space.Contract.Resources) {
+		if !p.here(r.ID) {
+			continue
+		}
+		if err := p.resource(ctx, r); err != nil {
+			return fmt.Errorf("%s: resource %s: %w", r.Pos, r.ID, err)
+		}
+	}
+	return nil
+}
+
+func (p *planner) resource(ctx context.Context, r *contract.Resource) error {
+	declared, err := resources.StreamConfig(p.scope, r, p.space.Replicas)
+	if err != nil {
+		return err
+	}
+	var actual *streamInfo
+	if p.conn != nil {
+		if actual, err = p.conn.stream(ctx, declared["name"].(string)); err != nil {
+			return err
+		}
+	}
+	if actual != nil {
+		declared = resources.Keeping(r, declared, actual.Config)
+	}
+	p.actions = append(p.actions, p.streamAction(r, declared, actual))
+	return nil
+}
+
+// streamAction brings a stream to its declared configuration. actual is nil if it does not exist.
+func (p *planner) streamAction(r *contract.Resource, declared resources.Config, actual *streamInfo) Action {
+	name := declared["name"].(string)
+	a := Action{Kind: KindStream, Name: name, Account: p.account, Action: Create, Diff: []string{}}
+	if r.Bucket {
+		a.Kind = KindKV
+	}
+	write := func(ctx context.Context) error { return p.write(ctx, "CREATE", name, declared) }
+	if actual != nil {
+		changes := resources.Diff(actual.Config, declared)
+		decide(&a, changes, rules{updatable: r.Update, protect: r.Protect, grows: p.space.Contract.Roles[contract.RoleReplicas] != ""})
+		write = func(ctx context.Context) error { return p.write(ctx, "UPDATE", name, declared) }
+		if !r.Update {
+			write = func(ctx context.Context) error { return p.raise(ctx, name, declared) }
+		}
+		if p.follow(&a, actual, changes, declared) {
+			write = func(context.Context) error { return nil } // an earlier run sent the update; only the wait remains
+		}
+	}
+	a.apply = write
+	return a
+}
+
+// rules say what provisioning may change of an existing stream.
+type rules struct {
+	updatable bool
+	protect   []string // settings that no update may weaken
+	grows     bool     // a stream that is not updatable may still get more replicas
+}
+
+// replicas is the only setting of a create-or-verify stream that may change, and only upwards.
+const replicas = "num_replicas"
+
+// decide turns a difference into an action: none, an update, or a refusal where the resource is create-or-verify (D13) or the
+// update would weaken what it protects.
+func decide(a *Action, changes []resources.Change, r rules) {
+	a.Action = None
+	for _, c := range changes {
+		a.Action = Update
+		a.Diff = append(a.Diff, c.String())
+	}
+	if len(changes) == 0 {
+		return
+	}
+	for _, c := range changes {
+		if slices.Contains(r.protect, c.Field) && resources.Weakens(c) {
+			a.Action, a.Reason = Refuse, "the update could weaken the protected setting "+c.Field+
+				": if the contract is wrong, correct it; if the stream is wrong, correct it by hand"
+			return
+		}
+		if resources.Irreversible(c) {
+			a.Action, a.Reason = Refuse, "the broker cannot change "+c.Field+" of an existing stream: change the contract, or recreate the stream"
+			return
+		}
+	}
+	if !r.updatable {
+		a.Reason = r.refusal(changes)
+	}
+	if a.Reason != "" {
+		a.Action = Refuse
+	}
+}
+
+// refusal says why a create-or-verify stream is not changed; "" where it only gets more replicas.
+func (r rules) refusal(changes []resources.Change) string {
+	switch {
+	case !onlyReplicas(changes):
+		return "it is create-or-verify, so provisioning never changes it: edit it by hand to match the contract and the space's settings, or change those"
+	case resources.Weakens(changes[0]):
+		return fmt.Sprintf("it keeps its %d replicas: with fewer, losing a server could lose its messages. Provision the space with --replicas %[1]d",
+			resources.Number(changes[0].Old))
+	case !r.grows:
+		return "the contract names no profile that may raise the replicas of a create-or-verify stream: name one under roles, as " + contract.RoleReplicas
+	}
+	return ""
+}
+
+func onlyReplicas(changes []resources.Change) bool {
+	return len(changes) == 1 && changes[0].Field == replicas
+}
+
+// streamInfo is an answer to STREAM.INFO.
+type streamInfo struct {
+	Config  resources.Config `json:"config"`
+	Cluster *peers           `json:"cluster"` // nil on a standalone server
+	State   struct {
+		Consumers int64  `json:"consumer_count"`
+		Messages  uint64 `json:"messages"`
+		Last      uint64 `json:"last_seq"`
+	} `json:"state"`
+}
+
+// stream reads a stream's configuration and state; a missing stream is (nil, nil).
+func (c *Conn) stream(ctx context.Context, name string) (*streamInfo, error) {
+	info, err := c.streamOnce(ctx, name)
+	if isCode(err, codeStreamNotFound) {
+		return nil, nil
+	}
+	return info, err
+}
+
+func (c *Conn) streamOnce(ctx context.Context, name string) (*streamInfo, error) {
+	if info := c.streamsRead[name]; info != nil {
+		return info, nil
+	}
+	info := &streamInfo{}
+	err := c.api(ctx, "STREAM.INFO."+name, nil, info)
+	if err == nil && c.streamsRead != nil {
+		c.streamsRead[name] = info
+	}
+	return info, err
+}
+
+func (p *planner) write(ctx context.Context, verb, name string, declared resources.Config) error {
+	c, err := p.lazy(ctx)
+	if err != nil {
+		return err
+	}
+	return writeStream(ctx, c, verb, name, declared)
+}
+
+// raise adds replicas to a create-or-verify stream. The update permission covers all settings, so raise uses a separate profile for this
+// one request. It sends the stream's current configuration with only the replicas changed.
+func (p *planner) raise(ctx context.Context, name string, declared resources.Config) error {
+	c, err := p.lazy(ctx)
+	if err != nil {
+		return err
+	}
+	now, err := c.stream(ctx, name)
+	if err != nil {
+		return err
+	}
+	if now == nil {
+		return fmt.Errorf("it was deleted after the plan was made")
+	}
+	switch changes := resources.Diff(now.Config, declared); {
+	case len(changes) == 0: // another run was faster
+		return nil
+	case !onlyReplicas(changes) || resources.Weakens(changes[0]):
+		return fmt.Errorf("it was changed after the plan was made: %v", changes)
+	}
+	scaler, err := p.space.connect(ctx, p.account, contract.RoleReplicas)
+	if err != nil {
+		return err
+	}
+	defer scaler.Close()
+	next := maps.Clone(now.Config)
+	next[replicas] = declared[replicas]
+	return writeStream(ctx, scaler, "UPDATE", name, next)
+}
+
+// writeStream creates or updates a stream and verifies the configuration in the answer, because some settings silently change others
+// (docs/broker-facts.md#headers).
+func writeStream(ctx context.Context, c *Conn, verb, name string, declared resources.Config) error {
+	var made struct {
+		Config resources.Config `json:"config"`
+	}
+	body := maps.Clone(declared)
+	maps.DeleteFunc(body, func(_ string, v any) bool { return v == false }) // an older server refuses a setting that it does not know
+	if err := c.api(ctx, "STREAM."+verb+"."+name, body, &made); err != nil {
+		return err
+	}
+	if left := resources.Diff(made.Config, declared); len(left) > 0 {
+		return fmt.Errorf("the broker stored other settings than were sent: %v", left)
+	}
+	return nil
+}

@@ -1,0 +1,260 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+)
+
+// Ownership says whether a policy may change a stream or consumer.
+type Ownership int
+
+// The kinds of ownership. Only the first two are ever written to.
+const (
+	Owned      Ownership = iota // the stream has the policy's mark, or is to be created
+	Adopted                     // the stream gets the mark now
+	Unmarked                    // declared, but exists without the mark
+	Unmanaged                   // manage: false
+	Absent                      // manage: false, and the stream does not exist
+	Remote                      // the stream is in another JetStream domain
+	Dropped                     // the stream has the mark but is no longer declared
+	Undeclared                  // the stream has no mark and is not declared
+)
+
+// TookConsumers reports whether earlier runs made the policy's consumers on such a stream.
+func (o Ownership) TookConsumers() bool { return o == Owned || o == Unmanaged || o == Dropped }
+
+// Store describes a stream in the plan of a policy.
+type Store struct {
+	Ownership Ownership
+	Messages  uint64
+	Consumers int64
+	Actual    resources.Config // nil if the stream does not exist
+	Declared  resources.Config // nil if the stream is left alone
+	Changes   []resources.Change
+	Rollups   bool // true if the stream is left alone and allows rollups, which the policy forbids
+}
+
+// Next is the configuration of the stream after the run.
+func (s *Store) Next() resources.Config {
+	if s.Declared != nil {
+		return s.Declared
+	}
+	return s.Actual
+}
+
+// risks lists the changes of an existing stream that can lose messages or cannot be undone.
+func (s *Store) risks() (out []Risk) {
+	limits := []string{"max_age", "max_bytes", "max_msgs", "max_msgs_per_subject"}
+	for _, c := range s.Changes {
+		switch {
+		case c.Field == "sealed" && c.New != nil:
+			out = append(out, Risk{Text: "sealing cannot be undone: the stream will never store or remove a message again", Messages: &s.Messages})
+		case s.Messages > 0 && (slices.Contains(limits, c.Field) && resources.Weakens(c) || c.Field == "retention" && c.New != "limits"):
+			out = append(out, Risk{Text: "the new " + c.Field + " can delete messages", Messages: &s.Messages})
+		}
+	}
+	if lost := resources.Uncovered(s.Actual.Patterns("subjects"), s.Declared.Patterns("subjects")); lost != "" && s.Ownership == Adopted {
+		out = append(out, Risk{Text: "would no longer store all of " + string(lost)})
+	}
+	return out
+}
+
+// policyResources plans the streams of a policy, and lists the other streams of the account.
+func (p *planner) policyResources(ctx context.Context) error {
+	existing, err := p.conn.streams(ctx)
+	if err != nil {
+		return err
+	}
+	declared := map[string]resources.Config{}
+	for _, r := range sorted.Values(p.space.Contract.Resources) {
+		if !p.here(r.ID) {
+			continue
+		}
+		config, err := resources.StreamConfig(p.scope, r, p.space.Replicas)
+		if err != nil {
+			return fmt.Errorf("%s: resource %s: %w", r.Pos, r.ID, err)
+		}
+		name := config["name"].(string)
+		p.policyResource(r, config, existing[name])
+		declared[name] = config
+	}
+	for _, name := range sorted.Keys(existing) {
+		if info := existing[name]; declared[name] == nil && p.marked(info) {
+			p.leave(name, Dropped, info)
+		} else if declared[name] == nil {
+			p.leave(name, Undeclared, info)
+		}
+	}
+	p.refuseOverlaps(declared)
+	// Updates come before creates: a new stream may take over subjects that an existing one gives up.
+	slices.SortStableFunc(p.actions, func(a, b Action) int { return cmp.Compare(b.Action, a.Action) })
+	p.orderUpdates(declared)
+	return nil
+}
+
+// orderUpdates moves a stream that gives up a subject ahead of the stream that takes it. It refuses a cycle.
+func (p *planner) orderUpdates(declared map[string]resources.Config) {
+	for rest := p.actions; len(rest) > 0 && rest[0].Action == Update; rest = rest[1:] {
+		next := slices.IndexFunc(rest, func(a Action) bool {
+			return a.Action == Update && !slices.ContainsFunc(rest, func(b Action) bool {
+				return b.Action == Update && b.Name != a.Name && sharesSubjects(declared[a.Name], b.Store.Actual)
+			})
+		})
+		if next < 0 {
+			rest[0].Action, rest[0].Reason = Refuse, "streams exchange subjects: apply it in two steps, and first take them from one stream"
+			return
+		}
+		rest[0], rest[next] = rest[next], rest[0]
+	}
+}
+
+func (p *planner) policyResource(r *contract.Resource, declared resources.Config, actual *streamInfo) {
+	name := declared["name"].(string)
+	rollups := actual != nil && actual.Config["allow_rollup_hdrs"] == true && r.Config["allow_rollup_hdrs"] == false
+	switch {
+	case r.Domain != "":
+		p.leave(name, Remote, nil)
+	case r.Unmanaged && actual == nil:
+		p.leave(name, Absent, nil)
+	case r.Unmanaged:
+		p.leave(name, Unmanaged, actual).Rollups = rollups
+	case actual != nil && !p.marked(actual) && !slices.Contains(p.space.Adopt, name):
+		p.leave(name, Unmarked, actual).Rollups = rollups
+	default:
+		store := p.complete(r, declared, actual)
+		a := p.streamAction(r, declared, actual)
+		a.Store, a.Risks = store, store.risks()
+		if conflict := resources.Conflict(declared); conflict != "" && a.Action != None {
+			a.Action, a.Reason = Refuse, "the server takes no stream with "+conflict
+		} else if actual == nil && declared["sealed"] == true {
+			a.Action, a.Reason = Refuse, "the server seals only a stream that exists: apply it without sealed first"
+		} else if store.Actual["sealed"] == true && declared["sealed"] != true {
+			a.Action, a.Reason = Refuse, "it is sealed, which cannot be undone: give it sealed: true in the policy"
+		}
+		want, have := resources.Number(declared[replicas]), int64(p.space.Servers)
+		if have > 0 && want > have && want > resources.Number(store.Actual[replicas]) {
+			a.Action, a.Reason = Refuse, fmt.Sprintf("%d replicas need as many servers, got %d: lower replicas, or add servers", want, have)
+		}
+		p.actions = append(p.actions, a)
+	}
+}
+
+// complete adds the policy's mark to a configuration, and keeps the metadata and unstated replicas of the existing stream.
+func (p *planner) complete(r *contract.Resource, declared resources.Config, actual *streamInfo) *Store {
+	metadata := map[string]any{}
+	if actual != nil {
+		maps.Copy(metadata, actual.Config.Metadata())
+	}
+	metadata[resources.PolicyMark] = p.space.Contract.Name
+	declared["metadata"] = metadata
+	if p.space.Single {
+		declared[replicas] = json.Number("1")
+	} else if stated := r.Config[replicas]; stated != nil {
+		declared[replicas] = json.Number(fmt.Sprint(stated))
+	}
+	if actual == nil {
+		return &Store{Declared: declared}
+	}
+	if r.Config[replicas] == nil {
+		declared[replicas] = actual.Config[replicas]
+	}
+	store := &Store{Messages: actual.State.Messages, Consumers: actual.State.Consumers, Actual: actual.Config, Declared: declared,
+		Changes: resources.Diff(actual.Config, declared)}
+	if !p.marked(actual) {
+		store.Ownership = Adopted
+	}
+	return store
+}
+
+func (p *planner) marked(info *streamInfo) bool {
+	return info.Config.Metadata()[resources.PolicyMark] == p.space.Contract.Name
+}
+
+// leave lists a stream that is left alone.
+func (p *planner) leave(name string, why Ownership, info *streamInfo) *Store {
+	store := &Store{Ownership: why}
+	if info != nil {
+		store.Messages, store.Consumers, store.Actual = info.State.Messages, info.State.Consumers, info.Config
+	}
+	p.actions = append(p.actions, Action{Kind: KindStream, Name: name, Account: p.account, Action: None, Diff: []string{"left alone"},
+		Store: store})
+	return store
+}
+
+// store returns the planned store of a stream. A contract plans none, and all its streams are Owned.
+func (p *planner) store(stream string) *Store {
+	if i := slices.IndexFunc(p.actions, func(a Action) bool { return a.Name == stream && a.Store != nil }); i >= 0 {
+		return p.actions[i].Store
+	}
+	return &Store{Ownership: Owned}
+}
+
+// refuseOverlaps refuses subjects that belong to a stream which is left alone. The server would refuse them in the middle of the run.
+func (p *planner) refuseOverlaps(declared map[string]resources.Config) {
+	for i := range p.actions {
+		a := &p.actions[i]
+		for _, other := range p.actions {
+			if a.Action != None && other.apply == nil && sharesSubjects(declared[a.Name], other.Store.Actual) {
+				a.Action, a.Reason = Refuse, "its subjects overlap those of stream "+other.Name+": change or remove that one first"
+			}
+		}
+	}
+}
+
+func sharesSubjects(a, b resources.Config) bool {
+	return resources.Overlap(a.Patterns("subjects"), b.Patterns("subjects"))
+}
+
+// streams reads every stream of the account, by name. It returns none if c is nil, which means that the account does not exist yet.
+func (c *Conn) streams(ctx context.Context) (map[string]*streamInfo, error) {
+	out := map[string]*streamInfo{}
+	for offset, more := 0, c != nil; more; {
+		var page struct {
+			Total   int           `json:"total"`
+			Streams []*streamInfo `json:"streams"`
+			Missing []string      `json:"missing"`
+		}
+		if err := c.api(ctx, "STREAM.LIST", map[string]int{"offset": offset}, &page); err != nil {
+			return nil, err
+		}
+		if len(page.Missing) > 0 {
+			return nil, fmt.Errorf("streams %q do not answer: a server that holds them may be down", page.Missing)
+		}
+		for _, info := range page.Streams {
+			out[fmt.Sprint(info.Config["name"])] = info
+		}
+		offset += len(page.Streams)
+		more = len(page.Streams) > 0 && offset < page.Total
+	}
+	return out, nil
+}
+
+// HoldsOthers reports whether a stream has messages on other subjects than its configuration gives, as it does after it has lost a subject.
+// An error counts as yes.
+func (s *Session) HoldsOthers(ctx context.Context, account string, config resources.Config) bool {
+	c, err := s.conn(ctx, account)
+	all, within := math.MaxInt, 0
+	for _, filter := range config.Patterns("subjects") {
+		var info struct {
+			Total int
+			State struct {
+				Subjects int `json:"num_subjects"`
+			}
+		}
+		request := map[string]any{"subjects_filter": filter, "offset": math.MaxInt32} // past the end, so that only the number is sent
+		if err != nil || c.api(ctx, fmt.Sprint("STREAM.INFO.", config["name"]), request, &info) != nil {
+			return true
+		}
+		all, within = min(all, info.State.Subjects), within+info.Total
+	}
+	return within < all
+}

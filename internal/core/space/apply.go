@@ -1,0 +1,261 @@
+package space
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// Target is a directory as the target of apply. A policy goes into the space of its name.
+type Target struct {
+	Dir string
+	Fit *FitRequest
+}
+
+// Home implements target.Target.
+func (t Target) Home() string { return filepath.Join(t.Dir, "spaces") }
+
+// Rollout is the plan of a policy for a directory, which stays locked until Close.
+type Rollout struct {
+	plan    *apply.Plan
+	req     target.Request
+	state   target.State
+	s       *Space
+	old     *contract.Contract // the policy as last applied; nil if there is none
+	planner *jwtplan.Planner
+	newKeys []nkeys.KeyPair
+	system  *systemEdit
+	stores  *target.Stores
+}
+
+// Plan implements target.Target. Unless the request is PlanOnly, a missing directory is made.
+func (t Target) Plan(req target.Request) (target.Rollout, error) {
+	s := &Space{name: req.Policy.Name, contract: req.Policy, applying: true,
+		env: &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, Notes: req.Notes, Wrote: req.Wrote},
+		req: Request{Dir: t.Dir, Fit: t.Fit, Server: req.Server, Offline: req.Offline, Creds: req.Creds, Options: req.Options,
+			Timeout: req.Timeout, PlanOnly: req.PlanOnly}}
+	s.topology, _ = s.contract.Topology("")
+	where := show.Path(t.Dir)
+	if isVacant(t.Dir) {
+		where += " (new, with an operator of its own)"
+	}
+	r := &Rollout{plan: apply.NewPlan(s.name, where), s: s, req: req, state: target.State{Home: t.Home(), Policy: s.name}}
+	if err := errors.Join(CheckName(s.contract, s.name), s.checkDirMade()); err != nil {
+		return nil, err
+	}
+	if err := target.InTurn(s.openDir, r.readRecord, r.noteOthers, r.connect, r.planProfiles, r.planUsers, r.planAccounts, r.planSystem,
+		r.planStores, r.planRecord); err != nil {
+		r.Close()
+		return nil, err
+	}
+	if s.info.Callout {
+		r.plan.NoteCallout()
+	}
+	return r, nil
+}
+
+// Plan implements target.Rollout.
+func (r *Rollout) Plan() *apply.Plan { return r.plan }
+
+// Close unlocks the directory and ends the connections.
+func (r *Rollout) Close() {
+	for _, key := range r.newKeys {
+		key.Wipe()
+	}
+	r.stores.Close()
+	r.s.Close()
+}
+
+// applied reports whether apply manages the space. The record then names the directory's copy of the policy by a relative path.
+func (r Record) applied() bool { return r.Contract == filepath.ToSlash(keydir.PolicyFile(r.Space)) }
+
+func (s *Space) applied() bool { return Record{SpaceInfo: s.info, Space: s.name}.applied() }
+
+// readRecord reads the previously applied policy. The directory is locked by now, so no other run can change it.
+func (r *Rollout) readRecord() error {
+	s := r.s
+	rec, err := Recorded(s.req.Dir, s.name)
+	if err != nil {
+		return err
+	}
+	s.known = rec.Contract != ""
+	s.info = keydir.SpaceInfo{Contract: filepath.ToSlash(keydir.PolicyFile(s.name)), Name: s.name, Topology: s.topology.Name,
+		Replicas: max(1, rec.Replicas), Scoped: rec.Scoped, Callout: rec.Callout}
+	if s.known {
+		was, err := rec.contract()
+		switch {
+		case rec.applied() && err != nil:
+			return exit.Failed(fmt.Errorf("the policy as it was last applied cannot be read: %s", err.Error()),
+				"restore "+show.Path(filepath.Join(rec.Dir, rec.Contract))+" from a backup or from version control")
+		case rec.applied():
+			r.old = was
+		case err != nil || !was.Policy:
+			return exit.Refused(fmt.Errorf("space %s was provisioned with the contract %s", s.name, rec.Contract),
+				"give the policy another name, or name another directory with --dir")
+		}
+	}
+	r.planner = jwtplan.New(r.req, r.plan, r.old)
+	return r.keepAccounts()
+}
+
+// keepAccounts refuses a policy that drops an account, because the account's users would stay valid. It also refuses to move the first
+// account, whose file is named by position.
+func (r *Rollout) keepAccounts() error {
+	if r.old == nil {
+		return nil
+	}
+	was, _ := r.old.Topology("")
+	further := r.s.topology.Accounts[1:]
+	for i, name := range was.Accounts {
+		if (i > 0) != slices.Contains(further, name) {
+			return exit.Refused(fmt.Errorf("account %s was removed or changed its place, and apply deletes no account", name),
+				"begin the list with accounts: ["+strings.Join(was.Accounts, ", ")+"]; an account without profiles admits no user")
+		}
+	}
+	r.s.edit.added = slices.DeleteFunc(slices.Clone(further), func(name string) bool { return slices.Contains(was.Accounts, name) })
+	return nil
+}
+
+// noteOthers warns that other spaces stay in force, in case the user has renamed a policy.
+func (r *Rollout) noteOthers() error {
+	s := r.s
+	if s.known || s.dir == nil {
+		return nil
+	}
+	others, err := s.dir.Spaces()
+	if others = slices.DeleteFunc(others, func(name string) bool { return name == s.name }); len(others) > 0 {
+		r.plan.Warn(apply.Note, apply.KindPolicy, s.name, "new beside "+apply.Names(others)+
+			", whose credentials stay valid and whose streams are not taken over")
+	}
+	return err
+}
+
+func (r *Rollout) connect() error {
+	if r.s.dir == nil {
+		return nil
+	}
+	if from := r.s.dir.MovedFrom(r.s.env.Context); from != "" && r.s.req.Server == "" {
+		return exit.Refused(fmt.Errorf("the directory was moved or copied from %s, where its broker still runs", show.Path(from)),
+			"stop that broker and start it here, or name it with --server")
+	}
+	return target.InTurn(r.s.start, r.s.checkTrustReachesServers, r.s.checkFitness, r.s.checkAccess)
+}
+
+func (r *Rollout) planStores() (err error) {
+	if r.stores, err = target.NewStores(r.req, r.state, r.plan, r.old); err != nil {
+		return err
+	}
+	s, sp := r.s, r.s.space()
+	if s.dialer != nil {
+		s.dialer.contract = provision.WithConsumerGrants(s.contract, r.req.DeleteConsumers)
+	}
+	offline := s.dir == nil || s.broker != nil // only the directory's own stores change
+	sp.Single, sp.Servers = offline, len(s.servers)
+	if offline {
+		if r.stores.Fleeting, err = s.inMemory(); err != nil {
+			return err
+		}
+	}
+	if err = r.stores.Compare(sp, s.freshAccounts()); err == nil && !r.stores.Exist() {
+		s.info.Replicas = sp.Replicas
+	}
+	return r.stores.Refuse(err)
+}
+
+// planRecord plans changes that affect only the directory.
+func (r *Rollout) planRecord() error {
+	if r.plan.Pending() {
+		return nil
+	}
+	if len(r.planner.Diff) > 0 {
+		r.plan.Warn(apply.Change, apply.KindPolicy, r.s.name, "only the directory's copy of the policy changes")
+	}
+	done, err := r.s.configured()
+	if err == nil && !done {
+		r.plan.Warn(apply.Change, apply.KindPolicy, r.s.name, "server.conf is out of date: written again")
+	}
+	return err
+}
+
+// Apply carries out the plan, in an order that lets the next run finish a killed one. Revocations reach the accounts before the old policy
+// is replaced. A key is recorded, and so usable by mint, only after its account and seed are written.
+func (r *Rollout) Apply() error {
+	s := r.s
+	begin := func() error { return r.state.Begin(r.req) }
+	policy := func() error { return r.state.Record(r.req) }
+	system := func() error { return s.applySystem(r.system) }
+	err := target.InTurn(r.planner.PrepareOut, s.fitness.record, begin, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord,
+		s.writeConfig, s.recordServers, r.push, r.issueUsers, system, r.stores.Apply)
+	r.plan.Applied = err == nil
+	return err
+}
+
+func (r *Rollout) writeAccounts() error {
+	s := r.s
+	var users []string
+	for _, i := range s.edit.outdated {
+		users = append(users, i.User)
+	}
+	if err := s.dir.RecordRevoked(s.name, users, nil, s.env.Now()); err != nil {
+		return err
+	}
+	if _, err := s.ensureAccounts(); err != nil {
+		return err
+	}
+	if s.known {
+		return nil
+	}
+	return s.dir.BeginIssued(s.name)
+}
+
+func (r *Rollout) writeKeys() error {
+	var errs []error
+	for _, public := range r.s.dropped {
+		errs = append(errs, r.s.dir.DropSigningKey(public))
+	}
+	for _, key := range r.newKeys {
+		errs = append(errs, r.s.dir.KeepSigningKey(key))
+	}
+	return errors.Join(errs...)
+}
+
+func (r *Rollout) push() error {
+	if !slices.ContainsFunc(r.s.accounts, func(acc accountState) bool { return acc.change != keydir.None || acc.stale }) {
+		return nil
+	}
+	if err := r.s.push(); err != nil {
+		return err
+	}
+	return r.s.uncached
+}
+
+// Conclude adds the servers' names to a plan that was applied or is empty. It fails if a running server of the directory was missed, or if
+// a consumer delivers more than the policy grants.
+func (r *Rollout) Conclude() error {
+	s := r.s
+	r.plan.Servers = append(r.plan.Servers, s.told()...)
+	if len(s.servers) > 0 {
+		others, err := s.missedServers()
+		if err != nil {
+			return err
+		}
+		if len(others) > 0 {
+			return s.errMissedServers(others)
+		}
+		r.plan.Counted = true
+	}
+	return r.stores.Conclude()
+}

@@ -1,0 +1,128 @@
+package space
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// planAccounts compares the accounts with the servers' copies.
+func (r *Rollout) planAccounts() error {
+	s := r.s
+	if err := s.inspectAccounts(); err != nil {
+		return err
+	}
+	for i := range s.accounts {
+		acc := &s.accounts[i]
+		if acc.outdated() {
+			return exit.Refused(fmt.Errorf("the servers have not been told of the new signing key of space %s", s.name),
+				"tell them first: cotalctl provision space "+s.name+" --server URL")
+		}
+		if acc.had == nil || !s.known {
+			continue
+		}
+		held := r.heldClaims(acc)
+		if err := r.planScopes(acc, held); err != nil {
+			return err
+		}
+		label := s.accountLabel(acc.name)
+		rest := slices.DeleteFunc(slices.Clone(acc.diff), func(line string) bool {
+			return strings.HasPrefix(line, "signing_keys") || strings.HasPrefix(line, "revocations")
+		})
+		if acc.stale && len(rest) > 0 {
+			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(rest))
+		} else if (acc.change != keydir.None || acc.stale) && !r.plan.Pending() {
+			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is reset to the policy: "+apply.Names(s.accountActions(acc)[0].Diff))
+		}
+		if slices.ContainsFunc(acc.kept, func(line string) bool { return strings.Contains(line, "signing_keys") }) {
+			r.plan.Warn(apply.Note, apply.KindAccount, label, "another program added a signing key, whose users the policy does not restrict: left alone")
+		}
+	}
+	return nil
+}
+
+// planSystem plans the keys of the profiles in the system account.
+func (r *Rollout) planSystem() (err error) {
+	usersOf := func(profile string) []keydir.Issued {
+		return r.planner.Credentials(func(i keydir.Issued) bool { return i.Profile == profile && r.s.signedBySystemKey(i) })
+	}
+	for _, p := range apply.Profiles(r.s.contract) {
+		if hasSystemKey(r.s.contract, r.s.topology, p) && r.planner.Revived(p.Name, usersOf(p.Name)) != "" {
+			r.s.edit.rekeyed = append(r.s.edit.rekeyed, p.Name)
+		}
+	}
+	if r.system, err = r.s.systemKeys(); err != nil {
+		return err
+	}
+	for _, a := range r.system.actions {
+		_, name, _ := strings.Cut(a.Name, "/")
+		if !r.planner.Edited(apply.KindProfile, name) {
+			r.plan.Warn(apply.Repair, apply.KindProfile, name, "its key in the system account differs from the policy: "+a.Action+"d")
+		}
+		if users := usersOf(name); a.Action != provision.Update {
+			r.planner.Reissue(users, true, "the profile gets another signing key")
+		} else if added := apply.NewParams(r.old, r.s.contract, name); added != "" {
+			r.planner.Reissue(users, false, "the profile has the new parameter "+added)
+		}
+	}
+	return nil
+}
+
+// heldClaims decodes the servers' JWTs of an account, and warns where they differ from the directory's.
+func (r *Rollout) heldClaims(acc *accountState) []*jwt.AccountClaims {
+	var out []*jwt.AccountClaims
+	for _, token := range acc.spec.Held {
+		claims, err := jwt.DecodeAccountClaims(token)
+		if err == nil {
+			out = append(out, claims)
+		}
+		if err != nil || claims.IssuedAt < acc.had.Claims.IssuedAt {
+			r.plan.Warn(apply.Repair, apply.KindAccount, r.s.accountLabel(acc.name),
+				"a server does not hold the policy as last applied: needs a push")
+			continue
+		}
+		for _, k := range r.s.info.Scoped {
+			r.planner.NoteDrift(k.Profile, jwtplan.ScopeIn(acc.had.Claims, k.Key), jwtplan.ScopeIn(claims, k.Key))
+		}
+	}
+	return out
+}
+
+// planScopes finds the keys whose scope changes, and counts their connected users.
+func (r *Rollout) planScopes(acc *accountState, held []*jwt.AccountClaims) error {
+	changed := map[string]string{} // profiles, by key
+	for _, k := range r.s.info.Scoped {
+		had := jwtplan.ScopeIn(acc.had.Claims, k.Key)
+		if had == nil {
+			continue
+		}
+		next, err := r.s.scopeOf(k)
+		if err != nil {
+			return err
+		}
+		r.planner.NoteScope(k.Profile, had, next)
+		if slices.ContainsFunc(held, func(c *jwt.AccountClaims) bool { return len(jwtplan.ScopeEdits(next, jwtplan.ScopeIn(c, k.Key))) > 0 }) {
+			changed[k.Key] = k.Profile
+		}
+	}
+	if len(changed) == 0 || len(r.s.servers) == 0 {
+		return nil
+	}
+	live, err := r.s.live(acc.had)
+	seen := map[string]bool{}
+	for _, i := range live {
+		if profile := changed[i.Issuer]; profile != "" && !seen[i.User] {
+			seen[i.User] = true
+			r.plan.Reconnect[profile]++
+		}
+	}
+	return err
+}

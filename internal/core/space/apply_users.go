@@ -1,0 +1,134 @@
+package space
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// planProfiles decides which scoped keys the space keeps, gets and loses.
+func (r *Rollout) planProfiles() error {
+	s, p := r.s, r.planner
+	p.Keys, p.Usable, p.OwnSystemKeys = s.info.Scoped, s.usable, true
+	p.NewKey = func(string) (string, error) {
+		key, public, err := keydir.NewSigningKey(s.env.Rand)
+		if err == nil {
+			r.newKeys = append(r.newKeys, key)
+		}
+		return public, err
+	}
+	err := target.InTurn(r.readAccounts, p.PlanProfiles)
+	s.info.Scoped, s.dropped = p.Keys, p.Dropped
+	return err
+}
+
+// readAccounts finds the credentials that are in force, and drops the keys that a killed run left without a record.
+func (r *Rollout) readAccounts() error {
+	s, p := r.s, r.planner
+	if s.dir == nil {
+		return nil
+	}
+	records, err := s.dir.Issued(s.name, s.env.Now())
+	if err != nil {
+		return err
+	}
+	p.Issued = slices.DeleteFunc(slices.Clone(records), func(i keydir.Issued) bool { return !s.signedBySystemKey(i) })
+	p.System = s.dir.SystemAccount()
+	for _, name := range s.topology.Accounts {
+		acc, err := s.account(name)
+		if errors.Is(err, keydir.ErrNotFound) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		p.Accounts[acc.Public] = &jwtplan.Account{Claims: acc.Claims, Signing: acc.Signing}
+		for _, i := range records {
+			if acc.Claims.SigningKeys.Contains(i.Issuer) && !jwtplan.IsRevoked(acc.Claims.Revocations, i) {
+				p.Issued = append(p.Issued, i)
+			}
+		}
+		for _, key := range sorted.Keys(acc.Claims.SigningKeys) {
+			if scope := jwtplan.ScopeIn(acc.Claims, key); scope != nil && strings.HasPrefix(scope.Role, s.name+"/") && !p.Recorded(key) {
+				p.Dropped = append(p.Dropped, key)
+			}
+		}
+	}
+	return nil
+}
+
+// planUsers decides which users get a new credential and which credentials are revoked.
+func (r *Rollout) planUsers() error {
+	if err := r.readRoster(); err != nil {
+		return err
+	}
+	if !r.planner.Roster.InUse && r.old != nil && len(r.old.Users) > 0 && !r.req.Force {
+		return exit.Refused(errors.New("users.json is missing, so the listed users' credentials cannot be revoked"), keydir.LostRosterHint)
+	}
+	r.planner.KeepUnrevoked()
+	err := r.planner.PlanUsers()
+	r.s.edit.outdated = r.planner.Revoke
+	return err
+}
+
+// readRoster reads the roster and the servers' account JWTs, which may have revocations that the directory lacks.
+func (r *Rollout) readRoster() (err error) {
+	s, p := r.s, r.planner
+	if s.dir == nil {
+		return nil
+	}
+	if p.Roster, err = s.dir.Roster(s.name); err != nil || len(p.Roster.Users)+len(p.Roster.Ended) == 0 {
+		return err
+	}
+	for _, acc := range sorted.Values(p.Accounts) {
+		held, err := s.heldByServers(acc.Claims.Subject)
+		if err != nil {
+			return err
+		}
+		for _, token := range held {
+			if claims, err := jwt.DecodeAccountClaims(token); err == nil { // planAccounts reports JWTs that do not decode
+				acc.Held = append(acc.Held, claims)
+			}
+		}
+	}
+	return nil
+}
+
+func (s *Space) userSigner(id jwtplan.SignerID) (*jwtplan.Signer, error) {
+	var (
+		key nkeys.KeyPair
+		acc *keydir.Account
+		err error
+	)
+	if account := keydir.AccountID(s.topology.Accounts, id.Account); id.Scoped == "" {
+		key, acc, err = s.dir.SigningKey(s.name, account)
+	} else {
+		key, acc, _, err = s.dir.ScopedSigner(s.name, account, id.Scoped)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer key.Wipe()
+	issuer, err := credential.IssuerFrom(key, acc.Public)
+	return &jwtplan.Signer{Issuer: issuer, Revoked: acc.Claims.Revocations}, err
+}
+
+func (r *Rollout) issueUsers() error {
+	if err := r.planner.Mint(r.s.userSigner); err != nil {
+		return err
+	}
+	return target.InTurn(r.writeRoster, r.planner.WriteFiles, r.planner.RemoveEndedFiles)
+}
+
+func (r *Rollout) writeRoster() error {
+	return r.s.dir.WriteRoster(r.s.name, r.planner.Roster, r.s.env.Now())
+}

@@ -1,0 +1,293 @@
+package space
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
+)
+
+// contents is the backup part with the space's files and the list of its streams. Each stream has a part of its own.
+type contents struct {
+	Bundle  *keydir.Bundle `json:"space"`
+	Streams Inventory      `json:"streams"`
+}
+
+const (
+	contentsPart = "space.json"
+	maxContents  = 512 << 20 // bytes; an agent takes about 2,000
+
+	// streamsAtOnce also bounds memory use: a server sends up to 8 MiB of each snapshot ahead.
+	streamsAtOnce = 4
+
+	// ownContract is the folder next to a restored space's record that contains its contract, unless the contract is embedded.
+	ownContract = "contract"
+)
+
+func streamPart(account string, i int) string { return fmt.Sprintf("streams/%s/%d", account, i) }
+
+// Inventory is the streams of a space with their durables, by the name of the account.
+type Inventory map[string][]snapshot.Stream
+
+// In fails unless got has every stream, message and durable of i, except those that have expired since.
+func (i Inventory) In(got Inventory) error {
+	for _, account := range sorted.Keys(i) {
+		for _, want := range i[account] {
+			at := slices.IndexFunc(got[account], func(s snapshot.Stream) bool { return s.Name == want.Name })
+			if at < 0 {
+				return fmt.Errorf("account %s: stream %s is missing", account, want.Name)
+			}
+			if err := want.In(got[account][at]); err != nil {
+				return fmt.Errorf("account %s: %w", account, err)
+			}
+		}
+	}
+	return nil
+}
+
+// Inventory reads the state of every stream and durable. It works on a shut space too.
+func (s *Space) Inventory() (Inventory, error) {
+	out := Inventory{}
+	return out, s.eachAccount(snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
+		names, err := c.Names(s.env.Context)
+		if err != nil {
+			return err
+		}
+		streams := make([]snapshot.Stream, len(names))
+		out[a.Name] = streams
+		return s.atOnce(len(names), func(ctx context.Context, i int) (err error) {
+			streams[i], err = c.Inspect(ctx, names[i])
+			return err
+		})
+	})
+}
+
+// eachAccount calls do for each account that has JetStream, in turn. The connection may publish to subjects, and its credential lasts long
+// enough to transfer streams.
+func (s *Space) eachAccount(subjects []string, streams Inventory, do func(*keydir.Account, *snapshot.Client) error) error {
+	accounts, err := s.ownAccounts()
+	if err != nil {
+		return err
+	}
+	for _, a := range accounts {
+		if !a.Claims.Limits.IsJSEnabled() || s.info.Callout && a.Account == keydir.CalloutAccount {
+			continue
+		}
+		var work time.Duration
+		for _, stream := range streams[a.Name] {
+			work += stream.Work()
+		}
+		c, err := s.streamsOf(a, subjects, work)
+		if err == nil {
+			err = do(a, c)
+			c.Conn.Close()
+		}
+		if err != nil {
+			return fmt.Errorf("account %s: %w", a.Name, err)
+		}
+	}
+	return nil
+}
+
+func (s *Space) atOnce(n int, do func(ctx context.Context, i int) error) error {
+	group, ctx := errgroup.WithContext(s.env.Context)
+	group.SetLimit(streamsAtOnce)
+	for i := range n {
+		group.Go(func() error {
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			return do(ctx, i)
+		})
+	}
+	return group.Wait()
+}
+
+// inRounds calls do for every stream, in ascending order of round. Streams of the same round and account run concurrently.
+func (s *Space) inRounds(streams Inventory, subjects []string, round func(snapshot.Stream) int,
+	do func(ctx context.Context, c *snapshot.Client, part string, stream *snapshot.Stream) error,
+) error {
+	rounds := map[int]bool{}
+	for _, stream := range slices.Concat(slices.Collect(maps.Values(streams))...) {
+		rounds[round(stream)] = true
+	}
+	for _, now := range slices.Sorted(maps.Keys(rounds)) {
+		err := s.eachAccount(subjects, streams, func(a *keydir.Account, c *snapshot.Client) error {
+			own := streams[a.Name]
+			return s.atOnce(len(own), func(ctx context.Context, i int) error {
+				if round(own[i]) != now {
+					return nil
+				}
+				return do(ctx, c, streamPart(a.Name, i), &own[i])
+			})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// backupRound orders the snapshots of a running space. Streams that refer to messages come before the streams with those messages, so
+// nothing in a backup points past the end of a stream.
+func backupRound(s snapshot.Stream) int {
+	switch {
+	case s.Copies():
+		return 0
+	case strings.HasPrefix(s.Name, "KV_"):
+		return 1
+	}
+	return 2
+}
+
+// Export writes the space into a backup and commits it. The caller aborts the backup after an error. It works on a shut space too.
+func (s *Space) Export(w *backup.Writer) (backup.Manifest, error) {
+	if err := s.checkStreamsAreLocal(); err != nil {
+		return backup.Manifest{}, err
+	}
+	if note, err := s.dir.Restoring(s.name); err != nil || note != nil && note.Stage < keydir.RestoreProven {
+		return backup.Manifest{}, cmp.Or(err, Record{s.info, s.req.Dir, s.name}.Here())
+	}
+	var all contents
+	var err error
+	if all.Streams, err = s.takeStreams(w); err != nil {
+		return backup.Manifest{}, err
+	}
+	m := backup.Manifest{Space: s.name, ID: w.ID, Contract: s.contract.Name}
+	if all.Bundle, m.Accounts, err = s.bundle(all.Streams); err != nil { // last, to include revocations and keys from while the streams were copied
+		return m, err
+	}
+	text, err := json.Marshal(all)
+	if err == nil && len(text) > maxContents {
+		err = fmt.Errorf("files and durables of space %s, got %d bytes, want at most %d", s.name, len(text), maxContents)
+	}
+	if err != nil {
+		return m, err
+	}
+	part, err := w.Part(contentsPart)
+	if err != nil {
+		return m, err
+	}
+	_, err = part.Write(text)
+	if err := cmp.Or(err, part.Close()); err != nil {
+		return m, err
+	}
+	operator, err := s.dir.OperatorSigner()
+	if err != nil {
+		return m, err
+	}
+	defer operator.Wipe()
+	m.Ended = s.env.Now()
+	return m, w.Commit(m, operator)
+}
+
+func (s *Space) takeStreams(w *backup.Writer) (Inventory, error) {
+	streams, err := s.Inventory()
+	if err != nil {
+		return nil, err
+	}
+	free := s.broker == nil && !s.req.Away // a revocation must not wait for a backup
+	if free {
+		s.unlock()
+	}
+	err = s.inRounds(streams, snapshot.Reading(), backupRound, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
+		part, err := w.Part(name)
+		if err != nil {
+			return err
+		}
+		*stream, err = c.Take(ctx, stream.Name, part)
+		return cmp.Or(err, part.Close())
+	})
+	if errors.Is(err, snapshot.ErrGone) {
+		return nil, exit.Failed(err, "it was deleted meanwhile: run it again")
+	}
+	if errors.Is(err, snapshot.ErrStalled) {
+		return nil, exit.Failed(err, "run it again, or write to a local folder and copy that")
+	}
+	if err == nil && free {
+		err = s.lock()
+	}
+	return streams, err
+}
+
+// bundle reads the space's files after merging in the servers' account JWTs. It also lists the accounts for the manifest.
+func (s *Space) bundle(streams Inventory) (*keydir.Bundle, []backup.Account, error) {
+	accounts, err := s.ownAccounts()
+	if err != nil {
+		return nil, nil, err
+	}
+	var listed []backup.Account
+	for _, a := range accounts {
+		if _, _, err := s.takeOver(a); err != nil {
+			return nil, nil, err
+		}
+		listed = append(listed, backup.Account{Name: a.Name, Key: a.Public, Streams: s.listed(streams[a.Name])})
+	}
+	slices.SortFunc(listed, func(a, b backup.Account) int { return cmp.Compare(a.Name, b.Name) })
+	b, err := s.dir.Bundle(s.name)
+	if err == nil && filepath.IsAbs(b.Info.Contract) {
+		err = addContract(b)
+	}
+	return b, listed, err
+}
+
+func (s *Space) listed(streams []snapshot.Stream) []backup.Stream {
+	out := []backup.Stream{}
+	for _, stream := range streams {
+		state := stream.Kept().State
+		if stream.State.Messages > state.Messages {
+			fmt.Fprintf(s.env.Notes, "cotalctl: warning: the %d messages of stream %s are not in the backup: nats-server %s takes no snapshot "+
+				"of what it keeps in memory\n", stream.State.Messages, stream.Name, stream.Server)
+		}
+		out = append(out, backup.Stream{Name: stream.Name, Messages: state.Messages, Bytes: state.Bytes, FirstSeq: state.FirstSeq,
+			LastSeq: state.LastSeq, Durables: len(stream.Durables)})
+	}
+	return out
+}
+
+// addContract adds the space's policy file or contract directory to the bundle, and points the record at that copy. From a directory it
+// takes only contract files, because keys may be stored next to them.
+func addContract(b *keydir.Bundle) error {
+	from, to := b.Info.Contract, ownContract
+	files := map[string]string{}
+	if info, err := os.Stat(from); err != nil {
+		return err
+	} else if !info.IsDir() {
+		to = path.Join(ownContract, filepath.Base(from))
+		files[to] = from
+	}
+	for _, folder := range []string{".", "profiles"} {
+		entries, _ := source.ReadDir(filepath.Join(from, folder)) // the contract has loaded, so an error means that the folder is absent
+		for _, e := range entries {
+			if path.Ext(e.Name()) == ".yaml" && !source.Junk(e.Name()) {
+				files[path.Join(to, folder, e.Name())] = filepath.Join(from, folder, e.Name())
+			}
+		}
+	}
+	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return strings.HasPrefix(name, ownContract+"/") })
+	for name, at := range files {
+		var err error
+		if b.Files[name], err = source.ReadFile(at); err != nil {
+			return err
+		}
+	}
+	b.Info.Contract = "./" + to
+	return nil
+}

@@ -1,0 +1,244 @@
+package backup
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"encoding/pem"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nkeys"
+	"golang.org/x/crypto/ssh"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+)
+
+var (
+	noon   = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
+	secret = strings.Repeat("a seed ", 20_000) // more than one chunk of age
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func ok(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantError(t *testing.T, err error, code int, text string) {
+	t.Helper()
+	if coded, _ := errors.AsType[*exit.Error](err); coded == nil || coded.Code != code || !strings.Contains(err.Error(), text) {
+		t.Fatalf("got %v, want exit code %d and %q", err, code, text)
+	}
+}
+
+type site struct {
+	store    folder
+	operator nkeys.KeyPair
+	identity *age.X25519Identity
+}
+
+func newSite(t testing.TB) site {
+	return site{folder(t.TempDir()), must(nkeys.CreateOperator()), must(age.GenerateX25519Identity())}
+}
+
+// begin stores parts for the space main without committing a manifest.
+func (s site) begin(t testing.TB, at time.Time, text string, names ...string) *Writer {
+	w := must(Create(t.Context(), s.store, "main", at, []age.Recipient{s.identity.Recipient()}))
+	for _, name := range names {
+		part := must(w.Part(name))
+		must(io.WriteString(part, text))
+		ok(t, part.Close())
+	}
+	return w
+}
+
+func (s site) backUp(t testing.TB, at time.Time, text string) string {
+	w := s.begin(t, at, text, "keys", "streams/A")
+	defer w.Abort()
+	ok(t, w.Commit(Manifest{Contract: "shop"}, s.operator))
+	return w.ID
+}
+
+func (s site) open(t *testing.T) (*Reader, error) {
+	r, err := Find(t.Context(), s.store, "main", "")
+	if err == nil {
+		err = r.Verify(t.Context())
+	}
+	if err == nil {
+		err = r.Unlock(t.Context(), []age.Identity{s.identity})
+	}
+	return r, err
+}
+
+func rewrite(path string, change func([]byte) []byte) error {
+	return os.WriteFile(path, change(must(os.ReadFile(path))), 0o600)
+}
+
+func TestNewestWholeBackupComesBack(t *testing.T) {
+	s := newSite(t)
+	s.backUp(t, noon, "old")
+	id := s.backUp(t, noon.Add(time.Second), secret)
+	s.begin(t, noon.Add(time.Minute), "killed", "keys")
+	r, err := s.open(t)
+	ok(t, err)
+	part := must(r.Part(t.Context(), "streams/A"))
+	defer part.Close()
+	if r.Manifest.ID != id || r.Manifest.Operator != must(s.operator.PublicKey()) || string(must(io.ReadAll(part))) != secret {
+		t.Errorf("got another backup than %s: %+v", id, r.Manifest)
+	}
+	for _, path := range must(filepath.Glob(s.store.path("main/" + id + "/*"))) {
+		if bytes.Contains(must(os.ReadFile(path)), []byte("a seed")) {
+			t.Errorf("%s is not encrypted", path)
+		}
+	}
+}
+
+func TestDamageIsRefused(t *testing.T) {
+	replace := func(old, new string) func([]byte) []byte {
+		return func(b []byte) []byte { return bytes.Replace(b, []byte(old), []byte(new), 1) }
+	}
+	cut := func(b []byte) []byte { return b[:len(b)-1] }
+	for name, c := range map[string]struct {
+		file   string
+		change func([]byte) []byte // nil removes the file
+		want   string
+	}{
+		"part cut short":     {"000002.age", cut, "is cut short"},
+		"part longer":        {"000002.age", func(b []byte) []byte { return append(b, 0) }, "was changed"},
+		"part changed":       {"000002.age", func(b []byte) []byte { b[len(b)-1] ^= 1; return b }, "was changed"},
+		"part missing":       {"000001.age", nil, "is missing"},
+		"manifest cut short": {manifestFile, cut, "cut short"},
+		"manifest changed":   {manifestFile, replace("shop", "ship"), "signature of its operator"},
+		"another version":    {manifestFile, replace("backup/v1", "backup/v2"), "another format"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			path := s.store.path("main/" + s.backUp(t, noon, "text") + "/" + c.file)
+			must(s.open(t))
+			if c.change == nil {
+				ok(t, os.Remove(path))
+			} else {
+				ok(t, rewrite(path, c.change))
+			}
+			_, err := s.open(t)
+			wantError(t, err, exit.CodeFindings, c.want)
+		})
+	}
+}
+
+func TestOtherIdentityOrPlaceIsRefused(t *testing.T) {
+	s := newSite(t)
+	id := s.backUp(t, noon, "text")
+	r := must(s.open(t))
+	wantError(t, r.Unlock(t.Context(), []age.Identity{must(age.GenerateX25519Identity())}), exit.CodeFindings, "not encrypted for this identity")
+
+	ok(t, os.Rename(s.store.path("main/"+id), s.store.path("main/3"+id[1:]))) // an old backup posing as the newest
+	_, err := s.open(t)
+	wantError(t, err, exit.CodeFindings, "its manifest is that of")
+	_, err = Find(t.Context(), s.store, "main", "../main")
+	wantError(t, err, exit.CodeUsage, "not the id")
+	_, err = Find(t.Context(), s.store, "..", id)
+	wantError(t, err, exit.CodeUsage, "not the name")
+}
+
+func TestPartReplacedAfterVerifyYieldsNothing(t *testing.T) {
+	s := newSite(t)
+	forged, real := s.backUp(t, noon, "evil"), s.backUp(t, noon.Add(time.Second), "good")
+	r := must(s.open(t))
+	ok(t, os.Rename(s.store.path("main/"+forged+"/000002.age"), s.store.path("main/"+real+"/000002.age")))
+	_, err := r.Part(t.Context(), "streams/A")
+	wantError(t, err, exit.CodeFindings, "was changed")
+}
+
+func TestSignedManifestWithBadNames(t *testing.T) {
+	operator := must(nkeys.CreateOperator())
+	for name, good := range map[string]bool{"streams/A": true, "../x": false, "/etc/x": false, `..\x`: false, "a/../../x": false, "": false} {
+		m := Manifest{Operator: must(operator.PublicKey()), Parts: []Part{{Name: name, Size: 2, HeaderSize: 1}}}
+		if _, err := decode(must(m.encode(operator))); (err == nil) != good {
+			t.Errorf("%q: got %v", name, err)
+		}
+	}
+}
+
+func TestFailedBackupLeavesNothing(t *testing.T) {
+	s := newSite(t)
+	w := s.begin(t, noon, "text", "keys")
+	must(io.WriteString(must(w.Part("open")), secret))
+	if err := w.Commit(Manifest{}, s.operator); err == nil {
+		t.Error("a backup with an open part was committed")
+	}
+	w.Abort()
+	if left := must(filepath.Glob(s.store.path("main/*"))); len(left) > 0 || len(must(Spaces(t.Context(), s.store))) > 0 {
+		t.Errorf("left %q", left)
+	}
+}
+
+func TestPrune(t *testing.T) {
+	s := newSite(t)
+	stranger := s
+	stranger.operator = must(nkeys.CreateOperator())
+	ago := func(hours time.Duration) time.Time { return noon.Add(-hours * time.Hour) }
+	abandoned, oldest, kept := s.begin(t, ago(25), "", "keys").ID, s.backUp(t, ago(4), ""), s.backUp(t, ago(3), "")
+	foreign, running, newest := stranger.backUp(t, ago(2), ""), s.begin(t, ago(1), "", "keys").ID, s.backUp(t, noon, "")
+	dropped := must(Prune(t.Context(), s.store, must(s.open(t)).Manifest, 2))
+	left := must(s.store.list(t.Context(), "main"))
+	if diff := cmp.Diff([][]string{{oldest, abandoned}, {kept, foreign, running, newest}}, [][]string{dropped, left}); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestKeys(t *testing.T) {
+	t.Chdir(t.TempDir())
+	recipient := must(NewIdentity("age.key"))
+	_, err := NewIdentity("age.key")
+	wantError(t, err, exit.CodeFindings, "exists")
+	public, private, err := ed25519.GenerateKey(nil)
+	ok(t, err)
+	ok(t, os.WriteFile("ssh.pub", append([]byte("# on-call\n"), ssh.MarshalAuthorizedKey(must(ssh.NewPublicKey(public)))...), 0o600))
+	ok(t, os.WriteFile("ssh.key", pem.EncodeToMemory(must(ssh.MarshalPrivateKey(private, ""))), 0o600))
+
+	var file bytes.Buffer
+	ok(t, must(age.Encrypt(&file, must(Recipients([]string{recipient, "ssh.pub"}, os.ReadFile))...)).Close())
+	for _, path := range []string{"age.key", "ssh.key"} {
+		must(age.Decrypt(bytes.NewReader(file.Bytes()), must(Identities(path, os.ReadFile))...))
+		pasted := bytes.ReplaceAll(append([]byte("\n"), must(os.ReadFile(path))...), []byte("\n"), []byte(" \r\n  "))
+		must(Identities(path, func(string) ([]byte, error) { return pasted, nil }))
+	}
+	key := strings.Fields(string(must(os.ReadFile("age.key"))))[4]
+	for _, arg := range []string{key, "age.key", "ssh.key", recipient[:20], os.DevNull} {
+		_, err := Recipients([]string{arg}, os.ReadFile)
+		if wantError(t, err, exit.CodeUsage, "public key"); strings.Contains(err.Error(), key[16:]) {
+			t.Error("the error has the private key")
+		}
+	}
+	_, err = Identities(key, os.ReadFile)
+	wantError(t, err, exit.CodeUsage, "not the key itself")
+	_, err = Identities("ssh.pub", os.ReadFile)
+	wantError(t, err, exit.CodeFailed, "not an age or SSH private key")
+}
+
+func FuzzManifest(f *testing.F) {
+	operator := must(nkeys.FromRawSeed(nkeys.PrefixByteOperator, make([]byte, 32)))
+	good := must(Manifest{Operator: must(operator.PublicKey()), Parts: []Part{{Name: "keys", Size: 2, HeaderSize: 1}}}.encode(operator))
+	f.Add(good)
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if _, err := decode(data); (err == nil) != bytes.Equal(data, good) {
+			t.Errorf("got %v for %q", err, data)
+		}
+	})
+}

@@ -1,0 +1,132 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
+)
+
+// idTime is the time layout at the start of an id. It makes ids sort by age.
+const idTime = "20060102T150405.000Z"
+
+var (
+	spaceForm = lazy.Regexp(`^[0-9A-Za-z][0-9A-Za-z_-]*$`)
+	idForm    = lazy.Regexp(`^\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{4}$`)
+	partForm  = lazy.Regexp(`^(\d{6,}\.age|manifest\.json)(\.tmp)?$`)
+)
+
+func partFile(index int) string { return fmt.Sprintf("%06d.age", index+1) }
+
+func checkSpace(space string) error {
+	if !spaceForm().MatchString(space) {
+		return exit.Usage(fmt.Errorf("%.80q is not the name of a space", space), "a name has letters, digits, - and _")
+	}
+	return nil
+}
+
+// named returns the sorted names in a folder that match form. Other files belong to the user.
+func named(ctx context.Context, s Store, folder string, form *regexp.Regexp) ([]string, error) {
+	names, err := s.list(ctx, folder)
+	names = slices.DeleteFunc(names, func(name string) bool { return !form.MatchString(name) })
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
+// Spaces lists the spaces that have a backup in the store, sorted.
+func Spaces(ctx context.Context, s Store) (spaces []string, err error) {
+	names, err := named(ctx, s, "", spaceForm())
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		ids, err := List(ctx, s, name)
+		if err != nil {
+			return nil, err
+		}
+		if len(ids) > 0 {
+			spaces = append(spaces, name)
+		}
+	}
+	return spaces, nil
+}
+
+// List returns the ids of a space's backups, oldest first. It ignores folders without a manifest.
+func List(ctx context.Context, s Store, space string) (whole []string, err error) {
+	if err := checkSpace(space); err != nil {
+		return nil, err
+	}
+	ids, err := named(ctx, s, space, idForm())
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range ids {
+		files, err := s.list(ctx, path.Join(space, id))
+		if err != nil {
+			return nil, err
+		}
+		if slices.Contains(files, manifestFile) {
+			whole = append(whole, id)
+		}
+	}
+	return whole, nil
+}
+
+// abandonedAfter is the age at which parts without a manifest count as left by a killed backup.
+const abandonedAfter = 24 * time.Hour
+
+// Prune keeps the backup m and the newest ones before it, keep in total, and returns the ids that it deleted. It counts and deletes only
+// backups signed by m's operator, so an attacker's backups cannot push out real ones. It also deletes abandoned parts.
+func Prune(ctx context.Context, s Store, m Manifest, keep int) (dropped []string, err error) {
+	ids, err := named(ctx, s, m.Space, idForm())
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range slices.Backward(ids) {
+		if id >= m.ID {
+			continue
+		}
+		old, err := Find(ctx, s, m.Space, id)
+		switch coded, _ := errors.AsType[*exit.Error](err); {
+		case errors.Is(err, ErrNotFound):
+			if id > m.Began.Add(-abandonedAfter).Format(idTime) {
+				continue
+			}
+		case coded != nil && coded.Code == exit.CodeFindings, err == nil && old.Manifest.Operator != m.Operator:
+			continue
+		case err != nil:
+			return dropped, err
+		case keep > 1:
+			keep--
+			continue
+		}
+		if err := drop(ctx, s, path.Join(m.Space, id)); err != nil {
+			return dropped, err
+		}
+		dropped = append(dropped, id)
+	}
+	return dropped, nil
+}
+
+// drop removes the manifest first, so that no backup is ever left with a part missing.
+func drop(ctx context.Context, s Store, folder string) error {
+	if err := s.remove(ctx, path.Join(folder, manifestFile)); err != nil {
+		return err
+	}
+	files, err := named(ctx, s, folder, partForm())
+	if err != nil {
+		return err
+	}
+	for _, file := range files {
+		if err := s.remove(ctx, path.Join(folder, file)); err != nil {
+			return err
+		}
+	}
+	return s.remove(ctx, folder)
+}

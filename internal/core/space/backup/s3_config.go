@@ -1,0 +1,133 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+	"gopkg.in/ini.v1"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+)
+
+const (
+	maxAttempts = 4                // limit for one request
+	stallTime   = 20 * time.Second // an attempt fails after this long without a byte in either direction
+)
+
+// openBucket takes the endpoint, region and key from the variables and files of AWS. It never asks an instance metadata service.
+func openBucket(location string, stall time.Duration) (*bucket, error) {
+	name, prefix, _ := strings.Cut(location, "/")
+	prefix = strings.Trim(prefix, "/")
+	if s3utils.CheckValidBucketName(name) != nil || strings.Contains(name, ":") || strings.Contains("/"+prefix+"/", "/../") {
+		return nil, exit.Usage(errors.New("the location is not of the form s3://BUCKET/PREFIX"), "the endpoint and the key come from AWS_* variables")
+	}
+	profile, err := awsProfile()
+	if err != nil {
+		return nil, err
+	}
+	endpoint, err := awsEndpoint(profile)
+	if err != nil {
+		return nil, err
+	}
+	key, err := awsKey()
+	if err != nil {
+		return nil, err
+	}
+	transport, err := newTransport(cmp.Or(os.Getenv("AWS_CA_BUNDLE"), profile["ca_bundle"]), stall)
+	if err != nil {
+		return nil, err
+	}
+	core, err := minio.NewCore(endpoint.Host, &minio.Options{Creds: key, Secure: endpoint.Scheme == "https", Transport: transport, MaxRetries: maxAttempts,
+		Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), profile["region"])})
+	return &bucket{core, name, prefix}, err
+}
+
+// awsProfile returns the settings of the chosen profile in the configuration file.
+func awsProfile() (map[string]string, error) {
+	home, _ := os.UserHomeDir()
+	path := cmp.Or(os.Getenv("AWS_CONFIG_FILE"), filepath.Join(home, ".aws", "config"))
+	file, err := ini.LoadSources(ini.LoadOptions{Loose: true, AllowNestedValues: true}, path)
+	if err != nil { // the error may quote a line with a secret
+		return nil, exit.Failed(fmt.Errorf("%s cannot be read as a configuration of AWS", path), "check its permissions and its syntax")
+	}
+	name := cmp.Or(os.Getenv("AWS_PROFILE"), "default")
+	if name != "default" || file.HasSection("profile default") {
+		name = "profile " + name
+	}
+	return file.Section(name).KeysHash(), nil
+}
+
+func awsEndpoint(profile map[string]string) (*url.URL, error) {
+	text := cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"))
+	if text == "" && profile["services"] != "" { // ignoring the section could send the backup to the wrong endpoint
+		return nil, exit.Failed(errors.New("the AWS profile names a services section, which is not read"), "set AWS_ENDPOINT_URL")
+	}
+	u, err := url.Parse(cmp.Or(text, profile["endpoint_url"], "https://s3.amazonaws.com"))
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.Trim(u.Path, "/") != "" {
+		return nil, exit.Failed(errors.New("the endpoint of S3 is not of the form https://HOST[:PORT]"), "check AWS_ENDPOINT_URL")
+	}
+	return u, nil
+}
+
+func awsKey() (*credentials.Credentials, error) {
+	for _, provider := range []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}} {
+		key := credentials.New(provider)
+		if v, err := key.GetWithContext(nil); err == nil && v.AccessKeyID != "" && v.SecretAccessKey != "" {
+			return key, nil
+		}
+	}
+	return nil, exit.Failed(errors.New("no key for S3"), "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE to a profile that yields a key")
+}
+
+func newTransport(caFile string, stall time.Duration) (*http.Transport, error) {
+	transport, err := minio.DefaultTransport(true)
+	if err != nil {
+		return nil, err
+	}
+	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := (&net.Dialer{Timeout: stall}).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return stallConn{conn, stall}, nil
+	}
+	if caFile == "" {
+		return transport, nil
+	}
+	pem, err := source.ReadFile(caFile)
+	transport.TLSClientConfig.RootCAs = x509.NewCertPool()
+	if err == nil && !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
+		err = exit.Failed(fmt.Errorf("%s holds no certificate", caFile), "AWS_CA_BUNDLE takes a PEM file")
+	}
+	return transport, err
+}
+
+// stallConn has an idle timeout rather than a total one, because a large part may take hours.
+type stallConn struct {
+	net.Conn
+	limit time.Duration
+}
+
+func (c stallConn) Read(p []byte) (int, error) {
+	c.SetDeadline(time.Now().Add(c.limit))
+	return c.Conn.Read(p)
+}
+
+func (c stallConn) Write(p []byte) (int, error) {
+	c.SetDeadline(time.Now().Add(c.limit))
+	return c.Conn.Write(p)
+}

@@ -1,0 +1,91 @@
+package backup
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+)
+
+// These tests use a mock to produce faults on demand. TestSpaceLostBroker in cmd/cotalctl uses a real store.
+
+// configure points the AWS configuration files at a loopback server, and clears the variables that would override them.
+func configure(t *testing.T, serve http.HandlerFunc) {
+	server := httptest.NewServer(serve)
+	t.Cleanup(server.Close)
+	for _, pair := range os.Environ() {
+		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "")
+		}
+	}
+	for name, text := range map[string]string{
+		"AWS_CONFIG_FILE":             "[profile backups]\nregion = north\nendpoint_url = " + server.URL,
+		"AWS_SHARED_CREDENTIALS_FILE": "[backups]\naws_access_key_id = ID\naws_secret_access_key = SECRET",
+	} {
+		path := filepath.Join(t.TempDir(), "file")
+		ok(t, os.WriteFile(path, []byte(text), 0o600))
+		t.Setenv(name, path)
+	}
+	t.Setenv("AWS_PROFILE", "backups")
+	t.Setenv("AWS_ENDPOINT_URL", server.URL)
+}
+
+func TestS3Configuration(t *testing.T) {
+	configure(t, nil)
+	want := os.Getenv("AWS_ENDPOINT_URL")
+	t.Setenv("AWS_ENDPOINT_URL", "")
+	if b := must(openBucket("bucket/a/b/", stallTime)); b.core.EndpointURL().String() != want || b.String() != "s3://bucket/a/b" {
+		t.Errorf("got %s at %s", b, b.core.EndpointURL())
+	}
+	for _, location := range []string{"", "s3://", "s3://ID:SECRET@bucket", "s3://bucket/../other", "https://bucket"} {
+		_, err := Open(location)
+		wantError(t, err, exit.CodeUsage, "s3://BUCKET/PREFIX")
+	}
+	t.Setenv("AWS_PROFILE", "absent")
+	t.Setenv("AWS_ENDPOINT_URL", want)
+	_, err := Open("s3://bucket")
+	wantError(t, err, exit.CodeFailed, "no key for S3")
+	t.Setenv("AWS_ENDPOINT_URL", strings.TrimPrefix(want, "http://"))
+	_, err = Open("s3://bucket")
+	wantError(t, err, exit.CodeFailed, "the endpoint")
+}
+
+func TestS3DownloadOutlastsFaults(t *testing.T) {
+	var requests atomic.Int32
+	configure(t, func(w http.ResponseWriter, r *http.Request) {
+		if auth := r.Header.Get("Authorization"); !strings.Contains(auth, "Credential=ID/") || !strings.Contains(auth, "/north/") {
+			t.Errorf("signed as %q", auth)
+		}
+		switch requests.Add(1) {
+		case 1:
+			w.WriteHeader(http.StatusServiceUnavailable)
+		case 2:
+			w.Header().Set("Last-Modified", noon.Format(http.TimeFormat))
+			w.Header().Set("Content-Length", "140000")
+			io.WriteString(w, secret[:1000])
+		default:
+			http.ServeContent(w, r, "", noon, strings.NewReader(secret))
+		}
+	})
+	file := must(must(Open("s3://bucket")).get(t.Context(), "key"))
+	defer file.Close()
+	if got := string(must(io.ReadAll(file))); got != secret || requests.Load() != 3 {
+		t.Errorf("got %d bytes in %d requests, want %d in 3", len(got), requests.Load(), len(secret))
+	}
+}
+
+func TestS3ThatIsSilent(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for every try")
+	}
+	configure(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	_, err := Spaces(t.Context(), must(openBucket("bucket", 20*time.Millisecond)))
+	wantError(t, err, exit.CodeFailed, "does not answer")
+}

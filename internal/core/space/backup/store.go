@@ -1,0 +1,108 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+)
+
+// Store keeps files under keys whose elements are separated by "/". It prints as its location.
+type Store interface {
+	fmt.Stringer
+	// put stores all of r durably, or nothing under that key.
+	put(ctx context.Context, key string, r io.Reader) error
+	// get reports an absent key as fs.ErrNotExist.
+	get(ctx context.Context, key string) (io.ReadCloser, error)
+	// list names the files and folders directly in a folder; an absent folder has none.
+	list(ctx context.Context, folder string) ([]string, error)
+	// remove drops a file or an empty folder; an absent one is fine.
+	remove(ctx context.Context, key string) error
+}
+
+// Open returns the store at a location: a folder or s3://BUCKET/PREFIX. It does not access the store yet.
+func Open(location string) (Store, error) {
+	if rest, ok := strings.CutPrefix(location, "s3://"); ok {
+		return openBucket(rest, stallTime)
+	}
+	if location == "" || strings.Contains(location, "://") {
+		return nil, exit.Usage(errors.New("the location is neither a folder nor s3://BUCKET/PREFIX"), "cotalctl explain backup")
+	}
+	return folder(location), nil
+}
+
+type folder string
+
+func (f folder) String() string { return string(f) }
+
+func (f folder) path(key string) string { return filepath.Join(string(f), filepath.FromSlash(key)) }
+
+func (f folder) put(_ context.Context, key string, r io.Reader) error {
+	path := f.path(key)
+	if err := makeFolder(filepath.Dir(path)); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name())
+	if _, err = io.Copy(file, r); err == nil {
+		err = file.Sync()
+	}
+	if err = errors.Join(err, file.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(file.Name(), path); err != nil {
+		return err
+	}
+	return files.SyncDir(filepath.Dir(path))
+}
+
+// makeFolder creates a folder and its parents, and syncs them to survive a power loss.
+func makeFolder(path string) error {
+	parent := filepath.Dir(path)
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) || parent == path {
+		return err
+	}
+	if err := makeFolder(parent); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return err
+	}
+	return files.SyncDir(parent)
+}
+
+func (f folder) get(_ context.Context, key string) (io.ReadCloser, error) {
+	// Opening a named pipe would wait for ever.
+	if info, err := os.Stat(f.path(key)); err == nil && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is not a regular file", f.path(key))
+	}
+	return os.Open(f.path(key))
+}
+
+func (f folder) list(_ context.Context, folder string) (names []string, err error) {
+	if info, err := os.Stat(f.path(folder)); errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
+		return nil, nil
+	}
+	entries, err := os.ReadDir(f.path(folder))
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names, err
+}
+
+func (f folder) remove(_ context.Context, key string) error {
+	if err := os.Remove(f.path(key)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,137 @@
+package space
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+)
+
+// Batch lets many commands on one directory share loaded contracts, doctor results and the embedded broker. Several spaces may be worked on
+// concurrently.
+type Batch struct {
+	env       Env
+	contracts *memo[[3]string, loaded]
+	fitness   *memo[[2]any, *Fitness] // keyed by contract and topology
+
+	editing sync.Mutex // unlike the directory's lock, this one has no timeout
+
+	// If no server runs, the batch starts an embedded one and keeps the directory locked while it runs.
+	broker *embedded.Server
+	dir    *keydir.Dir
+	unlock func()
+}
+
+type loaded struct {
+	contract *contract.Contract
+	topology *contract.Topology
+}
+
+// NewBatch begins a batch. The caller ends it with Rest.
+func NewBatch(env *Env) *Batch {
+	b := &Batch{env: *env}
+	b.env.batch, b.env.Applied = b, nil
+	b.Forget()
+	return b
+}
+
+// Forget drops the cached contracts and doctor results. No command of the batch may be running.
+func (b *Batch) Forget() {
+	b.contracts, b.fitness = &memo[[3]string, loaded]{}, &memo[[2]any, *Fitness]{}
+}
+
+// Rest stops the embedded broker and unlocks the directory. No command of the batch may be running. The batch stays usable.
+func (b *Batch) Rest() {
+	if !b.holds() {
+		return
+	}
+	if err := b.broker.Shutdown(); err != nil {
+		fmt.Fprintf(b.env.Notes, "cotalctl: warning: broker: %s\n", err)
+	}
+	b.unlock()
+	b.broker, b.dir, b.unlock = nil, nil, nil
+}
+
+func (b *Batch) holds() bool { return b != nil && b.broker != nil }
+
+// keep takes over the embedded broker that a space started, and the directory's lock.
+func (b *Batch) keep(s *Space) {
+	if b != nil {
+		b.broker, b.dir, b.unlock, s.unlock = s.broker, s.dir, s.unlock, nil
+	}
+}
+
+func (b *Batch) forSpace() *Env {
+	env := b.env
+	env.judge, env.keys = &credential.Judge{}, map[string]signingKey{}
+	return &env
+}
+
+// Edit calls do with the space that open returns, while the directory is locked.
+func (b *Batch) Edit(open func(*Env) (*Space, error), do func(*Space) error) error {
+	b.editing.Lock()
+	defer b.editing.Unlock()
+	env := b.forSpace()
+	env.keys = nil // do may replace the keys, so do not cache them
+	s, err := open(env)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	return do(s)
+}
+
+// Holders opens a space without keeping the lock. Only [Space.ProvisionHolder] may be called on it. The caller closes it.
+func (b *Batch) Holders(req Request) (*Space, error) {
+	b.editing.Lock()
+	defer b.editing.Unlock()
+	s, err := Open(b.forSpace(), req)
+	if err != nil {
+		return nil, err
+	}
+	if !req.PlanOnly {
+		if err := s.recordServers(); err != nil {
+			s.Close()
+			return nil, err
+		}
+	}
+	s.session.ShareConnections()
+	if s.unlocked = true; s.unlock != nil {
+		s.unlock()
+	}
+	return s, nil
+}
+
+// Load is [Choice.Load] with a cache shared by all spaces of a contract.
+func (b *Batch) Load(f Choice, rec Record) (*contract.Contract, *contract.Topology, error) {
+	return b.env.load(f, rec)
+}
+
+func (e *Env) load(f Choice, rec Record) (*contract.Contract, *contract.Topology, error) {
+	if e.batch == nil {
+		return f.Load(rec)
+	}
+	key := [3]string{fmt.Sprint(f), rec.Contract + "\n" + rec.Name, rec.Topology}
+	l, err := e.batch.contracts.get(key, func() (l loaded, err error) {
+		l.contract, l.topology, err = f.Load(rec)
+		return l, err
+	})
+	if err != nil { // the cached error may name another space
+		return f.Load(rec)
+	}
+	return l.contract, l.topology, nil
+}
+
+// memo caches the first result for each key. A nil memo caches nothing.
+type memo[K comparable, V any] struct{ results sync.Map }
+
+func (m *memo[K, V]) get(key K, compute func() (V, error)) (V, error) {
+	if m == nil {
+		return compute()
+	}
+	result, _ := m.results.LoadOrStore(key, sync.OnceValues(compute))
+	return result.(func() (V, error))()
+}

@@ -1,0 +1,63 @@
+package space
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// Logins are the kinds of login that an account refuses unless one of its profiles needs them.
+type Logins struct{ MQTT, Leaf bool }
+
+// LoginsOf returns the kinds of login that an account's profiles need. An empty account means all accounts.
+func LoginsOf(c *contract.Contract, t *contract.Topology, account string) Logins {
+	var l Logins
+	for _, p := range c.Profiles {
+		if (p.Bearer() || p.Leaf()) && (account == "" || slices.Contains(compile.Accounts(c, t, p), account)) {
+			l.MQTT, l.Leaf = l.MQTT || p.Bearer(), l.Leaf || p.Leaf()
+		}
+	}
+	return l
+}
+
+// allow enables these logins in the claims. Claims are rebuilt with both disabled, so a kind that no profile needs is disabled again.
+func (l Logins) allow(claims *jwt.AccountClaims) {
+	if l.MQTT {
+		claims.Limits.DisallowBearer = false
+	}
+	if l.Leaf {
+		claims.Limits.LeafNodeConn = jwt.NoLimit
+	}
+}
+
+// checkLogins fails if the account does not allow the profile's connection types yet.
+func checkLogins(p *contract.Profile, acc *keydir.Account) error {
+	if l := acc.Claims.Limits; p.Bearer() && l.DisallowBearer || p.Leaf() && l.LeafNodeConn == 0 {
+		return exit.Refused(fmt.Errorf("account %s does not allow the connection types of profile %s", acc.Name, p.Name),
+			"bring it up to date: cotalctl provision space "+acc.Space)
+	}
+	return nil
+}
+
+// NoteListeners prints a note for each profile that needs a listener which o does not open.
+func (h *Hosted) NoteListeners(env *Env, o keydir.ServerOptions) {
+	for _, s := range h.spaces {
+		for _, p := range sorted.Values(s.contract.Profiles) {
+			note := func(needed bool, address, kind, flag string) {
+				if needed && address == "" {
+					fmt.Fprintf(env.Notes, "cotalctl: note: profile %s of space %s needs %s listener: add %s\n", p.Name, s.Space, kind, flag)
+				}
+			}
+			note(!p.ConnectsVia(contract.ViaStandard, contract.ViaMQTT, contract.ViaLeaf), o.WebSocket, "a WebSocket", "--websocket 127.0.0.1:8080")
+			note(p.Bearer(), o.MQTT, "an MQTT", "--mqtt 127.0.0.1:1883")
+			note(p.Leaf(), o.LeafNodes, "a leaf node", "--leafnodes 127.0.0.1:7422")
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// Choice names a contract and its topology. Empty fields default to the space's record.
+type Choice struct {
+	Contract string // an embedded name, a policy file or a directory
+	Topology string
+	Default  string // contract to use if neither Contract nor the record names one
+}
+
+// LoadContract loads an embedded contract by name, a policy file, or a contract directory.
+func LoadContract(name string) (*contract.Contract, error) {
+	embedded := matrix.EmbeddedNames()
+	if slices.Contains(embedded, name) {
+		return matrix.Embedded(name)
+	}
+	info, err := os.Stat(name)
+	switch {
+	case err == nil && !info.IsDir():
+		return matrix.LoadFile(name)
+	case err != nil && matrix.IsPolicyName(name):
+		return nil, exit.Failed(fmt.Errorf("policy: %w", err), "check the path; a new one: cotalctl init policy.yaml")
+	case err != nil:
+		return nil, exit.Failed(fmt.Errorf("contract %q is neither embedded nor a directory", name),
+			"embedded: "+strings.Join(embedded, ", ")+"; a new one: cotalctl init DIR")
+	}
+	c, err := matrix.LoadDir(name)
+	if err != nil {
+		return nil, err
+	}
+	// Check the whole overlay, so that a faulty one also fails commands that compile only other profiles.
+	if err := compile.CheckOverlay(c, compile.SampleText(c.Grammars[compile.SpaceParam], 0)); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// FindProfile returns the named profile, or a usage error with a suggestion.
+func FindProfile(c *contract.Contract, name string) (*contract.Profile, error) {
+	p, ok := c.Profiles[name]
+	if !ok {
+		names := contract.DeclaredProfiles(c)
+		return nil, exit.Usage(fmt.Errorf("profile is not declared by %s, got %q, want one of %s", c.Name, name, strings.Join(names, ", ")),
+			source.Suggest(name, names))
+	}
+	return p, nil
+}
+
+// AccountOf returns the account to compile or mint a profile for. An empty name selects the profile's own account. Any other must be an
+// account in which the profile has rows.
+func AccountOf(c *contract.Contract, t *contract.Topology, p *contract.Profile, name string) (string, error) {
+	accounts := compile.Accounts(c, t, p)
+	if name == "" {
+		return accounts[0], nil
+	}
+	if !slices.Contains(accounts, name) {
+		return "", exit.Usage(fmt.Errorf("--account, got %q, want one in which %s has rows: %s", name, p.Name, strings.Join(accounts, ", ")),
+			source.Suggest(name, accounts))
+	}
+	return name, nil
+}
+
+// CheckName validates a space name against the contract's grammar and as a folder name.
+func CheckName(c *contract.Contract, name string) error {
+	g := c.Grammars[compile.SpaceParam]
+	if err := compile.CheckGrammar(g, name); err != nil {
+		return exit.Usage(fmt.Errorf("space name does not fit its grammar, got %q, want %s", name, err.Want), g.Hint)
+	}
+	if !plainName.MatchString(name) {
+		return exit.Usage(fmt.Errorf("space name cannot name a directory, got %q, want a letter or digit first", name), "")
+	}
+	return nil
+}
+
+// Load returns the contract and topology named by f, or else by the record, or else the default. If f names a contract, the recorded one is
+// not read, since it may have moved.
+func (f Choice) Load(rec Record) (*contract.Contract, *contract.Topology, error) {
+	var c *contract.Contract
+	var err error
+	if f.Contract == "" && rec.Contract != "" {
+		c, err = rec.contract()
+	} else {
+		c, err = LoadContract(cmp.Or(f.Contract, f.Default))
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	t, err := f.topology(c, rec)
+	return c, t, err
+}
+
+func (f Choice) topology(c *contract.Contract, rec Record) (*contract.Topology, error) {
+	topology, ok := c.Topology(cmp.Or(f.Topology, rec.Topology))
+	if !ok && f.Topology == "" && f.Contract != "" && f.Contract != rec.Contract {
+		topology, ok = c.Topology("") // the record's topology is of another contract; provisioning reports that later
+	}
+	switch {
+	case ok:
+		return topology, nil
+	case f.Topology == "":
+		return nil, exit.Failed(fmt.Errorf("topology of the space's record is not declared by %s, got %q", c.Name, rec.Topology),
+			"restore its space.yaml, or the contract that it names")
+	}
+	var names []string
+	for _, t := range c.Topologies {
+		names = append(names, t.Name)
+	}
+	want := strings.Join(names, ", ")
+	return nil, exit.Usage(fmt.Errorf("topology is not declared by %s, got %q, want one of %s", c.Name, f.Topology, want),
+		source.Suggest(f.Topology, names))
+}

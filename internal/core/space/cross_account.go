@@ -1,0 +1,74 @@
+package space
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// share adds an account's exports and imports from the contract's cross-account rows. Exports are private, so an import needs the
+// exporter's activation token. An import from an account that does not exist yet is left for the next pass.
+func (s *Space) share(account string, claims *jwt.AccountClaims) error {
+	all, err := jwtplan.Passages(s.contract, s.topology, s.name)
+	if err != nil {
+		return err
+	}
+	for _, x := range all {
+		if account == x.From {
+			addExport(claims, x)
+		}
+		if account == x.To {
+			if err := s.addImport(claims, x); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func addExport(claims *jwt.AccountClaims, x jwtplan.Passage) {
+	if !slices.ContainsFunc(claims.Exports, func(e *jwt.Export) bool { return e.Subject == x.Subject && e.Type == x.Kind }) {
+		claims.Exports.Add(&jwt.Export{Name: x.Row, Subject: x.Subject, Type: x.Kind, TokenReq: true})
+	}
+}
+
+func (s *Space) addImport(claims *jwt.AccountClaims, x jwtplan.Passage) error {
+	if s.dir == nil || claims.Subject == "" {
+		return nil
+	}
+	id := keydir.AccountID(s.topology.Accounts, x.From)
+	exporter, err := s.dir.Account(s.name, id)
+	if errors.Is(err, keydir.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	token, err := s.dir.Activation(s.name, id, claims.Subject, x.Subject, x.Kind, s.env.Now())
+	if err != nil {
+		return err
+	}
+	claims.Imports.Add(&jwt.Import{Name: x.Row, Account: exporter.Public, Subject: x.Subject, Type: x.Kind, Token: token})
+	return nil
+}
+
+// DeclaredClaims returns the claims that provisioning would give an account: the contract's exports and imports, and default permissions
+// that deny everything.
+func DeclaredClaims(all []jwtplan.Passage, accounts map[string]*keydir.Account, name string) *jwt.AccountClaims {
+	out := jwt.NewAccountClaims(accounts[name].Public)
+	none := jwt.Permission{Deny: jwt.StringList{">"}}
+	out.DefaultPermissions = jwt.Permissions{Pub: none, Sub: none}
+	for _, x := range all {
+		if x.From == name {
+			addExport(out, x)
+		}
+		if x.To == name {
+			out.Imports.Add(&jwt.Import{Account: accounts[x.From].Public, Subject: x.Subject, Type: x.Kind, Token: "any"})
+		}
+	}
+	return out
+}

@@ -1,0 +1,122 @@
+package space
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// dialer connects to a space's broker with the tool's own credentials.
+type dialer struct {
+	env      *Env
+	dir      *keydir.Dir
+	contract *contract.Contract
+	topology *contract.Topology
+	space    string
+	url      string
+	opts     []nats.Option
+	timeout  time.Duration
+	fitIDs   []string          // servers that passed the doctor; nil if the doctor did not run
+	reached  map[string]string // names of the servers connected to so far, by id
+}
+
+// connect mints a one-time credential of a profile and connects with it.
+func (d *dialer) connect(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
+	p, err := FindProfile(d.contract, profile)
+	if err != nil {
+		return nil, err
+	}
+	cred, _, err := d.env.IssueIn(d.dir, d.space, account, credential.Order{Contract: d.contract, Topology: d.topology, Profile: p, Input: in})
+	if err != nil {
+		return nil, err
+	}
+	claims, err := cred.Claims()
+	if err != nil {
+		return nil, err
+	}
+	if requests, _ := connect.Hears(claims.Sub, claims.Subject); !requests { // the server would carry out requests, and each would time out
+		return nil, exit.Failed(fmt.Errorf("profile %s hears no answers", profile), connect.InboxHint)
+	}
+	opts, err := connect.User(cred)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := connect.Interruptible(ctx, func() (*provision.Conn, error) { return provision.Dial(d.url, append(opts, d.options()...)...) })
+	if err != nil {
+		return nil, d.unreachable(err, cred.ConnectBytes(clientName))
+	}
+	if err := errors.Join(d.checkExamined(conn.NATS()), connect.CheckVersion(conn.NATS().ConnectedServerVersion(), d.contract.Broker.Floor)); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// system connects with the directory's system credential for a role.
+func (d *dialer) system(role string) (*nats.Conn, error) {
+	path, err := SystemCreds(d.dir, d.contract, role)
+	if err != nil {
+		return nil, err
+	}
+	return d.systemFile(path)
+}
+
+func (d *dialer) systemFile(path string) (*nats.Conn, error) {
+	opts, line, err := connect.File(path)
+	if err != nil {
+		return nil, err
+	}
+	return d.dial(line, opts...)
+}
+
+// dial connects with opts. line is the size of the CONNECT line in bytes, for the error message.
+func (d *dialer) dial(line int, opts ...nats.Option) (*nats.Conn, error) {
+	nc, err := connect.Interruptible(d.env.Context, func() (*nats.Conn, error) { return nats.Connect(d.url, append(opts, d.options()...)...) })
+	if err != nil {
+		return nil, d.unreachable(err, line+len(clientName))
+	}
+	if err := d.checkExamined(nc); err != nil {
+		nc.Close()
+		return nil, err
+	}
+	return nc, nil
+}
+
+// checkExamined refuses a server that the doctor has not examined. One of several URLs may lead to another broker, and a restarted server
+// may have other settings.
+func (d *dialer) checkExamined(nc *nats.Conn) error {
+	id := nc.ConnectedServerId()
+	if d.reached == nil {
+		d.reached = map[string]string{}
+	}
+	d.reached[id] = nc.ConnectedServerName()
+	if d.fitIDs == nil || slices.Contains(d.fitIDs, id) {
+		return nil
+	}
+	return exit.Failed(fmt.Errorf("server %s (%s) is not among those that the doctor checked",
+		nc.ConnectedServerName(), id),
+		"run it again; all URLs in --server must belong to one broker")
+}
+
+// clientName is the connection name that servers see.
+const clientName = "cotalctl"
+
+func (d *dialer) options() []nats.Option {
+	return append([]nats.Option{nats.Timeout(d.timeout), connect.Reach(d.timeout), nats.NoReconnect(), nats.Name(clientName), connect.Quiet()}, d.opts...)
+}
+
+func (d *dialer) unreachable(err error, line int) error {
+	return connect.NotConnected("server "+connect.Redacted(d.url), err, line, d.contract.Broker.Margin)
+}

@@ -1,0 +1,298 @@
+package space
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// FitRequest makes a command run the doctor before it writes anything.
+type FitRequest struct {
+	Command    string         // the command's name in the log
+	Servers    int            // number of servers that must answer; 0: the number on which two sources agree
+	Cluster    map[string]int // servers of further clusters, by name
+	SkipDoctor string         // the user's reason for skipping the doctor
+	Wait       time.Duration  // timeout of the doctor; 0 means its default
+}
+
+// Fitness is the result of the doctor's run before a write, or of skipping it. A nil *Fitness means that there was no server to check.
+type Fitness struct {
+	dialer *dialer
+	floors doctor.Floors
+	judge  func(doctor.Floors) *doctor.Report // nil if the doctor was skipped
+	entry  keydir.LogEntry
+
+	servers []doctor.ReportServer // the servers that passed; empty if the doctor was skipped
+}
+
+// gateChecks must all pass: they verify that every server answered and meets the contract's needs. The doctor's other findings are only
+// warnings.
+var gateChecks = []string{"D001", "D002", "D003", "D004", payloadCheck, "D006", syncCheck}
+
+// fit runs the doctor, once per batch, and fails unless every server is fit. It writes nothing.
+func (d *dialer) fit(r FitRequest) (*Fitness, error) {
+	b := d.env.batch
+	if b == nil {
+		return d.askDoctor(r)
+	}
+	found, err := b.fitness.get([2]any{d.contract, d.topology}, func() (*Fitness, error) { return d.askDoctor(r) })
+	if err != nil {
+		return nil, err
+	}
+	f := *found
+	if f.dialer = d; f.judge != nil {
+		d.fitIDs = serverIDs(f.servers)
+	}
+	return &f, nil
+}
+
+func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
+	f := &Fitness{dialer: d, entry: keydir.LogEntry{Command: r.Command, Server: loggedURLs(d.url)}}
+	if r.SkipDoctor != "" {
+		f.entry.Event, f.entry.Reason, f.entry.Skipped = keydir.LogSkipDoctor, strings.TrimSpace(r.SkipDoctor), gateChecksOf(d.contract)
+		fmt.Fprintf(d.env.Notes, "cotalctl: warning: the servers were not checked: --skip-doctor %q\n", f.entry.Reason)
+		return f, nil
+	}
+	var err error
+	if f.floors, err = FloorsFor(d.dir.Path(), d.contract, d.topology); err != nil {
+		return nil, err
+	}
+	nc, err := d.doctor("; or go on without: --skip-doctor REASON")
+	if err != nil {
+		return nil, err
+	}
+	defer nc.Close()
+	if err := connect.CheckVersion(nc.ConnectedServerVersion(), d.contract.Broker.Floor); err != nil {
+		return nil, err
+	}
+	if f.judge, err = consult(d.env, nc, cmp.Or(r.Wait, doctor.DefaultTimeout), doctor.Expect{Servers: r.Servers, Clusters: r.Cluster}); err != nil {
+		return nil, err
+	}
+	report := f.judge(f.floors)
+	f.passed(report)
+	if err := clocksAgree(report); err != nil {
+		return nil, err
+	}
+	if err := d.env.refuseUnfit(d.withoutNeededListeners(report)); err != nil {
+		return nil, err
+	}
+	f.servers, d.fitIDs = report.Servers, serverIDs(report.Servers)
+	return f, nil
+}
+
+// checkFitness runs the doctor on the space's broker. An embedded broker is skipped, because it takes its settings from the directory. A
+// broker that was already running is checked, because its configuration may be old or edited.
+func (s *Space) checkFitness() (err error) {
+	r := s.req.Fit
+	switch {
+	case r == nil:
+		return nil
+	case s.broker != nil && (r.Servers > 1 || len(r.Cluster) > 0):
+		return exit.Usage(fmt.Errorf("--servers or --cluster, and no server runs on %s: got more than the embedded broker", show.Path(s.req.Dir)),
+			"name a server with --server URL")
+	case s.broker != nil && s.info.Replicas > 1 && !s.applying: // the broker would reject the first stream, or duplicate the cluster's space
+		return exit.Usage(fmt.Errorf("space %s is to have %d replicas, and no server runs on %s: got the embedded broker, which holds one",
+			s.name, s.info.Replicas, show.Path(s.req.Dir)), "name the servers of the cluster with --server URL[,URL…]; cotalctl explain cluster shows how to make one")
+	case s.broker != nil:
+		return nil
+	case s.req.Server == "" && r.SkipDoctor == "" && s.requireRole(contract.RoleDoctor) != nil:
+		return nil // the directory's own broker, and the contract has no doctor role
+	}
+	if s.fitness, err = s.dialer.fit(*r); err == nil {
+		s.servers = s.fitness.servers
+	}
+	return err
+}
+
+// begin logs the doctor's result before the first change of a plan.
+func (s *Space) begin(plan *provision.Plan) error {
+	if plan.Pending() == 0 || s.logged {
+		return nil
+	}
+	err := s.fitness.record()
+	s.logged = err == nil
+	return err
+}
+
+// consult gathers the doctor's facts once, and returns a function that judges them against given floors.
+func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect) (func(doctor.Floors) *doctor.Report, error) {
+	ctx, cancel := context.WithTimeout(env.Context, 2*wait)
+	defer cancel()
+	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Timeout: wait, Now: env.Now, Servers: expect.Servers, Clusters: expect.Clusters})
+	if err != nil {
+		return nil, connect.Explained("gather", err)
+	}
+	return func(f doctor.Floors) *doctor.Report { return doctor.Judge(snapshot, f, expect) }, nil
+}
+
+// doctor connects with the directory's doctor credential. otherwise is appended to each hint.
+func (d *dialer) doctor(otherwise string) (*nats.Conn, error) {
+	remedy := "make the system credentials anew: cotalctl rotate system --dir " + show.Arg(d.dir.Path()) + otherwise
+	if d.contract.Roles[contract.RoleDoctor] == "" {
+		return nil, exit.Failed(fmt.Errorf("contract %s gives the role %s to no profile, so that the servers cannot be checked",
+			d.contract.Name, contract.RoleDoctor), "name one under roles: in its contract.yaml"+otherwise)
+	}
+	path, err := SystemCreds(d.dir, d.contract, contract.RoleDoctor)
+	if errors.Is(err, keydir.ErrNotFound) {
+		return nil, exit.Failed(fmt.Errorf("no credential to ask whether the servers are fit: %w", err), remedy)
+	}
+	if err != nil {
+		return nil, err
+	}
+	has, err := credential.Credential(path)
+	if err != nil {
+		return nil, exit.Failed(err, remedy)
+	}
+	if now := d.env.Now(); has.Expires <= now.Unix() {
+		return nil, exit.Failed(fmt.Errorf("%s: the doctor's credential expired at %s", show.Path(path),
+			time.Unix(has.Expires, 0).UTC().Format(time.RFC3339)), remedy)
+	}
+	return d.systemFile(path)
+}
+
+// refuseUnfit prints the checks that did not pass, and returns an error if any of them is in gateChecks.
+func (e *Env) refuseUnfit(report *doctor.Report) error {
+	gate, rest := *report, *report
+	gate.Checks, rest.Checks = []doctor.Result{}, []doctor.Result{}
+	for _, c := range report.Checks {
+		switch {
+		case slices.Contains(gateChecks, c.ID):
+			gate.Checks = append(gate.Checks, c)
+		case c.Status == doctor.Fail:
+			rest.Checks = append(rest.Checks, c)
+		}
+	}
+	code, all := gate.ExitCode(), len(gate.Checks)
+	if code == exit.CodeClean && !slices.ContainsFunc(gate.Checks, func(c doctor.Result) bool { return c.ID == gateChecks[0] }) {
+		return exit.Failed(errors.New("cannot tell whether the servers are fit: no check counted them"), "")
+	}
+	gate.Checks = slices.DeleteFunc(gate.Checks, func(c doctor.Result) bool { return c.Status == doctor.Pass })
+	if err := errors.Join(e.quote(gate, ""), e.quote(rest, "warning: these checks failed too, but do not stop the command")); err != nil {
+		return err
+	}
+	const hint = "cotalctl doctor says the same; fix it, or skip the checks, which is logged: --skip-doctor REASON"
+	switch n := gate.Count(doctor.Fail); code {
+	case exit.CodeClean:
+		return nil
+	case exit.CodeFindings:
+		return exit.Refused(fmt.Errorf("the servers are not fit: %d of %d checks failed, and nothing was written", n, all), hint)
+	}
+	return exit.Failed(fmt.Errorf("cannot tell whether the servers are fit: %d of %d checks could not look, and nothing was written",
+		gate.Count(doctor.Skip), all), hint)
+}
+
+// quote prints a report's checks under a title, if there are any.
+func (e *Env) quote(r doctor.Report, title string) error {
+	if len(r.Checks) == 0 {
+		return nil
+	}
+	var text strings.Builder
+	if err := r.Write(&text, doctor.Render{Bare: true}); err != nil {
+		return err
+	}
+	if title != "" {
+		fmt.Fprintf(e.Notes, "cotalctl: %s\n", title)
+	}
+	for line := range strings.Lines(text.String()) {
+		fmt.Fprintf(e.Notes, "cotalctl: %s", problem.Redact(line))
+	}
+	return nil
+}
+
+// Limits for the log fields that come from the network or the command line.
+const (
+	maxLoggedVersions = 8
+	maxLoggedURLs     = 1024
+)
+
+// passed fills the log entry from a report.
+func (f *Fitness) passed(report *doctor.Report) {
+	f.entry.Event, f.entry.Servers = keydir.LogDoctorPassed, len(report.Servers)
+	f.entry.Floors = &keydir.LogFloors{Version: f.floors.Version, ControlLine: f.floors.ControlLine, Payload: f.floors.Payload}
+	f.entry.Versions = nil
+	for _, s := range report.Servers {
+		f.entry.Versions = append(f.entry.Versions, truncate(s.Version, 40))
+	}
+	slices.Sort(f.entry.Versions)
+	f.entry.Versions = slices.Compact(f.entry.Versions)
+	f.entry.Versions = f.entry.Versions[:min(maxLoggedVersions, len(f.entry.Versions))]
+}
+
+func loggedURLs(urls string) string {
+	return truncate(problem.Redact(connect.Redacted(urls)), maxLoggedURLs)
+}
+
+// truncate cuts s to at most the given number of bytes of valid UTF-8.
+func truncate(s string, most int) string {
+	if len(s) > most {
+		s = s[:most]
+	}
+	return strings.ToValidUTF8(s, "")
+}
+
+// checkConnectSize judges the servers again if a credential is larger than the floors assumed, and fails if a server would reject it.
+func (f *Fitness) checkConnectSize(cred *mint.Credential) error {
+	if f == nil || f.judge == nil {
+		return nil
+	}
+	line := cred.ConnectBytes("") + f.dialer.contract.Broker.Margin
+	if line <= f.floors.ControlLine {
+		return nil
+	}
+	f.floors.ControlLine = line
+	report := f.judge(f.floors)
+	f.passed(report)
+	return f.dialer.env.refuseUnfit(f.dialer.withoutNeededListeners(report))
+}
+
+// record writes the log entry. Call it before the change, so that no change goes unlogged.
+func (f *Fitness) record() error {
+	if f == nil {
+		return nil
+	}
+	return f.dialer.dir.AppendLog(f.dialer.space, f.dialer.env.Now(), f.entries("")...)
+}
+
+func (f *Fitness) entries(user string) []keydir.LogEntry {
+	if f == nil {
+		return nil
+	}
+	f.entry.User = user
+	return []keydir.LogEntry{f.entry}
+}
+
+// StatedServers returns the number of servers that the user stated, or 0.
+func (r Request) StatedServers() int {
+	if r.Fit == nil {
+		return 0
+	}
+	return r.Fit.Servers
+}
+
+// withoutNeededListeners drops the checks of listeners that the contract needs. The gate inspects no accounts, so these checks could only
+// warn that the listeners are open.
+func (d *dialer) withoutNeededListeners(report *doctor.Report) *doctor.Report {
+	const leafCheck, mqttCheck = "D012", "D013"
+	l, out := LoginsOf(d.contract, d.topology, ""), *report
+	out.Checks = slices.DeleteFunc(slices.Clone(out.Checks), func(r doctor.Result) bool {
+		return l.Leaf && r.ID == leafCheck || l.MQTT && r.ID == mqttCheck
+	})
+	return &out
+}

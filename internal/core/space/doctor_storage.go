@@ -1,0 +1,102 @@
+package space
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// storageWait limits how long a stopped server delays a service's start.
+const storageWait = 5 * time.Second
+
+// CheckStorage fails if the servers' sync interval or max_payload do not meet the contract. A service calls it before it acknowledges
+// anything. nc uses the doctor role's credential.
+//
+// Only servers that answer are judged, so a service can start while one server of a cluster is down.
+func CheckStorage(ctx context.Context, nc *nats.Conn, c *contract.Contract) error {
+	floors := doctor.Floors{Payload: c.Broker.MaxPayload, Sync: syncs(c)}
+	if floors == (doctor.Floors{}) {
+		return nil
+	}
+	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Timeout: min(nc.Opts.Timeout, storageWait)})
+	if err != nil {
+		return connect.Explained("ask the servers for their settings", err)
+	}
+	return judgeStorage(doctor.Judge(snapshot, floors, doctor.Expect{}).Checks, floors, c.Name)
+}
+
+func judgeStorage(results []doctor.Result, floors doctor.Floors, contractName string) error {
+	unanswered := map[string]bool{payloadCheck: floors.Payload > 0, syncCheck: floors.Sync}
+	var faults, hints []string
+	for _, r := range results {
+		switch {
+		case r.ID != payloadCheck && r.ID != syncCheck || r.Server == nil:
+		case r.Status == doctor.Pass:
+			unanswered[r.ID] = false
+		case r.Status == doctor.Fail:
+			faults = append(faults, fmt.Sprintf("%s %s on %q: got %s, want %s", r.ID, r.Title, *r.Server, r.Got, r.Want))
+			hints = append(hints, r.Hint)
+		}
+	}
+	switch {
+	case len(faults) > 0:
+		return exit.Refused(fmt.Errorf("the servers are not fit for contract %s: %s", contractName, strings.Join(faults, "; ")),
+			strings.Join(slices.Compact(hints), "; "))
+	case unanswered[payloadCheck] || unanswered[syncCheck]:
+		return exit.Failed(errors.New("no server with JetStream reported its settings"), "cotalctl doctor says why")
+	}
+	return nil
+}
+
+// Fit runs the checks that precede mint. unfit names the checks that a server fails. unsure says why some server could not be judged.
+func (r *Resident) Fit(ctx context.Context, req FitRequest) (unfit, unsure error) {
+	if req.SkipDoctor != "" {
+		skipped, _ := r.dialer(ctx).askDoctor(req) // a skip cannot fail
+		return nil, skipped.record()
+	}
+	floors, err := FloorsFor(r.Dir.Path(), r.Contract, r.Topology)
+	if err != nil {
+		return nil, err
+	}
+	nc, err := r.dialer(ctx).doctor("")
+	if err != nil {
+		return nil, err
+	}
+	defer nc.Close()
+	judge, err := consult(r.within(ctx), nc, cmp.Or(req.Wait, doctor.DefaultTimeout), doctor.Expect{Servers: req.Servers, Clusters: req.Cluster})
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range judge(floors).Checks {
+		found := fmt.Errorf("%s %s on %s: got %s, want %s", c.ID, c.Title, *cmp.Or(c.Server, new("the cluster")), c.Got, c.Want)
+		switch {
+		case c.Status == doctor.Pass || !slices.Contains(gateChecks, c.ID):
+		case c.Status == doctor.Fail && c.ID != gateChecks[0]:
+			unfit = cmp.Or(unfit, found)
+		default:
+			unsure = cmp.Or(unsure, found)
+		}
+	}
+	return unfit, unsure
+}
+
+// CheckStorage is [CheckStorage] with the doctor's credential of the directory.
+func (r *Resident) CheckStorage(ctx context.Context) error {
+	nc, err := r.dialer(ctx).doctor("")
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	return CheckStorage(ctx, nc, r.Contract)
+}

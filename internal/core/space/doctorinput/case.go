@@ -1,0 +1,242 @@
+package doctorinput
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	shapes "github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// Request holds the options of one doctor run.
+type Request struct {
+	Contract *contract.Contract
+	Topology *contract.Topology
+	Space    string // the space to examine; "" for none
+
+	Dir   string // space directory; if there is none, only the servers are checked
+	Ours  bool   // Dir is known to belong to this broker
+	Creds string // file of the system credential, if one was given
+
+	Servers      int            // servers in the cluster; 0 requires two sources that agree on the number
+	Clusters     map[string]int // servers of further clusters, by name
+	Addresses    map[string]string
+	EqualConfig  bool
+	SingleServer bool
+	Timeout      time.Duration
+
+	Active      bool   // also run the connect and schedule probes
+	ActiveCreds string // credential for the probes; "" mints one with the space's keys
+}
+
+// Case holds what the doctor examines and what it expects to find.
+type Case struct {
+	req     Request
+	floors  func() (doctor.Floors, error) // computed in the background, because it compiles and signs every fixture
+	expect  doctor.Expect
+	options doctor.Options
+	space   *Space // nil if the directory holds no space of that name
+}
+
+// New prepares a run for a contract. It uses the space directory only if that belongs to the broker.
+func New(env *space.Env, r Request) (*Case, error) {
+	c := &Case{req: r,
+		floors: sync.OnceValues(func() (doctor.Floors, error) { return space.FloorsFor(r.Dir, r.Contract, r.Topology) }),
+		expect: doctor.Expect{Servers: r.Servers, Clusters: r.Clusters, Named: slices.Sorted(maps.Keys(r.Addresses)),
+			EqualConfig: r.EqualConfig, SingleServer: r.SingleServer, SystemProfiles: systemProfiles(r.Contract, r.Topology), Proof: sealed(r.Contract)},
+		options: doctor.Options{Timeout: r.Timeout, Servers: r.Servers, Clusters: r.Clusters, Identify: true, Addresses: r.Addresses},
+	}
+	go c.floors() //nolint:errcheck // Judge gets the same result
+	c.expect.MQTT = space.LoginsOf(r.Contract, r.Topology, "").MQTT
+	d, err := r.directory()
+	if err != nil {
+		return nil, err
+	}
+	var accounts []*keydir.Account // loaded once: all spaces together may have hundreds
+	if d != nil {
+		if accounts, err = d.Accounts(); err != nil {
+			return nil, err
+		}
+	}
+	if c.expect.Credentials, err = credentials(r.Dir, d, accounts, r.Creds); err != nil {
+		return nil, err
+	}
+	if d != nil {
+		c.addAccountNeeds(accounts)
+		c.declareLogins(d, accounts)
+		env.WarnCopied(d, r.Space)
+		if err := c.addDirectory(env, d); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case !r.Active && r.ActiveCreds == "" || c.space != nil:
+	case r.ActiveCreds == "":
+		return nil, exit.Failed(errors.New("--active needs the keys of a space, and none were found"),
+			"name its directory with --dir D, or a credential with --active-creds FILE")
+	default:
+		c.space = &Space{env: env, contract: r.Contract, topology: r.Topology, name: r.Space, replicas: 1}
+	}
+	return c, nil
+}
+
+// Options returns the options for gathering over nc. Further connections use the same proxy and TLS settings as nc.
+func (c *Case) Options(nc *nats.Conn) (doctor.Options, error) {
+	o := c.options
+	way, err := connect.Way(nc)
+	o.TLS, o.Dial = way.TLS, way.Dial
+	if err != nil || c.space == nil {
+		return o, err
+	}
+	c.space.beside, c.space.url = nc, connect.Redacted(nc.ConnectedUrl())
+	if c.req.Active || c.req.ActiveCreds != "" {
+		o.Active, err = c.active()
+	}
+	return o, err
+}
+
+// Judge compares a snapshot with what the case expects.
+func (c *Case) Judge(s *doctor.Snapshot) (*doctor.Report, error) {
+	floors, err := c.floors()
+	if err != nil {
+		return nil, err
+	}
+	return doctor.Judge(s, floors, c.expect), nil
+}
+
+// sealed reports whether the contract has a sealed profile. Only one process at a time may hold such a credential, which relies on the
+// single-server proof.
+func sealed(ct *contract.Contract) bool {
+	for _, p := range ct.Profiles {
+		if p.Trust == contract.TrustSealed {
+			return true
+		}
+	}
+	return false
+}
+
+// directory opens the space directory. It returns nil if there is none, or if the credential shows that it belongs to another broker.
+func (r Request) directory() (*keydir.Dir, error) {
+	d, err := keydir.Open(r.Dir)
+	if errors.Is(err, keydir.ErrNotMade) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if r.Ours {
+		return d, nil
+	}
+	if r.Creds == "" {
+		return nil, nil
+	}
+	f, err := space.ReadHeld(r.Creds, show.Path(r.Creds))
+	if err != nil || f.Parsed == nil || f.Parsed.Claims.IssuerAccount != d.SystemAccount() {
+		return nil, err
+	}
+	return d, nil
+}
+
+// addDirectory adds the directory's operator, system account and space to the expectations.
+func (c *Case) addDirectory(env *space.Env, d *keydir.Dir) error {
+	ct, t, name := c.req.Contract, c.req.Topology, c.req.Space
+	e := &c.expect
+	e.SystemAccount, e.Operator = d.SystemAccount(), d.OperatorKey()
+	names, err := d.Spaces()
+	if err != nil {
+		return err
+	}
+	if name == "" && len(names) > 1 {
+		fmt.Fprintf(env.Notes, "cotalctl: note: the directory has %d spaces, and none was checked: name one with --space\n", len(names))
+	}
+	if !slices.Contains(names, name) {
+		name = ""
+	}
+	accounts, expected, err := accountsOf(d, ct, t, name)
+	if err != nil {
+		return err
+	}
+	e.Accounts = expected
+	if name != "" {
+		info, err := d.Space(name)
+		if err != nil {
+			return err
+		}
+		c.space = &Space{env: env, dir: d, contract: space.Limited(ct, info.Limits), topology: t, name: name, replicas: info.Replicas}
+		if err := c.space.addSpace(&c.options, e); err != nil {
+			return err
+		}
+		scratch, err := c.space.scratch()
+		if err != nil {
+			return err
+		}
+		if scratch != nil {
+			e.Scratch = scratch.Stream
+		}
+		addStreamNeeds(e)
+	}
+	c.options.Accounts = accounts
+	return nil
+}
+
+// addAccountNeeds reads from the accounts' claims whether they admit leaf nodes or use an auth callout.
+func (c *Case) addAccountNeeds(accounts []*keydir.Account) {
+	c.expect.LeafAccounts = map[string]bool{}
+	for _, acc := range accounts {
+		c.expect.LeafAccounts[acc.Public] = acc.Claims.Limits.LeafNodeConn != 0
+		if acc.Claims.HasExternalAuthorization() {
+			c.expect.AuthTimeout = calloutTime
+		}
+	}
+}
+
+// calloutTime is the least auth_timeout that an auth callout needs: the server waits only that long for its answer
+// (docs/broker-facts.md#auth-callout).
+const calloutTime = 2 * time.Second
+
+// JetStream API levels that settings of a stream need (nats-server jetstream_versioning.go).
+var apiLevels = map[string]int{"allow_msg_ttl": 1, "subject_delete_marker_ttl": 1, "allow_atomic": 2, "allow_msg_counter": 2,
+	"allow_msg_schedules": 2, "persist_mode": 2, "allow_batched": 4}
+
+// apiLevel is the level of JetStream's API that a stream needs.
+func apiLevel(config shapes.Config) int {
+	most := 0
+	for field, level := range apiLevels {
+		if v := config[field]; v == true || v == "async" || shapes.Number(v) > 0 {
+			most = max(most, level)
+		}
+	}
+	return most
+}
+
+// addStreamNeeds sums up what the declared streams and durables ask of every server.
+func addStreamNeeds(e *doctor.Expect) {
+	for _, s := range e.Shape.Streams {
+		e.APILevel = max(e.APILevel, apiLevel(s.Config))
+		e.Duplicates = max(e.Duplicates, time.Duration(shapes.Number(s.Config["duplicate_window"])))
+		bytes := max(0, shapes.Number(s.Config["max_bytes"]))
+		if s.Config["storage"] == "memory" {
+			e.Memory += bytes
+		} else {
+			e.Storage += bytes
+		}
+		if shapes.Number(s.Config["num_replicas"]) > 1 {
+			e.HAAssets++
+		}
+	}
+	for _, d := range e.Shape.Durables {
+		e.AckPending = max(e.AckPending, int(shapes.Number(d.Config["max_ack_pending"])))
+	}
+}

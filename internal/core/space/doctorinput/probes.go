@@ -1,0 +1,180 @@
+package doctorinput
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/mint/fixtures"
+)
+
+// activeTTL is the lifetime of the credentials that --active mints.
+const activeTTL = time.Minute
+
+// active sets up the probes of --active. The connect probe uses the contract's largest fixture, signed with the space's keys. The schedule
+// probe uses the contract's profile for that role. With --active-creds, both use that credential instead.
+func (c *Case) active() (*doctor.Active, error) {
+	s := c.space
+	out := &doctor.Active{Timeout: max(c.req.Timeout, doctor.DefaultActiveTimeout)}
+	var given []nats.Option // the options for --active-creds
+	line := 0
+	var err error
+	if c.req.ActiveCreds != "" {
+		if given, line, err = connect.File(c.req.ActiveCreds); err != nil {
+			return nil, err
+		}
+	}
+	user := given
+	if user == nil {
+		if user, line, err = s.largest(); err != nil {
+			return nil, fmt.Errorf("the largest fixture: %w", err)
+		}
+	}
+	if user != nil {
+		out.Line, out.Connect = line+len(ClientName), s.connectTo(user)
+	}
+	scratch, err := s.scratch()
+	if err != nil || scratch == nil {
+		return out, err
+	}
+	out.Schedule = s.schedule(scratch, func() ([]nats.Option, error) {
+		if given != nil {
+			return given, nil
+		}
+		return s.mint(scratch.profile, scratch.account, activeTTL)
+	})
+	return out, nil
+}
+
+// connectTo returns a probe that connects to exactly one address, ignoring discovered servers.
+func (s *Space) connectTo(user []nats.Option) func(context.Context, string) (string, error) {
+	return func(ctx context.Context, address string) (string, error) {
+		nc, err := s.dial(ctx, "nats://"+address, append(user, nats.IgnoreDiscoveredServers()))
+		if err != nil {
+			return "", err
+		}
+		defer nc.Close()
+		return nc.ConnectedServerId(), nil
+	}
+}
+
+// largest mints the fixture with the longest CONNECT line for this space, and returns it with the line's size. It returns nil if no fixture
+// can connect in this topology.
+func (s *Space) largest() ([]nats.Option, int, error) {
+	if s.contract.Fixtures == nil {
+		return nil, 0, nil
+	}
+	orders, err := fixtures.Orders(s.contract)
+	if err != nil {
+		return nil, 0, err
+	}
+	var best *mint.Credential
+	for _, o := range orders {
+		if o.Refused || o.Sealed() || o.Topology != s.topology.Name || !slices.Contains(s.topology.Accounts, o.Account) {
+			continue
+		}
+		cred, err := s.mintFixture(o)
+		if err != nil {
+			return nil, 0, err
+		}
+		if best == nil || len(cred.JWT) > len(best.JWT) {
+			best = cred
+		}
+	}
+	if best == nil {
+		return nil, 0, nil
+	}
+	user, err := connect.User(best)
+	return user, best.ConnectBytes(""), err
+}
+
+// mintFixture signs a fixture's permissions with this space's keys. The permissions name the subjects of a fictitious space.
+func (s *Space) mintFixture(o *fixtures.Order) (*mint.Credential, error) {
+	kp, acc, err := s.dir.SigningKey(s.name, keydir.AccountID(s.topology.Accounts, o.Account))
+	if err != nil {
+		return nil, err
+	}
+	defer kp.Wipe()
+	issuer, err := credential.IssuerFrom(kp, acc.Public)
+	if err != nil {
+		return nil, err
+	}
+	r := o.Request
+	r.UserSeed = make([]byte, 32)
+	if _, err := io.ReadFull(s.env.Rand, r.UserSeed); err != nil {
+		return nil, fmt.Errorf("user key: %w", err)
+	}
+	if r.Now, err = s.env.Minter().IssueTime(acc.Claims.Revocations[jwt.All]); err != nil {
+		return nil, err
+	}
+	r.TTL, r.Gate = activeTTL, 0
+	return issuer.Mint(r)
+}
+
+// scratch is the stream and subjects for the schedule probe, taken from the rows of its profile.
+type scratch struct {
+	doctor.Scratch
+	profile *contract.Profile
+	account string
+}
+
+// scratch returns nil if no space is named or the contract has no profile for the schedule probe.
+func (s *Space) scratch() (*scratch, error) {
+	p := s.contract.Profiles[s.contract.Roles[contract.RoleSchedules]]
+	if p == nil || s.name == "" {
+		return nil, nil
+	}
+	scope, err := credential.NewScope(s.contract, s.topology, p, compile.Input{Values: map[string]any{compile.SpaceParam: s.name}, UserKey: compile.PlaceholderKey})
+	if err != nil {
+		return nil, err
+	}
+	out := &scratch{profile: p, account: s.topology.Account(p.Name, p.Home)}
+	set, err := compile.Compile(scope, out.account)
+	if err != nil {
+		return nil, err
+	}
+	const create, api = "$JS.API.STREAM.CREATE.", "$JS.API."
+	for _, e := range set.Pub.Allow {
+		if name, ok := strings.CutPrefix(e.Pattern, create); ok {
+			out.Stream = name
+		} else if !strings.HasPrefix(e.Pattern, api) {
+			out.Armed = e.Pattern
+		}
+	}
+	if out.Stream == "" || out.Armed == "" {
+		return nil, fmt.Errorf("profile %s must be allowed to create a stream and to publish, because it has the role %s",
+			p.Name, contract.RoleSchedules)
+	}
+	out.Fire = out.Armed[:strings.LastIndexByte(out.Armed, '.')+1] + "fire"
+	out.Replicas = s.replicas
+	return out, nil
+}
+
+// schedule returns the schedule probe, which opens its own connection.
+func (s *Space) schedule(scratch *scratch, user func() ([]nats.Option, error)) func(context.Context) (time.Duration, error) {
+	return func(ctx context.Context) (time.Duration, error) {
+		opts, err := user()
+		if err != nil {
+			return 0, err
+		}
+		nc, err := s.dial(ctx, s.url, opts)
+		if err != nil {
+			return 0, err
+		}
+		defer nc.Close()
+		return scratch.Prove(ctx, nc)
+	}
+}

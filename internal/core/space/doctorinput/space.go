@@ -1,0 +1,102 @@
+package doctorinput
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	shapes "github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// inspectTTL is the lifetime of an inspector's credential, enough for one gathering.
+const inspectTTL = 5 * time.Minute
+
+// Space connects to a space for the doctor, with credentials that exist only in memory.
+type Space struct {
+	env      *space.Env
+	dir      *keydir.Dir
+	contract *contract.Contract
+	topology *contract.Topology
+	name     string
+	replicas int
+	beside   *nats.Conn // the doctor's connection; further connections copy its settings
+	url      string     // URL of that connection
+
+	minting sync.Mutex // accounts are inspected concurrently
+}
+
+// addSpace adds the space's streams and inspectors to o, and the contract's declarations to e.
+func (s *Space) addSpace(o *doctor.Options, e *doctor.Expect) error {
+	var err error
+	if e.Shape, err = shapes.Declare(s.contract, s.topology, s.name, s.replicas); err != nil {
+		return fmt.Errorf("space %s: %w", s.name, err)
+	}
+	e.Keys, o.Streams = map[string]string{}, map[string][]string{}
+	for _, name := range s.topology.Accounts {
+		acc, err := s.dir.Account(s.name, keydir.AccountID(s.topology.Accounts, name))
+		if err != nil {
+			return fmt.Errorf("account %s of space %s: %w", name, s.name, err)
+		}
+		e.Keys[name] = acc.Public
+		for _, st := range e.Shape.Streams {
+			switch {
+			case st.Account != name:
+			case e.Shape.Remote(st): // reached over a leaf node connection
+				e.LeafDeclared = append(e.LeafDeclared, acc.Public)
+			default:
+				o.Streams[acc.Public] = append(o.Streams[acc.Public], st.Name)
+			}
+		}
+	}
+	if p := s.contract.Profiles[s.contract.Roles[contract.RoleInspect]]; p != nil {
+		o.Inspect = func(ctx context.Context, account doctor.Account) (*nats.Conn, error) {
+			return s.inspect(ctx, p, account)
+		}
+	}
+	return nil
+}
+
+// inspect connects as the inspector of an account.
+func (s *Space) inspect(ctx context.Context, p *contract.Profile, account doctor.Account) (*nats.Conn, error) {
+	if !slices.Contains(compile.Accounts(s.contract, s.topology, p), account.Name) {
+		return nil, fmt.Errorf("profile %s has no row in account %s", p.Name, account.Name)
+	}
+	user, err := s.mint(p, account.Name, inspectTTL)
+	if err != nil {
+		return nil, err
+	}
+	return s.dial(ctx, s.url, user)
+}
+
+// dial connects within ctx.
+func (s *Space) dial(ctx context.Context, url string, user []nats.Option) (*nats.Conn, error) {
+	_, address, _ := strings.Cut(url, "://")
+	opts := slices.Concat(user, []nats.Option{connect.Like(s.beside, address), nats.NoReconnect(), nats.Name(ClientName), connect.Quiet()})
+	if deadline, ok := ctx.Deadline(); ok {
+		opts = append(opts, nats.Timeout(time.Until(deadline)), connect.Reach(time.Until(deadline)))
+	}
+	return connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(url, opts...) })
+}
+
+func (s *Space) mint(p *contract.Profile, account string, ttl time.Duration) ([]nats.Option, error) {
+	s.minting.Lock()
+	defer s.minting.Unlock()
+	in := compile.Input{Values: map[string]any{compile.SpaceParam: s.name}}
+	cred, _, err := s.env.IssueIn(s.dir, s.name, account, credential.Order{Contract: s.contract, Topology: s.topology, Profile: p, Input: in, TTL: ttl})
+	if err != nil {
+		return nil, err
+	}
+	return connect.User(cred)
+}

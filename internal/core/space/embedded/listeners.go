@@ -1,0 +1,35 @@
+package embedded
+
+import (
+	"fmt"
+	"net"
+	"strconv"
+
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// Listeners are the URLs at which clients on this machine reach the optional listeners; "" where one is not open.
+type Listeners struct{ WebSocket, MQTT, LeafNodes string }
+
+// Listeners returns the addresses that were bound.
+func (s *Server) Listeners() (Listeners, error) {
+	v, err := s.srv.Varz(nil)
+	if err != nil {
+		return Listeners{}, fmt.Errorf("listeners: %w", err)
+	}
+	return Listeners{
+		WebSocket: localURL("ws", v.Websocket.Host, v.Websocket.Port),
+		MQTT:      localURL("mqtt", v.MQTT.Host, v.MQTT.Port),
+		LeafNodes: localURL("nats-leaf", v.LeafNode.Host, v.LeafNode.Port),
+	}, nil
+}
+
+func localURL(scheme, host string, port int) string {
+	if port == 0 {
+		return ""
+	}
+	if net.ParseIP(host).IsUnspecified() {
+		host = keydir.DefaultHost
+	}
+	return scheme + "://" + net.JoinHostPort(host, strconv.Itoa(port))
+}

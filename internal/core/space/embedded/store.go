@@ -1,0 +1,202 @@
+package embedded
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/minio/highwayhash"
+
+	"github.com/cotalctl/cotalctl/internal/base/files"
+)
+
+// StoreError reports a stream or consumer that nats-server would skip at startup, along with its data.
+type StoreError struct {
+	Path      string // the stream's or consumer's directory
+	Encrypted bool   // if false, its metadata is missing or damaged
+}
+
+// Error names the directory.
+func (e *StoreError) Error() string {
+	if e.Encrypted {
+		return e.Path + ": it is encrypted, and the broker of the directory has no key"
+	}
+	return e.Path + ": its meta.inf or meta.sum is missing or damaged, and it holds data"
+}
+
+// Hint says what to do next.
+func (e *StoreError) Hint() string {
+	const after = ": the broker would start without it, and what is created in its place would not survive a restart"
+	if e.Encrypted {
+		return "run the nats-server whose configuration has the key, and name it with --server URL" + after
+	}
+	return "restore the two files from a backup, or move the directory away" + after
+}
+
+// checkStores finds files that nats-server cannot open, and streams and consumers with incomplete metadata. The server would skip them with
+// only a logged warning. It repairs what it can, and reads no messages.
+func checkStores(dir string) error {
+	_, err := list(filepath.Join(dir, resolverDir))
+	if err == nil {
+		err = sweep(filepath.Join(dir, jetstreamDir))
+	}
+	var denied *AccessError
+	if errors.As(err, &denied) {
+		denied.Dir = dir
+	}
+	return err
+}
+
+// sweep repairs the JetStream store. nats-server writes meta.inf and then meta.sum. A kill in between leaves a directory that every later
+// start skips, so a stream created over it is lost at the next restart.
+func sweep(jetstream string) error {
+	accounts, err := list(jetstream)
+	if err != nil {
+		return err
+	}
+	for _, account := range accounts {
+		if !strings.HasPrefix(account, "A") {
+			continue
+		}
+		if err := sweepAccount(filepath.Join(jetstream, account)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func sweepAccount(dir string) error {
+	if _, err := list(dir); err != nil {
+		return err
+	}
+	streams, err := list(filepath.Join(dir, "streams"))
+	if err != nil {
+		return err
+	}
+	for _, name := range streams {
+		if strings.HasPrefix(name, ".") {
+			continue // a deleted stream, whose directory nats-server removes
+		}
+		if err := sweepStream(filepath.Join(dir, "streams", name), name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func sweepStream(dir, name string) error {
+	for _, d := range []string{dir, filepath.Join(dir, "msgs")} {
+		if _, err := list(d); err != nil {
+			return err
+		}
+	}
+	if err := (asset{dir: dir, key: name, data: "msgs", ending: ".blk", summed: true}).repair(); err != nil {
+		return err
+	}
+	consumers, err := list(filepath.Join(dir, "obs"))
+	if err != nil {
+		return err
+	}
+	for _, consumer := range consumers {
+		at := filepath.Join(dir, "obs", consumer)
+		if _, err := list(at); err != nil {
+			return err
+		}
+		if err := (asset{dir: at, key: name + "/" + consumer, data: ".", ending: ".dat"}).repair(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// asset is the directory of a stream or consumer.
+type asset struct {
+	dir, key     string // key is the key of its checksum
+	data, ending string // folder and extension of its data files
+	summed       bool   // nats-server verifies the checksum; otherwise it only has to exist
+}
+
+// repair rewrites a missing or outdated checksum if meta.inf is intact. Otherwise it removes the directory if that has no data, and fails
+// if it has.
+func (a asset) repair() error {
+	if _, err := os.Lstat(filepath.Join(a.dir, "meta.key")); err == nil {
+		return &StoreError{Path: a.dir, Encrypted: true}
+	}
+	meta, err := readMeta(a.dir, "meta.inf")
+	if err != nil {
+		return err
+	}
+	have, err := readMeta(a.dir, "meta.sum")
+	if err != nil {
+		return err
+	}
+	want, err := checksum(a.key, meta)
+	if err != nil || string(have) == want {
+		return err
+	}
+	var config struct{ Name string }
+	if json.Unmarshal(meta, &config) == nil && config.Name == filepath.Base(a.dir) {
+		if !a.summed && len(have) > 0 {
+			return nil
+		}
+		return files.Replace(filepath.Join(a.dir, "meta.sum"), []byte(want))
+	}
+	held, err := hasData(filepath.Join(a.dir, a.data), a.ending)
+	if err == nil && held {
+		err = &StoreError{Path: a.dir}
+	}
+	if err != nil {
+		return err
+	}
+	return os.RemoveAll(a.dir)
+}
+
+// checksum is what nats-server writes into meta.sum.
+func checksum(key string, meta []byte) (string, error) {
+	seed := sha256.Sum256([]byte(key))
+	hash, err := highwayhash.New64(seed[:])
+	if err != nil {
+		return "", fmt.Errorf("store: %w", err)
+	}
+	hash.Write(meta)
+	return hex.EncodeToString(hash.Sum(nil)), nil
+}
+
+// readMeta reads a file of metadata; one that is absent is empty.
+func readMeta(dir, name string) ([]byte, error) {
+	data, err := os.ReadFile(filepath.Join(dir, name))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("store: %w", err)
+	}
+	return data, nil
+}
+
+// hasData reports whether any file with the given extension is not empty.
+func hasData(dir, ending string) (bool, error) {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	for _, e := range entries {
+		if !strings.HasSuffix(e.Name(), ending) {
+			continue
+		}
+		info, err := e.Info()
+		if err != nil {
+			return false, err
+		}
+		if info.Size() > 0 {
+			return true, nil
+		}
+	}
+	return false, nil
+}

@@ -1,0 +1,95 @@
+package space
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// Hosted is the set of provisioned spaces that a directory's broker serves.
+type Hosted struct {
+	dir    *keydir.Dir
+	spaces []hosted
+	unread bool // the contract of some space could not be loaded
+}
+
+type hosted struct {
+	Record
+	contract *contract.Contract
+}
+
+// Host reads the spaces of a directory, loading each contract once. With anyway, a contract that fails to load is only a warning, and its
+// space is served as provisioned. A half-edited file must not keep a broker from starting.
+func Host(env *Env, d *keydir.Dir, anyway bool) (*Hosted, error) {
+	loaded := map[string]*contract.Contract{} // keyed by the contract name or path in the record
+	names, err := d.Spaces()
+	if err != nil {
+		return nil, err
+	}
+	h := &Hosted{dir: d}
+	for _, name := range names {
+		info, err := d.Space(name)
+		if errors.Is(err, keydir.ErrNotFound) {
+			continue // no record yet: provisioning was killed
+		}
+		if err != nil {
+			return nil, err
+		}
+		rec := Record{info, d.Path(), name}
+		c := loaded[rec.Contract]
+		if c == nil || rec.Name != "" && rec.Name != c.Name {
+			c, err = rec.contract()
+			if err != nil && !anyway {
+				return nil, err
+			}
+			if err != nil {
+				reason, _, _ := strings.Cut(err.Error(), "\n")
+				fmt.Fprintf(env.Notes, "cotalctl: warning: the contract of space %s cannot be loaded, so the space is served as it was provisioned, "+
+					"without what it keeps in memory: %s\n", name, reason)
+				h.unread = true
+				continue
+			}
+			loaded[rec.Contract] = c
+		}
+		h.spaces = append(h.spaces, hosted{rec, c})
+	}
+	return h, nil
+}
+
+// Options returns server options that satisfy the contracts of all spaces.
+func (h *Hosted) Options() keydir.ServerOptions {
+	var out keydir.ServerOptions
+	if h.unread { // server.conf still has the limits of the contract that failed to load
+		out = h.dir.ConfigOptions()
+	}
+	for _, s := range h.spaces {
+		out = larger(out, serverOptions(s.contract))
+	}
+	return out
+}
+
+// larger returns options that satisfy both a and b.
+func larger(a, b keydir.ServerOptions) keydir.ServerOptions {
+	a.MaxControlLine, a.MaxPayload = max(a.MaxControlLine, b.MaxControlLine), max(a.MaxPayload, b.MaxPayload)
+	a.SyncAlways = a.SyncAlways || b.SyncAlways
+	return a
+}
+
+// serverOptions returns the options that a contract needs. No limit is set below its default, since a larger limit does no harm.
+func serverOptions(c *contract.Contract) keydir.ServerOptions {
+	return keydir.ServerOptions{MaxControlLine: max(keydir.DefaultMaxControlLine, c.Broker.MaxControlLine),
+		MaxPayload: max(keydir.DefaultMaxPayload, c.Broker.MaxPayload), SyncAlways: syncs(c)}
+}
+
+// syncs reports whether any resource needs its messages synced to disk before they are acknowledged.
+func syncs(c *contract.Contract) bool {
+	for _, r := range c.Resources {
+		if r.Sync == contract.SyncAlways {
+			return true
+		}
+	}
+	return false
+}

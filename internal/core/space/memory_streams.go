@@ -1,0 +1,144 @@
+package space
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+)
+
+// keepsMemory reports whether a contract has a memory stream or a standing memory durable. These are lost when the broker stops.
+func keepsMemory(c *contract.Contract) bool {
+	for _, r := range c.Resources {
+		if r.Config["storage"] == "memory" {
+			return true
+		}
+	}
+	for _, d := range c.Consumers {
+		if d.Standing && d.Config["mem_storage"] == true {
+			return true
+		}
+	}
+	return false
+}
+
+// inMemory returns a predicate for plan actions on things that the broker keeps in memory: memory streams and buckets with their durables
+// and records, and standing memory durables on file streams.
+func (s *Space) inMemory() (func(provision.Action) bool, error) {
+	scope, err := compile.NewScope(s.contract, s.topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: s.name}})
+	if err != nil {
+		return nil, err
+	}
+	whole, within := map[[2]string]bool{}, map[[2]string]bool{} // keyed by account and name
+	for id, r := range s.contract.Resources {
+		if r.Config["storage"] != "memory" {
+			continue
+		}
+		stream, err := scope.StreamName(id)
+		if err != nil {
+			return nil, err
+		}
+		account := scope.Account(id)
+		whole[[2]string{account, stream}], within[[2]string{account, stream}] = true, true
+		if r.Bucket {
+			within[[2]string{account, strings.TrimPrefix(stream, "KV_")}] = true // actions on records name the bucket
+		}
+	}
+	for _, d := range s.contract.Consumers {
+		if d.Config["mem_storage"] != true || !d.Standing {
+			continue
+		}
+		stream, err := scope.StreamName(d.Resource)
+		if err != nil {
+			return nil, err
+		}
+		name, err := scope.Text(d.Name)
+		if err != nil {
+			return nil, err
+		}
+		whole[[2]string{scope.Account(d.Resource), stream + "/" + name}] = true
+	}
+	return func(a provision.Action) bool {
+		of, _, inside := strings.Cut(a.Name, "/")
+		return whole[[2]string{a.Account, a.Name}] || inside && within[[2]string{a.Account, of}]
+	}, nil
+}
+
+// restoreMemory recreates the memory streams and durables in the embedded broker, which starts without them. It skips the accounts in
+// fresh, which do not exist yet.
+func (s *Space) restoreMemory(fresh ...string) error {
+	if s.broker == nil || s.restored || !keepsMemory(s.contract) {
+		return nil
+	}
+	in, err := s.inMemory()
+	if err != nil {
+		return err
+	}
+	plan, err := s.session.Plan(s.env.Context, fresh)
+	if err != nil {
+		return err
+	}
+	plan.Actions = slices.DeleteFunc(plan.Actions, func(a provision.Action) bool {
+		return a.Action != provision.Create || slices.Contains(fresh, a.Account) || !in(a)
+	})
+	err = plan.Apply(s.env.Context, nil)
+	s.restored = err == nil
+	return err
+}
+
+// Plan notes for things that are created in the embedded broker's memory.
+const (
+	memoryOfSpace  = "in memory: made anew by each start of cotalctl broker run; beside a stock nats-server run provision again"
+	memoryOfHolder = "in memory: it ends with this command; provision it on the running broker, and again after each of its starts"
+)
+
+// noteMemory adds note to the actions that create something in memory, if the broker is embedded or does not exist yet.
+func (s *Space) noteMemory(plan *provision.Plan, note string) error {
+	if s.broker == nil && s.dir != nil || !keepsMemory(s.contract) {
+		return nil
+	}
+	in, err := s.inMemory()
+	if err != nil {
+		return err
+	}
+	for i, a := range plan.Actions {
+		if a.Action == provision.Create && in(a) {
+			plan.Actions[i].Diff = append(plan.Actions[i].Diff, note)
+		}
+	}
+	return nil
+}
+
+// restoreTime is the timeout for restoring one space when a broker starts.
+const restoreTime = 10 * time.Second
+
+// Restore recreates the memory streams and durables of all spaces in a broker that has just started. A failure is only a warning: the
+// space's file streams still work, and provision creates the rest.
+func (h *Hosted) Restore(env *Env, broker *embedded.Server) {
+	for _, hosted := range h.spaces {
+		if hosted.Away != "" || hosted.Replicas > 1 || !keepsMemory(hosted.contract) { // a replicated space lives on a cluster, not on this broker
+			continue
+		}
+		if err := hosted.restore(env, h, broker); err != nil {
+			fmt.Fprintf(env.Notes, "cotalctl: warning: the memory streams of space %s were not recreated: %s; run cotalctl provision space %s\n",
+				hosted.Space, err, hosted.Space)
+		}
+	}
+}
+
+func (r hosted) restore(env *Env, h *Hosted, broker *embedded.Server) error {
+	topology, err := Choice{}.topology(r.contract, r.Record)
+	if err != nil {
+		return err
+	}
+	s := &Space{env: env, name: r.Space, contract: r.contract, topology: topology, info: r.SpaceInfo, dir: h.dir, broker: broker}
+	s.dialer = &dialer{env: env, dir: h.dir, contract: r.contract, topology: topology, space: r.Space, url: broker.ClientURL(), timeout: restoreTime}
+	s.session = s.space().Open()
+	defer s.session.Close()
+	return s.restoreMemory()
+}

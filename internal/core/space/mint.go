@@ -1,0 +1,287 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+)
+
+// MintRequest asks for a credential of a profile, signed by the keys of a space.
+type MintRequest struct {
+	Dir     string
+	Space   string // "" means the directory's only space
+	Profile string
+	Account string // "" means the profile's own account
+	Scoped  string // name of the scoped signing key to use, if any
+	KeyFile string // file with an existing user's seed; "": generate a new user
+	User    string // public key of a user who keeps the seed; KeyFile, if set, must match it
+	Out     string // the file that the caller will write, or ""
+	Params
+	TTL        time.Duration     // 0 means the profile's default
+	Window     credential.Window // replaces TTL if it has an end
+	MaxPayload int64             // bytes; can only lower the profile's limit; 0: no change
+	Gate       *int              // maximum size of the user JWT in bytes; nil: the profile's
+	Server     string            // URLs of servers to run the doctor on first, if any
+	Timeout    time.Duration
+	Options    []nats.Option // used to connect to Server
+	Fit        FitRequest
+}
+
+// Minted is a credential that is recorded but not yet written to a file.
+type Minted struct {
+	*mint.Credential
+	Text    []byte // contents of the .creds file; only the JWT part if the seed is unknown
+	Space   string
+	Profile string
+	Inbox   string   // inbox prefix that the client must use, or ""
+	Others  []string // other accounts in which the profile has rows; each needs its own credential
+
+	Name      string // the user's name, such as web.alice, or else the profile's
+	Of        *contract.Profile
+	Policy    bool       // the contract is a policy
+	Consumers []Consumer // the consumers that the policy gives this user
+	Kept      bool       // the file already has this credential, see [Mints.Mint]
+	from      *minting
+	claims    *jwt.UserClaims
+	record    keydir.Issued
+	logged    []keydir.LogEntry // the doctor's result, if it ran
+}
+
+// minting is the state of one mint.
+type minting struct {
+	MintRequest
+	env      *Env
+	dir      *keydir.Dir
+	record   Record
+	contract *contract.Contract
+	topology *contract.Topology
+	profile  *contract.Profile
+	given    *compile.Input // the parameters, once read
+
+	key       string          // taken from KeyFile or User
+	seed      []byte          // the seed of key, if known
+	earlier   *jwt.UserClaims // the JWT in KeyFile; nil for a seed file
+	briefSeed []byte          // the user's seed for a BriefMinter, which records nothing
+	resumed   bool            // key was generated for Out by a run that was killed
+	later     bool            // leave the recording to [Mints.Commit]
+}
+
+// Mint compiles, signs and records a credential. The caller writes the file. The steps are [minting.mint], which validates the request,
+// [minting.sign] and [minting.finish].
+func Mint(env *Env, r MintRequest) (*Minted, error) {
+	m, err := openMinting(env, r.Dir, r.Space)
+	if err != nil {
+		return nil, err
+	}
+	return m.mint(r)
+}
+
+func openMinting(env *Env, dir, space string) (m *minting, err error) {
+	m = &minting{MintRequest: MintRequest{Dir: dir}, env: env}
+	if m.dir, m.record, err = OpenRecorded(dir, space); err != nil {
+		return nil, err
+	}
+	if err := m.record.Here(); err != nil {
+		return nil, err
+	}
+	env.WarnCopied(m.dir, m.record.Space)
+	m.contract, m.topology, err = env.load(Choice{}, m.record)
+	return m, err
+}
+
+// mint validates a request and signs it. The receiver is a copy, so one opened space can serve many requests.
+func (m minting) mint(r MintRequest) (_ *Minted, err error) {
+	m.MintRequest = r
+	if most := m.contract.Broker.MostGate(); r.Gate != nil && (*r.Gate <= 0 || *r.Gate > most) {
+		return nil, exit.Usage(fmt.Errorf("--gate, got %d, want 1 to %d: max_control_line %d less the margin of %d and the %d bytes of a client", *r.Gate, most,
+			m.contract.Broker.MaxControlLine, m.contract.Broker.Margin, contract.ConnectOverhead),
+			"a larger gate has no effect: the server would refuse such a credential")
+	}
+	if m.profile, err = FindProfile(m.contract, r.Profile); err != nil {
+		return nil, err
+	}
+	if m.record.Plane && Ledgered(m.profile) {
+		return nil, onlyByPlane(m.record.Space, m.profile)
+	}
+	if p := *m.profile; r.MaxPayload > 0 && (p.MaxPayload <= 0 || r.MaxPayload < p.MaxPayload) {
+		p.MaxPayload = r.MaxPayload
+		m.profile = &p
+	}
+	if r.KeyFile != "" || r.User != "" {
+		if err := m.readKey(); err != nil {
+			return nil, err
+		}
+	}
+	if err := m.keepIdentity(); err != nil {
+		return nil, err
+	}
+	return m.sign()
+}
+
+// sign chooses the key: the scoped key that the request names, the key of a policy's profile, or the account's signing key.
+func (m *minting) sign() (*Minted, error) {
+	switch {
+	case m.Scoped != "":
+		return m.scoped()
+	case m.contract.Policy && !m.profile.Builtin:
+		return m.ofPolicy()
+	}
+	return m.plain()
+}
+
+// Ledgered reports whether a profile is untrusted and names a principal. If a space has a plane, only the plane may issue such a profile.
+func Ledgered(p *contract.Profile) bool {
+	return p.Trust == contract.TrustUntrusted && slices.Contains(p.Tags, Principal)
+}
+
+func onlyByPlane(space string, p *contract.Profile) error {
+	return exit.Refused(fmt.Errorf("space %s has an authority plane, and a minted %s would have no row in its ledger", space, p.Name),
+		"ask the plane: cotalctl principal activate NAME -o FILE; see cotalctl explain plane")
+}
+
+// plain mints a credential that carries its permissions.
+func (m *minting) plain() (*Minted, error) {
+	account, err := AccountOf(m.contract, m.topology, m.profile, m.Account)
+	if err != nil {
+		return nil, err
+	}
+	if account == contract.SystemAccount {
+		return nil, exit.Refused(fmt.Errorf("profile %s stands in the system account, whose signing key is not kept", m.profile.Name),
+			"its credential was minted with the directory: "+filepath.Join(show.Path(m.Dir), "creds", m.profile.Name+".creds")+
+				"; cotalctl rotate system makes it anew")
+	}
+	in, err := m.input()
+	if err != nil {
+		return nil, err
+	}
+	fitness, err := m.fit()
+	if err != nil {
+		return nil, err
+	}
+	cred, issuer, err := m.env.IssueIn(m.dir, m.record.Space, account, m.order(in))
+	if err != nil {
+		return nil, err
+	}
+	out, err := m.finish(cred, issuer, nil, in, fitness)
+	if err == nil && m.Account == "" {
+		out.Others = compile.Accounts(m.contract, m.topology, m.profile)[1:]
+	}
+	return out, err
+}
+
+func (m *minting) order(in compile.Input) credential.Order {
+	o := credential.Order{Contract: m.contract, Topology: m.topology, Profile: m.profile, Input: in, TTL: m.TTL, Window: m.Window,
+		Key: m.key, Seed: m.seed}
+	if m.Gate != nil {
+		o.Gate = *m.Gate
+	}
+	if m.briefSeed != nil {
+		o.Key, o.Seed, o.Sample = in.UserKey, m.briefSeed, true
+	}
+	return o
+}
+
+// fit runs the doctor on the named servers, if there are any.
+func (m *minting) fit() (*Fitness, error) {
+	if m.Server == "" {
+		return nil, nil
+	}
+	d := &dialer{env: m.env, dir: m.dir, contract: m.contract, topology: m.topology, space: m.record.Space, url: m.Server, opts: m.Options,
+		timeout: m.Timeout}
+	r := m.Fit
+	r.Command = "mint " + m.profile.Name
+	return d.fit(r)
+}
+
+// finish records a credential before it is handed out. Without a record it could not be revoked by its key, and a key rotation would
+// overlook it. scope has the permissions from a scoped key, and is nil if the JWT carries them.
+func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.UserScope, in compile.Input, fitness *Fitness) (*Minted, error) {
+	text, err := cred.Creds()
+	if m.User != "" && !cred.HasSeed() {
+		text, err = jwt.DecorateJWT(cred.JWT)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if m.briefSeed != nil {
+		return &Minted{Credential: cred, Text: text}, nil
+	}
+	if err := fitness.checkConnectSize(cred); err != nil {
+		return nil, err
+	}
+	claims, err := cred.Claims()
+	if err != nil {
+		return nil, err
+	}
+	inbox, err := m.inbox(claims, scope, in)
+	if err != nil {
+		return nil, err
+	}
+	record := keydir.Issued{User: cred.PublicKey, Account: issuer.Account(), Issuer: issuer.PublicKey(),
+		Profile: m.profile.Name, Tags: claims.Tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires, KeyReused: m.key != "" && !m.resumed}
+	var consumers []Consumer
+	if m.contract.Policy {
+		record.Name, in.UserKey = claims.Name, claims.Subject
+		if consumers, err = m.consumers(in); err != nil {
+			return nil, err
+		}
+	}
+	out := &Minted{Credential: cred, Text: text, Space: m.record.Space, Profile: m.profile.Name, Inbox: inbox, Consumers: consumers,
+		Name: cmp.Or(claims.Name, m.profile.Name), Of: m.profile, Policy: m.contract.Policy, from: m, claims: claims, record: record,
+		logged: fitness.entries(cred.PublicKey)}
+	if !m.later {
+		if err := m.putOnRecord(out); err != nil {
+			return nil, err
+		}
+	}
+	m.warnLost(claims)
+	return out, nil
+}
+
+func (m *minting) putOnRecord(all ...*Minted) error {
+	var logged []keydir.LogEntry
+	var records []keydir.Issued
+	for _, one := range all {
+		logged, records = append(logged, one.logged...), append(records, one.record)
+	}
+	if err := m.dir.AppendLog(m.record.Space, m.env.Now(), logged...); err != nil {
+		return err
+	}
+	return m.dir.RecordIssued(m.record.Space, m.env.Now(), records...)
+}
+
+// input reads the parameters once, because standard input cannot be read twice. For a policy it reports all missing ones in one error.
+func (m *minting) input() (compile.Input, error) {
+	if m.given != nil {
+		return *m.given, nil
+	}
+	in, err := m.Input(m.profile, m.record.Space)
+	if err != nil || !m.contract.Policy || m.Scoped != "" {
+		return in, err
+	}
+	m.given = &in
+	var names, flags []string
+	for _, p := range m.profile.Params {
+		if _, given := in.Values[p.Name]; !given && !p.Optional && p.Default == nil {
+			names, flags = append(names, "{"+p.Name+"}"), append(flags, "--set "+p.Name+"=VALUE")
+		}
+	}
+	if len(names) > 0 {
+		return in, exit.Usage(fmt.Errorf("profile %s needs a value for %s", m.profile.Name, strings.Join(names, ", ")), "add "+strings.Join(flags, " "))
+	}
+	return in, nil
+}

@@ -1,0 +1,92 @@
+package space
+
+import (
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// OpenRunning is like OpenTrust, but fails unless a broker is running and all its servers answer.
+func OpenRunning(env *Env, req Request, servers int) (*Space, error) {
+	if err := checkRunning(env, req); err != nil {
+		return nil, err
+	}
+	s, err := OpenTrust(env, req, servers)
+	if err == nil && s.unproven != nil {
+		s.Close()
+		return nil, s.unproven
+	}
+	return s, err
+}
+
+func checkRunning(env *Env, req Request) error {
+	if req.Server != "" {
+		return nil
+	}
+	d, err := keydir.OpenRecords(req.Dir)
+	if err != nil {
+		return err
+	}
+	if running, err := d.RunningBroker(env.Context); running != nil || err != nil {
+		return err
+	}
+	return exit.Failed(fmt.Errorf("no broker runs on %s", show.Path(req.Dir)), "start it, or name its servers")
+}
+
+// Servers returns the names of the broker's servers, by id.
+func (s *Space) Servers() map[string]string {
+	names := map[string]string{}
+	for _, server := range s.servers {
+		names[server.ID] = server.Name
+	}
+	return names
+}
+
+// FitsOn runs Import's checks against a target broker before a backup exists, and returns the target's servers. It changes nothing, and
+// works after s is closed.
+func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error) {
+	if err := checkRunning(s.env, to); err != nil {
+		return nil, err
+	}
+	bundle, err := s.dir.Bundle(s.name)
+	if err != nil {
+		return nil, err
+	}
+	to.PlanOnly, to.Away = true, true
+	there := &Space{env: s.env, req: to, name: s.name, contract: s.contract, topology: s.topology, info: s.info}
+	defer there.Close()
+	i := &importer{Space: there, contents: contents{bundle, streams}, note: new(keydir.Restoring)}
+	if rec, err := Recorded(to.Dir, s.name); err != nil {
+		return nil, err
+	} else if rec.Contract != "" {
+		i.note.Before = &rec.SpaceInfo // the space's streams already reserve their room
+	}
+	accounts := func() error { _, err := i.compareAccounts(); return err }
+	if err := target.InTurn(i.setReplicas, i.openDir, accounts, i.checkSentinel, i.connect, i.checkServers); err != nil {
+		return nil, err
+	}
+	return there.Servers(), nil
+}
+
+// Drop deletes the streams, keys and files of a space that is away. Its accounts stay on the servers, shut. It may be repeated.
+func (s *Space) Drop() error {
+	if s.info.Away == "" {
+		return fmt.Errorf("space %s is in use", s.name)
+	}
+	note, err := s.dir.Restoring(s.name)
+	if err != nil {
+		return err
+	}
+	if note == nil {
+		bundle, err := s.dir.Bundle(s.name)
+		if err != nil {
+			return err
+		}
+		note = &keydir.Restoring{Mark: s.info.Away, Stage: keydir.RestoreProven, Seeds: sorted.Keys(bundle.Seeds)}
+	}
+	return s.giveUp(note)
+}

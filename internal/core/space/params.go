@@ -1,0 +1,61 @@
+package space
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// Params are the sources of a profile's parameters.
+type Params struct {
+	Values map[string]any // typed as in a file; override the files
+	Set    []string       // k=v; overrides the files and Values
+	Params []string       // YAML or JSON files; a key may be in only one
+	Files  *source.Files
+	Inline compile.Input // counts as one more file
+}
+
+// Input merges the files, Values and Set, in that order.
+func (f Params) Input(p *contract.Profile, space string) (compile.Input, error) {
+	files := make([]compile.Input, len(f.Params))
+	from := f.Files
+	if from == nil {
+		from = &source.Files{}
+	}
+	for i, file := range f.Params {
+		data, err := from.Read(file, source.MaxBytes)
+		if err != nil {
+			return files[i], err
+		}
+		if files[i].Values, files[i].Pos, err = source.DecodeParams(file, data, p.WantsBool); err != nil {
+			return files[i], err
+		}
+	}
+	in, err := compile.Join(p, append(files, f.Inline)...)
+	if err != nil {
+		return in, err
+	}
+	set, err := compile.ParseSet(p, f.Set)
+	if err != nil {
+		return in, exit.Usage(err, "")
+	}
+	for name := range set {
+		for path := range in.Pos {
+			if path == name || strings.HasPrefix(path, name+".") {
+				delete(in.Pos, path)
+			}
+		}
+	}
+	maps.Copy(in.Values, f.Values)
+	maps.Copy(in.Values, set)
+	if given, ok := in.Values[compile.SpaceParam]; ok && given != space {
+		return in, exit.Usage(fmt.Errorf("parameter space, got %v, want %q as --space says", given, space), "leave it out: --space names the space")
+	}
+	in.Values[compile.SpaceParam] = space
+	return in, nil
+}

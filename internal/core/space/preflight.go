@@ -1,0 +1,64 @@
+package space
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// requireRole fails unless the contract gives a role to some profile.
+func (s *Space) requireRole(role string) error {
+	if s.contract.Roles[role] != "" {
+		return nil
+	}
+	return exit.Failed(fmt.Errorf("contract %s gives the role %s to no profile", s.contract.Name, role), "name one under roles: in its contract.yaml")
+}
+
+// checkDirMade refuses --server for a directory that does not exist yet. The server cannot trust the new operator, so the command would
+// fail and leave a useless directory.
+func (s *Space) checkDirMade() error {
+	if s.req.Server == "" || s.req.PlanOnly || !isVacant(s.req.Dir) {
+		return nil
+	}
+	return exit.Failed(fmt.Errorf("server %s cannot trust the keys of %s, which are not made yet", connect.Redacted(s.req.Server), show.Path(s.req.Dir)),
+		"name its directory with --dir; for a new one, provision the space without --server first, "+
+			"and run the server on what cotalctl broker config prints")
+}
+
+// checkAccess verifies that an external broker answers, accepts the directory's system credential, and is recent enough.
+func (s *Space) checkAccess() error {
+	if s.broker != nil {
+		return nil
+	}
+	if err := s.requireRole(contract.RolePushClaims); err != nil && s.req.Creds == "" {
+		return err
+	}
+	if err := s.connectSystem(); err != nil {
+		return err
+	}
+	return connect.CheckVersion(s.system.ConnectedServerVersion(), s.contract.Broker.Floor)
+}
+
+// maxClockSkew limits the difference between the local clock and a server's. With a larger one, the server may reject a command's
+// one-minute credential, and a revocation dated now may miss recent credentials.
+const maxClockSkew = 10 * time.Second
+
+// clocksAgree fails if a server's clock is too far from the local one. Call it before the first change.
+func clocksAgree(report *doctor.Report) error {
+	for _, s := range report.Servers {
+		if s.Ahead > maxClockSkew || s.Ahead < -maxClockSkew {
+			side := "ahead"
+			if s.Ahead < 0 {
+				side = "behind"
+			}
+			return exit.Refused(fmt.Errorf("clock of server %s, got %v %s of the clock here, want at most %v", s.Name, s.Ahead.Abs().Truncate(time.Second), side, maxClockSkew),
+				"set the clock that is wrong, by NTP, and run it again: nothing was changed")
+		}
+	}
+	return nil
+}

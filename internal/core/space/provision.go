@@ -1,0 +1,103 @@
+package space
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// Provision plans the changes that make the space's accounts and their resources match the contract.
+func (s *Space) Provision() (*Change, error) {
+	if err := s.checkStreamsAreLocal(); err != nil {
+		return nil, err
+	}
+	if err := s.inspectAccounts(); err != nil {
+		return nil, err
+	}
+	head, err := s.cutRefusals()
+	if err != nil {
+		return nil, err
+	}
+	for _, acc := range s.accounts {
+		head = append(head, s.accountActions(&acc)...)
+	}
+	if err := s.catchUp(); err != nil {
+		return nil, err
+	}
+	fresh := s.freshAccounts()
+	if s.known {
+		if err := s.restoreMemory(fresh...); err != nil {
+			return nil, err
+		}
+	}
+	plan, err := s.session.Plan(s.env.Context, fresh)
+	if err == nil {
+		err = s.noteMemory(plan, memoryOfSpace)
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.refuseRisks(plan)
+	moved, err := s.copyOf().actions()
+	if err != nil {
+		return nil, err
+	}
+	system, err := s.systemKeys()
+	if err != nil {
+		return nil, err
+	}
+	head = append(append(head, moved...), system.actions...)
+	plan.Actions = append(head, plan.Actions...)
+	return s.newChange(plan, func() error { return s.provision(plan, system) }), nil
+}
+
+// refuseRisks keeps provision from making a change of an applied policy that apply makes only with --force.
+func (s *Space) refuseRisks(plan *provision.Plan) {
+	for i, a := range plan.Actions {
+		if len(a.Risks) > 0 && s.applied() {
+			plan.Actions[i].Action, plan.Actions[i].Reason = provision.Refuse, a.Risks[0].Text+": make this change with cotalctl apply"
+		}
+	}
+}
+
+// provision writes the accounts, pushes them to the broker, and applies the plan.
+func (s *Space) provision(plan *provision.Plan, system *systemEdit) error {
+	if err := s.begin(plan); err != nil {
+		return err
+	}
+	changed, err := s.ensureAccounts()
+	if err != nil {
+		return err
+	}
+	if !s.known { // mark the records as complete before the first credential is minted
+		if err := s.dir.BeginIssued(s.name); err != nil {
+			return err
+		}
+	}
+	if err := s.writeRecord(); err != nil {
+		return err
+	}
+	if s.known && s.was != s.info.Contract {
+		fmt.Fprintf(s.env.Notes, "cotalctl: note: the contract of space %s is now recorded as %s, before as %s\n", s.name, s.info.Contract, s.was)
+	}
+	if done, err := s.configured(); err != nil {
+		return err
+	} else if !done {
+		if err := s.writeConfig(); err != nil {
+			return err
+		}
+	}
+	if changed || slices.ContainsFunc(s.accounts, func(acc accountState) bool { return acc.stale || acc.fresh }) {
+		if err := s.push(); err != nil {
+			return err
+		}
+	}
+	if s.uncached != nil {
+		return s.uncached
+	}
+	if err := s.applySystem(system); err != nil {
+		return err
+	}
+	return plan.Apply(s.env.Context, s.env.applied)
+}

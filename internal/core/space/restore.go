@@ -1,0 +1,177 @@
+package space
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// ImportRequest says where to restore a backup. Replicas 0 keeps the backup's numbers.
+type ImportRequest struct {
+	Request
+	Mark     string // the Away mark during the import; defaults to "it is being restored"
+	StayShut bool   // the caller ends the import with Reopen
+}
+
+// importer is a space that is being restored from a backup.
+type importer struct {
+	*Space
+	contents
+	want   ImportRequest
+	backup *backup.Reader
+	note   *keydir.Restoring
+	again  bool // an earlier run has touched the streams
+}
+
+// Import verifies an unlocked backup and plans to restore its space. Running it again resumes a killed restore. The returned function
+// unlocks the directory.
+func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), error) {
+	s := &Space{env: env, req: req.Request, name: r.Manifest.Space}
+	s.req.Away = true // checkDirectory checks the mark
+	i := &importer{Space: s, want: req, backup: r}
+	if err := target.InTurn(i.read, i.loadContract, i.setReplicas, i.checkDirMade, s.openDir, i.checkDirectory, i.connect,
+		i.checkAccounts, i.checkServers); err != nil {
+		s.Close()
+		return nil, nil, err
+	}
+	plan := i.plan()
+	return s.newChange(plan, func() error {
+		if err := s.begin(plan); err != nil {
+			return err
+		}
+		return i.apply()
+	}), s.Close, nil
+}
+
+// read verifies the backup and decodes its contents part.
+func (i *importer) read() error {
+	if i.req.Name != "" && i.req.Name != i.name {
+		return exit.Refused(fmt.Errorf("space, got %q, want %q as in the backup", i.req.Name, i.name), "a space cannot be renamed: its credentials and subjects contain the name")
+	}
+	if err := i.backup.Verify(i.env.Context); err != nil {
+		return err
+	}
+	part, err := i.backup.Part(i.env.Context, contentsPart)
+	if err != nil {
+		return err
+	}
+	defer part.Close()
+	dec := json.NewDecoder(io.LimitReader(part, maxContents))
+	dec.DisallowUnknownFields()
+	if err = dec.Decode(&i.contents); err == nil && i.Bundle == nil {
+		err = errors.New("got no space")
+	}
+	if err == nil {
+		err = i.Bundle.Check(i.name)
+	}
+	if err != nil {
+		return exit.Refused(fmt.Errorf("backup %s: %w", i.backup.Manifest.ID, err), "restore it with the release that made it")
+	}
+	i.info = i.Bundle.Info
+	return nil
+}
+
+// loadContract loads the backup's contract. A new directory needs it for its system credentials.
+func (i *importer) loadContract() error {
+	name := i.info.Contract
+	if !slices.Contains(matrix.EmbeddedNames(), name) {
+		scratch, err := os.MkdirTemp("", "cotalctl-contract-")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(scratch)
+		name = strings.TrimPrefix(strings.TrimPrefix(name, "./"), "spaces/"+i.name+"/")
+		if name, err = i.copyContract(name, scratch); err != nil {
+			return err
+		}
+	}
+	var err error
+	if i.contract, i.topology, err = (Choice{Contract: name, Topology: i.info.Topology}).Load(Record{}); err != nil {
+		return err
+	}
+	return CheckName(i.contract, i.name)
+}
+
+// copyContract extracts a file or folder of the backup into the folder to, and returns its new path.
+func (i *importer) copyContract(name, to string) (string, error) {
+	found := false
+	for file, data := range i.Bundle.Files {
+		if file != name && !strings.HasPrefix(file, name+"/") {
+			continue
+		}
+		at := filepath.Join(to, filepath.FromSlash(file))
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(at), 0o700), files.Replace(at, data)); err != nil {
+			return "", err
+		}
+		found = true
+	}
+	if !found {
+		return "", exit.Refused(fmt.Errorf("contract %q is neither in the backup nor in this release", name), "restore it with the release that made it")
+	}
+	return filepath.Join(to, filepath.FromSlash(name)), nil
+}
+
+func (i *importer) setReplicas() error {
+	if i.req.Replicas == 0 {
+		return nil
+	}
+	i.info.Replicas = i.req.Replicas
+	for _, account := range sorted.Keys(i.Streams) {
+		for n, stream := range i.Streams[account] {
+			var err error
+			if i.Streams[account][n], err = stream.WithReplicas(i.req.Replicas); err != nil {
+				return exit.Refused(err, "leave out --replicas, or change the durable and make a new backup")
+			}
+		}
+	}
+	return nil
+}
+
+// checkDirMade replaces the hint of [Space.checkDirMade]. Provisioning the backup's name first would create a different space of that name.
+func (i *importer) checkDirMade() error {
+	if err := i.Space.checkDirMade(); err != nil {
+		return exit.Failed(errors.Unwrap(err), "name its directory with --dir; for a new one, provision a space of another name without --server first, "+
+			"and run the server on what cotalctl broker config prints")
+	}
+	return nil
+}
+
+func (i *importer) checkEmbedded() error {
+	if i.broker == nil || i.info.Replicas <= 1 {
+		return nil
+	}
+	return exit.Usage(fmt.Errorf("space %s is to have %d replicas, and no server runs on %s", i.name, i.info.Replicas, show.Path(i.req.Dir)),
+		"name the servers of a cluster with --server URL[,URL…], or restore with --replicas 1")
+}
+
+// connect finds the broker, runs the doctor, and counts the servers that must shut the accounts.
+func (i *importer) connect() error {
+	if i.dir == nil {
+		return nil
+	}
+	if err := target.InTurn(i.start, i.checkEmbedded, i.checkFitness, i.checkStreamsAreLocal, i.checkAccess); err != nil {
+		return err
+	}
+	if len(i.servers) > 0 {
+		return nil
+	}
+	if err := i.findServers(i.req.StatedServers()); err != nil {
+		return err
+	}
+	return i.unproven
+}

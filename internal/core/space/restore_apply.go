@@ -1,0 +1,255 @@
+package space
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
+)
+
+// apply runs the steps of a restore. Each step can be repeated, and i.note records the finished ones.
+func (i *importer) apply() error {
+	steps := []func() error{i.mark, i.unpack, i.clear, i.fill}
+	if i.note.Stage >= keydir.RestoreProven {
+		steps = nil
+	}
+	if !i.want.StayShut {
+		steps = append(steps, i.Reopen)
+	}
+	return target.InTurn(steps...)
+}
+
+func (i *importer) reach(stage int) error {
+	i.note.Stage = max(i.note.Stage, stage)
+	return i.dir.NoteRestoring(i.name, i.note)
+}
+
+// mark writes the progress note, the contract, and then the record with the Away mark. The contract comes before the record because a
+// starting broker loads the contract of every record.
+func (i *importer) mark() error {
+	for _, public := range sorted.Keys(i.Bundle.Seeds) {
+		if had, err := i.dir.HasSeed(public); err != nil {
+			return err
+		} else if !had && !slices.Contains(i.note.Seeds, public) {
+			i.note.Seeds = append(i.note.Seeds, public)
+		}
+	}
+	if err := i.reach(keydir.RestoreFiles); err != nil {
+		return err
+	}
+	folder, replicas := filepath.Join(i.dir.Path(), "spaces", i.name), i.info.Replicas
+	var err error
+	switch own, isOwn := strings.CutPrefix(i.info.Contract, "./"); {
+	case i.note.Keep:
+		i.info = *i.note.Before
+	case isOwn:
+		i.info.Contract, err = i.copyContract(own, folder)
+	case Record{SpaceInfo: i.info, Space: i.name}.applied():
+		_, err = i.copyContract(filepath.Base(i.info.Contract), folder)
+	}
+	if err != nil {
+		return err
+	}
+	i.info.Away, i.info.Replicas = i.note.Mark, replicas
+	return i.writeRecord()
+}
+
+// unpack writes the backup's files. It shuts new accounts on the servers first, because server.conf may preload them as soon as the
+// directory has them.
+func (i *importer) unpack() error {
+	if i.note.Before == nil {
+		for id, c := range i.claims() {
+			held, err := i.heldByServers(c.Subject)
+			if err == nil {
+				err = i.shut(i.Bundle.Accounts[id], held, nil)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	if err := i.dir.Unpack(i.name, i.Bundle, i.note.Keep); err != nil {
+		return err
+	}
+	if i.note.Before != nil {
+		if err := i.Shut(); err != nil {
+			return err
+		}
+	}
+	return i.writeConfig()
+}
+
+// clear deletes the streams that are not restored yet: empty ones, and partial ones from a killed run.
+func (i *importer) clear() error {
+	if !i.again {
+		if err := i.checkEmpty(); errors.Is(err, errHoldsMessages) { // a client published before the account was shut
+			return errors.Join(err, i.giveUp(i.note))
+		} else if err != nil {
+			return err
+		}
+	}
+	if err := i.reach(keydir.RestoreStreams); err != nil {
+		return err
+	}
+	return i.deleteStreams(i.again, func(account, name string) bool {
+		n := slices.IndexFunc(i.Streams[account], func(s snapshot.Stream) bool { return s.Name == name })
+		return !slices.Contains(i.note.Done, streamPart(account, n))
+	})
+}
+
+func (s *Space) deleteStreams(cutOff bool, chosen func(account, name string) bool) error {
+	return s.eachAccount(snapshot.Deleting(), nil, func(a *keydir.Account, c *snapshot.Client) error {
+		names, err := c.Names(s.env.Context)
+		if err != nil {
+			return err
+		}
+		names = slices.DeleteFunc(names, func(name string) bool { return !chosen(a.Name, name) })
+		if cutOff {
+			c.Settle(s.env.Context, names)
+		}
+		return s.atOnce(len(names), func(ctx context.Context, n int) error { return c.Delete(ctx, names[n]) })
+	})
+}
+
+// restoreRound restores a stream before its mirrors and the streams that source from it.
+func restoreRound(s snapshot.Stream) int {
+	if s.Copies() {
+		return 1
+	}
+	return 0
+}
+
+// fill restores the streams, and verifies those that an earlier run restored.
+func (i *importer) fill() error {
+	done := slices.Clone(i.note.Done)
+	var mu sync.Mutex
+	err := i.inRounds(i.Streams, snapshot.Restoring(), restoreRound, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
+		if slices.Contains(done, name) {
+			if got, err := c.Inspect(ctx, stream.Name); err == nil && stream.Kept().In(got) == nil {
+				return nil
+			}
+			if err := c.Delete(ctx, stream.Name); err != nil { // e.g. a restarted server lost its memory streams
+				return err
+			}
+		}
+		part, err := i.backup.Part(ctx, name)
+		if err != nil {
+			return err
+		}
+		defer part.Close()
+		rewound, err := c.Restore(ctx, *stream, part)
+		if err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		i.noteLosses(*stream, rewound)
+		i.env.applied(streamAction(strings.Split(name, "/")[1], *stream))
+		i.note.Done = append(i.note.Done, name)
+		return i.reach(keydir.RestoreStreams)
+	})
+	if err != nil {
+		return exit.Failed(err, "the space stays shut: run it again to go on, or give it up")
+	}
+	return i.reach(keydir.RestoreProven)
+}
+
+func (i *importer) noteLosses(s snapshot.Stream, rewound []string) {
+	if len(rewound) > 0 {
+		fmt.Fprintf(i.env.Notes, "cotalctl: warning: %d durables of stream %s, such as %s, deliver from their start again: the snapshot of "+
+			"nats-server %s does not have them\n", len(rewound), s.Name, rewound[0], s.Server)
+	}
+	if i.broker != nil && s.Settings().Storage == "memory" && s.Kept().State.Messages > 0 {
+		fmt.Fprintf(i.env.Notes, "cotalctl: warning: the messages of stream %s are in memory, and end with this command: no broker runs\n", s.Name)
+	}
+}
+
+// beginOpening passes the point after which a restore cannot be abandoned. It creates the policy's keys in the system account, which
+// backups do not contain.
+func (s *Space) beginOpening(note *keydir.Restoring) error {
+	if note.Stage < keydir.RestoreProven {
+		return exit.Refused(fmt.Errorf("the restore of space %s has not ended", s.name), "run it again to go on, or give it up")
+	}
+	note.Stage = keydir.RestoreOpening
+	if err := s.dir.NoteRestoring(s.name, note); err != nil || note.Keep {
+		return err
+	}
+	system, err := s.systemKeys()
+	if err != nil {
+		return err
+	}
+	for _, a := range system.actions {
+		fmt.Fprintf(s.env.Notes, "cotalctl: warning: key %s is not in the backup and was created for this broker: its users need new credentials\n", a.Name)
+	}
+	return s.applySystem(system)
+}
+
+// ErrNoImport says that a space has no unfinished import.
+var ErrNoImport = errors.New("no unfinished restore")
+
+// GiveUpImport removes everything that an unfinished import created. It fails once clients may have been admitted.
+func GiveUpImport(env *Env, req Request) error {
+	none := exit.Refused(fmt.Errorf("space %s has %w", req.Name, ErrNoImport), "")
+	if rec, err := Recorded(req.Dir, req.Name); err != nil || rec.Away == "" {
+		return cmp.Or(err, none)
+	}
+	stated := req.StatedServers()
+	req.Away, req.Unread, req.Fit = true, true, nil
+	s, err := OpenTrust(env, req, stated)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	note, err := s.dir.Restoring(s.name)
+	switch {
+	case err != nil || note == nil:
+		return cmp.Or(err, none)
+	case note.Stage == keydir.RestoreOpening:
+		return exit.Refused(fmt.Errorf("space %s is restored, and clients may have used it", s.name), "run the restore again to end it")
+	}
+	return s.giveUp(note)
+}
+
+// giveUp undoes a restore. The accounts of a new space stay on the servers, shut, because the servers do not allow deleting an account.
+func (s *Space) giveUp(note *keydir.Restoring) error {
+	if note.Stage >= keydir.RestoreStreams {
+		cutOff := note.Stage == keydir.RestoreStreams
+		note.Stage, note.Done = keydir.RestoreStreams, nil
+		if err := s.dir.NoteRestoring(s.name, note); err != nil {
+			return err
+		}
+		if err := s.deleteStreams(cutOff, func(string, string) bool { return true }); err != nil {
+			return err
+		}
+		note.Stage = keydir.RestoreFiles
+		if err := s.dir.NoteRestoring(s.name, note); err != nil {
+			return err
+		}
+	}
+	if note.Before == nil {
+		return s.dir.DropUnpacked(s.name, note)
+	}
+	if note.Before.Away == "" {
+		if err := s.reopenAccounts(); err != nil {
+			return err
+		}
+	}
+	if note.Keep {
+		s.info = *note.Before
+	}
+	s.info.Away = note.Before.Away
+	if err := s.writeRecord(); err != nil {
+		return err
+	}
+	return s.dir.NoteRestoring(s.name, nil)
+}

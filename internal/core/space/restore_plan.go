@@ -1,0 +1,293 @@
+package space
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
+)
+
+// claims returns the backup's accounts by id. Bundle.Check has already decoded them without error.
+func (i *importer) claims() map[string]*jwt.AccountClaims {
+	out := map[string]*jwt.AccountClaims{}
+	for id, token := range i.Bundle.Accounts {
+		out[id], _ = jwt.DecodeAccountClaims(token)
+	}
+	return out
+}
+
+// checkDirectory fails if the space's name or an account key belongs to another space. It also finds where an earlier run stopped.
+func (i *importer) checkDirectory() error {
+	i.note = &keydir.Restoring{Backup: i.backup.Manifest.ID, Mark: cmp.Or(i.want.Mark, "it is being restored")}
+	if i.dir == nil {
+		return nil
+	}
+	newer, err := i.compareAccounts()
+	if err != nil {
+		return err
+	}
+	if err := i.checkSentinel(); err != nil {
+		return err
+	}
+	earlier, err := i.dir.Restoring(i.name)
+	if err != nil {
+		return err
+	}
+	if earlier != nil {
+		return i.resume(earlier)
+	}
+	rec, err := Recorded(i.req.Dir, i.name)
+	if err == nil && !i.want.Away {
+		err = rec.Here()
+	}
+	if err == nil && rec.Contract != "" {
+		i.note.Before, i.note.Keep = &rec.SpaceInfo, !newer
+	}
+	return err
+}
+
+// resume continues an unfinished restore. With a different backup it starts over, unless clients may have been admitted.
+func (i *importer) resume(earlier *keydir.Restoring) error {
+	other := earlier.Backup != i.note.Backup
+	switch {
+	case earlier.Mark != i.note.Mark:
+		return Record{keydir.SpaceInfo{Away: earlier.Mark}, i.req.Dir, i.name}.Here()
+	case other && earlier.Stage == keydir.RestoreOpening:
+		return exit.Refused(fmt.Errorf("space %s was restored from backup %s, and may be in use", i.name, earlier.Backup),
+			"run it again with that backup, to open the rest of its accounts")
+	case other:
+		earlier.Backup, earlier.Done, earlier.Stage = i.note.Backup, nil, min(earlier.Stage, keydir.RestoreStreams)
+	}
+	i.note, i.again = earlier, earlier.Stage >= keydir.RestoreStreams
+	return nil
+}
+
+// compareAccounts reports whether the backup has a newer version of any account than the directory.
+func (i *importer) compareAccounts() (newer bool, err error) {
+	all, err := i.dir.Accounts()
+	if err != nil {
+		return false, err
+	}
+	claims := i.claims()
+	for id, c := range claims {
+		at := slices.IndexFunc(all, func(a *keydir.Account) bool { return a.Public == c.Subject || a.Space == i.name && a.Account == id })
+		switch {
+		case c.Subject == i.dir.SystemAccount():
+			return false, exit.Refused(fmt.Errorf("account %s has the key of the system account", c.Name), "")
+		case at < 0:
+			newer = true
+		case all[at].Public != c.Subject:
+			return false, exit.Refused(fmt.Errorf("%s has another space %s: its account is %s, that of the backup %s", show.Path(i.req.Dir), i.name,
+				all[at].Public, c.Subject), "name another directory with --dir")
+		case all[at].Space != i.name || all[at].Account != id:
+			return false, exit.Refused(fmt.Errorf("account %s is in %s as %s", c.Subject, show.Path(i.req.Dir), all[at].Name),
+				"name another directory with --dir")
+		case c.IssuedAt > all[at].Claims.IssuedAt:
+			newer = true
+		}
+	}
+	return newer, nil
+}
+
+// checkSentinel refuses a second callout for logins without a JWT, because a server has only one default_sentinel.
+func (i *importer) checkSentinel() error {
+	if callout, _ := keydir.ParseCallout("", i.Bundle.Files[keydir.CalloutFile]); callout.Sentinel == "" {
+		return nil
+	}
+	_, other, err := i.dir.DefaultSentinel()
+	if err == nil && other != "" && other != i.name {
+		return exit.Refused(fmt.Errorf("the callouts of the spaces %s and %s both take the logins without a JWT", other, i.name),
+			"a broker has one default_sentinel: name another directory with --dir")
+	}
+	if other == "" {
+		fmt.Fprintf(i.env.Notes, "cotalctl: note: the callout of space %s needs default_sentinel: afterwards, restart the servers on what "+
+			"cotalctl broker config prints\n", i.name)
+	}
+	return err
+}
+
+// checkAccounts refuses accounts that are in use on the servers.
+func (i *importer) checkAccounts() error {
+	if i.dir == nil || i.again {
+		return nil
+	}
+	known := false
+	for _, c := range i.claims() {
+		held, err := i.heldByServers(c.Subject)
+		if err != nil {
+			return err
+		}
+		if i.note.Before == nil && slices.ContainsFunc(held, func(token string) bool { return token != "" && !keydir.IsShut(token) }) {
+			return exit.Refused(fmt.Errorf("account %s (%s) is on the servers but not in %s", c.Name, c.Subject, show.Path(i.req.Dir)),
+				"name the directory that has it with --dir")
+		}
+		known = known || slices.ContainsFunc(held, func(token string) bool { return token != "" })
+	}
+	if !known || i.note.Before == nil {
+		return nil
+	}
+	err := i.checkEmpty()
+	if errors.Is(err, errHoldsMessages) && i.restoredBefore() {
+		return exit.Refused(fmt.Errorf("space %s %w: a restore would replace its messages", i.name, ErrRestored),
+			"to go back to the backup once more, restore into another directory")
+	}
+	return err
+}
+
+// ErrRestored is returned for a backup that has already been restored here.
+var ErrRestored = errors.New("was restored from this backup before")
+
+// restoredBefore reports whether this backup was restored here and the servers still have its messages. The store may have been lost since.
+func (i *importer) restoredBefore() bool {
+	if id, err := i.dir.RestoredFrom(i.name); err != nil || id != i.note.Backup {
+		return false
+	}
+	return i.eachAccount(snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
+		for _, want := range i.Streams[a.Name] {
+			if want.Settings().Storage == "memory" {
+				continue
+			}
+			if got, err := c.Info(i.env.Context, want.Name); err != nil || got.State.LastSeq < want.State.LastSeq {
+				return cmp.Or(err, errHoldsMessages)
+			}
+		}
+		return nil
+	}) == nil
+}
+
+var errHoldsMessages = errors.New("a restore would replace them")
+
+func (i *importer) checkEmpty() error {
+	return i.eachAccount(snapshot.Reading(), nil, func(_ *keydir.Account, c *snapshot.Client) error {
+		names, err := c.Names(i.env.Context)
+		for _, name := range names {
+			stream, err := c.Info(i.env.Context, name)
+			if err != nil {
+				return err
+			}
+			if n := stream.State.Messages; n > 0 {
+				return exit.Refused(fmt.Errorf("stream %s holds %d messages: %w", name, n, errHoldsMessages),
+					"restore into a broker whose store does not have the space, and do not provision it first")
+			}
+		}
+		return err
+	})
+}
+
+// checkServers fails if the servers cannot read the snapshots, are too few, or lack room.
+func (i *importer) checkServers() error {
+	if i.dir == nil || i.note.Stage >= keydir.RestoreProven {
+		return nil
+	}
+	var found *doctor.Snapshot
+	err := i.asDoctor(func(nc *nats.Conn) (err error) {
+		found, err = doctor.Gather(i.env.Context, nc, doctor.Options{Timeout: i.req.Timeout, Now: i.env.Now, Servers: max(1, len(i.servers))})
+		return err
+	})
+	if err != nil {
+		return connect.Explained("ask the servers for their room", err)
+	}
+	streams := slices.Concat(slices.Collect(maps.Values(i.Streams))...)
+	slices.SortFunc(streams, func(a, b snapshot.Stream) int {
+		return cmp.Or(cmp.Compare(need(b), need(a)), cmp.Compare(a.Name, b.Name))
+	})
+	free := map[string][]int64{} // free bytes of each server, by storage type
+	for _, answer := range found.Varz.Answers {
+		for _, stream := range streams {
+			if err := stream.ReadBy(answer.Server.Version); err != nil {
+				return exit.Refused(err, "upgrade the servers")
+			}
+		}
+		if answer.Data != nil && answer.Data.JetStream != nil {
+			js := answer.Data.JetStream
+			free["file"] = append(free["file"], room(js.MaxStore, js.Store, js.ReservedStore))
+			free["memory"] = append(free["memory"], room(js.MaxMemory, js.Memory, js.ReservedMemory))
+		}
+	}
+	if i.again { // some streams already use their room; the server rejects one that does not fit
+		return nil
+	}
+	return place(streams, free, i.note.Before == nil)
+}
+
+func need(s snapshot.Stream) int64 {
+	return max(int64(min(s.State.Bytes, math.MaxInt64)), s.Settings().MaxBytes)
+}
+
+func room(most int64, used, reserved uint64) int64 {
+	if most < 0 {
+		return math.MaxInt64
+	}
+	return most - int64(min(max(used, reserved), math.MaxInt64))
+}
+
+// place checks that the streams fit, assigning each replica to the server with the most room.
+func place(streams []snapshot.Stream, free map[string][]int64, reserve bool) error {
+	for _, stream := range streams {
+		set, bytes := stream.Settings(), need(stream)
+		if !reserve { // the space's empty streams may already reserve max_bytes
+			bytes = int64(stream.State.Bytes)
+		}
+		servers := free[set.Storage]
+		if set.Replicas > len(servers) {
+			return exit.Refused(fmt.Errorf("stream %s has %d replicas, and the broker %d servers with JetStream", stream.Name, set.Replicas, len(servers)),
+				"name another number with --replicas")
+		}
+		slices.SortFunc(servers, func(a, b int64) int { return cmp.Compare(b, a) })
+		for n := range servers[:set.Replicas] {
+			if servers[n] < bytes {
+				return exit.Refused(fmt.Errorf("the servers have no room for stream %s: %s storage, got %d bytes beside the larger streams, want %d",
+					stream.Name, set.Storage, max(0, servers[n]), bytes), "raise max_"+set.Storage+"_store, or free some")
+			}
+			servers[n] -= bytes
+		}
+	}
+	return nil
+}
+
+func (i *importer) plan() *provision.Plan {
+	var actions []provision.Action
+	for _, a := range i.backup.Manifest.Accounts {
+		action := provision.Action{Kind: provision.KindAccount, Name: a.Name, Action: provision.Create}
+		if i.note.Before != nil {
+			action.Action = provision.Update
+		}
+		actions = append(actions, action)
+	}
+	for _, account := range sorted.Keys(i.Streams) {
+		for n, stream := range i.Streams[account] {
+			actions = append(actions, streamAction(account, stream))
+			if slices.Contains(i.note.Done, streamPart(account, n)) {
+				actions[len(actions)-1].Action = provision.None
+			}
+		}
+	}
+	return newPlan(i.name, actions...)
+}
+
+func streamAction(account string, s snapshot.Stream) provision.Action {
+	a := provision.Action{Kind: provision.KindStream, Name: s.Name, Account: account, Action: provision.Create,
+		Diff: []string{fmt.Sprintf("messages: %d, durables: %d", s.State.Messages, len(s.Durables))}}
+	if s.Bare {
+		a.Diff[0] = fmt.Sprintf("messages: none (they were in memory), durables: %d", len(s.Durables))
+	}
+	if bucket, is := strings.CutPrefix(s.Name, "KV_"); is {
+		a.Kind, a.Name = provision.KindKV, bucket
+	}
+	return a
+}

@@ -1,0 +1,121 @@
+package space
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// revokeTarget is the resolved argument of Revoke.
+type revokeTarget struct {
+	users []string        // public keys, or "*"
+	file  string          // the credential file, if the argument is one
+	given []keydir.Issued // the credentials in file
+}
+
+// findTargets resolves each revocation, and returns the users and credentials of those that resolved.
+func (s *Space) findTargets(all []*Revocation, accounts []string, records []keydir.Issued, roster *keydir.Roster, stop bool) (t revokeTarget) {
+	s.read = &memo[string, *keydir.Account]{}
+	defer func() { s.read = nil }()
+	named := slices.DeleteFunc(slices.Clone(records), func(i keydir.Issued) bool { return i.Name == "" && i.Alias == "" })
+	failed := false
+	for _, r := range all {
+		if r.Err = ErrStopped; failed && stop {
+			continue
+		}
+		if r.target, r.Err = s.findTarget(r.User, accounts, recordsNamed(r.User, named, roster)); r.Err != nil {
+			failed = true
+			continue
+		}
+		t.users, t.given = append(t.users, r.target.users...), append(t.given, r.target.given...)
+	}
+	t.users = slices.Compact(slices.Sorted(slices.Values(t.users)))
+	return t
+}
+
+// findTarget resolves the argument of Revoke. A file wins over a user of the same name.
+func (s *Space) findTarget(arg string, accounts []string, named []keydir.Issued) (revokeTarget, error) {
+	if arg == jwt.All || nkeys.IsValidPublicUserKey(arg) {
+		return revokeTarget{users: []string{arg}}, nil
+	}
+	hint := "cotalctl mint prints the key, and for a policy the name, of the user that it mints"
+	if s.info.Plane {
+		hint = "to remove a principal for good: cotalctl principal retire NAME; to replace its credentials: cotalctl principal takeover NAME"
+	}
+	unknown := exit.Usage(fmt.Errorf("user, got %q, want a public user key, a .creds or .jwt file, \"*\", or a public signing key, "+
+		"or the name of a policy's user", arg), hint)
+	if strings.ContainsAny(arg, "./") {
+		creds, err := credential.Credentials(arg)
+		if err == nil {
+			t := revokeTarget{nil, arg, creds}
+			for _, cred := range creds {
+				t.users, err = append(t.users, cred.User), cmp.Or(err, s.ownsCredential(cred, accounts))
+			}
+			return t, err
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return revokeTarget{}, err
+		}
+		unknown = exit.Failed(err, "no unexpired credential on record has that name either; "+hint)
+	}
+	var t revokeTarget
+	for _, i := range named {
+		if err := s.ownsCredential(i, accounts); err != nil && i.Account != s.dir.SystemAccount() {
+			return t, err
+		}
+		t.users = append(t.users, i.User)
+	}
+	if t.users == nil {
+		return t, unknown
+	}
+	t.users = slices.Compact(slices.Sorted(slices.Values(t.users)))
+	return t, nil
+}
+
+// recordsNamed finds the credentials of a policy's user, whether apply or mint issued them. A listed user's expired credentials count too,
+// because apply would renew them. A key that now belongs to another listed user does not count.
+func recordsNamed(name string, records []keydir.Issued, roster *keydir.Roster) []keydir.Issued {
+	all, alias := append(roster.Records(), records...), name
+	for _, i := range all {
+		if i.Name == name {
+			alias = cmp.Or(i.Alias, alias)
+		}
+	}
+	return slices.DeleteFunc(all, func(i keydir.Issued) bool {
+		return name == "" || i.Name != name && i.Name != alias && i.Alias != name || cmp.Or(roster.NameOf(i.User), i.Name) != i.Name
+	})
+}
+
+// ownsCredential fails unless a credential belongs to one of the named accounts or to the space's system keys.
+func (s *Space) ownsCredential(cred keydir.Issued, names []string) error {
+	for _, name := range names {
+		acc, err := s.account(name)
+		if err != nil {
+			return err
+		}
+		if acc.Public == cred.Account {
+			return nil
+		}
+	}
+	if s.signedBySystemKey(cred) {
+		return nil
+	}
+	if len(names) < len(s.topology.Accounts) && s.ownsCredential(cred, s.topology.Accounts) == nil {
+		return exit.Refused(fmt.Errorf("user %s is not of account %s", cred.User, names[0]), "leave --account out")
+	}
+	if cred.Account == s.dir.SystemAccount() {
+		return exit.Refused(fmt.Errorf("user %s is of the system account, not of space %s", cred.User, s.name),
+			"cotalctl rotate system makes every system credential anew")
+	}
+	return exit.Refused(fmt.Errorf("user %s is of account %s, which does not belong to space %s", cred.User, cred.Account, s.name),
+		"name its space with --space, or its directory with --dir")
+}

@@ -1,0 +1,265 @@
+package space
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// keyRotation is the state of one account's signing key rotation.
+type keyRotation struct {
+	name     string // the account's name in the topology
+	account  *keydir.Account
+	rotation *keydir.Rotation // nil if no rotation has begun
+	seed     bool             // the new key's seed is stored
+	overlap  bool             // the account has both keys
+	dropped  bool             // the account has only the new key
+}
+
+func (s *Space) keyRotation(name string) (*keyRotation, error) {
+	k := &keyRotation{name: name}
+	id := keydir.AccountID(s.topology.Accounts, name)
+	var err error
+	if k.account, err = s.dir.Account(s.name, id); err != nil {
+		return nil, err
+	}
+	if k.rotation, err = s.dir.Rotation(s.name, id); err != nil || k.rotation == nil {
+		return k, err
+	}
+	signers := k.account.Claims.SigningKeys
+	k.overlap = signers.Contains(k.rotation.Old) && signers.Contains(k.rotation.New)
+	k.dropped = !signers.Contains(k.rotation.Old) && signers.Contains(k.rotation.New)
+	k.seed, err = s.dir.HasSeed(k.rotation.New)
+	return k, err
+}
+
+func (s *Space) keyAction(k *keyRotation) provision.Action {
+	return provision.Action{Kind: provision.KindKey, Name: s.accountLabel(k.name) + " signing key", Account: k.name, Action: provision.None}
+}
+
+// edits sets s.edit to the rotations in progress and inspects the accounts again.
+func (s *Space) edits(keys []*keyRotation, dropOld bool) error {
+	s.edit = accountEdit{rotations: map[string]*keydir.Rotation{}, dropOld: dropOld}
+	for _, k := range keys {
+		if k.rotation != nil && k.seed && (!dropOld || k.overlap || k.dropped) {
+			s.edit.rotations[k.name] = k.rotation
+		}
+	}
+	return s.inspectAccounts()
+}
+
+// rotations returns the rotation state of an account, or of all accounts for "".
+func (s *Space) rotations(account string) ([]*keyRotation, error) {
+	if s.unproven != nil {
+		return nil, s.unproven
+	}
+	names, err := s.chosen(account)
+	if err != nil {
+		return nil, err
+	}
+	keys := make([]*keyRotation, len(names))
+	for i, name := range names {
+		if keys[i], err = s.keyRotation(name); err != nil {
+			return nil, err
+		}
+	}
+	return keys, nil
+}
+
+// AddKey plans to add a new signing key next to the old one, in one account or in all for "".
+func (s *Space) AddKey(account string) (*Change, error) {
+	keys, err := s.rotations(account)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.edits(keys, false); err != nil {
+		return nil, err
+	}
+	actions := s.accountUpdates()
+	var head []provision.Action
+	for _, k := range keys {
+		act := s.addition(k)
+		if act.Action == provision.Create && (k.rotation == nil || !k.seed) { // the key is not generated yet
+			for i := range actions {
+				if actions[i].Account == k.name && actions[i].Action != provision.Refuse {
+					actions[i].Action, actions[i].Diff = provision.Update, append(actions[i].Diff, "signing_keys: a new one beside "+k.account.Signing)
+				}
+			}
+		}
+		head = append(head, act)
+	}
+	return s.newChange(newPlan(s.name, append(head, actions...)...), func() error { return s.applyNew(keys) }), nil
+}
+
+// addition returns the plan action for adding a key.
+func (s *Space) addition(k *keyRotation) provision.Action {
+	act := s.keyAction(k)
+	switch {
+	case k.dropped:
+		act.Diff = []string{fmt.Sprintf("the removal of %s has begun: finish it with --remove-old", k.rotation.Old)}
+	case k.overlap && !k.seed:
+		act.Action = provision.Refuse
+		act.Reason = fmt.Sprintf("the seed of the new key %s is gone: restore it from a backup of %s", k.rotation.New, show.Path(s.dir.Path()))
+	case k.overlap:
+		act.Diff = []string{fmt.Sprintf("%s stands beside %s: mint every credential anew, then run it with --remove-old", k.rotation.New, k.rotation.Old)}
+	case k.rotation == nil && k.account.PlainSigners() != 1:
+		act.Action = provision.Refuse
+		act.Reason = fmt.Sprintf("the account has %d signing keys and no note says which of them is the older: remove the others by hand",
+			k.account.PlainSigners())
+	default:
+		act.Action, act.Diff = provision.Create, []string{"signs from now on; " + k.account.Signing + " stays trusted"}
+	}
+	return act
+}
+
+func (s *Space) applyNew(keys []*keyRotation) error {
+	for _, k := range keys {
+		if k.dropped {
+			continue
+		}
+		r, err := s.dir.BeginRotation(s.accountSpec(k.name))
+		if err != nil {
+			return err
+		}
+		k.rotation, k.seed = r, true
+	}
+	if err := s.edits(keys, false); err != nil {
+		return err
+	}
+	if err := s.syncAccounts(); err != nil {
+		return err
+	}
+	for _, k := range keys {
+		if err := s.checkAdmits(k, k.rotation.New); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// RemoveOldKey plans to remove the old signing key of one account, or of all for "". Unless abandon is set, it refuses to leave a holder
+// without a credential.
+func (s *Space) RemoveOldKey(account string, abandon bool) (*Change, error) {
+	keys, err := s.rotations(account)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.edits(keys, true); err != nil {
+		return nil, err
+	}
+	var head []provision.Action
+	for _, k := range keys {
+		act, err := s.removal(k, abandon)
+		if err != nil {
+			return nil, err
+		}
+		head = append(head, act)
+	}
+	return s.newChange(newPlan(s.name, append(head, s.accountUpdates()...)...), func() error { return s.applyRemoval(keys) }), nil
+}
+
+// removal returns the plan action for removing an old key.
+func (s *Space) removal(k *keyRotation, abandon bool) (provision.Action, error) {
+	act := s.keyAction(k)
+	switch {
+	case k.rotation == nil:
+		act.Diff = []string{"no rotation is under way"}
+		return act, nil
+	case !k.seed:
+		act.Action = provision.Refuse
+		act.Reason = fmt.Sprintf("the seed of the new key %s is gone, so no key would be left to sign with: restore it from a backup of %s",
+			k.rotation.New, show.Path(s.dir.Path()))
+		return act, nil
+	case !k.overlap && !k.dropped:
+		act.Action, act.Reason = provision.Refuse, "the account does not name the new key yet: run it without --remove-old first"
+		return act, nil
+	}
+	act.Action, act.Diff = provision.Delete, []string{fmt.Sprintf("%s → %s", k.rotation.Old, k.rotation.New)}
+	if k.dropped {
+		return act, nil // an earlier run checked the holders before it dropped the key
+	}
+	return act, s.addEndedCredentials(k, &act, abandon)
+}
+
+// addEndedCredentials lists the credentials that end with the old key, and refuses the action if a holder has no other.
+func (s *Space) addEndedCredentials(k *keyRotation, act *provision.Action, abandon bool) error {
+	records, err := s.issued(k.account, !abandon)
+	if err != nil {
+		return err
+	}
+	complete, err := s.dir.IssuedComplete(s.name)
+	if err != nil {
+		return err
+	}
+	h := holders(records, k.account.Claims.Revocations, k.rotation)
+	for _, i := range h.replaced {
+		act.Diff = append(act.Diff, "ends: "+describeCredential(i)+" who has one of the new key")
+	}
+	for _, i := range h.left {
+		act.Diff = append(act.Diff, "ends: "+describeCredential(i)+" who has no other")
+	}
+	switch {
+	case abandon:
+	case len(h.left) > 0:
+		act.Action = provision.Refuse
+		act.Reason = fmt.Sprintf("%s is of the old key and the only way in of its holder (%d such): mint it anew, revoke it, "+
+			"wait until it expires, or give it up with --abandon", describeCredential(h.left[0]), len(h.left))
+	case h.fresh == 0 && !complete:
+		act.Action = provision.Refuse
+		act.Reason = "no credential is known to be minted with the new key, and older ones may not be on record: " +
+			"mint what is needed anew, or run it with --abandon"
+	}
+	return nil
+}
+
+func describeCredential(i keydir.Issued) string {
+	tags := tagsWithout(i, "profile:", "space:", "principal:") // the line already shows these
+	until := "without an end,"
+	if i.Expires != credential.Never {
+		until = "until " + time.Unix(i.Expires, 0).UTC().Format(time.RFC3339) + ","
+	}
+	return strings.Join(append(append([]string{i.Profile}, tags...), "of user", i.User+",", until), " ")
+}
+
+func (s *Space) applyRemoval(keys []*keyRotation) error {
+	keys = slices.DeleteFunc(keys, func(k *keyRotation) bool { return k.rotation == nil })
+	var old []*keyProbe
+	defer func() {
+		for _, p := range old {
+			p.close()
+		}
+	}()
+	for _, k := range keys {
+		if k.overlap { // if a killed run dropped the old key, the servers may not know the new one yet
+			if err := s.checkAdmits(k, k.rotation.New); err != nil {
+				return err
+			}
+		}
+		p, err := s.probe(k, k.rotation.Old)
+		if err != nil {
+			return err
+		}
+		old = append(old, p)
+	}
+	if err := s.syncAccounts(); err != nil {
+		return err
+	}
+	for i, k := range keys {
+		if err := old[i].awaitDistrusted(); err != nil {
+			return err
+		}
+		if err := s.checkAdmits(k, k.rotation.New); err != nil {
+			return err
+		}
+		if err := s.dir.EndRotation(s.name, keydir.AccountID(s.topology.Accounts, k.name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,78 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// serverAccounts returns the JWTs that servers have for the accounts: those in resolver folders on this machine and, with --server, those
+// of the running servers. warning names the recorded servers that it could not read.
+func (s *Space) serverAccounts(accounts []*keydir.Account) (tokens []string, warning string, err error) {
+	keys := []string{s.dir.SystemAccount()}
+	for _, a := range accounts {
+		keys = append(keys, a.Public)
+	}
+	known, err := s.dir.Servers()
+	if err != nil {
+		return nil, "", err
+	}
+	tokens = s.dir.Resolved("", keys)
+	var read, unread []string
+	for _, server := range known {
+		if server.Store == "" { // that is the directory's own store, which is read above
+			continue
+		}
+		if found := s.dir.Resolved(server.Store, keys); len(found) > 0 {
+			tokens, read = append(tokens, found...), append(read, server.Address)
+		}
+	}
+	if s.req.Server != "" {
+		asked, err := s.askServers(keys)
+		return append(tokens, asked...), "", err
+	}
+	for _, server := range known {
+		if !slices.Contains(read, server.Address) && !slices.Contains(unread, server.Address) {
+			unread = append(unread, server.Address)
+		}
+	}
+	if len(unread) > 0 {
+		warning = fmt.Sprintf("revocations that only %s knows are dropped; to keep them, name it with --server while it runs",
+			strings.Join(unread, ", "))
+	}
+	return tokens, warning, nil
+}
+
+// askServers looks accounts up on every running server. The contract of any space names the system credentials for that.
+func (s *Space) askServers(keys []string) (tokens []string, err error) {
+	names, err := s.dir.Spaces()
+	if err != nil || len(names) == 0 {
+		return nil, err
+	}
+	rec, err := Recorded(s.req.Dir, names[0])
+	if err == nil {
+		s.contract, err = rec.contract()
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.dialer = &dialer{env: s.env, dir: s.dir, contract: s.contract, url: s.req.Server, opts: s.req.Options, timeout: s.req.Timeout}
+	if err := s.connectSystem(); err != nil {
+		return nil, err
+	}
+	defer s.system.Close()
+	if err := s.findServers(0); err != nil || s.unproven != nil {
+		return nil, cmp.Or(err, s.unproven)
+	}
+	for _, key := range keys {
+		held, err := s.heldByServers(key)
+		if err != nil {
+			return nil, err
+		}
+		tokens = append(tokens, held...)
+	}
+	return tokens, nil
+}

@@ -1,0 +1,195 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// RotateSystem replaces the signing key of the system account and every system credential.
+func (s *Space) RotateSystem() (*Change, error) {
+	if s.unproven != nil {
+		return nil, s.unproven
+	}
+	if err := s.requireRole(contract.RolePushClaims); err != nil {
+		return nil, err
+	}
+	old, err := s.dir.ListCreds("")
+	if err != nil {
+		return nil, err
+	}
+	next, err := s.nextSystemProfiles(old)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := s.systemPlan(old, next)
+	if err != nil {
+		return nil, err
+	}
+	return s.newChange(plan, func() error { return s.rotateSystem(s.env.mintSystem(next)) }), nil
+}
+
+// nextSystemProfiles returns the profiles that a rotation mints: all of this space's contract, and each old credential that only the
+// contract of another space declares. All spaces share creds/, and the other space's plane would stop without its credentials.
+func (s *Space) nextSystemProfiles(old []string) (map[string]credential.Order, error) {
+	next := systemProfiles(s.contract, s.topology, s.name)
+	missing := func(name string) bool { return next[name].Profile == nil }
+	spaces, err := s.dir.Spaces()
+	for _, other := range spaces {
+		if other == s.name || !slices.ContainsFunc(old, missing) {
+			continue
+		}
+		theirs, err := systemProfilesOf(s.req.Dir, other)
+		if err != nil { // a broken contract must not block the replacement of a leaked key
+			reason, _, _ := strings.Cut(err.Error(), "\n")
+			fmt.Fprintf(s.env.Notes, "cotalctl: warning: the system credentials of space %s are not renewed: %s\n", other, reason)
+		}
+		for name, p := range theirs {
+			if missing(name) && slices.Contains(old, name) {
+				next[name] = p
+			}
+		}
+	}
+	return next, err
+}
+
+func systemProfilesOf(dir, space string) (map[string]credential.Order, error) {
+	rec, err := Recorded(dir, space)
+	if err != nil || rec.Contract == "" {
+		return nil, err
+	}
+	c, t, err := Choice{}.Load(rec)
+	if err != nil {
+		return nil, err
+	}
+	return systemProfiles(c, t, space), nil
+}
+
+// systemPlan lists the changes of a rotation. old names the files now in creds/.
+func (s *Space) systemPlan(old []string, next map[string]credential.Order) (*provision.Plan, error) {
+	begun, err := s.dir.SystemNext()
+	if err != nil {
+		return nil, err
+	}
+	key := provision.Action{Kind: provision.KindKey, Name: "system signing key", Account: contract.SystemAccount, Action: provision.Create,
+		Diff: []string{strings.Join(s.dir.SystemSigners(), ", ") + " → a new one, whose seed is dropped"}}
+	if begun != "" {
+		key.Diff = append(key.Diff, "an interrupted rotation is resumed")
+	}
+	actions := []provision.Action{key, {Kind: provision.KindAccount, Name: "SYS", Account: contract.SystemAccount, Action: provision.Update,
+		Diff: []string{"signing_keys: the new key only; users of the old one are disconnected"}}}
+	for _, name := range old {
+		act := provision.Action{Kind: provision.KindCredential, Name: name, Account: contract.SystemAccount, Action: provision.Update}
+		if next[name].Profile == nil {
+			act.Action, act.Diff = provision.Delete, []string{"contract " + s.contract.Name + " has no such profile in the system account"}
+		}
+		actions = append(actions, act)
+	}
+	for _, name := range sorted.Keys(next) {
+		if !slices.Contains(old, name) {
+			actions = append(actions, provision.Action{Kind: provision.KindCredential, Name: name, Account: contract.SystemAccount, Action: provision.Create})
+		}
+	}
+	for _, role := range sorted.Keys(keydir.ScopesByRole(s.dir.SystemClaims(), "")) {
+		actions = append(actions, systemKeyAction(role, provision.Delete, "its users are disconnected: apply the policy and mint them again"))
+	}
+	return newPlan("", actions...), nil
+}
+
+// rotateSystem keeps a working push credential in the directory at all times. The servers trust both keys before the files are replaced,
+// and the new push credential is tested before the old key is removed.
+func (s *Space) rotateSystem(mintAll systemMinter) error {
+	if err := s.dir.StageSystem(keydir.Options{Now: s.env.Now(), Rand: s.env.Rand, MintSystem: mintAll}); err != nil {
+		return err
+	}
+	if err := s.pushSystem(); err != nil {
+		return err
+	}
+	old, closed, err := s.oldPusher()
+	if err != nil {
+		return err
+	}
+	if err := s.newPusher(); err != nil {
+		return err
+	}
+	if err := s.dir.AdoptSystem(); err != nil {
+		return err
+	}
+	if err := s.dir.DropSystem(s.env.Now()); err != nil {
+		return err
+	}
+	if err := s.pushSystem(); err != nil {
+		return err
+	}
+	if old != nil {
+		defer old.Close()
+		if err := s.awaitClosed("a server still serves a system user of the old key", closed); err != nil {
+			return err
+		}
+	}
+	return s.dir.EndSystem()
+}
+
+// oldPusher returns the connection of the old push credential, and a channel that closes with it. That shows when the old key is no longer
+// trusted. It returns nil if there is no connection, or if a killed run already replaced the credential.
+func (s *Space) oldPusher() (*nats.Conn, chan struct{}, error) {
+	if s.system == nil {
+		return nil, nil, nil
+	}
+	path, err := SystemCreds(s.dir, s.contract, contract.RolePushClaims)
+	if err != nil {
+		return nil, nil, err
+	}
+	used, err := credential.Credential(cmp.Or(s.req.Creds, path))
+	if err != nil {
+		return nil, nil, err
+	}
+	next, err := s.dir.SystemNext()
+	if err != nil || used.Issuer == next {
+		return nil, nil, err
+	}
+	old, closed := s.system, make(chan struct{})
+	old.SetClosedHandler(func(*nats.Conn) { close(closed) })
+	return old, closed, nil
+}
+
+// newPusher tests the new push credential on every named server, and then switches s.system to it.
+func (s *Space) newPusher() error {
+	path, err := s.dir.StagedCreds(s.contract.Roles[contract.RolePushClaims])
+	if err != nil {
+		return err
+	}
+	for _, url := range strings.Split(s.dialer.url, ",") {
+		d := *s.dialer
+		d.url = url
+		nc, err := d.systemFile(path)
+		if err != nil {
+			return err
+		}
+		nc.Close()
+	}
+	if s.system != nil {
+		s.system, err = s.dialer.systemFile(path)
+	}
+	return err
+}
+
+func (s *Space) pushSystem() error {
+	if err := s.writeConfig(); err != nil {
+		return err
+	}
+	token, err := s.dir.SystemJWT()
+	if err != nil {
+		return err
+	}
+	return s.pushEverywhere("SYS", s.dir.SystemAccount(), token)
+}

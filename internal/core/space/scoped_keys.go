@@ -1,0 +1,263 @@
+package space
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// ScopedRequest asks for a scoped signing key.
+type ScopedRequest struct {
+	Name    string
+	Profile string // "" means the profile called Name
+	Account string // "" means the profile's own account
+	Params         // fixed in the template for all of the key's users
+}
+
+// ProvisionScoped plans to create a scoped key, or to update its template from the contract and the parameters.
+func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
+	if err := s.checkStreamsAreLocal(); err != nil {
+		return nil, err
+	}
+	profile, err := FindProfile(s.contract, cmp.Or(r.Profile, r.Name))
+	if err != nil {
+		return nil, err
+	}
+	known := slices.ContainsFunc(s.info.Scoped, func(k keydir.ScopedKey) bool { return k.Name == r.Name && k.Profile == profile.Name })
+	if s.info.Plane && Ledgered(profile) && !known {
+		return nil, onlyByPlane(s.name, profile)
+	}
+	account, err := AccountOf(s.contract, s.topology, profile, r.Account)
+	if err != nil {
+		return nil, err
+	}
+	if err := credential.Unscopable(profile, account); err != nil {
+		return nil, err
+	}
+	in, err := r.Input(profile, s.name)
+	if err != nil {
+		return nil, err
+	}
+	next := keydir.ScopedKey{Name: r.Name, Profile: profile.Name, Account: account, Params: map[string]any{}}
+	for name, v := range in.Values {
+		if next.Params[name] = v; v == (problem.Null{}) {
+			next.Params[name] = nil
+		}
+	}
+	delete(next.Params, compile.SpaceParam)
+	if _, err := s.template(next, in.Pos); err != nil {
+		return nil, NoTemplate(err)
+	}
+	return s.provisionScoped(next)
+}
+
+func (s *Space) provisionScoped(next keydir.ScopedKey) (*Change, error) {
+	old, had := s.info.ScopedKey(next.Name)
+	if had && (old.Profile != next.Profile || old.Account != next.Account) {
+		return nil, exit.Refused(fmt.Errorf("scoped key %s, got profile %s in account %s, want %s in %s as provisioned", next.Name, next.Profile, next.Account,
+			old.Profile, old.Account),
+			"name another key, or remove this one: cotalctl deprovision scoped "+next.Name)
+	}
+	keep := func() error { return nil }
+	made := provision.None
+	if usable, err := s.usable(old); err != nil {
+		return nil, err
+	} else if usable {
+		next.Key = old.Key
+	} else {
+		key, public, err := keydir.NewSigningKey(s.env.Rand)
+		if err != nil {
+			return nil, err
+		}
+		s.drawn = key
+		if had {
+			s.dropped = []string{old.Key} // the old key's seed was lost, or a killed run never stored it
+		}
+		next.Key, made = public, provision.Create
+		keep = func() error { return s.dir.KeepSigningKey(key) }
+	}
+	s.info = s.info.WithScoped(next.Name, &next)
+	return s.editScoped(next, made, keep)
+}
+
+// usable reports whether a scoped key's seed is stored.
+func (s *Space) usable(k keydir.ScopedKey) (bool, error) {
+	if k.Key == "" {
+		return false, nil
+	}
+	return s.dir.HasSeed(k.Key)
+}
+
+// editScoped plans to bring the key's account in line with s.info. made is the action on the key, and seed stores or deletes its seed.
+func (s *Space) editScoped(k keydir.ScopedKey, made string, seed func() error) (*Change, error) {
+	acc := accountState{name: k.Account, spec: s.accountSpec(k.Account)}
+	had, err := s.dir.Account(s.name, acc.spec.Account)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.inspect(&acc); err != nil {
+		return nil, err
+	}
+	s.accounts = []accountState{acc}
+	actions := s.accountActions(&acc)[:1]
+	key := provision.Action{Kind: provision.KindKey, Name: actions[0].Name + " scoped " + k.Name, Account: k.Account, Action: made}
+	if made != provision.Delete {
+		scope, err := s.scopeOf(k)
+		if err != nil {
+			return nil, err
+		}
+		key.Diff = scopeDiff(had.Claims, scope)
+	}
+	if made == provision.None && len(key.Diff) > 0 {
+		key.Action = provision.Update
+	}
+	actions[0].Diff = slices.DeleteFunc(actions[0].Diff, func(line string) bool { return strings.HasPrefix(line, "signing_keys.") })
+	if acc.change != keydir.None {
+		actions[0].Diff = append(actions[0].Diff, "signing keys: "+key.Action+" scoped "+k.Name)
+	}
+	tell := func() error { return s.tellAccount(&acc) }
+	steps := []func() error{s.writeRecord, seed, tell}
+	if made == provision.Delete { // the record goes last, so a killed removal can be repeated
+		steps = []func() error{tell, seed, s.writeRecord}
+	}
+	plan := newPlan(s.name, append(actions, key)...)
+	return s.newChange(plan, func() error {
+		if err := s.begin(plan); err != nil {
+			return err
+		}
+		return target.InTurn(steps...)
+	}), nil
+}
+
+// tellAccount writes the account's JWT, and pushes it unless the broker already has it.
+func (s *Space) tellAccount(acc *accountState) error {
+	change, err := s.ensureAccount(acc.spec)
+	if err != nil {
+		return err
+	}
+	if change == keydir.None && !acc.stale && !acc.fresh {
+		return nil
+	}
+	return s.push()
+}
+
+// DeprovisionScoped removes a scoped key, which disconnects its users.
+func (s *Space) DeprovisionScoped(name string) (*Change, error) {
+	k, ok := s.info.ScopedKey(name)
+	if !ok {
+		return nil, noScoped(s.info, s.name, name)
+	}
+	if err := s.checkTrustReachesServers(); err != nil {
+		return nil, err
+	}
+	s.info, s.dropped, s.removing = s.info.WithScoped(name, nil), []string{k.Key}, true
+	return s.editScoped(k, provision.Delete, func() error { return s.dir.DropSigningKey(k.Key) })
+}
+
+func noScoped(info keydir.SpaceInfo, space, name string) error {
+	has := "none at all"
+	if len(info.Scoped) > 0 {
+		names := []string{}
+		for _, k := range info.Scoped {
+			names = append(names, k.Name)
+		}
+		has = "want one of " + strings.Join(names, ", ")
+	}
+	return exit.Usage(fmt.Errorf("scoped key is not in space %s, got %q, %s", space, name, has),
+		"make it: cotalctl provision scoped "+name+" --space "+space)
+}
+
+// NoTemplate turns err into a refusal if a row cannot be expressed as a template. Other errors are reported as bad input.
+func NoTemplate(err error) error {
+	var probs problem.Problems
+	if errors.As(err, &probs) && slices.ContainsFunc(probs, func(p *problem.Problem) bool { return p.Row != "" }) {
+		return exit.Refused(err, "")
+	}
+	return credential.BadInput(err)
+}
+
+func (s *Space) template(k keydir.ScopedKey, pos map[string]problem.Pos) (*compile.Template, error) {
+	profile, ok := s.contract.Profiles[k.Profile]
+	if !ok {
+		return nil, exit.Refused(fmt.Errorf("scoped key %s of space %s: profile %s is not declared by %s", k.Name, s.name, k.Profile, s.contract.Name),
+			"remove it: cotalctl deprovision scoped "+k.Name)
+	}
+	return compile.NewTemplate(s.contract, s.topology, profile, jwtplan.Fixed(k, s.name, pos), k.Account)
+}
+
+// scopes adds the record's scoped keys to the claims of their account.
+func (s *Space) scopes(account string, claims *jwt.AccountClaims) error {
+	claims.SigningKeys.Remove(s.dropped...)
+	if s.removing { // a removal must work even if another key's template no longer compiles
+		return nil
+	}
+	for _, k := range s.info.Scoped {
+		if k.Account != account {
+			continue
+		}
+		scope, err := s.scopeOf(k)
+		if err != nil {
+			return fmt.Errorf("scoped key %s: %w", k.Name, err)
+		}
+		claims.SigningKeys.AddScopedSigner(scope)
+	}
+	return nil
+}
+
+func (s *Space) scopeOf(k keydir.ScopedKey) (*jwt.UserScope, error) {
+	t, err := s.template(k, nil)
+	if err != nil {
+		return nil, err
+	}
+	role := k.Name
+	if s.contract.Policy {
+		role = s.name + "/" + k.Name
+	}
+	return jwtplan.Scope(s.contract, t, k, role), nil
+}
+
+// scopeDiff returns plan lines for the permissions that a template gains and loses, and says if its users will be disconnected.
+func scopeDiff(claims *jwt.AccountClaims, next *jwt.UserScope) []string {
+	var was jwt.Permissions
+	held := false
+	if scope, _ := claims.SigningKeys.GetScope(next.Key); scope != nil {
+		if us, ok := scope.(*jwt.UserScope); ok {
+			was, held = us.Template.Permissions, true
+		}
+	}
+	out := []string{}
+	is := next.Template.Permissions
+	for _, l := range []struct {
+		name     string
+		was, now jwt.StringList
+	}{{"pub.allow", was.Pub.Allow, is.Pub.Allow}, {"pub.deny", was.Pub.Deny, is.Pub.Deny},
+		{"sub.allow", was.Sub.Allow, is.Sub.Allow}, {"sub.deny", was.Sub.Deny, is.Sub.Deny}} {
+		for _, e := range l.now {
+			if !l.was.Contains(e) {
+				out = append(out, l.name+": + "+e)
+			}
+		}
+		for _, e := range l.was {
+			if !l.now.Contains(e) {
+				out = append(out, l.name+": - "+e)
+			}
+		}
+	}
+	if held && len(out) > 0 {
+		out = append(out, "users of the key: are disconnected")
+	}
+	return out
+}

@@ -1,0 +1,154 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// Place is where a command looks for a space.
+type Place struct {
+	Dir   string
+	Named bool   // the user gave --dir, so the directory must exist
+	Space string // "" means the only space
+}
+
+// Absence says how LoadFor treats a named space that does not exist.
+type Absence int
+
+// The values of Absence.
+const (
+	MustExist Absence = iota // a missing space is always an error
+	MayBeFree                // allowed if the directory has no spaces: the name is only used to compile
+)
+
+// LoadFor is Load for a space that may be provisioned in a directory, and also returns the space's name. An empty name selects the only
+// space. Several spaces must agree on contract and topology, and the returned name is then "". With --contract, any name is accepted.
+func (f Choice) LoadFor(p Place, absent Absence) (*contract.Contract, *contract.Topology, string, error) {
+	if err := p.check(); err != nil {
+		return nil, nil, "", err
+	}
+	dir, space := p.Dir, p.Space
+	switch {
+	case f.Contract != "":
+		return f.loadNamed(dir, space)
+	case space == "":
+		only, rec, err := f.onlySpace(dir)
+		if err != nil {
+			return nil, nil, "", err
+		}
+		c, t, err := f.Load(rec)
+		return c, t, only, err
+	}
+	names, err := SpacesIn(dir)
+	if err != nil {
+		return nil, nil, "", err
+	}
+	rec, err := Recorded(dir, space)
+	if err == nil && rec.Contract == "" && (absent == MustExist || len(names) > 0) {
+		err = noSpace(dir, space, names)
+	}
+	if err != nil {
+		return nil, nil, "", err
+	}
+	c, t, err := f.Load(rec)
+	return c, t, space, err
+}
+
+// loadNamed is LoadFor with --contract. An empty name selects the directory's only space, if that uses the same contract.
+func (f Choice) loadNamed(dir, space string) (*contract.Contract, *contract.Topology, string, error) {
+	c, err := LoadContract(f.Contract)
+	if err != nil {
+		return nil, nil, "", err
+	}
+	if space == "" {
+		if names, err := SpacesIn(dir); err != nil {
+			return nil, nil, "", err
+		} else if len(names) == 1 {
+			rec, err := Recorded(dir, names[0])
+			if err != nil {
+				return nil, nil, "", err
+			}
+			if rec.named() == c.Name {
+				space = names[0]
+			}
+		}
+	}
+	rec, err := Recorded(dir, space)
+	if err != nil {
+		return nil, nil, "", err
+	}
+	t, err := f.topology(c, rec)
+	return c, t, space, err
+}
+
+// check fails if the user named a path that is not a space directory.
+func (p Place) check() error {
+	if !p.Named {
+		return nil
+	}
+	d, err := OpenIfMade(p.Dir)
+	if err == nil && d == nil {
+		return NoDir(p.Dir, keydir.ErrNotMade)
+	}
+	return err
+}
+
+// onlySpace returns the name of the directory's space if there is exactly one, and the first record. It fails if the spaces differ in
+// contract or topology.
+func (f Choice) onlySpace(dir string) (only string, rec Record, err error) {
+	names, err := SpacesIn(dir)
+	if err != nil || len(names) == 0 {
+		return "", rec, err
+	}
+	for i, name := range names {
+		other, err := Recorded(dir, name)
+		differ := ""
+		switch {
+		case err != nil:
+			return "", rec, err
+		case other.Contract == "":
+			return "", rec, noSpace(dir, name, names)
+		case i == 0:
+			rec = other
+		case other.Contract != rec.Contract:
+			differ = "contracts"
+		case other.Topology != rec.Topology && f.Topology == "":
+			differ = "topologies"
+		}
+		if differ != "" {
+			return "", rec, exit.Usage(fmt.Errorf("--space is missing, got %d spaces of several %s in %s", len(names), differ, show.Path(dir)),
+				"name one of: "+strings.Join(names, ", ")+"; or --"+map[string]string{"contracts": "contract", "topologies": "topology"}[differ])
+		}
+	}
+	if len(names) == 1 {
+		only = names[0]
+	}
+	return only, rec, nil
+}
+
+// NoDir returns the usage error for a path that is not a space directory.
+func NoDir(dir string, err error) error {
+	return exit.Usage(fmt.Errorf("%s: %w", show.Path(dir), err),
+		"make it with cotalctl provision space NAME --dir "+show.Arg(dir)+"; for a policy, with cotalctl apply FILE --dir "+show.Arg(dir))
+}
+
+// noSpace returns the usage error for a space that the directory does not have.
+func noSpace(dir, space string, names []string) error {
+	remedy := "make it with cotalctl provision space " + space + " --dir " + show.Arg(dir)
+	switch {
+	case slices.Contains(names, space): // no record yet: provisioning was killed
+		return exit.Usage(fmt.Errorf("space has no record in %s, got %q: its provisioning did not end", show.Path(dir), space), remedy)
+	case len(names) == 0:
+		return exit.Usage(fmt.Errorf("space is not in %s, which has none, got %q", show.Path(dir), space), remedy+"; or name its directory with --dir")
+	}
+	return exit.Usage(fmt.Errorf("space is not in %s, got %q, want one of %s", show.Path(dir), space, strings.Join(names, ", ")),
+		cmp.Or(source.Suggest(space, names), remedy))
+}

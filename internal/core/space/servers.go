@@ -1,0 +1,248 @@
+package space
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+func serverIDs(servers []doctor.ReportServer) []string {
+	out := []string{}
+	for _, s := range servers {
+		out = append(out, s.ID)
+	}
+	return out
+}
+
+// told returns the names of the external servers that this run worked with.
+func (s *Space) told() []string {
+	if s.broker != nil {
+		return nil
+	}
+	names := map[string]bool{}
+	for _, server := range s.servers {
+		names[server.Name] = true
+	}
+	if len(names) == 0 { // without the doctor, only directly connected servers are known
+		for _, name := range s.dialer.reached {
+			names[name] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+// contacted is the keydir.Server.By of a server that was named with --server.
+const contacted = "--server"
+
+// recordServers stores the addresses given with --server, so that a later command notices when its change would not reach them. A broker
+// that runs on the directory itself needs no record.
+func (s *Space) recordServers() error {
+	if s.req.Server == "" || s.unlocked {
+		return nil
+	}
+	known, err := s.dir.Servers()
+	if err != nil {
+		return err
+	}
+	var fresh []keydir.Server
+	for _, url := range strings.Split(connect.Redacted(s.req.Server), ",") {
+		server := keydir.Server{Address: address(url), By: contacted}
+		if !slices.Contains(known, server) {
+			fresh = append(fresh, server)
+		}
+	}
+	if len(fresh) == 0 {
+		return nil
+	}
+	running, err := s.dir.RunningBroker(s.env.Context)
+	if running != nil && len(s.told()) < 2 && s.dialer.reached[running.ServerID] != "" {
+		return nil
+	}
+	if err != nil && !errors.Is(err, keydir.ErrLocked) {
+		return err
+	}
+	return s.dir.RecordServers(fresh...)
+}
+
+// address strips the scheme from a URL, to match the listen addresses that broker config records.
+func address(url string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(url, "nats://"), "tls://")
+}
+
+// greetTime is the timeout for reading a recorded server's INFO.
+const greetTime = time.Second
+
+// missedServers returns the recorded servers that are running but that this run does not reach.
+func (s *Space) missedServers() ([]string, error) {
+	known, err := s.dir.Servers()
+	if err != nil {
+		return nil, err
+	}
+	way, err := connect.Way(s.system)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(s.env.Context, greetTime)
+	defer cancel()
+	told := serverIDs(s.servers)
+	var out []string
+	var wait sync.WaitGroup
+	var lock sync.Mutex
+	for _, k := range known {
+		at := address(k.Address) // an earlier version kept tls://
+		host, _, err := net.SplitHostPort(at)
+		if err != nil || net.ParseIP(host).IsUnspecified() { // a wildcard address names no machine
+			continue
+		}
+		wait.Go(func() {
+			found, err := way.Ask(ctx, at)
+			lock.Lock()
+			defer lock.Unlock()
+			if err == nil && !slices.Contains(told, found.ID) {
+				out = append(out, k.Address)
+			}
+		})
+	}
+	wait.Wait()
+	slices.Sort(out)
+	return out, nil
+}
+
+func (s *Space) errMissedServers(others []string) error {
+	return exit.Refused(fmt.Errorf("these running servers would not get the change: %s", strings.Join(others, ", ")),
+		"name them with --server in a run of their own; or take them out of "+show.Path(filepath.Join(s.req.Dir, "servers.json")))
+}
+
+// checkTrustReachesServers refuses a change of keys or revocations that would miss the directory's recorded servers.
+func (s *Space) checkTrustReachesServers() error {
+	if s.broker == nil {
+		if s.req.Offline {
+			return exit.Usage(fmt.Errorf("--offline, and a broker runs on %s: %s", show.Path(s.req.Dir), connect.Redacted(s.dialer.url)),
+				"leave it out: that broker is told")
+		}
+		return nil
+	}
+	return s.checkNoRemoteServers("")
+}
+
+// checkStreamsAreLocal refuses to use the directory's own stores if earlier commands used --server, because the streams are on those
+// servers.
+func (s *Space) checkStreamsAreLocal() error {
+	if s.broker == nil {
+		return nil
+	}
+	return s.checkNoRemoteServers(contacted)
+}
+
+// checkNoRemoteServers fails if the directory has recorded servers and the request is not offline. by selects servers by how they were
+// recorded, and "" selects all.
+func (s *Space) checkNoRemoteServers(by string) error {
+	known, err := s.dir.Servers()
+	if err != nil || s.req.Offline {
+		return err
+	}
+	var at []string
+	for _, k := range known {
+		if (by == "" || k.By == by) && !slices.Contains(at, k.Address) {
+			at = append(at, k.Address)
+		}
+	}
+	if len(at) == 0 {
+		return nil
+	}
+	err = fmt.Errorf("no server runs on %s, and these would not be told: %s", show.Path(s.req.Dir), strings.Join(at, ", "))
+	if s.req.Streams {
+		return exit.Refused(fmt.Errorf("no server runs on %s, and its streams are on %s", show.Path(s.req.Dir), strings.Join(at, ", ")),
+			"name them with --server URL[,URL…]")
+	}
+	if s.applying {
+		return exit.Refused(err, "name them with --server URL[,URL…], or change the directory alone with --offline")
+	}
+	if s.req.PlanOnly {
+		fmt.Fprintf(s.env.Notes, "cotalctl: note: %s\n", err)
+		return nil
+	}
+	if s.req.Restart {
+		return exit.Refused(err, "name them with --server URL[,URL…]; or change the directory alone with --offline, and then start every server "+
+			"anew on what cotalctl broker config prints")
+	}
+	return exit.Refused(err, "name them with --server URL[,URL…]; or change the directory alone with --offline, and tell them later: "+
+		"cotalctl provision space "+s.name+" --server URL")
+}
+
+// RecordConfig records that a configuration was printed for a server with the given listen address and store.
+func RecordConfig(env *Env, d *keydir.Dir, address, store string) error {
+	ctx, cancel := context.WithTimeout(env.Context, recordWait)
+	defer cancel()
+	unlock, err := d.Lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	return d.RecordServers(keydir.Server{Address: address, By: "broker config", Store: store})
+}
+
+// recordWait is how long RecordConfig waits for the directory's lock.
+const recordWait = 2 * time.Second
+
+// Unproven returns why some servers may have been missed, or nil if all are known to have answered.
+func (s *Space) Unproven() error { return s.unproven }
+
+// findServers finds the external servers that must accept a push. If the set cannot be proven complete it sets s.unproven, because a missed
+// server would keep trusting revoked keys. A count stated by the user is accepted as complete: servers that are down catch up from the
+// others.
+func (s *Space) findServers(stated int) error {
+	if s.broker != nil {
+		return nil
+	}
+	var snapshot *doctor.Snapshot
+	err := s.asDoctor(func(nc *nats.Conn) (err error) {
+		if snapshot, err = doctor.Gather(s.env.Context, nc, doctor.Options{Timeout: s.dialer.timeout, Now: s.env.Now, Servers: stated}); err != nil {
+			return connect.Explained("gather", err)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	report := doctor.Judge(snapshot, doctor.Floors{}, doctor.Expect{Servers: stated})
+	if err := clocksAgree(report); err != nil {
+		return err
+	}
+	s.servers = report.Servers
+	if len(s.servers) == 0 {
+		return exit.Failed(errors.New("no server answers the directory's "+s.contract.Roles[contract.RoleDoctor]+" credential"), "see what cotalctl doctor says")
+	}
+	if report.Complete || stated > 0 && stated == len(s.servers) {
+		others, err := s.missedServers()
+		if err == nil && len(others) > 0 {
+			s.unproven = s.errMissedServers(others)
+		}
+		return err
+	}
+	for _, c := range report.Checks {
+		if c.Status != doctor.Pass {
+			s.unproven = exit.Refused(fmt.Errorf("servers that must get the change, got %s, want %s", c.Got, c.Want),
+				cmp.Or(c.Hint, "see what cotalctl doctor says")+"; or state how many there are now with --servers N")
+			return nil
+		}
+	}
+	return exit.Failed(errors.New("cannot determine the broker's servers"), "see what cotalctl doctor says")
+}

@@ -1,0 +1,209 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
+)
+
+// A shut account accepts no connection, not even the tool's. The tool connects to a temporary account that imports these subjects (ADR
+// 102).
+var passage = keydir.Passage{Services: []string{snapshot.API, snapshot.Acks}, Out: snapshot.Delivery, In: snapshot.Chunks}
+
+const passagePrefix = "shut."
+
+// ownAccounts returns the space's accounts: exporters before importers, and the callout's account last.
+func (s *Space) ownAccounts() ([]*keydir.Account, error) {
+	ids, err := s.dir.AccountIDs(s.name)
+	if err != nil {
+		return nil, err
+	}
+	out := make([]*keydir.Account, len(ids))
+	for i, id := range ids {
+		if out[i], err = s.dir.Account(s.name, id); err != nil {
+			return nil, err
+		}
+	}
+	rank := func(a *keydir.Account) int { return len(a.Claims.Imports) + len(a.Claims.Authorization.AuthUsers)<<20 }
+	slices.SortStableFunc(out, func(a, b *keydir.Account) int { return cmp.Compare(rank(a), rank(b)) })
+	return out, nil
+}
+
+// takeOver merges in the changes that other programs made to an account on the servers. It returns the account and the servers' JWTs.
+func (s *Space) takeOver(a *keydir.Account) (*keydir.Account, []string, error) {
+	held, err := s.heldByServers(a.Public)
+	if err == nil && slices.ContainsFunc(held, func(token string) bool { return token != "" && token != a.JWT && !keydir.IsShut(token) }) {
+		a, _, err = s.dir.EnsureAccount(keydir.AccountSpec{Space: s.name, Account: a.Account, Now: s.env.Now(), Keep: true, Held: held})
+	}
+	return a, held, err
+}
+
+// Shut closes every connection of the space's accounts and admits no new ones, so clients keep retrying. It is idempotent. Open the space
+// with OpenTrust, and set the Away mark first.
+func (s *Space) Shut() error {
+	accounts, err := s.ownAccounts()
+	if err != nil {
+		return err
+	}
+	for _, a := range slices.Backward(accounts) { // the callout first: without its service, logins would fail as unauthorized
+		a, held, err := s.takeOver(a)
+		if err == nil {
+			err = s.shut(a.JWT, held, nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if s.broker != nil {
+		return nil
+	}
+	return s.asDoctor(func(nc *nats.Conn) error { return s.awaitEmpty(nc, accounts) })
+}
+
+func (s *Space) shut(accountJWT string, held []string, visitor nkeys.KeyPair) error {
+	c, err := jwt.DecodeAccountClaims(accountJWT)
+	if err != nil {
+		return err
+	}
+	token, err := s.dir.Shut(accountJWT, held, passage, visitor, s.env.Now())
+	if err != nil {
+		return err
+	}
+	return cmp.Or(s.pushQuietly(c.Name, c.Subject, token), s.uncached)
+}
+
+// awaitEmpty waits until the accounts have no connections. Servers close them shortly after they accept the JWT.
+func (s *Space) awaitEmpty(nc *nats.Conn, accounts []*keydir.Account) error {
+	return retry.For(s.env.Context, s.req.Timeout, 20*time.Millisecond, func() (again bool, err error) {
+		for ; len(accounts) > 0; accounts = accounts[1:] {
+			left, err := provision.Connections(s.env.Context, nc, accounts[0].Public, max(1, len(s.servers)), false)
+			if err != nil {
+				return false, connect.Explained("connections of account "+accounts[0].Name, err)
+			}
+			if len(left) > 0 {
+				return true, exit.Failed(fmt.Errorf("account %s is shut, and still has %d connections", accounts[0].Name, len(left)), "run it again")
+			}
+		}
+		return false, nil
+	})
+}
+
+// Reopen admits clients again, ends a verified import and clears the Away mark. It is idempotent, and fails if an import is not verified
+// yet.
+func (s *Space) Reopen() error {
+	note, err := s.dir.Restoring(s.name)
+	if err == nil && note != nil {
+		err = s.beginOpening(note)
+	}
+	if err == nil {
+		err = s.reopenAccounts()
+	}
+	if err == nil {
+		err = SetAway(s.dir, s.name, "")
+	}
+	if err != nil {
+		return err
+	}
+	s.info.Away = ""
+	if note != nil {
+		return s.dir.NoteRestored(s.name, note.Backup)
+	}
+	return s.dir.NoteRestoring(s.name, nil)
+}
+
+func (s *Space) reopenAccounts() error {
+	accounts, err := s.ownAccounts()
+	if err != nil {
+		return err
+	}
+	for _, a := range accounts {
+		a, held, err := s.takeOver(a)
+		if err != nil {
+			return err
+		}
+		token, err := s.dir.Reopen(a, held, s.env.Now())
+		if err != nil {
+			return err
+		}
+		if err := cmp.Or(s.pushEverywhere(a.Name, a.Public, token), s.uncached); err != nil {
+			return err
+		}
+	}
+	return s.writeConfig()
+}
+
+// streamsTime is added to the estimated transfer time to get a stream credential's lifetime.
+const streamsTime = 10 * time.Minute
+
+// streamsOf connects to an account's JetStream, whether the account is open or shut. The credential may publish only to subjects. The
+// caller closes the connection.
+func (s *Space) streamsOf(a *keydir.Account, subjects []string, work time.Duration) (*snapshot.Client, error) {
+	held, err := s.heldByServers(a.Public)
+	if err != nil {
+		return nil, err
+	}
+	user, err := nkeys.CreatePairWithRand(nkeys.PrefixByteUser, s.env.Rand)
+	if err != nil {
+		return nil, err
+	}
+	defer user.Wipe()
+	public, _ := user.PublicKey()
+	now, c := s.env.Now(), jwt.NewUserClaims(public)
+	c.Name, c.Expires = clientName, now.Add(streamsTime+work).Unix()
+	c.Sub.Allow.Add(connect.OwnInbox(public)+".>", snapshot.Delivery)
+	client := &snapshot.Client{Timeout: s.req.Timeout}
+	var key nkeys.KeyPair
+	if slices.ContainsFunc(held, keydir.IsShut) {
+		client.Prefix = passagePrefix
+		key, err = s.visit(a, held, slices.Contains(subjects, snapshot.Chunks), time.Unix(c.Expires, 0))
+	} else {
+		c.IssuerAccount, now = a.Public, time.Unix(max(now.Unix(), a.Claims.Revocations[jwt.All]+1), 0)
+		key, _, err = s.dir.SigningKey(s.name, a.Account)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer key.Wipe()
+	for _, subject := range subjects {
+		if subject != snapshot.Chunks {
+			subject = client.Prefix + subject
+		}
+		c.Pub.Allow.Add(subject)
+	}
+	token, err := keydir.SignUser(c, key, now)
+	if err != nil {
+		return nil, err
+	}
+	client.Conn, err = s.dialer.dial(len(token), nats.UserJWT(func() (string, error) { return token, nil }, user.Sign),
+		nats.CustomInboxPrefix(connect.OwnInbox(public)))
+	return client, err
+}
+
+// visit pushes a temporary account that imports from a shut one, and returns its key.
+func (s *Space) visit(a *keydir.Account, held []string, writes bool, until time.Time) (nkeys.KeyPair, error) {
+	key, token, err := s.dir.Visitor(a, passage, passagePrefix, s.env.Now(), until, s.env.Rand)
+	if err != nil {
+		return nil, err
+	}
+	public, _ := key.PublicKey()
+	if err = cmp.Or(s.pushQuietly(a.Name+" (transfer)", public, token), s.uncached); err == nil && writes {
+		err = s.shut(a.JWT, held, key)
+	}
+	if err != nil {
+		key.Wipe()
+		return nil, err
+	}
+	return key, nil
+}

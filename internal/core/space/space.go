@@ -1,0 +1,298 @@
+package space
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+)
+
+// Request says which space to work on, and where.
+type Request struct {
+	Dir  string
+	Name string // "" means the directory's only space
+	Choice
+	Settings map[string]string // values for the contract's settings, by name
+	Replicas int               // 0 means the recorded number, or 1
+	Limits   keydir.Limits     // zero fields default to the record, then to the contract
+	Server   string            // URLs; "": the broker that runs on the directory, or else an embedded one
+	Timeout  time.Duration     // longest wait for a server
+	Options  []nats.Option     // added to every connection
+	Creds    string            // system credential for pushing claims; "": the directory's
+	PlanOnly bool              // nothing may change, not even the directory
+	Streams  bool              // the command needs the servers' streams, so it cannot run offline
+	Offline  bool              // change only the directory, although it has external servers
+	Restart  bool              // an offline change needs a server restart; it cannot be pushed later
+	Fit      *FitRequest       // if set, the doctor runs first
+	CutFrom  string            // the old contract in a cutover
+	Unread   bool              // continue even if the contract fails to load
+	Away     bool              // continue even if the space is away
+
+	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.
+	AskPlane func(values map[string]any) error
+}
+
+// Space is an open space: its directory, its contract and its broker.
+type Space struct {
+	env      *Env
+	req      Request
+	name     string
+	contract *contract.Contract
+	topology *contract.Topology
+	info     keydir.SpaceInfo
+	dir      *keydir.Dir // nil when planning for a directory that does not exist yet
+	broker   *embedded.Server
+	dialer   *dialer
+	system   *nats.Conn // connection to an external broker's system account, opened on demand
+	session  *provision.Session
+	unlock   func()
+	accounts []accountState
+	known    bool                           // the space was provisioned before
+	was      string                         // the previously recorded contract
+	dropped  []string                       // scoped signing keys to remove from the account
+	drawn    nkeys.KeyPair                  // a new scoped signing key; Close wipes it
+	removing bool                           // a scoped key is being removed; leave the others unchanged
+	shareErr error                          // error from the AccountSpec.Claims callback, which cannot return one
+	servers  []doctor.ReportServer          // servers that must accept a push; if empty, any one will do
+	unproven error                          // why servers may be incomplete
+	edit     accountEdit                    // rotations and revocations to apply
+	fitness  *Fitness                       // nil if the doctor did not run
+	uncached error                          // set when no server knows or accepts a pushed account
+	applying bool                           // a policy is being applied
+	logged   bool                           // the doctor's result is in the log
+	unlocked bool                           // the lock was released early, after the servers were recorded
+	read     *memo[string, *keydir.Account] // cache for Space.account
+	restored bool                           // restoreMemory has run
+	unread   bool                           // the contract failed to load, see useWithoutContract
+}
+
+// Close closes the connections, stops the embedded broker and unlocks the directory.
+func (s *Space) Close() {
+	if s.session != nil {
+		s.session.Close()
+	}
+	if s.system != nil {
+		s.system.Close()
+	}
+	if s.broker != nil && s.env.batch == nil {
+		if err := s.broker.Shutdown(); err != nil {
+			fmt.Fprintf(s.env.Notes, "cotalctl: warning: broker: %s\n", err)
+		}
+	}
+	if s.dir != nil {
+		s.env.WarnCopied(s.dir, s.name)
+	}
+	if s.unlock != nil {
+		s.unlock()
+	}
+	if s.drawn != nil {
+		s.drawn.Wipe()
+	}
+}
+
+// Prepare opens a space for provisioning, creating the directory if needed. The caller closes it.
+func Prepare(env *Env, req Request) (*Space, error) {
+	s := &Space{env: env, req: req, name: req.Name}
+	recorded, err := Recorded(req.Dir, req.Name)
+	if err != nil {
+		return nil, err
+	}
+	if recorded.applied() && req.Contract != "" {
+		return nil, exit.Refused(fmt.Errorf("space %s is managed by cotalctl apply", req.Name), "change it with cotalctl apply FILE")
+	}
+	if recorded, err = inCopy(recorded); err != nil {
+		return nil, err
+	}
+	if s.contract, s.topology, err = env.load(req.Choice, recorded); err != nil {
+		return nil, err
+	}
+	if err := errors.Join(CheckName(s.contract, req.Name), s.requireRole(contract.RoleProvision)); err != nil {
+		return nil, err
+	}
+	s.known, s.was = recorded.Contract != "", recorded.Contract
+	if s.info, err = s.record(recorded); err != nil {
+		return nil, err
+	}
+	if err := s.checkDirMade(); err != nil {
+		return nil, err
+	}
+	if err := s.prepare(); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *Space) prepare() error {
+	if err := s.openDir(); err != nil {
+		return err
+	}
+	if s.dir == nil {
+		s.session = s.space().Open() // a session can plan without a broker
+		return nil
+	}
+	if err := s.start(); err != nil {
+		return err
+	}
+	if err := s.checkFitness(); err != nil {
+		return err
+	}
+	return s.checkAccess()
+}
+
+// Open opens a space that was provisioned before. The caller closes it.
+func Open(env *Env, req Request) (*Space, error) {
+	d, rec, err := OpenRecorded(req.Dir, req.Name)
+	if err != nil {
+		return nil, err
+	}
+	s := &Space{env: env, req: req, name: rec.Space, dir: d, info: rec.SpaceInfo}
+	s.contract, s.topology, err = env.load(req.Choice, rec)
+	if err != nil && req.Unread {
+		err = s.useWithoutContract(err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := s.lock(); err != nil {
+		return nil, err
+	}
+	if err = s.start(); err == nil {
+		err = s.checkFitness()
+	}
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *Space) openDir() error {
+	var err error
+	if s.env.batch.holds() {
+		return s.lock()
+	}
+	if s.req.PlanOnly {
+		if s.dir, err = keydir.Open(s.req.Dir); errors.Is(err, keydir.ErrNotMade) && isVacant(s.req.Dir) {
+			s.dir = nil
+			return nil
+		}
+	} else {
+		ctx, cancel := s.lockContext()
+		defer cancel()
+		s.dir, _, err = keydir.Ensure(ctx, s.req.Dir, keydir.Options{Now: s.env.Now(), Rand: s.env.Rand, OnWrite: s.env.Wrote,
+			MintSystem: s.env.MintSystem(s.contract, s.topology, s.name)})
+	}
+	if err != nil {
+		return err
+	}
+	return s.lock()
+}
+
+// isVacant reports whether dir is missing or empty.
+func isVacant(dir string) bool {
+	entries, err := source.ReadDir(dir)
+	return errors.Is(err, fs.ErrNotExist) || err == nil && len(entries) == 0
+}
+
+// lock locks the directory for editing. It gives up after the timeout, so that a hung command cannot block others forever.
+func (s *Space) lock() (err error) {
+	if s.env.batch.holds() {
+		s.dir = s.env.batch.dir
+		return s.stillHere()
+	}
+	s.dir.Observe(s.env.Wrote)
+	ctx, cancel := s.lockContext()
+	defer cancel()
+	if s.unlock, err = s.dir.Lock(ctx); err != nil {
+		return err
+	}
+	if err = s.stillHere(); err != nil {
+		s.unlock()
+		s.unlock = nil
+	}
+	return err
+}
+
+func (s *Space) lockContext() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(s.env.Context, s.req.Timeout)
+}
+
+// start finds the broker: the named server, the one that runs on the directory, else an embedded one.
+func (s *Space) start() error {
+	s.dialer = &dialer{env: s.env, dir: s.dir, contract: s.contract, topology: s.topology, space: s.name, url: s.req.Server,
+		opts: s.req.Options, timeout: s.req.Timeout}
+	if b := s.env.batch; b.holds() {
+		s.broker, s.dialer.url = b.broker, b.broker.ClientURL()
+	} else if s.dialer.url == "" {
+		config := serverOptions(s.contract)
+		config.Port = -1
+		broker, err := embedded.Start(s.env.Context, embedded.Options{Dir: s.dir, Config: config, Stopping: s.env.Stopping})
+		var running *embedded.RunningError
+		switch {
+		case errors.As(err, &running):
+			s.dialer.url = running.Running.URL
+		case err != nil:
+			return err
+		default:
+			// Connect over loopback. Credentials allow only STANDARD and WEBSOCKET connections, and an in-process connection is neither.
+			s.broker, s.dialer.url = broker, broker.ClientURL()
+			s.env.batch.keep(s)
+		}
+	}
+	s.session = s.space().Open()
+	return nil
+}
+
+// space describes s for package provision.
+func (s *Space) space() *provision.Space {
+	settings := map[string]string{}
+	for name, value := range s.info.Settings {
+		if choice := s.contract.Settings[name]; choice != nil {
+			maps.Copy(settings, choice.Values[value])
+		}
+	}
+	sp := &provision.Space{Contract: Limited(s.contract, s.info.Limits), Topology: s.topology, Name: s.name, Settings: settings,
+		Replicas: s.info.Replicas}
+	if !s.applied() { // only provision has run here, so the policy's consumers are its own
+		sp.MadeUnmarked = func(string, resources.Config) bool { return true }
+	}
+	if s.dialer != nil {
+		sp.Connect = s.dialer.connect
+	}
+	return sp
+}
+
+// OpenTrust opens a space for a rotation or revocation, which must reach every server. servers is their expected number, or 0 for the
+// number on which two sources agree.
+func OpenTrust(env *Env, req Request, servers int) (*Space, error) {
+	s, err := Open(env, req)
+	if err != nil {
+		return nil, err
+	}
+	if err = s.checkTrustReachesServers(); err == nil {
+		err = s.checkAccess()
+	}
+	if err == nil {
+		err = s.findServers(servers)
+	}
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}

@@ -1,0 +1,51 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// adjustable reports whether a space may override a stream's max_bytes and max_age. The contract must set both and protect neither.
+func adjustable(r *contract.Resource) bool {
+	open := func(key string) bool {
+		limit, _ := r.Config[key].(int64)
+		return limit > 0 && !slices.Contains(r.Protect, key)
+	}
+	return r.Update && !r.Bucket && open("max_bytes") && open("max_age")
+}
+
+// Limited returns the contract with a space's stream limits applied.
+func Limited(c *contract.Contract, l keydir.Limits) *contract.Contract {
+	if l == (keydir.Limits{}) {
+		return c
+	}
+	out := *c
+	out.Resources = maps.Clone(c.Resources)
+	for id, r := range c.Resources {
+		if adjustable(r) {
+			own := *r
+			own.Config = maps.Clone(r.Config)
+			own.Config["max_bytes"] = cmp.Or(l.MaxBytes, r.Config["max_bytes"].(int64))
+			own.Config["max_age"] = cmp.Or(int64(l.MaxAge), r.Config["max_age"].(int64))
+			out.Resources[id] = &own
+		}
+	}
+	return &out
+}
+
+// limits merges the requested limits into the recorded ones.
+func (s *Space) limits(old Record) (keydir.Limits, error) {
+	asked := s.req.Limits
+	if asked != (keydir.Limits{}) && (old.applied() || !slices.ContainsFunc(sorted.Values(s.contract.Resources), adjustable)) {
+		return asked, exit.Usage(fmt.Errorf("contract %s has no stream whose size and age a space may choose", s.contract.Name),
+			"leave out --max-bytes and --max-age")
+	}
+	return keydir.Limits{MaxBytes: cmp.Or(asked.MaxBytes, old.Limits.MaxBytes), MaxAge: cmp.Or(asked.MaxAge, old.Limits.MaxAge)}, nil
+}

@@ -1,0 +1,120 @@
+package space
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// roleSubjects are the subjects that a role's system credential must be allowed to publish to.
+var roleSubjects = map[string][]string{
+	contract.RolePushClaims: {"$SYS.REQ.CLAIMS.UPDATE", "$SYS.REQ.ACCOUNT.X.CLAIMS.LOOKUP"},
+	contract.RoleDoctor:     {"$SYS.REQ.SERVER.PING.VARZ", "$SYS.REQ.SERVER.PING.STATSZ"},
+}
+
+// SystemCreds returns the path of the system credential for a role. The files in creds/ may come from another contract with other profile
+// names. In that case any credential with the role's permissions is used.
+func SystemCreds(d *keydir.Dir, c *contract.Contract, role string) (string, error) {
+	path, err := d.Creds("", c.Roles[role])
+	if !errors.Is(err, keydir.ErrNotFound) || roleSubjects[role] == nil {
+		return path, err
+	}
+	name, other := credsForRole(d, role)
+	if other != nil {
+		return "", errors.Join(err, other)
+	}
+	return d.Creds("", name)
+}
+
+// credsForRole returns the name of a system credential that has a role's permissions.
+func credsForRole(d *keydir.Dir, role string) (string, error) {
+	name, err := credsForSubjects(d, roleSubjects[role])
+	if name == "" && err == nil {
+		err = fmt.Errorf("no system credential in %s has the permissions of the role %s", show.Path(d.Path()), role)
+	}
+	return name, err
+}
+
+// SystemCredsFor returns the path of a system credential that may publish to all the subjects, or "".
+func SystemCredsFor(d *keydir.Dir, subjects []string) (string, error) {
+	name, err := credsForSubjects(d, subjects)
+	if name == "" {
+		return "", err
+	}
+	return d.Creds("", name)
+}
+
+func credsForSubjects(d *keydir.Dir, subjects []string) (string, error) {
+	names, err := d.ListCreds("")
+	if err != nil {
+		return "", err
+	}
+	for _, name := range names {
+		path, err := d.Creds("", name)
+		if err != nil {
+			return "", err
+		}
+		data, err := source.ReadFile(path)
+		if err != nil {
+			return "", err
+		}
+		cred, err := mint.ReadCreds(data)
+		if err != nil {
+			return "", fmt.Errorf("%s: %w", show.Path(path), err)
+		}
+		pub := cred.Claims.Pub
+		may, _ := subject.Read(subject.Texts{Allow: pub.Allow, Deny: pub.Deny}, subject.Texts{})
+		if !slices.ContainsFunc(subjects, func(to string) bool { return !may.CanPublish(to).Allowed }) {
+			return name, nil
+		}
+	}
+	return "", nil
+}
+
+type systemMinter = func(keydir.SystemIssuer) (map[string][]byte, error)
+
+// systemProfiles returns an order for each credential that a contract has in creds/, by profile name.
+func systemProfiles(c *contract.Contract, t *contract.Topology, space string) map[string]credential.Order {
+	out := map[string]credential.Order{}
+	for _, p := range c.Profiles {
+		if mintedWithDirectory(c, t, p) {
+			out[p.Name] = credential.Order{Contract: c, Topology: t, Profile: p, Input: compile.Input{Values: map[string]any{compile.SpaceParam: space}}}
+		}
+	}
+	return out
+}
+
+// MintSystem returns the callback that mints the files of creds/ for a new directory. The seed of their signing key is then discarded.
+func (e *Env) MintSystem(c *contract.Contract, t *contract.Topology, space string) systemMinter {
+	return e.mintSystem(systemProfiles(c, t, space))
+}
+
+func (e *Env) mintSystem(orders map[string]credential.Order) systemMinter {
+	return func(sys keydir.SystemIssuer) (map[string][]byte, error) {
+		issuer, err := credential.IssuerFrom(sys.Key, sys.Account)
+		if err != nil {
+			return nil, err
+		}
+		out := map[string][]byte{}
+		for _, name := range sorted.Keys(orders) {
+			cred, err := e.Minter().Issue(orders[name], issuer)
+			if err != nil {
+				return nil, fmt.Errorf("profile %s: %w", name, err)
+			}
+			if out[name], err = cred.Creds(); err != nil {
+				return nil, err
+			}
+		}
+		return out, nil
+	}
+}

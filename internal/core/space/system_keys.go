@@ -1,0 +1,206 @@
+package space
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// hasSystemKey reports whether a profile is minted with a scoped key of the system account (ADR 45).
+func hasSystemKey(c *contract.Contract, t *contract.Topology, p *contract.Profile) bool {
+	return c.Policy && !p.Builtin && t.Account(p.Name, p.Home) == contract.SystemAccount
+}
+
+// mintedWithDirectory reports whether a profile's only credential is the one that the directory keeps in creds/.
+func mintedWithDirectory(c *contract.Contract, t *contract.Topology, p *contract.Profile) bool {
+	return t.Account(p.Name, p.Home) == contract.SystemAccount && !hasSystemKey(c, t, p)
+}
+
+// systemRole returns the role of a profile's scoped system key. It starts with the space's name, because all spaces share the system
+// account.
+func systemRole(space, profile string) string { return space + "/" + profile }
+
+// systemEdit is a planned change of the system account. Without actions it changes nothing.
+type systemEdit struct {
+	actions []provision.Action
+	next    *jwt.AccountClaims
+	held    []*jwt.AccountClaims // the directory's claims, then the servers'
+	seeds   []nkeys.KeyPair      // new keys to store
+}
+
+// editSystem starts an edit from the system account of the directory and of the servers.
+func (s *Space) editSystem() (*systemEdit, error) {
+	if s.dir == nil { // a plan for a directory that does not exist yet
+		return &systemEdit{next: jwt.NewAccountClaims("SYS"), held: []*jwt.AccountClaims{{}}}, nil
+	}
+	if err := s.dir.ReloadSystem(); err != nil {
+		return nil, err
+	}
+	e := &systemEdit{next: s.dir.SystemClaims(), held: []*jwt.AccountClaims{s.dir.SystemClaims()}}
+	tokens, err := s.heldByServers(s.dir.SystemAccount())
+	if err != nil {
+		return nil, err
+	}
+	for _, token := range slices.DeleteFunc(tokens, func(t string) bool { return t == "" }) {
+		claims, err := jwt.DecodeAccountClaims(token)
+		if err != nil {
+			return nil, fmt.Errorf("system account of a server: %w", err)
+		}
+		e.held = append(e.held, claims)
+	}
+	return e, nil
+}
+
+// check refuses to push over a newer JWT. Unlike the accounts of a space, the system account is not merged.
+func (e *systemEdit) check() error {
+	if len(e.actions) > 0 && slices.ContainsFunc(e.held, func(c *jwt.AccountClaims) bool { return c.IssuedAt > e.next.IssuedAt }) {
+		return exit.Refused(fmt.Errorf("a server holds a newer JWT of the system account %s than this directory", e.next.Subject),
+			"use the directory that changed it, or replace it with cotalctl rotate system")
+	}
+	return nil
+}
+
+// applySystem writes an edit, and returns once every server has it.
+func (s *Space) applySystem(e *systemEdit) error {
+	if len(e.actions) == 0 {
+		return nil
+	}
+	for _, key := range e.seeds {
+		err := s.dir.KeepSigningKey(key)
+		key.Wipe()
+		if err != nil {
+			return err
+		}
+	}
+	if err := s.dir.WriteSystem(e.next, s.env.Now()); err != nil {
+		return err
+	}
+	if err := s.pushSystem(); err != nil {
+		return err
+	}
+	return s.uncached
+}
+
+// systemKeys plans one scoped key for each of a policy's profiles in the system account, and the removal of the space's other system keys.
+func (s *Space) systemKeys() (*systemEdit, error) {
+	prefix := systemRole(s.name, "")
+	if !s.contract.Policy && (s.dir == nil || len(keydir.ScopesByRole(s.dir.SystemClaims(), prefix)) == 0) {
+		return &systemEdit{}, nil
+	}
+	e, err := s.editSystem()
+	if err != nil {
+		return nil, err
+	}
+	gone := map[string]bool{}
+	for _, held := range e.held {
+		for role, scope := range keydir.ScopesByRole(held, prefix) {
+			gone[role] = true
+			e.next.SigningKeys.Remove(scope.Key)
+		}
+	}
+	for _, p := range sorted.Values(s.contract.Profiles) {
+		if hasSystemKey(s.contract, s.topology, p) {
+			delete(gone, systemRole(s.name, p.Name))
+			if err := s.planSystemKey(e, p); err != nil {
+				return nil, err
+			}
+		}
+	}
+	for _, role := range sorted.Keys(gone) {
+		e.actions = append(e.actions, systemKeyAction(role, provision.Delete, "users of the key: are disconnected"))
+	}
+	return e, e.check()
+}
+
+func (s *Space) planSystemKey(e *systemEdit, p *contract.Profile) error {
+	if p.Bearer() || p.Leaf() {
+		return exit.Refused(&problem.Problem{Pos: p.Pos, What: "profile " + p.Name + ": the system account takes no MQTT client and no leaf node",
+			Hint: "take them out of connection_types, or use another account"}, "")
+	}
+	k := keydir.ScopedKey{Name: p.Name, Profile: p.Name, Account: contract.SystemAccount}
+	template, err := s.template(k, nil)
+	if err != nil {
+		return exit.Refused(fmt.Errorf("profile %s is in the system account, so it must fit a scoped key: %w", p.Name, err), "")
+	}
+	role, action := systemRole(s.name, p.Name), provision.Update
+	if old := keydir.ScopesByRole(e.held[0], role)[role]; old != nil {
+		k.Key = old.Key
+	}
+	usable, err := s.usable(k)
+	if err != nil {
+		return err
+	}
+	if !usable || slices.Contains(s.edit.rekeyed, p.Name) {
+		key, public, err := keydir.NewSigningKey(s.env.Rand)
+		if err != nil {
+			return err
+		}
+		k.Key, action, e.seeds = public, provision.Create, append(e.seeds, key)
+	}
+	scope := template.Scope(k.Key, role, "profile "+p.Name+" of "+s.contract.Name, p)
+	e.next.SigningKeys.AddScopedSigner(scope)
+	for _, held := range e.held {
+		if !reflect.DeepEqual(keydir.ScopesByRole(held, role)[role], scope) {
+			e.actions = append(e.actions, systemKeyAction(role, action, scopeDiff(held, scope)...))
+			break
+		}
+	}
+	return nil
+}
+
+func systemKeyAction(role, action string, diff ...string) provision.Action {
+	return provision.Action{Kind: provision.KindKey, Name: "SYS scoped " + role, Account: contract.SystemAccount, Action: action,
+		Diff: append([]string{}, diff...)}
+}
+
+// signedBySystemKey reports whether one of the space's scoped keys in the system account signed a credential.
+func (s *Space) signedBySystemKey(i keydir.Issued) bool {
+	if i.Account != s.dir.SystemAccount() {
+		return false
+	}
+	for _, scope := range keydir.ScopesByRole(s.dir.SystemClaims(), systemRole(s.name, "")) {
+		if scope.Key == i.Issuer {
+			return true
+		}
+	}
+	return false
+}
+
+// revokeInSystem plans to revoke users of the space's scoped system keys. "*" revokes each known user by key, because a wildcard revocation
+// would also end the directory's own credentials.
+func (s *Space) revokeInSystem(users []string, account string, known []keydir.Issued) (*systemEdit, error) {
+	all := slices.Contains(users, jwt.All) && account == ""
+	known = slices.DeleteFunc(slices.Clone(known), func(i keydir.Issued) bool {
+		return !all && !slices.Contains(users, i.User) || !s.signedBySystemKey(i)
+	})
+	if len(known) == 0 {
+		return &systemEdit{}, nil
+	}
+	e, err := s.editSystem()
+	if err != nil {
+		return nil, err
+	}
+	var diff []string
+	for _, i := range known {
+		if slices.ContainsFunc(e.held, func(c *jwt.AccountClaims) bool { return !jwtplan.IsRevoked(c.Revocations, i) }) {
+			e.next.RevokeAt(i.User, time.Unix(max(s.env.Now().Unix(), i.IssuedAt), 0))
+			diff = append(diff, "revocations: + "+i.User)
+		}
+	}
+	if len(diff) > 0 {
+		e.actions = []provision.Action{{Kind: provision.KindAccount, Name: "SYS", Account: contract.SystemAccount, Action: provision.Update, Diff: diff}}
+	}
+	return e, e.check()
+}

@@ -1,0 +1,33 @@
+package space
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// useWithoutContract lets a revocation proceed although the contract fails to load, for example because it is being edited. The accounts
+// are read from the directory and keep their current claims. System credentials are found by their permissions.
+func (s *Space) useWithoutContract(cause error) error {
+	ids, err := s.dir.AccountIDs(s.name)
+	if err != nil {
+		return err
+	}
+	ids = slices.DeleteFunc(ids, func(id string) bool { return s.info.Callout && id == keydir.CalloutAccount })
+	c := &contract.Contract{Name: s.info.Contract, Roles: map[string]string{}}
+	slices.Sort(ids) // the first account sorts first, as "": its name in the contract is not recorded
+	t := &contract.Topology{Name: s.info.Topology, Accounts: ids}
+	for role := range roleSubjects {
+		if c.Roles[role], err = credsForRole(s.dir, role); err != nil {
+			return exit.Failed(err, "fix the contract of the space")
+		}
+	}
+	s.contract, s.topology, s.unread = c, t, true
+	reason, _, _ := strings.Cut(cause.Error(), "\n")
+	fmt.Fprintf(s.env.Notes, "cotalctl: note: the contract of space %s cannot be loaded, so nothing else of its accounts changes: %s\n", s.name, reason)
+	return nil
+}

@@ -1,0 +1,35 @@
+package estates_test
+
+import (
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/tool/input"
+	"github.com/cotalctl/cotalctl/internal/tool/report"
+)
+
+// checkPage compares the page of "cotalctl report" with the audit of the same estate.
+func (c *comparison) checkPage() {
+	if c.auditErr != nil {
+		return
+	}
+	file, _ := c.setting("audit")
+	s := must(input.Open(audit.Config{Now: time.Now()}, filepath.Join(c.dir, filepath.Join(file...))))
+	first := report.New(report.Config{Site: s, Findings: c.findings})
+	second := report.New(report.Config{Site: s, Findings: c.findings, Since: must(report.Read(must(first.HTML())))})
+	page := string(must(second.HTML()))
+	if strings.Contains(page, password) || strings.Contains(page, "eyJ0") {
+		c.t.Error("the page contains a password or a JWT")
+	}
+	if !strings.Contains(page, "No user in these files has more or less power.") {
+		c.t.Error("the page differs from itself")
+	}
+	says, _, _ := strings.Cut(c.text.String(), "\n")
+	door := strings.HasPrefix(says, "Whoever reaches") || strings.HasPrefix(says, "Anybody")
+	got := strings.Replace(first.Headline, "No known user", "Nobody", 1)
+	if !strings.HasPrefix(got, says) && !(door && strings.HasPrefix(got, "Anybody")) {
+		c.t.Errorf("the page opens with %q, the audit with %q", first.Headline, says)
+	}
+}

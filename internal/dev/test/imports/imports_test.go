@@ -1,0 +1,121 @@
+package imports_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// pkg is one package from "go list -deps -json". Imports and Deps exclude test files.
+type pkg struct {
+	ImportPath string
+	Dir        string
+	GoFiles    []string
+	EmbedFiles []string
+	Imports    []string
+	Deps       []string
+	Standard   bool
+}
+
+// short is the path below the module: "." for its root.
+func (p pkg) short() string {
+	if p.ImportPath == module {
+		return "."
+	}
+	return strings.TrimPrefix(p.ImportPath, module+"/")
+}
+
+func (p pkg) own() bool { return within(p.ImportPath, module) }
+
+// within reports whether path is the package or module name, or below it.
+func within(path, name string) bool {
+	rest, ok := strings.CutPrefix(path, name)
+	return ok && (rest == "" || rest[0] == '/')
+}
+
+// root is the directory of the module's go.mod.
+func root(t *testing.T) string {
+	t.Helper()
+	out, err := exec.Command("go", "env", "GOMOD").Output()
+	if err != nil {
+		t.Fatalf("go env GOMOD: %v", err)
+	}
+	return filepath.Dir(strings.TrimSpace(string(out)))
+}
+
+// list loads the module's packages and everything that they link, by import path.
+func list(t *testing.T) map[string]pkg {
+	t.Helper()
+	readTree(t, root(t))
+	cmd := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,EmbedFiles,Imports,Deps,Standard", "./...")
+	cmd.Dir = root(t)
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("go list: %v\n%s", err, &stderr)
+	}
+	pkgs := map[string]pkg{}
+	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
+		var p pkg
+		if err := dec.Decode(&p); errors.Is(err, io.EOF) {
+			return pkgs
+		} else if err != nil {
+			t.Fatalf("go list: %v", err)
+		}
+		pkgs[p.ImportPath] = p
+	}
+}
+
+// readTree opens every source directory, so that the test cache notices new files and packages. The cache does not see what go list reads.
+func readTree(t *testing.T, dir string) {
+	t.Helper()
+	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if d != nil && d.IsDir() && path != dir && (d.Name() == "bin" || strings.HasPrefix(d.Name(), ".")) {
+			return filepath.SkipDir
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// own returns the module's packages that have non-test Go files, sorted. It fails if there are none.
+func own(t *testing.T, pkgs map[string]pkg) []pkg {
+	t.Helper()
+	var out []pkg
+	for _, path := range slices.Sorted(maps.Keys(pkgs)) {
+		if p := pkgs[path]; p.own() && len(p.GoFiles) > 0 {
+			out = append(out, p)
+		}
+	}
+	if len(out) == 0 {
+		t.Fatal("go list found no package of the module, want some")
+	}
+	return out
+}
+
+// TestNoAssertionLibrary keeps tests on cmp.Diff, because assertion libraries hide what was compared.
+func TestNoAssertionLibrary(t *testing.T) {
+	data, err := os.ReadFile(filepath.Join(root(t), "go.mod"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !bytes.Contains(data, []byte("module "+module)) {
+		t.Fatalf("go.mod does not declare %s", module)
+	}
+	if m := regexp.MustCompile(`(?m)^.*\b(testify|gomega|gotest\.tools|go-testdeep)\b.*$`).Find(data); m != nil {
+		t.Errorf("go.mod names an assertion library: %s", bytes.TrimSpace(m))
+	}
+}

@@ -1,0 +1,150 @@
+// Package testspace starts the servers of a provisioned space inside a test. The rigs of the protocols build on it.
+package testspace
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"io"
+	"log/slog"
+	"net/url"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+// Patience is how long a test waits for what must happen, on a busy machine.
+const Patience = time.Minute
+
+// Options describe a space.
+type Options struct {
+	Name, Contract string
+	Topology       string            // the contract's default if empty
+	Servers        int               // 1 if 0; with more, every stream has that many replicas
+	Processes      bool              // the servers are stock ones in processes of their own, which a test can kill
+	Settings       map[string]string // choices of the contract, as provision space --set takes them
+}
+
+// Space is a provisioned space with its servers. All of it ends with the test.
+type Space struct {
+	URL       string // lists all servers
+	Dir       string
+	Processes []*natstest.Process // set only if Options.Processes is
+	Resident  *space.Resident
+	Env       *space.Env
+	Request   space.Request   // names the space and its servers
+	Context   context.Context // ends after the test's cleanups, unlike the test's own
+
+	t       testing.TB
+	dir     *keydir.Dir
+	server  *embedded.Server
+	port    int
+	cluster *embedded.Cluster
+}
+
+// New provisions a space and starts its servers.
+func New(t testing.TB, o Options) *Space {
+	t.Helper()
+	life, end := context.WithCancel(context.Background())
+	t.Cleanup(end)
+	folder := t.TempDir()
+	s := &Space{t: t, Dir: filepath.Join(folder, ".cotal"), Context: life, port: -1,
+		Env: &space.Env{Context: life, Now: time.Now, Rand: rand.Reader, Notes: io.Discard}}
+	s.Request = space.Request{Dir: s.Dir, Name: o.Name, Timeout: Patience, Settings: o.Settings, Choice: space.Choice{Contract: o.Contract, Topology: o.Topology}}
+	s.startServers(cmp.Or(o.Servers, 1), o.Processes, folder)
+	s.Request.Server = s.URL
+	s.Resident = natstest.Must(space.Reside(s.Env, s.Request))(s.t)
+	return s
+}
+
+// Warnings returns a log that writes warnings and errors into the test's output.
+func Warnings(t testing.TB) *slog.Logger {
+	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
+func (s *Space) startServers(n int, processes bool, folder string) {
+	natstest.OK(s.t, s.provision(s.Request)) // first, because the servers read their operator and settings from the directory
+	s.dir = natstest.Must(keydir.Open(s.Dir))(s.t)
+	if processes {
+		s.startProcesses(n, folder)
+		return
+	}
+	if n == 1 {
+		s.StartServer(0)
+		s.t.Cleanup(func() { s.StopServer(0) })
+		s.URL = s.server.ClientURL()
+		address := natstest.Must(url.Parse(s.URL))(s.t)
+		s.port, _ = strconv.Atoi(address.Port())
+		return
+	}
+	s.cluster = natstest.Must(embedded.StartCluster(s.Context, s.dir, filepath.Join(folder, "stores"), n))(s.t)
+	s.t.Cleanup(s.cluster.Shutdown)
+	s.URL = strings.Join(s.cluster.URLs(), ",")
+	s.Request.Server, s.Request.Replicas = s.URL, n
+	natstest.OK(s.t, s.provision(s.Request))
+}
+
+// Another provisions a further space like this one, in the same directory and on the same servers.
+func (s *Space) Another(name string) *space.Resident {
+	s.t.Helper()
+	request := s.Request
+	request.Name = name
+	natstest.OK(s.t, s.provision(request))
+	return natstest.Must(space.Reside(s.Env, request))(s.t)
+}
+
+func (s *Space) provision(request space.Request) error {
+	prepared, err := space.Prepare(s.Env, request)
+	if err != nil {
+		return err
+	}
+	defer prepared.Close()
+	change, err := prepared.Provision()
+	if err != nil {
+		return err
+	}
+	return change.Apply()
+}
+
+// StopServer stops server i, counted from 0, if it runs.
+func (s *Space) StopServer(i int) {
+	if s.cluster != nil {
+		s.cluster.Stop(i)
+		return
+	}
+	natstest.OK(s.t, s.server.Shutdown())
+}
+
+// StartServer starts a stopped server on its store and port. It waits for no leader and no instance.
+func (s *Space) StartServer(i int) {
+	if s.cluster != nil {
+		natstest.OK(s.t, s.cluster.Start(s.Context, i))
+		return
+	}
+	s.server = natstest.Must(embedded.Start(s.Context, embedded.Options{Dir: s.dir, Announce: true, Config: keydir.ServerOptions{Port: s.port}}))(s.t)
+}
+
+// Creds mints a native credential of a profile, and returns the text of its file. An empty account is the
+// profile's own.
+func (s *Space) Creds(profile, account string, params map[string]any) []byte {
+	s.t.Helper()
+	minted := natstest.Must(s.Resident.Mint(s.Context, space.Duty{Profile: profile, Account: account, Values: params}))(s.t)
+	return minted.Text
+}
+
+// Dial connects natively, with a credential as for [Space.Creds]. The connection outlasts a restart of the servers.
+func (s *Space) Dial(profile, account string, params map[string]any, options ...nats.Option) *nats.Conn {
+	s.t.Helper()
+	conn := natstest.Must(s.Resident.Dial(s.Context, space.Duty{Profile: profile, Account: account, Values: params}, options...))(s.t)
+	s.t.Cleanup(conn.Close)
+	return conn
+}

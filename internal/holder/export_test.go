@@ -1,4 +1,0 @@
-package holder
-
-// StandInLetters lets a test turn masks off, by emptying it.
-var StandInLetters = &standInLetters

@@ -1,0 +1,134 @@
+// Package snapshot copies an account's streams out of JetStream and back with the server's snapshot and restore API, and verifies the copy.
+// Start in take.go and restore.go.
+package snapshot
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+)
+
+// The subjects that a client works with.
+const (
+	API      = "$JS.API.>"
+	Acks     = "$JS.SNAPSHOT.ACK.>"     // acknowledgements of snapshot chunks
+	Chunks   = "$JS.SNAPSHOT.RESTORE.>" // restore chunks; a service import would add a header, which the server would read as data
+	Delivery = delivery + ">"           // snapshot chunks and restore replies; not an inbox, which users may be allowed to read
+
+	delivery = "$COTALCTL.SNAPSHOT."
+)
+
+// Reading returns the subjects needed to list streams and take snapshots.
+func Reading() []string {
+	return []string{"$JS.API.STREAM.NAMES", "$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.LIST.*", "$JS.API.STREAM.SNAPSHOT.*", Acks}
+}
+
+// Deleting returns Reading and the subject for deleting streams.
+func Deleting() []string { return append(Reading(), "$JS.API.STREAM.DELETE.*") }
+
+// Restoring returns Deleting and the subjects for restoring streams.
+func Restoring() []string {
+	return append(Deleting(), "$JS.API.STREAM.RESTORE.*", "$JS.API.STREAM.CREATE.*", "$JS.API.CONSUMER.CREATE.*.*", "$JS.API.CONSUMER.RESET.*.*", Chunks)
+}
+
+// maxPause is the longest pause between two attempts at a request.
+const maxPause = 500 * time.Millisecond
+
+// Client works on the streams of one account. It is safe for concurrent use.
+type Client struct {
+	Conn    *nats.Conn
+	Prefix  string        // prefix for API and Acks, if the connection's account imports them
+	Timeout time.Duration // timeout of a short request
+}
+
+// apiError is an error reply from JetStream.
+type apiError struct {
+	Status      int    `json:"code"`
+	Code        int    `json:"err_code"`
+	Description string `json:"description"`
+}
+
+func (e *apiError) Error() string { return fmt.Sprintf("%q (%d)", e.Description, e.Code) }
+
+// ErrGone is the error for a stream that is not there.
+var ErrGone = errors.New("no such stream")
+
+// Is matches ErrGone to JetStream's "stream not found".
+func (e *apiError) Is(target error) bool { return target == ErrGone && e.Code == 10059 }
+
+// decode reads an answer of JetStream.
+func decode(data []byte, into any) error {
+	var answer struct{ Error *apiError }
+	if err := json.Unmarshal(data, &answer); err != nil {
+		return fmt.Errorf("answer: %w", err)
+	}
+	if answer.Error != nil {
+		return answer.Error
+	}
+	if into == nil {
+		return nil
+	}
+	return json.Unmarshal(data, into)
+}
+
+func (c *Client) send(ctx context.Context, subject string, data []byte, wait time.Duration) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	msg, err := c.Conn.RequestWithContext(ctx, c.Prefix+subject, data)
+	if err != nil {
+		return nil, err
+	}
+	return msg.Data, nil
+}
+
+// request calls the JetStream API. It retries while there is no responder or no leader.
+func (c *Client) request(ctx context.Context, api string, body, into any, wait time.Duration) error {
+	var data []byte
+	if body != nil {
+		var err error
+		if data, err = json.Marshal(body); err != nil {
+			return err
+		}
+	}
+	return retry.For(ctx, c.Timeout, maxPause, func() (bool, error) {
+		answer, err := c.send(ctx, "$JS.API."+api, data, wait)
+		if err == nil {
+			err = decode(answer, into)
+		}
+		var refusal *apiError
+		return errors.Is(err, nats.ErrNoResponders) || errors.As(err, &refusal) && refusal.Status == 503, err
+	})
+}
+
+// Names lists the streams and buckets of the account, sorted.
+func (c *Client) Names(ctx context.Context) ([]string, error) {
+	var names []string
+	for {
+		var page struct {
+			Total   int
+			Streams []string
+		}
+		if err := c.request(ctx, "STREAM.NAMES", map[string]int{"offset": len(names)}, &page, c.Timeout); err != nil {
+			return nil, fmt.Errorf("list the streams: %w", err)
+		}
+		if names = append(names, page.Streams...); len(names) >= page.Total || len(page.Streams) == 0 {
+			slices.Sort(names)
+			return slices.Compact(names), nil
+		}
+	}
+}
+
+// Delete removes a stream with its durables; one that is not there is fine.
+func (c *Client) Delete(ctx context.Context, name string) error {
+	if err := c.request(ctx, "STREAM.DELETE."+name, nil, nil, c.Timeout+time.Minute); err != nil && !errors.Is(err, ErrGone) {
+		return fmt.Errorf("delete stream %s: %w", name, err)
+	}
+	return nil
+}

@@ -1,0 +1,122 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/services"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/servicesd"
+)
+
+const (
+	readyWait = time.Minute // how long each part may take to start
+	readyPoll = 10 * time.Millisecond
+)
+
+// Parts describes evictor, plane and services of a space.
+type Parts struct {
+	Plane    plane.Config // also names the space, and has the logger for all three parts
+	Services []services.Service
+	Holder   string // the name of the services in their lease
+
+	AuthTimeout time.Duration // the servers' auth timeout; 0 means their default
+
+	pool   *evictord.Pool
+	renew  time.Duration // how often the lease is renewed
+	paused func()        // called when the start only waits and needs no CPU
+}
+
+// Space has the running evictor, plane and services of one space.
+type Space struct {
+	Plane *plane.Server
+
+	parts    Parts
+	evictor  *evictord.Process
+	services *servicesd.Process
+	life     context.Context // ends with the caller's context, or with the failure of a part
+	end      context.CancelCauseFunc
+	stops    []func() error // called in reverse order
+}
+
+// Serve starts the parts, calls ready, and serves until ctx ends or a part fails. The services stop first and release their lease,
+// then the plane releases its claim, and last the evictor stops.
+func (p Parts) Serve(ctx context.Context, ready func(*Space)) (err error) {
+	s := &Space{parts: p}
+	s.life, s.end = context.WithCancelCause(ctx)
+	defer s.end(nil)
+	for _, start := range []func() error{s.startEvictor, s.startPlane, s.startServices} {
+		if err = start(); err != nil {
+			break
+		}
+	}
+	if err == nil {
+		ready(s)
+		<-s.life.Done()
+		err = context.Cause(s.life)
+	}
+	if ctx.Err() != nil {
+		err = nil
+	}
+	for _, stop := range slices.Backward(s.stops) {
+		err = errors.Join(err, stop())
+	}
+	return err
+}
+
+// run starts a part in the background, registers its stop function, and returns when the part is ready.
+func (s *Space) run(part func(context.Context) error, ready func() bool) error {
+	ctx, stop := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		if err := part(ctx); err != nil {
+			s.end(err)
+		}
+	}()
+	s.stops = append(s.stops, func() error { stop(); <-ended; return nil })
+	for began := time.Now(); !ready() && store.Sleep(s.life, readyPoll) == nil; {
+		if time.Since(began) > readyWait {
+			return exit.Failed(errors.New("the space did not become ready in time"), "the log above has the cause")
+		}
+	}
+	return context.Cause(s.life)
+}
+
+func (s *Space) log(part string) *slog.Logger { return s.parts.Plane.Log.With("part", part) }
+
+func (s *Space) startEvictor() (err error) {
+	at := s.parts.Plane.Space
+	s.evictor, err = evictord.New(evictord.Config{Dir: at.Dir, Space: at.Name, Timeout: at.Timeout, AuthTimeout: s.parts.AuthTimeout,
+		Options: append(slices.Clip(at.Options), connect.Reach(at.Timeout)), Pool: s.parts.pool, Log: s.log("evictor")})
+	if err != nil {
+		return err
+	}
+	return s.run(func(ctx context.Context) error { return s.evictor.Run(ctx, at.Server) }, s.evictor.Ready)
+}
+
+func (s *Space) startPlane() (err error) {
+	config, env := s.parts.Plane, *s.parts.Plane.Env
+	config.Env, config.Log, config.Buffer = &env, s.log("plane"), nil
+	env.Context, env.Notes = s.life, slog.NewLogLogger(config.Log.Handler(), slog.LevelWarn).Writer()
+	if s.Plane, err = plane.Start(config); err != nil {
+		return err
+	}
+	s.stops = append(s.stops, s.Plane.Close)
+	return s.run(s.Plane.Wait, func() bool { return true })
+}
+
+func (s *Space) startServices() error {
+	at := s.parts.Plane.Space
+	s.services = servicesd.New(servicesd.Config{Plane: api.Operator(at.Dir, at.Name), Options: at.Options, Holder: s.parts.Holder, Renew: s.parts.renew,
+		Services: s.parts.Services, Registered: s.Plane.Registered, TakingOver: s.parts.paused, Log: s.log("services")})
+	return s.run(s.services.Run, s.services.Ready)
+}

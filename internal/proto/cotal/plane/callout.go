@@ -1,0 +1,88 @@
+package plane
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+)
+
+const (
+	readerProfile = "auth-reader"
+	readyPoll     = 10 * time.Millisecond
+)
+
+// startCallout runs one instance of callout serve on the plane's logins file, and waits until it takes logins.
+func (s *Server) startCallout(ctx context.Context) error {
+	secrets, sentinel, err := s.readCalloutFiles()
+	if err != nil {
+		return err
+	}
+	s.callout, err = service.New(service.Config{Keys: secrets, Load: func() (*login.Rules, error) { return s.rules, nil },
+		Reader: (&readerFile{server: s}).current, Log: s.log.With("part", "callout"), Buffer: s.config.Buffer, Rest: s.config.Recheck})
+	if err != nil {
+		return err
+	}
+	s.onClose(func() { _ = s.callout.Drain() }) // only frees the verifier: Run has already drained
+	s.sentinel, s.metrics = string(sentinel), newMetrics(s.callout.Metrics())
+	at := s.config.Space
+	s.work.Go(func() {
+		s.end(s.callout.Run(s.life, at.Server, append(slices.Clip(at.Options), connect.Reach(at.Timeout))))
+	})
+	for !s.callout.Ready() {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-s.life.Done():
+			return context.Cause(s.life)
+		case <-time.After(readyPoll):
+		}
+	}
+	return nil
+}
+
+// readerFile keeps the credential with which callouts read the ledger.
+type readerFile struct {
+	server  *Server
+	text    []byte
+	due     time.Time
+	account string // the id of the account's JWT when text was signed
+}
+
+// current returns the credential. It renews it after half its lifetime, and when its account has changed, for example by a new signing key.
+func (r *readerFile) current() ([]byte, error) {
+	s := r.server
+	account, err := s.space.Dir.Account(s.space.Name, keydir.AccountID(s.space.Topology.Accounts, s.rules.Reader.Account))
+	if err != nil {
+		return nil, err
+	}
+	if s.config.Env.Now().Before(r.due) && account.Claims.ID == r.account {
+		return r.text, nil
+	}
+	cred, err := s.space.Sign(s.life, space.Duty{Profile: readerProfile})
+	if err != nil {
+		return nil, err
+	}
+	if r.text, err = cred.Creds(); err != nil {
+		return nil, err
+	}
+	r.due, r.account = time.Unix((cred.IssuedAt+cred.Expires)/2, 0), account.Claims.ID
+	err = fs.ErrNotExist
+	for attempt := 0; attempt < 3 && errors.Is(err, fs.ErrNotExist); attempt++ { // retry: a process that locks the directory removes temporary files
+		err = files.Replace(s.path(calloutkeys.ReaderFile), r.text)
+	}
+	if err != nil {
+		r.due = s.config.Env.Now().Add(time.Minute)
+		s.log.Error("cannot write the renewed credential for additional callouts", "error", err)
+	}
+	return r.text, nil
+}

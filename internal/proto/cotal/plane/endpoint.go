@@ -1,0 +1,216 @@
+package plane
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/registration"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+func (s *Server) openRegistrar(ctx context.Context) error {
+	records, err := s.keep(ctx, space.Duty{Profile: "mapping-reader"})
+	if err != nil {
+		return err
+	}
+	artifacts, err := s.keep(ctx, space.Duty{Profile: "contract-publisher"})
+	if err != nil {
+		return err
+	}
+	name := ep.Space(s.space.Name)
+	s.registrar = &registration.Registrar{Space: name, Plane: s.plane, By: self.Dot(), Now: s.config.Env.Now,
+		Registry: duty.NewRegistry(name, records, artifacts), OfEndpoint: s.space.Holders(space.Endpoint), OfInstance: s.space.Holders(space.Instance),
+		TraitKey: func(generation int) (nkeys.KeyPair, error) { return s.keys.traitKey(generation) }, // the keys are loaded later
+		Connect:  s.connect,
+		Drain:    s.drainer.Policy,
+	}
+	return nil
+}
+
+// ownerToken returns an owner token unchanged. Any other name is taken as an agent that is its own owner, and gives that agent's token.
+func ownerToken(name string) string {
+	if name == "" || wire.ValidOpenOwner(name) {
+		return name
+	}
+	return wire.DeriveOwner("", name)
+}
+
+// lockOf orders "endpoint add" and the manager's takeovers. The manager takes an instance over as soon as it is registered, which would
+// end the epoch whose credential the addition is about to issue.
+func (s *Server) lockOf(endpoint string) *sync.RWMutex {
+	lock, _ := s.adding.LoadOrStore(endpoint, new(sync.RWMutex))
+	return lock.(*sync.RWMutex)
+}
+
+func (s *Server) addEndpoint(ctx context.Context, in api.Registration) (out api.Registered, err error) {
+	endpoint := in.Definition.Endpoint
+	note(ctx, "endpoint", ep.Cut(endpoint, 80))
+	if in.Params, err = s.withCalls(ctx, in.Params, in.Calls); err != nil {
+		return out, err
+	}
+	lock := s.lockOf(endpoint)
+	lock.Lock()
+	defer lock.Unlock()
+	result, err := s.registrar.Register(ctx, registration.Request{Definition: in.Definition, Instance: in.Instance, Owner: ownerToken(in.Owner),
+		NewOwner: wire.DeriveOwner("", registration.Domain(endpoint)), Revise: in.Revise,
+		Grants: func(who wire.Principal, c *ep.Contract, kept cotal.Params, named bool) (cotal.Params, error) {
+			return s.instanceGrants(ctx, in, who, c, kept, named)
+		}})
+	if err != nil {
+		return out, err
+	}
+	h, status, err := s.findInstance(ctx, api.InstanceName{Endpoint: endpoint, Instance: result.ID})
+	if err != nil {
+		return out, err
+	}
+	out.Name, out.Others = result.Name, slices.DeleteFunc(slices.Clone(result.Registered), func(name string) bool { return name == result.Name })
+	out.Outcome, err = s.issueInstance(ctx, api.Operation{Creds: in.Creds, TTL: in.TTL}, h, status, slices.Contains(result.Registered, result.Name))
+	return out, err
+}
+
+// instanceGrants returns the grants of an instance's agent: the requested ones, plus a capability to call each guard. The agent always gets
+// mediated reads.
+func (s *Server) instanceGrants(ctx context.Context, in api.Registration, who wire.Principal, c *ep.Contract, kept cotal.Params,
+	named bool) (cotal.Params, error) {
+	const hint = "grants last as long as the instance: remove it with cotalctl endpoint remove, and add it again"
+	grants := paramsOf(in.Params)
+	grants["reads"], grants[endpointKey] = "mediated", in.Definition.Endpoint
+	for _, guard := range registration.Guards(c) {
+		capability := registration.GuardCapability(guard)
+		if kept != nil && !strings.Contains(fingerprint(kept), fingerprint(capability)) {
+			return nil, api.Errorf(api.Conflict, hint, "instance %s may not call the guard %s", who.Actor, guard)
+		}
+		grants = withCapability(grants, capability)
+	}
+	if err := s.checkFit(kept == nil); err != nil {
+		return nil, err
+	}
+	if kept != nil {
+		if named && len(in.Params) > 0 && fingerprint(grants) != fingerprint(kept) {
+			return nil, api.Errorf(api.Conflict, hint, "instance %s has other grants: %s", who.Actor, fingerprint(paramsOf(kept)))
+		}
+		grants = kept
+	}
+	serve := registration.ServeParams(in.Definition.Endpoint, c, who, ep.Incarnation{Instance: who.Actor, Epoch: 1})
+	if _, err := s.space.Sign(ctx, space.Duty{Profile: serveProfile, Values: serve, TTL: in.TTL, KeyParam: "credential"}); err != nil {
+		return nil, badRequest(err)
+	}
+	agent := agentDuty(wire.Holder{Principal: who, LifecycleUID: newID()}, grants, 0)
+	if err := s.space.Holders(space.Principal).Check(agent.Values); err != nil {
+		return nil, badRequest(err)
+	}
+	return grants, s.rehearse(ctx, api.Operation{TTL: in.TTL}, who, grants)
+}
+
+func withCapability(params, capability cotal.Params) cotal.Params {
+	all, _ := params["capabilities"].([]any)
+	more := cotal.Params{}
+	maps.Copy(more, params)
+	more["capabilities"] = append(slices.Clone(all), capability)
+	return more
+}
+
+// withCalls adds a capability for each call.
+func (s *Server) withCalls(ctx context.Context, params cotal.Params, calls []api.Call) (cotal.Params, error) {
+	for _, call := range calls {
+		head, names, err := s.selectInstances(ctx, api.InstanceName{Endpoint: call.Endpoint, Instance: call.Instance})
+		if err != nil {
+			return nil, err
+		} else if call.Instance != "" {
+			call.Instance = head.Instances[names[0]]
+		}
+		c, err := s.registrar.Contract(ctx, head.ClusterDigests)
+		if err != nil {
+			return nil, err
+		}
+		capability, err := registration.Capability(c, call)
+		if err != nil {
+			return nil, err
+		}
+		params = withCapability(params, capability)
+	}
+	return params, nil
+}
+
+func (s *Server) removeEndpoint(ctx context.Context, in api.InstanceName) ([]string, error) {
+	note(ctx, "endpoint", ep.Cut(in.Endpoint, 80))
+	if wire.ValidEndpoint(in.Endpoint) && registration.Reserved(in.Endpoint) {
+		return nil, errReserved(in.Endpoint)
+	}
+	return s.registrar.Remove(ctx, in.Endpoint, in.Instance)
+}
+
+func errReserved(endpoint string) error {
+	return api.Errorf(api.PermissionDenied, "", "%s belongs to the services, which run as %s", endpoint, registration.Services.Dot())
+}
+
+func (s *Server) transferDomain(ctx context.Context, in api.Transfer) (out api.TransferredDomain, err error) {
+	if out.Owner = ownerToken(in.Owner); out.Owner == "" {
+		return out, api.Errorf(api.BadRequest, "", "the owner is missing")
+	}
+	note(ctx, "domain", ep.Cut(in.Domain, 80), "owner", out.Owner)
+	out.Changed, err = s.registrar.Transfer(ctx, in.Domain, out.Owner)
+	return out, err
+}
+
+func (s *Server) showEndpoints(ctx context.Context, in api.InstanceName) (_ []api.Endpoint, err error) {
+	heads := make([]ep.Govern, 1)
+	if in.Endpoint == "" {
+		heads, err = s.registrar.Heads(ctx)
+	} else if heads[0], err = s.registrar.Head(ctx, in.Endpoint); err == nil && heads[0].Slot == nil {
+		_, err = registration.Select(heads[0], in.Endpoint, "")
+	}
+	list := []api.Endpoint{}
+	for _, head := range heads {
+		if err == nil && (len(head.ClusterDigests) > 0 || head.Slot != nil) {
+			var e api.Endpoint
+			e, err = s.describeEndpoint(ctx, head)
+			list = append(list, e)
+		}
+	}
+	return list, err
+}
+
+func (s *Server) describeEndpoint(ctx context.Context, head ep.Govern) (api.Endpoint, error) {
+	e := api.Endpoint{Endpoint: head.Endpoint, Owner: head.Owner, Digests: append([]string{}, head.ClusterDigests...), Pending: head.Slot != nil,
+		Commands: []*ep.Command{}, Instances: []api.Instance{}}
+	c, err := s.registrar.Contract(ctx, head.ClusterDigests)
+	if err != nil {
+		return e, err
+	}
+	for _, cluster := range c.Clusters {
+		e.Commands = append(e.Commands, cluster.Commands...)
+	}
+	records := s.registrar.Registry.Records
+	if head.EnforcedPolicyKey != "" {
+		if _, err := duty.Read(ctx, records, head.EnforcedPolicyKey, &e.Policy); err != nil {
+			return e, err
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(head.Instances)) {
+		id := head.Instances[name]
+		gate, err := s.plane.ShowInstance(ctx, cotal.Instance{Endpoint: head.Endpoint, ID: id})
+		if err != nil {
+			return e, err
+		}
+		var status ep.ServiceStatus
+		if _, err := duty.Read(ctx, records, ep.ServiceKey(head.Endpoint, id, "status"), &status); err != nil {
+			return e, err
+		} else if status.Epoch != gate.Epoch && status.State != ep.Escalated {
+			status.State = ""
+		}
+		e.Instances = append(e.Instances, api.Instance{Name: name, ID: id, Principal: gate.Principal, Epoch: gate.Epoch,
+			Pending: gate.Gate.OpKind, State: status.State})
+	}
+	return e, nil
+}

@@ -1,0 +1,73 @@
+package plane
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+)
+
+// verdictLife is the age up to which the plane issues by a verdict of the doctor (§13.12).
+const verdictLife = 30 * time.Second
+
+// retryUnfit is how soon a login makes the plane look whether an unfit server has been mended.
+const retryUnfit = time.Second
+
+// verdict is what the doctor found.
+type verdict struct {
+	at            time.Time
+	unfit, unsure error // a server is below the floor; a server is silent, or the doctor could not ask
+}
+
+type fitness struct {
+	last   atomic.Pointer[verdict]
+	asking singleflight.Group
+}
+
+// askDoctor gets a new verdict. An idle plane asks for none.
+func (s *Server) askDoctor() (any, error) {
+	v := &verdict{at: time.Now()}
+	v.unfit, v.unsure = s.space.Fit(s.life, s.config.Fit)
+	s.fitness.last.Store(v)
+	return v, nil
+}
+
+// checkFit fails if a server is below the floor. A silent server stops only what is new: otherwise the loss of one server of a cluster
+// would end every login within minutes. That departs from §13.12.
+func (s *Server) checkFit(isNew bool) error {
+	v := s.fitness.last.Load()
+	if v != nil && v.unsure == nil && s.config.Fit.SkipDoctor != "" { // the skip is in the space's log
+		return nil
+	}
+	if v == nil || time.Since(v.at) > verdictLife || v.unfit != nil && time.Since(v.at) > retryUnfit || isNew && cmp.Or(v.unfit, v.unsure) != nil {
+		fresh, _, _ := s.fitness.asking.Do("", s.askDoctor)
+		v = fresh.(*verdict)
+	} else if time.Since(v.at) > verdictLife/2 { // so that logins do not wait for a silent server
+		s.fitness.asking.DoChan("", s.askDoctor)
+	}
+	hint := "cotalctl doctor says more; mend that, or restart the plane with --skip-doctor REASON"
+	switch {
+	case v.unfit != nil:
+		return api.Errorf(api.FailedPrecondition, hint, "nothing is issued: %v", v.unfit)
+	case v.unsure != nil && isNew:
+		if failure, ok := errors.AsType[*exit.Error](v.unsure); ok {
+			hint = cmp.Or(failure.Hint, hint)
+		}
+		return api.Errorf(api.Unavailable, hint, "nothing new is issued: %v", v.unsure)
+	}
+	return nil
+}
+
+// fitForHolders is checkFit for the exchange. Its error tells holders to try again, and hides the names of the servers.
+func (s *Server) fitForHolders(context.Context) error {
+	if err := s.checkFit(false); err != nil {
+		return api.Errorf(api.Unavailable, "", "%v", err)
+	}
+	return nil
+}

@@ -1,0 +1,80 @@
+package plane
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+)
+
+const (
+	sessionCaller, sessionServe = "session-caller", "session-serve"
+
+	// An accept waits for the holder to open the session. acceptWait is shorter than closeWait, so it does not delay a shutdown.
+	acceptWait, acceptPoll = 4 * time.Second, 25 * time.Millisecond
+)
+
+func (s *Server) openSession(ctx context.Context, grant json.RawMessage) (api.Bearer, error) {
+	act, err := s.presenter(ctx)
+	if err != nil {
+		return api.Bearer{}, err
+	}
+	access, err := s.plane.OpenSession(ctx, act.credential(), grant)
+	if err != nil {
+		return api.Bearer{}, err
+	}
+	return s.release(ctx, access)
+}
+
+func (s *Server) acceptSession(ctx context.Context, in api.SessionCall) (api.Bearer, error) {
+	party, err := s.claimant(ctx, sessionServe)
+	if err != nil {
+		return api.Bearer{}, err
+	}
+	return s.awaitOpened(ctx, func() (cotal.Access, error) { return s.plane.AcceptSession(ctx, party.credential(), in.ID) })
+}
+
+// awaitOpened returns the bearer for the serving half of a session. If the holder does not open the session in time, the code is not-found.
+func (s *Server) awaitOpened(ctx context.Context, accept func() (cotal.Access, error)) (api.Bearer, error) {
+	for limit := time.Now().Add(acceptWait); ; time.Sleep(acceptPoll) {
+		access, err := accept()
+		switch {
+		case err == nil:
+			note(ctx, "principal", access.Credential.Principal)
+			return s.release(ctx, access)
+		case cotal.CodeOf(err) != cotal.NotFound && !errors.Is(err, cotal.ErrOpening):
+			return api.Bearer{}, err
+		case time.Now().After(limit):
+			return api.Bearer{}, api.Errorf(api.NotFound, "try again", "the holder has not opened the session")
+		}
+	}
+}
+
+func (s *Server) closeSession(ctx context.Context, in api.SessionCall) (api.Done, error) {
+	return api.Done{}, s.plane.CloseSession(ctx, in.ID)
+}
+
+func (s *Server) closeOwnSession(ctx context.Context, in api.SessionCall) (api.Done, error) {
+	party, err := s.claimant(ctx, agentProfile, sessionCaller, sessionServe)
+	if err == nil {
+		err = s.plane.CheckParty(ctx, party.credential(), in.ID)
+	}
+	if err != nil {
+		return api.Done{}, err
+	}
+	note(ctx, "principal", party.holder().Dot())
+	return s.closeSession(ctx, in)
+}
+
+// sessionEnd returns why a session has ended. It accepts a revoked bearer, because the caller has typically just been evicted.
+func (s *Server) sessionEnd(ctx context.Context, in api.SessionCall) (api.Ending, error) {
+	party, err := s.claimant(ctx, sessionCaller, sessionServe)
+	if err != nil {
+		return api.Ending{}, err
+	}
+	reason, err := s.plane.SessionEnd(ctx, party.CredentialID, in.ID)
+	return api.Ending{Reason: reason}, err
+}

@@ -1,0 +1,228 @@
+// Package servicesd is the process of "cotalctl services serve". It waits for the lease, has the plane fence its predecessor, checks the
+// stores, and then runs the services. It holds no key. Start at serveTerm in process.go. See ADR 69.
+package servicesd
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/services"
+	"github.com/cotalctl/cotalctl/broker/services/lease"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	firstPause, lastPause = 50 * time.Millisecond, 500 * time.Millisecond // backoff between two terms
+	releaseWait           = 2 * time.Second
+)
+
+// Config describes the process.
+type Config struct {
+	Plane    *api.Client
+	Server   string // URLs of the broker; the plane's if empty
+	Options  []nats.Option
+	Services []services.Service
+	Holder   string        // names the copy in the lease; random if ""
+	Renew    time.Duration // how often the lease is renewed; 1 s if 0
+
+	Registered func() <-chan struct{} // optional: see [duty.Env]
+	TakingOver func()                 // optional: called when the copy starts waiting for a takeover
+
+	Log        *slog.Logger
+	LogDropped func() float64 // optional: the number of lost log lines
+}
+
+// Process is one copy of the services.
+type Process struct {
+	config  Config
+	lease   lease.Lease
+	metrics metrics
+	state   atomic.Value // one of the states below
+
+	// own is an incarnation in which no other copy can work, so this copy may use it without a takeover.
+	own    ep.Incarnation
+	proved bool
+}
+
+// States of a process.
+const starting, waiting, working = "starting", "waiting", "working"
+
+// New returns a process. It connects to nothing.
+func New(c Config) *Process {
+	p := &Process{config: c, lease: lease.Lease{Holder: cmp.Or(c.Holder, rand.Text()), Renew: c.Renew}}
+	p.state.Store(starting)
+	p.metrics = newMetrics(p)
+	return p
+}
+
+// Working reports whether this is the copy that answers.
+func (p *Process) Working() bool { return p.state.Load() == working }
+
+// Ready reports whether this copy is working, or is waiting for another copy's lease.
+func (p *Process) Ready() bool { return p.state.Load() != starting }
+
+// Run waits for the lease and works until ctx ends, and then stops cleanly. It waits indefinitely for an unreachable plane or server. It
+// fails only if retrying cannot help.
+func (p *Process) Run(ctx context.Context) error {
+	for pause, logged := firstPause, ""; ; pause = min(2*pause, lastPause) {
+		err := p.serveTerm(ctx)
+		if p.state.Swap(starting) != starting {
+			pause, logged = firstPause, ""
+		}
+		if ctx.Err() != nil {
+			p.config.Log.Info("stopped")
+			return nil
+		} else if final := refusal(err); final != nil {
+			return final
+		} else if err.Error() != logged {
+			logged = err.Error()
+			p.config.Log.Warn("not working", "reason", logged)
+		}
+		_ = store.Sleep(ctx, pause) // if ctx has ended, the next term returns at once
+	}
+}
+
+// refusal returns the fatal error for err, or nil if the process should retry.
+func refusal(err error) error {
+	switch failure, _ := errors.AsType[*api.Error](err); {
+	case errors.Is(err, errBelowFloor), errors.Is(err, store.ErrEdited):
+		return exit.Refused(err, "restore its configuration; cotalctl doctor shows how it differs from the contract")
+	case errors.Is(err, store.ErrMarker):
+		return exit.Refused(err, "nothing of Cotal deletes this key; restore the bucket from a backup")
+	case failure != nil && (failure.Code == api.Unauthenticated || failure.Code == api.PermissionDenied):
+		return exit.Refused(err, failure.Hint)
+	}
+	return nil
+}
+
+// serveTerm waits for the lease, takes over if necessary, and runs the services until the term ends.
+func (p *Process) serveTerm(ctx context.Context) error {
+	joined, err := p.join(ctx)
+	if err != nil {
+		return err
+	}
+	t, err := p.beginTerm(ctx, joined)
+	if err != nil {
+		return err
+	}
+	defer t.close()
+	if err := p.awaitLease(t); err != nil {
+		return t.cause(err)
+	}
+	// Read again while holding the lease: any earlier copy worked in this incarnation or an older one.
+	if joined, err = p.join(ctx); err != nil {
+		return err
+	}
+	if joined.Incarnation != p.own || joined.Incarnation != t.Incarnation || joined.Pending {
+		t.close()
+		if t, err = p.takeOver(ctx, joined); err != nil {
+			return err
+		}
+		defer t.close()
+	}
+	return p.work(ctx, t)
+}
+
+func (p *Process) join(ctx context.Context) (api.Services, error) {
+	joined, err := api.JoinServices.Call(ctx, p.config.Plane, api.Done{})
+	if p.lease.Space = ep.Space(joined.Space); joined.New {
+		p.own = joined.Incarnation
+	}
+	return joined, err
+}
+
+// awaitLease takes the lease. It checks the stores first, so that a copy that cannot work does not end another's epoch.
+func (p *Process) awaitLease(t *term) error {
+	if !p.proved {
+		if err := t.proveStores(); err != nil {
+			return err
+		}
+	}
+	p.proved = true
+	released, err := p.lease.Take(t.ctx, t.supervisor, func(holder string) {
+		p.proved = false
+		p.state.Store(waiting)
+		p.config.Log.Info(waiting, "for", ep.Cut(holder, 64), "epoch", t.Epoch)
+	})
+	if err == nil && released != (ep.Incarnation{}) {
+		p.own = released
+	}
+	return err
+}
+
+// takeOver ends the epoch that was seen, and begins a term in the next one.
+func (p *Process) takeOver(ctx context.Context, seen api.Services) (*term, error) {
+	p.config.Log.Info("taking over", "epoch", seen.Epoch)
+	if p.config.TakingOver != nil {
+		p.config.TakingOver()
+	}
+	if _, err := api.TakeoverServices.Call(ctx, p.config.Plane, seen.Incarnation); err != nil {
+		return nil, err
+	}
+	seen.Epoch++
+	t, err := p.beginTerm(ctx, seen)
+	if err != nil {
+		return nil, err
+	}
+	// Two copies may have requested the same takeover, but at most one has held the lease throughout.
+	if err := p.lease.Confirm(t.ctx, t.supervisor); err != nil {
+		defer t.close()
+		return nil, t.cause(err)
+	}
+	p.own = t.Incarnation
+	p.metrics.takeovers.Inc()
+	return t, nil
+}
+
+// work runs the services until the term ends. It releases the lease if the process is about to exit.
+func (p *Process) work(ctx context.Context, t *term) error {
+	kept := make(chan struct{})
+	go func() {
+		defer close(kept)
+		t.end(p.lease.Keep(t.ctx, t.supervisor))
+	}()
+	t.end(p.runServices(t))
+	<-kept
+	err := t.cause(nil)
+	if ctx.Err() != nil || refusal(err) != nil {
+		patience, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseWait)
+		defer cancel()
+		if err := p.lease.Release(patience, t.supervisor, t.Incarnation); err != nil {
+			p.config.Log.Warn("the lease is not released; the next copy takes over when it has lapsed", "error", err)
+		}
+	}
+	return err
+}
+
+func (p *Process) runServices(t *term) error {
+	if !p.proved {
+		if err := t.proveStores(); err != nil {
+			return err
+		}
+	}
+	p.proved = false
+	running, err := services.Start(t.ctx, t.env, p.config.Services...)
+	if err != nil {
+		return err
+	}
+	defer running.Stop()
+	p.state.Store(working)
+	p.metrics.epoch.Set(float64(t.Epoch))
+	p.config.Log.Info(working, "space", t.env.Space, "lifecycle", t.Instance, "epoch", t.Epoch)
+	select {
+	case <-t.ctx.Done():
+		return nil
+	case <-running.Context().Done():
+		return context.Cause(running.Context())
+	}
+}

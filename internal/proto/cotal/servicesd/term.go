@@ -1,0 +1,122 @@
+package servicesd
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/registration"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	loginWait    = 5 * time.Second // timeout for fetching a bearer at a reconnect, and for connecting
+	redialWait   = 100 * time.Millisecond
+	pingInterval = 2 * time.Second // after two missed pings the client changes server, well before the lease expires
+)
+
+// term is the period that a copy spends in one incarnation of the services. All its logins are bound to that incarnation.
+type term struct {
+	ep.Incarnation
+	env        duty.Env
+	supervisor *nats.Conn // holds the lease; stays open after ctx ends, to release it
+
+	config Config
+	ctx    context.Context // ends when the incarnation is superseded or the lease is lost
+	end    context.CancelCauseFunc
+}
+
+// Env returns the [duty.Env] for one incarnation of the services, without taking the lease. superseded is called when a login is refused
+// permanently.
+func Env(c Config, joined api.Services, superseded func(error)) duty.Env {
+	c.Server = cmp.Or(c.Server, joined.Server)
+	return duty.Env{Space: ep.Space(joined.Space), Self: ep.Caller{ID: registration.Services.Dot(), UID: joined.Instance}, Epoch: joined.Epoch,
+		Connect: logins{c, joined.Incarnation, superseded}.connect, Plane: api.Manager{Client: c.Plane, By: joined.Incarnation},
+		Redeemed: c.dialOnce, Registered: c.Registered, Log: c.Log, Now: time.Now, Count: func(string, string) {}}
+}
+
+func (p *Process) beginTerm(ctx context.Context, joined api.Services) (_ *term, err error) {
+	t := &term{Incarnation: joined.Incarnation, config: p.config}
+	t.ctx, t.end = context.WithCancelCause(ctx)
+	t.env = Env(p.config, joined, t.end)
+	t.env.Count = func(service, result string) { p.metrics.work.WithLabelValues(service, result).Inc() }
+	if t.supervisor, err = t.env.Connect(t.ctx, duty.Login{Profile: "supervisor", Account: duty.InAuthority}); err != nil {
+		t.end(err)
+		return nil, err
+	}
+	return t, nil
+}
+
+func (t *term) close() {
+	t.end(nil)
+	t.supervisor.Close()
+}
+
+// cause returns the reason why the term ended, if it has, and otherwise err.
+func (t *term) cause(err error) error { return cmp.Or(context.Cause(t.ctx), err) }
+
+// dialOnce connects with a bearer that is never renewed. The connection closes once the broker refuses the bearer.
+func (c Config) dialOnce(b api.Bearer) (*nats.Conn, error) {
+	_, login := b.Login()
+	return nats.Connect(c.Server, slices.Concat(login, []nats.Option{nats.Name("cotalctl services session"), nats.Timeout(loginWait),
+		nats.ReconnectBufSize(-1), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.Options)...)
+}
+
+// logins opens connections with the plane's bearers.
+type logins struct {
+	Config
+	by         ep.Incarnation
+	superseded func(error)
+}
+
+func (l logins) bearer(ctx context.Context, login duty.Login) (api.Bearer, error) {
+	bearer, err := api.LoginService.Call(ctx, l.Plane, api.ServiceLogin{By: l.by, Login: login})
+	// Conflict means that the gate is frozen. The takeover may still take a while, but it always ends this epoch.
+	if failure, ok := errors.AsType[*api.Error](err); ok && slices.Contains([]string{api.Expired, api.Conflict, api.Unauthenticated}, failure.Code) {
+		l.superseded(fmt.Errorf("epoch %d is superseded: %w", l.by.Epoch, err))
+	}
+	return bearer, err
+}
+
+// connect opens a connection that fetches a new bearer at each reconnect. It disables the reconnect buffer: a write must not arrive after
+// its caller has given up.
+func (l logins) connect(ctx context.Context, login duty.Login) (*nats.Conn, error) {
+	bearer, err := l.bearer(ctx, login)
+	if err != nil {
+		return nil, err
+	}
+	id, fetched, log := rand.Text(), time.Now(), l.Log.With("connection", login.Profile)
+	user := func() (string, string) { // nats.go never calls this concurrently
+		if time.Since(fetched) > redialWait {
+			ctx, cancel := context.WithTimeout(context.Background(), loginWait)
+			defer cancel()
+			if fresh, err := l.bearer(ctx, login); err == nil { // otherwise keep the old bearer, which another callout may still admit
+				bearer.Token, fetched = fresh.Token, time.Now()
+			}
+		}
+		return id, bearer.Token
+	}
+	options := slices.Concat([]nats.Option{nats.UserCredentialBytes([]byte(bearer.Sentinel)), nats.UserInfoHandler(user),
+		nats.CustomInboxPrefix("_INBOX_" + id), nats.Name("cotalctl services " + login.Profile), nats.Timeout(loginWait), connect.Reach(loginWait),
+		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(redialWait), nats.ReconnectJitter(redialWait, redialWait),
+		nats.ReconnectBufSize(-1), nats.PingInterval(pingInterval),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
+			if !errors.Is(err, nats.ErrAuthExpired) && !errors.Is(err, nats.ErrAuthorization) { // the next fetch of a bearer fixes or explains these
+				log.Error("connection error", "error", err)
+			}
+		})}, l.Options)
+	nc, err := connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(l.Server, options...) })
+	if err != nil {
+		return nil, connect.Explained("server "+connect.Redacted(l.Server), err)
+	}
+	return nc, nil
+}

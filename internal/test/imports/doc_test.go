@@ -1,3 +1,0 @@
-// Package imports_test enforces rules that the compiler does not check: which package may import which, and which may not name a protocol
-// or read a clock or randomness. It has only tests. A new package needs a row in table_test.go and an ADR that says why.
-package imports_test

@@ -1,0 +1,152 @@
+package calls
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
+)
+
+// Reply is a placeholder pattern for the reply subject of a request that the client received.
+const Reply = "<reply>"
+
+const defaultAPI = "$JS.API"
+
+// Needs returns all grants of the call, including those for opening its stream or bucket. The pattern of a queue subscription is "SUBJECT
+// QUEUE". A "*" that the caller did not write stands for a name that the client generates.
+func (c Call) Needs() (needs []decision.Need) {
+	for step := range strings.SplitSeq(c.form().measured, "+") {
+		for _, n := range c.needsOf(measurement(cmp.Or(c.Client, Go), strings.Split(step, "|"))) {
+			if !slices.ContainsFunc(needs, func(o decision.Need) bool { return o.Dir == n.Dir && o.Pattern == n.Pattern }) {
+				needs = append(needs, n)
+			}
+		}
+	}
+	return needs
+}
+
+func (c Call) needsOf(m Measurement) (needs []decision.Need) {
+	object := "*"
+	if c.Key != "" && c.Key != "*" {
+		object = base64.URLEncoding.EncodeToString([]byte(c.Key))
+	}
+	names := strings.NewReplacer("{subject}", c.arg("SUBJECT"), "{queue}", c.Queue, "{stream}", c.arg("STREAM"),
+		"{consumer}", c.arg("CONSUMER"), "{bucket}", c.arg("BUCKET"), "{key}", c.arg("KEY"), "{object64}", object,
+		"{service}", c.arg("SERVICE"), "{inbox}", cmp.Or(c.Inbox, subject.Inbox), "{reply}", Reply, defaultAPI, cmp.Or(c.API, defaultAPI))
+	for i, text := range slices.Concat(m.Publish, m.Subscribe) {
+		need := decision.Need{Dir: "publish", Pattern: names.Replace(text), Optional: !slices.Contains(m.Needed, text)}
+		if i >= len(m.Publish) {
+			need.Dir = "subscribe"
+		}
+		needs = append(needs, need)
+	}
+	return needs
+}
+
+// Differences names, for each other client, the grants that it needs beyond those of Needs.
+func (c Call) Differences() (lines []string) {
+	own := c.Needs()
+	for _, c.Client = range []Client{Go, GoLegacy, CLI, JS} {
+		var more []string
+		for _, n := range c.Needs() {
+			if !n.Optional && !slices.ContainsFunc(own, func(o decision.Need) bool { return o.Pattern == n.Pattern }) {
+				more = append(more, n.Pattern)
+			}
+		}
+		if more != nil {
+			lines = append(lines, fmt.Sprintf("%s needs %s", c.Client, strings.Join(more, " and ")))
+		}
+	}
+	return lines
+}
+
+// Policy returns the lines of a profile that grant the call, or nothing if no operation of a policy does.
+func (c Call) Policy() []string {
+	text := c.form().policy
+	anyName := c.Service == "*" || c.Consumer == "*" && strings.Contains(text, "CONSUMER")
+	unnamed := c.Op == "consumer add" && c.Consumer == "" && (c.Client == GoLegacy || c.Client == JS) // these clients use a subject that no policy line grants
+	if text == "" || anyName || unnamed || cmp.Or(c.API, defaultAPI) != defaultAPI {
+		return nil
+	}
+	if regexp.MustCompile(`^([*>]|\$(JS|KV|O|SYS)\b|_INBOX)`).MatchString(c.Subject) {
+		return nil
+	}
+	if c.Key == ">" || c.Key == "*" || c.Op == "kv get" && c.Client == JS { // nats.js does not put the key in the subject
+		text = strings.Replace(text, ", keys: KEY", "", 1)
+	}
+	plain := regexp.MustCompile(`^[A-Za-z<$][\w.*<>$-]*$`)
+	text = regexp.MustCompile(`SUBJECT|FILTER|STREAM|CONSUMER|BUCKET|KEY|SERVICE`).ReplaceAllStringFunc(text, func(name string) string {
+		value := c.arg(name)
+		if head, ok := strings.CutSuffix(value, ".*"); ok && name != "SUBJECT" { // a policy refuses a filter that ends in *
+			value = head + ".>"
+		}
+		if !plain.MatchString(value) {
+			return strconv.Quote(value)
+		}
+		return value
+	})
+	return strings.Split(text, "\n")
+}
+
+// Line returns the policy line of the call itself, without those for the calls that a client makes before it. write turns each argument,
+// named as in the forms table, into YAML. The key is empty if no operation of a policy grants the call.
+func (c Call) Line(write func(name, value string) string) (key, value string) {
+	text := strings.TrimSuffix(c.form().policy, "\ninspect: names")
+	key, value, _ = strings.Cut(text[strings.LastIndex(text, "\n")+1:], ": ")
+	var pairs []string
+	for name := range strings.FieldsSeq(c.form().args) {
+		if strings.Contains(value, name) {
+			pairs = append(pairs, name, write(name, *c.field(name)))
+		}
+	}
+	return key, strings.NewReplacer(pairs...).Replace(value)
+}
+
+// Config returns the lines that grant the needs in a user's permissions block of a server configuration.
+func Config(needs []decision.Need) (lines []string) {
+	for _, dir := range subject.Dirs {
+		var list []string
+		for _, n := range needs {
+			if n.Dir == dir.Verb() && n.Pattern != Reply {
+				list = append(list, Quote(n.Pattern))
+			}
+		}
+		if line := dir.Verb() + ": [" + strings.Join(list, ", ") + "]"; len(line) > 66 && len(list) > 1 {
+			lines = append(lines, strings.Split(dir.Verb()+": [\n  "+strings.Join(list, ",\n  ")+"\n]", "\n")...)
+		} else if list != nil {
+			lines = append(lines, line)
+		}
+	}
+	if slices.ContainsFunc(needs, func(n decision.Need) bool { return n.Pattern == Reply }) {
+		lines = append(lines, "allow_responses: true")
+	}
+	return lines
+}
+
+// Mend says how to grant the needs of the call, in the form of answer.Decision.Mend.
+func (c Call) Mend(needs []decision.Need) string {
+	text := "Add to the user's permissions:\n  " + strings.Join(Config(needs), "\n  ")
+	if lines := c.Policy(); lines != nil {
+		text += "\nOr, in a policy, to the profile:\n  " + strings.Join(lines, "\n  ")
+	}
+	return text
+}
+
+// NscValue writes one subject for a permission flag of nsc, which reads its value as a line of CSV.
+func NscValue(value string) string {
+	if strings.ContainsAny(value, `,"`) {
+		return `"` + strings.ReplaceAll(value, `"`, `""`) + `"`
+	}
+	return value
+}
+
+// Quote writes a string of a server configuration.
+func Quote[S ~string](s S) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(string(s)) + `"`
+}

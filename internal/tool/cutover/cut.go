@@ -1,0 +1,49 @@
+// Package cutover moves a space from one contract to its successor (ADR 59). check.go finds what old credentials still reach, of the parts
+// that the new contract declares under the key cutover, and tries that on a broker. plan.go plans and verifies the steps.
+package cutover
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// Locations of a credential, or of the whole cut, relative to the new space.
+const (
+	InPlace = "in place" // in an account of the new space
+	Beside  = "beside"   // in the account of another space
+	Foreign = "foreign"  // in an account that the directory does not have
+	System  = "system"
+)
+
+// Cut is a contract and the one that it replaces.
+type Cut struct {
+	*contract.Cutover
+	Old, New *contract.Contract
+	Name     string // the name or path that New was loaded from
+}
+
+// Load finds the new contract: the chosen one, else that of the space if it replaces another, else the default.
+func Load(choice space.Choice, rec space.Record) (*Cut, error) {
+	name := cmp.Or(choice.Contract, rec.Contract, choice.Default)
+	next, _, err := space.Choice{Contract: choice.Contract, Default: choice.Default}.Load(rec)
+	if err == nil && next.Cutover == nil && choice.Contract == "" {
+		name = choice.Default
+		next, err = space.LoadContract(name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if next.Cutover == nil {
+		return nil, exit.Usage(fmt.Errorf("contract %s replaces no other", next.Name), "--contract names the new one, such as "+choice.Default)
+	}
+	c := &Cut{Cutover: next.Cutover, New: next, Name: name}
+	if rec.Contract != "" && !rec.Is(c.From) && !rec.Is(next.Name) {
+		return nil, exit.Usage(fmt.Errorf("space %s is neither of %s nor of %s", rec.Space, c.From, next.Name), "name another with --space")
+	}
+	c.Old, err = space.LoadContract(c.From)
+	return c, err
+}

@@ -1,0 +1,102 @@
+package diff
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+func (s *Side) operator(op *inventory.Operator) {
+	p := s.party(identity{kind: "operator", name: op.JWT.Subject}, op.Name)
+	p.validity(&op.JWT.ClaimsData, s.now)
+	for _, key := range op.JWT.SigningKeys {
+		p.grant("key", "signs accounts with "+key)
+	}
+	if !op.JWT.StrictSigningKeyUsage {
+		p.note(fact{kind: "key", text: "accepts signatures of identity keys", usual: true})
+	}
+	p.setting("the system account", op.JWT.SystemAccount)
+}
+
+// signedAccount adds one JWT of an account. If several JWTs were issued in the same second, a server may use any of them, so a revocation
+// counts only if all have it.
+func (s *Side) signedAccount(a, newest *inventory.Account, known map[string]*inventory.Account) {
+	c := a.JWT
+	p := s.party(identity{kind: "account", name: c.Subject}, a.Name)
+	p.account(a, known)
+	p.validity(&c.ClaimsData, s.now)
+	revoked := jwt.RevocationList{}
+	for key, at := range newest.JWT.Revocations {
+		for _, other := range newest.SameSecond {
+			at = min(at, other.JWT.Revocations[key])
+		}
+		revoked[key] = at
+	}
+	p.revocations("credentials", revoked)
+	for _, x := range a.Exports {
+		p.revocations("tokens for "+string(x.Subject), x.JWT.Revocations)
+	}
+	p.setting("the auth callout", c.Authorization)
+	p.setting("message tracing", c.Trace)
+	if !c.Limits.DisallowBearer {
+		p.note(fact{kind: "connection", text: "accepts bearer JWTs", usual: true})
+	}
+	defaults := s.party(identity{kind: "defaults", account: c.Subject}, "defaults of "+a.Name)
+	defaults.may(cmp.Or(a.Defaults, &inventory.Powers{}))
+	for _, key := range slices.Sorted(slices.Values(c.SigningKeys.Keys())) {
+		if scope, ok := c.SigningKeys[key].(*jwt.UserScope); ok {
+			s.party(identity{kind: "key", name: key, account: c.Subject}, "role "+cmp.Or(scope.Role, key)+" ("+a.Name+")").template(&scope.Template)
+		} else {
+			p.grant("key", "signs users with any permissions with "+key)
+		}
+	}
+}
+
+// template adds the permissions of a scoped signing key. A template function such as {{name()}} can expand to any text, so if one is used,
+// removing any deny counts as a gain.
+func (p *party) template(t *jwt.UserPermissionLimits) {
+	may := inventory.NewPowers(t.Permissions)
+	p.may(may)
+	p.limits(t)
+	p.setting("an entry of the template", may.Ignored)
+	for i, list := range []jwt.Permission{t.Pub, t.Sub} {
+		verb := subject.Dirs[i].Verb()
+		open := slices.ContainsFunc(slices.Concat(list.Allow, list.Deny), inventory.Mustache().MatchString)
+		for _, deny := range list.Deny {
+			if open {
+				p.note(fact{kind: "deny", text: "denies " + verb + " " + deny, key: verb + deny, effect: closes})
+			}
+		}
+	}
+}
+
+func (p *party) revocations(what string, list jwt.RevocationList) {
+	for _, key := range sorted.Keys(list) {
+		p.note(fact{kind: "revocation", effect: closes, key: what, extent: inventory.Pattern(key), level: list[key],
+			text: fmt.Sprintf("revokes %s of %s issued until %s", what, key, timeText(list[key]))})
+	}
+}
+
+// account adds the facts that JWT accounts and configured accounts have in common. known maps public keys to JWT accounts.
+func (p *party) account(a *inventory.Account, known map[string]*inventory.Account) {
+	if a.System {
+		p.grant("account", "is the system account")
+	}
+	if !a.NoJetStream {
+		p.note(fact{kind: "jetstream", text: "may have JetStream", usual: true})
+	}
+	for _, x := range a.Exports {
+		p.export(x)
+		p.restriction(x, a.Exports)
+	}
+	for _, in := range a.Imports {
+		p.imports(in, known[in.From])
+	}
+	p.mappings(a)
+}

@@ -1,0 +1,188 @@
+package diff
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// placed is a contract in one topology, while it is added to a side.
+type placed struct {
+	*grantee.Contract
+	side *Side
+	file string // followed by "[topology]" unless that is the default
+}
+
+// load adds a policy or contract in each of its topologies.
+func (s *Side) load(read func(string) (*contract.Contract, error), path string) {
+	c, err := read(path)
+	if s.fail(err) {
+		return
+	}
+	s.contracts = append(s.contracts, c)
+	file, space := s.relative(path), ""
+	whole := s.party(identity{file: file, kind: "contract"}, c.Name)
+	if c.Policy {
+		space = c.Name
+	}
+	usual, _ := c.Topology("")
+	whole.setting("the name of the space", space)
+	whole.setting("the default topology", usual.Name)
+	for _, choice := range sorted.Values(c.Settings) {
+		whole.setting("the setting "+choice.Name, []any{choice.Default, choice.Values})
+	}
+	for _, v := range sorted.Values(c.Variants) {
+		whole.setting("the variant "+v.Name, v.Cases)
+	}
+	for _, t := range c.Topologies {
+		in, err := grantee.NewContract(c, t.Name, space)
+		if s.fail(err) {
+			continue
+		}
+		at := placed{in, s, file}
+		if t != usual {
+			at.file += "[" + t.Name + "]"
+		}
+		at.profiles()
+		at.stores()
+		at.shares()
+		s.fail(in.Problems.Err())
+	}
+}
+
+func (c placed) party(kind, name, account string) *party {
+	label := kind + " " + name
+	if account != "" && (len(c.Placed.Accounts) > 1 || account == contract.SystemAccount) {
+		label += " (account " + account + ")"
+	}
+	return c.side.party(identity{c.file, kind, name, account}, label)
+}
+
+func (c placed) profiles() {
+	for _, of := range apply.Profiles(c.Contract.Contract) {
+		for _, account := range c.AccountsOf(of) {
+			p := c.party("profile", of.Name, account)
+			p.connects(of.ConnectionTypes(), of.SourceNetworks)
+			p.setting("trust", of.Trust)
+			life := fact{kind: "lifetime", text: "never expires", level: math.MaxInt64, usual: true}
+			if most := max(of.Lifetime.Default, of.Lifetime.Max); of.Lifetime.Class != contract.LifetimeNone {
+				life.text, life.level = "credentials last up to "+most.String(), int64(most)
+			}
+			p.note(life)
+			made := &profile{of, c.Contract, account, p.label}
+			c.side.profiles[fmt.Sprintf("%q", p.identity)] = made
+			c.listedUsers(made)
+		}
+	}
+}
+
+func (c placed) listedUsers(of *profile) {
+	for _, u := range c.Users {
+		if u.Profile != of.Name {
+			continue
+		}
+		p := c.party("user", u.Name, of.account)
+		p.setting("its key", u.Key)
+		in, err := apply.Input(c.Contract.Contract, of.Profile, u.Values)
+		if p.unknown = c.Fail(err); p.unknown {
+			continue
+		}
+		if name := grantee.InboxParam(of.Profile); name != "" && in.Values[name] == nil {
+			in.Values[name] = of.samples(nil)[0].Input.Values[name]
+		}
+		set, err := of.compile(in.Values)
+		p.sets, p.unknown = set.sets, c.Fail(err)
+	}
+}
+
+// storeSwitches maps stream settings to the value at which they make existing permissions more powerful.
+var storeSwitches = map[string]bool{"allow_direct": true, "mirror_direct": true, "allow_rollup_hdrs": true, "allow_msg_schedules": true,
+	"allow_msg_ttl": true, "deny_delete": false, "deny_purge": false}
+
+func (c placed) stores() {
+	space, byID := c.Space(c.SampleSpace), map[string]*deputy.Store{}
+	if space.Scope == nil || space.Stores == nil {
+		return
+	}
+	for _, store := range space.Stores.All {
+		byID[store.ID] = store
+	}
+	for _, store := range space.Stores.All {
+		p := c.party("stream", store.Stream, store.Account)
+		p.setting("its domain", store.Domain)
+		for _, origin := range c.Origins(store.Resource) {
+			from := byID[origin.ID]
+			if from != store {
+				p.grant("stream", "copies the stream "+from.Stream)
+			}
+			for _, pattern := range from.Captures {
+				p.note(fact{kind: "stream", text: "holds " + string(pattern), extent: pattern, subjects: true})
+			}
+		}
+		for _, key := range sorted.Keys(storeSwitches) {
+			if store.On(key) == storeSwitches[key] {
+				p.note(fact{kind: "stream", text: fmt.Sprint(key, ": ", store.On(key)), key: key, usual: true})
+			}
+		}
+	}
+	for _, consumer := range sorted.Values(c.Consumers) {
+		c.consumer(consumer, byID[consumer.Resource], space)
+	}
+}
+
+// consumer adds a declared consumer. Its readers' permissions name only the consumer, so its filters decide what they get.
+func (c placed) consumer(of *contract.Consumer, store *deputy.Store, space *grantee.Space) {
+	p := c.party("consumer", store.Stream+"/"+of.Name.Source, store.Account)
+	filters := slices.Clone(of.Filters)
+	if of.Filter != nil {
+		filters = append(filters, *of.Filter)
+	}
+	if len(filters) == 0 {
+		p.note(fact{kind: "consumer", text: "delivers the whole stream"})
+	}
+	for _, filter := range filters {
+		text, err := space.Scope.Text(filter)
+		if err != nil { // the filter uses a user's parameter
+			text = filter.Source
+		}
+		p.note(fact{kind: "consumer", text: "delivers " + text, extent: inventory.Pattern(text), subjects: true})
+	}
+	if cmp.Or(of.Start, contract.StartAll) == contract.StartAll {
+		p.note(fact{kind: "consumer", text: "delivers messages from before its creation", key: "start", usual: true})
+	}
+	for _, l := range sorted.Values(c.Lifecycles) {
+		for _, d := range l.Durables {
+			if d.Consumer == of.ID {
+				p.setting("the lifecycle "+l.Name, d)
+			}
+		}
+	}
+}
+
+func (c placed) shares() {
+	for _, account := range c.Placed.Accounts {
+		c.party("account", account, "")
+	}
+	for _, row := range c.Rows {
+		scope := c.Space(c.SampleSpace).Scope
+		if row.Op.Kind != contract.OpShare || !row.In(c.Placed.Name) || scope == nil {
+			continue
+		}
+		text, err := scope.Text(row.Op.Subject)
+		if err != nil { // the subject uses a loop variable of the row
+			text = row.Op.Subject.Source
+		}
+		for _, to := range row.Op.To {
+			c.party("account", row.Op.From, "").note(fact{kind: "export", key: fingerprint(row.Op.Type, to, row.Each, row.When),
+				text: fmt.Sprintf("exports the %s %s to account %s", row.Op.Type, text, to), extent: inventory.Pattern(text), subjects: true})
+		}
+	}
+}

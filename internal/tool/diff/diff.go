@@ -1,0 +1,169 @@
+// Package diff compares two versions of credentials, configurations, policies or contracts, and lists the access that was gained and lost.
+// Subjects are compared exactly. Any other change counts as a gain unless it is known to narrow access. Start at Compare in diff.go.
+package diff
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Schema names the JSON form of a [Report].
+const Schema = "cotalctl/diff/v1"
+
+const kindSubject = "subject"
+
+// Change is one thing that was gained or lost. docs/diff.md describes the fields.
+type Change struct {
+	User         string            `json:"user"`
+	Kind         string            `json:"kind"`
+	Dir          string            `json:"dir"`
+	Pattern      subject.Pattern   `json:"pattern"`
+	Except       []subject.Pattern `json:"except,omitempty"`
+	Queue        subject.Pattern   `json:"queue,omitempty"`
+	Witness      string            `json:"witness"`
+	WitnessQueue string            `json:"witness_queue,omitempty"`
+	What         string            `json:"what,omitempty"`
+}
+
+// Report is the result of a comparison.
+type Report struct {
+	Schema  string   `json:"schema"`
+	Gained  []Change `json:"gained"`
+	Lost    []Change `json:"lost"`
+	Partial bool     `json:"partial"`
+	Unknown []string `json:"unknown"`
+}
+
+// identity is the key that matches a party across the two versions.
+type identity struct{ file, kind, name, account string }
+
+// party is a user, or an account, server or store.
+type party struct {
+	identity
+	label   string
+	sets    []*subject.Permissions // one set per credential
+	facts   []fact
+	unknown bool // true if the permissions are not known
+}
+
+// Compare lists what changes from old to next.
+func Compare(old, next *Side) *Report {
+	r := &Report{Schema: Schema, Gained: []Change{}, Lost: []Change{}, Unknown: []string{}}
+	for i, s := range []*Side{old, next} {
+		for _, why := range s.Unknown {
+			r.Unknown = append(r.Unknown, []string{"before: ", "after: "}[i]+why)
+		}
+	}
+	switch a, b := old.onlyUser(), next.onlyUser(); {
+	case old.unreadable() || next.unreadable(): // comparing would report the whole other version as added or removed
+	case a != nil && b != nil:
+		r.parties(a, b)
+	default:
+		r.match(old, next)
+	}
+	r.Gained, r.Lost = tidy(r.Gained, old, next), tidy(r.Lost, old, next)
+	for i, why := range r.Unknown {
+		r.Unknown[i] = old.hide(next.hide(why))
+	}
+	r.Unknown, r.Partial = slices.Compact(r.Unknown), len(r.Unknown) > 0
+	return r
+}
+
+func (r *Report) match(old, next *Side) {
+	for _, b := range next.parties {
+		r.parties(cmp.Or(old.byID[b.identity], &party{}), b)
+	}
+	for _, a := range old.parties {
+		if next.byID[a.identity] == nil {
+			r.parties(a, &party{})
+		}
+	}
+	for _, key := range keysOf(old.profiles, next.profiles) {
+		r.profiles(old.profiles[key], next.profiles[key])
+	}
+	for _, b := range next.contracts {
+		for _, a := range old.contracts {
+			if a.Policy && b.Policy && a.Name == b.Name {
+				r.moves(a, b)
+			}
+		}
+	}
+}
+
+// moves adds the profiles that keep the name of their account, but land in another one. A new name makes them other parties anyway.
+func (r *Report) moves(old, next *contract.Contract) {
+	for _, item := range apply.MovesByPlace(old, next) {
+		if was := old.Profiles[item.Name]; was != nil && was.Home == next.Profiles[item.Name].Home {
+			r.add("profile "+item.Name, []Change{{Kind: "account", What: item.Text}}, nil)
+		}
+	}
+}
+
+// parties compares two versions of a party. A zero party means that it does not exist in that version.
+func (r *Report) parties(a, b *party) {
+	label := cmp.Or(b.label, a.label)
+	gained, lost := compareFacts(a.facts, b.facts)
+	if a.name != b.name && a.label != "" && b.label != "" { // the first fact of a party is its name
+		gained[0].What, lost = "is another user than "+a.label, lost[1:]
+	}
+	r.add(label, gained, lost)
+	if !a.unknown && !b.unknown {
+		gained, lost = r.subjects(label, a.sets, b.sets)
+		r.add(label, gained, lost)
+	}
+}
+
+func (r *Report) subjects(label string, a, b []*subject.Permissions) (gained, lost []Change) {
+	if reflect.DeepEqual(a, b) {
+		return nil, nil
+	}
+	gained, errGained := Subjects(a, b)
+	lost, errLost := Subjects(b, a)
+	if err := cmp.Or(errGained, errLost); err != nil {
+		r.Unknown = append(r.Unknown, label+": "+err.Error())
+	}
+	return gained, lost
+}
+
+func (r *Report) add(label string, gained, lost []Change) {
+	for _, c := range gained {
+		c.User = label
+		r.Gained = append(r.Gained, c)
+	}
+	for _, c := range lost {
+		c.User = label
+		r.Lost = append(r.Lost, c)
+	}
+}
+
+// tidy sorts changes by user, drops repetitions and removes secrets.
+func tidy(changes []Change, old, next *Side) []Change {
+	hide := func(text string) string { return old.hide(next.hide(text)) }
+	pattern := func(p subject.Pattern) subject.Pattern { return subject.Pattern(hide(string(p))) }
+	out, seen := []Change{}, map[string]bool{}
+	for _, c := range changes {
+		if key := fingerprint(c); !seen[key] {
+			seen[key] = true
+			c.User, c.What, c.Witness, c.WitnessQueue = hide(c.User), hide(c.What), hide(c.Witness), hide(c.WitnessQueue)
+			c.Pattern, c.Queue = pattern(c.Pattern), pattern(c.Queue)
+			for i, p := range c.Except {
+				c.Except[i] = pattern(p)
+			}
+			out = append(out, c)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b Change) int { return cmp.Compare(a.User, b.User) })
+	return out
+}
+
+func keysOf[V any](a, b map[string]V) []string {
+	keys := append(sorted.Keys(a), sorted.Keys(b)...)
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}

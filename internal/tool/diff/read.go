@@ -1,0 +1,153 @@
+package diff
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// Side is one of the two versions being compared. The zero value is empty.
+type Side struct {
+	Unknown []string // the parts that could not be read or computed
+	Files   []string // the credentials, configurations and includes that were read
+
+	dir       string // the directory that was read; "" for a file
+	now       time.Time
+	parties   []*party
+	byID      map[identity]*party
+	profiles  map[string]*profile
+	contracts []*contract.Contract
+	servers   []*inventory.Server
+}
+
+// Read reads a file, a directory or the name of an embedded contract. now decides which credentials have expired.
+func Read(o inventory.Options, path string, now time.Time) *Side {
+	s := &Side{now: now, byID: map[identity]*party{}, profiles: map[string]*profile{}}
+	info, err := os.Stat(path)
+	switch {
+	case err != nil && slices.Contains(matrix.EmbeddedNames(), path):
+		s.load(matrix.Embedded, path)
+		return s
+	case err == nil && info.IsDir():
+		s.dir = path
+	case isPolicy(path):
+		s.load(matrix.LoadFile, path)
+		return s
+	}
+	e, err := readEstate(o, path)
+	if s.fail(err) {
+		return s
+	}
+	for _, p := range e.Unread {
+		if p.What != "nothing to audit in "+path { // the caller detects this case with Empty
+			s.fail(p)
+		}
+	}
+	s.Files, s.servers = sorted.Keys(e.Files), e.Servers
+	s.estate(e)
+	s.otherFiles(e.Skipped)
+	return s
+}
+
+// readEstate reads the inventory. It adds the provisioned accounts only if the input has scoped users and no account. Otherwise an
+// account's current JWT would replace the older ones being compared.
+func readEstate(o inventory.Options, path string) (*inventory.Estate, error) {
+	if stream := o.Stream; stream != nil {
+		once := sync.OnceValues(func() ([]byte, error) { return stream(path, inventory.MaxFile) })
+		o.Stream = func(string, int64) ([]byte, error) { return once() }
+	}
+	e, err := inventory.Read(inventory.Options{Stream: o.Stream}, path)
+	if err != nil || len(o.Provisioned) == 0 || len(e.Accounts)+len(e.Operators)+len(e.Servers) > 0 ||
+		!slices.ContainsFunc(e.Users, func(u *inventory.User) bool { return u.May != nil && u.May.Unknown }) {
+		return e, err
+	}
+	if e, err = inventory.Read(o, path); err == nil {
+		e.AccountByKey, e.OperatorByKey = nil, nil // provisioned accounts belong to neither version
+	}
+	return e, err
+}
+
+// otherFiles loads the policies and contracts among the files that the inventory skipped.
+func (s *Side) otherFiles(skipped []inventory.Skipped) {
+	for _, f := range skipped {
+		switch {
+		case isPolicy(f.File):
+			s.load(matrix.LoadFile, f.File)
+		case filepath.Base(f.File) == "contract.yaml":
+			s.load(matrix.LoadDir, filepath.Dir(f.File))
+		case inventory.Suggestive(f.File) && f.JWTType == "":
+			s.Unknown = append(s.Unknown, f.File+": cannot be read as a JWT or a server configuration")
+		}
+	}
+}
+
+var policyKey = regexp.MustCompile(`(?m)(^\x{FEFF}?|\A\s*\{?\s*)["']?policy["']?\s*:`)
+
+// isPolicy reports whether a file is a policy, or a broken one.
+func isPolicy(path string) bool {
+	if !matrix.IsPolicyName(path) {
+		return false
+	}
+	data, err := source.ReadFile(path)
+	if err == nil && !policyKey.Match(data) {
+		_, err = matrix.ParsePolicy(path, data)
+	}
+	return err == nil
+}
+
+// Empty reports whether nothing was found, readable or not.
+func (s *Side) Empty() bool { return len(s.parties)+len(s.Unknown)+len(s.Files) == 0 }
+
+func (s *Side) unreadable() bool { return len(s.parties) == 0 && len(s.Unknown) > 0 }
+
+func (s *Side) fail(err error) bool {
+	for _, p := range grantee.Problems(err) {
+		s.Unknown = append(s.Unknown, p.Error())
+	}
+	return err != nil
+}
+
+// relative names a file the same way in both versions. It is "" for the path that was given.
+func (s *Side) relative(file string) string {
+	rel, err := filepath.Rel(s.dir, file)
+	if s.dir == "" || err != nil || rel == "." {
+		return ""
+	}
+	return filepath.ToSlash(rel)
+}
+
+func (s *Side) party(id identity, label string) *party {
+	if s.byID[id] == nil {
+		p := &party{identity: id, label: strings.TrimPrefix(id.file+": ", ": ") + label}
+		p.note(fact{kind: id.kind, text: "exists", key: "name " + id.name})
+		s.byID[id], s.parties = p, append(s.parties, p)
+	}
+	return s.byID[id]
+}
+
+// onlyUser returns the user if the input is a file with just one user. Two such files are compared even if the names differ.
+func (s *Side) onlyUser() *party {
+	if s.dir == "" && len(s.parties) == 1 && s.parties[0].kind == "user" {
+		return s.parties[0]
+	}
+	return nil
+}
+
+func (s *Side) hide(text string) string {
+	for _, server := range s.servers {
+		text = server.Hide(text)
+	}
+	return problem.Redact(text)
+}

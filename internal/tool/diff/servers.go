@@ -1,0 +1,145 @@
+package diff
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+)
+
+// serverSettings are the keys that affect logins or message routing but are not compared in detail.
+var serverSettings = strings.Fields(`authorization.auth_callout authorization.proxy_required default_sentinel resolver
+	resolver_pinned_accounts proxies leafnodes.remotes leafnodes.authorization cluster.routes cluster.permissions cluster.authorization
+	gateway.gateways gateway.reject_unknown gateway.reject_unknown_cluster websocket.same_origin websocket.allowed_origins jetstream.domain`)
+
+// comparedKeys are further keys that cannot be compared while their variable is not set.
+var comparedKeys = strings.Fields(`allowed_connection_types stream service subject response tls verify verify_and_map
+	account_token_position`)
+
+func (s *Side) server(server *inventory.Server) {
+	file, top := s.relative(server.At.File), server.Conf.Root
+	p := s.party(identity{file: file, kind: "server"}, "server")
+	s.serverUnknowns(server)
+	p.doors(server)
+	for _, l := range server.Listeners {
+		p.listener(l)
+	}
+	for _, key := range server.TrustedKeys {
+		p.grant("key", "trusts accounts signed by "+key)
+	}
+	for _, path := range serverSettings {
+		p.setting(path, plain(top.Get(strings.Split(path, ".")...)))
+	}
+	p.setting("system_account", server.SystemKey)
+	for _, key := range []string{"http", "https", "http_port", "https_port", "prof_port"} {
+		if n := top.Get(key); n != nil {
+			p.grant("server", fmt.Sprint("opens ", key, " ", n.Value))
+		}
+	}
+	if top.Get("jetstream").Enabled() {
+		p.grant("jetstream", "runs JetStream")
+	}
+	blocks := map[string]*natsconf.Node{}
+	for _, n := range server.Conf.Accounts() {
+		blocks[natsconf.AccountName(n)] = n
+	}
+	for _, a := range server.Accounts {
+		account := s.party(identity{file: file, kind: "account", name: a.Label}, a.Name)
+		account.account(a, nil)
+		if blocks[a.Label].Get("jetstream").Enabled() {
+			account.grant("jetstream", "turns JetStream on")
+		}
+	}
+	for _, u := range server.Users {
+		s.user(u)
+	}
+}
+
+func (s *Side) serverUnknowns(server *inventory.Server) {
+	for _, u := range server.Unknowns {
+		if u.Matters {
+			s.Unknown = append(s.Unknown, fmt.Sprintf("%s: %s is not set, and its value affects access", u.At, u.What))
+		}
+	}
+	for n := range server.Conf.Root.All() {
+		if n.Unset && slices.Contains(comparedKeys, n.Name) {
+			s.Unknown = append(s.Unknown, fmt.Sprintf("%s: the variable of %s is not set", n.At, n.Name))
+		}
+	}
+	for _, r := range server.Refusals {
+		s.Unknown = append(s.Unknown, fmt.Sprintf("%s: the server refuses this: %s", r.At, r.Reason))
+	}
+	if server.OperatorMode && server.TrustedKeys == nil {
+		s.Unknown = append(s.Unknown, server.At.File+": its operator cannot be read")
+	}
+}
+
+// doors adds the audit's findings about access without credentials: an open server, an open peer port, a user without a password.
+func (p *party) doors(server *inventory.Server) {
+	for _, check := range checks.All {
+		if slices.Contains([]string{"A060", "A064", "A090"}, check.Code) {
+			for _, hit := range check.Server(&checks.Context{}, server) {
+				p.grant("server", strings.TrimPrefix(hit.Subject+": ", ": ")+hit.Says+" ("+check.Code+")")
+			}
+		}
+	}
+}
+
+func (p *party) listener(l *inventory.Listener) {
+	port := "the " + l.Kind + " port"
+	host := l.Block.Get("host").Text()
+	if listen := l.Block.Get("listen"); listen != nil {
+		host = listen.Text()
+		if i := strings.LastIndex(host, ":"); i >= 0 {
+			host = host[:i]
+		}
+	}
+	if slices.Contains([]string{"", "0.0.0.0", "::", "[::]"}, host) {
+		p.note(fact{kind: "server", text: "opens " + port + " on every address", key: port})
+	} else {
+		p.note(fact{kind: "server", text: "opens " + port + " on " + host, key: port, extent: token(host)})
+	}
+	if user := l.Block.Get("no_auth_user").Text(); user != "" {
+		p.grant("server", port+" lets anybody in as "+user)
+	}
+	if l.Certificates {
+		tls := l.Block.Get("tls")
+		p.note(fact{kind: "server", text: port + " accepts a set of certificates", key: port + " tls", usual: true,
+			extent: token(fingerprint(plain(tls.Get("ca_file")), plain(tls.Get("pinned_certs")), plain(tls.Get("insecure"))))})
+	} else {
+		p.note(fact{kind: "server", text: port + " needs no client certificate", key: port + " tls", usual: true})
+	}
+	if l.MapsUsers {
+		p.grant("server", port+" takes a certificate in place of a password")
+	}
+	if len(l.Logins) == 0 && l.Kind != "client" && !l.Peers() {
+		p.grant("server", port+" takes the logins of the client port")
+	}
+	for _, login := range l.Logins {
+		name := "a token"
+		if login.ID.Name != "token" {
+			name = login.ID.Text()
+		}
+		p.grant("server", port+" lets "+name+" into account "+login.Account)
+	}
+}
+
+// plain formats a configuration value for comparison, ignoring positions, order and passwords.
+func plain(n *natsconf.Node) string {
+	if n == nil {
+		return ""
+	}
+	if n.Name == "password" {
+		return fmt.Sprint(n.Value != "")
+	}
+	var parts []string
+	for _, c := range n.Children {
+		parts = append(parts, fmt.Sprintf("%q:%s", cmp.Or(c.Name, c.Key), plain(c)))
+	}
+	slices.Sort(parts)
+	return fmt.Sprintf("%#v%v", n.Value, parts)
+}

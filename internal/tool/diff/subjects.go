@@ -1,0 +1,217 @@
+package diff
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// region is the subjects that match a pattern and none of the exceptions.
+type region struct {
+	pattern subject.Pattern
+	except  []subject.Pattern
+}
+
+// without returns the region with more exceptions, or nothing if that leaves no subject.
+func (r region) without(more ...subject.Pattern) []region {
+	out := region{pattern: r.pattern}
+	for _, p := range slices.Concat(r.except, more) {
+		if both, ok := subject.Intersect(p, r.pattern); ok && !subject.CoveredBy(both, out.except) {
+			out.except = append(out.except, both)
+		}
+	}
+	if subject.CoveredBy(out.pattern, out.except) {
+		return nil
+	}
+	return []region{out}
+}
+
+// within returns the part of the region that matches p, if there is one.
+func (r region) within(p subject.Pattern) []region {
+	if both, ok := subject.Intersect(p, r.pattern); ok {
+		return region{both, r.except}.without()
+	}
+	return nil
+}
+
+// overlapping indexes a list, and returns a search for its patterns that overlap another.
+func overlapping(list []subject.Pattern) func(subject.Pattern) []subject.Pattern {
+	var index subject.Index
+	for i, p := range list {
+		index.Add(p, i)
+	}
+	return func(p subject.Pattern) (found []subject.Pattern) {
+		for _, i := range index.Overlapping(p) {
+			found = append(found, list[i])
+		}
+		return found
+	}
+}
+
+// subtract removes the subjects that are allowed and not denied.
+func subtract(from []region, allow, deny []subject.Pattern) (rest []region) {
+	allows, denies := overlapping(allow), overlapping(deny)
+	for _, r := range from {
+		near := allows(r.pattern)
+		if len(near) == 0 {
+			rest = append(rest, r)
+			continue
+		}
+		rest = append(rest, r.without(near...)...)
+		for _, p := range denies(r.pattern) {
+			rest = append(rest, r.within(p)...)
+		}
+	}
+	return rest
+}
+
+// reach returns the subjects that a user can publish, or receive in a queue group ("" for none).
+func reach(p *subject.Permissions, dir subject.Dir, queue string) (allow, deny []subject.Pattern) {
+	list := p.List(dir)
+	applies := func(e subject.Entry) bool {
+		return dir == subject.Pub || e.Queue == "" || queue != "" && subject.Pattern(e.Queue).Matches(queue)
+	}
+	for _, e := range list.Deny {
+		if applies(e) {
+			deny = append(deny, e.Pattern)
+		}
+	}
+	if list.Open() {
+		return []subject.Pattern{">"}, deny
+	}
+	refusePlain := slices.Clone(deny) // where a queue entry matches, plain entries admit no queue group
+	for _, e := range list.Allow {
+		if e.Queue != "" && queue != "" {
+			refusePlain = append(refusePlain, e.Pattern)
+		}
+	}
+	refused, denies := overlapping(refusePlain), overlapping(deny)
+	for _, e := range list.Allow {
+		switch {
+		case dir == subject.Pub:
+			allow = append(allow, e.Pattern)
+		case e.Queue == "":
+			allow = append(allow, widestSubscription(e.Pattern, refused(e.Pattern))...)
+		case applies(e):
+			allow = append(allow, widestSubscription(e.Pattern, denies(e.Pattern))...)
+		}
+	}
+	return allow, deny
+}
+
+// widestSubscription returns the broadest subscription that an entry allows, if any. The server matches a subscription as literal text, so
+// a wildcard in it is accepted wherever an unlisted token is. The shortest such text is the broadest.
+func widestSubscription(entry subject.Pattern, refused []subject.Pattern) []subject.Pattern {
+	text, ok := subject.WitnessOutside(entry, refused)
+	if !ok {
+		return nil
+	}
+	tokens := entry.Tokens()
+	if last := len(tokens) - 1; tokens[last] == ">" {
+		tokens = append(tokens[:last], slices.Repeat([]string{"*"}, subject.Pattern(text).NumTokens()-last)...)
+	}
+	return []subject.Pattern{subject.Widen(subject.Pattern(strings.Join(tokens, ".")))}
+}
+
+// maxRegions bounds the work for lists whose wildcards overlap in very many ways.
+const maxRegions = 4096
+
+var errTooComplex = errors.New("its wildcards overlap in too many ways to compare")
+
+// queueClasses splits all queue names into regions whose names every entry treats alike. The most general comes first.
+func queueClasses(sets []*subject.Permissions) ([]region, error) {
+	classes, seen := []region{{">", []subject.Pattern{"_sys_"}}}, map[string]bool{"": true} // the server keeps _sys_ for itself
+	for _, p := range sets {
+		for _, e := range slices.Concat(p.Sub.Allow, p.Sub.Deny) {
+			if seen[e.Queue] {
+				continue
+			}
+			var split []region
+			for _, c := range classes {
+				split = append(append(split, c.without(subject.Pattern(e.Queue))...), c.within(subject.Pattern(e.Queue))...)
+			}
+			if classes, seen[e.Queue] = split, true; len(classes) > maxRegions {
+				return nil, errTooComplex
+			}
+		}
+	}
+	return classes, nil
+}
+
+// Subjects lists the subjects that any set in next can publish or receive and no set in old can. Change.User is left empty.
+func Subjects(old, next []*subject.Permissions) ([]Change, error) {
+	classes, err := queueClasses(slices.Concat(old, next))
+	ways := []Change{{Dir: subject.Pub.String()}, {Dir: subject.Sub.String()}}
+	for _, c := range classes {
+		name, _ := subject.WitnessOutside(c.pattern, c.except)
+		ways = append(ways, Change{Dir: subject.Sub.String(), Queue: c.pattern, WitnessQueue: name})
+	}
+	var out []Change
+	for _, c := range ways {
+		dir, reserved := subject.Sub, []subject.Pattern(nil)
+		if c.Dir == subject.Pub.String() {
+			dir, reserved = subject.Pub, []subject.Pattern{"_GR_.>", "$GR.>"}
+		}
+		regions, ok := onlyIn(next, old, dir, c.WitnessQueue)
+		if !ok {
+			return widest(out), errTooComplex
+		}
+		for _, r := range regions {
+			c.Kind, c.Pattern, c.Except = kindSubject, r.pattern, r.except
+			c.Witness, ok = subject.WitnessOutside(r.pattern, slices.Concat(r.except, reserved))
+			if ok {
+				out = append(out, c)
+			}
+		}
+	}
+	return widest(out), err
+}
+
+// widest drops each change that another change contains. Among equal changes it keeps the first.
+func widest(changes []Change) (out []Change) {
+	var index subject.Index
+	kept := make([]bool, len(changes))
+	for i, c := range changes {
+		near := index.Overlapping(c.Pattern)
+		if slices.ContainsFunc(near, func(j int) bool { return kept[j] && c.partOf(changes[j]) }) {
+			continue
+		}
+		for _, j := range near {
+			kept[j] = kept[j] && !changes[j].partOf(c)
+		}
+		kept[i] = true
+		index.Add(c.Pattern, i)
+	}
+	for i, c := range changes {
+		if kept[i] {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+func onlyIn(these, others []*subject.Permissions, dir subject.Dir, queue string) (regions []region, ok bool) {
+	for _, p := range these {
+		allow, deny := reach(p, dir, queue)
+		denies := overlapping(deny)
+		for _, pattern := range allow {
+			regions = append(regions, region{pattern, denies(pattern)}.without()...)
+		}
+	}
+	most := len(regions) + maxRegions
+	for _, p := range others {
+		allow, deny := reach(p, dir, queue)
+		if regions = subtract(regions, allow, deny); len(regions) > most {
+			return nil, false
+		}
+	}
+	return regions, true
+}
+
+// partOf reports whether o already names all subjects of c, without a queue group or for the same groups.
+func (c Change) partOf(o Change) bool {
+	return c.Dir == o.Dir && (o.Queue == "" || c.Queue != "" && subject.Covers(o.Queue, c.Queue)) && subject.Overlaps(c.Pattern, o.Pattern) &&
+		len(subtract([]region{{c.Pattern, c.Except}}, []subject.Pattern{o.Pattern}, o.Except)) == 0
+}

@@ -1,0 +1,144 @@
+package diff
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+func (s *Side) estate(e *inventory.Estate) {
+	for _, server := range e.Servers {
+		s.server(server)
+	}
+	for _, op := range sorted.Values(e.OperatorByKey) {
+		s.operator(op)
+	}
+	for _, newest := range sorted.Values(e.AccountByKey) {
+		for _, a := range append([]*inventory.Account{newest}, newest.SameSecond...) {
+			s.signedAccount(a, newest, e.AccountByKey)
+		}
+	}
+	var expired []*inventory.User
+	for _, u := range e.Users {
+		switch {
+		case u.JWT == nil && u.Server != nil: // added with its server
+		case u.JWT != nil && u.Account != nil && u.Account.JWT.IsClaimRevoked(u.JWT):
+		case u.JWT != nil && u.JWT.Expires != 0 && u.JWT.Expires < s.now.Unix():
+			expired = append(expired, u)
+		default:
+			s.user(u)
+		}
+	}
+	// Use an expired credential only if its user has no valid one. Otherwise it would hide a grant that was removed and then added again.
+	for _, u := range slices.DeleteFunc(expired, func(u *inventory.User) bool { return s.byID[s.identify(u)] != nil }) {
+		s.user(u)
+	}
+}
+
+func (s *Side) identify(u *inventory.User) identity {
+	switch {
+	case u.Set != nil:
+		return identity{s.relative(u.At.File), "user", u.Name, u.Set.Space + "/" + u.Set.Account}
+	case u.JWT == nil:
+		return identity{s.relative(u.Server.At.File), "user", u.Label, u.Login.Account}
+	}
+	name := u.Label
+	if name == u.Tags[grantee.ProfileTag] { // all users of the profile have this name
+		for _, tag := range sorted.Keys(u.Tags) {
+			label := tag == contract.Tag && contract.EndsInTag(u.JWT.Tags)
+			if tag != grantee.ProfileTag && !label && !strings.EqualFold(u.Tags[tag], u.JWT.Subject) {
+				name += " " + tag + "=" + u.Tags[tag]
+			}
+		}
+	}
+	return identity{"", "user", name, u.AccountKey()}
+}
+
+func (s *Side) user(u *inventory.User) {
+	id := s.identify(u)
+	label, account := id.name, id.account
+	if u.Account != nil && account != natsconf.GlobalAccount {
+		label, account = label+" (account "+u.Account.Label+")", u.Account.Label
+	}
+	p := s.party(id, label)
+	p.note(fact{kind: "account", text: "is in account " + account, key: id.account, usual: u.Account != nil})
+	switch {
+	case u.May == nil && u.JWT != nil: // the server refuses this user
+	case u.May == nil || u.May.Unknown:
+		why := "a variable is not set"
+		if u.JWT != nil {
+			why = "they may come from a scoped signing key: give --dir, or compare directories that hold the account's JWT"
+		}
+		p.unknown, s.Unknown = true, append(s.Unknown, "the permissions of "+p.label+" are not known: "+why)
+	case u.JWT != nil:
+		p.may(withoutOwnKey(*u.May, u.JWT.Subject))
+	default:
+		p.may(u.May)
+	}
+	switch {
+	case u.JWT != nil:
+		p.limits(u.Limits)
+		p.validity(&u.JWT.ClaimsData, s.now)
+	case u.Set == nil:
+		p.connects(u.Types, nil)
+		if u.Login.ID.Parent.Get("proxy_required").True() {
+			p.note(fact{kind: "connection", text: "needs a trusted proxy", effect: closes})
+		}
+	case u.Reads > 0:
+		s.Unknown = append(s.Unknown, p.label+": the reads of a compiled handle are not compared")
+	}
+}
+
+func (p *party) limits(l *jwt.UserPermissionLimits) {
+	p.connects(l.AllowedConnectionTypes, l.Src)
+	var times []string
+	for _, t := range l.Times {
+		times = append(times, strings.TrimSpace(t.Start+"-"+t.End+" "+l.Locale))
+	}
+	p.limitedTo("connects at", "any time", times, token)
+	if l.BearerToken {
+		p.grant("connection", "logs in with the JWT alone (bearer)")
+	}
+	if !l.ProxyRequired {
+		p.note(fact{kind: "connection", text: "connects without a trusted proxy", usual: true})
+	}
+}
+
+// withoutOwnKey writes {key} for a user's public key, so that the private inbox of a renewed credential is no change.
+func withoutOwnKey(may inventory.Powers, key string) *inventory.Powers {
+	for _, list := range []*[]subject.Entry{&may.Pub.Allow, &may.Pub.Deny, &may.Sub.Allow, &may.Sub.Deny} {
+		*list = slices.Clone(*list)
+		for i, e := range *list {
+			(*list)[i].Pattern = subject.Pattern(strings.ReplaceAll(string(e.Pattern), key, "{key}"))
+		}
+	}
+	return &may
+}
+
+// validity adds the facts for a JWT's validity period. An expired JWT has none, so renewing it is a gain.
+func (p *party) validity(c *jwt.ClaimsData, now time.Time) {
+	start := fact{kind: "lifetime", key: "start", text: "is valid now", usual: true}
+	end := fact{kind: "lifetime", text: "never expires", level: math.MaxInt64, usual: true}
+	if c.NotBefore > now.Unix() {
+		start.text, start.level = "is valid from "+timeText(c.NotBefore), -c.NotBefore
+	}
+	if c.Expires > 0 {
+		end.text, end.level, end.span = "is valid until "+timeText(c.Expires), c.Expires, max(c.Expires-c.IssuedAt, 1)
+	}
+	if end.level >= now.Unix() {
+		p.note(start)
+		p.note(end)
+	}
+}
+
+func timeText(unix int64) string { return time.Unix(unix, 0).UTC().Format(time.RFC3339) }

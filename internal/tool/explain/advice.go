@@ -1,0 +1,160 @@
+package explain
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
+)
+
+// change lists the grants to add and the denies to remove so that a call works.
+type change struct {
+	add    []decision.Need
+	remove []subject.Grant
+}
+
+// changeFor returns the change that satisfies the findings. It adds nothing to a direction without an allow list, because a first entry
+// would refuse everything else. The exception is a direction closed only by "deny >": removing that deny alone would allow everything.
+func changeFor(may *inventory.Powers, found []finding) (c change) {
+	for _, f := range found {
+		if !f.Optional {
+			c.remove = appendNew(c.remove, f.denies...)
+		}
+		if f.unlisted || slices.ContainsFunc(f.denies, func(g subject.Grant) bool { return g.String() == ">" && may.List(g.Dir).Open() }) {
+			c.add = append(c.add, f.Need)
+		}
+	}
+	return c
+}
+
+// mend returns advice for the place where the user's permissions are defined: a policy, nsc or a server configuration.
+func (u *User) mend(call calls.Call, found []finding) (text string) {
+	if slices.ContainsFunc(found, func(f finding) bool { return f.never != "" }) {
+		return "Use another subject or queue: no permission admits this one."
+	}
+	noReplies := func(f finding) bool { return f.inbox && !f.met() }
+	if own := u.inbox(); own != "" && own != call.Inbox && slices.ContainsFunc(found, noReplies) {
+		text, call.Inbox = setInbox(own), own
+		found = u.judge(call)
+	}
+	if !slices.ContainsFunc(found, func(f finding) bool { return !f.met() && !f.Optional }) {
+		return text
+	}
+	switch c := changeFor(u.powers(), found); {
+	case u.Profile != "":
+		return lines(u.removals(c), u.policyMend(call, c), text)
+	case u.JWT != nil:
+		return lines(u.removals(c), u.nscMend(c), text)
+	default:
+		return lines(u.removals(c), u.configMend(c), text)
+	}
+}
+
+func (u *User) removals(c change) (text string) {
+	for _, g := range c.remove {
+		what := u.entry(g).String()
+		if at, ok := u.Places[g]; ok {
+			what += " at " + at.String()
+		}
+		text = lines(text, "Narrow or remove "+what+"; once it is removed, only the allow list decides about those subjects.")
+	}
+	return text
+}
+
+func pasteable(head string, body []string) string {
+	if len(body) == 0 {
+		return ""
+	}
+	return head + "\n  " + strings.Join(body, "\n  ")
+}
+
+func (u *User) configMend(c change) string {
+	at := u.At
+	for g := range u.powers().Written() { // the lists may be in a variable or in default_permissions
+		if place, ok := u.Places[g]; ok {
+			at = place
+			break
+		}
+	}
+	where := "allow lists"
+	if slices.ContainsFunc(c.add, func(n decision.Need) bool { return n.Pattern == calls.Reply }) {
+		where = "permissions block"
+	}
+	return cmp.Or(pasteable("Add to the "+where+" at "+at.String()+", then reload the server:", calls.Config(c.add)), "Then reload the server.")
+}
+
+func (u *User) nscMend(c change) string {
+	if u.Scope != nil && slices.ContainsFunc(c.remove, func(g subject.Grant) bool {
+		return !slices.Contains(slices.Concat(u.Scope.Template.Pub.Deny, u.Scope.Template.Sub.Deny), g.String())
+	}) {
+		return lines("That deny comes from the template of signing key "+u.JWT.Issuer+": change it there, or change the user's tags.",
+			pasteable("Also allow there:", texts(c.add)))
+	}
+	account := ""
+	if u.Account != nil {
+		account = " -a " + show.Word(u.Account.Label)
+	}
+	user := account + " -n " + show.Word(u.Label)
+	head, edit, last := "With nsc, then give the client the new credential:", "nsc edit user"+user, "nsc generate creds"+user
+	switch {
+	case u.Scope != nil || !u.Known():
+		head, last = "With nsc, for all users of its signing key:", "nsc push"+account
+		edit = "nsc edit signing-key" + account + " --sk " + u.JWT.Issuer
+	case u.Account != nil && u.Account.Defaults != nil && slices.Equal(entries(u.May), entries(u.Account.Defaults)):
+		head, last = "With nsc, for all users with the account's default permissions:", "nsc push"+account
+		edit = "nsc edit account -n " + show.Word(u.Account.Label)
+	}
+	var commands []string
+	for _, flags := range nscFlags(u.powers(), c) {
+		if flags != "" {
+			commands = append(commands, edit+flags)
+		}
+	}
+	return pasteable(head, append(commands, last))
+}
+
+// nscFlags returns the flags of two nsc commands. --rm removes a subject from all four lists, so the second command restores the entries
+// that must stay.
+func nscFlags(may *inventory.Powers, c change) (flags [2]string) {
+	removed := texts(c.remove)
+	for _, text := range appendNew(nil, removed...) {
+		flags[0] += nscFlag("rm", text)
+	}
+	for g := range may.Written() {
+		if slices.Contains(removed, g.String()) && !slices.Contains(c.remove, g) {
+			flags[1] += nscFlag(map[bool]string{false: "allow-", true: "deny-"}[g.Deny]+g.Dir.String(), g.String())
+		}
+	}
+	for _, n := range c.add {
+		if n.Pattern == calls.Reply {
+			flags[1] += " --allow-pub-response"
+		} else {
+			flags[1] += nscFlag("allow-"+n.Dir[:len("pub")], n.Pattern)
+		}
+	}
+	return flags
+}
+
+// nscFlag formats a flag and its value, quoted for both nsc's CSV parser and the shell.
+func nscFlag(name, value string) string {
+	return " --" + name + " " + show.Word(calls.NscValue(value))
+}
+
+// queueMend names the queue groups in which the user may make a refused subscription.
+func (u *User) queueMend(call calls.Call) string {
+	var queues []string
+	for _, e := range u.powers().Sub.Allow {
+		if queue := string(e.Queue); queue != "" && u.powers().CanSubscribe(call.Subject, queue).Allowed {
+			queues = appendNew(queues, queue)
+		}
+	}
+	if queues == nil || call.Op != "subscribe" && call.Op != "serve" || u.powers().CanSubscribe(call.Subject, call.Queue).Allowed {
+		return ""
+	}
+	return "Subscribe in the queue group " + strings.Join(queues, " or ") + ", which is already allowed. Otherwise:"
+}

@@ -1,0 +1,129 @@
+package explain
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+	"github.com/cotalctl/cotalctl/internal/tool/input"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+const notCompared = "It may grant more than the call needs: cotalctl diff OLD NEW shows what."
+
+// policyMend suggests the policy lines of a call. Where the policy is known, it first loads a copy that has them.
+func (u *User) policyMend(call calls.Call, c change) string {
+	added := call.Policy()
+	if c.add == nil || added == nil || u.Site.Contract != nil && !u.Site.Contract.IsPolicy() {
+		return cmp.Or(u.paramMend(c),
+			pasteable("Give profile "+u.Profile+" rows that grant this (cotalctl explain contract-format):", texts(c.add)))
+	}
+	advice := lines(pasteable("Add to profile "+u.Profile+" (as a list, if it has that key), then run cotalctl apply POLICY_FILE:", added),
+		"That applies to every user of the profile.")
+	data := u.policyWith(added)
+	if data == nil {
+		return lines(advice, "The policy was not read, so it may refuse this.", notCompared)
+	}
+	amended, err := matrix.ParsePolicy("policy.yaml", data)
+	if err != nil {
+		why := err.Error()
+		if all := (problem.Problems{}); errors.As(err, &all) {
+			p := all[0]
+			why = (&problem.Problem{What: p.What, Got: p.Got, Want: p.Want}).Error()
+		}
+		return lines("The policy would refuse a line for this call: "+lineOfCopy.ReplaceAllString(why, ""),
+			"Make the call as a user who may (cotalctl who-can), or change that part of the policy first.")
+	}
+	return lines(advice, u.surplus(amended, call))
+}
+
+var lineOfCopy = regexp.MustCompile(` \(line \d+\)`)
+
+// policyWith returns the policy text with lines added to the user's profile, or nil if the file cannot be read.
+func (u *User) policyWith(added []string) []byte {
+	if u.Site.Contract == nil || u.Site.Contract.Profiles[u.Profile] == nil {
+		return nil
+	}
+	var doc, more yaml.Node
+	data, err := source.ReadFile(u.Site.Contract.Profiles[u.Profile].Pos.File)
+	if err != nil || yaml.Unmarshal(data, &doc) != nil || doc.IsZero() || yaml.Unmarshal([]byte(lines(added...)), &more) != nil {
+		return nil
+	}
+	profile := field(field(doc.Content[0], "profiles"), u.Profile)
+	for pair := range slices.Chunk(more.Content[0].Content, 2) {
+		list := field(profile, pair[0].Value)
+		*list = yaml.Node{Kind: yaml.SequenceNode, Content: append(items(*list), items(*pair[1])...)}
+	}
+	if data, err = yaml.Marshal(&doc); err != nil {
+		return nil
+	}
+	return data
+}
+
+// field returns the value of a key, and adds the key if it is missing.
+func field(m *yaml.Node, key string) *yaml.Node {
+	if m.Kind != yaml.MappingNode {
+		*m = yaml.Node{Kind: yaml.MappingNode}
+	}
+	for pair := range slices.Chunk(m.Content, 2) {
+		if pair[0].Value == key {
+			return pair[1]
+		}
+	}
+	value := &yaml.Node{Kind: yaml.SequenceNode}
+	m.Content = append(m.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: key}, value)
+	return value
+}
+
+func items(n yaml.Node) []*yaml.Node {
+	if n.Kind == yaml.SequenceNode {
+		return n.Content
+	}
+	return []*yaml.Node{&n}
+}
+
+// surplus describes what the amended policy grants beyond the user's current permissions and the call's needs.
+func (u *User) surplus(amended *contract.Contract, call calls.Call) string {
+	s, err := input.Open(audit.Config{Contract: amended, Now: u.Site.Now})
+	if err != nil || !u.Known() {
+		return notCompared
+	}
+	values := map[string]string{}
+	for _, p := range amended.Profiles[u.Profile].Params {
+		if value := cmp.Or(u.Holder().Identity[p.Name], u.Tags[p.Name]); value != "" && p.Name != amended.Space {
+			values[p.Name] = value
+		}
+	}
+	after, err := s.Bind(amended.Profiles[u.Profile], values)
+	if err != nil || len(after) != 1 {
+		return notCompared
+	}
+	var more []string
+	for _, dir := range subject.Dirs {
+		var covered []subject.Pattern
+		for g := range u.May.Allows(dir) {
+			covered = append(covered, g.Pattern)
+		}
+		for _, n := range call.Needs() {
+			if pattern, _, _ := strings.Cut(n.Pattern, " "); n.Dir == dir.Verb() {
+				covered = append(covered, subject.Pattern(pattern))
+			}
+		}
+		for g := range after[0].May.Allows(dir) {
+			if !subject.CoveredBy(g.Pattern, covered) {
+				more = append(more, dir.Verb()+" "+g.Entry.String())
+			}
+		}
+	}
+	return pasteable("It grants more than the call needs:", more)
+}

@@ -1,0 +1,125 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
+)
+
+// Needs lists the grants that a call requires when no user is named.
+func Needs(call calls.Call) decision.Decision {
+	needs := call.Needs()
+	return about(call, decision.Decision{Verdict: decision.NotKnown, WouldNeed: needs, Mend: call.Mend(needs),
+		Cause: lines(append([]string{"no user was named: --creds FILE shows which of these grants are missing"}, call.Differences()...)...)})
+}
+
+func about(call calls.Call, d decision.Decision) decision.Decision {
+	d.Queue, call.Queue = call.Queue, ""
+	d.Op, d.Subject = call.Op, call.Args()
+	return d
+}
+
+// Decide reports whether the user may make a call. If the call has no inbox prefix, it uses a prefix that the user may subscribe to.
+func (u *User) Decide(call calls.Call) decision.Decision {
+	d, stated := about(call, u.login()), call.Inbox != ""
+	if d.Verdict == decision.NotKnown {
+		d.WouldNeed = call.Needs()
+	}
+	if d.Verdict != decision.Allow {
+		return d
+	}
+	call.Inbox = cmp.Or(call.Inbox, u.inbox(), subject.Inbox)
+	found := u.judge(call)
+	failed := slices.DeleteFunc(slices.Clone(found), func(f finding) bool { return f.met() || f.Optional })
+	d.Cause = lines(u.causes(failed), u.report(&d, found), u.otherClients(call, len(failed) == 0), d.Cause)
+	switch {
+	case slices.ContainsFunc(failed, func(f finding) bool { return !f.inbox && f.Pattern != calls.Reply }):
+		d.Verdict, d.Mend = decision.Deny, lines(u.queueMend(call), u.mend(call, found))
+	case len(failed) > 0:
+		d.Verdict, d.Mend = decision.UnreachableReply, u.mend(call, found)
+	case u.lacksJetStream(found):
+		d.Verdict, d.Cause = decision.NotPermissions, lines("JetStream is off for account "+u.AccountName, d.Cause)
+		d.Mend = "Enable JetStream for the account."
+	}
+	if !stated && call.Inbox != subject.Inbox && slices.ContainsFunc(found, func(f finding) bool { return f.inbox }) {
+		d.Mend = lines(d.Mend, setInbox(call.Inbox))
+	}
+	d.Mend = cmp.Or(d.Mend, u.nothingToMend(d))
+	return d
+}
+
+func setInbox(prefix string) string {
+	return "Connect with the inbox prefix " + prefix + ", or requests time out."
+}
+
+func (u *User) lacksJetStream(found []finding) bool {
+	return u.Account != nil && u.Account.NoJetStream && u.powers().NoJetStream &&
+		slices.ContainsFunc(found, func(f finding) bool { return f.inbox }) &&
+		slices.ContainsFunc(found, func(f finding) bool { return strings.HasPrefix(f.Pattern, subject.API) })
+}
+
+// report adds the user's matching permissions and the missing grants to d, and returns the remarks of the findings.
+func (u *User) report(d *decision.Decision, found []finding) string {
+	var has []subject.Grant
+	var remarks []string
+	for _, f := range found {
+		has, remarks = appendNew(has, slices.Concat(f.denies, f.allows, f.withheld)...), appendNew(remarks, f.remark)
+		if !f.met() && f.never == "" {
+			d.WouldNeed = append(d.WouldNeed, f.Need)
+		}
+	}
+	for _, g := range has {
+		d.Because = append(d.Because, u.entry(g))
+	}
+	return lines(remarks...)
+}
+
+func (u *User) causes(failed []finding) string {
+	var causes []string
+	for _, f := range failed {
+		cause := u.Called + " may not " + f.Dir + " to " + f.Pattern
+		switch {
+		case f.never != "":
+			cause = f.never
+		case f.inbox:
+			cause = u.Called + " may not subscribe to its reply inbox " + f.Pattern
+		case f.Pattern == calls.Reply:
+			cause = u.Called + " may not answer: it has neither allow_responses nor a grant for a known inbox; " +
+				"name the askers' prefix with --inbox-prefix"
+		}
+		if f.denies != nil {
+			cause += ": the deny " + strings.Join(texts(f.denies), ", ") + " wins over any allow"
+		}
+		causes = append(causes, cause)
+	}
+	return cmp.Or(lines(causes...), u.Called+" may do all that the call needs")
+}
+
+// otherClients names the clients for which the answer is the opposite, because they make the call in another way.
+func (u *User) otherClients(call calls.Call, works bool) (text string) {
+	if call.Client != "" {
+		return ""
+	}
+	for _, call.Client = range []calls.Client{calls.GoLegacy, calls.CLI, calls.JS} {
+		var missing []string
+		for _, f := range u.judge(call) {
+			if !f.met() && !f.Optional {
+				missing = append(missing, f.Pattern)
+			}
+		}
+		if works && missing != nil {
+			text = lines(text, fmt.Sprintf("with %s it fails: that client needs %s", call.Client, strings.Join(missing, " and ")))
+			if call.Client == calls.JS && call.Op == "kv get" {
+				text += ", unless it opens the bucket with allow_direct"
+			}
+		} else if !works && missing == nil {
+			text = lines(text, fmt.Sprintf("with %s it works: that client needs other grants", call.Client))
+		}
+	}
+	return text
+}

@@ -1,0 +1,159 @@
+package crossaccount
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+)
+
+// sharing plans the exports and imports between two accounts. from and to are either both set or both nil.
+type sharing struct {
+	*planner
+	from, to *inventory.Account
+}
+
+func (p *planner) accounts() {
+	if p.plan.Cannot = p.blockedBetweenAccounts(); p.plan.Cannot != "" {
+		return
+	}
+	s := sharing{p, p.account(p.plan.From), p.account(p.plan.To)}
+	if s.from != nil && s.to != nil && (s.from.Operator != s.to.Operator || s.from.JWT == nil && s.from.Server != s.to.Server) {
+		p.partial("%s and %s are not of one configuration or operator; for two servers ask --from leaf --to hub", s.from.Name, s.to.Name)
+		s.from = nil
+	}
+	if s.from == nil || s.to == nil || (s.from.JWT == nil) != (s.to.JWT == nil) {
+		s.from, s.to = nil, nil
+	} else {
+		p.Nsc, p.plan.From, p.plan.To = s.to.JWT != nil, s.from.Label, s.to.Label
+		if u := p.User; u != nil && (u.Account == nil || u.Account.ID() != s.from.ID()) {
+			p.partial("%s is not a user of %s", u.Name, s.from.Name)
+			p.User = nil
+		}
+		s.jetStream(s.to, p.usesAPI() || p.Call.Op == "js publish")
+		s.jetStream(s.from, p.copies())
+	}
+	s.choosePrefixes()
+	flows := p.flows(p.Estate != nil && slices.ContainsFunc(p.Estate.Servers, func(s *inventory.Server) bool { return s.LongAcks }))
+	for _, f := range flows {
+		if !f.replies {
+			s.share(f)
+		}
+	}
+	p.grantCaller(flows)
+	if p.Call.Op == "consume" && p.Deliver == "" {
+		p.note("A message without body and headers ends a pull between accounts: the rest of its batch does not arrive.")
+	}
+	if p.pushesToInbox() || p.copies() {
+		p.note("A user who may create a consumer chooses its deliver subject, so it can send this data to any subject in " + p.plan.To + ".")
+	}
+}
+
+func (p *planner) blockedBetweenAccounts() string {
+	switch {
+	case p.plan.From == natsconf.GlobalAccount || p.plan.To == natsconf.GlobalAccount:
+		return "The global account can neither export nor import. Move its users into an account with a name."
+	case strings.HasPrefix(p.Call.Subject, api+".") && p.Call.Op != "subscribe":
+		return "The account's own JetStream answers on $JS.API. Name the call, such as stream info STREAM, to get an API prefix."
+	}
+	return ""
+}
+
+// account finds the only account with a name or public key.
+func (p *planner) account(name string) *inventory.Account {
+	if p.Estate == nil {
+		return nil
+	}
+	var found []*inventory.Account
+	for _, a := range p.Estate.Accounts {
+		if (a.Label == name || a.ID() == name) && (a.JWT == nil || p.Estate.AccountByKey[a.ID()] == a) {
+			found = append(found, a)
+		}
+	}
+	if len(found) != 1 {
+		p.partial("the files have %d accounts named %s, want one", len(found), name)
+		return nil
+	}
+	return found[0]
+}
+
+func (s sharing) jetStream(a *inventory.Account, needed bool) {
+	if needed && a.NoJetStream {
+		s.add(Part{Kind: "setting", Where: "account " + a.Label, Subject: "jetstream", State: Missing, Config: "jetstream: enabled",
+			Nsc: []string{"nsc edit account -n " + show.Word(a.Label) + " --js-enable 0"}})
+	}
+}
+
+// choosePrefixes reuses the API prefix of an existing import, and generates any prefix that is still unset.
+func (s sharing) choosePrefixes() {
+	for _, in := range s.imports(jwt.Service) {
+		rest, isAPI := strings.CutPrefix(string(in.Subject), api+".")
+		if prefix, ok := strings.CutSuffix(string(in.Local), "."+rest); isAPI && ok && (prefix != api || !s.copies()) {
+			s.Call.API = cmp.Or(s.Call.API, prefix)
+		}
+	}
+	s.Call.API = cmp.Or(s.Call.API, "JS."+token(s.plan.To)+".API")
+	if own := "deliver." + token(s.plan.From); s.copies() {
+		s.Deliver = cmp.Or(s.Deliver, own)
+	} else if s.pushesToInbox() {
+		s.Call.Inbox = cmp.Or(s.Call.Inbox, own)
+	}
+}
+
+// share adds the export and the import of a flow. What the caller sends is a service; what it receives is a stream.
+func (s sharing) share(f flow) {
+	kind := jwt.Service
+	if f.dir == subject.Sub {
+		kind = jwt.Stream
+	}
+	existing := s.export(kind, f.far)
+	out, in := s.exportPart(kind, f), s.importPart(kind, f, existing)
+	if s.to != nil {
+		s.judgeExport(&out, kind, f, existing)
+		s.judgeImport(&in, kind, f)
+	}
+	s.add(out)
+	s.add(in)
+}
+
+func (s sharing) exportPart(kind jwt.ExportType, f flow) Part {
+	entry := fmt.Sprintf("%s: %s, accounts: [%s]", kind, calls.Quote(f.far), calls.Quote(s.plan.From))
+	command := fmt.Sprintf("nsc add export -a %s --private --subject %s", show.Word(s.plan.To), show.Word(f.far))
+	if kind == jwt.Service {
+		command += " --service"
+		if f.many {
+			entry, command = entry+", response_type: stream", command+" --response-type Stream"
+		}
+	}
+	return Part{Kind: "exports", Where: "account " + s.plan.To, Subject: string(f.far), Only: f.only, Config: "{" + entry + "}",
+		Nsc: []string{command}}
+}
+
+func (s sharing) importPart(kind jwt.ExportType, f flow, existing *inventory.Export) Part {
+	from, to := show.Word(s.plan.From), show.Word(s.plan.To)
+	entry, add := fmt.Sprintf("%s: {account: %s, subject: %s}", kind, calls.Quote(s.plan.To), calls.Quote(f.far)), "nsc add import -a "+from
+	if f.near != f.far {
+		entry, add = entry+", to: "+calls.Quote(f.near), add+" --local-subject "+show.Word(f.near)
+	}
+	part := Part{Kind: "imports", Where: "account " + s.plan.From, Subject: string(f.near), Only: f.only, Config: "{" + entry + "}"}
+	if existing != nil && existing.JWT != nil && !existing.JWT.TokenReq {
+		if kind == jwt.Service {
+			add += " --service"
+		}
+		part.Nsc = []string{fmt.Sprintf("%s --src-account %s --remote-subject %s", add, s.to.ID(), show.Word(f.far))}
+		return part
+	}
+	part.Nsc = []string{
+		fmt.Sprintf("nsc generate activation -a %s --target-account %s --subject %s > activation.jwt", to, from, show.Word(f.far)),
+		add + " --token activation.jwt",
+	}
+	return part
+}

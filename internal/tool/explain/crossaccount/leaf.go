@@ -1,0 +1,167 @@
+package crossaccount
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+)
+
+// neverOverLeaf are the subjects that a server keeps off its leaf node connections.
+var neverOverLeaf = []subject.Pattern{api + ".>", "$KV.>", "$OBJ.>"}
+
+func (p *planner) leafNodes() {
+	if s := p.Call.Subject; s != "" && subject.CoveredBy(subject.Pattern(s), neverOverLeaf) {
+		p.plan.Cannot = "Servers keep $JS.API, $KV and $OBJ off a leaf node connection. " +
+			"Name the call, such as kv put BUCKET KEY, to reach the other JetStream by its domain."
+		return
+	}
+	ends := p.ends()
+	near, far := ends[p.From], ends[p.To]
+	if p.usesAPI() {
+		p.domain(near, far)
+	}
+	remote := p.remote(ends[Leaf])
+	login := p.login(ends[Hub], remote)
+	p.Nsc = p.Nsc || ends[Hub] != nil && ends[Hub].OperatorMode
+	flows := p.flows(far != nil && far.LongAcks)
+	for _, f := range flows {
+		// Whichever side calls, the leaf's login publishes what goes up to the hub and subscribes to what comes down.
+		up, key := (f.dir == subject.Pub) == (p.From == Leaf), "deny_imports"
+		if f.dir, f.queue = subject.Sub, ""; up {
+			f.dir, key = subject.Pub, "deny_exports"
+		}
+		if p.From == Hub && p.pushesToInbox() && f.only != "" && !announces(login, subject.Pattern(p.Call.API+".CONSUMER.>")) {
+			f.only = ""
+			p.note("The login needs CONSUMER.DELETE too: a leaf does not announce its consumer API for an entry with * in the middle.")
+		}
+		p.grant("the leaf's login at the hub", login, f)
+		for _, deny := range remote.Get(key).Items() {
+			if subject.Overlaps(inventory.Pattern(deny.Text()), f.near) {
+				p.obstacle(Leaf, key, f.only, fmt.Sprintf("Narrow %s in %s: it withholds %s.", deny.Text(), key, f.near))
+			}
+		}
+	}
+	p.grantCaller(flows)
+	p.note("The connection must join the caller's account with the account that is called. A changed login counts once the leaf reconnects.")
+}
+
+// announces reports whether the leaf sends the hub its interest in a family of API subjects. The server ignores entries with an inner "*".
+func announces(login *inventory.User, family subject.Pattern) bool {
+	return login != nil && login.May != nil && (login.May.Sub.Open() || slices.ContainsFunc(login.May.Sub.Allow, func(e subject.Entry) bool {
+		return subject.Covers(e.Pattern, family) || subject.Covers(family, e.Pattern) && !strings.Contains(string(e.Pattern), ".*.")
+	}))
+}
+
+// obstacle adds a setting of a server that has to be changed.
+func (p *planner) obstacle(end, key, only, change string) {
+	p.add(Part{Kind: "setting", Where: "the " + end, Subject: key, State: Missing, Only: only, Change: change})
+}
+
+func remotes(s *inventory.Server) []*natsconf.Node {
+	return s.Conf.Root.Get("leafnodes", "remotes").Items()
+}
+
+// ends finds the configurations of the leaf and the hub.
+func (p *planner) ends() map[string]*inventory.Server {
+	if p.Estate == nil {
+		return nil
+	}
+	ends := map[string]*inventory.Server{}
+	pick := func(end, sign string, is func(*inventory.Server) bool) {
+		found := slices.DeleteFunc(slices.Clone(p.Estate.Servers), func(s *inventory.Server) bool { return !is(s) })
+		if len(found) == 1 {
+			ends[end] = found[0]
+		} else {
+			p.partial("the files have %d configurations with %s, want one for the %s", len(found), sign, end)
+		}
+	}
+	pick(Leaf, "leafnodes.remotes", func(s *inventory.Server) bool { return len(remotes(s)) > 0 })
+	pick(Hub, "a port for leaf nodes", func(s *inventory.Server) bool { return s != ends[Leaf] && s.Listener("leafnodes") != nil })
+	return ends
+}
+
+func (p *planner) domain(near, far *inventory.Server) {
+	part := Part{Kind: "setting", Where: "the " + p.To, Subject: "jetstream.domain"}
+	if far != nil && (far.Conf.Root.Get("jetstream").Unknown() || far.Conf.Root.Get("jetstream", "domain").Unknown()) {
+		p.partial("the JetStream domain of the %s is a variable that is not set here", p.To)
+	} else if far != nil {
+		p.Domain = cmp.Or(p.Domain, far.Domain, p.To)
+		part.State = stateOf(far.Domain == p.Domain)
+	}
+	p.Domain = cmp.Or(p.Domain, p.To)
+	p.Call.API, part.Config = "$JS."+p.Domain+".API", "jetstream { domain: "+calls.Quote(p.Domain)+" }"
+	if part.State == Missing && far.Domain != "" {
+		part.Config, part.Change = "", fmt.Sprintf("Its domain is %s, not %s: use that name.", far.Domain, p.Domain)
+	}
+	p.add(part)
+	if near != nil && near.Domain == p.Domain {
+		p.obstacle(p.From, "jetstream.domain", "", "Give it a domain other than "+p.Domain+
+			", unless it extends that JetStream through the system account.")
+	}
+}
+
+// remote returns the leaf's connection for the caller's account, or nil.
+func (p *planner) remote(leaf *inventory.Server) *natsconf.Node {
+	if leaf == nil {
+		return nil
+	}
+	found := slices.DeleteFunc(slices.Clone(remotes(leaf)), func(r *natsconf.Node) bool {
+		account := cmp.Or(r.Get("account").Text(), natsconf.GlobalAccount)
+		if u := p.User; u != nil && u.Account != nil && p.From == Leaf {
+			return account != u.Account.ID()
+		}
+		return account == leaf.Conf.SystemAccount()
+	})
+	switch len(found) {
+	case 0:
+		p.obstacle(Leaf, "leafnodes.remotes", "", "Add a remote for the caller's account to leafnodes.remotes.")
+	case 1:
+		return found[0]
+	default:
+		p.partial("the leaf has %d remotes; --user at the leaf chooses that of its account", len(found))
+	}
+	return nil
+}
+
+// login returns the hub user that a remote logs in as, or nil. It does not compare passwords.
+func (p *planner) login(hub *inventory.Server, remote *natsconf.Node) *inventory.User {
+	if hub == nil || remote == nil {
+		return nil
+	}
+	name, creds := "", remote.Get("credentials").Text()
+	for _, address := range remote.Get("url").Items() {
+		if u, err := url.Parse(address.Text()); err == nil {
+			name = cmp.Or(name, u.User.Username())
+		}
+	}
+	own := hub.Listener("leafnodes").Logins // these logins have no permissions
+	if slices.ContainsFunc(own, func(l inventory.Login) bool { return l.ID.Text() == name }) ||
+		len(own)+len(hub.Users) == 0 && !hub.OperatorMode && !hub.Listener("leafnodes").Unknown {
+		return &inventory.User{May: inventory.NewPowers(jwt.Permissions{})}
+	}
+	isCreds := func(file string) bool { return filepath.Base(file) == filepath.Base(creds) }
+	found := slices.DeleteFunc(slices.Clone(p.Estate.Users), func(u *inventory.User) bool {
+		if u.JWT != nil {
+			return !isCreds(u.At.File) && !slices.ContainsFunc(u.Copies, isCreds)
+		}
+		return len(own) > 0 || u.Server != hub || u.Label != name
+	})
+	if len(found) != 1 {
+		p.partial("the leaf's login is not among the hub's users; if it is a .creds file, add that with --in")
+		return nil
+	}
+	if !found[0].Admits(jwt.ConnectionTypeLeafnode, jwt.ConnectionTypeLeafnodeWS) {
+		p.obstacle(Hub, "allowed_connection_types", "", "Add LEAFNODE to the connection types of "+found[0].Name+".")
+	}
+	return found[0]
+}

@@ -1,0 +1,122 @@
+// Package decision defines what explain answers, as text and as JSON: why a call works or fails, and what to do.
+package decision
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+)
+
+// DecisionSchema names the JSON form of a Decision.
+const DecisionSchema = "cotalctl/decision/v1"
+
+// Verdict is the kind of a decision.
+type Verdict string
+
+// The verdicts.
+const (
+	Allow            Verdict = "allow"
+	Deny             Verdict = "deny"
+	UnreachableReply Verdict = "unreachable reply"
+	LoginRefused     Verdict = "login refused"
+	NotPermissions   Verdict = "not NATS permissions"
+	NotKnown         Verdict = "not known" // no user was named, or no file contains its permissions
+)
+
+// Decision says why a call works or fails, and what to do.
+type Decision struct {
+	Schema    string   `json:"schema"`
+	Op        string   `json:"op"` // "publish", "subscribe", "connect", or a call such as "kv get"
+	Subject   string   `json:"subject"`
+	Queue     string   `json:"queue"`
+	Verdict   Verdict  `json:"decision"`
+	Cause     string   `json:"cause"`
+	Mend      string   `json:"mend"` // the fix; lines that begin with a space are for pasting and are never wrapped
+	Also      []Other  `json:"also"` // other possible causes, the likeliest first
+	Because   []Entry  `json:"because"`
+	WouldNeed []Need   `json:"would_need"`
+	Partial   []string `json:"partial"` // the parts that could not be read or were not checked
+}
+
+// Other is a further cause of the same symptom.
+type Other struct {
+	Cause string `json:"cause"`
+	Mend  string `json:"mend"`
+}
+
+// Entry is a permission of the user that decides a part of the call.
+type Entry struct {
+	Pattern string   `json:"pattern"`
+	List    string   `json:"list"` // "pub.allow", "pub.deny", "sub.allow" or "sub.deny"
+	Rows    []string `json:"rows"` // the contract rows that give the grant, if known
+}
+
+// Need is a grant of the call that the user lacks, or is not known to have.
+type Need struct {
+	Dir      string `json:"dir"` // "publish" or "subscribe"
+	Pattern  string `json:"pattern"`
+	Optional bool   `json:"optional"` // the call works without this grant
+}
+
+// Document returns the decision ready for JSON: the schema is set, no list is nil, and secrets are redacted.
+func (d Decision) Document() Decision {
+	hide := problem.Redact
+	return Decision{Schema: DecisionSchema, Op: hide(d.Op), Subject: hide(d.Subject), Queue: hide(d.Queue), Verdict: d.Verdict,
+		Cause: hide(d.Cause), Mend: hide(d.Mend), Partial: each(d.Partial, hide),
+		Also:      each(d.Also, func(o Other) Other { return Other{hide(o.Cause), hide(o.Mend)} }),
+		Because:   each(d.Because, func(e Entry) Entry { return Entry{hide(e.Pattern), e.List, each(e.Rows, hide)} }),
+		WouldNeed: each(d.WouldNeed, func(n Need) Need { return Need{n.Dir, hide(n.Pattern), n.Optional} })}
+}
+
+func each[T, U any](list []T, convert func(T) U) []U {
+	out := make([]U, len(list))
+	for i, v := range list {
+		out[i] = convert(v)
+	}
+	return out
+}
+
+// Write prints the verdict first and what to do last.
+func (d Decision) Write(s textfmt.Screen) {
+	style, head := textfmt.Bad, string(d.Verdict)
+	if d.Verdict == Allow {
+		style = textfmt.Good
+	}
+	if call := strings.TrimSpace(d.Op + " " + d.Subject); call != "" {
+		head += ": " + call
+	}
+	if d.Queue != "" {
+		head += " in queue " + d.Queue
+	}
+	s.Line(style, head)
+	s.Field("why", strings.Split(d.Cause, "\n")...)
+	s.Field("has", each(d.Because, Entry.String)...)
+	s.Field("needs", each(d.WouldNeed, Need.String)...)
+	s.Field("partial", d.Partial...)
+	s.Field("do", strings.Split(d.Mend, "\n")...)
+	for _, other := range d.Also {
+		fmt.Fprintln(s)
+		s.Field("or", other.Cause)
+		s.Field("do", strings.Split(other.Mend, "\n")...)
+	}
+}
+
+var listWords = map[string]string{"pub.allow": "publish", "pub.deny": "deny publish", "sub.allow": "subscribe", "sub.deny": "deny subscribe"}
+
+func (e Entry) String() string {
+	text := cmp.Or(listWords[e.List], e.List) + " " + e.Pattern
+	if len(e.Rows) > 0 {
+		text += " (" + strings.Join(e.Rows, ", ") + ")"
+	}
+	return text
+}
+
+func (n Need) String() string {
+	if n.Optional {
+		return n.Dir + " " + n.Pattern + " (optional)"
+	}
+	return n.Dir + " " + n.Pattern
+}

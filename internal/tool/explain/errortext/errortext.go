@@ -1,0 +1,196 @@
+// Package errortext explains the errors that NATS clients and servers print. Start at Explain in errortext.go. Errors other than permissions
+// violations are described in symptoms/*.yaml.
+package errortext
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
+)
+
+// These bound the memory for a log of any size.
+const (
+	maxLine     = 64 << 10
+	maxRefusals = 50
+)
+
+// The errors for a text that cannot be explained.
+var (
+	ErrEmpty   = errors.New("the text is empty")
+	ErrUnknown = errors.New("the text contains no known error of a NATS client or server")
+)
+
+// Answer explains one error.
+type Answer struct {
+	decision.Decision
+	Call calls.Call // the client's call, as far as it is known
+	User string     // the user as named in a server's log, or ""
+
+	refused calls.Call       // the publish or subscription that the text shows as refused
+	beyond  []decision.Other // the causes that remain if the user has all grants
+}
+
+// log collects the refusals and symptoms found in the pasted text.
+type log struct {
+	tried, context string
+	call           calls.Call
+	language       int
+
+	lines, long, dropped int
+	ofNATS               bool
+	refusals             []refusal
+	findings             []finding
+}
+
+// Explain returns an answer for each different error in the text, refused subjects first. tried is the call that failed, or empty.
+func Explain(text io.Reader, tried string) ([]Answer, error) {
+	l := log{tried: tried, call: Tried(tried), language: languageOf(tried)}
+	l.context, l.ofNATS = l.call.Op+" "+withoutNames(tried, l.call), tried != ""
+	if l.call.Client == calls.CLI {
+		l.language = 0
+	}
+	if err := l.read(text); err != nil {
+		return nil, err
+	}
+	if l.lines == 0 {
+		return nil, ErrEmpty
+	}
+	if _, remark, ok := strings.Cut(tried, ";"); ok && len(l.refusals)+len(l.findings) == 0 && !strings.Contains(remark, "(") {
+		l.add(remark) // for example "msg.Ack(); the messages come again and again"
+	}
+	answers := l.answers()
+	if len(answers) == 0 {
+		return nil, ErrUnknown
+	}
+	first := &answers[0]
+	if l.long > 0 {
+		first.Partial = append(first.Partial, fmt.Sprintf("Lines truncated at %d KiB: %d.", maxLine>>10, l.long))
+	}
+	if l.dropped > 0 {
+		first.Partial = append(first.Partial, fmt.Sprintf("Only %d subjects are explained. Lines skipped: %d.", maxRefusals, l.dropped))
+	}
+	return answers, nil
+}
+
+// withoutNames removes the user's names from a call, so that a subject such as account.get is not taken for a remark about accounts.
+func withoutNames(tried string, c calls.Call) string {
+	for _, name := range []string{c.Subject, c.Stream, c.Consumer, c.Bucket, c.Key} {
+		if len(name) > 2 && name[0] != '$' {
+			tried = strings.Replace(tried, name, "", 1)
+		}
+	}
+	return strings.ToLower(tried)
+}
+
+func (l *log) read(text io.Reader) error {
+	r := bufio.NewReaderSize(text, maxLine)
+	for skip := false; ; {
+		line, more, err := r.ReadLine()
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return fmt.Errorf("reading the text: %w", err)
+		}
+		if !skip {
+			l.add(string(line))
+			if more {
+				l.long++
+			}
+		}
+		skip = more
+	}
+}
+
+var (
+	colour   = lazy.Regexp(`\x1b\[[0-9;]*m`)
+	unescape = strings.NewReplacer(`\\\"`, `"`, `\"`, `"`, `\u003e`, ">", `\u0022`, `"`, "&gt;", ">", "&quot;", `"`, "“", `"`, "”", `"`)
+	// source matches stack frames and quoted source code, whose identifiers look like errors.
+	source  = lazy.Regexp(`^(?:at |File "|(?:throw|return|\?) new |raise |async with |return await |\w+ = await )`)
+	foreign = lazy.Regexp(`sql|postgres|\bpq:|redis|mongo|kafka|amqp|nginx|upstream|https?://|http/|sshd|kernel:|rpc error|:(?:5432|3306|6379)\b`)
+)
+
+func (l *log) add(line string) {
+	if line = strings.TrimSpace(unescape.Replace(colour().ReplaceAllString(line, ""))); line == "" {
+		return
+	}
+	lower := strings.ToLower(line)
+	ofNATS := containsAny(lower, "nats", "jetstream", " cid:", " lid:", ":4222")
+	l.lines, l.ofNATS, l.language = l.lines+1, l.ofNATS || ofNATS, min(l.language, languageOf(line))
+	if _, subj, ok := strings.Cut(line, `Sending request on "`); ok && l.call.Op == "" {
+		l.call = calls.New("request", strings.TrimSuffix(subj, `"`))
+	}
+	if found := findRefusals(line, lower, l.tried); found != nil {
+		for _, r := range found {
+			l.addRefusal(r)
+		}
+		return
+	}
+	if source().MatchString(line) || containsAny(line, "[TRC]", "onnection closed: Client Closed") {
+		return
+	}
+	if containsAny(lower, "deadline exceeded", "timeout") { // no answer came, so nothing says that the stream is missing
+		lower = strings.Replace(lower, "could not pick a ", "", 1)
+	}
+	f, ok := findSymptom(line, lower, l.context)
+	if !ok || slices.ContainsFunc(l.findings, func(old finding) bool { return old.symptom == f.symptom }) {
+		return
+	}
+	if f.Common && containsAny(line, "[INF]", "[DBG]") || (f.Common || f.Rank > 0) && !ofNATS && foreign().MatchString(lower) {
+		return
+	}
+	l.findings = append(l.findings, f)
+}
+
+func (l *log) addRefusal(r refusal) {
+	i := slices.IndexFunc(l.refusals, r.repeats)
+	switch {
+	case i < 0 && len(l.refusals) == maxRefusals:
+		l.dropped++
+	case i < 0:
+		l.refusals = append(l.refusals, r)
+	case !r.cut && !r.lower && (l.refusals[i].user == "" || l.refusals[i].cut):
+		l.refusals[i] = r
+	}
+}
+
+func (l *log) answers() []Answer {
+	var lang language
+	if l.language < len(languages) {
+		lang = languages[l.language]
+	}
+	if l.call.Client == "" {
+		l.call.Client = lang.client
+	}
+	answers := l.explainRefusals(lang)
+	for _, f := range l.findings {
+		// Assume that one or two lines are from NATS even if they do not say so: the user pasted them here.
+		if f.Common && !l.ofNATS && l.lines > 2 || f.Rank >= consequence && len(answers) > 0 || slices.ContainsFunc(l.findings, f.yieldsTo) {
+			continue
+		}
+		a := Answer{Decision: f.decision(l.call, lang), Call: l.call}
+		for i, other := range f.Also {
+			if other[1] != "{grant}" && other[1] != "{prefix}" {
+				a.beyond = append(a.beyond, a.Also[i])
+			}
+		}
+		if !f.Grants {
+			a.beyond = append([]decision.Other{{Cause: a.Cause, Mend: a.Mend}}, a.beyond...)
+		}
+		if f.Grants && l.call.Op == "" && f.Decision == decision.Deny {
+			a.Partial = []string{"The subject is missing. The line may be cut."}
+		}
+		answers = append(answers, a)
+	}
+	return answers
+}
+
+func containsAny(text string, parts ...string) bool {
+	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
+}

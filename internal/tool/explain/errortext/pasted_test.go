@@ -1,0 +1,118 @@
+package errortext
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
+)
+
+const refusedPublish = `Permissions Violation for Publish to "`
+
+func TestTried(t *testing.T) {
+	for _, row := range [][2]string{
+		{`kv get b k`, "kv get b k"},
+		{`nats -s localhost --creds=a.creds kv del b -f`, "kv rm b"},
+		{`nats consumer add --pull S c --filter 'a.>'`, "consumer add S c a.>"},
+		{`nats pub -J a.b hello`, "js publish a.b"},
+		{`nats kv ls at the leaf node`, "kv ls"},
+		{`b, _ := js.KeyValue(context.Background(), "b"); b.History(ctx, "k")`, "kv history b k"},
+		{`js.PullSubscribe("a.b", "c", nats.BindStream("S")); sub.Fetch(1)`, "js pull S a.b c"},
+		{`js.CreateStream(ctx, jetstream.StreamConfig{Name: "S", Subjects: []string{"a"}})`, "stream add S"},
+		{`jsm.consumers.add("S", {durable_name: "c"})`, "consumer add S c"},
+		{`(await js.consumers.get("S")).consume()`, "stream read S"},
+		{`new Objm(nc).create("o")`, "object add o"},
+		{`js_KeyValue(&kv, js, "b"); kvStore_PutString(&rev, kv, "k", "v")`, "kv put b k"},
+		{`natsConnection_QueueSubscribeSync(&sub, nc, "a", "q")`, "subscribe a q"},
+		{`the laptop slept`, ""},
+	} {
+		if diff := cmp.Diff(row[1], Tried(row[0]).String()); diff != "" {
+			t.Errorf("%s: %s", row[0], diff)
+		}
+	}
+}
+
+// These texts are written by hand, unlike those in testdata.
+func TestKinds(t *testing.T) {
+	for verdict, rows := range map[decision.Verdict][][3]string{ // pasted text, tried call, expected substring
+		decision.Deny: {
+			{`Publish Violation - User "bob", Subject "a.b"`, "", "bob may not publish to a.b"},
+			{`ation - Subject "a.b", Queue: "q", SID 1`, "", `subscribe: ["a.b q"]`},
+			{`Permissions Violation for Publish to a.b`, "", `publish: ["a.b"]`},
+			{`{"e":"Permissions Violation for Subscription to \"a.\u003e\""}`, "", `subscribe: ["a.>"]`},
+			{`lid:5 - Publish Violation on "a.b" - Check other side configuration`, "", "leaf node"},
+			{refusedPublish + `a..b"`, "", "empty token"},
+			{refusedPublish + `$JS.hub.API.STREAM.INFO.S"`, "stream purge S", "$JS.hub.API.STREAM.PURGE.S"},
+			{refusedPublish + `$JS.API.CONSUMER.CREATE.S.hoxy2gbx2LClAgJPez6MiV_1"`, "", "MSG.NEXT.S.*"},
+			{refusedPublish + `$JS.ACK._.hash.S.c.1.1.1.17.0"`, "", `"$JS.ACK._.hash.S.c.>"`},
+			{refusedPublish + `$JS.FC.KV_b.rQBn223c.ab12"`, "", `"$JS.FC.KV_b.*.>"`},
+			{refusedPublish + `$JS.API.STREAM.SNAPSHOT.S"`, "nats stream backup S dir", `"$JS.SNAPSHOT.ACK.S.>"`},
+			{refusedPublish + `$JS.API.STREAM.INFO.OBJ_o"`, `store.GetBytes(ctx, "x")`, "CONSUMER.CREATE.OBJ_o"},
+			{`permissions violation for publish to "$js.api.consumer.create.orders.c.orders.new"`,
+				`js.pull_subscribe("orders.new", "c", stream="ORDERS")`, "$JS.API.CONSUMER.CREATE.ORDERS.c.orders.new"},
+			{`Error: 12 - Not Permitted`, `natsConnection_PublishString(nc, "a.b", "x")`, `publish: ["a.b"]`},
+		},
+		decision.UnreachableReply: {
+			{`Error: 26 - Timeout`, `natsConnection_Request(&m, nc, "account.get", d, 1, 500)`, "natsOptions_SetCustomInboxPrefix"},
+			{`Permissions Violation for Subscription to "me.x.hoxy2gbx2LClAgJPez6MiV.*"`, "", `"me.x.>"`},
+			{`Permissions Violation for Subscription to "_INBOX_web.al.hoxy2gbx2LClAgJPez6MiV.*"`, "", `"_INBOX_web.al.>"`},
+			{`context deadline exceeded`, "nats kv get b k", "DIRECT.GET.KV_b"},
+		},
+		decision.NotPermissions: {
+			{`10059`, "", "does not exist"},
+			{`nats: error: could not add: consumer max waiting needs to be positive (10087)`, "", "max waiting"},
+			{`nats: no responders available for request`, `nc.Request("account.get")`, "nobody subscribes to account.get"},
+			{`Error: 13 - Not Found`, `js_KeyValue(&kv, js, "b")`, "bucket b"},
+			{`read tcp 127.0.0.1:1->127.0.0.1:8222: i/o timeout`, "", "port"},
+		},
+	} {
+		for _, row := range rows {
+			t.Run(row[0], recorded{Pasted: row[0], Tried: row[1], Decision: verdict, Terms: row[2:]}.check)
+		}
+	}
+}
+
+func TestTextsWithoutAnError(t *testing.T) {
+	for text, want := range map[string]error{
+		" \n":          ErrEmpty,
+		"\x00\xff\x1b": ErrUnknown,
+		"upstream timed out (110: Connection timed out)":                                                   ErrUnknown,
+		"dial tcp 127.0.0.1:5432: connection refused":                                                      ErrUnknown,
+		"starting\njob 1: timeout\nstopping":                                                               ErrUnknown,
+		"[10059] 2026/12/24 [INF] Starting nats-server\n[10059] [INF] TLS required for client connections": ErrUnknown,
+	} {
+		if got, err := Explain(strings.NewReader(text), ""); !errors.Is(err, want) {
+			t.Errorf("%q: got %v, %v; want %v", text, got, err, want)
+		}
+	}
+}
+
+func TestLongLogIsBounded(t *testing.T) {
+	var text strings.Builder
+	text.WriteString(strings.Repeat("x", 3*maxLine) + "\n")
+	for i := range 200 {
+		fmt.Fprintf(&text, "%s$JS.ACK.S.c.1.%d.1.17.0\"\n%[1]sa.%d\"\n", refusedPublish, i)
+	}
+	got, err := Explain(strings.NewReader(text.String()), "")
+	if err != nil || len(got) != maxRefusals {
+		t.Fatalf("got %d answers, %v", len(got), err)
+	}
+	want := []string{"Lines truncated at 64 KiB: 1.", "Only 50 subjects are explained. Lines skipped: 151."}
+	if diff := cmp.Diff(want, got[0].Partial); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestCutSubjectIsNeverGranted(t *testing.T) {
+	const subj = "$JS.API.CONSUMER.CREATE.S.mail.orders.new"
+	for n := range len(subj) {
+		got, err := Explain(strings.NewReader(refusedPublish+subj[:n]), "")
+		if err != nil || got[0].Partial == nil || got[0].WouldNeed != nil {
+			t.Errorf("%q: got %v, %v", subj[:n], got, err)
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package errortext
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
+)
+
+const (
+	publish   = "publish"
+	subscribe = "subscribe"
+)
+
+// refusal is a permissions violation.
+type refusal struct {
+	dir, subject, queue string
+	pattern             string // the subject with wildcards for the tokens that change from call to call
+	user                string // only the server's log names the user
+	inbox               string // the prefix, if the subject is an inbox
+	language            int
+	cut                 bool // the line ends inside the subject
+	lower               bool // the client printed the subject in lower case
+	leaf                bool
+}
+
+var (
+	violation = lazy.Regexp(`(?i)(?:(?:violation for|^\w* ?for|^\w{0,2}) ?(publish|subscription) to|` +
+		`(?:(publish|subscription) violation|^\w* ?\w*) (?:on|- (?:.*?, )?subject)) (["']?)([^"'\s]+)(["']?)` +
+		`(?:(?: using queue|, queue:) "?([^"\s]+))?(, sid)?`)
+	loggedUser = lazy.Regexp(`"([^"]*\b(?:user|nkey|jwt):[^"]+)"|User "([^"]+)"`)
+	// An inbox is a prefix, a random token, and usually one more token.
+	namedInbox  = lazy.Regexp(`(?i)^(_R_|_INBOX[^.]*(?:\.[^.]+)*?)\.(?:\w{20,}(?:\..*)?|[*>])$|^(_R_|_INBOX[^.]*)\.`)
+	customInbox = lazy.Regexp(`^([^$].*?)\.[A-Za-z0-9]{22}(\.(?:\*|\w{8}|\w{22}))?$`)
+)
+
+func findRefusals(line, lower, tried string) (found []refusal) {
+	if !containsAny(lower, "violation", `publish to "`, `subscription to "`, `- subject "`) || strings.Contains(lower, "too many tokens") {
+		return nil
+	}
+	for _, m := range violation().FindAllStringSubmatch(line, -1) {
+		verb := m[1] + m[2]
+		if verb == "" && !strings.Contains(m[0], `- Subject "`) {
+			continue
+		}
+		r := refusal{dir: publish, subject: m[4], queue: m[6], cut: m[3] != "" && m[5] == "", language: languageOf(line),
+			leaf: containsAny(" "+lower, " lid:", "leafnode error")}
+		if strings.EqualFold(verb, "subscription") || m[6]+m[7] != "" {
+			r.dir = subscribe
+		}
+		if r.cut {
+			r.subject = strings.TrimSuffix(strings.TrimRight(r.subject, `…\`), "...")
+		}
+		if r.lower = m[0] == strings.ToLower(m[0]); r.lower {
+			r.subject, r.queue = restoreCase(r.subject, tried), restoreCase(r.queue, tried)
+		}
+		if u := loggedUser().FindStringSubmatch(line); u != nil {
+			r.user = u[1] + u[2]
+		}
+		r.pattern = generalise(r.subject, tried)
+		if r.inbox = inboxPrefix(r.subject, tried); r.inbox != "" {
+			r.pattern, r.cut = r.inbox+".>", false
+		}
+		r.cut = r.cut && !strings.HasSuffix(r.pattern, ".>")
+		found = append(found, r)
+	}
+	return found
+}
+
+func inboxPrefix(subj, tried string) string {
+	if m := namedInbox().FindStringSubmatch(subj); m != nil {
+		return m[1] + m[2]
+	}
+	m := customInbox().FindStringSubmatch(subj)
+	if m != nil && !strings.Contains(subj, ".API.") && !strings.Contains(tried, subj) &&
+		(m[2] != "" || containsAny(strings.ToLower(m[1]+tried), "inbox", "repl", "respond")) {
+		return m[1]
+	}
+	return ""
+}
+
+// repeats reports whether both are the same refusal, perhaps once from the client and once from the server.
+func (r refusal) repeats(o refusal) bool {
+	return r.dir == o.dir && strings.EqualFold(r.queue, o.queue) && r.sameUser(o) &&
+		(r.pattern == o.pattern || (r.lower || o.lower) && strings.EqualFold(r.pattern, o.pattern) ||
+			r.cut && strings.HasPrefix(o.subject, r.subject) || o.cut && strings.HasPrefix(r.subject, o.subject))
+}
+
+func (r refusal) sameUser(o refusal) bool { return r.user == o.user || r.user == "" || o.user == "" }
+
+var changing = []struct {
+	expr func() *regexp.Regexp
+	with string
+}{
+	{lazy.Regexp(`^(\$JS\.ACK(?:\.[^.]+){4})(?:\.\d+){5}.*|^(\$JS\.ACK(?:\.[^.]+){2})\.[\d.]*$`), "$1$2.>"},
+	{lazy.Regexp(`^(\$JS\.FC(?:\.[^.]+){2,4})\.[^.]+$`), "$1.>"},
+	{lazy.Regexp(`^(\$JS\.SNAPSHOT\.\w+\.[^.]+)\..+`), "$1.>"},
+	{lazy.Regexp(`(\$O\.[^.]+\.[CM])\.[^.>]+$`), "$1.*"},
+	{lazy.Regexp(`^(\$SRV\.\w+\.[^.]+)\.[^.]+$`), "$1.*"},
+	{lazy.Regexp(`((?:\.CONSUMER\.[A-Z.]+|^\$JS\.FC)\.(?:KV|OBJ)_[^.]+)\.[^.]+`), "$1.*"},
+}
+
+var (
+	consumerName = lazy.Regexp(`^(.*(?:\.CONSUMER\.(?:CREATE|INFO|DELETE|MSG\.NEXT)|\$JS\.ACK|\$JS\.FC)\.[^.]+\.)([^.]+)(.*)`)
+	generated    = lazy.Regexp(`^(?:[A-Za-z0-9]{8}|(?:\w+_)?[A-Za-z0-9]{20,}(?:_\d+)?)$`)
+	readable     = lazy.Regexp(`^(?:[A-Z]?[a-z]{2,}(?:[A-Z][a-z]{2,})*|[A-Z]{1,8})\d*$`)
+)
+
+// generalise replaces the tokens that a client or the server generates with wildcards.
+func generalise(subj, tried string) string {
+	if !containsAny(subj, "$", ".API.") {
+		return subj
+	}
+	for _, c := range changing {
+		subj = c.expr().ReplaceAllString(subj, c.with)
+	}
+	m := consumerName().FindStringSubmatch(subj)
+	if m != nil && generated().MatchString(m[2]) && !readable().MatchString(m[2]) && !strings.Contains(tried, m[2]) {
+		return m[1] + "*" + m[3]
+	}
+	return subj
+}
+
+var (
+	systemPart = lazy.Regexp(`^_inbox|^_r_|^\$js\.(?:ack|fc)\b|\$(?:js|kv|o)\b|^\$srv\.\w+|^\$sys\.req\.\w+\.(?:info|ping)|` +
+		`^\$sys|\.(?:kv|obj)_|\.api\.(?:info|(?:stream|consumer|direct)\.(?:(?:msg|durable|leader)\.)?\w+)`)
+	objectPart = lazy.Regexp(`\$O\.[^.]+\.[cm]\.`)
+	nameToken  = lazy.Regexp(`[\w=/-]+`)
+)
+
+// restoreCase undoes the lower-casing by nats.py, for the server's own tokens and for the names in the tried call.
+func restoreCase(subj, tried string) string {
+	if strings.HasPrefix(subj, "$") || strings.HasPrefix(subj, "_") {
+		subj = systemPart().ReplaceAllStringFunc(subj, strings.ToUpper)
+		subj = objectPart().ReplaceAllStringFunc(subj, func(s string) string { return s[:len(s)-2] + strings.ToUpper(s[len(s)-2:]) })
+	}
+	if literals := quotedTexts(tried); literals != nil {
+		tried = strings.Join(literals, " ")
+	}
+	words, tokens := nameToken().FindAllString(tried, -1), strings.Split(subj, ".")
+	for i, token := range tokens {
+		name := strings.TrimPrefix(strings.TrimPrefix(token, "KV_"), "OBJ_")
+		for _, word := range words {
+			// The call may contain both ORDERS and orders.new. The token after the API verb is the stream.
+			isStream := i > 1 && tokens[0] == "$JS" && tokens[i-1] == strings.ToUpper(tokens[i-1]) && i <= 5
+			if word != name && strings.ToLower(word) == name && (isStream || !slices.Contains(words, name)) {
+				tokens[i] = strings.TrimSuffix(token, name) + word
+			}
+		}
+	}
+	return strings.Join(tokens, ".")
+}

@@ -1,0 +1,138 @@
+package errortext
+
+import (
+	"cmp"
+	"embed"
+	"io/fs"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"gopkg.in/yaml.v3"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
+)
+
+// symptom is a row of symptoms/*.yaml. For each line of the text, the first row that matches counts.
+type symptom struct {
+	Text    []string       // the row matches a line that contains one of these lower-case texts
+	Codes   []string       // a line with one of these error codes also matches
+	Pattern *regexp.Regexp // an alternative to Text and Codes
+	When    *regexp.Regexp // must also match "OPERATION TRIED LINE", in lower case
+	Common  bool           // other programs print this too
+	Topic   string         // within a topic, only the rows of the lowest rank are reported
+	Rank    int            // higher is vaguer; see consequence
+
+	Decision    decision.Verdict
+	Cause, Mend string
+	Also        [][2]string // pairs of cause and fix, the likeliest first
+	Grants      bool        // the answer lists the grants that the call needs
+}
+
+// consequence is the rank from which a symptom, such as a timeout, is reported only if nothing of a lower rank was found.
+const consequence = 10
+
+//go:embed symptoms/*.yaml
+var symptomFiles embed.FS
+
+var symptoms = sync.OnceValue(func() (all []*symptom) {
+	names, _ := fs.Glob(symptomFiles, "symptoms/*.yaml")
+	for _, name := range names {
+		var file struct {
+			Decision decision.Verdict
+			Topic    string
+			Rows     []*symptom
+		}
+		data, err := symptomFiles.ReadFile(name)
+		if err = cmp.Or(err, yaml.Unmarshal(data, &file)); err != nil {
+			panic(name + ": " + err.Error()) // the files are embedded, and every test of this package reads them
+		}
+		for _, s := range file.Rows {
+			s.Decision, s.Topic = cmp.Or(s.Decision, file.Decision), cmp.Or(s.Topic, file.Topic)
+		}
+		all = append(all, file.Rows...)
+	}
+	return all
+})
+
+// finding is a symptom with the first line that showed it.
+type finding struct {
+	*symptom
+	line, rest string // rest follows the matched text
+}
+
+var errorCode = lazy.Regexp(`^(\d+)$|(?:code|jerr|\(|\[)["=: ]*(10\d\d\d)(?:[^\d\]]|\]?$)`)
+
+func findSymptom(line, lower, context string) (finding, bool) {
+	var code string
+	if len(lower) <= 5 || containsAny(lower, "code", "jerr", "(10", " [10") {
+		if m := errorCode().FindStringSubmatch(lower); m != nil {
+			code = m[1] + m[2]
+		}
+	}
+	for _, s := range symptoms() {
+		i := slices.IndexFunc(s.Text, func(text string) bool { return strings.Contains(lower, text) })
+		matches := i >= 0 || slices.Contains(s.Codes, code) || s.Pattern != nil && s.Pattern.MatchString(lower)
+		if !matches || s.When != nil && !s.When.MatchString(context+" "+lower) {
+			continue
+		}
+		f := finding{symptom: s, line: line}
+		if i >= 0 && len(lower) == len(line) {
+			f.rest = strings.TrimLeft(line[strings.Index(lower, s.Text[i])+len(s.Text[i]):], ": ")
+		}
+		return f, true
+	}
+	return finding{}, false
+}
+
+// yieldsTo reports whether the other finding explains this one.
+func (f finding) yieldsTo(other finding) bool {
+	return other.Rank < f.Rank && (f.Rank >= consequence || f.Topic != "" && f.Topic == other.Topic)
+}
+
+var askedSubject = lazy.Regexp(`(?i)responders: '([^']+)'`)
+
+func (f finding) decision(c calls.Call, lang language) decision.Decision {
+	d := decision.Decision{Op: c.Op, Subject: c.Args(), Verdict: f.Decision}
+	if f.Decision == decision.LoginRefused {
+		d.Op, d.Subject = "connect", ""
+	}
+	if m := askedSubject().FindStringSubmatch(f.line); m != nil {
+		c.Subject = m[1]
+	}
+	grant := `Look for "Violation" in the server log and paste that line, or name the call with --tried.`
+	if f.Grants && c.Op != "" {
+		d.WouldNeed = c.Needs()
+		grant = c.Mend(withoutInbox(d.WouldNeed, c))
+	}
+	fill := strings.NewReplacer("{subject}", cmp.Or(c.Subject, named("$KV.", c.Bucket, ".>"), "the subject"),
+		"{store}", cmp.Or(named("the bucket ", c.Bucket, ""), named("the stream ", c.Stream, ""), "the stream or bucket"),
+		"{consumer}", "the consumer"+named(" ", c.Consumer, ""), "{entry}", "the key, object or message"+named(" ", c.Key, ""),
+		"{line}", excerpt(f.line), "{rest}", excerpt(f.rest), "{grant}", grant, "{prefix}", lang.prefixMend()).Replace
+	d.Cause, d.Mend = fill(f.Cause), fill(f.Mend)
+	for _, other := range f.Also {
+		d.Also = append(d.Also, decision.Other{Cause: fill(other[0]), Mend: fill(other[1])})
+	}
+	return d
+}
+
+func named(before, name, after string) string {
+	if name == "" {
+		return ""
+	}
+	return before + name + after
+}
+
+// excerpt shortens pasted text for quoting. It redacts secrets first, because a truncated secret would not be recognised.
+func excerpt(text string) string {
+	text, _, _ = strings.Cut(text, `\n`)
+	runes := []rune(textfmt.Clean(text))
+	if len(runes) > 200 {
+		return string(runes[:200]) + "…"
+	}
+	return string(runes)
+}

@@ -1,0 +1,152 @@
+package explain
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
+)
+
+// defaultConnectLine is the server's default limit for a CONNECT line, in bytes.
+const defaultConnectLine = 4096
+
+const issueAgain = "Issue the credential again."
+
+// loginMends replaces the checks' advice, which is written for auditors, with advice for a user who wants to log in.
+var loginMends = map[string]string{
+	"A031": "Issue the credential again with a later expiry.",
+	"A035": "Wait until it is valid, or change that limit and sign the user or account again.",
+	"A047": "To restore the user's access, issue a credential with a new key.",
+	"A052": "Sign it again with a key that its account or operator lists.",
+	"A058": "Issue the credential again without bearer_token.",
+}
+
+// Unusable explains a .creds file whose seed cannot sign for its JWT. It reports false for any other content.
+func Unusable(name string, data []byte) (decision.Decision, bool) {
+	var bad *mint.CredsError
+	if _, err := mint.ReadCreds(data); !errors.As(err, &bad) || bad.Fault != mint.FaultMismatch {
+		return decision.Decision{}, false
+	}
+	token, _ := jwt.ParseDecoratedJWT(data)
+	claims, err := jwt.DecodeUserClaims(token)
+	return decision.Decision{Op: "connect", Subject: name, Verdict: decision.LoginRefused,
+		Cause: "the seed in the file belongs to another user than its JWT", Mend: issueAgain}, err == nil && !claims.BearerToken
+}
+
+// obstacles returns why a server refuses the login now, and the limits that refuse only some clients.
+func (u *User) obstacles() (refusals []decision.Other, limits []string) {
+	if !u.Admits(jwt.ConnectionTypeStandard) {
+		limits = []string{"can log in only by " + strings.Join(u.Types, ", ") + ": an ordinary client is refused"}
+	}
+	if u.needsProxy() {
+		limits = append(limits, "can log in only through a trusted proxy")
+	}
+	if u.JWT == nil {
+		return u.closedAccount(), limits
+	}
+	ctx := checks.Context{Estate: u.Site.Estate, Now: u.Site.Now}
+	hits := ctx.Run(u.User.User)
+	if u.Account != nil {
+		hits = append(hits, slices.DeleteFunc(ctx.Run(u.Account), func(h checks.Hit) bool { return !h.LocksOut })...)
+	}
+	for _, h := range hits {
+		says := strings.TrimPrefix(h.Says, "cannot log in: ")
+		if strings.HasPrefix(says, "is signed") {
+			says = "its account " + says
+		}
+		if h.Ended || h.LocksOut {
+			refusals = append(refusals, decision.Other{Cause: says + " [" + h.Code + "]", Mend: cmp.Or(loginMends[h.Code], h.Fix)})
+		} else if h.Code == "A035" || h.Code == "A058" {
+			limits = appendNew(limits, says)
+		}
+	}
+	if len(u.Servers) == 0 && len(u.Site.Estate.Servers) > 0 {
+		refusals = append(refusals, decision.Other{Cause: "none of the given server configurations trusts the operator of its account",
+			Mend: "Use a credential that was issued for this server."})
+	}
+	return refusals, limits
+}
+
+// login decides whether a server would accept the user now. For Allow, Cause contains only remarks.
+func (u *User) login() decision.Decision {
+	refusals, limits := u.obstacles()
+	d := decision.Decision{Verdict: decision.Allow, Cause: lines(limits...), Partial: slices.Concat(u.Site.Partial, u.notLookedAt())}
+	if u.live != nil {
+		refusals, d.Cause = u.live.correct(refusals, d.Cause)
+	}
+	switch {
+	case len(refusals) > 0:
+		var causes, mends []string
+		for _, r := range refusals {
+			causes, mends = append(causes, r.Cause), appendNew(mends, r.Mend)
+		}
+		d.Verdict, d.Cause, d.Mend = decision.LoginRefused, lines(append(causes, d.Cause)...), lines(mends...)
+	case u.powers() == nil && u.JWT == nil:
+		d.Verdict, d.Cause = decision.NotKnown, "the permissions of "+u.Called+" depend on a variable that is not set"
+		d.Mend = "Set the variables that the server is started with."
+	case u.powers() == nil:
+		d.Verdict, d.Cause = decision.NotKnown, lines("the permissions are not in this credential: its account's JWT holds them", d.Cause)
+		d.Mend = "Add --in with the account's JWT or its nsc store, --dir with its space directory, or --live --server URL."
+	}
+	return d
+}
+
+func (u *User) notLookedAt() (notes []string) {
+	if u.live != nil && u.live.unreported != "" {
+		return []string{u.live.unreported}
+	}
+	if u.JWT == nil || u.live != nil && u.live.refusal == "" {
+		return nil
+	}
+	if u.Account == nil {
+		notes = []string{"not looked at: the account's JWT (revocations, signing keys, default permissions, limits); give it with --in"}
+	}
+	if n := mint.ConnectBytes(u.Size, ""); n > defaultConnectLine && len(u.Servers) == 0 {
+		notes = append(notes, fmt.Sprintf("not looked at: the server's max_control_line; the default of %d refuses this CONNECT of %d bytes",
+			defaultConnectLine, n))
+	}
+	return notes
+}
+
+// Incomplete reports whether a file or a server that was named could not be read.
+func (u *User) Incomplete() bool {
+	return len(u.Site.Partial) > 0 || u.live != nil && u.live.unreported != ""
+}
+
+func (u *User) needsProxy() bool {
+	if u.JWT != nil {
+		return u.Limits.ProxyRequired || u.JWT.ProxyRequired
+	}
+	return u.Login.ID != nil && u.Login.ID.Parent.Get("proxy_required").True() ||
+		u.Server != nil && u.Server.Conf.Root.Get("authorization", "proxy_required").True()
+}
+
+// closedAccount returns a refusal if the user's account in a server configuration has max_connections: 0.
+func (u *User) closedAccount() []decision.Other {
+	for n := u.Login.ID; n != nil; n = n.Parent {
+		if limit := n.Get("limits", "max_connections"); limit != nil && limit.Value == int64(0) {
+			return []decision.Other{{Cause: "its account allows 0 connections", Mend: "Raise or remove the limit at " + limit.At.String() + "."}}
+		}
+	}
+	return nil
+}
+
+// nothingToMend returns the advice for an allowed call. That is "Nothing." only if no condition or doubt remains.
+func (u *User) nothingToMend(d decision.Decision) string {
+	switch {
+	case u.needsProxy():
+		return "Connect through a trusted proxy: a direct login is refused."
+	case !u.Admits(jwt.ConnectionTypeStandard):
+		return "Connect by " + strings.Join(u.Types, " or ") + "."
+	case len(d.Partial) > 0:
+		return "Check what is listed as partial: it may change the answer."
+	}
+	return "Nothing."
+}

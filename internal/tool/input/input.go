@@ -1,0 +1,133 @@
+// Package input loads the input of a question: the users of some files, or the users and profiles of a contract, with their accounts,
+// streams and buckets. It joins the inventory and the contract and adds no rules of its own. Start at Open in site.go.
+package input
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// Site is the users, accounts and stores that a question is about. It is not safe for concurrent use.
+type Site struct {
+	Estate   *inventory.Estate // nil if only a contract was given
+	Contract *grantee.Contract // nil if no contract describes the files
+	Now      time.Time
+	// Users has one entry for each different JWT and each user of a configuration. For a contract alone it has the users that a policy
+	// lists; see [Site.Profiles] for the rest.
+	Users   []*User
+	Stores  *deputy.Stores // the streams and buckets of the contract; never nil
+	Partial []string       // the parts that could not be read
+	// AnySpace is set if only a contract was given, without a space name. A sample name is used until [Site.UseSpace].
+	AnySpace bool
+}
+
+// Open reads the paths, or takes the contract of cfg if there are none. It fails if nothing could be read.
+func Open(cfg audit.Config, paths ...string) (s *Site, err error) {
+	s = &Site{Now: cfg.Now, Stores: &deputy.Stores{}}
+	if c := cfg.Contract; c != nil {
+		if c.Policy {
+			cfg.Space = cmp.Or(cfg.Space, c.Name)
+		}
+		if s.Contract, err = grantee.NewContract(c, cfg.Topology, cfg.Space); err != nil {
+			return nil, err
+		}
+	}
+	if len(paths) > 0 {
+		err = s.read(cfg, paths)
+	} else {
+		s.AnySpace, err = cfg.Space == "", s.listUsers()
+	}
+	if err != nil {
+		return nil, err
+	}
+	if c := s.Contract; c != nil {
+		s.UseSpace(c.SampleSpace)
+		return s, c.Problems.Err()
+	}
+	return s, nil
+}
+
+// UseSpace chooses the space in which profiles are compiled and stores are named.
+func (s *Site) UseSpace(name string) {
+	s.Contract.SampleSpace, s.Stores = name, cmp.Or(s.Contract.Space(name).Stores, s.Stores)
+}
+
+func (s *Site) read(cfg audit.Config, paths []string) (err error) {
+	options := inventory.Options{Stdin: cfg.Stdin, Stream: cfg.Stream, Provisioned: cfg.Provisioned, NoUnknownFields: true}
+	s.Estate, err = inventory.Read(options, paths...)
+	if err != nil {
+		return err
+	}
+	if s.Estate.Documents == 0 && len(s.Estate.Unread) > 0 {
+		return s.Estate.Unread.Err()
+	}
+	if s.Contract != nil && cfg.Unnamed {
+		if err := s.chooseContract(); err != nil {
+			return err
+		}
+	}
+	for _, p := range s.Estate.Unread {
+		s.Partial = append(s.Partial, problem.Redact(p.Error()))
+	}
+	lines := fileLines{}
+	for _, u := range s.Estate.Users {
+		if u.JWT != nil || u.Server == nil {
+			s.Users = append(s.Users, s.newUser(u))
+		}
+	}
+	for _, server := range s.Estate.Servers {
+		for _, u := range server.Users { // includes users whose permissions are an unset variable
+			s.Users = append(s.Users, s.configured(u, lines))
+		}
+	}
+	if s.Contract != nil && cfg.Space == "" {
+		s.adoptSpace()
+	}
+	return nil
+}
+
+// chooseContract replaces the default contract with the embedded one that the credentials name. It drops the default if nothing in the
+// files matches it.
+func (s *Site) chooseContract() error {
+	if name := grantee.StatedContract(s.Estate); name != s.Contract.Name && slices.Contains(matrix.EmbeddedNames(), name) {
+		c, err := matrix.Embedded(name)
+		if err == nil {
+			s.Contract, err = grantee.NewContract(c, "", "")
+		}
+		return err
+	}
+	if s.Contract.Evidence(s.Estate) == "" {
+		s.Contract = nil
+	}
+	return nil
+}
+
+// adoptSpace replaces the sample space name with the first one found in a credential.
+func (s *Site) adoptSpace() {
+	for _, u := range s.Users {
+		if space := u.Space(); u.Profile != "" && s.Contract.IsSpace(space) {
+			s.Contract.SampleSpace = space
+			return
+		}
+	}
+}
+
+// Store finds a stream by its name, else a bucket or object store. It returns nil where no file declares one.
+func (s *Site) Store(name string) *deputy.Store {
+	for _, prefix := range []string{"", "KV_", "OBJ_"} {
+		for _, store := range s.Stores.All {
+			if store.Stream == prefix+name {
+				return store
+			}
+		}
+	}
+	return nil
+}

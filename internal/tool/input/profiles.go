@@ -1,0 +1,66 @@
+package input
+
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// listUsers compiles the users that a policy lists.
+func (s *Site) listUsers() error {
+	if s.Contract == nil {
+		return &problem.Problem{What: "nothing to read", Want: "a policy, a contract, credentials or a server configuration"}
+	}
+	for _, listed := range s.Contract.Users {
+		users, err := s.Bind(s.Contract.Profiles[listed.Profile], listed.Values)
+		if err != nil {
+			return apply.Invalid(listed.Pos, "user "+listed.Name, err)
+		}
+		for _, u := range users {
+			u.Called, u.At = listed.Name, listed.Pos
+		}
+		s.Users = append(s.Users, users...)
+	}
+	return nil
+}
+
+// Profiles lists the contract's profiles, except those built into every policy. It returns nil if files were read.
+func (s *Site) Profiles() []*contract.Profile {
+	if s.Estate != nil {
+		return nil
+	}
+	return slices.DeleteFunc(sorted.Values(s.Contract.Profiles), func(p *contract.Profile) bool { return p.Builtin && s.Contract.Policy })
+}
+
+// Bind is like Compile, but takes the parameters as --set strings.
+func (s *Site) Bind(p *contract.Profile, values map[string]string) ([]*User, error) {
+	in, err := apply.Input(s.Contract.Contract, p, values)
+	if err != nil {
+		return nil, err
+	}
+	in.Values[compile.SpaceParam] = s.Contract.SampleSpace
+	return s.Compile(p, in)
+}
+
+// Compile returns one user of the profile for each account in which the profile has rows.
+func (s *Site) Compile(p *contract.Profile, in compile.Input) (users []*User, err error) {
+	scope, err := compile.NewScope(s.Contract.Contract, s.Contract.Placed, p, in)
+	if err != nil {
+		return nil, err
+	}
+	for _, account := range s.Contract.AccountsOf(p) {
+		set, err := compile.Compile(scope, account)
+		if err != nil {
+			return nil, err
+		}
+		u := s.newUser(inventory.Compiled(set))
+		u.Called, u.At, u.scope = "", p.Pos, scope
+		users = append(users, u)
+	}
+	return users, nil
+}

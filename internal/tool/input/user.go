@@ -1,0 +1,122 @@
+package input
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
+	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// User is a user of the files or of a policy, or a profile that was compiled for some parameters. Its permissions are in May.
+type User struct {
+	*inventory.User
+	Called      string // the name without the account; "" for a profile
+	Profile     string // the profile that the user claims, or ""
+	AccountName string // the account's public key where no file names it
+	AccountID   string // distinguishes accounts with the same name
+
+	site   *Site
+	scope  *compile.Scope
+	holder *grantee.Holder
+}
+
+func (s *Site) newUser(of *inventory.User) *User {
+	u := &User{User: of, Called: s.Contract.NameOf(of), Profile: grantee.ClaimedProfile(of), site: s}
+	switch {
+	case of.Account != nil:
+		u.AccountName, u.AccountID = of.Account.Label, of.Account.ID()
+	case of.JWT != nil:
+		u.AccountName, u.AccountID = of.AccountKey(), of.AccountKey()
+	case of.Set != nil:
+		u.AccountName, u.AccountID = of.Set.Account, of.Set.Account
+	default:
+		u.AccountName, u.AccountID = of.Login.Account, of.Login.Account
+	}
+	if s.Contract.IsPolicy() && u.Called != of.Name {
+		u.Called = strings.Replace(u.Called, " ", ".", 1) // the spelling that a policy uses
+	}
+	return u
+}
+
+// appliedName finds the user's name in the comment that "apply --conf" writes after an entry.
+var appliedName = regexp.MustCompile(`\},? # (\S+) [a-z-]+(?: until \S+)?\s*$`)
+
+func (s *Site) configured(of *inventory.User, lines fileLines) *User {
+	u := s.newUser(of)
+	u.Called = of.Label
+	if m := appliedName.FindStringSubmatch(lines.applied(of.At)); m != nil {
+		u.Called = m[1]
+		u.Profile, _, _ = strings.Cut(m[1], ".")
+	}
+	u.Called = problem.Redact(of.Server.Hide(u.Called))
+	return u
+}
+
+// fileLines holds the lines of the sections that "apply --conf" wrote, by file and line number.
+type fileLines map[string]map[int]string
+
+// applied returns the line at a position if "apply --conf" wrote it, else "".
+func (f fileLines) applied(at problem.Pos) string {
+	if f[at.File] == nil {
+		f[at.File] = map[int]string{}
+		data, _ := source.ReadFile(at.File) // a pipe cannot be read again: its users keep their keys as names
+		inside := false
+		for i, line := range strings.Split(string(data), "\n") {
+			inside = strings.Contains(line, "# cotalctl begin ") || inside && !strings.Contains(line, "# cotalctl end ")
+			if inside {
+				f[at.File][i+1] = line
+			}
+		}
+	}
+	return f[at.File][at.Line]
+}
+
+// Known reports whether the files contain the user's permissions.
+func (u *User) Known() bool { return u.May != nil && !u.May.Unknown }
+
+// Space returns the space that the user claims, or "".
+func (u *User) Space() string {
+	if u.Set != nil {
+		return u.Set.Space
+	}
+	return u.Tags[compile.SpaceParam]
+}
+
+// Holder returns the user as the contract sees it. For a credential, the first call compiles its profile.
+func (u *User) Holder() *grantee.Holder {
+	switch c := u.site.Contract; {
+	case u.holder != nil:
+	case u.scope != nil:
+		u.holder = c.OfScope(grantee.Compiled, u.User, u.scope, grantee.IdentityOf(u.scope, c.Profiles[u.Profile]))
+	default:
+		u.holder = grantee.New(c, u.User)
+		u.holder.Join()
+	}
+	return u.holder
+}
+
+// Rows returns the ids of the contract's rows that give an entry, as far as they are known.
+func (u *User) Rows(g subject.Grant) []string { return u.Holder().Rows[g] }
+
+// Refused returns why every server would refuse the user's login now, or "".
+func (u *User) Refused() string {
+	if u.JWT == nil {
+		return ""
+	}
+	// Skip the per-server checks: one server may refuse a long CONNECT line that the others accept.
+	alone, ctx, why := *u.User, checks.Context{Estate: u.site.Estate, Now: u.site.Now}, ""
+	alone.Servers = nil
+	for _, hit := range ctx.Run(&alone) {
+		// A revocation is checked last and overrides other reasons. A user outside its login hours still has access.
+		if hit.Ended || hit.LocksOut && why == "" && !hit.OffHours {
+			why = strings.TrimPrefix(hit.Says, "cannot log in: ")
+		}
+	}
+	return why
+}

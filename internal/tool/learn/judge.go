@@ -1,0 +1,117 @@
+package learn
+
+import (
+	"cmp"
+	"strings"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+)
+
+// maxJudgeBytes limits the memory of a Judge.
+const maxJudgeBytes = 32 << 20
+
+// Judge checks each concrete operation against a policy during recording. The record alone is not enough: it folds a.1 and a.2 into "a.*",
+// and a policy may allow only one of them.
+type Judge struct {
+	policy *Policy
+	holder Holder
+
+	mu      sync.Mutex
+	perms   map[record.Client]*subject.Permissions // nil for a profile that does not compile
+	refused map[operationKey]string                // the first refused subject
+	bytes   int
+}
+
+type operationKey struct {
+	client        record.Client
+	dir           subject.Dir
+	folded, queue string
+}
+
+// NewJudge returns a judge. It fails if the holder names a profile that does not compile with its values.
+func NewJudge(p *Policy, h Holder) (*Judge, error) {
+	_, err := p.permissions(h)
+	return &Judge{policy: p, holder: h, perms: map[record.Client]*subject.Permissions{}, refused: map[operationKey]string{}}, err
+}
+
+// Observe checks one event. Pass it as record.Options.Observe.
+func (j *Judge) Observe(e record.Event) {
+	if e.Subject == e.Folded { // an unfolded subject can be checked later from the record
+		return
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	key := operationKey{e.Client, direction(e.Kind), e.Folded, e.Queue}
+	if j.bytes > maxJudgeBytes || j.refused[key] != "" {
+		return
+	}
+	perms, known := j.perms[e.Client]
+	if !known {
+		perms, _ = j.policy.permissions(j.policy.holderOf(e.Client, j.holder)) // Check and Learn report the error
+		j.perms[e.Client] = perms
+		j.bytes += 2048
+	}
+	if perms != nil && !decide(perms, key.dir, e.Subject, e.Queue).Allowed {
+		key.folded, key.queue = strings.Clone(e.Folded), strings.Clone(e.Queue)
+		j.refused[key] = strings.Clone(e.Subject)
+		j.bytes += 256 + len(e.Subject) + len(e.Folded) + len(e.Queue)
+	}
+}
+
+// programs pairs each recorded program with its profile. If any subject of an operation was refused, that subject becomes its example.
+func (j *Judge) programs(seen record.Seen) (all []*program, err error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, s := range seen.Programs {
+		if len(s.Operations) == 0 {
+			continue
+		}
+		p := &program{Holder: j.policy.holderOf(s.Client, j.holder), blocked: map[string]*problem.Problem{}}
+		if p.perms, err = j.policy.permissions(p.Holder); err != nil {
+			return nil, err
+		}
+		for _, op := range s.Operations {
+			n := &need{Operation: op, dir: direction(op.Kind)}
+			n.Example = cmp.Or(j.refused[operationKey{s.Client, n.dir, op.Subject, op.Queue}], op.Example)
+			n.exact = j.perms[s.Client] != nil && j.bytes <= maxJudgeBytes && decide(p.perms, n.dir, n.Example, n.Queue).Allowed
+			p.needs = append(p.needs, n)
+		}
+		all = append(all, p)
+	}
+	return all, nil
+}
+
+// Refusal is an operation that a policy does not admit.
+type Refusal struct {
+	Profile   string
+	Pos       problem.Pos // position of the profile; no line if the policy lacks it
+	Operation string      // such as "publish a.b"
+	Denied    bool        // a deny refuses the operation, so no added line can admit it
+	Why, Hint string      // why Learn left the operation out
+}
+
+// Check returns all operations of the record that the policy would refuse.
+func (j *Judge) Check(seen record.Seen) (refusals []Refusal, err error) {
+	programs, err := j.programs(seen)
+	for _, p := range programs {
+		for _, n := range p.missing(p.needs) {
+			refusals = append(refusals, p.refusal(j.policy, n))
+		}
+	}
+	return refusals, err
+}
+
+func (p *program) refusal(policy *Policy, n *need) Refusal {
+	r := Refusal{Profile: p.Profile, Pos: problem.Pos{File: policy.File}, Operation: n.dir.Verb() + " " + n.Example}
+	if n.Queue != "" {
+		r.Operation += " in queue " + n.Queue
+	}
+	if profile := policy.profile(p.Profile); profile != nil {
+		d := decide(p.perms, n.dir, n.Example, n.Queue)
+		r.Pos, r.Denied = profile.Pos, !d.Allowed && strings.Contains(d.List, "deny")
+	}
+	return r
+}

@@ -1,0 +1,206 @@
+package learn
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/yamledit"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+)
+
+// Limits of one run. Every attempt loads the whole policy.
+const (
+	maxAttempts  = 500
+	maxQuestions = 50
+)
+
+// Options configure Learn.
+type Options struct {
+	Name string // name for a new policy; any text
+	Ask  func(Question) Answer
+	// AskRefused asks before granting an operation that a server refused. A log also contains attempts that should stay refused.
+	AskRefused bool
+}
+
+type learner struct {
+	Options
+	ctx         context.Context
+	old, policy *Policy
+	programs    []*program
+	answers     map[Question]Answer
+	failing     problem.Problems // the tests that the old policy fails
+	attempts    int
+	result      Result
+}
+
+// Learn returns the policy with the lines that the record needs. It writes no file.
+func (j *Judge) Learn(ctx context.Context, seen record.Seen, o Options) (*Result, error) {
+	programs, err := j.programs(seen)
+	if err != nil {
+		return nil, err
+	}
+	l := &learner{Options: o, ctx: ctx, old: j.policy, policy: j.policy, programs: programs, answers: map[Question]Answer{}}
+	if l.old.Contract != nil {
+		l.failing = failures(l.old.Contract)
+	}
+	if err := l.addProfiles(); err != nil {
+		return nil, err
+	}
+	// addInbox runs twice: serve lines depend on the requesters' inboxes, and a new placeholder changes a private inbox.
+	for _, step := range []func(*program){l.prepare, l.askRefused, l.askGrants, l.askWords, l.compareRuns, l.addCalls, l.addInbox,
+		l.addServices, l.addRest, l.addInbox} {
+		for _, p := range programs {
+			if err := cmp.Or(ctx.Err(), l.refresh(p)); err != nil {
+				return nil, err
+			}
+			step(p)
+		}
+	}
+	return &l.result, cmp.Or(ctx.Err(), l.conclude())
+}
+
+// addProfiles declares the profiles that are new, without lines.
+func (l *learner) addProfiles() (err error) {
+	for _, p := range l.programs {
+		if l.policy.profile(p.Profile) != nil {
+			continue
+		}
+		if l.attempts++; l.attempts > maxAttempts/2 {
+			return &problem.Problem{What: fmt.Sprintf("the programs have more than %d different names", maxAttempts/2),
+				Hint: "watch fewer programs, or give them one profile with --profile"}
+		}
+		data := l.policy.Data
+		if l.policy.Contract == nil {
+			data = l.newPolicy(string(data))
+		}
+		if l.policy, err = l.changed(data, yamledit.Change{Path: []string{"profiles", p.Profile}, Value: "{}"}); err != nil {
+			return &problem.Problem{Pos: problem.Pos{File: l.old.File},
+				What: "cannot add profile " + p.Profile + ": " + problems(err)[0].What,
+				Hint: "choose another name with --profile, or a new file with --policy"}
+		}
+	}
+	return nil
+}
+
+// newPolicy returns a new policy that keeps the file's existing comments at the top.
+func (l *learner) newPolicy(comments string) []byte {
+	newline := "\n"
+	if strings.Contains(comments, "\r\n") {
+		newline = "\r\n"
+	}
+	if comments = strings.TrimSpace(comments); comments != "" {
+		comments += newline
+	}
+	return []byte(comments + "policy: " + strings.ToLower(strings.ReplaceAll(cmp.Or(Name(l.Name), "learned"), "_", "-")) + newline)
+}
+
+func (l *learner) prepare(p *program) {
+	for _, n := range p.needs {
+		n.recognise()
+		n.screen()
+	}
+}
+
+// refresh compiles the program's profile again, since the lines of other profiles can change it.
+func (l *learner) refresh(p *program) error {
+	perms, err := l.policy.permissions(p.Holder)
+	if err == nil {
+		p.perms = perms
+	}
+	return err
+}
+
+func (l *learner) changed(data []byte, changes ...yamledit.Change) (_ *Policy, err error) {
+	for _, c := range changes {
+		if data, err = yamledit.Apply(data, c); err != nil {
+			return nil, err
+		}
+	}
+	return Open(l.old.File, data)
+}
+
+// draft is the policy with one more line.
+type draft struct {
+	policy  *Policy
+	perms   *subject.Permissions
+	changes []yamledit.Change
+}
+
+// try loads, compiles and tests the policy with a line.
+func (l *learner) try(p *program, pr proposal) (d draft, err error) {
+	if l.attempts++; l.attempts > maxAttempts || l.ctx.Err() != nil {
+		return d, &problem.Problem{What: fmt.Sprintf("one run tries at most %d lines", maxAttempts),
+			Hint: "write wildcards for such subjects, or run learn again"}
+	}
+	if d.changes, err = l.declare(p, pr.store); err != nil {
+		return d, err
+	}
+	if !pr.declareOnly {
+		d.changes = append(d.changes, l.declareParams(p, pr.value)...)
+		d.changes = append(d.changes,
+			yamledit.Change{Path: []string{"profiles", p.Profile, pr.key}, Value: pr.value, Comment: pr.comment, Replace: pr.key == "inbox"})
+	}
+	if d.policy, err = l.changed(l.policy.Data, d.changes...); err != nil {
+		return d, err
+	}
+	if d.perms, err = d.policy.permissions(p.Holder); err != nil {
+		return d, err
+	}
+	for _, f := range failures(d.policy.Contract) {
+		test, _, _ := strings.Cut(f.What, ", but ")
+		if !slices.ContainsFunc(l.failing, func(old *problem.Problem) bool { return strings.HasPrefix(old.What+",", test+",") }) {
+			return d, &problem.Problem{What: f.What, Hint: "change the program, or the tests and users of the policy"}
+		}
+	}
+	return d, nil
+}
+
+func failures(c *contract.Contract) problem.Problems {
+	return append(problems(apply.CheckUsers(c)), problems(apply.RunTests(c))...)
+}
+
+// declareParams declares the new placeholders of a line whose values are not single tokens.
+func (l *learner) declareParams(p *program, line string) (changes []yamledit.Change) {
+	for _, name := range sorted.Keys(p.Values) {
+		value, kind := p.Values[name], "dotted"
+		if strings.Contains(value, ",") {
+			kind = "list"
+		}
+		if strings.ContainsAny(value, ".,") && strings.Contains(line, "{"+name+"}") && l.policy.profile(p.Profile).TypeOf(name) == nil {
+			changes = append(changes, yamledit.Change{Path: []string{"profiles", p.Profile, "params", name}, Value: kind})
+		}
+	}
+	return changes
+}
+
+// propose adds a line to the policy if it allows an operation that is still refused.
+func (l *learner) propose(p *program, pr proposal) (kept bool) {
+	missing := p.missing(pr.needs)
+	if missing == nil {
+		return false
+	}
+	d, err := l.try(p, pr)
+	if err != nil {
+		for _, n := range missing {
+			n.left = problems(err)[0]
+		}
+		if pr.store.name != "" {
+			p.blocked[pr.store.name] = problems(err)[0]
+		}
+		return false
+	}
+	if !pr.declareOnly && len(refusedBy(d.perms, missing)) == len(missing) {
+		return false
+	}
+	l.policy, p.perms = d.policy, d.perms
+	l.result.Changes = append(l.result.Changes, d.changes...)
+	return true
+}

@@ -1,0 +1,114 @@
+package learn
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+)
+
+// addRest adds lines for the operations that are still refused. The order matters: each step may make later ones unnecessary.
+func (l *learner) addRest(p *program) {
+	for _, step := range []func(*program, *need){l.addBound, l.addInfo, l.addStoreInfo, l.addAccountInfo, l.addRow} {
+		for _, n := range p.open() {
+			if n.left = p.blocked[n.store().name]; n.left == nil { // rows must not get around a check of the policy
+				step(p, n)
+			}
+		}
+	}
+}
+
+// addBound grants a named consumer that the program used and did not create.
+func (l *learner) addBound(p *program, n *need) {
+	if !n.is("consume") || n.call.Consumer == "*" || n.store().name == "" || n.admittedBy(p.perms) {
+		return
+	}
+	if filters := p.filtersOf(n.call); filters != nil {
+		exact := p.line(n, n.call, "")
+		if filters[0] != ">" {
+			exact.value = withField(exact.value, "filter: "+list(filters))
+		}
+		exact.value = withField(exact.value, "create: false")
+		if _, err := l.try(p, exact); err == nil { // another line may describe the consumer, or the stream may be in another domain
+			l.propose(p, exact)
+			return
+		}
+	}
+	pr := p.line(n, n.call, "add the consumer's filter, if it has one")
+	pr.value = withField(pr.value, "create: false")
+	denies := slices.ContainsFunc(l.policy.Contract.Statements, func(s contract.Statement) bool {
+		return s.Name == p.Profile && s.Key == "deny"
+	})
+	// The line fails if another line describes this consumer, or if apply cannot create it. A row works then, but it ignores denies.
+	if _, err := l.try(p, pr); err != nil && !denies {
+		pr.key, pr.comment = "rows", ""
+		pr.value = fmt.Sprintf("{consume: {stream: %s, name: %s, verbs: [info, next, ack, ack-v2]}}", scalar(n.call.Stream),
+			scalar(p.consumerName(n.call.Consumer)))
+	}
+	l.propose(p, pr)
+}
+
+// filtersOf returns the filters that the server reported for the consumer of a call, or nil if there are none that a policy can state.
+func (p *program) filtersOf(c calls.Call) (filters []string) {
+	for _, n := range p.needs {
+		if n.Filters != nil && n.call.Stream == c.Stream && n.call.Consumer == c.Consumer && writable(strings.Join(n.Filters, ".")) {
+			for _, filter := range n.Filters {
+				filters = append(filters, openEnd(filter))
+			}
+			break
+		}
+	}
+	return filters
+}
+
+func (l *learner) addInfo(p *program, n *need) {
+	if n.is("consumer info", "object info") && !n.isAPI("STREAM.INFO") {
+		l.propose(p, p.line(n, n.call, ""))
+	}
+}
+
+func (l *learner) addStoreInfo(p *program, n *need) {
+	if n.isAPI("STREAM.INFO") && n.store().name != "" {
+		l.propose(p, p.line(n, calls.New("stream info", n.store().name), ""))
+	}
+}
+
+func (l *learner) addAccountInfo(p *program, n *need) {
+	if n.is("account info") {
+		l.propose(p, p.line(n, n.call, "for the account's JetStream information"))
+	}
+}
+
+// addRow adds a row for a JetStream subject that has no short policy operation.
+func (l *learner) addRow(p *program, n *need) {
+	if !n.isJetStream() || n.dir == subject.Sub && !strings.HasPrefix(n.Subject, "$JS.EVENT.") {
+		if n.Kind == record.Subscribe || n.is("publish") {
+			l.propose(p, p.line(n, n.call, n.foldComment()))
+		}
+		return
+	}
+	tokens := strings.Split(n.Subject, ".")
+	for i, token := range tokens {
+		if token == n.call.Consumer {
+			tokens[i] = p.consumerName(token)
+		} else if i >= n.dataStart() {
+			tokens[i] = p.Values.placeholders(token, ".")
+		}
+	}
+	if dots := strings.Count(n.Example, "."); n.isAck() && dots >= 10 { // the forms with domain and account
+		tokens = []string{"$JS.ACK.*.*", tokens[2], tokens[3], "*.*.*.*.>"}
+	} else if n.isFlow() && dots >= 6 {
+		tokens = slices.Insert(tokens, 2, "*.*")
+	}
+	key, text := n.dir.Verb(), strings.Join(tokens, ".")
+	if tail, ok := strings.CutPrefix(text, "$JS.API."); ok {
+		key, text = "api", openEnd(tail)
+	}
+	l.propose(p, proposal{key: "rows", value: "{" + key + ": " + scalar(text) + "}", comment: cmp.Or(n.comment, n.foldComment()),
+		needs: []*need{n}})
+}

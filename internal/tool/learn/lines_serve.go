@@ -1,0 +1,119 @@
+package learn
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+)
+
+// services returns the names of the program's micro services.
+func (p *program) services() (names []string) {
+	for _, n := range p.needs {
+		name, ok := strings.CutPrefix(n.Subject, "$SRV.INFO.")
+		if ok && n.Kind == record.Subscribe && n.left == nil && !strings.ContainsAny(name, ".*>") {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// served maps each subject that the program replies on to its subscription and replies. In a micro service every queue subscription counts,
+// even if it received no request.
+func (p *program) served() map[string][]*need {
+	micro, replies, served := p.services() != nil, map[string][]*need{}, map[string][]*need{}
+	for _, n := range where(p.needs, func(n *need) bool { return n.Kind == record.Reply && n.left == nil }) {
+		replies[n.Served.Subject] = append(replies[n.Served.Subject], n)
+	}
+	for _, n := range where(p.needs, func(n *need) bool { return n.Kind == record.Subscribe && n.left == nil }) {
+		if replies[n.Subject] != nil || micro && n.Queue != "" {
+			served[n.Subject] = slices.Concat([]*need{n}, served[n.Subject], replies[n.Subject])
+		}
+	}
+	return served
+}
+
+// addServices adds the serve lines. It runs after all request lines are added, because a requesting profile makes askers: unnecessary.
+func (l *learner) addServices(p *program) {
+	served := p.served()
+	subjects := sorted.Keys(served)
+	endpoint := "$SRV.PING"
+	if i := slices.IndexFunc(subjects, func(s string) bool { return !strings.HasPrefix(s, "$SRV.") }); i >= 0 {
+		endpoint = subjects[i]
+	}
+	for _, name := range p.services() {
+		discovery := where(p.open(), func(n *need) bool {
+			t := strings.Split(cmp.Or(n.Served.Subject, n.Subject), ".")
+			return n.Kind != record.Publish && t[0] == "$SRV" && (len(t) < 3 || t[2] == name)
+		})
+		if discovery != nil {
+			l.serve(p, endpoint, name, slices.Concat(served[endpoint], discovery))
+		}
+	}
+	for _, subj := range subjects {
+		l.serve(p, subj, "", served[subj])
+	}
+	for _, n := range where(p.open(), func(n *need) bool { return n.Kind == record.Reply }) {
+		if n.Served.Subject == "" {
+			n.leave("it answers a request that was not seen", "write serve: {subject: SUBJECT, askers: PREFIX} for that request")
+		} else {
+			n.leave("the asker chose this reply subject, and it is not a known inbox",
+				"if it is one, add askers: PREFIX to the serve line")
+		}
+	}
+}
+
+func (l *learner) serve(p *program, subj, service string, needs []*need) {
+	if p.missing(needs) == nil {
+		return
+	}
+	pr := proposal{key: "serve", value: p.Values.subject(subj), needs: needs, comment: cmp.Or(needs[0].comment, needs[0].foldComment())}
+	long := "{subject: " + pr.value + "}"
+	if service != "" {
+		long = withField(long, "service: "+scalar(service))
+		pr.value = long
+	}
+	if d, err := l.try(p, pr); err == nil {
+		unasked := len(d.policy.Contract.Warnings) > len(l.policy.Contract.Warnings) // the loader warns if no profile requests it
+		askers := map[string]bool{}
+		for _, n := range needs {
+			inbox := strings.HasPrefix(n.Inbox, subject.Inbox) || n.Inbox == "_R_"
+			if n.Kind == record.Reply && inbox && (unasked || !n.admittedBy(d.perms)) {
+				askers[n.Inbox] = true
+			}
+		}
+		if len(askers) > 0 {
+			pr.value = withField(long, "askers: "+list(sorted.Keys(askers)))
+			pr.comment = strings.TrimPrefix(pr.comment+"; askers is needless once the asking profiles have request", "; ")
+		}
+	}
+	l.propose(p, pr)
+}
+
+// addInbox sets the profile's inbox to the prefix that the program uses.
+func (l *learner) addInbox(p *program) {
+	isInbox := func(n *need) bool { return n.Kind == record.Inbox }
+	for _, n := range where(p.open(), isInbox) {
+		inUse := slices.ContainsFunc(l.programs, func(o *program) bool {
+			own := where(o.needs, isInbox)
+			return o.Profile == p.Profile && l.refresh(o) == nil && len(o.missing(own)) < len(own)
+		})
+		if inUse {
+			n.leave("a profile has one inbox prefix, and another one is in use", "set the same prefix on all connections")
+			continue
+		}
+		pr := proposal{key: "inbox", value: p.Values.subject(n.Inbox), needs: []*need{n}}
+		present := l.policy.profile(p.Profile).Inbox.Source
+		if n.Inbox == subject.Inbox {
+			pr.value, pr.comment = "shared", fmt.Sprintf("needless if the program sets the inbox prefix %s (nats: --inbox-prefix)", present)
+		}
+		if l.propose(p, pr) && l.old.profile(p.Profile) != nil {
+			l.result.Notes = append(l.result.Notes,
+				fmt.Sprintf("the inbox of profile %s changes: programs with the prefix %s will get no answers", p.Profile, present))
+		}
+	}
+}

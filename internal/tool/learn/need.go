@@ -1,0 +1,126 @@
+package learn
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+)
+
+// program is a recorded program with the permissions that its profile has so far.
+type program struct {
+	Holder
+	needs   []*need
+	perms   *subject.Permissions
+	blocked map[string]*problem.Problem // why the policy rejected a line, keyed by store
+}
+
+// need is an operation that the profile should admit.
+type need struct {
+	record.Operation
+	dir     subject.Dir
+	exact   bool // the old policy admitted each of its concrete subjects
+	call    calls.Call
+	comment string           // why the line grants more than was recorded
+	left    *problem.Problem // why this need gets no line
+}
+
+func (n *need) leave(why, hint string) { n.left = &problem.Problem{What: why, Hint: hint} }
+
+// admittedBy reports whether perms allow the operation with any value in each folded token.
+func (n *need) admittedBy(perms *subject.Permissions) bool {
+	return decide(perms, n.dir, n.Example, n.Queue).Allowed &&
+		(n.exact || len(n.Folds) == 0 || n.isAck() || n.isFlow() || decide(perms, n.dir, n.Subject, n.Queue).Allowed)
+}
+
+func refusedBy(perms *subject.Permissions, needs []*need) []*need {
+	return where(needs, func(n *need) bool { return !n.admittedBy(perms) })
+}
+
+func (p *program) missing(needs []*need) []*need { return refusedBy(p.perms, needs) }
+
+// open returns the needs that are still refused and have not been left out.
+func (p *program) open() []*need {
+	return p.missing(where(p.needs, func(n *need) bool { return n.left == nil }))
+}
+
+func where(needs []*need, keep func(*need) bool) (kept []*need) {
+	for _, n := range needs {
+		if keep(n) {
+			kept = append(kept, n)
+		}
+	}
+	return kept
+}
+
+func (n *need) is(ops ...string) bool { return slices.Contains(ops, n.call.Op) }
+func (n *need) isJetStream() bool     { return strings.HasPrefix(n.Subject, "$JS.") }
+func (n *need) isAck() bool           { return strings.HasPrefix(n.Subject, "$JS.ACK.") }
+func (n *need) isFlow() bool          { return strings.HasPrefix(n.Subject, "$JS.FC.") }
+func (n *need) isAPI(verb string) bool {
+	return strings.HasPrefix(n.Subject, n.call.API+"."+verb+".")
+}
+
+func (n *need) configuresStore() bool { return n.isAPI("STREAM.CREATE") || n.isAPI("STREAM.UPDATE") }
+
+// recognise finds the client call behind the operation.
+func (n *need) recognise() {
+	switch first, _, _ := strings.Cut(n.Subject, "."); {
+	case n.Kind == record.Subscribe:
+		n.call = calls.New("subscribe", n.Subject)
+	case n.Kind != record.Publish:
+	case first == "$JS" || first == "$KV" || first == "$O":
+		n.call = calls.Publishing(n.Subject)
+	case n.Request && n.Answer != record.Ack:
+		n.call = calls.New("request", n.Subject)
+	default:
+		n.call = calls.New("publish", n.Subject)
+	}
+}
+
+// screen leaves out an operation whose subject would have a different meaning in a policy.
+func (n *need) screen() {
+	_, malformed := subject.Parse(n.Subject)
+	literal := n.Example
+	if n.call.API != "" && !n.is("kv put") { // a filter may have wildcards
+		tokens := strings.Split(literal, ".")
+		literal = strings.Join(tokens[:min(len(tokens), n.dataStart())], ".")
+	}
+	switch {
+	case malformed != nil || !writable(n.Subject) || !writable(n.Served.Subject):
+		n.leave("a policy cannot hold a subject with braces, quotes, commas, keys, empty tokens or invisible characters",
+			"change the subject, or write a line with * for that token")
+	case n.dir == subject.Pub && !subject.Pattern(literal).IsLiteral() &&
+		!(n.is("object ls", "object get") && n.isAPI("CONSUMER.CREATE")):
+		n.leave("it publishes to a wildcard, and a line for that would grant every matching subject",
+			"publish to a subject without * and >")
+	}
+}
+
+// dataStart is the position of the first token of the subject, filter or key that the program chose.
+func (n *need) dataStart() int {
+	if data := cmp.Or(n.call.Key, n.call.Subject); data != "" {
+		return strings.Count(n.Subject, ".") - strings.Count(data, ".")
+	}
+	return strings.Count(n.Subject, ".") + 1
+}
+
+// foldComment says what the wildcards in the subject, filter or key stand for.
+func (n *need) foldComment() string {
+	var classes []string
+	for _, f := range n.Folds {
+		if f.Token >= n.dataStart() {
+			classes = append(classes, string(f.Was))
+		}
+	}
+	if classes == nil {
+		return ""
+	}
+	return fmt.Sprintf("* was %s, %s", strings.Join(slices.Compact(classes), ", then "), textfmt.Count(n.Count, "time"))
+}

@@ -1,0 +1,156 @@
+// Package learn turns recorded operations into policy lines, and reports which operations a policy would refuse. It proposes a line, loads
+// and compiles the file with it, and keeps the line only if it allows an operation that was refused before. Start at Learn in learn.go.
+package learn
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/yamledit"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// Policy is a policy file.
+type Policy struct {
+	File     string
+	Data     []byte
+	Contract *contract.Contract // nil if the file is empty or does not exist
+}
+
+// Open loads the text of a policy, which may be empty or hold only comments.
+func Open(file string, data []byte) (*Policy, error) {
+	p := &Policy{File: file, Data: data}
+	var err error
+	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(string(data), "\ufeff"), func(r rune) bool { return r == '\r' || r == '\n' }) {
+		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+			p.Contract, err = matrix.ParsePolicy(file, data)
+			break
+		}
+	}
+	return p, err
+}
+
+// Writable returns an error if Save would fail.
+func (p *Policy) Writable() error { return yamledit.Writable(p.File, p.Data) }
+
+// Save replaces the file with data, unless it has changed since it was read.
+func (p *Policy) Save(data []byte) error { return yamledit.Save(p.File, p.Data, data) }
+
+func (p *Policy) profile(name string) *contract.Profile {
+	if p.Contract == nil || p.Contract.Profiles[name] == nil || p.Contract.Profiles[name].Builtin {
+		return nil
+	}
+	return p.Contract.Profiles[name]
+}
+
+// Holder is a profile with the values of its placeholders. If Profile is empty, each program's name chooses it.
+type Holder struct {
+	Profile string
+	Values  Values
+}
+
+// holderOf chooses the profile of a client: the given one, that of a listed user, or one named after the user or the connection.
+func (p *Policy) holderOf(c record.Client, given Holder) Holder {
+	if given.Profile != "" {
+		return given
+	}
+	if p.Contract != nil && c.User != "" {
+		for _, u := range p.Contract.Users {
+			if u.Name == c.User || u.Key == c.User {
+				values := Values{}
+				maps.Copy(values, given.Values)
+				maps.Copy(values, u.Values)
+				return Holder{u.Profile, values}
+			}
+		}
+	}
+	user := Name(c.User)
+	if len(user) == len(compile.PlaceholderKey) && user[0] == 'U' {
+		user = "user-" + user[:8]
+	}
+	if given.Profile = user; p.profile(user) == nil {
+		given.Profile = cmp.Or(Name(c.Name), user, "app")
+	}
+	return given
+}
+
+// Name turns any text into a valid profile name. It returns "" if the text has no letter.
+func Name(text string) string {
+	words := strings.FieldsFunc(problem.Redact(text), func(r rune) bool { return !strings.ContainsRune(wordChars, r) })
+	name := strings.TrimLeft(strings.ReplaceAll(strings.Join(words, "-"), "__", "-"), digits+"-_")
+	if isKeyword(name) {
+		return name + "-app"
+	}
+	return strings.TrimRight(name[:min(len(name), 64)], "-_")
+}
+
+// permissions compiles the holder's profile. An unknown profile gets no permissions.
+func (p *Policy) permissions(h Holder) (*subject.Permissions, error) {
+	profile := p.profile(h.Profile)
+	if profile == nil {
+		none := subject.Texts{Deny: []string{">"}}
+		perms, _ := subject.Read(none, none)
+		return &perms, nil
+	}
+	values := map[string]string{}
+	for _, param := range profile.Params {
+		if value, ok := h.Values[param.Name]; ok {
+			values[param.Name] = value
+		} else if param.Name != compile.SpaceParam {
+			return nil, &problem.Problem{Pos: profile.Pos, What: fmt.Sprintf("profile %s needs a value for {%s}", h.Profile, param.Name),
+				Hint: fmt.Sprintf("add --set %s=VALUE, with the value that the program uses", param.Name)}
+		}
+	}
+	in, err := apply.Input(p.Contract, profile, values)
+	if err != nil {
+		return nil, err
+	}
+	topology, _ := p.Contract.Topology("")
+	scope, err := compile.NewScope(p.Contract, topology, profile, in)
+	if err != nil {
+		return nil, err
+	}
+	set, err := compile.Compile(scope, "")
+	if err != nil {
+		return nil, err
+	}
+	w := set.JWT()
+	perms, errs := subject.Read(subject.Texts{Allow: w.Pub.Allow, Deny: w.Pub.Deny}, subject.Texts{Allow: w.Sub.Allow, Deny: w.Sub.Deny})
+	return &perms, errors.Join(errs...)
+}
+
+func direction(k record.Kind) subject.Dir {
+	if k == record.Subscribe || k == record.Inbox {
+		return subject.Sub
+	}
+	return subject.Pub
+}
+
+func decide(perms *subject.Permissions, dir subject.Dir, subj, queue string) subject.Decision {
+	if dir == subject.Sub {
+		return perms.CanSubscribe(subj, queue)
+	}
+	return perms.CanPublish(subj)
+}
+
+func problems(err error) problem.Problems {
+	if err == nil {
+		return nil
+	}
+	if all, ok := errors.AsType[problem.Problems](err); ok {
+		return all
+	}
+	if one, ok := errors.AsType[*problem.Problem](err); ok {
+		return problem.Problems{one}
+	}
+	return problem.Problems{{What: err.Error()}}
+}

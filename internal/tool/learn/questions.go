@@ -1,0 +1,202 @@
+package learn
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+)
+
+// The topics of questions.
+const (
+	Words   = "words"
+	Acks    = "acks"
+	Create  = "create"
+	Refused = "refused"
+)
+
+// Question is a choice between a narrow and a wide grant. Yes is the wide one.
+type Question struct{ Topic, Profile, Text string }
+
+// Answer is the answer to a question.
+type Answer int
+
+// The answers. Unanswered counts as No, and leaves the question in the file.
+const (
+	Unanswered Answer = iota
+	No
+	Yes
+)
+
+// fewWords is how many different values of one token get their own lines before learn asks about a wildcard.
+const fewWords = 8
+
+// ask asks each question once, and reports whether the answer is yes.
+func (l *learner) ask(p *program, topic, format string, args ...any) bool {
+	q := Question{topic, p.Profile, fmt.Sprintf(format, args...)}
+	answer, asked := l.answers[q]
+	if !asked && len(l.answers) < maxQuestions {
+		answer = l.Ask(q)
+		if l.answers[q] = answer; answer == Unanswered {
+			l.result.Questions = append(l.result.Questions, q)
+		}
+	}
+	return answer == Yes
+}
+
+// askGrants asks about the two operations whose grants reach much further than the operation.
+func (l *learner) askGrants(p *program) {
+	for _, n := range p.open() {
+		switch st := n.store(); {
+		case n.isAck() && n.call.Consumer == "*":
+			n.comment = "reaches every consumer of the stream; needless with a durable name"
+			if !l.ask(p, Acks, "acknowledges on a consumer without a durable name. Grant that for every consumer of %s?", st.name) {
+				n.leave("the grant would reach every consumer of "+st.name, "give the consumer a durable name, or add --grant acks")
+			}
+		case n.configuresStore():
+			n.comment = "can also copy any other stream of the account into it"
+			if !l.ask(p, Create, "creates or updates %s, which apply can do. Allow it, although it could then copy any stream?", st.name) {
+				n.leave("creating and updating "+st.name+" is left to apply", "remove the call from the program, or add --grant create")
+				l.propose(p, proposal{store: st, needs: []*need{n}, declareOnly: true})
+			}
+		}
+	}
+}
+
+// variable reports whether token i may become a wildcard. The first token of a subject never does.
+func (p *program) variable(n *need, tokens []string, i int) bool {
+	return i < len(tokens) && (i > n.dataStart() || i == n.dataStart() && n.call.Key != "") && tokens[i] != ">" &&
+		!p.Values.has(tokens[i]) && (n.store().name != "" || !strings.HasPrefix(n.Subject, "$"))
+}
+
+func withStar(subj string, i int) string {
+	tokens := strings.Split(subj, ".")
+	tokens[i] = "*"
+	return strings.Join(tokens, ".")
+}
+
+// widen makes token i a wildcard. For a subscription, it also updates the replies that refer to it.
+func (p *program) widen(n *need, i int, comment string) {
+	wide := withStar(n.Subject, i)
+	if n.Kind == record.Subscribe {
+		for _, reply := range where(p.needs, func(r *need) bool { return r.Served.Subject == n.Subject }) {
+			reply.Served.Subject = wide
+		}
+	}
+	n.Subject, n.comment = wide, comment
+	n.recognise()
+}
+
+// askWords asks about each token position at which the program used many different values.
+func (l *learner) askWords(p *program) {
+	open := p.open()
+	for i := 1; i < 2*compile.MaxSubjectTokens; i++ {
+		places := map[string][]*need{}
+		for _, n := range open {
+			if tokens := strings.Split(n.Subject, "."); n.left == nil && p.variable(n, tokens, i) && (tokens[i] != "*" || n.many(i)) {
+				place := n.dir.Verb() + " " + strings.Join(tokens[:i], ".")
+				places[place] = append(places[place], n)
+			}
+		}
+		for _, place := range sorted.Keys(places) {
+			l.askPlace(p, place, places[place], i)
+		}
+	}
+}
+
+// many reports whether token i was folded because it had too many values to record.
+func (n *need) many(i int) bool {
+	return slices.Contains(n.Folds, record.Fold{Token: i, Was: record.Many})
+}
+
+func (l *learner) askPlace(p *program, place string, needs []*need, i int) {
+	words := map[string]bool{}
+	for _, n := range needs {
+		words[strings.Split(n.Subject, ".")[i]] = true
+	}
+	some := textfmt.Some(sorted.Keys(words), 3)
+	if words["*"] {
+		some = "too many to list"
+	} else if len(words) <= fewWords {
+		return
+	}
+	wide := l.ask(p, Words, "uses many words in %s.* (%s). Grant any word there?", place, some)
+	for _, n := range needs {
+		if wide {
+			p.widen(n, i, "* was one of many words: "+some)
+		} else if words["*"] {
+			n.leave("there are too many words in "+place+".* to list them", "add --grant words")
+		}
+	}
+}
+
+// compareRuns finds tokens that differ between two runs: the profile has a grant that this run did not use, and that differs from a
+// missing subject in one token. The grant may also be hand-written, so only tokens that look random are widened without a question.
+func (l *learner) compareRuns(p *program) {
+	unused := p.unused()
+	for _, n := range p.open() {
+		tokens := strings.Split(n.Subject, ".")
+		for _, g := range unused {
+			old := g.Pattern.Tokens()
+			i := onlyDifference(old, tokens)
+			if g.Dir != n.dir || i < 0 || !p.variable(n, tokens, i) || p.Values.has(old[i]) || !sameShape(old[i], tokens[i]) {
+				continue
+			}
+			if looksRandom(old[i]) && looksRandom(tokens[i]) ||
+				l.ask(p, Words, "uses a word other than %s in %s %s. Grant any word there?", old[i], n.dir.Verb(), withStar(n.Subject, i)) {
+				p.widen(n, i, fmt.Sprintf("* differed between two runs: %s, %s", old[i], tokens[i]))
+			}
+			break
+		}
+	}
+}
+
+// onlyDifference returns the position of the one token in which two subjects differ, or -1.
+func onlyDifference(a, b []string) int {
+	for i := range min(len(a), len(b)) {
+		if a[i] != b[i] {
+			if slices.Equal(a[i+1:], b[i+1:]) {
+				return i
+			}
+			break
+		}
+	}
+	return -1
+}
+
+func sameShape(a, b string) bool {
+	return len(a) >= 4 && (len(a) == len(b) || strings.ContainsAny(a, digits) && strings.ContainsAny(b, digits))
+}
+
+// looksRandom reports whether a token has digits in several places, or a run of consonants that words do not have.
+func looksRandom(token string) bool {
+	runs := func(chars string) []string {
+		return strings.FieldsFunc(strings.ToLower(token), func(r rune) bool { return !strings.ContainsRune(chars, r) })
+	}
+	return len(token) >= 6 && (len(runs(digits)) > 2 ||
+		slices.ContainsFunc(runs("bcdfghjklmnpqrstvwxz"), func(run string) bool { return len(run) >= 5 }))
+}
+
+// askRefused asks about each operation that a server refused.
+func (l *learner) askRefused(p *program) {
+	if !l.AskRefused {
+		return
+	}
+	// A subject has several needs if it was used with and without a reply, and only one of them counts the refusals.
+	refused := map[string]bool{}
+	words := func(n *need) string { return n.dir.Verb() + " " + n.Subject }
+	for _, n := range p.needs {
+		if n.Refused > 0 {
+			refused[words(n)+" "+n.Queue] = true
+		}
+	}
+	for _, n := range p.open() {
+		if refused[words(n)+" "+n.Queue] && !l.ask(p, Refused, "tried to %s, which the server refused. Grant it?", words(n)) {
+			n.leave("the server refused it, perhaps rightly", "if the program should do this, add --grant refused")
+		}
+	}
+}

@@ -1,0 +1,168 @@
+package learn
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/yamledit"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Result is a policy with learned lines. It admits every recorded operation that is not in Left.
+type Result struct {
+	Data      []byte // the whole file
+	Changes   []yamledit.Change
+	Profiles  []Profile
+	Questions []Question // the unanswered questions
+	Left      []Refusal
+	Findings  []audit.Finding // errors and warnings of the audit that the old policy did not have
+	Notes     []string
+}
+
+// Profile compares the grants of a profile with what its programs used.
+type Profile struct {
+	Name                      string
+	New                       bool
+	Set                       []string // placeholder values, as NAME=VALUE
+	Grants, Unused, Wildcards int
+}
+
+// Added returns the new lines as YAML, under their sections and profiles.
+func (r *Result) Added() []string {
+	text := []byte("policy: added\n")
+	for _, c := range r.Changes {
+		text, _ = yamledit.Apply(text, c) // each was applied to the policy before
+	}
+	return strings.Split(strings.TrimSpace(string(text)), "\n")[1:]
+}
+
+func (q Question) String() string { return "open question: " + q.Profile + " " + q.Text }
+
+// noteQuestions leaves each open question as a comment above its profile, and removes the comments of those that were answered.
+func (l *learner) noteQuestions() error {
+	var data []byte
+	answered := map[string]bool{}
+	for q, answer := range l.answers {
+		answered["# "+q.String()] = answer != Unanswered
+	}
+	for line := range bytes.Lines(l.policy.Data) {
+		if !answered[string(bytes.TrimSpace(line))] {
+			data = append(data, line...)
+		}
+	}
+	var comments []yamledit.Change
+	for _, q := range l.result.Questions {
+		if !bytes.Contains(data, []byte(q.String())) {
+			comments = append(comments, yamledit.Change{Path: []string{"profiles", q.Profile}, Comment: q.String()})
+		}
+	}
+	var err error
+	l.policy, err = l.changed(data, comments...)
+	return err
+}
+
+// conclude checks every operation against the final policy and fills in the result.
+func (l *learner) conclude() error {
+	if err := l.noteQuestions(); err != nil {
+		return err
+	}
+	for _, p := range l.programs {
+		if err := l.refresh(p); err != nil {
+			return err
+		}
+		for _, n := range p.missing(p.needs) {
+			r := p.refusal(l.policy, n)
+			why := cmp.Or(n.left, &problem.Problem{What: "no line of a policy grants it", Hint: "write it below rows: in the profile"})
+			text := problem.Problem{What: why.What, Got: why.Got, Want: why.Want}
+			if r.Why, r.Hint = text.Error(), why.Hint; r.Denied {
+				r.Why, r.Hint = "the profile denies it", "cotalctl compile shows the deny and the row that it comes from"
+			}
+			l.result.Left = append(l.result.Left, r)
+		}
+		l.count(p)
+	}
+	if l.result.Data = l.policy.Data; bytes.Equal(l.policy.Data, l.old.Data) {
+		return nil
+	}
+	return l.audit()
+}
+
+// count adds a profile's grant counts to the result, using the parameter values of its first program.
+func (l *learner) count(first *program) {
+	if slices.ContainsFunc(l.result.Profiles, func(p Profile) bool { return p.Name == first.Profile }) {
+		return
+	}
+	all, sharing := &program{perms: first.perms}, 0
+	for _, p := range l.programs {
+		if p.Profile == first.Profile {
+			all.needs, sharing = append(all.needs, p.needs...), sharing+1
+		}
+	}
+	out := Profile{Name: first.Profile, New: l.old.profile(first.Profile) == nil, Unused: len(all.unused())}
+	if sharing > 1 && out.New {
+		l.result.Notes = append(l.result.Notes,
+			fmt.Sprintf("%d programs share profile %s, so each gets the grants of all", sharing, out.Name))
+	}
+	for g := range first.perms.Allows(subject.Pub, subject.Sub) {
+		if out.Grants++; !g.Pattern.IsLiteral() {
+			out.Wildcards++
+		}
+	}
+	for _, name := range sorted.Keys(first.Values) {
+		if l.policy.profile(out.Name).TypeOf(name) == nil {
+			continue
+		}
+		out.Set = append(out.Set, name+"="+first.Values[name])
+		if !out.New && l.old.profile(out.Name).TypeOf(name) == nil {
+			l.result.Notes = append(l.result.Notes,
+				fmt.Sprintf("every holder of profile %s now needs a value for {%s}; the inbox prefix is %s",
+					out.Name, name, l.policy.profile(out.Name).Inbox.Source))
+		}
+	}
+	l.result.Profiles = append(l.result.Profiles, out)
+}
+
+// unused returns the grants that no operation of the program matches.
+func (p *program) unused() (grants []subject.Grant) {
+	for g := range p.perms.Allows(subject.Pub, subject.Sub) {
+		used := func(n *need) bool {
+			return n.dir == g.Dir &&
+				(g.Pattern.Matches(n.Example) || n.exact && n.Folds != nil && subject.Covers(subject.Pattern(n.Subject), g.Pattern))
+		}
+		if !slices.ContainsFunc(p.needs, used) {
+			grants = append(grants, g)
+		}
+	}
+	return grants
+}
+
+// audit adds to the result the findings that the new lines cause. It fails if any profile does not compile.
+func (l *learner) audit() error {
+	known := map[string]bool{}
+	for _, p := range []*Policy{l.old, l.policy} {
+		if p.Contract == nil {
+			continue
+		}
+		report, err := audit.Contract(audit.Config{Contract: p.Contract, Space: p.Contract.Name})
+		if err != nil {
+			return err
+		}
+		if err := report.Failed().Err(); err != nil {
+			return err
+		}
+		for _, f := range report.Findings {
+			id := strings.Join([]string{f.Code, f.Subject, f.Entry, f.Message}, "\n")
+			if p != l.old && !known[id] && f.Severity != audit.Note && f.Counts() {
+				l.result.Findings = append(l.result.Findings, f)
+			}
+			known[id] = true
+		}
+	}
+	return nil
+}

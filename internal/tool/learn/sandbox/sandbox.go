@@ -1,0 +1,136 @@
+// Package sandbox runs the throwaway broker of cotalctl learn. It listens on loopback, accepts any credential, refuses nothing, and has
+// the empty stores of a policy.
+package sandbox
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+)
+
+const patience = 30 * time.Second
+
+// Broker is a running sandbox.
+type Broker struct {
+	Skipped []string // the stores and consumers of the policy that could not be created, each with the reason
+
+	server *server.Server
+	dir    string
+}
+
+// Start runs a broker for policy, which may be nil. All stores share one account; where their subjects overlap, those in the account of
+// profile win. The caller closes the broker.
+func Start(ctx context.Context, policy *contract.Contract, profile string) (_ *Broker, err error) {
+	b := &Broker{}
+	if b.dir, err = os.MkdirTemp("", "cotalctl-learn-"); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			b.Close()
+		}
+	}()
+	o := &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoLog: true, NoSigs: true, JetStream: true, StoreDir: b.dir,
+		MaxControlLine: 1 << 20, MaxPayload: 8 << 20,
+		AlwaysEnableNonce: true} // a client with an nkey fails if INFO has no nonce
+	if policy != nil {
+		for _, r := range sorted.Values(policy.Resources) {
+			o.JetStreamDomain = cmp.Or(o.JetStreamDomain, r.Domain)
+		}
+	}
+	if b.server, err = server.NewServer(o); err != nil {
+		return nil, err
+	}
+	b.server.Start()
+	if !b.server.ReadyForConnections(patience) {
+		return nil, errors.New("the embedded broker did not start")
+	}
+	if policy != nil {
+		err = b.provision(ctx, policy, profile)
+	}
+	return b, err
+}
+
+func (b *Broker) URL() string { return b.server.ClientURL() }
+
+// Close stops the broker and removes its data.
+func (b *Broker) Close() {
+	if b.server != nil {
+		b.server.Shutdown()
+		b.server.WaitForShutdown()
+	}
+	_ = os.RemoveAll(b.dir)
+}
+
+func (b *Broker) provision(ctx context.Context, policy *contract.Contract, profile string) error {
+	topology, _ := policy.Topology("")
+	space, err := resources.Declare(policy, topology, policy.Name, 1)
+	if err != nil {
+		return err
+	}
+	nc, err := nats.Connect(b.URL(), nats.Timeout(patience))
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	var own, others []resources.Stream
+	for _, s := range space.Streams {
+		if p := policy.Profiles[profile]; p != nil && p.Home == policy.Resources[s.ID].Home {
+			own = append(own, s)
+		} else {
+			others = append(others, s)
+		}
+	}
+	for _, s := range slices.Concat(own, others) {
+		s.Config["num_replicas"] = 1
+		delete(s.Config, "placement")
+		delete(s.Config, "metadata") // a program that creates the same stream must find no difference
+		err := create(ctx, nc, "STREAM.CREATE."+s.Name, s.Config)
+		if err != nil { // this machine may be too small for the reservation
+			delete(s.Config, "max_bytes")
+			err = create(ctx, nc, "STREAM.CREATE."+s.Name, s.Config)
+		}
+		b.skip(storeName(s.Name), err)
+	}
+	for _, d := range space.Durables {
+		b.skip("consumer "+d.Name, create(ctx, nc, "CONSUMER.CREATE."+d.Stream+"."+d.Name,
+			map[string]any{"stream_name": d.Stream, "config": d.Config}))
+	}
+	return ctx.Err()
+}
+
+func (b *Broker) skip(what string, err error) {
+	if err != nil {
+		b.Skipped = append(b.Skipped, fmt.Sprintf("%s: %v", what, err))
+	}
+}
+
+func create(ctx context.Context, nc *nats.Conn, call string, request any) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	body, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+	msg, err := nc.RequestWithContext(ctx, "$JS.API."+call, body)
+	if err != nil {
+		return err
+	}
+	var answer server.ApiResponse
+	if err := json.Unmarshal(msg.Data, &answer); err != nil {
+		return err
+	}
+	return answer.ToError()
+}

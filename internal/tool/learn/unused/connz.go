@@ -1,0 +1,191 @@
+package unused
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/tool/input"
+)
+
+const (
+	connz    = "$SYS.REQ.ACCOUNT.PING.CONNZ"
+	pageSize = 256
+	// The server remembers the subscriptions that a connection had when it closed.
+	askClosed = `{"auth":true,"subscriptions_detail":true,"state":1,"sort":"stop","limit":%d}`
+	askOpen   = `{"auth":true,"subscriptions_detail":true,"limit":%d,"offset":%d}`
+)
+
+// census polls the servers for the account's connections, and notices a server that comes or goes.
+type census struct {
+	answers  *nats.Subscription // nil if the watcher may not request CONNZ
+	servers  map[string]*member // keyed by server id, which changes at a restart
+	expected int
+	cluster  string // the first name of a cluster that was seen
+	polls    int
+	request  int // the number of the last request, which is the last token of its reply subject
+	total    int // the most connections that a server counted in its answer to that request
+}
+
+type member struct {
+	name      string
+	since     time.Time // time of the server's first answer, by its own clock
+	answered  int       // the last request that the server answered
+	fromStart bool      // true if the server answered the first request
+	missed    bool      // timed out; do not wait for it until it answers again
+}
+
+type connzAnswer struct {
+	Server struct{ ID, Name, Cluster string }
+	Data   *struct {
+		Now         time.Time
+		Total       int
+		Connections []struct {
+			Kind, Name string
+			Stop       *time.Time
+			User       string                             `json:"authorized_user"`
+			Subs       []struct{ Subject, Qgroup string } `json:"subscriptions_list_detail"`
+		}
+	}
+}
+
+// readClusters finds the minimum number of servers, and whether their routes may hide subjects.
+func (w *Watcher) readClusters(s *input.Site) {
+	c := &w.census
+	if c.cluster = w.nc.ConnectedClusterName(); c.cluster != "" {
+		c.expected = 2
+	}
+	if s.Estate != nil {
+		for _, server := range s.Estate.Servers {
+			if server.Conf.Root.Get("gateway") != nil {
+				w.stopTaps(gateways)
+			}
+			cluster := server.Conf.Root.Get("cluster")
+			c.expected = max(c.expected, len(cluster.Get("routes").Items()))
+			if cluster.Get("permissions") != nil || cluster.Get("authorization", "permissions") != nil {
+				w.gap("the cluster's routes have permissions, which may hide messages")
+			}
+		}
+	}
+	if w.opts.Servers > 0 {
+		c.expected = w.opts.Servers
+	}
+}
+
+func (w *Watcher) startCensus() (err error) {
+	w.census.servers = map[string]*member{}
+	if w.self.may.CanPublish(connz).Allowed {
+		w.census.answers, err = w.nc.ChanSubscribe(w.inbox+".*", w.msgs)
+	}
+	return err
+}
+
+func (w *Watcher) poll() {
+	c := &w.census
+	if c.answers == nil {
+		return
+	}
+	c.polls++
+	for offset := 0; offset == 0 || offset < c.total; offset += pageSize {
+		w.ask(fmt.Appendf(nil, askOpen, pageSize, offset))
+	}
+	w.ask(fmt.Appendf(nil, askClosed, pageSize))
+}
+
+// ask sends a request to all servers, and waits for those that answered the one before.
+func (w *Watcher) ask(body []byte) {
+	c := &w.census
+	c.request, c.total = c.request+1, 0
+	if w.nc.PublishRequest(connz, w.inbox+"."+strconv.Itoa(c.request), body) != nil {
+		w.gap(connectionLost)
+		return
+	}
+	timeout := time.After(w.opts.Timeout)
+	for len(c.awaited()) > 0 || c.request == 1 && len(c.servers) < max(1, c.expected) {
+		select {
+		case m := <-w.msgs:
+			w.receive(m)
+		case <-timeout:
+			w.drain()
+			for _, name := range c.awaited() {
+				w.gap("server " + name + " did not answer")
+			}
+			for _, s := range c.servers {
+				s.missed = s.answered < c.request
+			}
+			return
+		}
+	}
+}
+
+func (c *census) awaited() (names []string) {
+	for _, s := range c.servers {
+		if !s.missed && s.answered < c.request {
+			names = append(names, s.name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (w *Watcher) answered(m *nats.Msg) {
+	var a connzAnswer
+	request, err := strconv.Atoi(strings.TrimPrefix(m.Subject, w.inbox+"."))
+	if err != nil || json.Unmarshal(m.Data, &a) != nil || a.Data == nil {
+		return // the server then counts as silent
+	}
+	c := &w.census
+	if c.cluster = cmp.Or(c.cluster, a.Server.Cluster); a.Server.Cluster != "" && a.Server.Cluster != c.cluster {
+		w.stopTaps(gateways)
+	}
+	s := c.servers[a.Server.ID]
+	if s == nil {
+		s = &member{name: a.Server.Name, since: a.Data.Now}
+		c.servers[a.Server.ID] = s
+	}
+	s.answered, s.missed, s.fromStart = max(s.answered, request), false, s.fromStart || request == 1
+	if request == c.request {
+		c.total = max(c.total, a.Data.Total)
+	}
+	for _, conn := range a.Data.Connections {
+		switch {
+		case conn.Name == w.nc.Opts.Name, conn.Stop != nil && conn.Stop.Before(s.since):
+		case conn.Kind == "Leafnode":
+			w.gap("a leaf node is connected, which may hide messages")
+			w.stopTaps(perhapsGateways)
+		default:
+			for _, sub := range conn.Subs {
+				w.grants.subscribed(conn.User, sub.Subject, sub.Qgroup)
+			}
+		}
+	}
+}
+
+// countServers adds a gap for servers that were out of reach at the start, or all the time.
+func (w *Watcher) countServers() {
+	c := &w.census
+	for _, id := range slices.Sorted(maps.Keys(c.servers)) {
+		if s := c.servers[id]; !s.fromStart {
+			w.gap("server " + s.name + " joined during the watch")
+		}
+	}
+	if n := len(c.names()); c.expected > 1 && n < c.expected {
+		w.gap(fmt.Sprintf("%d of at least %d servers answered", n, c.expected))
+	}
+}
+
+func (c *census) names() []string {
+	names := []string{}
+	for _, s := range c.servers {
+		names = append(names, s.name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

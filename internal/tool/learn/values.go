@@ -1,0 +1,115 @@
+package learn
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+const (
+	digits    = "0123456789"
+	letters   = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+	wordChars = letters + digits + "-_"
+)
+
+// Values are the values of placeholders by name. Those of a list are joined by commas.
+type Values map[string]string
+
+// ParseValues reads the NAME=VALUE arguments of --set.
+func ParseValues(flags []string) (Values, error) {
+	values, owner := Values{}, map[string]string{}
+	for _, flag := range flags {
+		name, value, _ := strings.Cut(flag, "=")
+		for item := range strings.SplitSeq(value, ",") {
+			if !contract.IsName(name) || item == "" || strings.ContainsAny(item, "*>") || !writable(item) {
+				return nil, fmt.Errorf("--set %q is not NAME=VALUE with a value that a subject can contain", flag)
+			}
+			if other := owner[item]; other != "" && other != name {
+				return nil, fmt.Errorf("--set gives both %s and %s the value %s, so they cannot be told apart", other, name, item)
+			}
+			owner[item] = name
+		}
+		values[name] = value
+	}
+	return values, nil
+}
+
+// placeholders replaces values by their {name} in a text whose parts are joined by sep. The longest value wins.
+func (v Values) placeholders(text, sep string) string {
+	var parts []string
+	for rest := text + sep; len(rest) >= len(sep); {
+		part, _, _ := strings.Cut(rest, sep)
+		taken := len(part)
+		for _, name := range sorted.Keys(v) {
+			for item := range strings.SplitSeq(v[name], ",") {
+				if len(item) >= taken && strings.HasPrefix(rest, item+sep) {
+					part, taken = "{"+name+"}", len(item)
+				}
+			}
+		}
+		parts, rest = append(parts, part), rest[min(len(rest), taken+len(sep)):]
+	}
+	return strings.Join(parts, sep)
+}
+
+// subject writes a subject as YAML, with placeholders.
+func (v Values) subject(text string) string { return scalar(v.placeholders(text, ".")) }
+
+// has reports whether a token is part of a value.
+func (v Values) has(token string) bool {
+	for _, value := range v {
+		if strings.Contains("."+strings.ReplaceAll(value, ",", ".")+".", "."+token+".") {
+			return true
+		}
+	}
+	return false
+}
+
+// writable reports whether the text can be written into a policy unchanged. A policy has no escape for braces.
+func writable(text string) bool {
+	return utf8.ValidString(text) && !strings.ContainsAny(text, `{}"', `) && problem.Redact(text) == text &&
+		!strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
+}
+
+func isKeyword(text string) bool {
+	return slices.Contains([]string{"true", "false", "null", "yes", "no", "on", "off"}, strings.ToLower(text))
+}
+
+// scalar writes a text so that YAML reads it as that text, in block and in flow style.
+func scalar(text string) string {
+	if strings.IndexAny(text, letters+"$_") == 0 && strings.Trim(text, wordChars+"$.*>") == "" && !isKeyword(text) {
+		return text
+	}
+	return strconv.Quote(text)
+}
+
+func list(texts []string) string {
+	items := make([]string, len(texts))
+	for i, text := range texts {
+		items[i] = scalar(text)
+	}
+	if len(items) == 1 {
+		return items[0]
+	}
+	return "[" + strings.Join(items, ", ") + "]"
+}
+
+// withField adds a field to a map in flow style.
+func withField(value, field string) string {
+	return strings.TrimSuffix(value, "}") + ", " + field + "}"
+}
+
+// openEnd replaces a final * by >. The server cannot tell them apart at the end of an API subject.
+func openEnd(pattern string) string {
+	if pattern == "*" || strings.HasSuffix(pattern, ".*") {
+		return pattern[:len(pattern)-1] + ">"
+	}
+	return pattern
+}

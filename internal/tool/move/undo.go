@@ -1,0 +1,71 @@
+package move
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// Undo plans to reopen the source. It works without the target, which was never opened.
+func (m *Move) Undo() (*space.Change, error) {
+	if err := m.sameTarget(); err != nil {
+		return nil, err
+	}
+	clear := action("clear", provision.Update, "drop what was copied to the target")
+	if m.record.Next == "" {
+		if ours, err := m.arriving(); ours || err != nil {
+			return m.change(m.giveUp, clear), err
+		}
+		return nil, exit.Refused(fmt.Errorf("space %s is not being moved from %s", m.name, show.Path(m.From.Dir)), "")
+	}
+	if m.record.past(stepSwitch) {
+		return nil, exit.Refused(fmt.Errorf("the URL of space %s was already switched to the target, which may have messages that the source lacks", m.name),
+			fmt.Sprintf("end this move, then move back: cotalctl space move %s --dir %s --to %s --url URL", m.name, show.Arg(m.To.Dir), show.Arg(m.From.Dir)))
+	}
+	return m.change(m.undo, action(stepOpen, provision.Update, "the source takes clients, and plane and services take the space up"), clear), nil
+}
+
+func (m *Move) undo() error {
+	// The copy goes first: it may have filled the disk.
+	if err := errors.Join(m.removeCopy(), m.goTo(undoing)); err != nil {
+		return err
+	}
+	err := m.on(m.From, func(s *space.Space) error {
+		if err := s.Reopen(); err != nil || m.URL == "" {
+			return err
+		}
+		if err := m.leadsTo(s.Servers(), "the source"); err != nil {
+			m.note("warning: %s; clients come back when %s does", err, connect.Redacted(m.URL))
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if err := m.giveUp(); err != nil {
+		m.note("warning: the target keeps a shut copy until this command is run again with --to %s: %s", show.Arg(m.To.Dir), err)
+	}
+	return remove(m.files.path(".json"))
+}
+
+// Drop plans to delete the old copy of a space that has moved.
+func (m *Move) Drop() (*space.Change, error) {
+	if !m.record.past(stepMark) {
+		return nil, exit.Refused(fmt.Errorf("space %s has not moved away from %s", m.name, show.Path(m.From.Dir)), "only an old copy is dropped")
+	}
+	return m.change(func() error { return m.drop(m.From) },
+		action("drop", provision.Delete, "the old streams, durables and keys; the space is in "+show.Path(m.record.To))), nil
+}
+
+func (m *Move) drop(at space.Request) error {
+	at.Unread = true // a killed run may have removed its policy
+	if err := m.on(at, (*space.Space).Drop); err != nil {
+		return err
+	}
+	return remove(recordFiles{at.Dir, m.name}.path(".json"))
+}

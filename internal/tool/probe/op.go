@@ -1,0 +1,123 @@
+// Package probe generates the operations that test a permission set, and compares a server's verdicts with what internal/nats/subject
+// predicts. Package sandbox carries the operations out on a broker of its own; package live asks a running server and changes nothing.
+package probe
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/nats/raw"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Op is one publish or subscription.
+type Op struct {
+	Dir     subject.Dir
+	Subject string
+	Queue   string // only for a subscription
+	Reply   string // only for a publish
+}
+
+// Pub is a publish without a reply subject.
+func Pub(to string) Op { return Op{Dir: subject.Pub, Subject: to} }
+
+// Sub is a subscription; queue "" is none.
+func Sub(to, queue string) Op { return Op{Dir: subject.Sub, Subject: to, Queue: queue} }
+
+func (o Op) String() string {
+	text := o.Dir.Verb() + " " + o.Subject
+	if o.Queue != "" {
+		text += " in queue " + o.Queue
+	}
+	if o.Reply != "" {
+		text += " with reply " + o.Reply
+	}
+	return text
+}
+
+// Line is the operation in the client protocol. id is the id of a subscription, or the payload of a publish.
+func (o Op) Line(id int) string {
+	if o.Dir == subject.Pub {
+		return raw.Pub(o.Subject, o.Reply, strconv.Itoa(id))
+	}
+	return raw.Sub(o.Subject, o.Queue, strconv.Itoa(id))
+}
+
+// Allowed predicts whether a server admits the operation. Permissions do not apply to a reply subject,
+// but the server refuses one below $JS.
+func (o Op) Allowed(may subject.Permissions) bool {
+	if o.Dir == subject.Pub {
+		return may.CanPublish(o.Subject).Allowed && !strings.HasPrefix(o.Reply, "$JS.")
+	}
+	return may.CanSubscribe(o.Subject, o.Queue).Allowed
+}
+
+// Valid reports whether permissions decide the operation. It is false for malformed subjects and for those that the server reserves.
+func (o Op) Valid() bool {
+	_, err := subject.Parse(o.Subject)
+	o.Reply = ""
+	return err == nil && o.Allowed(subject.Permissions{})
+}
+
+// Verdict is a server's answer to an operation.
+type Verdict string
+
+// The verdicts.
+const (
+	NotAsked Verdict = ""
+	Allowed  Verdict = "allowed"
+	Refused  Verdict = "refused"
+)
+
+// VerdictOf reads the reply to an operation. An error that is not about permissions is no verdict.
+func VerdictOf(op Op, reply raw.Reply) (Verdict, error) {
+	switch {
+	case len(reply.Errs) == 0:
+		return Allowed, nil
+	case len(reply.Errs) == 1 && strings.HasPrefix(reply.Errs[0], "Permissions Violation"):
+		return Refused, nil
+	}
+	return NotAsked, fmt.Errorf("%s: the server answered %q", op, reply.Errs[len(reply.Errs)-1])
+}
+
+// Model interprets JWT permissions as a server does.
+func Model(p jwt.Permissions) subject.Permissions {
+	may, _ := subject.Read(subject.Texts{Allow: p.Pub.Allow, Deny: p.Pub.Deny}, subject.Texts{Allow: p.Sub.Allow, Deny: p.Sub.Deny})
+	if p.Resp != nil && len(p.Pub.Allow) == 0 {
+		may.Pub.AllowNone = true
+	}
+	return may
+}
+
+// UserInfo is the request that a server answers with the permissions of the asking user.
+const UserInfo = "$SYS.REQ.USER.INFO"
+
+// PermissionsOf requests the connection's permissions from the server. c must be subscribed to inbox. It returns nil if the request is
+// refused.
+func PermissionsOf(c *raw.Conn, inbox string) (*jwt.Permissions, error) {
+	reply, err := c.One(raw.Pub(UserInfo, inbox, ""))
+	if err == nil && len(reply.Errs)+len(reply.Msgs) == 0 {
+		reply, err = c.Await()
+	}
+	if err != nil || len(reply.Errs) > 0 {
+		return nil, err
+	}
+	var info struct {
+		Data *struct {
+			Permissions struct {
+				Publish, Subscribe jwt.Permission
+				Responses          *jwt.ResponsePermission
+			}
+		}
+	}
+	if json.Unmarshal([]byte(reply.Msgs[0].Data), &info) != nil || info.Data == nil {
+		return nil, errors.New("the answer to " + UserInfo + " describes no user")
+	}
+	p := info.Data.Permissions
+	return &jwt.Permissions{Pub: p.Publish, Sub: p.Subscribe, Resp: p.Responses}, nil
+}

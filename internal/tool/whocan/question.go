@@ -1,0 +1,208 @@
+// Package whocan answers who can publish, subscribe, read or write something (start in question.go and holders.go), and lists the users of a
+// site (users.go). survey.go asks the same about everything at once, for the HTML report.
+package whocan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/input"
+)
+
+// Question is a parsed question. Use [Parse].
+type Question struct {
+	Account string // name or public key; "" asks about every account
+	NoRows  bool   // skip the contract rows, which are slow to find and not shown in text output
+
+	op, thing  string
+	kind, name string          // the store; name is "" for a subject, and kind is "" if omitted
+	part       subject.Pattern // the subject, or the keys or subjects of the store
+	subjects   []subject.Pattern
+}
+
+// kinds has, for each kind of store, the prefixes of its stream's name and of its subjects.
+var kinds = map[string]struct{ words, stream, subjects string }{
+	"stream": {"stream", "", ""}, "kv": {"bucket", "KV_", "$KV."}, "object": {"object store", "OBJ_", "$O."},
+}
+
+// Parse reads a subject or, for read and write, [stream:|kv:|object:]NAME[/PART]. subjects are those that the stream captures.
+func Parse(op, thing string, subjects ...string) (q Question, err error) {
+	q = Question{op: op, thing: thing}
+	part := thing
+	if op == "read" || op == "write" {
+		name, rest, sliced := strings.Cut(thing, "/")
+		if kind, after, ok := strings.Cut(name, ":"); ok && kinds[kind].words != "" {
+			q.kind, name = kind, after
+		}
+		switch {
+		case subject.IsToken(name) && sliced:
+			q.name, part = name, rest
+		case subject.IsToken(name):
+			q.name, part = name, ">"
+		case q.kind != "" || name == "":
+			return q, fmt.Errorf("got %q, want the name of one stream or bucket", thing)
+		}
+	}
+	if q.part, err = subject.ParseStrict(part); err != nil {
+		return q, err
+	}
+	if len(subjects) > 0 {
+		if q.kind = cmp.Or(q.kind, "stream"); q.name == "" || q.kind != "stream" {
+			return q, fmt.Errorf("--subjects is for reading or writing a stream, got %s %q", op, thing)
+		}
+	}
+	for _, text := range subjects {
+		p, err := subject.ParseStrict(text)
+		if err != nil {
+			return q, fmt.Errorf("--subjects: %w", err)
+		}
+		q.subjects = append(q.subjects, p)
+	}
+	return q, nil
+}
+
+func (q Question) writes() bool { return q.op == "publish" || q.op == "write" }
+
+// target is a subject, or a part of a store.
+type target struct {
+	words    string
+	stream   string            // "" for a subject
+	store    *deputy.Store     // nil where no file declares it
+	parts    []subject.Pattern // the subjects that are asked about
+	whole    bool              // the question is about the whole store
+	captures bool              // the store's subjects are known
+	readers  map[string]deputy.Reader
+}
+
+func (q Question) target(s *input.Site) (*target, error) {
+	if q.name == "" {
+		return &target{words: q.thing, parts: []subject.Pattern{q.part}, captures: true}, nil
+	}
+	kindName, name := q.storeKind(s)
+	kind := kinds[kindName]
+	t := &target{words: kind.words + " " + name, stream: kind.stream + name, whole: q.part == ">"}
+	if store := s.Store(t.stream); store != nil && store.Stream == t.stream {
+		t.store = store
+	} else if s.Estate == nil {
+		return nil, fmt.Errorf("%s declares no %s; its streams are: %s", s.Contract.Name, t.words, cmp.Or(declared(s), "none"))
+	}
+	part, stored := q.part, q.subjects
+	if !t.whole {
+		t.words = string(part) + " in " + t.words
+	}
+	switch {
+	case kindName == "object" && !t.whole:
+		return nil, fmt.Errorf("got %q, want the whole object store: permissions do not tell its objects apart", q.thing)
+	case kind.subjects != "":
+		part = subject.Pattern(kind.subjects+name+".") + part
+		stored = []subject.Pattern{part}
+	case stored == nil && t.store != nil:
+		stored = storedIn(s, t.store)
+	}
+	if t.captures = len(stored) > 0 || !t.whole; len(stored) == 0 {
+		stored = []subject.Pattern{">"}
+	}
+	if t.parts = within(stored, part); len(t.parts) == 0 {
+		return nil, fmt.Errorf("stream %s does not store %s; its subjects are %v", name, part, stored)
+	}
+	return t, nil
+}
+
+// storeKind decides what a name without a kind is: what the contract declares, else what the grants name, else a stream.
+func (q Question) storeKind(s *input.Site) (kind, name string) {
+	stream := kinds[q.kind].stream + q.name
+	switch store := s.Store(q.name); {
+	case q.kind != "":
+	case store != nil:
+		stream = store.Stream
+	case mentioned(s, "$JS.", q.name):
+	case q.part != ">" || mentioned(s, "$JS.", "KV_"+q.name) || mentioned(s, "$KV."+q.name+".", q.name):
+		stream = "KV_" + q.name
+	case mentioned(s, "$JS.", "OBJ_"+q.name) || mentioned(s, "$O."+q.name+".", q.name):
+		stream = "OBJ_" + q.name
+	}
+	return kindOf(stream)
+}
+
+func kindOf(stream string) (kind, name string) {
+	for _, kind := range []string{"kv", "object"} {
+		if name, ok := strings.CutPrefix(stream, kinds[kind].stream); ok && name != "" {
+			return kind, name
+		}
+	}
+	return "stream", stream
+}
+
+// mentioned reports whether any publish grant with this prefix contains the token. The filter of a bucket's consumer does not count.
+func mentioned(s *input.Site, prefix, token string) bool {
+	return slices.ContainsFunc(s.Users, func(u *input.User) bool {
+		return u.Known() && slices.ContainsFunc(u.May.Pub.Allow, func(e subject.Entry) bool {
+			if !strings.HasPrefix(string(e.Pattern), prefix) || !strings.Contains(string(e.Pattern), token) {
+				return false
+			}
+			text, _, _ := strings.Cut(string(e.Pattern), ".$")
+			return strings.Contains(text+".", "."+token+".")
+		})
+	})
+}
+
+func declared(s *input.Site) string {
+	var names []string
+	for _, store := range s.Stores.All {
+		names = append(names, store.Stream)
+	}
+	return textfmt.Some(names, 8)
+}
+
+// storedIn returns the subjects of a store and of the streams that it copies.
+func storedIn(s *input.Site, store *deputy.Store) (stored []subject.Pattern) {
+	origins := s.Contract.Origins(store.Resource)
+	for _, other := range s.Stores.All {
+		if slices.Contains(origins, other.Resource) {
+			stored = append(stored, other.Captures...)
+		}
+	}
+	return stored
+}
+
+// copies returns the declared stores, other than the target, that hold some of its messages.
+func (t *target) copies(s *input.Site) (out []*target) {
+	for _, store := range s.Stores.All {
+		var parts []subject.Pattern
+		switch {
+		case t.stream == "":
+			parts = within(storedIn(s, store), t.parts[0])
+		case t.store != nil && store != t.store && slices.Contains(s.Contract.Origins(store.Resource), t.store.Resource):
+			parts = t.parts
+		}
+		if len(parts) > 0 {
+			out = append(out, &target{stream: store.Stream, store: store, parts: parts})
+		}
+	}
+	return out
+}
+
+func (t *target) reader(api string) deputy.Reader {
+	if t.readers == nil {
+		t.readers = map[string]deputy.Reader{}
+	}
+	if _, ok := t.readers[api]; !ok {
+		t.readers[api] = deputy.NewReader(api, t.stream)
+	}
+	return t.readers[api]
+}
+
+// within returns the parts of the patterns that p matches.
+func within(patterns []subject.Pattern, p subject.Pattern) (parts []subject.Pattern) {
+	for _, pattern := range patterns {
+		if both, ok := subject.Intersect(pattern, p); ok {
+			parts = append(parts, both)
+		}
+	}
+	return parts
+}

@@ -1,0 +1,229 @@
+package whocan
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/input"
+)
+
+// Means is a set of ways to write or read a thing. Reports store these numbers.
+type Means uint8
+
+// The means.
+const (
+	Direct    Means = 1 << iota // the holder publishes, subscribes or reads, also through an import or a mapping
+	Selected                    // the holder pulls from a consumer whose filter is in no file
+	Deletes                     // the holder can remove messages, or the stream
+	Changes                     // the holder can change the stream's settings
+	Copies                      // the server acts on the user's behalf
+	Overhears                   // the holder sees what others read
+	Elsewhere                   // only if a server outside the files has JetStream
+)
+
+// Part is a pattern, followed by the patterns that are denied in it.
+type Part []string
+
+// Access is how a person reaches one thing. With zero Means it marks an exception to EveryStream or EverySubject.
+type Access struct {
+	Thing int // an index into Survey.Things
+	Means Means
+	Parts []Part // the subjects that Direct reaches; nil for all
+}
+
+// presence is one login in one account.
+type presence struct {
+	user *input.User
+	view view
+}
+
+// AccessOf returns what a person can write and read. Call FindThings first.
+func (v *Survey) AccessOf(p *Person) (writes, reads []Access) {
+	byAccount := map[string][]presence{}
+	for _, u := range p.InForce() {
+		for _, in := range views(u, v.search.links) {
+			byAccount[in.account] = append(byAccount[in.account], presence{u, in})
+		}
+	}
+	for _, id := range sorted.Keys(byAccount) {
+		a, here := v.areas[id], byAccount[id]
+		var named []int
+		for _, in := range here {
+			named = append(named, v.candidates(a, in.view.may)...)
+		}
+		slices.Sort(named)
+		named = slices.Compact(named)
+		if slices.ContainsFunc(here, v.copiesAnywhere) {
+			writes = append(writes, Access{Thing: a.copyTarget, Means: Copies})
+		}
+		writes, reads = append(writes, v.accessIn(a, "write", here, named)...), append(reads, v.accessIn(a, "read", here, named)...)
+	}
+	return writes, reads
+}
+
+// accessIn returns the access to the whole account, and to each named thing whose access differs from that.
+func (v *Survey) accessIn(a *area, op string, here []presence, named []int) []Access {
+	v.search.op = op
+	streams, subjects := v.ask(a.streams, here), v.ask(a.subjects, here)
+	list := slices.DeleteFunc([]Access{streams, subjects}, func(all Access) bool { return all.Means == 0 })
+	for _, i := range named {
+		usual := streams
+		if v.Things[i].Kind == Subject {
+			usual = subjects
+		}
+		if got := v.ask(i, here); got.Means != usual.Means || got.Parts != nil || usual.Parts != nil && v.Things[i].Subjects == nil {
+			list = append(list, got)
+		}
+	}
+	return list
+}
+
+// candidates returns the things whose access may differ from the access to the whole account.
+func (v *Survey) candidates(a *area, may *subject.Permissions) (found []int) {
+	for g := range may.Written() {
+		p := g.Pattern
+		if !g.Deny {
+			p = may.Admits(g)
+		}
+		if p != ">" && (!g.Deny || unlimited(may, g.Dir)) {
+			found = append(found, a.bySubject.Overlapping(p)...)
+		}
+		for token := range strings.SplitSeq(string(p), ".") {
+			if i, ok := a.byStream[token]; ok {
+				found = append(append(found, i), v.Things[i].origins...)
+			}
+		}
+	}
+	for g := range may.Allows(subject.Pub) {
+		api := apiOf(g)
+		if keys, ok := subject.Intersect(g.Pattern, subject.Pattern(api+"$KV.>")); ok && api != subject.API {
+			found = append(found, a.bySubject.Overlapping(keys[len(api):])...)
+		}
+		for _, read := range v.Things[a.streams].target.reader(api).Reads(may, g) {
+			if found = append(found, a.copied...); read.Filter != ">" {
+				found = slices.Concat(found, a.bySubject.Overlapping(read.Filter), a.withoutSubjects)
+			}
+		}
+	}
+	return found
+}
+
+// ask summarizes the ways in which the logins reach thing i.
+func (v *Survey) ask(i int, here []presence) Access {
+	x, t, got, whole := v.search, v.Things[i], Access{Thing: i}, false
+	x.target, x.copies = t.target, t.copies
+	for _, in := range here {
+		ways := x.waysOf(in.user, []view{in.view})
+		for _, w := range ways { // the strongest first
+			parts := partsOf(w.Only)
+			if t.Name == "" && parts != nil && parts[0][0] != ">" { // this way covers only part of the account
+				continue
+			}
+			means := meansOf(w, got.Means)
+			if got.Means |= means; means == Direct {
+				got.Parts, whole = append(got.Parts, parts...), whole || parts == nil
+			}
+		}
+		if x.writes() && t.target.stream != "" && len(ways) > 0 && ways[0].Kind != viaServer {
+			got.Means |= in.manages(t.target)
+		}
+	}
+	if got.Parts = widestParts(got.Parts); whole || coversAll(got.Parts, t.target.parts) {
+		got.Means, got.Parts = got.Means&(Direct|Deletes|Changes), nil
+	}
+	return got
+}
+
+func meansOf(w Way, soFar Means) Means {
+	switch w.Kind {
+	case viaServer:
+		return Elsewhere
+	case viaInbox:
+		return Overhears
+	case viaConsumer: // every reader also acknowledges, so this adds nothing
+		if soFar&(Direct|Selected) != 0 {
+			return 0
+		}
+	case viaGrant, viaImport, viaMapping, viaSubscription:
+		if w.How == howChanges { // see manages
+			return 0
+		} else if w.Only == onlySelected {
+			return Selected
+		}
+		return Direct
+	}
+	return Copies
+}
+
+func (in presence) manages(t *target) Means {
+	by := func(means Means, verbs ...string) Means {
+		p := &wayFinder{view: in.view, user: in.user}
+		if p.requests(viaGrant, howChanges, t.managing(verbs...)); len(p.ways) == 0 {
+			return 0
+		}
+		return means
+	}
+	return by(Deletes, "PURGE", "MSG.DELETE", "DELETE") | by(Changes, "UPDATE")
+}
+
+// copiesAnywhere reports whether the user can have stored messages sent to a subject of its choice.
+func (v *Survey) copiesAnywhere(p presence) bool {
+	in, stored := p.view, []string{contract.DeputyStored, contract.DeputyPayload, contract.DeputySnapshot, contract.DeputyConfig}
+	if in.via != "" || !v.search.hasStreams(p.user, in) {
+		return false
+	}
+	for g := range in.may.Allows(subject.Pub) {
+		for _, power := range new(deputy.Stores).Powers(in.may, g, "") {
+			if slices.Contains(stored, power.Class) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// partsOf parses Way.Only. The text is unambiguous because subjects contain no spaces.
+func partsOf(only string) (parts []Part) {
+	if only == "" || only == onlySelected {
+		return nil
+	}
+	reached, denied, limited := strings.Cut(only, onlyWithout)
+	for p := range strings.SplitSeq(reached, ", ") {
+		part := Part{p}
+		for deny := range strings.SplitSeq(denied, ", ") {
+			if limited && subject.Overlaps(subject.Pattern(p), subject.Pattern(deny)) {
+				part = append(part, deny)
+			}
+		}
+		parts = append(parts, part)
+	}
+	return parts
+}
+
+// widestParts sorts parts, and drops those that another one includes.
+func widestParts(parts []Part) (widest []Part) {
+	slices.SortFunc(parts, slices.Compare)
+	parts = slices.CompactFunc(parts, slices.Equal)
+	for _, p := range parts {
+		if !slices.ContainsFunc(parts, func(other Part) bool {
+			return len(other) == 1 && !slices.Equal(other, p) && subject.Covers(subject.Pattern(other[0]), subject.Pattern(p[0]))
+		}) {
+			widest = append(widest, p)
+		}
+	}
+	return widest
+}
+
+func coversAll(parts []Part, all []subject.Pattern) bool {
+	var reached []subject.Pattern
+	for _, p := range parts {
+		if len(p) == 1 {
+			reached = append(reached, subject.Pattern(p[0]))
+		}
+	}
+	return !slices.ContainsFunc(all, func(p subject.Pattern) bool { return !subject.CoveredBy(p, reached) })
+}

@@ -1,0 +1,245 @@
+package whocan
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/input"
+)
+
+// The kinds of ways. All but the first are indirect.
+const (
+	viaGrant        = "grant"
+	viaImport       = "import"
+	viaMapping      = "mapping"
+	viaServer       = "another server"
+	viaStream       = "stream"
+	viaSubscription = "subscription"
+	viaConfig       = "stream configuration"
+	viaSchedule     = "schedule"
+	viaConsumer     = "consumer"
+	viaResponse     = "response"
+	viaDeliver      = "deliver subject"
+	viaReply        = "redirected reply"
+	viaInbox        = "shared inbox"
+)
+
+// strongest orders the kinds.
+var strongest = []string{viaGrant, viaImport, viaMapping, viaStream, viaSubscription, viaConfig, viaSchedule, viaConsumer, viaResponse,
+	viaDeliver, viaReply, viaInbox, viaServer}
+
+// Values of Way.How and Way.Only that a [Survey] matches on.
+const (
+	howChanges   = "change or delete what is stored"
+	onlySelected = "what the consumer selects"
+	onlyWithout  = " without "
+)
+
+// Way is one way in which a user can do what was asked.
+type Way struct {
+	Kind    string `json:"kind"`
+	How     string `json:"how"`
+	Grant   string `json:"grant"`   // the user's entry; ">" where it has no allow list
+	Only    string `json:"only"`    // the part that the user reaches, or "" for all
+	Account string `json:"account"` // the account in which the access takes effect
+
+	grant subject.Grant
+}
+
+// wayFinder collects the ways for one view of a user.
+type wayFinder struct {
+	view
+	user *input.User
+	ways []Way
+}
+
+func (p *wayFinder) add(kind, how string, g subject.Grant, only string) {
+	if kind == viaGrant {
+		kind = cmp.Or(p.via, kind)
+	}
+	g = p.own(g)
+	if !slices.ContainsFunc(p.ways, func(w Way) bool { return w.Kind == kind && w.grant == g && (w.Only == "" || w.Only == only) }) {
+		p.ways = append(p.ways, Way{Kind: kind, How: how, Grant: g.String(), Only: only, grant: g})
+	}
+}
+
+// subjects adds the grants that reach some of the parts, and says how much of them each one reaches.
+func (p *wayFinder) subjects(kind, how string, dir subject.Dir, parts []subject.Pattern) {
+	for g := range p.may.Allows(dir) {
+		if _, ok := p.may.ReachesAny(g, parts...); !ok {
+			continue
+		}
+		reached := within(parts, p.may.Admits(g))
+		denied := slices.DeleteFunc(slices.Clone(p.may.Denied(g)), func(d subject.Pattern) bool { return within(reached, d) == nil })
+		only := limit(parts, reached)
+		if len(denied) > 0 {
+			only = join(reached) + onlyWithout + join(denied)
+		}
+		if kind == viaGrant && within(parts, g.Pattern) == nil {
+			p.add(kind, how+" as "+string(p.may.Admits(g))+", which a final * admits (A005)", g, only)
+			continue
+		}
+		p.add(kind, how, g, only)
+	}
+}
+
+// requests adds the grants that reach any of the given families of API subjects.
+func (p *wayFinder) requests(kind, how string, families func(api string) []subject.Pattern) {
+	local := families(subject.API)
+	for g := range p.may.Allows(subject.Pub) {
+		list := local
+		if api := apiOf(g); api != subject.API {
+			list = families(api)
+		}
+		if _, ok := p.may.ReachesAny(g, list...); ok {
+			p.add(kind, how, g, "")
+		}
+	}
+}
+
+// apiOf returns the JetStream API prefix of the domain that a grant names, or else the local prefix.
+func apiOf(g subject.Grant) string {
+	rest, ok := strings.CutPrefix(string(g.Pattern), "$JS.")
+	if domain, _, _ := strings.Cut(rest, "."); ok && domain != "API" && subject.OfDomain(g.Pattern) &&
+		(subject.IsToken(domain) || strings.HasPrefix(rest, "*.API.")) {
+		return "$JS." + domain + ".API."
+	}
+	return subject.API
+}
+
+func join(patterns []subject.Pattern) string {
+	return strings.Join(deputy.Union(nil, patterns...), ", ")
+}
+
+func limit(asked, reached []subject.Pattern) string {
+	if slices.Equal(asked, reached) {
+		return ""
+	}
+	return join(reached)
+}
+
+// reads adds the ways to get a target's messages from the JetStream API.
+func (p *wayFinder) reads(kind string, t *target) {
+	for g := range p.may.Allows(subject.Pub) {
+		for _, r := range t.reader(apiOf(g)).Reads(p.may, g) {
+			reached := within(t.parts, r.Filter)
+			switch {
+			case reached == nil:
+			case t.stream == unnamedStream && r.Filter != ">": // a filter does not fit every stream
+			case r.Consumer != "" && p.pinned(t, g, r.Consumer):
+			case !p.hears():
+				p.add(viaReply, "have its messages sent to another subject; they may subscribe to nothing themselves", g, "")
+			case r.Consumer != "" && !t.whole:
+				p.add(viaConsumer, "pull from a consumer of "+t.stream+", if one selects it", g, "")
+			case r.Consumer != "":
+				p.add(kind, r.How, g, onlySelected)
+			case kind == viaStream:
+				p.add(kind, "read it from stream "+t.stream, g, limit(t.parts, reached))
+			default:
+				p.add(kind, r.How, g, limit(t.parts, reached))
+			}
+		}
+	}
+}
+
+// pinned reports whether the user's profile creates the consumer itself. The create grant then shows the filter.
+func (p *wayFinder) pinned(t *target, g subject.Grant, consumer string) bool {
+	if p.user.Profile == "" || !subject.IsToken(consumer) {
+		return false
+	}
+	_, ok := p.may.MaySome(subject.Pub, subject.Pattern(apiOf(g)+"CONSUMER.CREATE."+t.stream+"."+consumer+".>"))
+	return ok
+}
+
+func (p *wayFinder) hears() bool {
+	_, ok := p.user.May.MaySome(subject.Sub, ">")
+	return ok
+}
+
+// overhears adds the ways to see what other clients read from a stream.
+func (p *wayFinder) overhears(t *target) {
+	ack, long := subject.Pattern(subject.Ack+t.stream+".*.*.*.*.*.*"), subject.Pattern(subject.LongAck+t.stream+".>")
+	for g := range p.may.Allows(subject.Pub) {
+		_, ok := p.may.Reaches(g, ack)
+		if t.whole && (ok || subject.Covers(long, g.Pattern)) {
+			p.add(viaConsumer, "ask a consumer for its next message with an acknowledgement", g, "")
+		}
+	}
+	for g := range p.may.Allows(subject.Sub) {
+		if _, ok := p.may.Reaches(g, subject.Inbox+".*.*"); ok && subject.Covers(p.may.Admits(g), subject.Inbox+".*.*") {
+			p.add(viaInbox, "overhear what readers receive on _INBOX.>", g, "")
+		}
+	}
+}
+
+// managing returns the requests with these verbs for the target's stream.
+func (t *target) managing(verbs ...string) func(api string) []subject.Pattern {
+	return func(api string) (list []subject.Pattern) {
+		for _, verb := range verbs {
+			list = append(list, subject.Pattern(api+"STREAM."+verb+"."+t.stream))
+		}
+		return list
+	}
+}
+
+// changes adds the ways to write a store other than publishing on its subjects.
+func (p *wayFinder) changes(t *target) {
+	p.requests(viaGrant, howChanges, t.managing("PURGE", "MSG.DELETE", "UPDATE", "DELETE"))
+	if kind, _ := kindOf(t.stream); kind == "kv" {
+		p.requests(viaGrant, "publish through a domain", func(api string) []subject.Pattern {
+			if api == subject.API {
+				return nil
+			}
+			return []subject.Pattern{subject.Pattern(api) + t.parts[0]}
+		})
+	}
+}
+
+// deputies adds one way for each kind of message that the user can make the server publish on the target.
+func (p *wayFinder) deputies(t *target, stores *deputy.Stores, role string, counts func(role string) bool) {
+	for g := range p.may.Allows(subject.Pub) {
+		if p.repeats(g) {
+			continue
+		}
+		for _, power := range stores.Powers(p.may, g, role) {
+			kind, how := deputyWay(power)
+			if p.user.May.NoJetStream && power.Class != contract.DeputySystem || !counts(power.Account) || p.has(kind) {
+				continue
+			}
+			if slices.ContainsFunc(power.Targets, func(to subject.Pattern) bool {
+				return deputy.Route{Via: within(t.parts, to)}.Outside(power.Except) != ""
+			}) {
+				p.add(kind, how, g, "")
+			}
+		}
+	}
+	if p.user.May.Responses && counts(role) && p.hears() {
+		p.add(viaResponse, "answer a request that names it as the reply subject", subject.Grant{}, "")
+	}
+}
+
+func (p *wayFinder) has(kind string) bool {
+	return slices.ContainsFunc(p.ways, func(w Way) bool { return w.Kind == kind })
+}
+
+// repeats is a fast path for the most common grants. It reports whether g can only add kinds of ways that were already found.
+func (p *wayFinder) repeats(g subject.Grant) bool {
+	return p.has(viaReply) && (strings.HasPrefix(string(g.Pattern), subject.Ack) && !subject.OfDomain(g.Pattern) ||
+		p.has(viaDeliver) && strings.HasPrefix(string(g.Pattern), subject.API+"CONSUMER."))
+}
+
+func deputyWay(power deputy.Power) (kind, how string) {
+	switch class := power.Class; {
+	case class == contract.DeputySchedule:
+		return viaSchedule, "schedule a message for it"
+	case class == contract.DeputyConfig:
+		return viaConfig, "configure a stream that republishes there"
+	case class == contract.DeputySnapshot, class == contract.DeputyStored && strings.Contains(power.Request, ".CREATE"):
+		return viaDeliver, "have stored messages delivered there"
+	}
+	return viaReply, "have the server send an answer there"
+}
