@@ -46,9 +46,9 @@ test:
 test-services:
 	GOGC=400 $(GO) test -short -vet=off -parallel 3 -run '^Test($(SLOW))$$' $(SLOW_IN)
 	GOGC=400 $(GO) test -vet=off ./doctor -run '^TestServices'
-	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong(RegistrationKilled|KilledBeforeEachWrite|RevokedLoginEndsWithinOneSecond)$$' ./cmd/cotalctl/internal/...
+	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong(RegistrationKilled|KilledBeforeEachWrite|RevokedLoginEndsWithinOneSecond)$$' ./internal/proto/...
 	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong' ./cotal/... ./broker/services/... ./broker/aep/... ./broker/cbqs/store
-	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl -run 'LongPlane|Cutover|ProbeLive|WithRows|TestUp$$|TestAEPKilled|TestCBQS|^Test(Batch|Host|Space[MT])|^TestManual$$|TestScripts/^($(SCRIPTS))'
+	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl/internal/root -run 'LongPlane|Cutover|ProbeLive|WithRows|TestUp$$|TestAEPKilled|TestCBQS|^Test(Batch|Host|Space[MT])|^TestManual$$|TestScripts/^($(SCRIPTS))'
 
 test-long:
 	$(GO) test -timeout 180m ./...
@@ -80,7 +80,7 @@ bench: $(PAGE)/node_modules
 	$(GO) test -count=1 -vet=off -timeout 40m ./cotal/bench -run Timing -timing "$(CURDIR)/docs/performance.md"
 	$(GO) test -count=1 -vet=off ./broker/aep/bench -run Timing -rounds 5 -timing "$(CURDIR)/docs/performance.md"
 	$(GO) test -count=1 -vet=off ./broker/cbqs/bench -run Timing -rounds 5 -timing "$(CURDIR)/docs/performance.md"
-	$(GO) test -count=1 -vet=off -timeout 40m ./cmd/cotalctl -run TestHostTiming -timing "$(CURDIR)/docs/performance.md"
+	$(GO) test -count=1 -vet=off -timeout 40m ./cmd/cotalctl/internal/root -run TestHostTiming -timing "$(CURDIR)/docs/performance.md"
 
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
 # MUTANTS takes flags, such as MUTANTS='-class token-widened -v'.
@@ -116,9 +116,9 @@ JS := internal/dev/test/clientcalls/testdata/js
 clients: $(JS)/node_modules browser
 	cd interop && $(GO) build -buildvcs=false -o bin/ github.com/nats-io/natscli/nats
 	$(GO) test -count=1 -vet=off ./internal/dev/test/clientcalls -skip TestGoCalls -nats "$(CURDIR)/interop/bin/nats" -node node
-	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run TestLearnedPolicy -nats "$(CURDIR)/interop/bin/nats" -node node
-	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run 'TestScripts/call_python$$'
-	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run TestSpaceLostBroker -weed "$(WEED)"
+	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl/internal/root -run TestLearnedPolicy -nats "$(CURDIR)/interop/bin/nats" -node node
+	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl/internal/root -run 'TestScripts/call_python$$'
+	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl/internal/root -run TestSpaceLostBroker -weed "$(WEED)"
 	cd interop && $(GO) test -count=1 -v -run TestScriptClients . -node-modules "$(CURDIR)/$(JS)/node_modules"
 
 # Checks the types of the scripts of the report and of the AEP page, lints them, and tests both in the chromium of PATH or CHROMIUM.

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 )
 
-// The output formats. Each has a file output_NAME.go, a case in [Report.Write], and its name in the flag -o of cmd/cotalctl/audit.go.
+// The output formats. Each has a file output_NAME.go, a case in [Report.Write], and its name in the flag -o of internal/cli/auditcmd.
 const (
 	FormatText  = "text"
 	FormatJSON  = "json"

@@ -85,7 +85,7 @@ func (s *Space) running() []*Instance {
 	return slices.Clone(s.instances)
 }
 
-// Config is an alias for tests outside cmd/cotalctl, which cannot import package aepd.
+// Config is an alias for tests in other modules, which cannot import package aepd.
 type Config = aepd.Config
 
 // Serve starts an instance on a free port. The edits may change its configuration.

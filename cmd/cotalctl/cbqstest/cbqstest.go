@@ -75,7 +75,7 @@ type Instance struct {
 	space *Space
 }
 
-// Config is an alias of cbqsd.Config for tests outside cmd/cotalctl, which cannot import that package.
+// Config is an alias of cbqsd.Config for tests in other modules, which cannot import that package.
 type Config = cbqsd.Config
 
 // NewKey returns a new key.

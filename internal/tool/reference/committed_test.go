@@ -27,7 +27,7 @@ func TestCommittedPages(t *testing.T) {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(string(want), got); diff != "" {
-				t.Errorf("docs/%s is not what the contract gives, run go generate ./cmd/cotalctl (-file +contract):\n%.2000s", file, diff)
+				t.Errorf("docs/%s is not what the contract gives, run go generate ./cmd/cotalctl/internal/root (-file +contract):\n%.2000s", file, diff)
 			}
 		})
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
-// These tests use a mock to produce faults on demand. TestSpaceLostBroker in cmd/cotalctl uses a real store.
+// These tests use a mock to produce faults on demand. TestSpaceLostBroker uses a real store.
 
 // configure points the AWS configuration files at a loopback server, and clears the variables that would override them.
 func configure(t *testing.T, serve http.HandlerFunc) {

@@ -34,7 +34,9 @@ func layerOf(path string) int {
 }
 
 // forTests reports whether only tests and the programs of the Makefile may import a package. Such a package may import anything.
-func forTests(path string) bool { return within(path, "internal/dev") || strings.HasSuffix(path, "test") }
+func forTests(path string) bool {
+	return within(path, "internal/dev") || strings.HasSuffix(path, "test")
+}
 
 // protocolOf names the protocol that a package belongs to, or "".
 func protocolOf(path string) string {

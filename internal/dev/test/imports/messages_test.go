@@ -26,10 +26,10 @@ func namesFile(text string) string {
 
 // mayNameFiles are the source files whose strings are not messages.
 var mayNameFiles = map[string]string{
-	"audit/catalog.go":           "the field page of the JSON, which is a path below the root of the repository",
+	"audit/catalog.go":                     "the field page of the JSON, which is a path below the root of the repository",
 	"internal/core/mint/fixtures/files.go": "the fixtures have a README.md of their own",
-	"internal/tool/manual/manual.go":  "it finds the pages by their files",
-	"internal/tool/manual/text.go":    "it turns links between the files into commands",
+	"internal/tool/manual/manual.go":       "it finds the pages by their files",
+	"internal/tool/manual/text.go":         "it turns links between the files into commands",
 }
 
 // TestMessagesNameNoFiles checks that no message refers to a file that exists only in a checkout.

@@ -128,7 +128,7 @@ func TestStyle(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, fault := range styleFaults(f, slices.Contains(mains, p.short()) && name == "main.go") {
+			for _, fault := range styleFaults(f, slices.Contains(mains, p.short()) && name == "main.go" || p.short()+"/"+name == "internal/cli/app/signals.go") {
 				if fault != "func init" || p.short() != "internal/base/lategc" { // this package's init must run before those of the libraries
 					t.Errorf("%s/%s: %s", p.short(), name, fault)
 				}

@@ -64,7 +64,7 @@ func sample(t *testing.T, file, from, to string) fstest.MapFS {
 		"docs/adr/0001-readers.md":              "",
 		"depot/keys_test.go":                    "func TestKeys(t *testing.T) {\n",
 		"testdata/script/drift.txtar":           "",
-		"internal/core/audit/checks/codes.go":              "const a = \"A001\"\n",
+		"internal/core/audit/checks/codes.go":   "const a = \"A001\"\n",
 		"docs/doctor/D001.md":                   "# D001 fan-out complete\n",
 	}
 	out := fstest.MapFS{}

@@ -1,0 +1,234 @@
+package batchcmd
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/cli/mintcmd"
+	"github.com/cotalctl/cotalctl/internal/cli/spacecmd"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/batch"
+)
+
+func (r *batchRun) fit() *space.FitRequest { return new(r.Before(r.app, "batch", r.Timeout)) }
+
+func (r *batchRun) spaceRequest(l *batchLine, c *spacecmd.ProvisionSpaceCmd) (space.Request, error) {
+	c.Name, c.Creds, c.Plan, c.DirFlag, c.ServerFlags, c.FitFlags = l.result.Space, r.Creds, r.Plan, r.DirFlag, r.ServerFlags, r.FitFlags
+	req, err := c.SpaceRequest(r.app)
+	req.Fit = r.fit()
+	return req, err
+}
+
+// carryOut applies the change of a line as its single command does.
+func (r *batchRun) carryOut(l *batchLine, change *space.Change, err error) (changed bool, _ error) {
+	if err = (flags.PlanFlags{Plan: r.Plan}).Finish(r.app, change, err); err != nil {
+		return false, err
+	}
+	if !r.Plan {
+		l.result.Servers = append([]string{}, change.Told()...)
+	}
+	return change.Plan.Pending() > 0, nil
+}
+
+func (r *batchRun) provisionSpace(l *batchLine, c *spacecmd.ProvisionSpaceCmd) {
+	changed := false
+	req, err := r.spaceRequest(l, c)
+	if err == nil {
+		err = r.shared.Edit(func(env *space.Env) (*space.Space, error) { return space.Prepare(env, req) }, func(s *space.Space) error {
+			change, err := s.Provision()
+			changed, err = r.carryOut(l, change, err)
+			return err
+		})
+	}
+	r.finish(l, changed, err)
+}
+
+// holders provisions and mints in the order of the lines, and then writes all credentials.
+func (r *batchRun) holders(lines []*batchLine) {
+	name := lines[0].result.Space
+	var opened *space.Space
+	open := sync.OnceValue(func() error {
+		req, err := spacecmd.HolderFlags{Space: name, DirFlag: r.DirFlag, ServerFlags: r.ServerFlags, PlanFlags: flags.PlanFlags{Plan: r.Plan}}.HolderRequest(r.app, r.fit())
+		if err == nil {
+			opened, err = r.shared.Holders(req)
+		}
+		return err
+	})
+	files := &batchFiles{batchRun: r, mints: sync.OnceValues(func() (*space.Mints, error) { return r.shared.Mints(r.Dir, name) })}
+	for _, l := range lines {
+		if r.skips(l) {
+			continue
+		}
+		if c, ok := l.cmd.(*mintcmd.MintCmd); ok {
+			files.mint(l, c)
+		} else if err := open(); err != nil {
+			r.finish(l, false, err)
+		} else {
+			change, err := opened.ProvisionHolder(l.cmd.(holderCmd).lifecycle, l.params)
+			changed, err := r.carryOut(l, change, err)
+			r.finish(l, changed, err)
+		}
+	}
+	if opened != nil {
+		opened.Close()
+	}
+	files.commit()
+}
+
+// batchFiles are the credentials of a step that are signed and not written yet.
+type batchFiles struct {
+	*batchRun
+	mints  func() (*space.Mints, error)
+	lines  []*batchLine
+	minted []*space.Minted
+}
+
+func (f *batchFiles) mint(l *batchLine, c *mintcmd.MintCmd) {
+	for _, needed := range l.needs {
+		if needed != nil && !f.Plan && needed.result.Error != "" {
+			l.result.Status, l.result.Error = batch.Skipped, fmt.Sprintf("this line needs line %d, which did not succeed", needed.pos.Line)
+			f.report.Add(l.n, l.result)
+			return
+		}
+	}
+	l.result.Out = c.Out
+	held := credential.ClaimsIn(c.Out)
+	m, err := f.sign(l, c)
+	if _, revoked := errors.AsType[*space.RevokedError](err); revoked && f.endsLater(l, held.Subject, held.Name) {
+		f.finish(l, false, nil)
+		return
+	}
+	if err == nil && held != nil && !m.Kept {
+		l.result.Replaced = held.Subject
+	}
+	if err != nil || f.Plan && !m.Kept {
+		f.finish(l, true, err)
+		return
+	}
+	f.lines, f.minted = append(f.lines, l), append(f.minted, m)
+}
+
+// endsLater reports whether another line of the batch file revokes this line's credential.
+func (r *batchRun) endsLater(l *batchLine, user, name string) bool {
+	return slices.ContainsFunc([]ending{{l.result.Space, "file", fileID(l.result.Out)}, {l.result.Space, "user", user}, {l.result.Space, "user", name}},
+		func(e ending) bool { return r.ends[e] != 0 })
+}
+
+// isThere reports whether the line's input file exists.
+func (r *batchRun) isThere(l *batchLine) bool {
+	var file string
+	switch c := l.cmd.(type) {
+	case *mintcmd.MintCmd:
+		file = c.Key
+	case *mintcmd.RevokeCmd:
+		file = c.User
+	}
+	_, err := os.Stat(file)
+	return err == nil
+}
+
+func (f *batchFiles) sign(l *batchLine, c *mintcmd.MintCmd) (*space.Minted, error) {
+	mints, err := f.mints()
+	if err = cmp.Or(err, flags.CheckCredsFile(c.Out), f.makeFolders(l)); err != nil {
+		return nil, err
+	}
+	c.Dir, c.Space, c.Server, c.Timeout, c.TLSFlags = f.Dir, l.result.Space, f.Server, f.Timeout, f.TLSFlags
+	req, err := c.Request(l.params, *f.fit(), c.Gate != 0)
+	if err != nil {
+		return nil, err
+	}
+	return mints.Mint(req)
+}
+
+func (r *batchRun) makeFolders(l *batchLine) error {
+	for _, file := range l.outputs() {
+		if r.Plan {
+			break
+		}
+		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *batchFiles) commit() {
+	if len(f.lines) == 0 {
+		return
+	}
+	mints, _ := f.mints()
+	written := mints.Commit(slices.DeleteFunc(slices.Clone(f.minted), func(m *space.Minted) bool { return m.Kept }))
+	errs := make([]error, len(f.lines))
+	var contexts []files.File
+	var of []int
+	for i, m := range f.minted {
+		if !m.Kept {
+			errs[i], written = written[0], written[1:]
+		}
+		if errs[i] != nil || f.Plan {
+			continue
+		}
+		c := f.lines[i].cmd.(*mintcmd.MintCmd)
+		var text []byte
+		if text, errs[i] = c.ContextFor(f.app, m); text == nil {
+			continue
+		}
+		if old, _ := source.ReadFile(c.ContextPath()); !bytes.Equal(old, text) {
+			contexts, of = append(contexts, files.File{Path: c.ContextPath(), Data: text}), append(of, i)
+		}
+	}
+	for n, err := range files.ReplaceAll(contexts) {
+		errs[of[n]] = err
+	}
+	for i, l := range f.lines {
+		if m := f.minted[i]; errs[i] == nil {
+			l.result.User, l.result.Expires, l.result.Inbox = m.PublicKey, time.Unix(m.Expires, 0).UTC(), m.Inbox
+		}
+		f.finish(l, !f.minted[i].Kept, errs[i])
+	}
+}
+
+// revoke revokes the users of all lines with one push per account.
+func (r *batchRun) revoke(lines []*batchLine, account string) {
+	all := make([]*space.Revocation, len(lines))
+	for i, l := range lines {
+		all[i] = &space.Revocation{User: l.cmd.(*mintcmd.RevokeCmd).User}
+	}
+	flags := mintcmd.TrustFlags{Space: lines[0].result.Space, Creds: r.Creds, DirFlag: r.DirFlag, ServerFlags: r.ServerFlags, PlanFlags: flags.PlanFlags{Plan: r.Plan}}
+	var servers []string
+	behind := false // the directory was up to date, but a server was not
+	err := r.shared.Edit(func(env *space.Env) (*space.Space, error) {
+		req, err := flags.Request()
+		if err != nil {
+			return nil, err
+		}
+		req.Unread = true
+		return space.OpenTrust(env, req, r.Servers)
+	}, func(s *space.Space) error {
+		change, err := s.RevokeAll(all, account, r.StopOnError)
+		if err := flags.CarryOut(r.app, change, err); err != nil {
+			return err
+		}
+		behind = change.Plan.Pending() > 0 && !slices.ContainsFunc(all, func(one *space.Revocation) bool { return one.Needed })
+		if r.Plan {
+			return nil
+		}
+		servers = append([]string{}, change.Told()...)
+		return s.Unproven()
+	})
+	for i, l := range lines {
+		l.result.Servers = servers
+		r.finish(l, all[i].Needed || behind, cmp.Or(all[i].Err, err))
+	}
+}

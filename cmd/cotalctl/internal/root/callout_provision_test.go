@@ -1,0 +1,279 @@
+package root
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/loader"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+)
+
+const (
+	provisionToken  = "0123456789abcdef0123456789abcdef"
+	provisionPolicy = "profiles: {web: {publish: a}}\nusers: {web: bob}\n"
+	provisionLogins = "logins: shop\ncontract: policy.yaml\nissuers: {site: {bearers: [{name: alice, sha256: %x}]}}\n" +
+		"rules: [{id: WEB, issuer: site, profile: web}]\n"
+)
+
+// provisionSite is a target of apply and of callout provision.
+type provisionSite struct {
+	policyDir
+	work  string
+	flags []string // the flags that select the target
+}
+
+func newProvisionSite(p policyDir, flags ...string) provisionSite {
+	s := provisionSite{p, p.TempDir(), flags}
+	s.write("logins.yaml", fmt.Sprintf(provisionLogins, sha256.Sum256([]byte(provisionToken))))
+	return s
+}
+
+func (s provisionSite) path(name string) string { return filepath.Join(s.work, name) }
+
+func (s provisionSite) write(name, text string) string {
+	s.check(os.WriteFile(s.path(name), []byte(text), 0o600))
+	return s.path(name)
+}
+
+func (s provisionSite) run(code int, want string, args ...string) {
+	s.Helper()
+	if out, errs := command(s, code, append(args, s.flags...)...); !strings.Contains(out+errs, want) {
+		s.Fatalf("%v: want %q in:\n%s%s", args, want, out, errs)
+	}
+}
+
+func (s provisionSite) policy(text string, flags ...string) {
+	s.Helper()
+	s.run(0, "", append([]string{"apply", s.write("policy.yaml", "policy: shop\n"+text), "--yes", "--out", s.work}, flags...)...)
+}
+
+func (s provisionSite) provision(code int, want string, flags ...string) {
+	s.Helper()
+	s.run(code, want, append([]string{"callout", "provision", s.path("logins.yaml"), "--yes", "--out", s.work}, flags...)...)
+}
+
+// serve runs the service on the current keys until its connection is closed.
+func (s provisionSite) serve(url string) *nats.Conn {
+	s.Helper()
+	k, err := calloutkeys.Read(s.path(calloutkeys.KeysFile))
+	s.check(err)
+	load := func() (*login.Rules, error) { return loader.Load(s.path("logins.yaml"), loader.Options{}) }
+	instance, err := service.New(service.Config{Keys: k, Load: load})
+	s.check(err)
+	nc := s.connect(url, k.Login())
+	s.check(instance.Start(nc))
+	s.Cleanup(func() { _ = instance.Drain() }) // the server may be gone
+	return nc
+}
+
+func (s provisionSite) connect(url string, options ...nats.Option) *nats.Conn {
+	s.Helper()
+	nc, err := nats.Connect(url, append(options, nats.NoReconnect(), nats.Timeout(patience), connect.Quiet())...)
+	s.check(err)
+	s.Cleanup(nc.Close)
+	return nc
+}
+
+func (s provisionSite) login(url string) *nats.Conn {
+	s.Helper()
+	options := []nats.Option{nats.Token(provisionToken)}
+	if s.flags[0] != "--conf" {
+		options = append(options, nats.UserCredentials(s.path(calloutkeys.SentinelFile)))
+	}
+	nc := s.connect(url, options...)
+	s.publishes(nc, "a", "b")
+	return nc
+}
+
+// provisionTargets runs a test on a directory and on an nsc store, each with a running server.
+func provisionTargets(t *testing.T, test func(s provisionSite, into calloutsetup.Target, url string)) {
+	t.Run("dir", func(t *testing.T) {
+		p := newPolicyDir(t)
+		s := newProvisionSite(p, "--dir", p.dir)
+		s.policy(provisionPolicy)
+		visit(t, p.dir, func(_ *keydir.Dir, url string) { test(s, space.Target{Dir: p.dir}, url) })
+	})
+	t.Run("nsc", func(t *testing.T) {
+		n := newNscSite(t)
+		s := newProvisionSite(n.policyDir, "--nsc", "APP", "--nsc-store", filepath.Dir(n.target().Dir), "--nsc-keys", n.target().Keys)
+		s.policy(provisionPolicy)
+		test(s, n.target(), n.URL())
+	})
+}
+
+func TestCalloutProvisionRotates(t *testing.T) {
+	t.Parallel()
+	provisionTargets(t, func(s provisionSite, _ calloutsetup.Target, url string) {
+		s.provision(0, "are in force on")
+		s.policy(provisionPolicy + "buckets: {b: {}}")
+		s.provision(0, "nothing to write")
+		old, alice, bob := s.serve(url), s.login(url), connectWith(s.T, url, s.path("web.bob.creds"))
+		s.publishes(old, "$SYS._INBOX.x", "a")
+		s.provision(0, "all keys are replaced", "--rotate")
+		natstest.Await(s, func() string {
+			if old.IsClosed() && alice.IsClosed() {
+				return ""
+			}
+			return fmt.Sprintf("the old service is %v, its login is %v", old.Status(), alice.Status())
+		})
+		s.serve(url)
+		s.login(url)
+		wantServed(s.T, bob)
+		if _, err := old.Opts.Connect(); !errors.Is(err, nats.ErrAuthorization) {
+			s.Errorf("the old service user: got %v, want a refusal", err)
+		}
+	})
+}
+
+// stopAfter provisions but aborts after the given number of writes, as a kill would. It reports whether it aborted.
+func (s provisionSite) stopAfter(steps int, into calloutsetup.Target, rotate bool) bool {
+	req := calloutsetup.Request{Request: s.request(provisionPolicy), Space: "shop", Accounts: []string{"main"}, Rotate: rotate}
+	req.Topology, _ = req.Policy.Topology("")
+	stop := errors.New("stopped")
+	req.Out, req.Wrote = target.Out(s.work), func(string) error {
+		if steps--; steps <= 0 {
+			return stop
+		}
+		return nil
+	}
+	r, err := into.PlanCallout(req)
+	s.check(err)
+	defer r.Close()
+	if err = r.Apply(); !errors.Is(err, stop) {
+		s.check(err)
+	}
+	return err != nil
+}
+
+func TestCalloutProvisionFinishesAStoppedRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a server for each write")
+	}
+	t.Parallel()
+	for steps, more := 1, true; more; steps++ {
+		more = false
+		provisionTargets(t, func(s provisionSite, into calloutsetup.Target, url string) {
+			for _, rotate := range []bool{false, true} {
+				more = s.stopAfter(steps, into, rotate) || more
+				s.provision(0, "are in force on")
+				s.provision(0, "nothing to write")
+				nc := s.serve(url)
+				s.login(url)
+				nc.Close()
+			}
+		})
+	}
+}
+
+func TestCalloutProvisionKeepsTheUsersOfAConfiguration(t *testing.T) {
+	t.Parallel()
+	s := newProvisionSite(newPolicyDir(t))
+	path := s.write("nats.conf", fmt.Sprintf(`listen: "127.0.0.1:-1"
+jetstream {store_dir: %q}
+authorization {users: [{user: global, password: p}]}
+accounts {MAIN {jetstream: enabled, users: [{user: app, password: p}]}, SYS {users: [{user: sys, password: p}]}}
+system_account: SYS
+`, t.TempDir()))
+	s.flags = []string{"--conf", path}
+	s.policy(provisionPolicy, "--offline")
+	before := natstest.StartConfigured(t, path)
+	s.provision(3, "restart the server", "--write", "--server", before.ClientURL())
+	if before.Reload() == nil {
+		t.Error("the server reloaded auth_callout")
+	}
+	before.Shutdown()
+	s.policy(provisionPolicy+"buckets: {b: {}}", "--offline")
+	url := natstest.StartConfigured(t, path).ClientURL()
+	s.provision(0, "are in force on", "--server", url)
+	s.policy(provisionPolicy+"buckets: {b: {}}", "--server", url)
+	for _, user := range []string{"global", "app", "sys"} { // no service runs yet
+		s.connect(url, nats.UserInfo(user, "p"))
+	}
+	js, err := s.connect(url, nats.UserInfo("app", "p")).JetStream()
+	s.check(err)
+	_, err = js.KeyValue("b")
+	s.check(err)
+	s.serve(url)
+	s.login(url)
+}
+
+func TestCalloutProvisionForMQTT(t *testing.T) {
+	t.Parallel()
+	broker := newLoginSite(t)
+	s := newProvisionSite(policyDir{t, broker.dir}, "--dir", broker.dir)
+	s.policy("profiles: {web: {publish: a, connection_types: mqtt}}")
+	s.provision(0, "default_sentinel")
+	broker.serve("--mqtt")
+	s.serve(broker.urls["nats"])
+	for password, want := range map[string]bool{provisionToken: true, "wrong": false} {
+		s.check(os.WriteFile(broker.creds("web"), []byte("\n"+password+"\n"), 0o600))
+		if got := broker.admits("mqtt", "web"); got != want {
+			t.Errorf("password %s: admitted is %t", password, got)
+		}
+	}
+	s.run(0, "", "doctor")
+	command(t, 0, "audit", s.dir, s.work)
+}
+
+func TestCalloutProvisionLeavesARevokedKeyOut(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	s := newProvisionSite(p, "--dir", p.dir)
+	s.policy(provisionPolicy)
+	s.provision(0, "")
+	d, err := keydir.Open(p.dir)
+	s.check(err)
+	record, err := d.Callout("shop")
+	s.check(err)
+	s.run(0, "", "revoke", record.Signers["main"])
+	s.provision(3, "taken out of its account")
+	s.provision(0, "", "--rotate")
+}
+
+func TestCalloutProvisionTriesTheRunningServer(t *testing.T) {
+	t.Parallel()
+	s := newProvisionSite(newPolicyDir(t))
+	s.flags = []string{"--conf", s.write("nats.conf", "listen: \"127.0.0.1:-1\"\naccounts {MAIN {users: [{user: a, password: p}]}}\n")}
+	s.policy(provisionPolicy, "--offline")
+	s.provision(0, "", "--write", "--offline")
+	good, err := os.ReadFile(s.path("nats.conf"))
+	s.check(err)
+	for lost, code := range map[string]int{"^": 0, "(?s)auth_callout: {.*?}": 3, "xkey: .*": 3, "max_control_line.*": 3} {
+		url := natstest.StartConfigured(t, s.write("nats.conf", regexp.MustCompile(lost).ReplaceAllString(string(good), ""))).ClientURL()
+		s.serve(url)
+		for range 2 { // the first run repairs the file
+			s.provision(code, "in force on", "--write", "--server", url)
+		}
+	}
+}
+
+func TestCalloutProvisionAddsNotesToApplyAndRevoke(t *testing.T) {
+	t.Parallel()
+	provisionTargets(t, func(s provisionSite, _ calloutsetup.Target, _ string) {
+		s.provision(0, "signs logins to account "+map[string]string{"--dir": "main", "--nsc": "APP"}[s.flags[0]])
+		next := s.write("next.yaml", "policy: shop\nprofiles: {web: {publish: b}}\nusers: {}\n")
+		for _, note := range []string{"at their next login", "refuse: true"} {
+			s.run(0, note, "apply", next, "--plan", "--out", s.work)
+		}
+		if s.flags[0] == "--dir" {
+			s.run(0, "refuse: true", "revoke", "web.bob")
+			s.run(1, "refuse: true", "revoke", "web.alice")
+		}
+	})
+}

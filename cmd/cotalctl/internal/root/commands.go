@@ -1,0 +1,109 @@
+package root
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/batchcmd"
+	"github.com/cotalctl/cotalctl/internal/cli/applycmd"
+	"github.com/cotalctl/cotalctl/internal/cli/auditcmd"
+	"github.com/cotalctl/cotalctl/internal/cli/cutovercmd"
+	"github.com/cotalctl/cotalctl/internal/cli/doctorcmd"
+	"github.com/cotalctl/cotalctl/internal/cli/explaincmd"
+	"github.com/cotalctl/cotalctl/internal/cli/learncmd"
+	"github.com/cotalctl/cotalctl/internal/cli/logincmd"
+	"github.com/cotalctl/cotalctl/internal/cli/mintcmd"
+	"github.com/cotalctl/cotalctl/internal/cli/policycmd"
+	"github.com/cotalctl/cotalctl/internal/cli/probecmd"
+	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/cli/spacecmd"
+	"github.com/cotalctl/cotalctl/internal/proto/aep/aepcmd"
+	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqscmd"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
+)
+
+// cli lists the commands. Each is in the file of its name. The help and the manual page are made from the tags:
+//
+//   - group is the heading under which cotalctl --help lists the command.
+//   - brief is its text there. A group without these texts takes a line or two of names.
+//   - next, on every command that runs, lists the commands with which its help ends.
+type cli struct {
+	Matrix    policycmd.MatrixCmd   `cmd:"" group:"Provision, check, mint" brief:"check or show a contract" help:"Check a policy or contract, or show its rows."`
+	Provision spacecmd.ProvisionCmd `cmd:"" group:"Provision, check, mint" brief:"create accounts and streams" help:"Create or verify a space, or what one principal or endpoint owns in it."`
+	Audit     auditcmd.AuditCmd     `cmd:"" group:"Provision, check, mint" brief:"find dangerous permissions" next:"explain,who-can,report" help:"Find what a policy, contract, credential or server configuration allows and should not."`
+	Broker    serve.BrokerCmd       `cmd:"" group:"Provision, check, mint" brief:"run or configure a server" help:"Run a broker on a space directory, or print its configuration."`
+	Doctor    doctorcmd.DoctorCmd   `cmd:"" group:"Provision, check, mint" brief:"check running servers" next:"explain,broker config" help:"Check that running servers are fit for a policy or contract."`
+	Mint      mintcmd.MintCmd       `cmd:"" group:"Provision, check, mint" brief:"make a credential" next:"explain,revoke" help:"Make a credential for a profile of a policy or contract."`
+	Fixtures  policycmd.FixturesCmd `cmd:"" group:"Provision, check, mint" brief:"verify sample credentials" help:"Verify or write the sample credentials of a contract, which are reproducible to the byte."`
+
+	Revoke  mintcmd.RevokeCmd   `cmd:"" group:"Manage users and spaces" brief:"end a user's credentials" next:"users,mint" help:"Revoke the credentials of a user, and disconnect it."`
+	Callout logincmd.CalloutCmd `cmd:"" group:"Manage users and spaces" brief:"admit by token, certificate" help:"Let clients log in with an OIDC token, a service account, a certificate or a bearer."`
+	Login   logincmd.LoginCmd   `cmd:"" group:"Manage users and spaces" brief:"list or revoke such logins" help:"List the logins through a callout, revoke one, or audit them."`
+	Batch   batchcmd.BatchCmd   `cmd:"" group:"Manage users and spaces" brief:"mint or revoke in bulk" next:"audit,principal show" help:"Make many spaces, principals, endpoints, credentials and revocations from JSON lines."`
+	Rotate  mintcmd.RotateCmd   `cmd:"" group:"Manage users and spaces" brief:"replace signing keys" help:"Replace the signing key of a space, of the system account or of the operator."`
+	Space   spacecmd.SpaceCmd   `cmd:"" group:"Manage users and spaces" brief:"back up, restore or move" help:"Back up a space, restore it, or move it to another broker."`
+
+	Init    policycmd.InitCmd    `cmd:"" group:"State a policy" brief:"write a first policy" next:"matrix check,apply,learn" help:"Write a policy file to start from, or a contract directory."`
+	Learn   learncmd.LearnCmd    `cmd:"" group:"State a policy" brief:"add what a program needs" next:"diff,apply" help:"Watch a program, or read a server's log, and write the policy lines that it needs."`
+	Apply   applycmd.ApplyCmd    `cmd:"" group:"State a policy" brief:"put a policy into force" next:"mint,broker run,audit" help:"Put a policy file into force: plan, confirm, apply."`
+	Probe   probecmd.ProbeCmd    `cmd:"" group:"State a policy" brief:"test it on a real broker" next:"apply,explain" help:"Try what profiles may and may not do on a real broker, and compare with the prediction."`
+	Compile policycmd.CompileCmd `cmd:"" group:"State a policy" brief:"list a profile's permissions" next:"mint,probe" help:"Print the permissions of a profile, each with the rows that give it."`
+
+	Explain explaincmd.ExplainCmd `cmd:"" group:"See what is allowed" brief:"explain an error or a call" next:"learn,apply" help:"Explain an error, what a call needs, a credential, a rule or a page of the documentation."`
+	WhoCan  explaincmd.WhoCanCmd  `cmd:"" group:"See what is allowed" brief:"list who may use a subject" next:"explain,revoke" help:"List who can publish or subscribe to a subject, or read or write a stream or bucket."`
+	Users   explaincmd.UsersCmd   `cmd:"" group:"See what is allowed" brief:"list users and their expiry" next:"audit,mint,revoke" help:"List users with their expiry, what they write and read, and their worst finding."`
+	Diff    explaincmd.DiffCmd    `cmd:"" group:"See what is allowed" brief:"compare two versions" next:"apply,audit" help:"Show what access is gained and lost between two versions."`
+	Report  explaincmd.ReportCmd  `cmd:"" group:"See what is allowed" brief:"write it as one HTML page" next:"audit,diff" help:"Write one HTML page that shows who may do what, for people who use no terminal."`
+
+	Deprovision spacecmd.DeprovisionCmd `cmd:"" group:"Wire contracts" help:"Remove what one principal or endpoint owns in a space."`
+	Cutover     cutovercmd.CutoverCmd   `cmd:"" group:"Wire contracts" help:"Move from an old contract to its successor, and check what old credentials still reach."`
+	AEP         aepcmd.AEPCmd           `cmd:"" group:"Wire contracts" help:"Keep the events of agents, and answer their prompts from a page (AEP 0.1)."`
+	CBQS        cbqscmd.CBQSCmd         `cmd:"" group:"Wire contracts" help:"Run and use a queue whose provider signs for what it stored (CBQS v2)."`
+
+	Up        cotalcmd.UpCmd        `cmd:"" group:"Cotal" next:"endpoint add,principal activate" help:"Run a whole Cotal space in one process, to try things."`
+	Principal cotalcmd.PrincipalCmd `cmd:"" group:"Cotal" help:"Activate, take over, retire or show the agents and people of a space that has a plane."`
+	Endpoint  cotalcmd.EndpointCmd  `cmd:"" group:"Cotal" help:"Register, show, take over or remove the endpoints of a space that has a plane."`
+	Serve     cotalcmd.ServeCmd     `cmd:"" group:"Cotal" next:"call" help:"Let a program in any language answer the calls of an endpoint."`
+	Call      cotalcmd.CallCmd      `cmd:"" group:"Cotal" next:"serve,endpoint show" help:"Call a command of an endpoint, or list its commands."`
+	Agent     cotalcmd.AgentCmd     `cmd:"" group:"Cotal" next:"say,history" help:"Take part in a space: print the messages that arrive, and send the lines that are typed."`
+	Say       cotalcmd.SayCmd       `cmd:"" group:"Cotal" next:"history,agent" help:"Send one message to a channel, a peer or a role."`
+	History   cotalcmd.HistoryCmd   `cmd:"" group:"Cotal" next:"agent,say" help:"Print the stored messages of a channel."`
+	Plane     cotalcmd.PlaneCmd     `cmd:"" group:"Cotal" help:"Run the authority plane of a Cotal space, which issues and revokes its credentials."`
+	Services  cotalcmd.ServicesCmd  `cmd:"" group:"Cotal" help:"Run the trusted services of a Cotal space."`
+	Handle    cotalcmd.HandleCmd    `cmd:"" group:"Cotal" help:"Sign, check, redeem and revoke capability handles."`
+	Signer    cotalcmd.SignerCmd    `cmd:"" group:"Cotal" help:"Make, add and revoke the keys that sign handles."`
+	Demo      cotalcmd.DemoCmd      `cmd:"" group:"Cotal" next:"up" help:"Run the interop scenario of Cotal (§12) on an embedded broker."`
+
+	Sign       applycmd.SignCmd `cmd:"" group:"Other" next:"apply" help:"Review and sign a change to an nsc account with an operator key that is kept offline."`
+	Version    versionCmd       `cmd:"" group:"Other" next:"explain" help:"Print the versions of the tool, its contracts and its libraries."`
+	Completion completionCmd    `cmd:"" group:"Other" next:"init" help:"Print a completion script for a shell."`
+	Man        manCmd           `cmd:"" group:"Other" next:"explain" help:"Print the manual page."`
+	Help       helpCmd          `cmd:"" group:"Other" next:"explain" help:"Print the help of a command, as its --help does."`
+
+	VersionFlag versionFlag `name:"version" help:"Print the version."`
+	Complete    completeCmd `cmd:"" hidden:"" help:"Print what the last of the words may become."`
+}
+
+// otherCommands makes the parser ignore all commands but the named one: parsing the tags of all takes a third of a short run. All are kept
+// for an unknown command, and for help, man and complete.
+func otherCommands(args []string) kong.Option {
+	var others []string
+	named := false
+	for _, f := range reflect.VisibleFields(reflect.TypeFor[cli]()) {
+		_, command := f.Tag.Lookup("cmd")
+		switch {
+		case !command:
+		case len(args) > 0 && args[0] == strings.ToLower(f.Name) && f.Tag.Get("name") == "":
+			named = true
+		default:
+			others = append(others, f.Name)
+		}
+	}
+	if !named || slices.Contains([]string{"help", "man", "complete"}, args[0]) {
+		return kong.IgnoreFields()
+	}
+	return kong.IgnoreFields(`^cli\.(` + strings.Join(others, "|") + `)$`)
+}

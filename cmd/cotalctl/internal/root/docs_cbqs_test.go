@@ -1,0 +1,55 @@
+package root
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/cotalctl/cotalctl/docs"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+func cbqsPage(t *testing.T, name string) string {
+	t.Helper()
+	page, err := docs.Files.ReadFile("cbqs/" + name)
+	natstest.OK(t, err)
+	return string(page)
+}
+
+func TestCBQSFramesPageHasEveryTagDomainAndCode(t *testing.T) {
+	wanted := []string{
+		cbqs.DomainGrant, cbqs.DomainProof, cbqs.DomainReceipt, cbqs.DomainGenesis, cbqs.DomainRecord, cbqs.DomainRecordsDigest,
+	}
+	for _, m := range cbqs.Methods() {
+		wanted = append(wanted, fmt.Sprintf("\n| %d | `%s` |", m.Tag, m.Name))
+	}
+	for code := cbqs.Code(3900); code < 4000; code++ {
+		if name, _, _ := strings.Cut(code.Error(), " "); code.Known() {
+			wanted = append(wanted, fmt.Sprintf("%d `%s`", uint16(code), name))
+		}
+	}
+	page := cbqsPage(t, "frames.md")
+	for _, text := range wanted {
+		if !strings.Contains(page, text) {
+			t.Errorf("the page lacks %q", text)
+		}
+	}
+}
+
+func TestCBQSClientsPageCompiles(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs the compiler")
+	}
+	t.Parallel()
+	_, program, _ := strings.Cut(cbqsPage(t, "clients.md"), "```go\n")
+	program, _, _ = strings.Cut(program, "```")
+	file := filepath.Join(t.TempDir(), "main.go")
+	natstest.OK(t, os.WriteFile(file, []byte(program), 0o600))
+	if out, err := exec.Command("go", "build", "-o", os.DevNull, file).CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

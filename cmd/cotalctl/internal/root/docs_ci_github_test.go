@@ -1,0 +1,79 @@
+package root
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"gopkg.in/yaml.v3"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+type workflowStep struct {
+	Name, If, Run, Uses string
+	With                map[string]string
+}
+
+// TestCIWorkflow runs the shell steps of the GitHub workflow in docs/ci.md, and checks the job's verdict and what it would upload.
+func TestCIWorkflow(t *testing.T) {
+	steps := workflowSteps(t, "ci.md", "# .github/workflows/audit.yml\n", "audit")
+	t.Chdir(t.TempDir())
+	for _, tt := range []struct {
+		name, change string
+		passes       bool
+		alerts       map[string]bool
+	}{
+		{"known findings", `cotalctl init contract; mkdir creds; echo 'authorization {users: [{user: a, password: secret}]}' > creds/old.conf
+			cotalctl audit creds --contract contract --fail-on warning --write-baseline baseline.json`,
+			true, map[string]bool{"contract.sarif": false, "creds.sarif": false}},
+		{"new findings", "cp creds/old.conf creds/new.conf", false, map[string]bool{"contract.sarif": false, "creds.sarif": true}},
+		{"broken contract", "echo '[' > contract/rows.yaml", false, map[string]bool{}},
+	} {
+		if out, err := exec.Command("sh", "-ec", "rm -f ./*.sarif; "+tt.change).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", tt.name, err, out)
+		}
+		passes, alerts := runWorkflow(t, steps)
+		if diff := cmp.Diff([]any{tt.passes, tt.alerts}, []any{passes, alerts}); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
+		}
+	}
+}
+
+// runWorkflow returns whether all steps pass and, for each SARIF file that would be uploaded, whether it has results.
+func runWorkflow(t *testing.T, steps []workflowStep) (passes bool, alerts map[string]bool) {
+	passes, alerts = true, map[string]bool{}
+	for _, step := range steps {
+		switch file := step.With["sarif_file"]; {
+		case !passes && !strings.HasPrefix(step.If, "always()"):
+		case step.Name == "install cotalctl": // TestMain put the command on the PATH
+		case step.Run != "":
+			passes = exec.Command("sh", "-ec", step.Run).Run() == nil && passes
+		case step.Uses == "github/codeql-action/upload-sarif@v4":
+			data, err := os.ReadFile(file)
+			if err != nil && strings.HasSuffix(step.If, "&& hashFiles('"+file+"') != ''") {
+				continue
+			}
+			var log struct{ Runs [1]struct{ Results []any } }
+			if err := json.Unmarshal(data, &log); err != nil {
+				t.Errorf("%s would be uploaded and is not SARIF: %v", file, err)
+			}
+			alerts[file] = len(log.Runs[0].Results) > 0
+		}
+	}
+	return passes, alerts
+}
+
+// workflowSteps returns the steps of a job in the workflow that follows the text start on a page.
+func workflowSteps(t *testing.T, page, start, job string) []workflowStep {
+	_, text, _ := strings.Cut(string(natstest.Must(os.ReadFile("../../../../docs/"+page))(t)), start)
+	text, _, _ = strings.Cut(text, "```")
+	var workflow struct {
+		Jobs map[string]struct{ Steps []workflowStep }
+	}
+	natstest.OK(t, yaml.Unmarshal([]byte(text), &workflow))
+	return workflow.Jobs[job].Steps
+}

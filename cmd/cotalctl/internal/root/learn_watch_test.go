@@ -1,0 +1,98 @@
+package root
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/cli/learncmd"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+// runWatched is the command "watched STEP…", a program for learn to watch. It logs in with $CREDS, or else with a new nkey.
+func runWatched() {
+	key, _ := nkeys.CreateUser()
+	public, _ := key.PublicKey()
+	login := nats.Nkey(public, key.Sign)
+	if file := os.Getenv("CREDS"); file != "" {
+		login = nats.UserCredentials(file)
+	}
+	nc, err := nats.Connect(os.Getenv("NATS_URL"), login, nats.Name("watched"), nats.Timeout(time.Minute), nats.NoReconnect())
+	for _, step := range os.Args[1:] {
+		if err == nil {
+			err = watchedStep(nc, step)
+		}
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "watched:", err)
+		os.Exit(7)
+	}
+}
+
+func watchedStep(nc *nats.Conn, step string) (err error) {
+	js, _ := nc.JetStream(nats.MaxWait(time.Minute))
+	switch verb, arg, _ := strings.Cut(step, "="); verb {
+	case "pub":
+		_ = nc.Publish(arg, nil)
+		err = nc.FlushTimeout(time.Minute)
+	case "request":
+		_, err = nc.Request(arg, nil, time.Minute)
+	case "bucket":
+		_, err = js.KeyValue(arg)
+	case "create":
+		_, err = js.CreateKeyValue(&nats.KeyValueConfig{Bucket: arg})
+	case "consumer":
+		_, err = js.ConsumerInfo("ORDERS", arg)
+	case "pull": // from an existing durable
+		_, err = orPanic(js.PullSubscribe("", arg, nats.Bind("ORDERS", arg), nats.SkipConsumerLookup())).Fetch(1)
+	case "say":
+		fmt.Println(arg)
+	case "signal": // signals learn, and waits to be stopped
+		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+		defer stop()
+		learn, _ := os.FindProcess(os.Getppid())
+		err = learn.Signal(map[string]os.Signal{"TERM": syscall.SIGTERM, "INT": os.Interrupt}[arg])
+		<-ctx.Done()
+	case "stay":
+		<-nc.StatusChanged(nats.CLOSED)
+	}
+	return err
+}
+
+// TestLearnDoc runs the commands of docs/learn.md, and compares the output that the page shows.
+func TestLearnDoc(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("bash"); err != nil {
+		t.Skip(err)
+	}
+	page, err := os.ReadFile("../../../../docs/learn.md")
+	natstest.OK(t, err)
+	dir := t.TempDir()
+	const billing = "#!/bin/sh\nexec watched pub=billing.17.invoiced pub=billing.18.invoiced ${1:+pub=billing.17.refunded}\n"
+	natstest.OK(t, os.WriteFile(filepath.Join(dir, "text"), []byte(billing), 0o600))
+	paste(t, dir, "install text billing") // a file that this process wrote may be held open by a parallel fork (ETXTBSY)
+	steps := regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`].*\n)*)").FindAllStringSubmatch(string(page), -1)
+	if len(steps) < 2 {
+		t.Fatalf("found %d commands", len(steps))
+	}
+	took := regexp.MustCompile(` for [0-9.ms]+:`)
+	for _, step := range steps {
+		cmd := exec.CommandContext(t.Context(), "bash", "-c", "unset NATS_URL CREDS; "+step[1])
+		cmd.Dir = dir
+		if out, _ := cmd.CombinedOutput(); took.ReplaceAllString(string(out), "") != took.ReplaceAllString(step[2], "") {
+			t.Errorf("%s: got\n%swant\n%s", step[1], out, step[2])
+		}
+	}
+	paste(t, dir, exampleCommands(learncmd.LearnCmd{}.Help())[0])
+}

@@ -1,0 +1,252 @@
+package root
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+)
+
+// manualPage is a Markdown page, split for TestManual.
+type manualPage struct {
+	name   string // relative to the repository
+	prose  string
+	blocks []fencedBlock
+	lines  []shownLine // the commands that the script has not taken yet
+}
+
+type fencedBlock struct {
+	language, text string
+	caption        string // the last line of prose before the block
+	number         int    // the number of the first line
+}
+
+// shownLine is one shell command of a page, without its comment. It may span several lines.
+type shownLine struct {
+	number       int
+	text, output string
+	exit         int
+}
+
+var (
+	cotalctlCall = regexp.MustCompile(`(?m)(?:^|[\s(])cotalctl ([^\n]*)`)
+	prompted     = regexp.MustCompile(`(?m)^\$ `)
+	quotedWord   = regexp.MustCompile(`'[^']*'|"(?:[^"\\]|\\.)*"`)
+	shellComment = regexp.MustCompile(quotedWord.String() + `|(?m:(?:^|[ \t]+)#.*)`)
+	shownExit    = regexp.MustCompile(`# exit (\d)`)
+	unfinished   = regexp.MustCompile(`['"]|(\\|\||&&)$`)
+	loopStart    = regexp.MustCompile(`(?m)(^|; )\s*do\b`)
+	loopEnd      = regexp.MustCompile(`(?m)(^|[;&] )\s*done\b`)
+)
+
+func (l shownLine) isCotalctl() bool { return cotalctlCall.MatchString(l.text) }
+
+func (b fencedBlock) hasCommands() bool {
+	untyped := b.language == "" || b.language == "text"
+	return b.language == "sh" || b.language == "console" || untyped && (prompted.MatchString(b.text) || strings.HasPrefix(b.text, "cotalctl "))
+}
+
+func readText(t *testing.T, name string) string {
+	t.Helper()
+	data, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
+}
+
+// manualPages returns all pages but the decision records, which describe the past.
+func manualPages(t *testing.T) []*manualPage {
+	var pages []*manualPage
+	add := func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || path.Ext(name) != ".md" || path.Dir(name) == "docs/adr" {
+			return err
+		}
+		page, err := readPage(name)
+		pages = append(pages, page)
+		return err
+	}
+	for _, root := range []string{"README.md", "examples", "docs"} {
+		if err := fs.WalkDir(os.DirFS("../../../.."), root, add); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return pages
+}
+
+func readPage(name string) (*manualPage, error) {
+	data, err := os.ReadFile("../../../../" + name)
+	page := &manualPage{name: name}
+	var prose strings.Builder
+	var block *fencedBlock
+	var indent, caption string
+	for i, line := range strings.Split(string(data), "\n") {
+		before, language, fence := strings.Cut(line, "```")
+		switch fence = fence && strings.TrimSpace(before) == ""; {
+		case fence && block == nil:
+			block, indent = &fencedBlock{language: language, caption: caption, number: i + 2}, before
+		case fence:
+			page.blocks, page.lines = append(page.blocks, *block), append(page.lines, block.commands()...)
+			block, caption = nil, ""
+		case block != nil:
+			block.text += strings.TrimPrefix(line, indent) + "\n"
+		case line != "":
+			caption = line
+			prose.WriteString(line + " ")
+		}
+	}
+	page.prose = prose.String()
+	return page, err
+}
+
+// commands splits a block into commands. In a block with prompts, the lines after a command are its output.
+func (b fencedBlock) commands() []shownLine {
+	if !b.hasCommands() {
+		return nil
+	}
+	var lines []shownLine
+	console, open := b.language == "console" || prompted.MatchString(b.text), false
+	for i, text := range strings.Split(b.text, "\n") {
+		command, prompt := strings.CutPrefix(text, "$ ")
+		switch {
+		case open:
+			lines[len(lines)-1].text += "\n" + strings.TrimPrefix(text, "> ")
+		case prompt || !console && withoutComments(text) != "":
+			lines = append(lines, shownLine{number: b.number + i, text: command})
+		case console && len(lines) > 0:
+			lines[len(lines)-1].output += text + "\n"
+			continue
+		default:
+			continue
+		}
+		bare := quotedWord.ReplaceAllString(withoutComments(lines[len(lines)-1].text), "x")
+		open = unfinished.MatchString(bare) || loopStart.MatchString(bare) && !loopEnd.MatchString(bare)
+	}
+	for i := range lines {
+		line := &lines[i]
+		if m := shownExit.FindStringSubmatch(line.text); m != nil {
+			line.exit, _ = strconv.Atoi(m[1])
+		}
+		line.text, line.output = strings.ReplaceAll(withoutComments(line.text), "\\\n", ""), strings.TrimSpace(line.output)
+	}
+	return lines
+}
+
+// outputPattern matches output that begins with what a page shows. "…" is any text, or on a line of its own, any lines or none.
+func outputPattern(shown string) *regexp.Regexp {
+	return regexp.MustCompile(`(?s)\A\s*` + strings.NewReplacer("\n…", ".*", "…", ".*").Replace(regexp.QuoteMeta(shown)))
+}
+
+func withoutComments(text string) string {
+	return strings.TrimSpace(shellComment.ReplaceAllStringFunc(text, func(match string) string {
+		if strings.ContainsAny(match[:1], `'"`) {
+			return match
+		}
+		return ""
+	}))
+}
+
+// selectLines carries out the selection of the script command page, shown, omit or testedby. It returns the page that is open
+// afterwards, and the lines that it took from that page.
+func selectLines(page *manualPage, command string, args []string) (_ *manualPage, taken []shownLine, err error) {
+	if command == "page" {
+		if page, err = readPage(args[0]); err != nil || len(args) == 1 {
+			return page, nil, err
+		}
+	}
+	if command == "page" || command == "testedby" {
+		args = args[1:]
+	}
+	if page == nil || len(args) == 0 {
+		return nil, nil, errors.New("want an open page, and which of its lines")
+	}
+	text := args[len(args)-1]
+	from, to := 0, 1+slices.IndexFunc(page.lines, func(l shownLine) bool { return strings.Contains(l.text, text) })
+	if n, err := strconv.Atoi(args[0]); err == nil {
+		to = n
+	} else if args[0] == "all" {
+		to = len(page.lines)
+	} else if args[0] != "to" {
+		from = to - 1
+	}
+	if to < 1 || to > len(page.lines) {
+		return nil, nil, fmt.Errorf("%s has no lines left for %q", page.name, args)
+	}
+	taken = slices.Clone(page.lines[from:to])
+	page.lines = slices.Delete(page.lines, from, to)
+	return page, taken, nil
+}
+
+// mentions returns what follows "cotalctl" in the page's commands and inline code.
+func (p *manualPage) mentions() map[string]bool {
+	found := map[string]bool{}
+	var code []string
+	for _, line := range p.lines {
+		code = append(code, line.text)
+	}
+	code = append(code, regexp.MustCompile("``.*?``|`[^`]*`").FindAllString(p.prose, -1)...)
+	for _, text := range code {
+		text = quotedWord.ReplaceAllString(strings.Trim(text, "`"), "X")
+		for _, command := range regexp.MustCompile(` \\?\| |&&|;|\n`).Split(text, -1) {
+			if m := cotalctlCall.FindStringSubmatch(command); m != nil {
+				found[m[1]] = true
+			}
+		}
+	}
+	return found
+}
+
+func commandTree(t *testing.T) *kong.Node {
+	parser, err := kong.New(&cli{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return parser.Model.Node
+}
+
+func commandName(node *kong.Node) string {
+	if node.Parent == nil {
+		return ""
+	}
+	return strings.TrimSpace(commandName(node.Parent) + " " + node.Name)
+}
+
+// findCommand returns the command that args name. The error names the first command or flag that the help does not list.
+func findCommand(node *kong.Node, args string) (*kong.Node, error) {
+	name := regexp.MustCompile(`^(--?)?([a-z][a-z0-9-]*)(=.*)?$`)
+	inCommand := true
+	for _, word := range strings.Fields(args) {
+		m := name.FindStringSubmatch(strings.Trim(word, "[]()"))
+		switch {
+		case word == "--":
+			return node, nil
+		case m != nil && m[1] != "":
+			inCommand = false
+			if node.DefaultCmd != nil {
+				node = node.DefaultCmd
+			}
+			if !slices.ContainsFunc(slices.Concat(node.AllFlags(true)...), func(f *kong.Flag) bool {
+				return m[2] == f.Name || m[2] == string(f.Short) || f.Tag.Negatable != "" && m[2] == "no-"+f.Name
+			}) {
+				return node, fmt.Errorf("the help lists no flag %s", word)
+			}
+		case m == nil || !inCommand || len(node.Children) == 0:
+			inCommand = false
+		default:
+			if i := slices.IndexFunc(node.Children, func(c *kong.Node) bool { return c.Name == m[2] && !c.Hidden }); i >= 0 {
+				node = node.Children[i]
+			} else if inCommand = false; node.DefaultCmd == nil {
+				return node, fmt.Errorf("the help lists no command %s", word)
+			}
+		}
+	}
+	return node, nil
+}

@@ -1,0 +1,198 @@
+package root
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+const clientProfiles = `policy: site
+profiles:
+  near: {subscribe: up.>, source_networks: [127.0.0.0/8]}
+  far: {subscribe: up.>, source_networks: [192.0.2.0/24]}
+  browser: {publish: up.web, subscribe: down.>, connection_types: websocket, max_payload: 1KiB, max_subscriptions: 2}
+`
+
+const edgeProfiles = `  device: {publish: up.device, subscribe: down.>, connection_types: mqtt}
+  gateway: {publish: up.site, subscribe: down.>, connection_types: leafnode}
+`
+
+// TestLoginsOfProfiles tries every profile on every listener, as a user of a scoped key and with a full credential.
+func TestLoginsOfProfiles(t *testing.T) {
+	t.Parallel()
+	for _, form := range []string{"scoped", "full"} {
+		t.Run(form, func(t *testing.T) {
+			t.Parallel()
+			s := newLoginSite(t)
+			s.apply(clientProfiles + edgeProfiles)
+			s.serve("--websocket", "--mqtt", "--leafnodes")
+			want := map[string][]string{"near": {"nats", "ws"}, "far": nil, "browser": {"ws"}, "device": {"mqtt"}, "gateway": {"nats-leaf"}}
+			for profile := range want {
+				if form == "full" {
+					s.cli(0, "deprovision", "scoped", profile)
+				}
+				s.mint(profile)
+				var got []string
+				for _, scheme := range []string{"nats", "ws", "mqtt", "nats-leaf"} {
+					if s.admits(scheme, profile) {
+						got = append(got, scheme)
+					}
+				}
+				if diff := cmp.Diff(want[profile], got); diff != "" {
+					t.Errorf("listeners that admit %s (-want +got):\n%s", profile, diff)
+				}
+			}
+			s.checkLimits()
+			s.checkEdge()
+			s.checkTakenBack()
+		})
+	}
+}
+
+func (s *loginSite) checkLimits() {
+	nc := s.client("browser")
+	s.ok(nc.Publish("up.web", make([]byte, 1024)))
+	for n := 1; n <= 3; n++ {
+		_, err := nc.SubscribeSync("down.x")
+		s.ok(errors.Join(err, nc.Flush()))
+		if err := nc.LastError(); errors.Is(err, nats.ErrMaxSubscriptionsExceeded) != (n == 3) {
+			s.Errorf("subscription %d of at most 2: got %v", n, err)
+		}
+	}
+	if err := errors.Join(nc.Publish("up.web", make([]byte, 1025)), nc.Flush()); err == nil {
+		s.Error("1025 bytes were published, want a refusal")
+	}
+}
+
+// checkEdge runs the doctor and its gate beside a leaf node and an MQTT subscription, for which the server makes a push consumer.
+func (s *loginSite) checkEdge() {
+	const subscribePacket, qos1, refused = 0x82, 1, 0x80
+	conn := s.mqtt("device")
+	for topic, want := range map[string]byte{"down/#": qos1, "up/#": refused} {
+		if got := s.exchange(conn, subscribePacket, 5, []byte{0, 1}, loginField(topic), []byte{qos1}); got != want {
+			s.Errorf("subscribe %s: got %#x, want %#x", topic, got, want)
+		}
+	}
+	s.cli(0, "doctor")
+	if out := s.cli(0, "mint", "near", "-o", s.creds("near"), "--server", s.urls["nats"]); strings.Contains(out, "warning") {
+		s.Errorf("the gate warns:\n%s", out)
+	}
+}
+
+func (s *loginSite) checkTakenBack() {
+	s.apply(clientProfiles)
+	d, err := keydir.Open(s.dir)
+	s.ok(err)
+	acc, err := d.Account("site", "")
+	s.ok(err)
+	if l := acc.Claims.Limits; !l.DisallowBearer || l.LeafNodeConn != 0 || s.admits("mqtt", "device") || s.admits("nats-leaf", "gateway") {
+		s.Errorf("MQTT or leaf nodes are allowed after their profiles went: %+v", l)
+	}
+	if out := s.cli(3, "doctor"); !strings.Contains(out, "D013") || !strings.Contains(out, "$MQTT_sess") {
+		s.Errorf("the doctor accepts MQTT, which nothing declares:\n%s", out)
+	}
+}
+
+func TestPolicyInSystemAccount(t *testing.T) {
+	t.Parallel()
+	const without = "policy: metrics\nprofiles:\n  app: {publish: a}\n"
+	const ping, policy = "$SYS.REQ.SERVER.PING.", without + "  collector: {account: system, request: $SYS.REQ.SERVER.PING.%}\n"
+	s := newLoginSite(t)
+	s.apply(without)
+	s.serve()
+	for i, kind := range [][2]string{{"VARZ", "JSZ"}, {"JSZ", "VARZ"}} { // the change needs no new credential
+		s.apply(strings.Replace(policy, "%", kind[0], 1))
+		if i == 0 {
+			s.mint("collector")
+		}
+		nc := s.client("collector")
+		_, err := nc.Request(ping+kind[0], nil, patience)
+		s.ok(errors.Join(err, nc.Publish(ping+kind[1], nil), nc.Flush()))
+		if err := nc.LastError(); !errors.Is(err, nats.ErrPermissionViolation) {
+			t.Errorf("%s: got %v, want a refusal", kind[1], err)
+		}
+	}
+	s.cli(0, "doctor")
+	for _, end := range []string{"revoke " + s.creds("collector"), "rotate system", "apply", "revoke *"} {
+		s.apply(strings.Replace(policy, "%", "JSZ", 1))
+		s.mint("collector")
+		before := s.admits("nats", "collector")
+		if end == "apply" {
+			s.apply(without)
+		} else {
+			s.cli(0, strings.SplitN(end, " ", 2)...)
+		}
+		if after := s.admits("nats", "collector"); !before || after {
+			t.Errorf("%s: admitted before %t and after %t, want only before", end, before, after)
+		}
+	}
+}
+
+const workingPolicy = `policy: shop
+streams:
+  ORDERS: {subjects: orders.>}
+  LOG: {subjects: log.>}
+  THEIRS: {manage: false}
+  REMOTE: {manage: false, domain: hub}
+buckets:
+  carts: {}
+profiles:
+  web:
+    inbox: "replies.{user}"
+    consume: {stream: ORDERS, filter: "orders.{user}.>"}
+    read: LOG
+    kv: {bucket: carts, keys: "{user}.>", do: [read, write]}
+  owner: {admin: true}
+`
+
+// TestDoctorAcceptsWorkingClients checks that the doctor accepts the consumers that the policy allows, and reports others. The user Alice
+// tests upper case in a tag.
+func TestDoctorAcceptsWorkingClients(t *testing.T) {
+	t.Parallel()
+	s, ctx := newLoginSite(t), bounded(t)
+	s.apply(workingPolicy)
+	s.serve()
+	s.mint("web", "--set", "user=Alice")
+	s.mint("owner")
+	owner, err := jetstream.New(s.client("owner"))
+	s.ok(err)
+	theirs, err := owner.CreateStream(ctx, jetstream.StreamConfig{Name: "THEIRS", Subjects: []string{"theirs.>"}, MaxMsgs: 7})
+	s.ok(err)
+	_, err = theirs.CreateConsumer(ctx, jetstream.ConsumerConfig{Durable: "its-owner"})
+	s.ok(err)
+	js, err := jetstream.New(s.client("web"))
+	s.ok(err)
+	_, err = js.CreateConsumer(ctx, "ORDERS", jetstream.ConsumerConfig{Durable: "web__Alice", FilterSubject: "orders.Alice.>", MaxDeliver: 3,
+		DeliverPolicy: jetstream.DeliverNewPolicy})
+	s.ok(err)
+	_, err = owner.CreatePushConsumer(ctx, "ORDERS", jetstream.ConsumerConfig{Durable: "web__carol", FilterSubject: "orders.carol.>",
+		DeliverSubject: "replies.carol.1"})
+	s.ok(err)
+	_, err = js.OrderedConsumer(ctx, "LOG", jetstream.OrderedConsumerConfig{})
+	s.ok(err)
+	carts, err := js.KeyValue(ctx, "carts")
+	s.ok(err)
+	_, err = carts.Watch(ctx, "Alice.>")
+	s.ok(errors.Join(err, js.Conn().Publish("$KV.carts.alice.x", nil), js.Conn().Flush()))
+	if err := js.Conn().LastError(); !errors.Is(err, nats.ErrPermissionViolation) {
+		t.Errorf("Alice writes a key of alice: got %v, want a refusal", err)
+	}
+	s.cli(0, "doctor")
+
+	_, err = owner.CreateConsumer(ctx, "ORDERS", jetstream.ConsumerConfig{Durable: "web__bob", FilterSubject: "orders.>"})
+	s.ok(err)
+	_, err = owner.CreatePushConsumer(ctx, "LOG", jetstream.ConsumerConfig{Name: "leak", DeliverSubject: "elsewhere", InactiveThreshold: patience})
+	s.ok(errors.Join(err, owner.DeleteStream(ctx, "THEIRS")))
+	out := s.cli(3, "doctor")
+	for _, want := range []string{"ORDERS/web__bob", "LOG/leak", "stream THEIRS"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the doctor does not name %s:\n%s", want, out)
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package root
+
+import (
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+// cluster runs three servers that trust one directory, each with its own stores. It returns them and their client URLs once JetStream has a
+// leader and three peers.
+func cluster(t *testing.T, d *keydir.Dir) ([]*server.Server, string) {
+	t.Helper()
+	const n = 3
+	ports := natstest.FreePorts(t, n) // a JetStream cluster needs its routes before it starts
+	var routes []*url.URL
+	for _, port := range ports {
+		routes = append(routes, &url.URL{Scheme: "nats-route", Host: fmt.Sprint("127.0.0.1:", port)})
+	}
+	var servers []*server.Server
+	var urls []string
+	for i := range n {
+		opts := nodeOptions(t, d, fmt.Sprintf("n%d", i+1))
+		opts.Cluster, opts.Routes = server.ClusterOpts{Name: "test", Host: "127.0.0.1", Port: ports[i]}, routes
+		s := startNode(t, opts)
+		servers, urls = append(servers, s), append(urls, s.ClientURL())
+	}
+	natstest.AwaitLeader(t, servers)
+	return servers, strings.Join(urls, ",")
+}
+
+// nodeOpts are the options that each server of startNode was started with, for a reload.
+var nodeOpts sync.Map // maps each *server.Server to its *server.Options
+
+// startNode starts a server that is stopped with the test.
+func startNode(t *testing.T, opts *server.Options) *server.Server {
+	t.Helper()
+	asked := opts.Clone()
+	s, err := server.NewServer(opts)
+	natstest.OK(t, err)
+	nodeOpts.Store(s, asked)
+	s.Start()
+	t.Cleanup(func() {
+		s.Shutdown()
+		s.WaitForShutdown()
+		s.AccountResolver().Close()
+	})
+	if !s.ReadyForConnections(patience) {
+		t.Fatalf("server %s is not ready", opts.ServerName)
+	}
+	return s
+}
+
+// nodeOptions returns the directory's server configuration, with separate stores.
+func nodeOptions(t *testing.T, d *keydir.Dir, name string) *server.Options {
+	t.Helper()
+	text, err := d.ServerConfig(keydir.ServerOptions{Port: -1, ServerName: name})
+	natstest.OK(t, err)
+	stores := t.TempDir()
+	own := strings.NewReplacer(fmt.Sprintf("dir: %q", filepath.Join(d.Path(), "resolver")), fmt.Sprintf("dir: %q", filepath.Join(stores, "resolver")),
+		fmt.Sprintf("store_dir: %q", d.Path()), fmt.Sprintf("store_dir: %q", stores)).Replace(string(text))
+	if strings.Count(own, stores) != 2 {
+		t.Fatalf("the configuration names its stores otherwise:\n%s", text)
+	}
+	opts := &server.Options{}
+	natstest.OK(t, opts.ProcessConfigString(own))
+	opts.NoSigs, opts.NoLog = true, true
+	return opts
+}
+
+// TestCluster checks that --replicas 3 replicates every stream and consumer, and that later runs change nothing.
+func TestCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a cluster with fourteen raft groups of three takes its time")
+	}
+	t.Parallel()
+	dir, d := provisioned(t, "first")
+	_, urls := cluster(t, d)
+	space := []string{"provision", "space", "main", "--dir", dir, "--server", urls, "--timeout", patience.String(), "-o", "json"}
+	out, _ := command(t, 0, append(space, "--replicas", "3")...)
+	readPlan(t, out)
+	out, _ = command(t, 0, append(space, "--replicas", "3")...)
+	wantOnlyNone(t, out)
+	out, _ = command(t, 0, space...) // the space remembers its replicas
+	wantOnlyNone(t, out)
+	on := []string{"--server", urls, "--timeout", patience.String(), "-o", "json"}
+	out, _ = command(t, 0, principalArgs("provision", dir, on...)...)
+	readPlan(t, out)
+	out, _ = command(t, 0, principalArgs("provision", dir, on...)...)
+	wantOnlyNone(t, out)
+
+	streams, consumers := 0, 0
+	for _, account := range []string{"", "authority"} { // the accounts of the default topology
+		js := admin(t, d, urls, "main", account)
+		for s := range js.StreamsInfo() {
+			streams++
+			if s.Config.Replicas != 3 || s.Cluster == nil || len(s.Cluster.Replicas) != 2 {
+				t.Errorf("stream %s: num_replicas %d, cluster %+v, want 3", s.Config.Name, s.Config.Replicas, s.Cluster)
+			}
+			for c := range js.ConsumersInfo(s.Config.Name) {
+				consumers++
+				if c.Cluster == nil || len(c.Cluster.Replicas) != 2 {
+					t.Errorf("consumer %s/%s: cluster %+v, want two replicas beside its leader", s.Config.Name, c.Name, c.Cluster)
+				}
+			}
+		}
+	}
+	if streams != 23 || consumers != 5 { // the consumers are fanout, reader, dm_, dlv_ and svc_
+		t.Errorf("got %d streams and %d consumers, want 23 and 5", streams, consumers)
+	}
+	out, stderr := command(t, 3, append(space, "--replicas", "1")...)
+	if readPlan(t, out).Applied || !strings.Contains(stderr, "nothing was applied") {
+		t.Errorf("fewer replicas of what is create-or-verify: got %s%s, want a refusal", out, stderr)
+	}
+}

@@ -1,0 +1,107 @@
+package root
+
+import (
+	"errors"
+	"io"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+// scriptCommand returns the script's own cotalctl, which is that of COTALCTL_DIR if it is set, with the script's folder and environment.
+func scriptCommand(ts *testscript.TestScript, args ...string) *exec.Cmd {
+	cmd := exec.Command(filepath.Join(filepath.SplitList(ts.Getenv("PATH"))[0], "cotalctl"), args...)
+	cmd.Dir = ts.MkAbs(".")
+	for _, name := range []string{"PATH", "HOME", "TMPDIR"} {
+		cmd.Env = append(cmd.Env, name+"="+ts.Getenv(name))
+	}
+	return cmd
+}
+
+// releasedJob is job for the script's own cotalctl.
+func releasedJob(ts *testscript.TestScript, neg bool, args []string) {
+	if args[0] != "start" {
+		job(ts, neg, args)
+		return
+	}
+	startJob(ts, ts.MkAbs(args[1]), scriptCommand(ts, args[2:]...))
+}
+
+// readyLines says, by the first word of a command, where it reports that it is ready and how. These texts are not promised, so they stand
+// here and not in the scripts, which are never edited.
+var readyLines = map[string]struct{ file, pattern string }{
+	"aep":     {".out", `is ready on (\S+)$`},
+	"callout": {".err", `"msg":"ready"`},
+	"cbqs":    {".out", `^writer of space \S+ on (\S+)$`},
+	"up":      {".out", `is ready`},
+}
+
+// starts NAME ARG...: start a service as the job NAME, and wait until it is ready. For aep and cbqs, $MATCH is its URL.
+func startService(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) < 2 || readyLines[args[1]].file == "" {
+		ts.Fatalf("usage: starts NAME aep|callout|cbqs|up ARG...")
+	}
+	ready := readyLines[args[1]]
+	releasedJob(ts, false, append([]string{"start"}, args...))
+	job(ts, false, []string{"await", args[0] + ready.file, ready.pattern})
+}
+
+// natsServers has the server of each script that runs one.
+var natsServers sync.Map
+
+// natsserver FILE VAR: run a server on a configuration until the script ends, and put its URL into VAR.
+func natsServer(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: natsserver FILE VAR")
+	}
+	s := natstest.StartConfigured(ts.Value("T").(testing.TB), ts.MkAbs(args[0]))
+	natsServers.Store(ts, s)
+	ts.Defer(func() {
+		natsServers.Delete(ts)
+		s.Shutdown() // before the script's folder, which has the store, is removed
+		s.WaitForShutdown()
+	})
+	ts.Setenv(args[1], s.ClientURL())
+}
+
+// reloads N ARG...: run cotalctl and want the exit code N. Reload the server of natsserver whenever the command asks for that.
+func reloads(ts *testscript.TestScript, neg bool, args []string) {
+	s, running := natsServers.Load(ts)
+	if neg || len(args) < 2 || !running {
+		ts.Fatalf("usage: reloads N ARG..., after natsserver")
+	}
+	admin := natstest.Reloader(ts.Value("T").(testing.TB), s.(*server.Server))
+	cmd := scriptCommand(ts, args[1:]...)
+	cmd.Stdout, cmd.Stderr = io.MultiWriter(ts.Stdout(), admin), io.MultiWriter(ts.Stderr(), admin)
+	if err := cmd.Run(); !errors.As(err, new(*exec.ExitError)) {
+		ts.Check(err)
+	}
+	if got := strconv.Itoa(cmd.ProcessState.ExitCode()); got != args[0] {
+		ts.Fatalf("%v exited %s, want %s", args[1:], got, args[0])
+	}
+}
+
+// request FILE INBOX SUBJECT [BODY]: connect to $URL with a credential or an nkey, send a request, and print the answer.
+func requestAs(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) < 3 {
+		ts.Fatalf("usage: request FILE INBOX SUBJECT [BODY]")
+	}
+	user := staticUser(ts, args[0])
+	nc, err := nats.Connect(ts.Getenv("URL"), user, nats.CustomInboxPrefix(args[1]), nats.Timeout(patience), connect.Quiet())
+	ts.Check(err)
+	defer nc.Close()
+	answer, err := nc.Request(args[2], []byte(strings.Join(args[3:], " ")), patience)
+	ts.Check(err)
+	_, err = ts.Stdout().Write(answer.Data)
+	ts.Check(err)
+}

@@ -1,0 +1,150 @@
+package root
+
+import (
+	"archive/tar"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"flag"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+// recordLists makes the tests write the missing lists of a new release. Existing lists never change.
+var recordLists = flag.Bool("record", false, "write the lists of commands and JSON fields that a release of testdata/released lacks")
+
+// TestReleased runs the scripts of each release on the files that it stored. With COTALCTL_DIR they run on that release's own binary; see
+// docs/compatibility.md.
+func TestReleased(t *testing.T) {
+	t.Parallel()
+	releases, err := filepath.Glob("../../../../testdata/released/*/script")
+	if err != nil || len(releases) == 0 {
+		t.Fatalf("found no scripts of a release: %v", err)
+	}
+	for _, scripts := range releases {
+		release, err := filepath.Abs(filepath.Dir(scripts))
+		natstest.OK(t, err)
+		t.Run(filepath.Base(release), func(t *testing.T) {
+			testscript.Run(t, testscript.Params{
+				Dir:                 scripts,
+				RequireExplicitExec: true,
+				RequireUniqueNames:  true,
+				Cmds: map[string]func(*testscript.TestScript, bool, []string){
+					"broker": broker, "exits": exits, "fields": fields, "holds": holds, "messages": messages, "plans": plans,
+					"unpack": unpack, "edit": edit, "job": releasedJob, "starts": startService, "natsserver": natsServer, "reloads": reloads,
+					"request": requestAs, "visitor": visitor, "configured": configuredServer,
+				},
+				Setup: func(env *testscript.Env) error {
+					env.Values["T"] = env.T()
+					env.Setenv("RELEASE", release)
+					if dir := os.Getenv("COTALCTL_DIR"); dir != "" {
+						env.Setenv("PATH", dir+string(filepath.ListSeparator)+env.Getenv("PATH"))
+					}
+					return os.CopyFS(env.WorkDir, os.DirFS(filepath.Join(release, "home")))
+				},
+			})
+		})
+	}
+}
+
+// unpack NAME...: restore archives of the release, with the modes of their files.
+func unpack(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) == 0 {
+		ts.Fatalf("usage: unpack NAME...")
+	}
+	for _, name := range args {
+		f, err := os.Open(filepath.Join(ts.Getenv("RELEASE"), name+".tar.gz"))
+		ts.Check(err)
+		defer f.Close()
+		z, err := gzip.NewReader(f)
+		ts.Check(err)
+		files := tar.NewReader(z)
+		for {
+			h, err := files.Next()
+			if errors.Is(err, io.EOF) {
+				break
+			}
+			ts.Check(err)
+			path := ts.MkAbs(h.Name)
+			if h.Typeflag == tar.TypeDir {
+				ts.Check(os.Mkdir(path, 0o700))
+				continue
+			}
+			data, err := io.ReadAll(files)
+			ts.Check(err)
+			ts.Check(os.WriteFile(path, data, h.FileInfo().Mode()))
+		}
+	}
+}
+
+// plans FILE none|accounts: the plan in FILE changes nothing that the release made or, with "accounts", only updates accounts. Kinds that
+// the release did not know are ignored.
+func plans(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 || args[1] != "none" && args[1] != "accounts" {
+		ts.Fatalf("usage: plans FILE none|accounts")
+	}
+	var plan struct {
+		Actions []struct{ Kind, Name, Action string }
+	}
+	ts.Check(json.Unmarshal([]byte(ts.ReadFile(args[0])), &plan))
+	checked := 0
+	for _, a := range plan.Actions {
+		if !slices.Contains([]string{"account", "consumer", "key", "kv", "record", "stream"}, a.Kind) {
+			continue
+		}
+		checked++
+		if a.Action != "none" && (a.Kind != "account" || a.Action != "update" || args[1] == "none") {
+			ts.Fatalf("%s %s, which the released version made, got %s", a.Kind, a.Name, a.Action)
+		}
+	}
+	if checked == 0 {
+		ts.Fatalf("%s holds nothing that the released version made", args[0])
+	}
+}
+
+// messages URL CREDS STREAM N: the broker reports N messages in the stream.
+func messages(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 4 {
+		ts.Fatalf("usage: messages URL CREDS STREAM N")
+	}
+	want, err := strconv.Atoi(args[3])
+	ts.Check(err)
+	token, err := jwt.ParseDecoratedJWT([]byte(ts.ReadFile(args[1])))
+	ts.Check(err)
+	user, err := jwt.DecodeUserClaims(token)
+	ts.Check(err)
+	nc, err := nats.Connect(args[0], nats.UserCredentials(ts.MkAbs(args[1])), nats.CustomInboxPrefix("_INBOX_"+user.Subject))
+	ts.Check(err)
+	defer nc.Close()
+	answer, err := nc.Request("$JS.API.STREAM.INFO."+args[2], nil, 10*time.Second)
+	ts.Check(err)
+	var info struct{ State struct{ Messages int } }
+	ts.Check(json.Unmarshal(answer.Data, &info))
+	if info.State.Messages != want {
+		ts.Fatalf("stream %s, got %d messages, want %d: %s", args[2], info.State.Messages, want, strings.TrimSpace(string(answer.Data)))
+	}
+}
+
+// recorded returns the lines of a release's list. With -record it first writes a missing list from now.
+func recorded(file string, now map[string]bool) ([]string, error) {
+	text, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) && *recordLists {
+		text = []byte(strings.Join(slices.Sorted(maps.Keys(now)), "\n") + "\n")
+		err = errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, text, 0o644))
+	}
+	return strings.Split(strings.TrimSpace(string(text)), "\n"), err
+}

@@ -1,0 +1,149 @@
+package root
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+// TestRevokeElsewhere revokes on an external cluster. Without --server that is refused. With it, every server drops the user, and another
+// program's edits to the account survive.
+func TestRevokeElsewhere(t *testing.T) {
+	t.Parallel()
+	dir, d := provisioned(t, "main")
+	_, urls := cluster(t, d)
+	on := []string{"--dir", dir, "--server", urls, "--timeout", patience.String()}
+	command(t, 0, append([]string{"provision", "space", "main"}, on...)...)
+	foreign := putForeign(t, d, urls)
+
+	alice := mintAgent(t, dir, "alice")
+	var closed []<-chan struct{}
+	for _, url := range strings.Split(urls, ",") {
+		nc, end := watched(t, url, alice)
+		wantServed(t, nc)
+		closed = append(closed, end)
+	}
+	out, stderr := command(t, 3, "revoke", alice, "--dir", dir)
+	if out != "" || !strings.Contains(stderr, "these would not be told: 127.0.0.1:") {
+		t.Errorf("without a server: got %s%s, want the servers named", out, stderr)
+	}
+	connectWith(t, urls, alice).Close() // control: alice can still connect
+
+	out, _ = command(t, 0, append([]string{"revoke", alice}, on...)...)
+	if !strings.HasSuffix(out, "\nin force on n1, n2, n3\n") {
+		t.Errorf("got %s, want the servers in the last line", out)
+	}
+	for i, url := range strings.Split(urls, ",") {
+		wantClosed(t, url, alice, closed[i])
+	}
+	wantForeign(t, d, urls, foreign)
+	command(t, 0, append([]string{"rotate", "signing-key"}, on...)...)
+	wantForeign(t, d, urls, foreign)
+	command(t, 0, append([]string{"provision", "space", "main"}, on...)...)
+	wantForeign(t, d, urls, foreign)
+
+	command(t, 0, "rotate", "signing-key", "--remove-old", "--abandon", "--dir", dir, "--offline")
+	command(t, 0, "rotate", "signing-key", "--dir", dir, "--offline")
+	_, stderr = command(t, 3, append([]string{"provision", "space", "main", "--plan"}, on...)...)
+	if !strings.Contains(stderr, "have not been told of the new signing key of space main") {
+		t.Errorf("a plan beside servers with the old key: got %s", stderr)
+	}
+	out, _ = command(t, 0, append([]string{"provision", "space", "main"}, on...)...)
+	if !strings.Contains(out, "signing_keys") {
+		t.Errorf("got %s, want the keys that the servers lacked", out)
+	}
+	wantForeign(t, d, urls, foreign)
+	connectWith(t, urls, mintAgent(t, dir, "alice")).Close()
+
+	out, _ = command(t, 0, append([]string{"revoke", foreign.Signer}, on...)...)
+	if !strings.Contains(out, foreign.Signer) {
+		t.Errorf("got %s, want the signing key that is taken out", out)
+	}
+	if held := heldAccount(t, d, urls); held.SigningKeys.Contains(foreign.Signer) || len(held.SigningKeys) == 0 {
+		t.Errorf("the servers trust %v, want all but the key that was taken out", held.SigningKeys.Keys())
+	}
+}
+
+// foreignParts are the account settings that another program with the operator's key has made.
+type foreignParts struct {
+	Mapping jwt.Mapping
+	Signer  string
+	Callout jwt.ExternalAuthorization
+	Conns   int64
+	Tags    jwt.TagList
+}
+
+func partsOf(c *jwt.AccountClaims, signer string) foreignParts {
+	out := foreignParts{Mapping: c.Mappings, Callout: c.Authorization, Conns: c.Limits.Conn, Tags: c.Tags}
+	if c.SigningKeys.Contains(signer) {
+		out.Signer = signer
+	}
+	return out
+}
+
+// putForeign edits the space's account on the servers, as another program would.
+func putForeign(t *testing.T, d *keydir.Dir, urls string) foreignParts {
+	t.Helper()
+	held := heldAccount(t, d, urls)
+	public := func(key nkeys.KeyPair, err error) string {
+		t.Helper()
+		natstest.OK(t, err)
+		name, err := key.PublicKey()
+		natstest.OK(t, err)
+		return name
+	}
+	signer := public(nkeys.CreateAccount())
+	held.SigningKeys.Add(signer)
+	held.Mappings = jwt.Mapping{"orders.new": {{Subject: "orders.created"}}}
+	held.Limits.Conn = 500
+	held.Tags.Add("team:payments")
+	seeds, err := filepath.Glob(filepath.Join(d.Path(), "keys", "keys", "O", "*", "*.nk"))
+	if err != nil || len(seeds) != 1 {
+		t.Fatalf("operator keys: %v, %v", seeds, err)
+	}
+	seed, err := os.ReadFile(seeds[0])
+	natstest.OK(t, err)
+	operator, err := nkeys.FromSeed(bytes.TrimSpace(seed))
+	natstest.OK(t, err)
+	token, err := held.Encode(operator)
+	natstest.OK(t, err)
+	nc := asPusher(t, d, urls)
+	natstest.OK(t, provision.Push(bounded(t), nc, token, nil, nil))
+	return partsOf(held, signer)
+}
+
+// heldAccount returns the space's account from the servers, which must all agree.
+func heldAccount(t *testing.T, d *keydir.Dir, urls string) *jwt.AccountClaims {
+	t.Helper()
+	a, err := d.Account("main", "")
+	natstest.OK(t, err)
+	held, err := provision.LookupAccount(bounded(t), asPusher(t, d, urls), a.Public, 3)
+	if err != nil || len(held) != 1 {
+		t.Fatalf("the servers hold %d accounts, %v, want one and the same", len(held), err)
+	}
+	claims, err := jwt.DecodeAccountClaims(held[0])
+	natstest.OK(t, err)
+	return claims
+}
+
+func wantForeign(t *testing.T, d *keydir.Dir, urls string, want foreignParts) {
+	t.Helper()
+	if diff := cmp.Diff(want, partsOf(heldAccount(t, d, urls), want.Signer)); diff != "" {
+		t.Errorf("what others put into the account (-before +after):\n%s", diff)
+	}
+}
+
+func asPusher(t *testing.T, d *keydir.Dir, urls string) *nats.Conn {
+	return connectWith(t, urls, natstest.Must(d.Creds("", "claims-pusher"))(t))
+}

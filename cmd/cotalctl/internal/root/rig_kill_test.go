@@ -1,0 +1,154 @@
+//go:build unix
+
+package root
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+// killAt is the variable that makes the test binary run one operation and kill itself after that many events; 0 means never.
+const killAt = "COTALCTL_TEST_KILL_AT"
+
+// killer counts the events of a run: every file written in the directory, every action applied at the broker.
+type killer struct {
+	at     int
+	events []string
+}
+
+func (k *killer) event(name string) {
+	if k.events = append(k.events, name); len(k.events) == k.at {
+		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
+		select {} // wait for SIGKILL
+	}
+}
+
+func (k *killer) wrote(rel string) error {
+	k.event("file " + rel)
+	return nil
+}
+
+func (k *killer) applied(a provision.Action) { k.event(a.Action + " " + a.Kind + " " + a.Name) }
+
+// killable is main for the re-executed test binary. Its arguments are an operation of killer.run and the directory.
+func killable() (code int, ok bool) {
+	at, ok := os.LookupEnv(killAt)
+	if !ok {
+		return 0, false
+	}
+	k := &killer{}
+	err := errors.New("want: OPERATION DIRECTORY")
+	if k.at, _ = strconv.Atoi(at); len(os.Args) == 3 {
+		err = k.run(testApp(context.Background()), os.Args[1], os.Args[2])
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1, true
+	}
+	if err := json.NewEncoder(os.Stdout).Encode(k.events); err != nil {
+		return 1, true
+	}
+	return 0, true
+}
+
+func (k *killer) run(a *app.App, op, dir string) error {
+	env := a.Env()
+	env.Wrote, env.Applied = k.wrote, k.applied
+	req := space.Request{Dir: dir, Name: "main", Choice: (flags.ContractFlags{}).Choice(), Timeout: patience}
+	if op == "space" {
+		return k.space(env, req)
+	}
+	if op == "move" {
+		return k.move(a, dir)
+	}
+	principal, endpoint := space.Params{Set: principalSet}, space.Params{Params: []string{serveFile}}
+	change := map[string]func(*space.Space) (*space.Change, error){
+		"scoped": func(s *space.Space) (*space.Change, error) {
+			return s.ProvisionScoped(space.ScopedRequest{Name: "agent", Params: space.Params{Set: []string{"reads=mediated"}}})
+		},
+		"deprovision-scoped":   func(s *space.Space) (*space.Change, error) { return s.DeprovisionScoped("agent") },
+		"principal":            func(s *space.Space) (*space.Change, error) { return s.ProvisionHolder(space.Principal, principal) },
+		"deprovision":          func(s *space.Space) (*space.Change, error) { return s.RemoveHolder(space.Principal, principal) },
+		"endpoint":             func(s *space.Space) (*space.Change, error) { return s.ProvisionHolder(space.Endpoint, endpoint) },
+		"deprovision-endpoint": func(s *space.Space) (*space.Change, error) { return s.RemoveHolder(space.Endpoint, endpoint) },
+		"add-key":              func(s *space.Space) (*space.Change, error) { return s.AddKey("") },
+		"remove-key":           func(s *space.Space) (*space.Change, error) { return s.RemoveOldKey("", false) },
+		"rotate-system":        (*space.Space).RotateSystem,
+		"revoke": func(s *space.Space) (*space.Change, error) {
+			return s.Revoke(filepath.Join(filepath.Dir(dir), "alice.creds"), "")
+		},
+	}[op]
+	if change == nil {
+		return fmt.Errorf("unknown operation %q", op)
+	}
+	s, err := space.OpenTrust(env, req, 0)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	return k.carryOut(change(s))
+}
+
+// space runs "provision space main", including the creation of the directory.
+func (k *killer) space(env *space.Env, req space.Request) error {
+	s, err := space.Prepare(env, req)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	change, err := s.Provision()
+	if err != nil {
+		return err
+	}
+	return change.Apply()
+}
+
+func (k *killer) carryOut(change *space.Change, err error) error {
+	if err != nil {
+		return err
+	}
+	if refused := change.Plan.Refused(); len(refused) > 0 {
+		return &provision.RefusedError{Actions: refused}
+	}
+	k.event("planned")
+	return change.Apply()
+}
+
+// child runs an operation that is killed after the given event, or not at all for 0; it returns the events of a complete run.
+func child(t *testing.T, op, dir string, at int) []string {
+	t.Helper()
+	exe, err := os.Executable()
+	natstest.OK(t, err)
+	cmd := exec.CommandContext(t.Context(), exe, op, dir)
+	cmd.Env = append(os.Environ(), killAt+"="+strconv.Itoa(at))
+	var errs strings.Builder
+	cmd.Stderr = &errs
+	out, err := cmd.Output()
+	if at == 0 {
+		var events []string
+		if err := errors.Join(err, json.Unmarshal(out, &events)); err != nil {
+			t.Fatalf("%s: %v\n%s", op, err, errs.String())
+		}
+		return events
+	}
+	var exit *exec.ExitError
+	if !errors.As(err, &exit) || exit.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
+		t.Fatalf("%s killed at %d: got %v, want killed\n%s", op, at, err, errs.String())
+	}
+	return nil
+}

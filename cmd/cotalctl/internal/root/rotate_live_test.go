@@ -1,0 +1,252 @@
+package root
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+// watched connects with a .creds file. The channel is closed when the broker closes the connection.
+func watched(t testing.TB, url, file string) (*nats.Conn, <-chan struct{}) {
+	t.Helper()
+	closed := make(chan struct{})
+	return connectWith(t, url, file, nats.ClosedHandler(func(*nats.Conn) { close(closed) })), closed
+}
+
+// wantClosed waits until the broker closes a connection, and checks that it now refuses the credential.
+func wantClosed(t testing.TB, url, file string, closed <-chan struct{}) {
+	t.Helper()
+	select {
+	case <-closed:
+	case <-time.After(patience):
+		t.Fatalf("%s: still connected", filepath.Base(file))
+	}
+	wantRefused(t, url, file)
+}
+
+func wantRefused(t testing.TB, url, file string) {
+	t.Helper()
+	opts, _, err := connect.File(file)
+	natstest.OK(t, err)
+	for _, u := range strings.Split(url, ",") {
+		if nc, err := nats.Connect(u, append(opts, nats.Timeout(patience), nats.MaxReconnects(0), connect.Quiet())...); !errors.Is(err, nats.ErrAuthorization) {
+			if err == nil {
+				nc.Close()
+			}
+			t.Errorf("%s at %s: got %v, want %v", filepath.Base(file), u, err, nats.ErrAuthorization)
+		}
+	}
+}
+
+// wantServed checks that the broker still answers on a connection.
+func wantServed(t testing.TB, nc *nats.Conn) {
+	t.Helper()
+	if err := nc.FlushTimeout(patience); err != nil {
+		t.Errorf("connection: %v", err)
+	}
+}
+
+// mintAgent writes a credential of an agent of the space "main".
+func mintAgent(t testing.TB, dir, actor string) (file string) {
+	t.Helper()
+	file = filepath.Join(t.TempDir(), actor+".creds")
+	command(t, 0, "mint", "agent", "--dir", dir, "--space", "main", "--set", "owner=local", "--set", "actor="+actor, "--set",
+		"uid="+strings.Repeat("a", 26), "--set", "allowSubscribe=team.>", "--set", "allowPublish=team.backend", "-o", file)
+	return file
+}
+
+// TestRotateSigningKeyLive checks that users of both keys work during a rotation, and that --remove-old locks out only those of the old
+// key.
+func TestRotateSigningKeyLive(t *testing.T) {
+	t.Parallel()
+	dir, _ := provisioned(t, "main")
+	visit(t, dir, func(_ *keydir.Dir, url string) {
+		rotate := func(want int, more ...string) string {
+			t.Helper()
+			out, _ := command(t, want, append([]string{"rotate", "signing-key", "--dir", dir, "--timeout", patience.String(), "-o", "json"}, more...)...)
+			return out
+		}
+		old := mintAgent(t, dir, "alice")
+		oldConn, closed := watched(t, url, old)
+		stray := unrecorded(t, dir, url)
+		if readPlan(t, rotate(0, "--plan")).Applied {
+			t.Error("the plan was applied")
+		}
+		if !readPlan(t, rotate(0)).Applied {
+			t.Error("the rotation was not applied")
+		}
+		wantServed(t, oldConn)
+		wantOnlyNone(t, rotate(0))
+		readPlan(t, rotate(3, "--remove-old"))
+		wantServed(t, oldConn)
+
+		next := mintAgent(t, dir, "alice")
+		nextConn, _ := watched(t, url, next)
+		removeUnrecorded(t, dir, stray, rotate)
+		if readPlan(t, rotate(0, "--remove-old", "--plan")).Applied {
+			t.Error("the plan was applied")
+		}
+		wantServed(t, oldConn)
+		if !readPlan(t, rotate(0, "--remove-old")).Applied {
+			t.Error("the removal was not applied")
+		}
+		wantClosed(t, url, old, closed)
+		wantServed(t, nextConn)
+		connectWith(t, url, next)
+		wantOnlyNone(t, rotate(0, "--remove-old"))
+		plan, _ := command(t, 0, "provision", "space", "main", "--dir", dir, "--plan", "-o", "json")
+		wantOnlyNone(t, plan)
+		command(t, 0, "doctor", "--dir", dir)
+	})
+	seeds, err := filepath.Glob(filepath.Join(dir, "keys", "keys", "A", "*", "*.nk"))
+	if err != nil || len(seeds) != 6 { // identity and signing key of three accounts
+		t.Errorf("got %d seeds (%v), want 6", len(seeds), err)
+	}
+}
+
+// unrecorded connects a user that has the space's signature but was not minted, and so is on no record.
+func unrecorded(t testing.TB, dir, url string) *nats.Conn {
+	t.Helper()
+	d, err := keydir.Open(dir)
+	natstest.OK(t, err)
+	cred := again(t, d, filepath.Join(dir, "creds", "doctor.creds"), time.Now().Unix())
+	opts, err := connect.User(cred)
+	natstest.OK(t, err)
+	nc, err := nats.Connect(url, append(opts, nats.Timeout(patience), nats.NoReconnect())...)
+	natstest.OK(t, err)
+	t.Cleanup(nc.Close)
+	return nc
+}
+
+// removeUnrecorded checks that an unrecorded user connected with the old key blocks --remove-old, and then revokes that user.
+func removeUnrecorded(t testing.TB, dir string, stray *nats.Conn, rotate func(int, ...string) string) {
+	t.Helper()
+	user, _ := parsedCreds(t, filepath.Join(dir, "creds", "doctor.creds"))
+	if out := rotate(3, "--remove-old"); !strings.Contains(out, "of user "+user.Subject) {
+		t.Errorf("the plan does not name %s:\n%s", user.Subject, out)
+	}
+	wantServed(t, stray)
+	command(t, 0, "revoke", user.Subject, "--dir", dir, "--timeout", patience.String())
+}
+
+// TestRevokeLive checks that a revoked user is disconnected and refused while others stay. The same key works again only with a JWT issued
+// in a later second.
+func TestRevokeLive(t *testing.T) {
+	t.Parallel()
+	dir, _ := provisioned(t, "main")
+	visit(t, dir, func(d *keydir.Dir, url string) {
+		revoke := func(user string) string {
+			t.Helper()
+			out, _ := command(t, 0, "revoke", user, "--dir", dir, "--timeout", patience.String(), "-o", "json")
+			return out
+		}
+		alice, bob := mintAgent(t, dir, "alice"), mintAgent(t, dir, "bob")
+		_, aliceClosed := watched(t, url, alice)
+		bobConn, bobClosed := watched(t, url, bob)
+		readPlan(t, revoke(alice))
+		wantClosed(t, url, alice, aliceClosed)
+		wantServed(t, bobConn)
+		wantOnlyNone(t, revoke(alice))
+
+		at := revokedAt(t, d, alice)
+		for _, tt := range []struct {
+			iat  int64
+			want error
+		}{{at, nats.ErrAuthorization}, {at + 1, nil}} {
+			opts, err := connect.User(again(t, d, alice, tt.iat))
+			natstest.OK(t, err)
+			nc, err := nats.Connect(url, append(opts, nats.MaxReconnects(0))...)
+			if !errors.Is(err, tt.want) {
+				t.Errorf("issued %d seconds after the revocation: got %v, want %v", tt.iat-at, err, tt.want)
+			}
+			if err == nil {
+				nc.Close()
+			}
+		}
+
+		user, _ := parsedCreds(t, bob)
+		readPlan(t, revoke(user.Subject))
+		wantClosed(t, url, bob, bobClosed)
+		carol := mintAgent(t, dir, "carol")
+		_, carolClosed := watched(t, url, carol)
+		readPlan(t, revoke(jwt.All))
+		dave := mintAgent(t, dir, "dave") // waits for the next second
+		wantClosed(t, url, carol, carolClosed)
+		wantServed(t, connectWith(t, url, dave))
+		plan, _ := command(t, 0, "provision", "space", "main", "--dir", dir, "--plan", "-o", "json")
+		wantOnlyNone(t, plan)
+	})
+}
+
+// TestRevokeFuture checks that a JWT issued in the future is revoked as of its issue time. It would survive a revocation as of now.
+func TestRevokeFuture(t *testing.T) {
+	t.Parallel()
+	dir, _ := provisioned(t, "main")
+	visit(t, dir, func(d *keydir.Dir, url string) {
+		iat := time.Now().Add(time.Hour).Unix()
+		alice := mintAgent(t, dir, "alice")
+		text, err := again(t, d, alice, iat).Creds()
+		natstest.OK(t, err)
+		file := filepath.Join(t.TempDir(), "future.creds")
+		natstest.OK(t, os.WriteFile(file, text, 0o600))
+		_, closed := watched(t, url, file)
+		command(t, 0, "revoke", file, "--dir", dir, "--timeout", patience.String())
+		wantClosed(t, url, file, closed)
+		if at := revokedAt(t, d, file); at != iat {
+			t.Errorf("revoked at %d, want %d", at, iat)
+		}
+	})
+}
+
+func parsedCreds(t testing.TB, file string) (*jwt.UserClaims, []byte) {
+	t.Helper()
+	data, err := os.ReadFile(file)
+	natstest.OK(t, err)
+	token, err := nkeys.ParseDecoratedJWT(data)
+	natstest.OK(t, err)
+	claims, err := jwt.DecodeUserClaims(token)
+	natstest.OK(t, err)
+	key, err := nkeys.ParseDecoratedNKey(data)
+	natstest.OK(t, err)
+	seed, err := key.Seed()
+	natstest.OK(t, err)
+	return claims, seed
+}
+
+func revokedAt(t testing.TB, d *keydir.Dir, file string) int64 {
+	t.Helper()
+	claims, _ := parsedCreds(t, file)
+	a, err := d.Account("main", "")
+	natstest.OK(t, err)
+	return a.Claims.Revocations[claims.Subject]
+}
+
+// again returns a credential for the same user with another issue time.
+func again(t testing.TB, d *keydir.Dir, file string, iat int64) *mint.Credential {
+	t.Helper()
+	_, seed := parsedCreds(t, file)
+	_, raw, err := nkeys.DecodeSeed(seed)
+	natstest.OK(t, err)
+	key, a, err := d.SigningKey("main", "")
+	natstest.OK(t, err)
+	defer key.Wipe()
+	issuer, err := credential.IssuerFrom(key, a.Public)
+	natstest.OK(t, err)
+	cred, err := space.MintNone(issuer, raw, time.Unix(iat, 0))
+	natstest.OK(t, err)
+	return cred
+}

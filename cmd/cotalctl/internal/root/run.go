@@ -1,0 +1,73 @@
+// Package root is the command line of cotalctl: the table of commands (commands.go), the parser, the help and the completion. The tests
+// that run whole commands are here too, because each test package links the whole program.
+package root
+
+import (
+	"io"
+	"reflect"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	_ "github.com/cotalctl/cotalctl/internal/base/lategc"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/proto/aep/aepcmd"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
+)
+
+// Run parses args, runs the command and maps its error to an exit code.
+func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	result := &app.Output{To: stdout}
+	a := app.New(args, stdin, result, stderr)
+	defer a.Close()
+	a.Plane = cotalcmd.Plane{}
+	if len(args) == 0 {
+		return a.Report(start(a))
+	}
+	exited := -1
+	parser, err := kong.New(&cli{},
+		kong.Name("cotalctl"),
+		kong.Help(printHelp),
+		kong.Writers(result, stderr),
+		kong.Exit(func(code int) { exited = code }),
+		kong.UsageOnError(),
+		otherCommands(args),
+		kong.KindMapper(reflect.String, kong.MapperFunc(flags.TextAsGiven)),
+		kong.NamedMapper("path", kong.MapperFunc(flags.PathAsGiven)),
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
+	)
+	if err != nil {
+		return a.Report(err)
+	}
+	if args[0] == "help" {
+		args = append(args[1:len(args):len(args)], "--help")
+	}
+	command, err := parser.Parse(args)
+	if exited >= 0 { // a flag such as --help has ended the run
+		if err := result.Complete(nil); err != nil {
+			return a.Report(err)
+		}
+		return exited
+	}
+	if err != nil {
+		return a.Report(result.Complete(aepcmd.HookUsage(a, args, exit.Usage(err, "cotalctl --help, or cotalctl COMMAND --help"))))
+	}
+	flags.WarnRepeated(stderr, command.Path)
+	a.Given, a.Values = map[string]bool{}, map[string]string{}
+	for _, p := range command.Path {
+		switch {
+		case p.Flag != nil:
+			a.Given[p.Flag.Name], a.Values[p.Flag.Name] = true, p.Flag.Target.String()
+			if p.Flag.Name == "server" {
+				err = flags.CheckLogins(p.Flag.Target.String())
+			}
+		case p.Positional != nil:
+			a.Given[p.Positional.Summary()] = true
+		}
+	}
+	if err == nil {
+		err = command.Run(a)
+	}
+	return a.Report(result.Complete(err))
+}

@@ -1,0 +1,29 @@
+//go:build unix
+
+package root
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"syscall"
+)
+
+// asuser UID args: run cotalctl as another user. The script must have called publicdir.
+func asUser(args []string) int {
+	uid, err := strconv.Atoi(args[0])
+	if err == nil {
+		err = syscall.Setgroups(nil)
+	}
+	if err == nil {
+		err = syscall.Setgid(uid)
+	}
+	if err == nil {
+		err = syscall.Setuid(uid)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "asuser:", err)
+		return 125
+	}
+	return Run(args[1:], os.Stdin, os.Stdout, os.Stderr)
+}

@@ -1,0 +1,199 @@
+package root
+
+import (
+	"bytes"
+	"crypto/rand"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+	"github.com/google/go-cmp/cmp"
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/docs"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+var weedProgram = flag.String("weed", "", "the program of SeaweedFS, for TestSpaceLostBroker; default: weed of PATH")
+
+// startSeaweed runs SeaweedFS on loopback with the bucket "backups", and points the variables of AWS at it alone.
+func startSeaweed(t *testing.T) (stop func()) {
+	program := *weedProgram
+	if program == "" {
+		var err error
+		if program, err = exec.LookPath("weed"); err != nil || testing.Short() {
+			t.Skip("needs weed of SeaweedFS, and no -short")
+		}
+	}
+	dir, secret, ports := t.TempDir(), rand.Text(), natstest.FreePorts(t, 8)
+	natstest.OK(t, os.WriteFile(filepath.Join(dir, "s3.json"), fmt.Appendf(nil,
+		`{"identities": [{"name": "test", "credentials": [{"accessKey": "test", "secretKey": %q}], "actions": ["Admin"]}]}`, secret), 0o600))
+	args := strings.Fields("server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.peers=none " +
+		"-master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 -filer.localSocket=filer.sock " +
+		"-s3 -s3.config=s3.json -s3.iam=false -s3.port.iceberg=0 -s3.localSocket=s3.sock")
+	for i, name := range []string{"s3", "master", "volume", "filer"} {
+		args = append(args, fmt.Sprintf("-%s.port=%d", name, ports[2*i]), fmt.Sprintf("-%s.port.grpc=%d", name, ports[2*i+1]))
+		t.Cleanup(func() { os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", name, ports[2*i+1])) }) // SeaweedFS hard-codes these paths
+	}
+	var log bytes.Buffer
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, []string{"HOME=" + dir, "TMPDIR=" + dir}, &log, &log
+	natstest.OK(t, cmd.Start())
+	stop = func() { _, _ = cmd.Process.Kill(), cmd.Wait() }
+	t.Cleanup(func() {
+		if stop(); t.Failed() {
+			t.Logf("the end of the log of weed:\n%s", log.Bytes()[max(0, log.Len()-1000):])
+		}
+	})
+	address := fmt.Sprintf("127.0.0.1:%d", ports[0])
+	for _, pair := range os.Environ() {
+		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "")
+		}
+	}
+	for name, value := range map[string]string{"AWS_ENDPOINT_URL": "http://" + address, "AWS_ACCESS_KEY_ID": "test",
+		"AWS_SECRET_ACCESS_KEY": secret, "AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull} {
+		t.Setenv(name, value)
+	}
+	natstest.Await(t, func() string {
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			return "the port of weed"
+		}
+		conn.Close()
+		return ""
+	})
+	client, err := minio.New(address, &minio.Options{Creds: credentials.NewStaticV4("test", secret, "")})
+	natstest.OK(t, err)
+	natstest.OK(t, client.MakeBucket(bounded(t), "backups", minio.MakeBucketOptions{}))
+	return stop
+}
+
+// TestSpaceLostBroker follows docs/backup.md with a real S3-compatible server.
+func TestSpaceLostBroker(t *testing.T) {
+	stop := startSeaweed(t)
+	t.Chdir(t.TempDir())
+	page, err := docs.Files.ReadFile("backup.md")
+	natstest.OK(t, err)
+	blocks := fenced.FindAllStringSubmatch(string(page), -1)
+	restore, serve, _ := strings.Cut(blocks[1][2], "cotalctl broker run")
+	if len(blocks) != 2 || serve != "\n" {
+		t.Fatalf("got %q, want a block that backs up, and one that restores and ends with the broker", blocks)
+	}
+	paste(t, ".", "cotalctl init shop.yaml; cotalctl apply shop.yaml --yes; cotalctl mint billing -o billing.creds\n"+
+		"cotalctl provision space main; cotalctl provision principal --space main "+app.ExampleAgent+
+		"\ncotalctl mint agent --space main -o alice.creds "+app.ExampleAgent)
+
+	var before map[string]string
+	visit(t, ".cotal", func(d *keydir.Dir, url string) {
+		t.Setenv("OPERATOR", d.OperatorKey())
+		publishOrders(t, d, url, "1", "2", "3")
+		wantOrders(t, url, "1")
+		before = wholeInventory(t, d, url)
+		paste(t, ".", blocks[0][2])
+		publishOrders(t, d, url, "lost")
+	})
+	natstest.OK(t, os.RemoveAll(".cotal"))
+	natstest.OK(t, os.Remove("shop.yaml"))
+
+	paste(t, ".", restore)
+	d, err := keydir.Open(".cotal")
+	natstest.OK(t, err)
+	url := runBroker(t, ".", "cotalctl broker run --listen 127.0.0.1:-1")
+	publishOrders(t, d, url, "4")
+	wantOrders(t, url, "2", "3", "4")
+	connectWith(t, url, "alice.creds")
+	if diff := cmp.Diff(before, wholeInventory(t, d, url)); diff != "" {
+		t.Errorf("the Cotal space differs:\n%s", diff)
+	}
+
+	t.Run("a part of several chunks", largePartInS3)
+	t.Run("keep", func(t *testing.T) {
+		for range 2 {
+			command(t, 0, "space", "backup", "shop", "--to", "s3://backups", "--recipient", "backup.pub", "--keep", "1")
+		}
+		if out, _ := command(t, 0, "space", "restore", "--from", "s3://backups", "--plan"); strings.Contains(out, "other backups") {
+			t.Error(out)
+		}
+	})
+	fails := func(location, want string) {
+		if _, got := command(t, 1, "space", "backup", "--all", "--to", location, "--recipient", "backup.pub"); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	fails("s3://absent", "has no bucket absent")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "wrong")
+	fails("s3://backups", "refuses the key")
+	stop()
+	fails("s3://backups", "does not answer")
+}
+
+func publishOrders(t *testing.T, d *keydir.Dir, url string, orders ...string) {
+	t.Helper()
+	js := admin(t, d, url, "shop", "")
+	for _, order := range orders {
+		_, err := js.Publish("orders.events.created", []byte(order))
+		natstest.OK(t, err)
+	}
+}
+
+// wantOrders takes and acknowledges the next messages of the durable of billing.
+func wantOrders(t *testing.T, url string, orders ...string) {
+	t.Helper()
+	js := natstest.Must(jetstream.New(connectWith(t, url, "billing.creds", nats.CustomInboxPrefix("_INBOX_billing"))))(t)
+	durable, err := js.CreateConsumer(bounded(t), "ORDERS",
+		jetstream.ConsumerConfig{Durable: "billing", FilterSubject: "orders.events.created"})
+	natstest.OK(t, err)
+	for _, want := range orders {
+		msg, err := durable.Next(jetstream.FetchMaxWait(patience))
+		natstest.OK(t, err)
+		if got := string(msg.Data()); got != want {
+			t.Fatalf("got order %s, want %s", got, want)
+		}
+		natstest.OK(t, msg.DoubleAck(bounded(t)))
+	}
+}
+
+func largePartInS3(t *testing.T) {
+	store, err := backup.Open("s3://backups/large")
+	natstest.OK(t, err)
+	identity, err := age.GenerateX25519Identity()
+	natstest.OK(t, err)
+	operator, err := nkeys.CreateOperator()
+	natstest.OK(t, err)
+	want := bytes.Repeat([]byte("x"), 17<<20)
+	w, err := backup.Create(bounded(t), store, "main", time.Now(), []age.Recipient{identity.Recipient()})
+	natstest.OK(t, err)
+	defer w.Abort()
+	part, err := w.Part("large")
+	natstest.OK(t, err)
+	_, err = part.Write(want)
+	natstest.OK(t, err)
+	natstest.OK(t, part.Close())
+	natstest.OK(t, w.Commit(backup.Manifest{}, operator))
+
+	r, err := backup.Find(bounded(t), store, "main", "")
+	natstest.OK(t, err)
+	natstest.OK(t, r.Unlock(bounded(t), []age.Identity{identity}))
+	plain, err := r.Part(bounded(t), "large")
+	natstest.OK(t, err)
+	defer plain.Close()
+	if got, err := io.ReadAll(plain); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("got %d bytes, %v, want %d", len(got), err, len(want))
+	}
+}

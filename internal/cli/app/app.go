@@ -1,0 +1,105 @@
+// Package app is what every command runs in: its streams, clock and signals, and the printing of results, errors and questions.
+package app
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"os"
+	"runtime/debug"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/login/access"
+)
+
+// App is the environment of every command: streams, clock, randomness and the given flags.
+type App struct {
+	Ctx    context.Context
+	Stdin  io.Reader
+	Stdout io.Writer
+	Stderr io.Writer
+	Now    func() time.Time
+	Rand   io.Reader
+	Files  *source.Files     // reads the files named on the command line
+	Given  map[string]bool   // given flags by name, and given arguments as <name>
+	Values map[string]string // values of the given string flags
+	Plane  Plane
+
+	Signals []os.Signal // the signals that cancel Ctx
+	release func()      // stops handling those signals
+
+	patient atomic.Bool // set once an embedded broker is stopping, which may take longer than grace
+}
+
+// Plane is what the general commands need of the authority plane of a space. The plane belongs to a protocol, which they do not import.
+type Plane interface {
+	// Ledger returns the plane of a space as the login commands use it.
+	Ledger(a *App, dir, space string) access.Plane
+	// CheckNotOwned refuses to change a lifecycle, given by its parameters, that the plane owns.
+	CheckNotOwned(a *App, dir, space string, values map[string]any) error
+	// WarnOfSystemCreds warns if the space has a plane in the directory from, but dir lacks the system credentials of a plane.
+	WarnOfSystemCreds(a *App, space, from, dir string)
+}
+
+// New returns the environment of one run, and handles signals until Close.
+func New(args []string, stdin io.Reader, stdout, stderr io.Writer) *App {
+	a := &App{Stdin: stdin, Stdout: stdout, Stderr: stderr, Now: time.Now, Rand: rand.Reader, Signals: stopSignals(args),
+		Files: &source.Files{Stdin: stdin, Waiting: waiting(stderr), Settle: settle}}
+	a.Resume()
+	return a
+}
+
+// Close stops handling signals.
+func (a *App) Close() { a.release() }
+
+// Env returns the app's environment for package space.
+func (a *App) Env() *space.Env {
+	return &space.Env{Context: a.Ctx, Now: a.Now, Rand: a.Rand, Notes: a.Stderr, Applied: a.progress, Stopping: a.BrokerStops}
+}
+
+// progress prints an applied step if standard error is a terminal.
+func (a *App) progress(act provision.Action) {
+	if IsTerminal(a.Stderr) {
+		fmt.Fprintf(a.Stderr, "cotalctl: %s %s %s\n", act.Action, act.Kind, act.Name)
+	}
+}
+
+// FirstGiven returns the first of the named flags that is on the command line, or "".
+func (a *App) FirstGiven(flags ...string) string {
+	for _, flag := range flags {
+		if a.Given[flag] {
+			return flag
+		}
+	}
+	return ""
+}
+
+// RefuseFlags returns a usage error if one of the flags was given. The message is the flag, followed by why.
+func (a *App) RefuseFlags(why, hint string, flags ...string) error {
+	if flag := a.FirstGiven(flags...); flag != "" {
+		return exit.Usage(fmt.Errorf("--%s %s", flag, why), hint)
+	}
+	return nil
+}
+
+// Dial connects to the servers, and gives up early on a signal.
+func (a *App) Dial(urls string, options ...nats.Option) (*nats.Conn, error) {
+	return connect.Interruptible(a.Ctx, func() (*nats.Conn, error) { return nats.Connect(urls, options...) })
+}
+
+// Version is the version that the tool was built as.
+func Version() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		return info.Main.Version
+	}
+	return "unknown"
+}

@@ -1,0 +1,128 @@
+package app
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
+)
+
+// Output is a writer that remembers its first error. Most printing code ignores write errors, so a full disk would otherwise truncate the
+// result with exit code 0.
+type Output struct {
+	To  io.Writer
+	err error
+}
+
+// Write implements io.Writer.
+func (o *Output) Write(p []byte) (int, error) {
+	n, err := o.To.Write(p)
+	if o.err == nil {
+		o.err = err
+	}
+	return n, err
+}
+
+// Complete returns the command's error, or an error saying that the output is truncated.
+func (o *Output) Complete(err error) error {
+	if o.err == nil || err != nil && !errors.Is(err, o.err) && !errors.Is(err, exit.ErrFindings) {
+		return err
+	}
+	return exit.Failed(fmt.Errorf("the result is incomplete: %w", o.err),
+		"write it elsewhere, or free some space, and run it again; what the command changed stays changed")
+}
+
+// FileOf is the file behind a stream, or nil.
+func FileOf(w io.Writer) *os.File {
+	if o, ok := w.(*Output); ok {
+		w = o.To
+	}
+	f, _ := w.(*os.File)
+	return f
+}
+
+// Screen is standard output. Text for a pipe is wrapped only if COLUMNS asks for it.
+func (a *App) Screen() textfmt.Screen {
+	s := textfmt.Screen{Writer: a.Stdout, Color: Colors(a.Stdout, os.Getenv)}
+	if IsTerminal(a.Stdout) || os.Getenv("COLUMNS") != "" {
+		s.Width, _ = TerminalSize(a.Stdout, os.Getenv)
+	}
+	return s
+}
+
+// Print writes a result as JSON, or else calls text.
+func (a *App) Print(asJSON bool, result any, text func()) error {
+	if asJSON {
+		return WriteJSON(a.Stdout, result)
+	}
+	text()
+	return nil
+}
+
+// Decide prints a decision. The caller sets the exit code.
+func (a *App) Decide(d decision.Decision, asJSON bool) error {
+	return a.Print(asJSON, d.Document(), func() { d.Write(a.Screen()) })
+}
+
+// FindingsIf returns the error for exit code 3 if found is true, else nil.
+func FindingsIf(found bool) error {
+	if found {
+		return exit.ErrFindings
+	}
+	return nil
+}
+
+// WriteJSON prints one indented JSON value and a line end.
+func WriteJSON(w io.Writer, v any) error {
+	enc := json.NewEncoder(w)
+	enc.SetEscapeHTML(false)
+	enc.SetIndent("", "  ")
+	return enc.Encode(v)
+}
+
+// PrintLines prints untrusted lines, with secrets redacted and control characters escaped.
+func PrintLines(w io.Writer, lines ...string) {
+	for _, line := range lines {
+		fmt.Fprintln(w, Escaped(problem.Redact(line)))
+	}
+}
+
+// ListedTitle is the longest title in a list, in characters.
+const ListedTitle = 60
+
+// ResultText formats JSON on one line, with a space after each colon and comma, and with control characters escaped.
+func ResultText(data json.RawMessage) string {
+	var compact bytes.Buffer
+	if json.Compact(&compact, data) != nil {
+		return "null" // data is empty
+	}
+	var text strings.Builder
+	quoted, escape := false, false
+	for _, r := range compact.String() {
+		if r >= 0x7f && r <= 0x9f { // JSON escapes only the lower control characters
+			fmt.Fprintf(&text, `\u%04x`, r)
+			continue
+		}
+		if text.WriteRune(r); !quoted && (r == ':' || r == ',') {
+			text.WriteByte(' ')
+		}
+		quoted, escape = quoted != (r == '"' && !escape), r == '\\' && !escape
+	}
+	return text.String()
+}
+
+func Stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+func JSONLine(value any) string {
+	data, _ := json.Marshal(value) // cannot fail for strings, numbers and validated parts
+	return ResultText(data)
+}

@@ -1,0 +1,63 @@
+package app
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+)
+
+// grace is how long a command may take to stop after a signal.
+const grace = 15 * time.Second
+
+// stopSignals returns the signals that stop a command gracefully. SIGHUP is left out under nohup, and for services that reload on it.
+func stopSignals(args []string) []os.Signal {
+	reloading := []string{"aep serve", "callout serve", "plane evictor"}
+	if signal.Ignored(syscall.SIGHUP) || len(args) > 1 && slices.Contains(reloading, args[0]+" "+args[1]) {
+		return []os.Signal{os.Interrupt, syscall.SIGTERM}
+	}
+	return []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
+}
+
+// Resume installs a new Ctx, which the next signal cancels. A command calls it to continue after a signal that only ended its watch. A
+// second signal, or the end of grace, exits at once; that is safe because files are written atomically.
+func (a *App) Resume() {
+	ctx, stop := signal.NotifyContext(context.Background(), a.Signals...)
+	if a.release != nil {
+		a.release()
+	}
+	released := make(chan struct{})
+	context.AfterFunc(ctx, func() {
+		stop()
+		if a.Overdue(released, grace) {
+			fmt.Fprintln(a.Stderr, "cotalctl: error: interrupted\ncotalctl: hint: run it again: it goes on from what is there")
+			os.Exit(exit.CodeFailed)
+		}
+	})
+	a.Ctx, a.Files.Context, a.release = ctx, ctx, func() { close(released); stop() }
+}
+
+// Overdue waits up to grace for the command to end, and reports whether the process must exit without it.
+func (a *App) Overdue(ended <-chan struct{}, grace time.Duration) bool {
+	select {
+	case <-ended:
+		return false
+	case <-time.After(grace):
+		return !a.patient.Load()
+	}
+}
+
+// BrokerStops lifts the shutdown deadline for an embedded broker, and warns if stopping will be slow.
+func (a *App) BrokerStops(consumers int) {
+	const each = 10 * time.Millisecond // nats-server closes consumers one by one, and sleeps this long for each
+	a.patient.Store(true)
+	if takes := time.Duration(consumers) * each; takes >= 5*time.Second {
+		fmt.Fprintf(a.Stderr, "cotalctl: waiting about %v for the broker to close %d consumers; see cotalctl explain scale\n",
+			takes.Round(time.Second), consumers)
+	}
+}

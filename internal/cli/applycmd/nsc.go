@@ -1,0 +1,26 @@
+package applycmd
+
+import (
+	"os"
+
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/apply/nsc"
+)
+
+type NSCFlags struct {
+	Nsc      string `group:"Other targets:" help:"Apply to this account of an nsc store." placeholder:"[OPERATOR/]ACCOUNT"`
+	NscStore string `group:"Other targets:" type:"path" help:"With --nsc: directory of the operators. Default: the one that nsc uses." placeholder:"DIR"`
+	NscKeys  string `group:"Other targets:" type:"path" help:"With --nsc: key store. Default: the one that nsc uses." placeholder:"DIR"`
+}
+
+func (c NSCFlags) StoreTarget(a *app.App) (nsc.Target, error) {
+	if err := CheckTargetFlags(a, "nsc"); err != nil {
+		return nsc.Target{}, err
+	}
+	home, _ := os.UserHomeDir() // not needed where flags or variables name the directories
+	work, err := os.Getwd()
+	if err != nil {
+		return nsc.Target{}, err
+	}
+	return nsc.Search{Store: c.NscStore, Keys: c.NscKeys, Home: home, WorkDir: work, Getenv: os.Getenv}.Find(c.Nsc)
+}

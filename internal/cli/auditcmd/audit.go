@@ -1,0 +1,174 @@
+// Package auditcmd is cotalctl audit.
+package auditcmd
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+type AuditCmd struct {
+	Paths    []string `arg:"" optional:"" help:"One policy file, or credentials (.creds), JWTs of users, accounts and operators, server configurations, ConfigMaps, compiled sets (JSON), directories of these, - for stdin. Default: the contract itself. With --contract none, only the general checks run." placeholder:"PATH"`
+	Deputies bool     `help:"Print what users can make the server publish, by class, store and row. The findings still set the exit code."`
+	Notes    bool     `help:"Also show notes in text and SARIF: accepted risks, and things that are only worth knowing."`
+	Verbose  bool     `short:"v" help:"Print every finding in full, with its permission, an example subject and its location, and the notes."`
+	Space    string   `help:"Space whose contract to use. Default: the directory's only one." placeholder:"NAME"`
+	// ControlLine has no default from the contract, because foreign credentials may be for servers with other limits.
+	ControlLine int    `help:"Check that each JWT's CONNECT fits this max_control_line, in bytes. Default: that of the configurations among the paths." placeholder:"N"`
+	FailOn      string `enum:"error,warning,note" default:"error" help:"Exit 3 on findings of this severity and above: error, warning or note." placeholder:"SEVERITY"`
+	Known       string `name:"baseline" xor:"baseline" help:"File of known findings. They are listed separately and do not fail the audit." placeholder:"FILE"`
+	Write       string `name:"write-baseline" xor:"baseline" help:"Write the failing findings to FILE as a baseline, and treat them as known." placeholder:"FILE"`
+	List        bool   `help:"Only list the checks."`
+	flags.DirFlag
+	flags.ContractFlags
+	Output         string `short:"o" enum:"text,json,sarif,junit" default:"text" help:"Output format: text, json, sarif or junit."`
+	OmitSuppressed bool   `help:"Leave waived and baselined findings out of SARIF. GitHub would show them as open alerts."`
+	ruleFlags
+}
+
+func (AuditCmd) Help() string {
+	return app.ExamplesInSpace("cotalctl audit alice.creds") + "\n\nExit 1 if something could not be read or run. Otherwise exit 3 if a finding " +
+		"is an error, or as severe as --fail-on. Risks that the contract accepts (residuals) are notes; --notes shows them."
+}
+
+func (c *AuditCmd) Run(a *app.App) error {
+	if c.ControlLine < 0 {
+		return exit.Usage(fmt.Errorf("--control-line, got %d, want a number of bytes", c.ControlLine), "")
+	}
+	if c.TestRules {
+		return c.test(a)
+	}
+	if c.Contract == "" && len(c.Paths) == 1 && flags.IsPolicyFile(c.Paths[0]) {
+		c.Contract, c.Paths = c.Paths[0], nil
+	}
+	ruler, err := c.ruler(a)
+	if err != nil {
+		return err
+	}
+	cfg, err := flags.SiteFlags{Space: c.Space, DirFlag: c.DirFlag, ContractFlags: c.ContractFlags}.Config(a, c.Paths)
+	if err != nil {
+		return err
+	}
+	if cfg.Contract == nil && len(c.Paths) == 0 && !c.List {
+		return flags.ErrNothingNamed
+	}
+	cfg.ControlLine, cfg.Rules = c.ControlLine, ruler
+	if c.List {
+		return c.list(a, audit.AllRules(cfg.Contract, ruler))
+	}
+	return c.judge(a, cfg)
+}
+
+func (c *AuditCmd) judge(a *app.App, cfg audit.Config) error {
+	var known *audit.Baseline
+	var err error
+	if c.Known != "" {
+		if known, err = c.readBaseline(cfg); err != nil { // fail before the slow part
+			return err
+		}
+	}
+	if c.Write != "" {
+		if err := audit.BaselineTarget(c.Write); err != nil {
+			return err
+		}
+	}
+	var report *audit.Report
+	if len(c.Paths) == 0 {
+		report, err = audit.Contract(cfg)
+	} else {
+		report, err = audit.Paths(cfg, c.Paths)
+	}
+	if collector, ok := cfg.Rules.(*audit.Collector); ok {
+		return errors.Join(collector.WriteJSON(a.Stdout), err)
+	}
+	if report != nil {
+		if why := report.Why(); why != "" {
+			fmt.Fprintf(a.Stderr, "cotalctl: %s\n", why)
+		}
+		namedPolicy := c.Contract != "" && cfg.Contract != nil && cfg.Contract.Policy
+		if len(c.Paths) == 0 && c.Output == "text" && !c.Deputies && !namedPolicy {
+			fmt.Fprintf(a.Stdout, "%s\n\n", c.subject(cfg))
+		}
+		if perr := c.show(a, report, known); perr != nil {
+			return perr
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return app.FindingsIf(report.Failing(c.FailOn) > 0)
+}
+
+// readBaseline accepts the codes of every contract that the audit may choose.
+func (c *AuditCmd) readBaseline(cfg audit.Config) (*audit.Baseline, error) {
+	rules := audit.AllRules(cfg.Contract, cfg.Rules)
+	for _, name := range matrix.EmbeddedNames() {
+		if cfg.Unnamed && name != cfg.Contract.Name {
+			other, err := matrix.Embedded(name)
+			if err != nil {
+				return nil, err
+			}
+			rules = append(rules, audit.Rules(other)...)
+		}
+	}
+	return audit.ReadBaseline(c.Known, rules...)
+}
+
+// show prints the report. Findings in the baseline, or in the one that --write-baseline now writes, are marked as known.
+func (c *AuditCmd) show(a *app.App, report *audit.Report, known *audit.Baseline) error {
+	if c.Write != "" {
+		var err error
+		if known, err = c.writeBaseline(a, report); err != nil {
+			return err
+		}
+	}
+	if known != nil {
+		report.Known(known)
+	}
+	return c.print(a, report)
+}
+
+func (c *AuditCmd) writeBaseline(a *app.App, report *audit.Report) (*audit.Baseline, error) {
+	b, err := report.NewBaseline(c.Write, c.FailOn)
+	if err != nil {
+		return nil, err
+	}
+	var text bytes.Buffer
+	if err := b.Write(&text); err != nil {
+		return nil, err
+	}
+	if err := files.Replace(c.Write, text.Bytes()); err != nil {
+		return nil, err
+	}
+	fmt.Fprintf(a.Stderr, "cotalctl: wrote %s: %d findings\n", c.Write, b.Len())
+	return b, nil
+}
+
+func (c *AuditCmd) print(a *app.App, report *audit.Report) error {
+	wd, err := os.Getwd()
+	if err != nil {
+		wd = "" // paths are then printed as given
+	}
+	render := audit.Render{Format: c.Output, Color: app.Colors(a.Stdout, os.Getenv), Version: app.Version(), Dir: wd, FailOn: c.FailOn,
+		Notes: c.Notes, Verbose: c.Verbose, OmitSuppressed: c.OmitSuppressed}
+	if cut := report.Truncation(render); cut != "" {
+		fmt.Fprintf(a.Stderr, "cotalctl: %s\n", cut)
+	}
+	if c.Deputies && c.Output == "text" {
+		err = report.WriteDeputies(a.Stdout)
+	} else {
+		err = report.Write(a.Stdout, render)
+	}
+	if err == nil {
+		fmt.Fprintf(a.Stderr, "cotalctl: %s\n", report.Verdict(render))
+	}
+	return err
+}

@@ -1,0 +1,67 @@
+package auditcmd
+
+import (
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+)
+
+// unjudgedShown limits the files that the message names; unjudgedSeen limits the directory entries searched for them.
+const (
+	unjudgedShown = 5
+	unjudgedSeen  = 2000
+)
+
+// subject describes an audit without paths, which checks only the contract. It lists the credentials and configurations in the working
+// directory, so that a clean result is not mistaken for theirs.
+func (c *AuditCmd) subject(cfg audit.Config) string {
+	said := fmt.Sprintf("judged: contract %s, topology %s, and no file", cfg.Contract.Name, cfg.Topology)
+	here := unjudged(".")
+	if cfg.Contract.Policy {
+		said = fmt.Sprintf("judged: policy %s as recorded in %s", cfg.Contract.Name, show.Path(c.Dir))
+		own := kong.ExpandPath(c.Dir) + string(filepath.Separator)
+		here = slices.DeleteFunc(here, func(path string) bool { return strings.HasPrefix(kong.ExpandPath(path), own) })
+	}
+	if len(here) > 0 {
+		more := ""
+		if n := len(here) - unjudgedShown; n > 0 {
+			here, more = here[:unjudgedShown], fmt.Sprintf(" and %d more", n)
+		}
+		said += fmt.Sprintf("\nnot judged: %s%s; to judge them, run: cotalctl audit .", strings.Join(here, ", "), more)
+	}
+	return said
+}
+
+// unjudged returns the sorted paths of the credentials, JWTs and server configurations below dir.
+func unjudged(dir string) []string {
+	var out []string
+	seen := 0
+	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error { // unreadable entries are skipped
+		if seen++; seen > unjudgedSeen {
+			return filepath.SkipAll
+		}
+		switch {
+		case err != nil:
+			return nil
+		case e.IsDir():
+			if e.Name() == ".git" || e.Name() == "node_modules" {
+				return filepath.SkipDir
+			}
+		case source.Junk(e.Name()):
+		case inventory.Suggestive(path):
+			out = append(out, path)
+		}
+		return nil
+	})
+	slices.Sort(out)
+	return out
+}

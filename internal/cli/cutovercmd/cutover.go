@@ -1,0 +1,153 @@
+// Package cutovercmd is cotalctl cutover.
+package cutovercmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/cli/probecmd"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/cutover"
+	"github.com/cotalctl/cotalctl/internal/tool/probe/live"
+	"github.com/cotalctl/cotalctl/internal/tool/probe/sandbox"
+)
+
+type CutoverCmd struct {
+	Check  cutoverCheckCmd  `cmd:"" next:"cutover plan" help:"Show what old credentials can still publish or subscribe to after the cut."`
+	Plan   cutoverPlanCmd   `cmd:"" next:"cutover delete,provision space" help:"List what to delete, provision, revoke and mint; afterwards verify the revocation on every server."`
+	Delete cutoverDeleteCmd `cmd:"" next:"provision space,cutover plan" help:"Delete the old durables that are in the way of a cut in place."`
+}
+
+// cutFlags name the space after the cut.
+type cutFlags struct {
+	Space    string `help:"The new space. Default: the only one." placeholder:"NAME"`
+	Contract string `help:"The new contract. Default: the space's if it replaces another, else cotal-v0.5." placeholder:"NAME|DIR"`
+	flags.DirFlag
+}
+
+func (f cutFlags) choice(topology string) space.Choice {
+	return flags.ContractFlags{Contract: f.Contract, Topology: topology}.Choice()
+}
+
+type cutoverCheckCmd struct {
+	Paths []string `arg:"" name:"path" help:"Credentials, JWTs, nsc stores, or directories of them."`
+	cutFlags
+	Topology string         `help:"Topology of the new space. Default: the one that it has or would get." placeholder:"NAME"`
+	Verbose  bool           `short:"v" help:"List every overlap, with an example subject."`
+	Live     bool           `help:"Ask running servers instead of a broker of its own. Nothing is delivered or stored."`
+	Server   string         `group:"Connection:" help:"With --live: the servers to ask. Default: the directory's." placeholder:"URL[,URL…]"`
+	Timeout  flags.WaitFlag `group:"Connection:" default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
+	flags.TLSFlags
+	flags.OutputFlag
+}
+
+func (cutoverCheckCmd) Help() string {
+	return app.ExamplesInSpace("cotalctl cutover check alice.creds") + "\n\n" +
+		"Exit code 3 if a credential is unknown, or an old one reaches a plane or a host-only store. See cotalctl explain cutover."
+}
+
+func (c *cutoverCheckCmd) Run(a *app.App) error {
+	if flag := a.FirstGiven("server", "tlsca", "tlscert", "tlskey", "tlsfirst"); flag != "" && !c.Live {
+		return exit.Usage(fmt.Errorf("--%s needs --live", flag), "without --live the check uses a broker of its own")
+	}
+	site, jwts, err := c.site(a)
+	if err != nil {
+		return err
+	}
+	report, err := c.check(a, site, jwts)
+	if err != nil {
+		return err
+	}
+	if !report.Assumed && !slices.ContainsFunc(site.Accounts, func(acc *keydir.Account) bool { return acc.Space == report.Space }) {
+		fmt.Fprintf(a.Stderr, "cotalctl: warning: the directory has no space %s: this result does not hold for a cut in place\n", report.Space)
+	}
+	if c.Live {
+		err = c.ask(a, report, site)
+	} else {
+		err = report.Show(a.Ctx, sandbox.Options{Wait: c.Timeout.Duration(), Now: a.Now, Rand: a.Rand})
+	}
+	if err != nil {
+		return err
+	}
+	return cmp.Or(a.Print(c.JSON(), report, func() { report.Write(a.Stdout, c.Verbose) }), app.FindingsIf(report.Failed()))
+}
+
+// site reads the space directory, if there is one, and returns its JWTs too.
+func (c *cutoverCheckCmd) site(a *app.App) (cutover.Site, []string, error) {
+	site := cutover.Site{Space: c.Space, Now: a.Now()}
+	d, err := space.OpenIfMade(c.Dir)
+	if d == nil {
+		if err == nil && a.Given["dir"] {
+			err = space.NoDir(c.Dir, keydir.ErrNotMade)
+		}
+		return site, nil, err
+	}
+	if site.Space == "" {
+		_, only, err := space.OpenRecorded(c.Dir, "")
+		if err != nil {
+			return site, nil, err
+		}
+		site.Space = only.Space
+	}
+	if site.Accounts, err = d.Accounts(); err != nil {
+		return site, nil, err
+	}
+	jwts, err := d.JWTs()
+	return site, jwts, err
+}
+
+func (c *cutoverCheckCmd) check(a *app.App, site cutover.Site, jwts []string) (*cutover.Report, error) {
+	rec, err := space.Recorded(c.Dir, site.Space)
+	if err != nil {
+		return nil, err
+	}
+	if site.Topology = cmp.Or(c.Topology, rec.Topology); rec.Topology != "" && site.Topology != rec.Topology {
+		return nil, exit.Usage(fmt.Errorf("--topology, got %q, want %q as provisioned", c.Topology, rec.Topology), "a space keeps its topology")
+	}
+	cut, err := cutover.Load(c.choice(""), rec)
+	if err != nil {
+		return nil, err
+	}
+	estate, err := inventory.Read(inventory.Options{Stream: a.Files.Read, Provisioned: jwts, NoUnknownFields: true}, c.Paths...)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(estate.Unread) > 0:
+		return nil, estate.Unread.Err()
+	case len(estate.Users) == 0:
+		return nil, exit.Failed(errors.New("the paths contain no user"), "name .creds files, user JWTs, or directories of them")
+	}
+	return cut.Check(estate, site)
+}
+
+func (c *cutoverCheckCmd) ask(a *app.App, report *cutover.Report, site cutover.Site) error {
+	var servers []string
+	if c.Server != "" {
+		servers = strings.Split(c.Server, ",")
+	} else if len(site.Accounts) > 0 && !a.Given["server"] {
+		minter, err := space.NewBriefMinter(a.Env(), c.Dir, site.Accounts[0].Space)
+		if err == nil {
+			servers, err = minter.Servers()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if len(servers) == 0 {
+		return exit.Usage(errors.New("--live needs a running server"), "name it with --server URL")
+	}
+	opts, err := c.TLSFlags.Options()
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(a.Stderr, "cotalctl: note: the servers log a permissions violation for nearly every operation")
+	return probecmd.LiveError(report.Ask(a.Ctx, live.Dialer{Options: opts, Wait: c.Timeout.Duration(), Rand: a.Rand}, servers))
+}

@@ -1,0 +1,74 @@
+package cutovercmd
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/cutover"
+)
+
+const exampleOldSpace = "cotalctl provision space main --contract cotal-v0.3 --dir old"
+
+// cutServerFlags are serverFlags without --offline: a cut needs the servers.
+type cutServerFlags struct {
+	Server  string         `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one." placeholder:"URL[,URL…]"`
+	Timeout flags.WaitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
+	flags.TLSFlags
+}
+
+func (f cutServerFlags) request(dir, name string) (space.Request, error) {
+	return flags.ServerFlags{Server: f.Server, Timeout: f.Timeout, TLSFlags: f.TLSFlags}.Request(dir, name)
+}
+
+// again returns the given flags as text, for a suggested command line.
+func (f cutServerFlags) again(a *app.App) string {
+	var words []string
+	for _, flag := range [][2]string{{"server", connect.Redacted(f.Server)}, {"timeout", f.Timeout.Duration().String()},
+		{"tlsca", f.TLSCA}, {"tlscert", f.TLSCert}, {"tlskey", f.TLSKey}} {
+		if a.Given[flag[0]] && flag[1] != "" {
+			words = append(words, "--"+flag[0], show.Arg(flag[1]))
+		}
+	}
+	if f.TLSFirst {
+		words = append(words, "--tlsfirst")
+	}
+	return strings.Join(words, " ")
+}
+
+type cutoverPlanCmd struct {
+	cutFlags
+	Beside   string `help:"The old space, if --space is a new one beside it. Default: cut in place." placeholder:"NAME"`
+	Topology string `help:"With --beside: topology of the new space. Default: the contract's." placeholder:"NAME"`
+	Verify   bool   `help:"Exit with code 3 unless the cut is done and every server has the revocation."`
+	Servers  int    `help:"Least number of servers that must answer. Default: as many as they report." placeholder:"N"`
+	cutServerFlags
+	flags.OutputFlag
+}
+
+func (cutoverPlanCmd) Help() string {
+	return app.Examples(exampleOldSpace, "cotalctl cutover plan --dir old") + "\n\n" +
+		"It changes nothing. Run it again at any time to see what is left. See cotalctl explain cutover."
+}
+
+func (c *cutoverPlanCmd) Run(a *app.App) (err error) {
+	if err := flags.CheckCounts(a.Given["servers"], c.Servers, nil); err != nil {
+		return err
+	}
+	req := cutover.Request{Beside: c.Beside, Servers: c.Servers, ServerFlags: c.again(a)}
+	if req.Request, err = c.request(c.Dir, c.Space); err != nil {
+		return err
+	}
+	if req.Choice = c.choice(c.Topology); a.Given["dir"] {
+		req.DirFlag = "--dir " + show.Arg(c.Dir)
+	}
+	plan, err := cutover.NewPlan(a.Env(), req)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(a.Print(c.JSON(), plan, func() { plan.Write(a.Stdout) }), app.FindingsIf(plan.Failed() || c.Verify && !plan.Verified))
+}

@@ -1,0 +1,242 @@
+// Package doctorcmd is cotalctl doctor.
+package doctorcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
+)
+
+type DoctorCmd struct {
+	Server       string            `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory." placeholder:"URL[,URL…]"`
+	Creds        string            `group:"Connection:" type:"path" help:"System-account credential. Default: the directory's doctor credential." placeholder:"FILE"`
+	Context      string            `group:"Connection:" help:"Connect with this context of the nats command; --server and --creds override it. Default without a space directory or credential: the selected context." placeholder:"NAME|FILE.json"`
+	Servers      int               `help:"Number of servers that must answer. Default: the number that two sources agree on." placeholder:"N"`
+	Cluster      map[string]int    `help:"Number of servers that must answer in another cluster." placeholder:"NAME=N"`
+	Space        string            `help:"Space whose contract sets the requirements. Default: the directory's only one." placeholder:"NAME"`
+	Snapshot     string            `name:"save" aliases:"snapshot" type:"path" help:"Save the collected facts to FILE as a snapshot, even if checks fail." placeholder:"FILE"`
+	From         string            `type:"path" help:"Check a snapshot that --save wrote, without connecting." placeholder:"FILE"`
+	Watch        bool              `help:"Repeat the checks and show what changes, until Ctrl-C."`
+	Every        flags.WaitFlag    `default:"5s" help:"Interval of --watch, at least 1s. Default: ${default}." placeholder:"DURATION"`
+	Address      map[string]string `group:"Connection:" help:"Address of a server, if the one that it announces cannot be reached from here." placeholder:"NAME=HOST:PORT"`
+	Active       bool              `help:"Also connect to each server with the largest credential, and test a message schedule in a temporary stream."`
+	ActiveCreds  string            `type:"path" help:"Run the checks of --active with this credential instead of minting one." placeholder:"FILE"`
+	EqualConfig  bool              `help:"Require the same configuration file on every server."`
+	SingleServer bool              `help:"Require a single server, with no cluster, gateway or leaf node."`
+	Verbose      bool              `short:"v" help:"Also print the checks that passed, and every name."`
+	flags.TimeoutFlag
+	flags.TLSFlags
+	flags.DirFlag
+	flags.ContractFlags
+	Output string `short:"o" enum:"text,json,junit" default:"text" help:"Output format: text, json or junit."`
+}
+
+func (DoctorCmd) Help() string {
+	return app.ExamplesInSpace("cotalctl doctor") + "\n\n" +
+		"For a cluster, give --server, --creds .cotal/creds/doctor.creds, and the number of servers with --servers. Exit 0 all passed, 3 a " +
+		"check failed, 1 a check could not run."
+}
+
+func (c *DoctorCmd) Run(a *app.App) error {
+	began := a.Now()
+	if err := c.check(a); err != nil {
+		return err
+	}
+	if err := c.chooseContext(a); err != nil {
+		return err
+	}
+	ct, topology, name, err := c.LoadFor(a, c.Dir, c.Space, space.MustExist)
+	if err != nil {
+		return err
+	}
+	dc, err := doctorinput.New(a.Env(), doctorinput.Request{Contract: ct, Topology: topology, Space: name, Dir: c.Dir,
+		Ours: a.Given["dir"] || a.Given["space"] || c.Creds == "" && c.Context == "", Creds: c.Creds,
+		Servers: c.Servers, Clusters: c.Cluster, Addresses: c.Address, EqualConfig: c.EqualConfig, SingleServer: c.SingleServer,
+		Timeout: c.Timeout.Duration(), Active: c.Active, ActiveCreds: c.ActiveCreds})
+	if err != nil {
+		return err
+	}
+	if c.From != "" {
+		snapshot, err := readSnapshot(a, c.From)
+		if err != nil {
+			return err
+		}
+		report, err := dc.Judge(snapshot)
+		if err != nil {
+			return err
+		}
+		return c.finish(a, report)
+	}
+	if c.Snapshot != "" {
+		if err := snapshotTarget(c.Snapshot); err != nil {
+			return err
+		}
+	}
+	g := &doctorRounds{cmd: c, app: a, contract: ct, Case: dc, progress: app.ProgressOf(a.Stderr, os.Getenv), began: began}
+	defer g.close()
+	if c.Watch {
+		if app.Steers(a.Stdout, os.Getenv) { // the live view redraws the whole terminal
+			g.progress = &app.ProgressLine{}
+		}
+		return c.watch(a, g.round)
+	}
+	report, err := g.round(a.Ctx)
+	if report == nil {
+		return err
+	}
+	if shown := c.finish(a, report); err == nil {
+		err = shown
+	}
+	return err
+}
+
+// doctorRounds runs the checks repeatedly over one connection, and reconnects if it is lost.
+type doctorRounds struct {
+	cmd      *DoctorCmd
+	app      *app.App
+	contract *contract.Contract
+	*doctorinput.Case
+	progress *app.ProgressLine
+	nc       *nats.Conn
+	began    time.Time // start of the command; zero after the first round
+}
+
+// round gathers the facts and checks them once. If it returns both a report and an error, the snapshot could not be written.
+func (g *doctorRounds) round(ctx context.Context) (*doctor.Report, error) {
+	if g.nc == nil || !g.nc.IsConnected() {
+		g.close()
+		nc, err := g.cmd.connect(g.app, g.contract)
+		if err != nil {
+			return nil, err
+		}
+		g.nc = nc
+	}
+	look, err := g.options()
+	if err != nil {
+		return nil, err
+	}
+	snapshot, err := doctor.Gather(ctx, g.nc, look)
+	g.progress.End()
+	if err != nil {
+		return nil, connect.Explained("gather", err)
+	}
+	report, err := g.Judge(snapshot)
+	if g.cmd.Snapshot != "" {
+		err = errors.Join(g.cmd.writeSnapshot(g.app, snapshot), err)
+	}
+	return report, err
+}
+
+// options returns the options for gathering over the current connection.
+func (g *doctorRounds) options() (doctor.Options, error) {
+	o, err := g.Options(g.nc)
+	o.Progress = g.progress.Tell
+	if !g.began.IsZero() { // in the first round, --timeout includes the time spent connecting
+		o.Timeout = max(o.Timeout/2, o.Timeout-g.app.Now().Sub(g.began))
+		g.began = time.Time{}
+	}
+	return o, err
+}
+
+func (g *doctorRounds) close() {
+	if g.nc != nil {
+		g.nc.Close()
+		g.nc = nil
+	}
+}
+
+func (c *DoctorCmd) connect(a *app.App, ct *contract.Contract) (*nats.Conn, error) {
+	opts, err := c.TLSFlags.Options()
+	if err != nil {
+		return nil, err
+	}
+	opts = append(opts, nats.Name(doctorinput.ClientName), connect.Quiet())
+	if c.Context != "" {
+		return c.connectContext(a, opts)
+	}
+	creds, err := c.Credential(ct)
+	if err != nil {
+		return nil, err
+	}
+	user, line, err := connect.File(creds)
+	if err != nil {
+		return nil, err
+	}
+	if has, err := credential.Credential(creds); err == nil && has.Expires <= a.Now().Unix() {
+		return nil, exit.Failed(fmt.Errorf("%s: the credential expired at %s", show.Path(creds), app.Stamp(time.Unix(has.Expires, 0))),
+			"make the system credentials anew: cotalctl rotate system")
+	}
+	url, err := c.URL(a)
+	if err != nil {
+		return nil, err
+	}
+	opts = append(opts, c.Patience(url)...)
+	nc, err := a.Dial(url, append(opts, user...)...)
+	if err != nil {
+		return nil, connect.NotConnected("server "+connect.Redacted(url), err, line+len(doctorinput.ClientName), ct.Broker.Margin)
+	}
+	return nc, nil
+}
+
+// Patience splits the timeout among the servers, so that one frozen server cannot use it all up.
+func (c *DoctorCmd) Patience(urls string) []nats.Option {
+	wait := c.Timeout.Duration()
+	if n := len(strings.Split(urls, ",")); n > 1 {
+		wait /= time.Duration(n + 1)
+	}
+	return []nats.Option{nats.Timeout(wait), connect.Reach(wait)}
+}
+
+func (c *DoctorCmd) Credential(ct *contract.Contract) (string, error) {
+	if c.Creds != "" {
+		return c.Creds, nil
+	}
+	d, err := keydir.Open(c.Dir)
+	if err != nil {
+		return "", exit.Failed(fmt.Errorf("no system credential: %w", err), "name one with --creds FILE, a context of the nats command with --context NAME, or the space directory with --dir D")
+	}
+	return space.SystemCreds(d, ct, contract.RoleDoctor)
+}
+
+// URL is the named server, else the broker that runs on the directory.
+func (c *DoctorCmd) URL(a *app.App) (string, error) {
+	if c.Server != "" {
+		return c.Server, nil
+	}
+	d, err := keydir.Open(c.Dir)
+	if err != nil {
+		return "", exit.Failed(fmt.Errorf("no server: %w", err), "name one with --server URL")
+	}
+	lock, running, err := d.AcquireBroker(a.Ctx, 0)
+	if a.Ctx.Err() != nil { // report the interruption, not the lock's timeout
+		err = a.Ctx.Err()
+		if lock != nil {
+			err = errors.Join(err, lock.Release())
+		}
+	}
+	if err != nil {
+		return "", err
+	}
+	if running == nil {
+		return "", exit.Failed(errors.Join(fmt.Errorf("no broker runs on %s", show.Path(c.Dir)), lock.Release()),
+			"start it with cotalctl broker run, or name one with --server URL")
+	}
+	return running.URL, nil
+}

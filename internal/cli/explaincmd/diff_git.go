@@ -1,0 +1,178 @@
+package explaincmd
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/tool/diff"
+)
+
+func gitOutput(args ...string) (string, error) {
+	out, err := exec.Command("git", args...).Output()
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
+		err = fmt.Errorf("git says %q", bytes.TrimSpace(failed.Stderr))
+	}
+	return strings.TrimSuffix(string(out), "\n"), err
+}
+
+// readRevision reads a path as it is in a revision. The whole tree is unpacked, because an include may name any file of it.
+func readRevision(ctx context.Context, revision, path string, now time.Time) (side *diff.Side, err error) {
+	if revision == "" || strings.HasPrefix(revision, "-") {
+		return nil, exit.Usage(fmt.Errorf("revision, got %q, want a branch, tag or commit", revision), "")
+	}
+	prefix, err := gitOutput("rev-parse", "--show-prefix")
+	if err != nil {
+		return nil, exit.Failed(err, "--git needs git, and a working directory inside the repository")
+	}
+	tree, err := gitOutput("rev-parse", "--verify", "--end-of-options", revision+"^{tree}")
+	if err != nil {
+		return nil, exit.Failed(fmt.Errorf("revision %q: %w", revision, err), "check its name; in a shallow clone, fetch it first")
+	}
+	wd, err := os.Getwd()
+	if err != nil {
+		return nil, err
+	}
+	if rel, err := filepath.Rel(wd, path); err == nil {
+		path = rel
+	}
+	if !inRepository(prefix, path) {
+		return nil, exit.Usage(fmt.Errorf("path, got %q, want one inside the repository", path), "")
+	}
+	dir, err := revisionDir(now)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = cmp.Or(ctx.Err(), err, os.Chdir(wd), os.RemoveAll(dir)) }()
+	defer context.AfterFunc(ctx, func() { _ = os.RemoveAll(dir) })() // the process may exit before a slow read returns
+	if err := unpackTree(ctx, tree, dir); err != nil {
+		return nil, fmt.Errorf("revision %q: %w", revision, err)
+	}
+	return readUnpacked(dir, prefix, path, now)
+}
+
+// revisionDir makes a private folder, and removes those that killed runs left more than an hour ago.
+func revisionDir(now time.Time) (string, error) {
+	const pattern = "cotalctl-diff-*.unpacked"
+	left, _ := fs.Glob(os.DirFS(os.TempDir()), pattern)
+	for _, name := range left {
+		dir := filepath.Join(os.TempDir(), name)
+		if info, err := os.Lstat(dir); err == nil && info.IsDir() && now.Sub(info.ModTime()) > time.Hour {
+			_ = os.RemoveAll(dir) // the folder may belong to another user
+		}
+	}
+	return os.MkdirTemp("", pattern)
+}
+
+func inRepository(prefix, path string) bool {
+	return !filepath.IsAbs(path) && filepath.IsLocal(filepath.Join(prefix, path))
+}
+
+// readUnpacked moves into the unpacked tree, because a configuration names its operator's file relative to the working directory.
+func readUnpacked(dir, prefix, path string, now time.Time) (*diff.Side, error) {
+	wd := filepath.Join(dir, prefix)
+	if err := cmp.Or(os.MkdirAll(wd, 0o700), os.Chdir(wd)); err != nil {
+		return nil, err
+	}
+	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+		return &diff.Side{}, nil
+	}
+	side := diff.Read(inventory.Options{}, path, now)
+	for _, file := range side.Files {
+		if !inRepository(prefix, file) {
+			return &diff.Side{Unknown: []string{file + " is outside the repository"}}, nil
+		}
+	}
+	return side, nil
+}
+
+// unpackTree writes the files of a tree as they are stored. Unlike a checkout or an archive it obeys no attributes and runs no filters.
+func unpackTree(ctx context.Context, tree, dir string) error {
+	list, err := gitOutput("ls-tree", "-r", "-z", "--full-tree", tree)
+	if err != nil {
+		return err
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	var ids strings.Builder
+	var files, links []string
+	for _, entry := range strings.FieldsFunc(list, func(r rune) bool { return r == 0 }) {
+		head, name, _ := strings.Cut(entry, "\t") // head is "MODE TYPE ID"
+		if err := root.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+			return err
+		}
+		if _, id, ok := strings.Cut(head, " blob "); ok {
+			files = append(files, name)
+			ids.WriteString(id + "\n")
+		}
+		if !strings.HasPrefix(head, "100") {
+			links = append(links, name)
+		}
+	}
+	if err := unpackBlobs(ctx, root, ids.String(), files); err != nil {
+		return err
+	}
+	return unpackLinks(root, links)
+}
+
+func unpackBlobs(ctx context.Context, root *os.Root, ids string, files []string) (err error) {
+	cmd := exec.CommandContext(ctx, "git", "cat-file", "--batch=%(objectsize)")
+	cmd.Stdin = strings.NewReader(ids)
+	pipe, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, pipe.Close(), cmd.Wait()) }()
+	in := bufio.NewReader(pipe)
+	for _, name := range files {
+		var size int
+		if _, err := fmt.Fscanln(in, &size); err != nil {
+			return fmt.Errorf("git does not have the content of %q", name)
+		}
+		data := make([]byte, min(size, inventory.MaxFile+1)) // one byte over the limit, so that the reader rejects it
+		_, errRead := io.ReadFull(in, data)
+		_, errRest := in.Discard(size - len(data) + 1)
+		if err := cmp.Or(errRead, errRest, root.WriteFile(name, data, 0o600)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// unpackLinks turns the unpacked link files into symbolic links. A submodule or a dangling link becomes a link to itself, so that reading
+// it fails; a missing file would count as no access.
+func unpackLinks(root *os.Root, links []string) error {
+	for _, name := range links {
+		if target, err := root.ReadFile(name); err == nil {
+			if err := cmp.Or(root.Remove(name), root.Symlink(string(target), name)); err != nil {
+				return err
+			}
+		}
+	}
+	for _, name := range links {
+		if _, err := root.Stat(name); err != nil {
+			if err := cmp.Or(root.RemoveAll(name), root.Symlink(filepath.Base(name), name)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,182 @@
+package explaincmd
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+	"github.com/cotalctl/cotalctl/internal/tool/explain"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
+)
+
+// userFlags are the flags of explain that apply only to a question about a user.
+var userFlags = []string{"creds", "user", "in", "set", "live", "server"}
+
+func (c *ExplainCmd) namesUser() bool { return c.Creds != "" || c.User != "" }
+
+var failureWords = regexp.MustCompile(`(?i) (time ?out|timed out|failed|error|unavailable|violation|denied|not found)( |$)|: `)
+
+// callWords returns the words of a call, which may be quoted as one argument. It returns nil for anything else, including errors that start
+// like a call, such as "request timed out".
+func (c *ExplainCmd) callWords() []string {
+	words := c.What
+	if len(words) == 1 {
+		words = strings.Fields(words[0])
+	}
+	if op, _ := calls.Split(words); op == "" || c.Tried != "" || !c.namesUser() && failureWords.MatchString(strings.Join(words, " ")) {
+		return nil
+	}
+	return words
+}
+
+// isCredential reports whether a word names the file of a user, even one that is missing.
+func isCredential(word string) bool {
+	data, err := source.ReadFile(word)
+	return bytes.Contains(data, []byte("-----BEGIN NATS USER JWT")) ||
+		(err == nil || !strings.Contains(word, " ")) && (strings.HasSuffix(word, ".creds") || strings.HasSuffix(word, ".jwt"))
+}
+
+var clientNames = map[string]calls.Client{"": "", "go": calls.Go, "go-legacy": calls.GoLegacy, "cli": calls.CLI, "js": calls.JS}
+
+func (c *ExplainCmd) parseCall(words []string) (call calls.Call, err error) {
+	if call, err = calls.Parse(words); err != nil {
+		return call, err
+	}
+	client, known := clientNames[c.Client]
+	_, badQueue := subject.Parse(c.Queue)
+	prefix, badPrefix := subject.Parse(cmp.Or(c.InboxPrefix, subject.Inbox))
+	switch {
+	case !known:
+		err = fmt.Errorf("--client: got %q, want go, go-legacy, cli or js", c.Client)
+	case c.Queue != "" && (call.Op != "subscribe" || call.Queue != ""):
+		err = errors.New("--queue goes only with subscribe SUBJECT")
+	case c.Queue != "" && badQueue != nil:
+		err = fmt.Errorf("--queue: %w", badQueue)
+	case badPrefix != nil || !prefix.IsLiteral():
+		err = fmt.Errorf("--inbox-prefix: got %q, want a subject without wildcards", c.InboxPrefix)
+	}
+	call.Client, call.Queue, call.Inbox = client, cmp.Or(c.Queue, call.Queue), c.InboxPrefix
+	return call, err
+}
+
+// explainCall says what a call needs, and whether the user has it if one is named.
+func (c *ExplainCmd) explainCall(a *app.App, words []string) error {
+	call, err := c.parseCall(words)
+	if err != nil {
+		return exit.Usage(err, "cotalctl explain explain lists the calls")
+	}
+	if !c.namesUser() {
+		if err := refuseFor(a, "a call without --creds or --user", userFlags...); err != nil {
+			return err
+		}
+		return c.printNeeds(a, call)
+	}
+	u, err := c.asked(a)
+	if err != nil {
+		return err
+	}
+	d := u.Decide(call)
+	return cmp.Or(a.Decide(d, c.JSON()), questionExit(u, d))
+}
+
+func (c *ExplainCmd) printNeeds(a *app.App, call calls.Call) error {
+	d, s := explain.Needs(call), a.Screen()
+	if c.JSON() {
+		return a.Decide(d, true)
+	}
+	var needs []string
+	for _, n := range d.WouldNeed {
+		needs = append(needs, n.String())
+	}
+	s.Line(textfmt.Bold, call.String())
+	s.Field("needs", needs...)
+	s.Field("note", strings.Split(d.Cause, "\n")...)
+	s.Field("do", strings.Split(d.Mend, "\n")...)
+	return nil
+}
+
+// explainUser says who a user is and whether it can log in.
+func (c *ExplainCmd) explainUser(a *app.App) error {
+	if err := refuseFor(a, "a user without a call", "queue", "client", "tried"); err != nil {
+		return err
+	}
+	u, err := c.asked(a)
+	if err != nil {
+		return err
+	}
+	d := u.Describe()
+	return cmp.Or(a.Print(c.JSON(), d, func() { d.Write(a.Screen()) }), questionExit(u, d.Decision))
+}
+
+func questionExit(u *explain.User, d decision.Decision) error {
+	if u.Incomplete() || d.Verdict == decision.NotKnown {
+		return exit.Failed(errors.New("the answer is partial"), "")
+	}
+	return app.FindingsIf(d.Verdict != decision.Allow)
+}
+
+// asked finds the user that the flags name. For a file with another user's seed it prints the answer and returns exit.ErrFindings.
+func (c *ExplainCmd) asked(a *app.App) (*explain.User, error) {
+	if c.Creds == "" {
+		if err := refuseFor(a, "--user: a login needs --creds", "live", "server"); err != nil {
+			return nil, err
+		}
+		s, err := c.Open(a, c.In...)
+		if err != nil {
+			return nil, err
+		}
+		return explain.Named(s, c.User, c.Set)
+	}
+	if err := refuseFor(a, "a credential file", "user", "set"); err != nil {
+		return nil, err
+	}
+	if c.Live != (c.Server != "") {
+		return nil, exit.Usage(errors.New("--live and --server go together"), "write --live --server URL")
+	}
+	data, err := source.ReadFile(c.Creds)
+	if err != nil {
+		return nil, err
+	}
+	if d, ok := explain.Unusable(c.Creds, data); ok {
+		return nil, cmp.Or[error](a.Decide(d, c.JSON()), exit.ErrFindings)
+	}
+	s, err := c.Open(a, append([]string{c.Creds}, c.In...)...)
+	if err != nil {
+		return nil, err
+	}
+	u, err := explain.OfFile(s, c.Creds)
+	if err == nil && c.Live {
+		err = c.consult(a, u)
+	}
+	return u, err
+}
+
+func (c *ExplainCmd) consult(a *app.App, u *explain.User) error {
+	user, line, err := connect.File(c.Creds)
+	if err != nil {
+		return err
+	}
+	tls, err := c.Options()
+	if err != nil {
+		return err
+	}
+	wait := c.Timeout.Duration()
+	opts := slices.Concat(user, tls, []nats.Option{nats.NoReconnect(), nats.Timeout(wait), connect.Quiet(), connect.Reach(wait)})
+	if err := u.Consult(a.Ctx, func() (*nats.Conn, error) { return nats.Connect(c.Server, opts...) }, c.InboxPrefix, wait); err != nil {
+		return connect.NotConnected("connect to "+connect.Redacted(c.Server), err, line, 0)
+	}
+	return nil
+}

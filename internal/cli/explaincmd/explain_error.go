@@ -1,0 +1,120 @@
+package explaincmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+	"github.com/cotalctl/cotalctl/internal/tool/explain"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/errortext"
+)
+
+// explainError explains each different error in a pasted text.
+func (c *ExplainCmd) explainError(a *app.App, text io.Reader) error {
+	flags, err := c.errorFlags(a)
+	if err != nil {
+		return err
+	}
+	answers, err := errortext.Explain(text, c.Tried)
+	if err != nil {
+		return exit.Failed(err, "paste the client's whole error or the server's [ERR] lines; cotalctl explain explain-errors has examples")
+	}
+	partial := slices.ContainsFunc(answers, func(p errortext.Answer) bool { return len(p.Partial) > 0 })
+	if c.namesUser() || len(c.In) > 0 {
+		incomplete, err := c.settle(a, answers, flags)
+		if errors.Is(err, exit.ErrFindings) { // the credential is unusable, which asked has already printed
+			return nil
+		} else if err != nil {
+			return err
+		}
+		partial = partial || incomplete
+	}
+	if err := c.printAnswers(a, distinctAnswers(answers)); err != nil || !partial {
+		return err
+	}
+	return exit.Failed(errors.New("the answer is partial"), "")
+}
+
+// errorFlags checks --client and --inbox-prefix, and returns them in a call.
+func (c *ExplainCmd) errorFlags(a *app.App) (calls.Call, error) {
+	flags, err := c.parseCall([]string{"account", "info"})
+	if err != nil {
+		return flags, exit.Usage(err, "")
+	}
+	if !c.namesUser() {
+		err = refuseFor(a, "an error without --creds or --user", "client", "inbox-prefix")
+	}
+	return flags, err
+}
+
+// printAnswers prints the answers in order. JSON is one document: the first decision, with the others under "more".
+func (c *ExplainCmd) printAnswers(a *app.App, answers []errortext.Answer) error {
+	if c.JSON() {
+		doc := struct {
+			decision.Decision
+			More []decision.Decision `json:"more,omitempty"`
+		}{Decision: answers[0].Document()}
+		for _, p := range answers[1:] {
+			doc.More = append(doc.More, p.Document())
+		}
+		return app.WriteJSON(a.Stdout, doc)
+	}
+	s := a.Screen()
+	if len(answers) > 1 {
+		s.Line(textfmt.Bold, fmt.Sprintf("%d different errors", len(answers)))
+	}
+	for _, p := range answers {
+		if len(answers) > 1 {
+			fmt.Fprintln(s)
+		}
+		p.Write(s)
+	}
+	return nil
+}
+
+// settle compares each error with the permissions of its user: the one that the log line names, else the one of the flags.
+func (c *ExplainCmd) settle(a *app.App, answers []errortext.Answer, flags calls.Call) (incomplete bool, err error) {
+	named := &explain.User{}
+	if c.namesUser() {
+		named, err = c.asked(a)
+	} else {
+		named.Site, err = c.Open(a, c.In...)
+	}
+	if err != nil {
+		return false, err
+	}
+	for i, p := range answers {
+		u := explain.Logged(named.Site, p.User)
+		if c.namesUser() && (p.User == "" || named.LoggedAs(p.User)) {
+			u, p.Call.Client, p.Call.Inbox = named, cmp.Or(flags.Client, p.Call.Client), cmp.Or(p.Call.Inbox, flags.Inbox)
+		}
+		if u == nil {
+			answers[i].Cause += "\nNo permissions were compared: the line does not identify one user of the given files."
+			continue
+		}
+		answers[i].Decision = p.Settle(u.Describe().Decision, u.Decide)
+		if p.User != "" && !strings.HasPrefix(answers[i].Cause, u.Called+" ") {
+			answers[i].Cause += "\nThe line is about " + u.Called + "."
+		}
+	}
+	return named.Incomplete(), nil
+}
+
+// distinctAnswers drops repeats, which arise where several errors have one cause.
+func distinctAnswers(answers []errortext.Answer) (out []errortext.Answer) {
+	for _, p := range answers {
+		if !slices.ContainsFunc(out, func(o errortext.Answer) bool { return reflect.DeepEqual(o.Decision, p.Decision) }) {
+			out = append(out, p)
+		}
+	}
+	return out
+}

@@ -1,0 +1,88 @@
+package explaincmd
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/tool/input"
+	"github.com/cotalctl/cotalctl/internal/tool/whocan"
+)
+
+type UsersCmd struct {
+	Paths         []string           `arg:"" optional:"" help:"A policy file, credentials, nsc stores, server configurations. Default: the users of the space's policy." placeholder:"PATH"`
+	ExpiresWithin flags.LifetimeFlag `help:"List only users that expire within this time, such as 14d, or have expired. Exit 3 if there are any." placeholder:"DURATION"`
+	Output        string             `short:"o" enum:"text,json,csv" default:"text" help:"Output format: text, json or csv."`
+	flags.SiteFlags
+}
+
+func (UsersCmd) Help() string {
+	return app.ExamplesInSpace("cotalctl users alice.creds") + "\n\nExit 1 if the list is partial. Findings do not change the exit code."
+}
+
+func (c *UsersCmd) Run(a *app.App) error {
+	list, err := c.list(a)
+	if err != nil {
+		return err
+	}
+	if c.ExpiresWithin > 0 {
+		list.Expiring(time.Duration(c.ExpiresWithin))
+	}
+	switch c.Output {
+	case "json":
+		err = app.WriteJSON(a.Stdout, list)
+	case "csv":
+		err = list.WriteCSV(a.Stdout)
+	default:
+		list.Write(a.Screen())
+	}
+	switch {
+	case err != nil:
+		return err
+	case len(list.Partial) == 0 && c.ExpiresWithin > 0 && len(list.Users) > 0:
+		return exit.ErrFindings
+	}
+	return app.PartialAnswer(list.Partial)
+}
+
+func (c *UsersCmd) list(a *app.App) (*whocan.Users, error) {
+	s, cfg, paths, err := c.Load(a, flags.ReadOnce(a.Files.Read), c.Paths)
+	if err != nil {
+		return nil, err
+	}
+	const hint = "name credentials, an nsc store or a server configuration: cotalctl users PATH"
+	switch {
+	case len(paths) > 0:
+	case len(s.Users) == 0:
+		return nil, exit.Usage(fmt.Errorf("%s lists no users", s.Contract.Name),
+			"for minted credentials, name their files or directory: cotalctl users .; for a Cotal space: cotalctl principal show")
+	case c.ExpiresWithin > 0:
+		return nil, exit.Usage(errors.New("--expires-within: a policy does not say when its credentials expire"), hint)
+	}
+	findings, err := findingsOf(s, cfg, paths)
+	if err != nil {
+		return nil, err
+	}
+	return whocan.List(s, findings), nil
+}
+
+// findingsOf audits the site's input. If the audit is incomplete, it marks the site as partial.
+func findingsOf(s *input.Site, cfg audit.Config, paths []string) (_ []audit.Finding, err error) {
+	var report *audit.Report
+	if cfg.NoDeputies = true; len(paths) > 0 {
+		report, err = audit.Paths(cfg, paths)
+	} else {
+		report, err = audit.Contract(cfg)
+	}
+	if report == nil {
+		return nil, err
+	}
+	if err != nil && len(s.Partial) == 0 {
+		s.Partial = []string{err.Error()}
+	}
+	return report.Findings, nil
+}

@@ -1,0 +1,42 @@
+package explaincmd
+
+import (
+	"cmp"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/tool/whocan"
+)
+
+type WhoCanCmd struct {
+	Op       string   `arg:"" enum:"publish,subscribe,read,write" help:"publish, subscribe, read or write."`
+	Thing    string   `arg:"" help:"A subject. For read and write also STREAM, BUCKET or BUCKET/KEY; stream:, kv: or object: in front says which."`
+	Paths    []string `arg:"" optional:"" help:"A policy file, credentials, nsc stores, server configurations. Default: the contract." placeholder:"PATH"`
+	Account  string   `help:"Account that has the subject, stream or bucket. Default: each one." placeholder:"NAME"`
+	Subjects []string `help:"Subjects of the stream, where no policy declares them." placeholder:"SUBJECT"`
+	Verbose  bool     `short:"v" help:"Print every permission, and shorten no list of names."`
+	flags.SiteFlags
+	flags.OutputFlag
+}
+
+func (WhoCanCmd) Help() string {
+	return app.ExamplesInSpace("cotalctl who-can publish 'cotal.main.>' alice.creds") + "\n\nExit 1 if the answer is partial."
+}
+
+func (c *WhoCanCmd) Run(a *app.App) error {
+	q, err := whocan.Parse(c.Op, c.Thing, c.Subjects...)
+	if err != nil {
+		return exit.Usage(err, "name a subject such as orders.created, a stream such as ORDERS, or a key such as sessions/alice.cart")
+	}
+	q.Account, q.NoRows = c.Account, !c.JSON()
+	s, err := c.Open(a, c.Paths...)
+	if err != nil {
+		return err
+	}
+	holders, err := whocan.Can(s, q)
+	if err != nil {
+		return exit.Usage(err, "check the name, and the files that follow it")
+	}
+	return cmp.Or(a.Print(c.JSON(), holders, func() { holders.Write(a.Screen(), c.Verbose) }), app.PartialAnswer(holders.Partial))
+}

@@ -1,0 +1,51 @@
+package flags
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+)
+
+// CheckCredsFile checks that a credential may be written to path. It rejects a format's name, anything but a regular file, and a file with
+// other content.
+func CheckCredsFile(path string) error {
+	switch path {
+	case "", "-", "text", "json":
+		return exit.Usage(fmt.Errorf("-o, got %q, want a file name", path), "a credential is written to a file of its own, for example -o alice.creds")
+	}
+	info, err := os.Lstat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() {
+		return exit.Failed(fmt.Errorf("%s is not a regular file", show.Path(path)), "name a file that does not exist, or a credential to replace")
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	head, err := io.ReadAll(io.LimitReader(f, int64(4*(1+len(credsHead))))) // room for a byte order mark and the first line, even in UTF-32
+	if err != nil {
+		return err
+	}
+	text, _ := source.Text(path, head)
+	if len(head) > 0 && !bytes.HasPrefix(text, []byte(credsHead)) && !bytes.HasPrefix(text, []byte(mint.PlaneHead)) {
+		return exit.Refused(fmt.Errorf("%s holds something other than a credential", show.Path(path)), "name another file, or remove it first")
+	}
+	return nil
+}
+
+// credsHead begins every .creds file.
+const credsHead = "-----BEGIN NATS USER JWT-----"

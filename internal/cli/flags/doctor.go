@@ -1,0 +1,89 @@
+package flags
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// FitFlags configure, or skip, the doctor's checks that run before a command writes to servers.
+type FitFlags struct {
+	Servers    int            `group:"Check of the servers:" help:"Number of servers that must answer. Default: the number that two sources agree on." placeholder:"N"`
+	Cluster    map[string]int `group:"Check of the servers:" help:"Number of servers that must answer in another cluster." placeholder:"NAME=N"`
+	SkipDoctor string         `group:"Check of the servers:" help:"Skip the doctor's checks. The reason, 10 to 200 characters, goes into the log of the space." placeholder:"REASON"`
+}
+
+// Length limits for the reason of --skip-doctor, in characters.
+const (
+	leastReason = 10
+	mostReason  = 200
+)
+
+// Check validates the flags.
+func (f FitFlags) Check(a *app.App) error {
+	if err := CheckCounts(a.Given["servers"], f.Servers, f.Cluster); err != nil {
+		return err
+	}
+	if !a.Given["skip-doctor"] {
+		return nil
+	}
+	return checkReason(f.SkipDoctor)
+}
+
+// CheckCounts rejects server counts below 1.
+func CheckCounts(given bool, servers int, clusters map[string]int) error {
+	if given && servers < 1 {
+		return exit.Usage(fmt.Errorf("--servers, got %d, want at least 1", servers), "leave it out to have the servers counted")
+	}
+	for _, name := range sorted.Keys(clusters) {
+		if name == "" || clusters[name] < 1 {
+			return exit.Usage(fmt.Errorf("--cluster %q, got %d servers, want a name and at least 1", name, clusters[name]), "")
+		}
+	}
+	return nil
+}
+
+// CheckAddress validates one NAME=HOST:PORT of --address.
+func CheckAddress(name, address string) error {
+	if _, rest, ok := strings.Cut(address, "://"); ok {
+		address = rest
+	}
+	host, port, err := net.SplitHostPort(strings.TrimSuffix(address, "/"))
+	if n, bad := strconv.ParseUint(port, 10, 16); name == "" || err != nil || host == "" || bad != nil || n == 0 {
+		return exit.Usage(fmt.Errorf("--address %q, got %q, want a server's name and HOST:PORT", name, address), "such as --address n2=nats.example.com:4223")
+	}
+	return nil
+}
+
+func checkReason(reason string) error {
+	const hint = "give a reason for the log, such as --skip-doctor 'n3 is being replaced, ticket 4711'"
+	n := utf8.RuneCountInString(strings.TrimSpace(reason))
+	switch {
+	case n < leastReason || n > mostReason:
+		return exit.Usage(fmt.Errorf("--skip-doctor, got a reason of %d characters, want %d to %d", n, leastReason, mostReason), hint)
+	case !utf8.ValidString(reason) || strings.ContainsFunc(reason, func(r rune) bool { return !unicode.IsPrint(r) }):
+		return exit.Usage(errors.New("--skip-doctor, got characters that cannot be printed, want one line of text"), hint)
+	case problem.Redact(reason) != reason:
+		return exit.Usage(errors.New("--skip-doctor, got a seed or a JWT in the reason, which goes into a log"), hint)
+	}
+	return nil
+}
+
+// Before returns the request for the checks that precede the named command.
+func (f FitFlags) Before(a *app.App, command string, timeout WaitFlag) space.FitRequest {
+	r := space.FitRequest{Command: command, Servers: f.Servers, Cluster: f.Cluster, SkipDoctor: f.SkipDoctor}
+	if a.Given["timeout"] { // the default is too long: one server that is down would use it all
+		r.Wait = timeout.Duration()
+	}
+	return r
+}

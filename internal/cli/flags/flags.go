@@ -1,0 +1,124 @@
+// Package flags has the flags that several commands share: directory, contract, parameters, servers, plans and inputs.
+package flags
+
+import (
+	"fmt"
+	"os"
+	"reflect"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// TextAsGiven decodes a string argument byte for byte. Kong's own mapper passes it through JSON, which mangles file names that are not
+// UTF-8.
+func TextAsGiven(ctx *kong.DecodeContext, target reflect.Value) error {
+	t, err := ctx.Scan.PopValue("string")
+	if err == nil {
+		target.SetString(fmt.Sprint(t.Value))
+	}
+	return err
+}
+
+// PathAsGiven is textAsGiven for a path, which becomes absolute.
+func PathAsGiven(ctx *kong.DecodeContext, target reflect.Value) error {
+	t, err := ctx.Scan.PopValue("file")
+	switch path := fmt.Sprint(t.Value); {
+	case err != nil:
+		return err
+	case path == "" && ctx.Value.HasDefault: // an empty value keeps the default
+	case path == source.StdinPath:
+		target.SetString(path)
+	default:
+		target.SetString(kong.ExpandPath(path))
+	}
+	return nil
+}
+
+// OutputFlag chooses how a result is printed; it never changes the exit code.
+type OutputFlag struct {
+	Output string `short:"o" enum:"text,json" default:"text" help:"Output format: text or json."`
+}
+
+func (o OutputFlag) JSON() bool { return o.Output == "json" }
+
+// DirFlag names the space directory. The default directory need not exist.
+type DirFlag struct {
+	Dir string `default:"./.cotal" help:"Space directory. Default: ./.cotal." type:"path" placeholder:"DIR"`
+}
+
+// DefaultContract is used if neither a flag nor the space names a contract.
+const DefaultContract = "cotal-v0.5"
+
+// ContractFlags choose a contract and a topology of it.
+type ContractFlags struct {
+	Contract string `help:"Contract: an embedded name, a policy file or a directory. Default: the space's, else cotal-v0.5." placeholder:"NAME|FILE|DIR"`
+	Topology string `help:"Topology of the contract. Default: the space's, else the contract's." placeholder:"NAME"`
+}
+
+func (f ContractFlags) Choice() space.Choice {
+	return space.Choice{Contract: f.Contract, Topology: f.Topology, Default: DefaultContract}
+}
+
+// LoadFor loads the contract for a space that may have been provisioned in a directory, and returns the name of that space.
+func (f ContractFlags) LoadFor(a *app.App, dir, name string, absent space.Absence) (*contract.Contract, *contract.Topology, string, error) {
+	return f.Choice().LoadFor(space.Place{Dir: dir, Named: a.Given["dir"], Space: name}, absent)
+}
+
+// ParamFlags give a profile's parameters.
+type ParamFlags struct {
+	Set    []string `help:"Parameter of the profile; repeatable. Separate the values of a list by commas." placeholder:"k=v" sep:"none"`
+	Params []string `short:"f" help:"YAML or JSON file of parameters; - is standard input. Repeatable, if no key is in two files. --set overrides it. Default: the file that COTALCTL_PARAMS names." placeholder:"FILE" sep:"none"`
+}
+
+// Given returns the parameters that the flags give.
+func (f ParamFlags) Given(a *app.App) space.Params {
+	if file := os.Getenv("COTALCTL_PARAMS"); file != "" && len(f.Params) == 0 {
+		f.Params = []string{file}
+	}
+	return space.Params{Set: f.Set, Params: f.Params, Files: a.Files}
+}
+
+// WaitFlag is a duration above zero.
+type WaitFlag time.Duration
+
+// UnmarshalText parses the flag's value.
+func (f *WaitFlag) UnmarshalText(text []byte) error {
+	d, err := time.ParseDuration(string(text))
+	if err != nil || d <= 0 {
+		return fmt.Errorf("got %q, want a duration above zero such as 500ms or 10s", text)
+	}
+	*f = WaitFlag(d)
+	return nil
+}
+
+func (f WaitFlag) Duration() time.Duration { return time.Duration(f) }
+
+// LifetimeFlag is a duration that may also be written in days, as in contracts.
+type LifetimeFlag time.Duration
+
+// UnmarshalText reads a positive duration.
+func (f *LifetimeFlag) UnmarshalText(text []byte) error {
+	s := string(text)
+	if days, ok := strings.CutSuffix(s, "d"); ok {
+		n, err := strconv.ParseUint(days, 10, 16)
+		if err != nil || n == 0 {
+			return fmt.Errorf("got %q, want a number of days such as 30d", s)
+		}
+		*f = LifetimeFlag(time.Duration(n) * 24 * time.Hour)
+		return nil
+	}
+	d, err := time.ParseDuration(s)
+	if err != nil || d <= 0 {
+		return fmt.Errorf("got %q, want a duration above zero such as 10m, 12h or 30d", s)
+	}
+	*f = LifetimeFlag(d)
+	return nil
+}

@@ -1,0 +1,208 @@
+package flags
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/input"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// SiteFlags say which contract and space directory describe the files that a command reads.
+type SiteFlags struct {
+	Space string `help:"Space whose contract to use. Default: the directory's only one." placeholder:"NAME"`
+	DirFlag
+	ContractFlags
+}
+
+var ErrNothingNamed = exit.Usage(errors.New("--contract none needs a path to check"), "name credentials, or a directory of them")
+
+// Open reads the paths, or the contract if there are none. A policy file among the paths is the contract.
+func (c SiteFlags) Open(a *app.App, paths ...string) (*input.Site, error) {
+	s, _, _, err := c.Load(a, ReadOnce(a.Files.Read), paths)
+	return s, err
+}
+
+// Load is like open, and also returns the results of resolve. If no contract is named and the paths contain exactly one policy, it uses
+// that policy.
+func (c SiteFlags) Load(a *app.App, read func(string, int64) ([]byte, error), paths []string) (*input.Site, audit.Config, []string, error) {
+	cfg, rest, err := c.resolve(a, paths)
+	if err != nil {
+		return nil, cfg, nil, err
+	}
+	if cfg.Contract != nil && cfg.Contract.Policy && cfg.Space != "" && len(rest) > 0 {
+		// The policy is applied in the directory, whose accounts hold the permissions of its users.
+		cfg.Provisioned = nil
+		if err := (SiteFlags{DirFlag: c.DirFlag}).provisioned(a, &cfg, rest); err != nil {
+			return nil, cfg, nil, err
+		}
+	}
+	cfg.Stream = read
+	s, err := input.Open(cfg, rest...)
+	if err != nil || s.Estate == nil || c.Contract != "" || len(rest) < len(paths) {
+		return s, cfg, rest, err
+	}
+	unused := unusedPolicies(s)
+	if len(unused) == 1 && s.Contract == nil {
+		c.Contract = unused[0]
+		return c.Load(a, read, paths)
+	}
+	for _, path := range unused {
+		s.Partial = append(s.Partial, path+": this policy was not used; choose one with --contract FILE, or --contract none")
+	}
+	return s, cfg, rest, nil
+}
+
+// unusedPolicies lists the policy files found in the paths, except other versions of the policy in use.
+func unusedPolicies(s *input.Site) (paths []string) {
+	for _, f := range s.Estate.Skipped {
+		if !IsPolicyFile(f.File) {
+			continue
+		}
+		if p, err := matrix.LoadFile(f.File); err != nil || s.Contract == nil || p.Name != s.Contract.Name {
+			paths = append(paths, f.File)
+		}
+	}
+	return paths
+}
+
+// resolve returns the configuration, and the paths without the policy file.
+func (c SiteFlags) resolve(a *app.App, paths []string) (audit.Config, []string, error) {
+	if i := slices.IndexFunc(paths, IsPolicyFile); i >= 0 && c.Contract == "" {
+		c.Contract, paths = paths[i], slices.Concat(paths[:i], paths[i+1:])
+	}
+	cfg, err := c.Config(a, paths)
+	if err == nil && cfg.Contract == nil && len(paths) == 0 {
+		err = ErrNothingNamed
+	}
+	return cfg, paths, err
+}
+
+func (c SiteFlags) Config(a *app.App, paths []string) (audit.Config, error) {
+	cfg := audit.Config{Now: a.Now(), Stream: a.Files.Read}
+	if err := c.contract(a, &cfg); err != nil {
+		return cfg, err
+	}
+	err := c.provisioned(a, &cfg, paths)
+	return cfg, err
+}
+
+var policyKey = regexp.MustCompile(`(?m)(^\x{FEFF}?|\r|\A\s*\{?\s*)["']?policy["']?\s*:`)
+
+// IsPolicyFile distinguishes a policy from other YAML, such as a ConfigMap. An invalid policy still counts, so that its errors are
+// reported.
+func IsPolicyFile(path string) bool {
+	if !matrix.IsPolicyName(path) {
+		return false
+	}
+	data, err := source.ReadFile(path)
+	if err == nil && !policyKey.Match(data) {
+		_, err = matrix.ParsePolicy(path, data)
+	}
+	return err == nil
+}
+
+// noContract is the value of --contract for the generic checks alone. Write ./none for a directory of that name.
+const noContract = "none"
+
+// contract loads the contract into cfg. If nothing names one, it sets cfg.Unnamed: the default then applies only to input that refers to
+// it.
+func (c SiteFlags) contract(a *app.App, cfg *audit.Config) error {
+	if c.Contract == noContract {
+		if c.Topology != "" || c.Space != "" || a.Given["dir"] {
+			return exit.Usage(errors.New("--contract none does not go with --topology, --space or --dir, which need a contract"), "leave them out")
+		}
+		return nil
+	}
+	ct, topology, name, err := c.LoadFor(a, c.Dir, c.Space, space.MustExist)
+	if err != nil {
+		return err
+	}
+	spaces, err := space.SpacesIn(c.Dir)
+	if err != nil {
+		return err
+	}
+	cfg.Contract, cfg.Topology, cfg.Space = ct, topology.Name, name
+	cfg.Unnamed = c.Contract == "" && c.Topology == "" && name == "" && len(spaces) == 0 && !a.Given["dir"]
+	return nil
+}
+
+// provisioned adds to cfg the operator and account JWTs of each space directory among the paths. It includes --dir, unless only --contract
+// was given.
+func (c SiteFlags) provisioned(a *app.App, cfg *audit.Config, paths []string) error {
+	dirs := paths
+	if c.Contract == "" || a.Given["dir"] {
+		dirs = append([]string{c.Dir}, dirs...)
+	}
+	for i, path := range dirs {
+		d, err := space.OpenIfMade(path)
+		if i < len(dirs)-len(paths) && err != nil {
+			return err
+		}
+		if err != nil || d == nil {
+			continue // not a space directory; it is read as plain files
+		}
+		tokens, err := d.JWTs()
+		if err != nil {
+			return err
+		}
+		cfg.Provisioned = append(cfg.Provisioned, tokens...)
+	}
+	return nil
+}
+
+// LocalPolicy is the file that learn writes by default.
+const LocalPolicy = "policy.yaml"
+
+// ImplyContract chooses and prints the contract for probe and report if none was named: that of the space directory, else the local policy,
+// else the built-in contract.
+func (f *ContractFlags) ImplyContract(a *app.App, dir, name string) {
+	if f.Contract != "" {
+		return
+	}
+	ct, _, found, err := f.LoadFor(a, dir, name, space.MayBeFree)
+	spaces, errSpaces := space.SpacesIn(dir)
+	if err != nil || errSpaces != nil {
+		return // the command's own load reports the error
+	}
+	var what string
+	switch {
+	case len(spaces) > 0 && found != "":
+		what = fmt.Sprintf("%s as applied in %s", ct.Name, show.Path(dir))
+		if p, err := matrix.LoadFile(LocalPolicy); err == nil && !SameStatements(p, ct) {
+			what += "; " + LocalPolicy + " differs: apply it, or name it"
+		}
+	case len(spaces) > 0:
+		what = ct.Name
+	case f.Topology == "" && !a.Given["dir"] && IsPolicyFile(LocalPolicy):
+		f.Contract, what = LocalPolicy, LocalPolicy
+	default:
+		what = "the built-in contract " + ct.Name + ", because no file of yours was named"
+	}
+	app.PrintLines(a.Stderr, "cotalctl: note: using "+what)
+}
+
+func SameStatements(a, b *contract.Contract) bool {
+	return a.Name == b.Name && slices.Equal(a.Statements, b.Statements)
+}
+
+// ReadOnce caches the results of read, because a pipe can be read only once.
+func ReadOnce(read func(string, int64) ([]byte, error)) func(string, int64) ([]byte, error) {
+	kept := map[string][]byte{}
+	return func(path string, most int64) (data []byte, err error) {
+		if _, ok := kept[path]; !ok {
+			kept[path], err = read(path, most)
+		}
+		return bytes.Clone(kept[path]), err
+	}
+}

@@ -1,0 +1,48 @@
+package flags
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// LimitFlags choose how much a space keeps. The space's record remembers them.
+type LimitFlags struct {
+	MaxBytes sizeFlag `help:"Size of the log of events, such as 512MiB. Default: the space's, else the contract's." placeholder:"SIZE"`
+	MaxAge   ageFlag  `help:"How long events are kept, such as 30d. Default: the space's, else the contract's." placeholder:"AGE"`
+}
+
+func (f LimitFlags) Limits() keydir.Limits {
+	return keydir.Limits{MaxBytes: int64(f.MaxBytes), MaxAge: time.Duration(f.MaxAge)}
+}
+
+// sizeFlag and ageFlag need a unit and have a minimum, because a typo would delete events permanently.
+type sizeFlag int64
+
+// UnmarshalText parses the flag's value.
+func (f *sizeFlag) UnmarshalText(text []byte) error {
+	for unit, shift := range map[string]int{"MiB": 20, "GiB": 30} {
+		digits, ok := strings.CutSuffix(string(text), unit)
+		if n, err := strconv.ParseUint(digits, 10, 24); ok && err == nil && n<<shift >= 16<<20 {
+			*f = sizeFlag(n << shift)
+			return nil
+		}
+	}
+	return fmt.Errorf("got %q, want 16MiB or more, in whole MiB or GiB", text)
+}
+
+type ageFlag time.Duration
+
+// UnmarshalText parses the flag's value.
+func (f *ageFlag) UnmarshalText(text []byte) error {
+	d, ok := source.ParseDuration(string(text))
+	if !ok || d < time.Hour {
+		return fmt.Errorf("got %q, want 1h or more, such as 36h or 30d", text)
+	}
+	*f = ageFlag(d)
+	return nil
+}

@@ -1,0 +1,106 @@
+package flags
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// TLSFlags are the TLS settings of a NATS connection.
+type TLSFlags struct {
+	TLSCA    string `group:"Connection:" name:"tlsca" type:"path" help:"CA certificates that the server is checked against." placeholder:"FILE"`
+	TLSCert  string `group:"Connection:" name:"tlscert" type:"path" help:"Client certificate." placeholder:"FILE"`
+	TLSKey   string `group:"Connection:" name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
+	TLSFirst bool   `group:"Connection:" name:"tlsfirst" help:"Start with the TLS handshake, for a server with handshake_first. Default: detected."`
+}
+
+func (f TLSFlags) TLS() connect.TLS {
+	return connect.TLS{CA: f.TLSCA, Cert: f.TLSCert, Key: f.TLSKey, First: f.TLSFirst}
+}
+
+func (f TLSFlags) Options() ([]nats.Option, error) { return f.TLS().Options() }
+
+// ReadCAs reads the PEM file that a flag names. Without a file it returns nil, which means the system's CAs.
+func ReadCAs(file, flag string) (*x509.CertPool, error) {
+	if file == "" {
+		return nil, nil
+	}
+	pem, err := source.ReadFileUpTo(file, source.MaxBytes)
+	if err != nil {
+		return nil, err
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(pem) {
+		return nil, exit.Failed(fmt.Errorf("%s holds no certificate", file), flag+" takes a PEM file")
+	}
+	return roots, nil
+}
+
+// ServerFlags reach a broker that is not the directory's own.
+type ServerFlags struct {
+	Server  string   `group:"Connection:" help:"Server URLs. Default: the broker that runs on the directory, else an embedded one${or_servers=}." placeholder:"URL[,URL…]"`
+	Offline bool     `group:"Connection:" help:"Change only the files. A later run with --server updates the servers."`
+	Timeout WaitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
+	TLSFlags
+}
+
+// Request returns a request for the named space of dir, on these servers.
+func (f ServerFlags) Request(dir, name string) (space.Request, error) {
+	if f.Offline && f.Server != "" {
+		return space.Request{}, exit.Usage(errors.New("--offline and --server, got both, want one"), "")
+	}
+	opts, err := f.Options()
+	return space.Request{Dir: dir, Name: name, Server: f.Server, Offline: f.Offline, Timeout: f.Timeout.Duration(), Options: opts}, err
+}
+
+// TimeoutFlag limits the wait for a server's reply.
+type TimeoutFlag struct {
+	Timeout WaitFlag `group:"Connection:" default:"2s" help:"Longest wait for answers of servers. Default: 2s." placeholder:"DURATION"`
+}
+
+// CheckLogins refuses URLs with a login that nats.go cannot parse, since its error would quote the password. It runs for every --server.
+func CheckLogins(list string) error {
+	for part := range strings.SplitSeq(list, ",") {
+		if part = strings.TrimSpace(part); !strings.Contains(part, "://") {
+			part = "nats://" + part
+		}
+		if _, err := url.Parse(part); err != nil && strings.Contains(list, "@") {
+			return exit.Failed(errors.New("--server is not a valid URL; its login may contain a comma or another reserved character"),
+				"percent-encode it, as %2C for a comma")
+		}
+	}
+	return nil
+}
+
+// CheckServerList rejects a list in which a comma may have split a token, whose first half would be dialled as a host. Commands of earlier
+// releases accept such lists, and so do not call it.
+func CheckServerList(list string) error {
+	parts := strings.Split(list, ",")
+	for i, part := range parts[1:] {
+		if strings.Contains(part, "@") && !strings.Contains(part, "://") && !strings.Contains(parts[i], "@") {
+			return exit.Usage(errors.New("the login in a server URL seems to contain a comma"), "write it as %2C, and begin each URL with nats://")
+		}
+	}
+	return nil
+}
+
+// OptionsAs returns the options to connect within wait, with these TLS flags and the credential file, if one is named.
+func (f TLSFlags) OptionsAs(creds string, wait time.Duration, more ...nats.Option) ([]nats.Option, error) {
+	options, err := f.Options()
+	var user []nats.Option
+	if err == nil && creds != "" {
+		user, _, err = connect.File(creds)
+	}
+	return slices.Concat(options, user, more, []nats.Option{nats.Timeout(wait), connect.Reach(wait)}), err
+}

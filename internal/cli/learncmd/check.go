@@ -1,0 +1,95 @@
+package learncmd
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/tool/calls"
+	"github.com/cotalctl/cotalctl/internal/tool/learn"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+)
+
+// check names every recorded operation that the policy would refuse.
+func (l *lesson) check(a *app.App, seen record.Seen) error {
+	refusals, err := l.judge.Check(seen)
+	if err != nil {
+		return err
+	}
+	if l.JSON() {
+		if err := app.WriteJSON(a.Stdout, l.document(&learn.Result{Left: refusals}, seen, false)); err != nil {
+			return err
+		}
+		return learnExit(seen, refusals != nil)
+	}
+	for _, r := range refusals {
+		app.PrintLines(a.Stdout, refusalLine(r))
+	}
+	if slices.ContainsFunc(refusals, func(r learn.Refusal) bool { return !r.Denied }) {
+		app.PrintLines(a.Stdout, "  hint: "+l.commandLine()+" adds the missing lines")
+	}
+	_, operations := seen.Totals()
+	fmt.Fprintf(a.Stdout, "%d of %s would be refused%s\n", len(refusals), textfmt.Count(operations, "operation"), partialMark(seen))
+	return learnExit(seen, refusals != nil)
+}
+
+func refusalLine(r learn.Refusal) string {
+	if r.Pos.Line == 0 {
+		return fmt.Sprintf("%s: profile %s does not exist and would be refused: %s", r.Pos.File, r.Profile, r.Operation)
+	}
+	line := fmt.Sprintf("%s:%d: profile %s would be refused: %s", r.Pos.File, r.Pos.Line, r.Profile, r.Operation)
+	if sent, ok := strings.CutPrefix(r.Operation, "publish "); ok {
+		if call := calls.Publishing(sent); call.Op != "publish" {
+			line += " (" + call.String() + ")"
+		}
+	}
+	if r.Denied {
+		line += " (by a deny)"
+	}
+	return line
+}
+
+// commandLine repeats this run without --check.
+func (l *lesson) commandLine() string {
+	line := "cotalctl learn"
+	if l.Policy != "policy.yaml" {
+		line += " --policy " + show.Arg(l.Policy)
+	}
+	if l.Profile != "" {
+		line += " --profile " + l.Profile
+	}
+	return line + setArguments(l.Set) + " " + l.repeat
+}
+
+func setArguments(values []string) (text string) {
+	for _, value := range values {
+		text += " --set " + show.Arg(value)
+	}
+	return text
+}
+
+func partialMark(seen record.Seen) string {
+	if len(seen.Partial) > 0 {
+		return " (partial)"
+	}
+	return ""
+}
+
+// learnExit returns the error that sets learn's exit code after the result was printed.
+func learnExit(seen record.Seen, findings bool) error {
+	if len(seen.Partial) > 0 {
+		return exit.Failed(fmt.Errorf("the result is partial: %s", strings.Join(seen.Partial, "; ")),
+			"operations may be missing; run it again when the cause is removed")
+	}
+	return app.FindingsIf(findings)
+}
+
+// partialError returns an error with the text, followed by the reasons why the record is partial.
+func partialError(seen record.Seen, text string) error {
+	return errors.New(strings.Join(append([]string{text}, seen.Partial...), "; "))
+}

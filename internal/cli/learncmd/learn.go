@@ -1,0 +1,71 @@
+// Package learncmd is cotalctl learn.
+package learncmd
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+)
+
+type LearnCmd struct {
+	Args    []string       `arg:"" optional:"" name:"what" sep:"none" help:"After --, a program and its arguments. Otherwise a server's log, or with --unused credentials."`
+	Policy  string         `default:"policy.yaml" help:"Policy file to write, extend or check. Default: policy.yaml." placeholder:"FILE"`
+	Profile string         `help:"Profile that gets the lines. Default: the program's name." placeholder:"NAME"`
+	Set     []string       `help:"Value of a placeholder in this run: with user=alice, the token alice becomes {user}." placeholder:"k=v" sep:"none"`
+	Server  string         `group:"Connection:" help:"Server URLs. Default: an embedded broker with the policy's streams and buckets." placeholder:"URL[,URL…]"`
+	Listen  string         `help:"Loopback address of the relay, for programs that you start yourself. Default: a free port." placeholder:"HOST:PORT"`
+	For     flags.WaitFlag `help:"Stop watching after this time. Default: when the program ends, or at Ctrl-C." placeholder:"DURATION"`
+	Check   bool           `help:"Write nothing; name each operation that the policy would refuse."`
+	Yes     bool           `short:"y" help:"Write the policy without asking. Without a terminal, learn never asks."`
+	Grant   []string       `enum:"words,acks,create,refused" help:"Answer yes to the questions about: words, acks, create, refused." placeholder:"TOPIC"`
+	Unused  bool           `help:"List the permissions of the given credentials that are not used while learn watches."`
+	flags.OutputFlag
+	flags.TLSFlags
+
+	User  []string    `group:"With a log:" help:"Read only the connections of this user or client name; repeatable." placeholder:"NAME" sep:"none"`
+	Watch unusedFlags `group:"With --unused:" embed:""`
+}
+
+func (LearnCmd) Help() string {
+	return app.Examples("cotalctl learn --yes -- ./billing", "cotalctl learn --check -- ./billing") +
+		"\n\nThe program must connect to $NATS_URL. Exit 1 if the result is partial, 3 if a question is open or --check finds a refusal."
+}
+
+func (c *LearnCmd) Run(a *app.App, line *kong.Context) error {
+	const hint = "cotalctl learn -- PROGRAM, cotalctl learn --listen 127.0.0.1:4333, or cotalctl learn LOGFILE"
+	var command []string
+	if i := slices.Index(line.Args, "--"); i >= 0 {
+		command = line.Args[i+1:]
+	}
+	if err := c.refuseOtherModes(a, len(command) == 0 && len(c.Args) > 0); err != nil {
+		return err
+	}
+	if err := flags.CheckServerList(c.Server); err != nil {
+		return err
+	}
+	switch {
+	case c.Policy == "" || c.Policy == "-":
+		return exit.Usage(fmt.Errorf("--policy, got %q, want a file", c.Policy), "leave it out for policy.yaml")
+	case c.Server == "" && a.Given["server"]:
+		return exit.Usage(errors.New("--server is empty"), "give it a URL; is a shell variable not set?")
+	case c.Unused && len(command) > 0:
+		return exit.Usage(errors.New("--unused watches a server and runs no program"), "name credentials without --")
+	case c.Unused:
+		return c.unused(a)
+	case len(command) > 0 && len(c.Args) > len(command):
+		return exit.Usage(fmt.Errorf("got the log %s and a program, want one of them", c.Args[0]), hint)
+	case len(command) == 0 && len(c.Args) > 0:
+		return c.readLog(a)
+	case len(command) == 0 && c.Listen == "":
+		return exit.Usage(errors.New("nothing to watch"), hint)
+	case c.Server == "" && c.TLSFlags != flags.TLSFlags{}:
+		return exit.Usage(errors.New("the TLS flags need --server"), "the embedded broker has no TLS")
+	}
+	return c.watch(a, command)
+}

@@ -1,0 +1,130 @@
+package learncmd
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/tool/learn"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+)
+
+// printResult shows the new lines, and all that the user should know before they are written.
+func (l *lesson) printResult(a *app.App, r *learn.Result, seen record.Seen) {
+	out := a.Stdout
+	if l.JSON() {
+		out = a.Stderr
+	} else if l.answers != nil && !app.IsTerminal(out) {
+		out = io.MultiWriter(out, a.Stderr) // the user must see what the question is about
+	}
+	heading := ", new lines"
+	if l.policy.Contract == nil {
+		heading = ", new file"
+	}
+	if len(r.Changes) > 0 {
+		app.PrintLines(out, l.Policy+heading+partialMark(seen)+":")
+	} else if r.Left == nil {
+		app.PrintLines(out, l.Policy+" admits all that was seen"+partialMark(seen))
+	}
+	for _, line := range r.Added() {
+		app.PrintLines(out, "  "+line)
+	}
+	for _, p := range r.Profiles {
+		fmt.Fprintf(out, "profile %s: %s granted, %d beyond those used, %d with wildcards\n", p.Name, textfmt.Count(p.Grants, "subject"),
+			p.Unused, p.Wildcards)
+	}
+	printLeftOut(out, r.Left)
+	for _, q := range r.Questions {
+		app.PrintLines(out, q.String(), "  taken as no; --grant "+q.Topic+" says yes")
+	}
+	for _, note := range r.Notes {
+		app.PrintLines(out, "warning: "+note)
+	}
+	for _, f := range r.Findings {
+		label := map[string]string{audit.Error: "DANGEROUS", audit.Warning: "warning"}[f.Severity]
+		app.PrintLines(out, fmt.Sprintf("%s: %s:%d: %s: %s (cotalctl explain %s)", label, f.File, f.Line, f.Subject, f.Message, f.Code))
+	}
+}
+
+// noteUnusedValues warns of a --set that may be mistyped: the intended token then stays as it is, or becomes *.
+func (l *lesson) noteUnusedValues(r *learn.Result) {
+	for _, name := range sorted.Keys(l.holder.Values) {
+		if !bytes.Contains(r.Data, []byte("{"+name+"}")) {
+			r.Notes = append(r.Notes, fmt.Sprintf("--set %s had no effect: no new line contains its value", name))
+		}
+	}
+}
+
+// printLeftOut prints the operations that got no line, grouped by the reason.
+func printLeftOut(out io.Writer, left []learn.Refusal) {
+	var reasons []learn.Refusal
+	operations := map[learn.Refusal][]string{}
+	for _, r := range left {
+		reason := learn.Refusal{Profile: r.Profile, Why: r.Why, Hint: r.Hint}
+		if operations[reason] == nil {
+			reasons = append(reasons, reason)
+		}
+		operations[reason] = append(operations[reason], r.Operation)
+	}
+	for _, r := range reasons {
+		app.PrintLines(out, "not granted to "+r.Profile+": "+textfmt.Some(operations[r], 5), "  why: "+r.Why)
+		if r.Hint != "" {
+			app.PrintLines(out, "  hint: "+r.Hint)
+		}
+	}
+}
+
+func dangerous(r *learn.Result) bool {
+	return slices.ContainsFunc(r.Findings, func(f audit.Finding) bool { return f.Severity == audit.Error })
+}
+
+func needsDecision(r *learn.Result) bool { return dangerous(r) || r.Left != nil || r.Questions != nil }
+
+func (l *lesson) nextStep(r *learn.Result, seen record.Seen) string {
+	file := show.Arg(l.Policy)
+	switch {
+	case dangerous(r):
+		return "cotalctl audit --contract " + file + "; apply refuses the policy until the dangerous lines are removed or waived"
+	case len(seen.Partial) > 0:
+		return "run learn again before you apply " + file + ", because lines may be missing"
+	case needsDecision(r):
+		return "decide what is open above, then cotalctl apply " + file
+	case !r.Profiles[0].New && r.Notes == nil: // a note may mean that users need a new value or inbox
+		return "cotalctl apply " + file
+	}
+	return fmt.Sprintf("cotalctl apply %s, then cotalctl mint %s%s", file, r.Profiles[0].Name, setArguments(r.Profiles[0].Set))
+}
+
+// document is the JSON form of learn and of learn --check.
+func (l *lesson) document(r *learn.Result, seen record.Seen, written bool) map[string]any {
+	type object = map[string]any
+	lines, profiles, questions, refused := []object{}, []object{}, []object{}, []object{}
+	for _, c := range r.Changes {
+		lines = append(lines, object{"path": c.Path, "value": c.Value, "comment": c.Comment})
+	}
+	for _, p := range r.Profiles {
+		profiles = append(profiles, object{"name": p.Name, "new": p.New, "grants": p.Grants, "unused": p.Unused, "wildcards": p.Wildcards})
+	}
+	for _, q := range r.Questions {
+		questions = append(questions, object{"profile": q.Profile, "topic": q.Topic, "text": q.Text})
+	}
+	for _, x := range r.Left {
+		refused = append(refused, object{"profile": x.Profile, "line": x.Pos.Line, "operation": problem.Redact(x.Operation),
+			"denied": x.Denied, "why": problem.Redact(x.Why)})
+	}
+	partial := []string{}
+	for _, reason := range seen.Partial {
+		partial = append(partial, problem.Redact(reason))
+	}
+	_, operations := seen.Totals()
+	return object{"schema": "cotalctl/learn/v1", "policy": l.Policy, "operations": operations, "complete": len(partial) == 0,
+		"partial": partial, "written": written, "lines": lines, "profiles": profiles, "questions": questions, "refused": refused,
+		"findings": append([]audit.Finding{}, r.Findings...), "notes": append([]string{}, r.Notes...)}
+}

@@ -1,0 +1,201 @@
+package learncmd
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/tool/learn"
+	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
+)
+
+// lesson compares the recorded operations, from the relay or from a log, with the policy, and extends the policy.
+type lesson struct {
+	*LearnCmd
+	repeat  string // the arguments that name what was watched, for hints
+	holder  learn.Holder
+	policy  *learn.Policy
+	judge   *learn.Judge
+	answers *bufio.Reader // nil if no questions are asked
+
+	askRefused bool // see learn.Options
+}
+
+// openLesson checks the flags and the policy before anything is watched. program is the name of the one program, or "".
+func (c *LearnCmd) openLesson(program, repeat string) (*lesson, error) {
+	values, err := learn.ParseValues(c.Set)
+	switch {
+	case err != nil:
+		return nil, exit.Usage(err, "write --set user=alice")
+	case c.Profile != learn.Name(c.Profile):
+		return nil, exit.Usage(fmt.Errorf("--profile %q is not a valid name", c.Profile),
+			"write --profile "+cmp.Or(learn.Name(c.Profile), "app"))
+	case c.Check && len(c.Grant) > 0:
+		return nil, exit.Usage(errors.New("--check writes nothing, so --grant has no effect"), "remove one of them")
+	}
+	l := &lesson{LearnCmd: c, repeat: repeat, holder: learn.Holder{Profile: cmp.Or(c.Profile, learn.Name(program)), Values: values}}
+	if err := l.load(); err != nil {
+		return nil, err
+	}
+	if c.Check && l.policy.Contract == nil {
+		return nil, exit.Failed(fmt.Errorf("there is no policy to check in %s", c.Policy), "name one with --policy, or leave out --check")
+	}
+	if name := l.holder.Profile; c.Check && name != "" && l.policy.Contract.Profiles[name] == nil {
+		return nil, exit.Usage(fmt.Errorf("%s has no profile %s to check", c.Policy, name),
+			"name one with --profile: "+textfmt.Some(contract.DeclaredProfiles(l.policy.Contract), 10))
+	}
+	if !c.Check {
+		if err := l.policy.Writable(); err != nil {
+			return nil, exit.Failed(fmt.Errorf("cannot write %s: %w", show.Path(c.Policy), err),
+				"change that, name another file with --policy, or use --check")
+		}
+	}
+	return l, nil
+}
+
+// load reads the policy, unless it is unchanged since the last call.
+func (l *lesson) load() error {
+	data, err := source.ReadFile(l.Policy)
+	if errors.Is(err, fs.ErrNotExist) {
+		_, err = os.Stat(filepath.Dir(l.Policy))
+	}
+	if err != nil {
+		return exit.Failed(fmt.Errorf("policy %s: %w", l.Policy, err), "--policy names a YAML file in a directory that exists")
+	}
+	if l.policy != nil && bytes.Equal(data, l.policy.Data) {
+		return nil
+	}
+	if l.policy, err = learn.Open(l.Policy, data); err == nil && l.policy.Contract != nil {
+		err = apply.Compiles(l.policy.Contract)
+	}
+	if err != nil {
+		return err
+	}
+	if l.judge, err = learn.NewJudge(l.policy, l.holder); err != nil {
+		return exit.Usage(err, "")
+	}
+	return nil
+}
+
+// reload picks up edits made to the policy during the watch. If the file is now invalid or gone, it keeps the old policy and returns an
+// error.
+func (l *lesson) reload() error {
+	next := *l
+	if err := next.load(); err != nil {
+		return err
+	}
+	if next.policy.Contract == nil && l.policy.Contract != nil {
+		return exit.Failed(fmt.Errorf("%s was removed or emptied while learn ran", show.Path(l.Policy)), "restore it")
+	}
+	*l = next
+	return nil
+}
+
+// newRecord returns the record to fill. If program is set, all connections belong to it.
+func (l *lesson) newRecord(program string) *record.Record {
+	keep := sorted.Values(l.holder.Values)
+	if c := l.policy.Contract; c != nil && l.holder.Profile == "" {
+		for _, u := range c.Users {
+			keep = append(keep, sorted.Values(u.Values)...)
+		}
+	}
+	return record.New(record.Options{Program: program, Keep: keep, Observe: l.judge.Observe})
+}
+
+// finish checks the recorded operations against the policy, or adds the lines that they need.
+func (l *lesson) finish(a *app.App, seen record.Seen) error {
+	if l.Check {
+		return l.check(a, seen)
+	}
+	broken := l.reload()
+	if !l.Yes && app.CanAnswer(a.Stdin) {
+		l.answers = bufio.NewReader(a.Stdin)
+	}
+	name := strings.TrimSuffix(filepath.Base(l.Policy), filepath.Ext(l.Policy))
+	if name == "policy" {
+		name = l.holder.Profile
+	}
+	r, err := l.judge.Learn(a.Ctx, seen, learn.Options{Name: name, AskRefused: l.askRefused,
+		Ask: func(q learn.Question) learn.Answer { return l.ask(a, q) }})
+	if err != nil {
+		return err
+	}
+	l.noteUnusedValues(r)
+	l.printResult(a, r, seen)
+	if broken != nil {
+		app.PrintLines(a.Stderr, "cotalctl: nothing was written; the result above is for "+l.Policy+" as it was at the start")
+		return broken
+	}
+	changed := !bytes.Equal(r.Data, l.policy.Data)
+	if changed {
+		if err := l.write(a, r); err != nil {
+			return err
+		}
+	}
+	if l.JSON() {
+		if err := app.WriteJSON(a.Stdout, l.document(r, seen, changed)); err != nil {
+			return err
+		}
+	} else if changed {
+		app.PrintLines(a.Stdout, "wrote "+l.Policy)
+		a.Next("%s", l.nextStep(r, seen))
+	}
+	return learnExit(seen, needsDecision(r))
+}
+
+func (l *lesson) write(a *app.App, r *learn.Result) error {
+	if l.answers != nil && l.prompt(a, "write it?", !dangerous(r)) != learn.Yes {
+		return cmp.Or(a.Ctx.Err(), exit.Refused(errors.New("not confirmed; nothing was written"), "answer y, or add --yes"))
+	}
+	if err := l.policy.Save(r.Data); err != nil {
+		return exit.Failed(fmt.Errorf("cannot write %s: %w", show.Path(l.Policy), err),
+			"nothing was written; copy the lines above, or run it again")
+	}
+	return nil
+}
+
+func (l *lesson) ask(a *app.App, q learn.Question) learn.Answer {
+	switch {
+	case slices.Contains(l.Grant, q.Topic):
+		return learn.Yes
+	case l.answers == nil:
+		return learn.Unanswered
+	}
+	return l.prompt(a, q.Profile+" "+q.Text, false)
+}
+
+// prompt asks until the answer is yes, no or empty. The end of the input and Ctrl-C leave the question unanswered.
+func (l *lesson) prompt(a *app.App, question string, defaultYes bool) learn.Answer {
+	choices, fallback := " [y/N] ", "n"
+	if defaultYes {
+		choices, fallback = " [Y/n] ", "y"
+	}
+	for a.Ctx.Err() == nil {
+		fmt.Fprint(a.Stderr, app.Escaped(question)+choices)
+		line, err := app.ReadAnswer(a.Ctx, l.answers)
+		switch word := cmp.Or(line, fallback); {
+		case err != nil:
+			return learn.Unanswered
+		case word == "y" || word == "yes":
+			return learn.Yes
+		case word == "n" || word == "no":
+			return learn.No
+		}
+	}
+	return learn.Unanswered
+}

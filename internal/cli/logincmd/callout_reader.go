@@ -1,0 +1,67 @@
+package logincmd
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/rows"
+)
+
+// readerCredential loads the credential for reading the rows that rules require under "must".
+func readerCredential(a *app.App, rules *login.Rules, path string) (c rows.Credential, err error) {
+	text, err := source.ReadFile(path)
+	if err == nil {
+		c, err = rows.ParseCredential(rules, text, a.Now())
+	}
+	if err != nil {
+		return c, exit.Failed(fmt.Errorf("the reader's credential: %w", err), rows.CredentialHint(rules))
+	}
+	return c, nil
+}
+
+// planReader adds the reader's credential to the plan, and reports whether to mint it. Only a space directory can mint it.
+func (c *calloutProvisionCmd) planReader(a *app.App, plan *calloutsetup.Plan) (mint bool, err error) {
+	if c.rules.Reader == nil {
+		return false, nil
+	}
+	path, profile := filepath.Join(c.Out, calloutkeys.ReaderFile), c.rules.Reader.Profile.Name
+	switch had, err := readerCredential(a, c.rules, path); {
+	case c.Conf != "" || c.Nsc != "":
+		plan.Note("the rules require rows: list a user of profile " + profile + " in the policy, and give its file to callout serve --reader-creds")
+		return false, nil
+	case err != nil:
+		plan.Change("+ %s: profile %s, which reads the required rows", path, profile)
+	case c.Rotate:
+		plan.Change("~ %s: replaced", path)
+		plan.Note("the old credential of " + profile + " can read rows until it expires, or until you end it with cotalctl revoke")
+	case had.Due:
+		plan.Change("~ %s: renewed, as half of its lifetime has passed", path)
+	default:
+		return false, nil
+	}
+	plan.Note(fmt.Sprintf("%s lasts %s: run this regularly to renew it", path, c.rules.Reader.Longest()))
+	return true, flags.CheckCredsFile(path)
+}
+
+func (c *calloutProvisionCmd) mintReader(a *app.App, plan *calloutsetup.Plan) error {
+	reader := c.rules.Reader
+	m, err := space.Mint(a.Env(), space.MintRequest{Dir: c.Dir, Space: c.rules.Space, Profile: reader.Profile.Name, Account: reader.Account,
+		Params: (&flags.ParamFlags{}).Given(a)})
+	if err == nil {
+		err = calloutsetup.Ignore(c.Out, calloutkeys.ReaderFile)
+	}
+	if err == nil {
+		err = files.Replace(filepath.Join(c.Out, calloutkeys.ReaderFile), m.Text)
+	}
+	plan.Applied = plan.Applied || err == nil
+	return err
+}

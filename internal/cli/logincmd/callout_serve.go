@@ -1,0 +1,105 @@
+package logincmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"syscall"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+)
+
+type calloutServeCmd struct {
+	LoginsFlags
+	Keys    string         `default:"callout/keys.json" help:"Keys from callout provision. Default: ${default}." placeholder:"FILE"`
+	Reader  string         `name:"reader-creds" aliases:"reader" help:"Credential that reads the rows under must. Default: reader.creds beside the keys." placeholder:"FILE"`
+	Server  string         `group:"Connection:" help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
+	Metrics string         `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	Workers int            `default:"64" help:"Logins that are decided at once. Default: ${default}." placeholder:"N"`
+	Queue   int            `default:"1024" help:"Logins that may wait for a worker. Default: ${default}." placeholder:"N"`
+	Timeout flags.WaitFlag `default:"1.5s" help:"Refuse a login that is undecided after this time. Default: ${default}." placeholder:"DURATION"`
+	Watch   time.Duration  `default:"2s" help:"How often to look for changed files; 0 is never. Default: ${default}." placeholder:"DURATION"`
+	flags.TLSFlags
+}
+
+func (c *calloutServeCmd) Help() string {
+	return "It logs each login as JSON on standard error. SIGHUP reloads rules and contract; a broken file leaves the old ones in force. " +
+		"SIGTERM answers the logins that have arrived and ends. Several instances share the work.\n\n" +
+		app.Examples("cotalctl callout serve logins.yaml")
+}
+
+// mostLogins bounds --workers and --queue.
+const mostLogins = 1_000_000
+
+func (c *calloutServeCmd) Validate() error {
+	if min(c.Workers, c.Queue) < 1 || max(c.Workers, c.Queue) > mostLogins {
+		return fmt.Errorf("--workers and --queue, got %d and %d, want 1 to %d", c.Workers, c.Queue, mostLogins)
+	}
+	if c.Watch < 0 {
+		return fmt.Errorf("--watch, got %s, want 0 or more", c.Watch)
+	}
+	return nil
+}
+
+func (c *calloutServeCmd) Run(a *app.App) error { return serve.WithLog(a, c.serve) }
+
+func (c *calloutServeCmd) serve(a *app.App, buffer *daemon.LogBuffer) error {
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	options, err := c.TLSFlags.Options()
+	if err != nil {
+		return err
+	}
+	log := slog.New(slog.NewJSONHandler(buffer, nil))
+	s, err := c.service(a, log, buffer)
+	if err != nil {
+		return err
+	}
+	defer s.Drain()
+	servers, err := serve.Servers(a.Ctx, c.Server, c.Dir)
+	if err != nil {
+		return err
+	}
+	attrs, stop, err := serve.ListenForProbes(c.Metrics, s.Endpoints(), log)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	ctx, cancel := context.WithCancel(a.Ctx)
+	defer cancel()
+	go s.Watch(ctx, hangups, time.Tick(c.Watch))
+	return s.Run(ctx, servers, append(options, connect.Reach(nats.DefaultTimeout)), attrs...)
+}
+
+func (c *calloutServeCmd) service(a *app.App, log *slog.Logger, buffer *daemon.LogBuffer) (*service.Service, error) {
+	k, err := calloutkeys.Read(c.Keys)
+	if err != nil {
+		return nil, err
+	}
+	// Only a warning, and none for the group: Kubernetes mounts a secret with 0644 by default, and fsGroup needs 0440.
+	if info, err := os.Stat(c.Keys); err == nil && info.Mode()&0o006 != 0 && runtime.GOOS != "windows" {
+		log.Warn("the keys file is readable by all users", "file", c.Keys, "hint", "chmod 600 the file; in Kubernetes set defaultMode: 0440 and fsGroup")
+	}
+	c.Topology = cmp.Or(c.Topology, k.Topology)
+	reader := cmp.Or(c.Reader, filepath.Join(filepath.Dir(c.Keys), calloutkeys.ReaderFile))
+	return service.New(service.Config{Keys: k, Load: func() (*login.Rules, error) { return c.Load(a) }, Log: log, Buffer: buffer,
+		Reader:  func() ([]byte, error) { return source.ReadFile(reader) },
+		Workers: c.Workers, Queue: c.Queue, Timeout: c.Timeout.Duration()})
+}

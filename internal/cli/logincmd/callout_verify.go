@@ -1,0 +1,178 @@
+package logincmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/doctorcmd"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/login/verify"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+)
+
+type calloutVerifyCmd struct {
+	LoginsFlags
+	Keys       string   `type:"path" default:"callout/keys.json" help:"The service's keys. Default: callout/keys.json." placeholder:"FILE"`
+	Sentinel   string   `type:"path" help:"Credential of the clients. Default: sentinel.creds beside the keys." placeholder:"FILE"`
+	Server     string   `group:"Connection:" help:"Server URLs, which may hold a system user. Default: the directory's broker." placeholder:"URL[,URL…]"`
+	Creds      string   `group:"Connection:" type:"path" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
+	Conf       []string `sep:"none" help:"Configuration file of a server; repeatable." placeholder:"FILE"`
+	TokenFile  string   `help:"A valid token, to try a login and measure the login rate; - is standard input." placeholder:"FILE"`
+	TokenBytes int      `default:"2048" help:"Longest token that must fit. Default: 2048." placeholder:"N"`
+	Rate       float64  `help:"Logins per second that the broker can handle. Default: measured." placeholder:"N"`
+	Allow      []string `sep:"none" help:"User, profile:NAME or account that is an intended exception; repeatable." placeholder:"NAME"`
+	Skip       []string `help:"Checks to leave out." placeholder:"CHECK"`
+	flags.TimeoutFlag
+	flags.TLSFlags
+	flags.OutputFlag
+}
+
+func (calloutVerifyCmd) Help() string {
+	return app.Examples("cotalctl callout verify logins.yaml") + "\n\nExit 0 no problem, 3 a check failed, 1 a check could not run."
+}
+
+func (c *calloutVerifyCmd) Run(a *app.App) (err error) {
+	if c.TokenBytes < 0 || a.Given["rate"] && !(c.Rate > 0) || math.IsInf(c.Rate, 0) {
+		return exit.Usage(errors.New("--rate must be above 0, and --token-bytes at least 0"), "for example: --rate 500 --token-bytes 4096")
+	}
+	if err := verify.CheckNames(c.Skip); err != nil {
+		return err
+	}
+	req := verify.Request{Allow: c.Allow, Skip: c.Skip, TokenBytes: c.TokenBytes, Rate: c.Rate,
+		Certificate: c.TLSCert != "", Now: a.Now}
+	if err := c.read(a, &req); err != nil {
+		return err
+	}
+	c.Topology = cmp.Or(c.Topology, req.Keys.Topology)
+	if req.Rules, err = c.Load(a); err != nil {
+		return err
+	}
+	nc, err := c.connect(a, req.Rules.Contract, req.Keys)
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	report, err := verify.Run(a.Ctx, nc, req)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(a.Print(c.JSON(), report, func() { report.Write(a.Screen()) }), app.ExitWith(report.ExitCode()))
+}
+
+// read adds the keys, configurations, token and sentinel to req.
+func (c *calloutVerifyCmd) read(a *app.App, req *verify.Request) (err error) {
+	if req.Keys, err = calloutkeys.Read(c.Keys); err != nil {
+		return err
+	}
+	if req.Client, err = c.TLSFlags.Options(); err != nil {
+		return err
+	}
+	for _, path := range c.Conf {
+		data, err := natsconf.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		config, err := natsconf.Load(natsconf.Options{Read: natsconf.ReadFile, Env: os.LookupEnv}, path, data)
+		if err != nil {
+			return err
+		}
+		req.Configs = append(req.Configs, config)
+	}
+	if c.TokenFile != "" {
+		const maxToken = 1 << 20
+		data, err := a.Files.Text(c.TokenFile, maxToken)
+		if err != nil {
+			return err
+		}
+		if req.Token = strings.TrimSpace(string(data)); req.Token == "" {
+			return exit.Failed(fmt.Errorf("%s is empty", show.Path(c.TokenFile)), "write a token into it that a rule admits")
+		}
+	}
+	if !req.Keys.OperatorMode() {
+		return nil
+	}
+	return c.readSentinel(req)
+}
+
+func (c *calloutVerifyCmd) readSentinel(req *verify.Request) error {
+	path := cmp.Or(c.Sentinel, filepath.Join(filepath.Dir(c.Keys), calloutkeys.SentinelFile))
+	data, err := source.ReadFile(path)
+	if c.Sentinel == "" && errors.Is(err, fs.ErrNotExist) {
+		return nil // the checks that need a sentinel report its absence
+	} else if err != nil {
+		return err
+	}
+	parsed, err := mint.ReadCreds(data)
+	if err != nil {
+		return fmt.Errorf("%s: %w", show.Path(path), err)
+	}
+	req.Sentinel, req.Client = parsed.JWT, append(req.Client, nats.UserCredentialBytes(data))
+	return nil
+}
+
+// connect logs in to the system account. It finds the credential and the server as the doctor does.
+func (c *calloutVerifyCmd) connect(a *app.App, ct *contract.Contract, k *calloutkeys.Keys) (*nats.Conn, error) {
+	d := doctorcmd.DoctorCmd{Server: c.Server, Creds: c.Creds, TimeoutFlag: c.TimeoutFlag, DirFlag: flags.DirFlag{Dir: c.Dir}}
+	user, err := c.systemUser(&d, ct, k)
+	if err != nil {
+		return nil, err
+	}
+	url, err := d.URL(a)
+	if err != nil {
+		return nil, err
+	}
+	opts, err := c.TLSFlags.Options()
+	if err != nil {
+		return nil, err
+	}
+	opts = slices.Concat(opts, user, d.Patience(url), []nats.Option{nats.Name(verify.ClientName), connect.Quiet()})
+	nc, err := a.Dial(url, opts...)
+	if err == nil {
+		return nc, nil
+	}
+	what := "server " + connect.Redacted(url)
+	if !k.OperatorMode() && (errors.Is(err, nats.ErrAuthorization) || errors.Is(err, os.ErrDeadlineExceeded)) {
+		return nil, exit.Failed(fmt.Errorf("%s did not admit the system user: %w", what, err),
+			"if its credentials are right, the system account is delegated: set allowed_accounts: ["+k.Callout.Account+"] in auth_callout")
+	}
+	return nil, connect.Explained(what, err)
+}
+
+func (c *calloutVerifyCmd) systemUser(d *doctorcmd.DoctorCmd, ct *contract.Contract, k *calloutkeys.Keys) ([]nats.Option, error) {
+	switch {
+	case c.Creds == "" && strings.Contains(c.Server, "@"):
+		return nil, nil
+	case k.OperatorMode():
+		path, err := d.Credential(ct)
+		if err != nil {
+			return nil, exit.Failed(err, "name one with --creds FILE, or the space directory with --dir D")
+		}
+		user, _, err := connect.File(path)
+		return user, err
+	case c.Creds == "" || c.Server == "":
+		return nil, exit.Usage(errors.New("configuration mode needs a server and a user of its system account"),
+			"give --server nats://USER:PASSWORD@HOST, or --server URL and an nkey seed with --creds FILE")
+	}
+	user, err := nats.NkeyOptionFromSeed(c.Creds)
+	if err != nil {
+		return nil, exit.Failed(fmt.Errorf("%s: %w", show.Path(c.Creds), err), "name a file with the nkey seed of a system user")
+	}
+	return []nats.Option{user}, nil
+}

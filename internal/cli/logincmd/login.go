@@ -1,0 +1,75 @@
+// Package logincmd has the commands of the auth callout: callout and login.
+package logincmd
+
+import (
+	"errors"
+
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/login/access"
+)
+
+type LoginCmd struct {
+	List   loginListCmd   `cmd:"" next:"login revoke,login audit" help:"Show who is connected, and by which rule and row."`
+	Revoke loginRevokeCmd `cmd:"" next:"login list,login audit" help:"Deny the next login of a person, and drop their connections on every server."`
+	Audit  loginAuditCmd  `cmd:"" next:"login revoke,revoke" help:"Name every connection and issued credential that has no valid row."`
+}
+
+type loginListCmd struct {
+	Name string `arg:"" optional:"" help:"Only this name, such as web.alice, or its last part."`
+	All  bool   `help:"Also show services: static users of profiles that no rule gives."`
+	accessFlags
+}
+
+func (loginListCmd) Help() string {
+	return app.Examples("cotalctl login list") + "\n\nExit 1 if a server was silent: the list is then partial."
+}
+
+func (c *loginListCmd) Run(a *app.App) error {
+	return c.answer(a, access.Config{}, func(s *access.Site) (accessAnswer, error) { return s.List(a.Ctx, c.Name, c.All), a.Ctx.Err() })
+}
+
+type loginAuditCmd struct {
+	Allow []string `sep:"none" help:"Name, user key or profile:NAME that needs no row; repeatable." placeholder:"NAME"`
+	rowReaderFlag
+	accessFlags
+}
+
+func (loginAuditCmd) Help() string {
+	return app.Examples("cotalctl login audit") + "\n\nExit 0 no finding, 3 findings, 1 the answer is partial."
+}
+
+func (c *loginAuditCmd) Run(a *app.App) error {
+	return c.answer(a, access.Config{Reader: c.Reader}, func(s *access.Site) (accessAnswer, error) { return s.Audit(a.Ctx, c.Allow) })
+}
+
+type rowReaderFlag struct {
+	Reader string `name:"reader-creds" aliases:"reader" help:"Credential that reads the rows. Default: minted with the directory's key." placeholder:"FILE"`
+}
+
+type loginRevokeCmd struct {
+	Name        string         `arg:"" optional:"" help:"Name as login list shows it."`
+	Row         []string       `sep:"none" help:"Revoke this row instead of a name; repeatable." placeholder:"KEY"`
+	AuthTimeout flags.WaitFlag `help:"Longest authorization timeout of the servers. Default: 2s, with TLS 3s." placeholder:"DURATION"`
+	Kicker      string         `name:"kicker-creds" aliases:"kicker" help:"System credential that drops connections. Default: --creds, else the directory's." placeholder:"FILE"`
+	Writer      string         `name:"writer-creds" aliases:"writer" help:"Credential that writes the rows. Default: minted with the directory's key." placeholder:"FILE"`
+	rowReaderFlag
+	accessFlags
+}
+
+func (loginRevokeCmd) Help() string {
+	return app.Examples("cotalctl login revoke web.alice") +
+		"\n\nExit 0 in force on every server, 3 refused or another way in remains, 1 not verified. It is safe to repeat."
+}
+
+func (c *loginRevokeCmd) Validate() error {
+	if (c.Name == "") == (len(c.Row) == 0) {
+		return errors.New("give either a name or --row")
+	}
+	return nil
+}
+
+func (c *loginRevokeCmd) Run(a *app.App) error {
+	config := access.Config{Reader: c.Reader, Writer: c.Writer, Kicker: c.Kicker, AuthTimeout: c.AuthTimeout.Duration()}
+	return c.answer(a, config, func(s *access.Site) (accessAnswer, error) { return s.Revoke(a.Ctx, c.Name, c.Row) })
+}

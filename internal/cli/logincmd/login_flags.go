@@ -1,0 +1,104 @@
+package logincmd
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/doctorcmd"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/login/access"
+)
+
+// accessFlags name a logins file and its servers.
+type accessFlags struct {
+	Logins   string `help:"Logins file that the callout serves. Default: the plane's, else logins.yaml." placeholder:"FILE"`
+	Contract string `help:"Contract: an embedded name, a policy file or a directory. Default: the logins file's." placeholder:"NAME|FILE|DIR"`
+	Space    string `help:"Space. Default: the logins file's, or the directory's only one." placeholder:"NAME"`
+	flags.DirFlag
+	Keys    string         `help:"The service's keys, which name the accounts. Default: the directory, else callout/keys.json." placeholder:"FILE"`
+	Server  string         `group:"Connection:" help:"Server URLs, which may hold a system user. Default: the directory's broker." placeholder:"URL[,URL…]"`
+	Creds   string         `group:"Connection:" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
+	Timeout flags.WaitFlag `group:"Connection:" default:"5s" help:"A server is silent after this time. Default: ${default}." placeholder:"DURATION"`
+	flags.TLSFlags
+	flags.OutputFlag
+}
+
+type accessAnswer interface {
+	Write(io.Writer)
+	ExitCode() int
+}
+
+// answer connects to the servers, calls ask and prints its result.
+func (f accessFlags) answer(a *app.App, c access.Config, ask func(*access.Site) (accessAnswer, error)) (err error) {
+	c.Dir, c.Env, c.Now, c.Observer, c.Timeout = f.Dir, a.Env(), a.Now, f.Creds, f.Timeout.Duration()
+	if err := f.readFiles(a, &c); err != nil {
+		return err
+	}
+	if c.Options, err = f.Options(); err != nil {
+		return err
+	}
+	servers := doctorcmd.DoctorCmd{Server: f.Server, TimeoutFlag: flags.TimeoutFlag{Timeout: f.Timeout}, DirFlag: f.DirFlag}
+	if c.Server, err = servers.URL(a); err != nil {
+		return err
+	}
+	c.Options = append(c.Options, servers.Patience(c.Server)...)
+	site, err := access.Open(a.Ctx, c)
+	if err != nil {
+		return err
+	}
+	defer site.Close()
+	result, err := ask(site)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(a.Print(f.JSON(), result, func() { result.Write(a.Stdout) }), app.ExitWith(result.ExitCode()))
+}
+
+func (f accessFlags) readFiles(a *app.App, c *access.Config) (err error) {
+	file := LoginsFlags{Contract: f.Contract, Space: f.Space, DirFlag: f.DirFlag}
+	if file.Logins, err = f.loginsPath(); err != nil {
+		return err
+	}
+	if c.Rules, err = file.Load(a); err != nil {
+		return err
+	}
+	record, err := space.Recorded(f.Dir, c.Rules.Space)
+	if record.Plane {
+		c.Plane = a.Plane.Ledger(a, f.Dir, record.Space)
+		if c.Writer != "" || c.Kicker != "" || c.AuthTimeout != 0 {
+			return exit.Usage(errors.New("--writer-creds, --kicker-creds and --auth-timeout do not apply to a space with a plane"),
+				"leave them out: the plane writes the rows, and its evictor drops the connections")
+		}
+	}
+	_, absent := os.Stat(filepath.Join("callout", calloutkeys.KeysFile)) // a service may sign with the directory's own keys
+	if err != nil || f.Keys == "" && (record.Callout || record.Contract != "" && absent != nil) {
+		return err
+	}
+	c.Keys, err = calloutkeys.Read(cmp.Or(f.Keys, filepath.Join("callout", calloutkeys.KeysFile)))
+	if err == nil && c.Keys.Topology != c.Rules.Topology.Name {
+		file.Topology = c.Keys.Topology
+		c.Rules, err = file.Load(a)
+	}
+	return err
+}
+
+func (f accessFlags) loginsPath() (string, error) {
+	const name = "logins.yaml"
+	if f.Logins != "" {
+		return f.Logins, nil
+	}
+	if _, record, err := space.OpenRecorded(f.Dir, f.Space); err == nil && record.Plane {
+		return filepath.Join(f.Dir, "spaces", record.Space, "plane", name), nil
+	}
+	if _, err := os.Stat(name); err != nil {
+		return "", exit.Usage(errors.New("no logins file"), "give --logins FILE, or name a space that has a plane with --dir and --space")
+	}
+	return name, nil
+}

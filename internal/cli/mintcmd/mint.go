@@ -1,0 +1,101 @@
+// Package mintcmd has the commands that make and end credentials: mint, revoke and rotate.
+package mintcmd
+
+import (
+	"errors"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+type MintCmd struct {
+	Profile string             `arg:"" help:"Profile to mint."`
+	Out     string             `short:"o" required:"" help:"File to write the credential to. An older credential in it is replaced." placeholder:"FILE"`
+	Space   string             `help:"Space. Default: the directory's only one." placeholder:"NAME"`
+	Account string             `help:"Account of the topology. Default: the profile's own." placeholder:"NAME"`
+	Scoped  string             `help:"Mint with this scoped signing key. The credential then has only tags, and connId is its public key. Default for a policy: the profile's." placeholder:"NAME"`
+	Key     string             `help:"Reuse the user key from this .creds or seed file. Default: a new key." placeholder:"FILE"`
+	TTL     flags.LifetimeFlag `help:"Lifetime, such as 10m, 12h or 30d. Default: the profile's." placeholder:"DURATION"`
+	Gate    int                `help:"Largest size of the user JWT in bytes; less than the contract's max_control_line allows. Default: the profile's." placeholder:"BYTES"`
+	Server  string             `group:"Connection:" help:"Run the doctor's checks on these servers first. Default: no check." placeholder:"URL[,URL…]"`
+
+	ContextOut string `help:"Write a context for the nats command. Default for a policy: web.json beside web.creds." placeholder:"FILE"`
+	NoContext  bool   `help:"Write no context for the nats command."`
+	flags.TimeoutFlag
+	flags.TLSFlags
+	flags.FitFlags
+	flags.DirFlag
+	flags.ParamFlags
+}
+
+func (MintCmd) Help() string {
+	return app.Examples(app.PolicyStart[:3]...) + "\n\n" +
+		"Give each {placeholder} of the profile with --set. See cotalctl explain credentials.\n\n" +
+		app.ExamplesInSpace("cotalctl mint agent "+app.ExampleAgent+" \\\n  --set 'allowSubscribe=team.>' --set allowPublish=team.backend -o alice.creds") + "\n\n" +
+		"No broker needs to run. With --server, nothing is minted if a check fails. connId defaults to the new user key. The file is written " +
+		"whole or not at all, mode 0600."
+}
+
+func (c *MintCmd) Run(a *app.App) error {
+	if err := c.checkServer(a); err != nil {
+		return err
+	}
+	if a.Given["key"] && c.Key == "" {
+		return exit.Usage(errors.New("--key, got nothing, want a file"), "leave it out to mint a new user")
+	}
+	if err := flags.CheckCredsFile(c.Out); err != nil {
+		return err
+	}
+	if err := c.checkContext(a); err != nil {
+		return err
+	}
+	r, err := c.Request(c.Given(a), c.FitFlags.Before(a, "", c.Timeout), a.Given["gate"])
+	if err != nil {
+		return err
+	}
+	m, err := space.Mint(a.Env(), r)
+	if err != nil {
+		return err
+	}
+	natsContext, err := c.ContextFor(a, m)
+	if err != nil {
+		return err
+	}
+	if err := files.Replace(c.Out, m.Text); err != nil {
+		return err
+	}
+	c.report(a, m)
+	if natsContext != nil {
+		if err := c.writeContext(a, natsContext); err != nil {
+			return err
+		}
+	}
+	c.reportNext(a, m)
+	return nil
+}
+
+func (c *MintCmd) Request(params space.Params, fit space.FitRequest, gated bool) (space.MintRequest, error) {
+	opts, err := c.TLSFlags.Options()
+	r := space.MintRequest{Dir: c.Dir, Space: c.Space, Profile: c.Profile, Account: c.Account, Scoped: c.Scoped, KeyFile: c.Key,
+		Params: params, TTL: time.Duration(c.TTL), Server: c.Server, Timeout: c.Timeout.Duration(), Options: opts, Out: c.Out, Fit: fit}
+	if gated {
+		r.Gate = &c.Gate
+	}
+	return r, err
+}
+
+// checkServer rejects the server flags if there is no --server.
+func (c *MintCmd) checkServer(a *app.App) error {
+	if err := c.FitFlags.Check(a); err != nil || c.Server != "" {
+		return err
+	}
+	if a.Given["server"] { // probably an unset shell variable, which must not skip the doctor
+		return exit.Usage(errors.New("--server, got nothing, want a URL"), "leave it out to mint without checking servers")
+	}
+	return a.RefuseFlags("needs --server", "name a server with --server URL, or leave it out",
+		"servers", "cluster", "skip-doctor", "timeout", "tlsca", "tlscert", "tlskey")
+}

@@ -1,0 +1,63 @@
+package mintcmd
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// inboxLines set the inbox prefix in the common client libraries.
+const inboxLines = `  Go          nats.CustomInboxPrefix(%[1]q)
+  JavaScript  inboxPrefix: %[1]q
+  Python      inbox_prefix=%[1]q
+`
+
+// report prints what was minted and how its holder connects.
+func (c *MintCmd) report(a *app.App, m *space.Minted) {
+	file, expires := show.Path(c.Out), app.Stamp(time.Unix(m.Expires, 0))
+	if m.Policy {
+		fmt.Fprintf(a.Stdout, "%s: %s of policy %s, user %s, expires %s\n", file, m.Name, m.Space, m.PublicKey, expires)
+	} else {
+		fmt.Fprintf(a.Stdout, "%s: %s of space %s, user %s, expires %s, jwt %d bytes, connect %d bytes\n", file, m.Profile, m.Space,
+			m.PublicKey, expires, len(m.JWT), m.ConnectBytes(""))
+	}
+	if m.Inbox != "" && m.Of.ConnectsVia(contract.ViaStandard, contract.ViaWebSocket) {
+		fmt.Fprintf(a.Stdout, "connect with the inbox prefix %s\n", m.Inbox)
+		if m.Policy {
+			fmt.Fprintf(a.Stdout, inboxLines, m.Inbox)
+		}
+	}
+	for _, consumer := range m.Consumers {
+		verb, filter := "use", ""
+		if consumer.Create {
+			verb = "create"
+		}
+		if consumer.Filter != "" {
+			filter = " with the filter " + consumer.Filter
+		}
+		fmt.Fprintf(a.Stdout, "on stream %s, %s the consumer %s%s\n", consumer.Stream, verb, consumer.Name, filter)
+	}
+	if m.Of.Bearer() {
+		fmt.Fprintf(a.Stdout, "over MQTT, log in with the user name %s; the password is the JWT, line 2 of %s\n", m.Name, file)
+	}
+	if m.Of.Leaf() {
+		fmt.Fprintf(a.Stdout, "in the leaf node's configuration: leafnodes {remotes: [{url: \"nats-leaf://HOST:7422\", credentials: %q}]}\n", file)
+	}
+}
+
+// reportNext names the commands that the credential still needs, or else the one that shows what it allows.
+func (c *MintCmd) reportNext(a *app.App, m *space.Minted) {
+	for _, other := range m.Others {
+		fmt.Fprintf(a.Stderr, "cotalctl: note: %s also holds rows in account %s: mint a second credential with --account %s\n", m.Profile, other, other)
+	}
+	if lifecycle := m.ToProvision(); lifecycle != "" {
+		a.Next("its %s is the user key; create its durables with cotalctl provision %s --set %[1]s=%[3]s and the same parameters",
+			contract.KeyParam(m.Of), lifecycle, m.PublicKey)
+		return
+	}
+	a.Next("to see what it allows, run cotalctl explain %s%s", show.Arg(c.Out), a.Repeat("dir", "space"))
+}

@@ -1,0 +1,42 @@
+package mintcmd
+
+import (
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+type RevokeCmd struct {
+	User    string `arg:"" help:"A policy's user (web.alice), public user key, .creds or .jwt file, \"*\" for all users, or another program's signing key."`
+	Account string `help:"Account of the topology. Default: the credential's; all accounts for \"*\" or an unknown user." placeholder:"NAME"`
+	TrustFlags
+}
+
+func (RevokeCmd) Help() string {
+	return app.ExamplesInSpace("cotalctl revoke alice.creds --plan") + "\n\n" +
+		"It ends all credentials that the user has been issued so far, up to and including a given file, and drops their connections. A " +
+		"credential that is minted later works."
+}
+
+func (c *RevokeCmd) Run(a *app.App) error {
+	req, err := c.Request()
+	if err != nil {
+		return err
+	}
+	req.Unread = true
+	s, err := space.OpenTrust(a.Env(), req, c.Servers)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	take := s.Revoke
+	if nkeys.IsValidPublicAccountKey(c.User) {
+		take = s.Untrust
+	}
+	change, err := take(c.User, c.Account)
+	if err := c.CarryOut(a, change, err); err != nil || c.Plan {
+		return err
+	}
+	return s.Unproven() // revoke on the reachable servers first, then report missing ones
+}

@@ -1,0 +1,147 @@
+package mintcmd
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+type RotateCmd struct {
+	SigningKey RotateSigningKeyCmd `cmd:"" next:"mint,apply,users" help:"Replace the key that signs the users of a space, in two steps: add the new key, then remove the old."`
+	System     RotateSystemCmd     `cmd:"" next:"doctor" help:"Replace the signing key of the system account and every system credential."`
+	Operator   rotateOperatorCmd   `cmd:"" next:"broker config,broker run" help:"Replace the key that signs the accounts of the directory. Every server then needs a restart."`
+}
+
+// TrustFlags are for commands that change keys or revocations, which must reach every server.
+type TrustFlags struct {
+	Space   string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
+	Servers int    `help:"Number of servers that must accept the change. Default: the number that two sources agree on." placeholder:"N"`
+	Creds   string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
+	flags.DirFlag
+	flags.ServerFlags
+	flags.PlanFlags
+}
+
+// open opens the space and checks the servers that must receive the change. restart means that an offline change reaches servers only when
+// they restart.
+func (f TrustFlags) open(a *app.App, restart bool) (*space.Space, error) {
+	req, err := f.Request()
+	if err != nil {
+		return nil, err
+	}
+	req.Restart = restart
+	return space.OpenTrust(a.Env(), req, f.Servers)
+}
+
+func (f TrustFlags) Request() (space.Request, error) {
+	if f.Servers < 0 {
+		return space.Request{}, exit.Usage(fmt.Errorf("--servers, got %d, want a number of servers", f.Servers), "")
+	}
+	req, err := f.ServerFlags.Request(f.Dir, f.Space)
+	req.Creds, req.PlanOnly = f.Creds, f.Plan
+	return req, err
+}
+
+type RotateSigningKeyCmd struct {
+	Account   string `help:"Account of the topology. Default: all of the space." placeholder:"NAME"`
+	RemoveOld bool   `help:"Remove the old key: its users are disconnected and stay out."`
+	Abandon   bool   `help:"With --remove-old: even if a user has no new credential yet."`
+	TrustFlags
+}
+
+func (RotateSigningKeyCmd) Help() string {
+	return app.ExamplesInSpace("cotalctl rotate signing-key", "cotalctl mint agent "+app.ExampleAgent+" -o alice.creds", "cotalctl rotate "+
+		"signing-key --remove-old") + "\n\n" +
+		"Give every user a new credential between the two steps. Until then both keys are valid, and mint uses the new one. --remove-old is " +
+		"refused while a credential of the old key has not been replaced, and ends once every server has the change. After an interruption, " +
+		"run it again."
+}
+
+func (c *RotateSigningKeyCmd) Run(a *app.App) error {
+	if c.Abandon && !c.RemoveOld {
+		return exit.Usage(errors.New("--abandon needs --remove-old"), "adding a key locks out no user, so leave --abandon out")
+	}
+	s, err := c.open(a, false)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if c.RemoveOld {
+		change, err := s.RemoveOldKey(c.Account, c.Abandon)
+		return c.CarryOut(a, change, err)
+	}
+	change, err := s.AddKey(c.Account)
+	if err := c.CarryOut(a, change, err); err != nil || c.Plan {
+		return err
+	}
+	a.Next("give every user a new credential, then run cotalctl rotate signing-key --remove-old%s", a.Repeat("space", "account")+a.Reach())
+	return nil
+}
+
+type RotateSystemCmd struct{ TrustFlags }
+
+func (RotateSystemCmd) Help() string {
+	return app.ExamplesInSpace("cotalctl rotate system --plan") + "\n\n" +
+		"The system account keeps its identity and gets a new signing key. All system credentials are minted again, the key's seed is " +
+		"discarded, and clients of the old key are disconnected. If the credential that pushes account JWTs has expired, stop the servers, run " +
+		"this with --offline, and start them with what cotalctl broker config prints."
+}
+
+func (c *RotateSystemCmd) Run(a *app.App) error {
+	s, err := c.open(a, true)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	change, err := s.RotateSystem()
+	if err := c.CarryOut(a, change, err); err != nil || c.Plan {
+		return err
+	}
+	if len(change.Told()) > 0 {
+		a.Next("cotalctl doctor%s", a.Repeat("space")+a.Reach())
+	} else {
+		nextRestart(a)
+	}
+	return nil
+}
+
+type rotateOperatorCmd struct {
+	Server  string         `group:"Connection:" help:"Running servers, to keep the revocations that only they know. Restart them afterwards." placeholder:"URL[,URL…]"`
+	Offline bool           `help:"Change the directory even if it has servers elsewhere. Restart them afterwards."`
+	Timeout flags.WaitFlag `default:"10s" help:"Longest wait for another command that edits the directory. Default: ${default}." placeholder:"DURATION"`
+	flags.DirFlag
+	flags.TLSFlags
+	flags.PlanFlags
+}
+
+func (rotateOperatorCmd) Help() string {
+	return app.Examples("cotalctl provision space main --dir D", "cotalctl rotate operator --dir D --plan") + "\n\n" +
+		"No broker may run on the directory. Accounts, streams and credentials stay as they are. A server trusts the old key until you restart " +
+		"it on the new output of cotalctl broker config."
+}
+
+func (c *rotateOperatorCmd) Run(a *app.App) error {
+	req, err := flags.ServerFlags{Server: c.Server, Offline: c.Offline, Timeout: c.Timeout, TLSFlags: c.TLSFlags}.Request(c.Dir, "")
+	if err != nil {
+		return err
+	}
+	req.PlanOnly, req.Restart = c.Plan, true
+	change, release, err := space.RotateOperator(a.Env(), req)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if err := c.CarryOut(a, change, nil); err != nil || c.Plan {
+		return err
+	}
+	nextRestart(a)
+	return nil
+}
+
+func nextRestart(a *app.App) {
+	a.Next("cotalctl broker run%s, or restart each server on what cotalctl broker config%[1]s prints", a.Repeat("dir"))
+}

@@ -1,0 +1,51 @@
+package policycmd
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+type InitCmd struct {
+	Dir     string `arg:"" type:"path" name:"path" help:"Policy file to write (*.yaml), or contract directory to make, which must be empty or absent."`
+	Extends string `help:"Make an overlay: a contract that adds to this embedded one." placeholder:"NAME"`
+}
+
+func (InitCmd) Help() string {
+	return app.Examples("cotalctl init policy.yaml") + "\n\nIt also writes policy.schema.json, for editors. See cotalctl explain policy.\n\n" +
+		"A contract directory, for a large protocol:\n\n" +
+		app.Indented([]string{"cotalctl init my-contract", "cotalctl provision space shop --contract my-contract --dir D"}) +
+		"\n\nAn overlay, which adds to a contract that ships:\n\n" +
+		"    cotalctl init acme --extends cotal-v0.5"
+}
+
+func isDirectory(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+func (c *InitCmd) Run(a *app.App) error {
+	what, next, err := "a small contract", "matrix check", error(nil)
+	switch names := matrix.OverlayNames(); {
+	case c.Extends == "" && matrix.IsPolicyName(c.Dir) && !isDirectory(c.Dir):
+		what, next, err = "a small policy", "apply", matrix.ScaffoldPolicy(c.Dir)
+	case c.Extends == "":
+		err = matrix.Scaffold(c.Dir)
+	case !slices.Contains(names, c.Extends):
+		return exit.Usage(fmt.Errorf("--extends, got %q, want one of %s", c.Extends, strings.Join(names, ", ")), "")
+	default:
+		what, err = "a small overlay of "+c.Extends, matrix.ScaffoldOverlay(c.Dir, c.Extends)
+	}
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(a.Stdout, "%s: %s\n", show.Path(c.Dir), what)
+	a.Next("edit it, then run cotalctl %s %s", next, show.Arg(c.Dir))
+	return nil
+}

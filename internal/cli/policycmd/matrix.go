@@ -1,0 +1,272 @@
+// Package policycmd has the commands that read a policy or contract and touch no server: init, matrix, compile and fixtures.
+package policycmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/describe"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/reference"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+type MatrixCmd struct {
+	Check matrixCheckCmd `cmd:"" next:"apply,provision space,audit" help:"Report everything that is wrong with a policy or contract, and run a policy's tests."`
+	Show  matrixShowCmd  `cmd:"" next:"compile,who-can" help:"List the rows of a policy or contract."`
+}
+
+type matrixCheckCmd struct {
+	Path string `arg:"" optional:"" help:"Contract: an embedded name, a policy file or a directory. Default: every embedded contract." placeholder:"NAME|FILE|DIR"`
+}
+
+func (c *matrixCheckCmd) Run(a *app.App) error {
+	names := []string{c.Path}
+	if c.Path == "" {
+		names = matrix.EmbeddedNames()
+	}
+	for _, name := range names {
+		ct, err := space.LoadContract(name)
+		if err != nil {
+			return err
+		}
+		if err := apply.Compiles(ct); err != nil {
+			return err
+		}
+		if err := cmp.Or(apply.CheckUsers(ct), apply.RunTests(ct)); err != nil {
+			return err
+		}
+		if ct.Policy {
+			printPolicyCheck(a, ct)
+			continue
+		}
+		fmt.Fprintf(a.Stdout, "%s: ok: %d rows, %d profiles, %d resources, %d consumers, %d invariants, %d residuals\n", ct.Name,
+			len(ct.Rows), len(ct.Profiles), len(ct.Resources), len(ct.Consumers), len(ct.Invariants), len(ct.Residuals))
+		for _, name := range withoutInbox(ct) {
+			fmt.Fprintf(a.Stderr, "cotalctl: warning: %s: profile %s, which cotalctl uses, cannot receive replies; %s\n", ct.Name, name, connect.InboxHint)
+		}
+	}
+	return nil
+}
+
+func (matrixCheckCmd) Help() string {
+	return app.Examples("cotalctl init shop", "cotalctl matrix check shop")
+}
+
+func (matrixShowCmd) Help() string {
+	return app.Examples("cotalctl matrix show --profile agent") + "\n\nA parameter that is a list of records goes into a file for -f, in the " +
+		"form that is shown, such as capabilities: [{endpoint: com.acme.deploy, commands: [{name: start, class: ephemeral, rails: [one], " +
+		"targets: [self]}]}]"
+}
+
+// withoutInbox returns the profiles that cotalctl itself uses and that cannot receive replies.
+func withoutInbox(c *contract.Contract) []string {
+	found := map[string]bool{}
+	for role, name := range c.Roles {
+		if role == contract.RoleConnect { // this role sends no request
+			continue
+		}
+		p := c.Profiles[name]
+		for _, sample := range compile.Samples(c, p, compile.SampleText(c.Grammars[compile.SpaceParam], 0), 0) {
+			for _, param := range p.Params {
+				if param.Default == contract.DefaultUserKey { // cotalctl leaves it at its default, the user key
+					delete(sample.Input.Values, param.Name)
+				}
+			}
+			for _, t := range c.Topologies {
+				if lacksInbox(c, t, p, sample.Input) {
+					found[name] = true
+				}
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(found))
+}
+
+// lacksInbox reports whether a profile cannot receive replies in one of its accounts. It ignores compile errors, which [compiles] reports.
+func lacksInbox(c *contract.Contract, t *contract.Topology, p *contract.Profile, in compile.Input) bool {
+	scope, err := compile.NewScope(c, t, p, in)
+	return err == nil && slices.ContainsFunc(compile.Accounts(c, t, p), func(account string) bool {
+		set, err := compile.Compile(scope, account)
+		if err != nil {
+			return false
+		}
+		requests, single := connect.Hears(set.JWT().Sub, compile.PlaceholderKey)
+		return !requests || !single
+	})
+}
+
+type matrixShowCmd struct {
+	Profile  string `help:"Only the rows of this profile, and its parameters." placeholder:"NAME"`
+	Deputies bool   `help:"With -o markdown: the page of what each profile can make the server publish."`
+	Space    string `help:"Space whose contract to use. Default: the directory's only one." placeholder:"NAME"`
+	flags.DirFlag
+	flags.ContractFlags
+	Invariants bool   `help:"With -o markdown: the page of the contract's invariants."`
+	Scoped     bool   `help:"With -o markdown: which profiles can be the scope of a signing key."`
+	Output     string `short:"o" enum:"text,json,markdown" default:"text" help:"Output format: text, json, or markdown for a page of the whole contract."`
+}
+
+// matrixDocument is the JSON form of a contract's rows.
+type matrixDocument struct {
+	Schema   string          `json:"schema"`
+	Contract string          `json:"contract"`
+	Rows     []matrixRow     `json:"rows"`
+	Profiles []matrixProfile `json:"profiles"`
+}
+
+type matrixRow struct {
+	ID        string   `json:"id"`
+	Profile   string   `json:"profile"`
+	Operation string   `json:"operation"`
+	Effect    string   `json:"effect"`
+	Target    string   `json:"target"`
+	Class     string   `json:"class"`
+	Cite      string   `json:"cite"`
+	Residuals []string `json:"residuals"`
+}
+
+type matrixProfile struct {
+	Name     string           `json:"name"`
+	Trust    string           `json:"trust"`
+	Lifetime string           `json:"lifetime"`
+	Account  string           `json:"account"`
+	Params   []describe.Param `json:"params"`
+}
+
+func (c *matrixShowCmd) Run(a *app.App) error {
+	ct, topology, _, err := c.LoadFor(a, c.Dir, c.Space, space.MustExist)
+	if err != nil {
+		return err
+	}
+	if c.Profile != "" {
+		if _, err := space.FindProfile(ct, c.Profile); err != nil {
+			return err
+		}
+	}
+	if c.Deputies && (c.Output != "markdown" || c.Profile != "") {
+		return exit.Usage(errors.New("--deputies goes with -o markdown and without --profile"), "cotalctl audit --deputies prints the table as text")
+	}
+	if c.Invariants && (c.Output != "markdown" || c.Profile != "") {
+		return exit.Usage(errors.New("--invariants goes with -o markdown, for the whole contract"), "text and JSON have them from cotalctl audit --list")
+	}
+	if c.Scoped && (c.Output != "markdown" || c.Profile != "") {
+		return exit.Usage(errors.New("--scoped goes with -o markdown, for the whole contract"), "cotalctl compile PROFILE --scoped prints one template")
+	}
+	if c.Output == "markdown" {
+		return c.markdown(a, ct)
+	}
+	doc := matrixDocument{Schema: "cotalctl/matrix/v1", Contract: ct.Name, Rows: []matrixRow{}, Profiles: []matrixProfile{}}
+	for _, row := range ct.Rows {
+		for _, p := range row.Profiles {
+			if c.Profile == "" || p == c.Profile || p == "*" && row.Holds(c.Profile) {
+				doc.Rows = append(doc.Rows, showRow(row, p))
+			}
+		}
+	}
+	for _, p := range sorted.Values(ct.Profiles) {
+		if c.Profile == "" || p.Name == c.Profile {
+			doc.Profiles = append(doc.Profiles, matrixProfile{p.Name, p.Trust, lifetime(p), topology.Account(p.Name, p.Home), describe.Params(ct, p)})
+		}
+	}
+	if c.Output == "json" {
+		return app.WriteJSON(a.Stdout, doc)
+	}
+	if ct.Policy {
+		return printPolicyRows(a.Stdout, ct, c.Profile)
+	}
+	w := tabwriter.NewWriter(a.Stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "ROW\tPROFILE\tOPERATION\tTARGET\tCLASS\tCITATION\tRESIDUALS")
+	for _, r := range doc.Rows {
+		op := r.Operation
+		if r.Effect == "deny" {
+			op = "deny " + op
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, r.Profile, op, r.Target, r.Class, r.Cite, strings.Join(r.Residuals, " "))
+	}
+	if err := w.Flush(); err != nil || c.Profile == "" {
+		return err
+	}
+	return printParams(a.Stdout, ct, ct.Profiles[c.Profile])
+}
+
+// markdown prints the reference page, which covers all topologies.
+func (c *matrixShowCmd) markdown(a *app.App, ct *contract.Contract) error {
+	if c.Topology != "" {
+		return exit.Usage(errors.New("--topology goes with text and json, got -o markdown"), "the page shows every topology")
+	}
+	var text string
+	var err error
+	switch {
+	case c.Deputies:
+		text, err = reference.Deputies(ct)
+	case c.Scoped:
+		text, err = reference.Scoped(ct)
+	case c.Invariants:
+		text, err = reference.Invariants(ct)
+	case c.Profile != "":
+		text, err = reference.Profile(ct, ct.Profiles[c.Profile])
+	default:
+		text, err = reference.Matrix(ct)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(a.Stdout, text)
+	return err
+}
+
+func showRow(row *contract.Row, profile string) matrixRow {
+	r := matrixRow{ID: row.ID, Profile: profile, Operation: string(row.Op.Kind), Effect: "allow", Target: describe.Target(&row.Op),
+		Class: row.Class, Cite: row.Cite, Residuals: append([]string{}, row.Residuals...)}
+	if row.Deny {
+		r.Effect = "deny"
+	}
+	return r
+}
+
+func lifetime(p *contract.Profile) string {
+	if p.Lifetime.Class == contract.LifetimeNone {
+		return contract.LifetimeNone
+	}
+	return fmt.Sprintf("%s %s", p.Lifetime.Class, p.Lifetime.Default)
+}
+
+// printParams lists the parameters of a profile and the records that they are made of.
+func printParams(w io.Writer, c *contract.Contract, p *contract.Profile) error {
+	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(tw, "\nPARAMETER\tSHAPE\tDEFAULT\tHINT\n")
+	for _, s := range describe.Params(c, p) {
+		def := s.Default
+		if s.Required {
+			def = "(required)"
+		}
+		name := s.Name
+		if s.Also != "" {
+			name += ", in a file also " + s.Also
+		}
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\n", name, s.Shape, def, s.Hint)
+	}
+	tw.Flush()
+	for _, r := range describe.Records(c, p) {
+		fmt.Fprintf(w, "\nrecord %s\n", r.Name)
+		for _, line := range r.Lines {
+			fmt.Fprintf(w, "  %s\n", line)
+		}
+	}
+	return nil
+}

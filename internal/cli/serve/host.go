@@ -1,0 +1,142 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+)
+
+// Host runs the directory's broker for a serve command, unless another process already does.
+type Host struct {
+	App      *app.App
+	Life     context.Context
+	End      context.CancelCauseFunc
+	Embedded *embedded.Server // nil unless it runs in this process
+}
+
+// InTurn repeats an attempt while another process is setting up the same directory.
+func (h *Host) InTurn(attempt func() error) error {
+	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+		err := attempt()
+		_, runs := errors.AsType[*embedded.RunningError](err)
+		if !runs && !errors.Is(err, keydir.ErrLocked) || time.Since(began) > Wait || h.Life.Err() != nil {
+			return err
+		}
+	}
+}
+
+// Locked runs f with the directory locked.
+func (h *Host) Locked(dir *keydir.Dir, f func() error) error {
+	ctx, cancel := context.WithTimeout(h.Life, Wait)
+	defer cancel()
+	unlock, err := dir.Lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	return f()
+}
+
+// FindBroker joins the directory's broker, or runs it.
+func (h *Host) FindBroker(dir *keydir.Dir, flags BrokerFlags) (url string, err error) {
+	if h.Embedded != nil {
+		return h.Embedded.ClientURL(), nil
+	}
+	if running := dir.Announced(h.Life); running != nil {
+		return running.URL, nil
+	}
+	if h.Embedded, err = HostBroker(h.Life, h.End, h.App, flags); err != nil {
+		return "", err
+	}
+	return h.Embedded.ClientURL(), nil
+}
+
+func (h *Host) Close() error {
+	if h.Embedded == nil {
+		return nil
+	}
+	return h.Embedded.Shutdown()
+}
+
+// BrokerAddress chooses the embedded broker's address from --broker and --listen. It prefers port 4222, where native clients and other
+// instances find the broker again after a restart.
+func BrokerAddress(broker, listen string) string {
+	const usual, free = "127.0.0.1:4222", "127.0.0.1:-1"
+	if broker != "" || strings.HasSuffix(listen, ":-1") || !AddressFree(usual) {
+		return cmp.Or(broker, free)
+	}
+	return usual
+}
+
+func AddressFree(address string) bool {
+	listener, err := net.Listen("tcp", address)
+	if err == nil {
+		listener.Close()
+	}
+	return err == nil
+}
+
+// WebAddress parses --listen, in which ports 0 and -1 both mean any free port. It normalizes 0 to -1 in *listen.
+func WebAddress(listen *string, usual int) (host, address string, err error) {
+	if host, anyPort := strings.CutSuffix(*listen, ":0"); anyPort {
+		*listen = host + ":-1"
+	}
+	host, port, err := ListenAddress("listen", *listen, usual)
+	return host, net.JoinHostPort(host, strconv.Itoa(max(port, 0))), err
+}
+
+// ProvisionQuietly makes or completes a space without a plan or a question.
+func ProvisionQuietly(a *app.App, request space.Request) error {
+	env := a.Env()
+	env.Applied = nil
+	prepared, err := space.Prepare(env, request)
+	if err != nil {
+		return err
+	}
+	defer prepared.Close()
+	change, err := prepared.Provision()
+	if err != nil {
+		return err
+	}
+	return change.Apply()
+}
+
+// Wait limits each wait of one component for another. It is long because they share a machine, which may be busy.
+const Wait = 30 * time.Second
+
+// HostBroker runs and announces the directory's broker in this process. A storage failure cancels life; otherwise the process would look
+// healthy while every write timed out.
+func HostBroker(life context.Context, end context.CancelCauseFunc, a *app.App, flags BrokerFlags) (*embedded.Server, error) {
+	d, hosted, options, err := flags.open(a, true)
+	if err != nil {
+		return nil, err
+	}
+	broker, err := embedded.Start(life, embedded.Options{Dir: d, Config: options, Stopping: a.BrokerStops})
+	if err != nil {
+		return nil, err
+	}
+	go func() {
+		select {
+		case err := <-broker.Broken():
+			end(exit.Failed(fmt.Errorf("the broker can store no more: %w", err),
+				"free some space or repair the disk, and run it again: the stored data is kept"))
+		case <-life.Done():
+		}
+	}()
+	hosted.Restore(a.Env(), broker)
+	if err := broker.Announce(); err != nil {
+		return nil, errors.Join(err, broker.Shutdown())
+	}
+	return broker, nil
+}

@@ -1,0 +1,49 @@
+package serve
+
+import (
+	"os"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+)
+
+// While they start, cotalctl up and cbqs serve keep touching a marker file. It is next to the space directory, not in it, because a new
+// space directory must be empty.
+const (
+	StartSuffix = ".starting"
+	startFresh  = 5 * time.Second
+	startGrace  = time.Second // time allowed for a process that was launched together with this one
+	StartPoll   = 25 * time.Millisecond
+)
+
+// AnnounceStart makes other commands wait until started is called. If the marker cannot be written, they wait only for startGrace.
+func AnnounceStart(dir string) (started func()) {
+	stop, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		defer os.Remove(dir + StartSuffix)
+		for {
+			_ = os.WriteFile(dir+StartSuffix, []byte("cotalctl is starting\n"), 0o600)
+			select {
+			case <-stop:
+				return
+			case <-time.After(startFresh / 10):
+			}
+		}
+	}()
+	return sync.OnceFunc(func() { close(stop); <-stopped })
+}
+
+// AwaitStart waits for as long as a start is announced, and then briefly until ready.
+func AwaitStart(a *app.App, dir string, ready func() bool) {
+	for began := time.Now(); a.Ctx.Err() == nil && time.Since(began) < api.CallTime; time.Sleep(StartPoll) {
+		if info, err := os.Stat(dir + StartSuffix); err == nil && time.Since(info.ModTime()) < startFresh {
+			continue
+		}
+		if time.Since(began) > startGrace || ready() {
+			return
+		}
+	}
+}

@@ -1,0 +1,76 @@
+package spacecmd
+
+import (
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+type ProvisionCmd struct {
+	Space     ProvisionSpaceCmd     `cmd:"" next:"mint,broker run,provision principal" help:"Create or verify a space: accounts, streams, buckets, durables, first records."`
+	Principal provisionPrincipalCmd `cmd:"" next:"mint,deprovision principal" help:"Create or verify the durable consumers and records of one principal."`
+	Endpoint  provisionEndpointCmd  `cmd:"" next:"mint,deprovision endpoint" help:"Create or verify the durable consumers of one endpoint, from its serve file."`
+	Scoped    provisionScopedCmd    `cmd:"" next:"mint" help:"Create or verify a scoped signing key, which gives its users the permissions of a profile."`
+}
+
+type ProvisionSpaceCmd struct {
+	Name       string `arg:"" help:"Name of the space."`
+	Deployment string `help:"Deployment profile, which sets the default delivery class (§7): local or public. Default: local." placeholder:"local|public"`
+	Replicas   *int   `help:"Replicas of every stream and bucket, new or existing, 1 to 5. Default: unchanged, else 1." placeholder:"N"`
+	Creds      string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
+	CutFrom    string `help:"Move the space from this contract to that of --contract, for good. See cotalctl cutover plan." placeholder:"CONTRACT"`
+	flags.LimitFlags
+	flags.DirFlag
+	flags.ContractFlags
+	flags.ServerFlags
+	flags.FitFlags
+	flags.PlanFlags
+}
+
+func (ProvisionSpaceCmd) Help() string {
+	return app.Examples("cotalctl provision space main --plan") + "\n\nA second run changes nothing. A change that would weaken a protected " +
+		"setting is refused."
+}
+
+func (c *ProvisionSpaceCmd) Run(a *app.App) error {
+	req, err := c.SpaceRequest(a)
+	if err != nil {
+		return err
+	}
+	s, err := space.Prepare(a.Env(), req)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	change, err := s.Provision()
+	if err := c.Finish(a, change, err); err != nil {
+		return err
+	}
+	if !c.Plan && change.Plan.Pending() > 0 {
+		a.NextOnServers(c.Name, change.Told())
+	}
+	return nil
+}
+
+func (c *ProvisionSpaceCmd) SpaceRequest(a *app.App) (req space.Request, err error) {
+	settings := map[string]string{}
+	if c.Deployment != "" {
+		settings["deployment"] = c.Deployment
+	}
+	replicas := 0
+	if c.Replicas != nil {
+		if replicas = *c.Replicas; replicas < 1 || replicas > 5 {
+			return req, exit.Usage(fmt.Errorf("--replicas, got %d, want 1 to 5", replicas), "")
+		}
+	}
+	if err := c.FitFlags.Check(a); err != nil {
+		return req, err
+	}
+	req, err = c.Request(c.Dir, c.Name)
+	req.Choice, req.Settings, req.Replicas, req.Creds, req.PlanOnly = c.Choice(), settings, replicas, c.Creds, c.Plan
+	req.Fit, req.CutFrom, req.Limits = new(c.FitFlags.Before(a, "provision space", c.Timeout)), c.CutFrom, c.Limits()
+	return req, err
+}

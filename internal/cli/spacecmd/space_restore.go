@@ -1,0 +1,267 @@
+package spacecmd
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+)
+
+type spaceRestoreCmd struct {
+	From     string   `help:"Folder, or s3://BUCKET/PREFIX with endpoint, region and key from the AWS_* variables and files." placeholder:"LOCATION"`
+	Identity string   `help:"Private key of a recipient; - is standard input. --plan needs none." placeholder:"FILE"`
+	ID       string   `name:"id" help:"The backup. Default: the newest."`
+	Operator []string `help:"Refuse a backup that this operator did not sign; repeatable." placeholder:"KEY"`
+	Replicas int      `help:"Replicas of every stream and bucket, 1 to 5. Default: as in the backup." placeholder:"N"`
+	Yes      bool     `short:"y" help:"Restore without asking."`
+	Undo     bool     `help:"Remove what an unfinished restore of the named space has made."`
+	backupFlags
+	flags.PlanFlags
+	flags.FitFlags
+}
+
+func (spaceRestoreCmd) Help() string {
+	return app.ExamplesInSpace("cotalctl space key backup.key > backup.pub", "cotalctl space backup main --to backups --recipient backup.pub",
+		"cotalctl space restore main --from backups --dir restored --plan",
+		"cotalctl space restore main --from backups --dir restored --identity backup.key --yes") + "\n\n" +
+		"A missing directory is made. A restore that was interrupted goes on when it is run again. " +
+		"Exit code 3 for a backup that is damaged or another operator's. See cotalctl explain backup."
+}
+
+// restoration is a verified backup and the result of restoring it.
+type restoration struct {
+	backup.Manifest
+	Age      int64              `json:"age_seconds"`
+	Others   []string           `json:"other_backups"`
+	Actions  []provision.Action `json:"actions"` // empty without --identity
+	Restored bool               `json:"restored"`
+
+	reader *backup.Reader
+}
+
+func (c *spaceRestoreCmd) check(a *app.App) error {
+	switch {
+	case c.Undo && (c.Name == "" || c.All || c.Plan):
+		return exit.Usage(errors.New("--undo takes the name of one space, and no --plan"), "")
+	case c.Undo:
+	case c.From == "":
+		return exit.Usage(errors.New("--from is missing"), "name the folder or s3://BUCKET/PREFIX that the backup was written to")
+	case c.Identity == "" && !c.Plan:
+		return exit.Usage(errors.New("--identity is missing"), "name the private key of a recipient; --plan needs none")
+	case c.All && a.Given["id"]:
+		return exit.Usage(errors.New("--id and --all, got both, want one"), "an id names a backup of one space")
+	case a.Given["replicas"] && (c.Replicas < 1 || c.Replicas > 5):
+		return exit.Usage(fmt.Errorf("--replicas, got %d, want 1 to 5", c.Replicas), "")
+	case slices.ContainsFunc(c.Operator, func(key string) bool { return !nkeys.IsValidPublicOperatorKey(key) }):
+		return exit.Usage(errors.New("--operator is not the public key of an operator"), "it begins with O, and space backup prints it")
+	}
+	return c.FitFlags.Check(a)
+}
+
+func (c *spaceRestoreCmd) Run(a *app.App) (err error) {
+	if err := c.check(a); err != nil {
+		return err
+	}
+	if c.Undo {
+		return c.undo(a)
+	}
+	var identities []age.Identity
+	if c.Identity != "" {
+		if identities, err = backup.Identities(c.Identity, a.ReadFile); err != nil {
+			return err
+		}
+	}
+	store, err := backup.Open(c.From)
+	if err != nil {
+		return err
+	}
+	names, err := c.choose(store.String(), func() ([]string, error) { return backup.Spaces(a.Ctx, store) })
+	if err != nil {
+		return err
+	}
+	failures, found := spaceFailures{Failed: []string{}}, []*restoration{}
+	for _, name := range names {
+		if r, err := c.find(a, store, name, identities); err == nil {
+			found = append(found, r)
+		} else if err := failures.add(a, name, err); err != nil {
+			return err
+		}
+	}
+	if err := c.confirm(a, found); err != nil {
+		return err
+	}
+	for _, r := range found {
+		if err := failures.add(a, r.Space, c.restore(a, r)); err != nil {
+			return err
+		}
+	}
+	if c.JSON() {
+		_ = app.WriteJSON(a.Stdout, spacesDocument{"cotalctl/space-restore/v1", found, failures.Failed}) // output.complete reports a failed write
+	}
+	return failures.err(len(names), "cannot be restored")
+}
+
+// find returns a backup after checking its integrity and its operator. It unlocks the backup if there are identities.
+func (c *spaceRestoreCmd) find(a *app.App, store backup.Store, name string, identities []age.Identity) (*restoration, error) {
+	r, err := backup.Find(a.Ctx, store, name, c.ID)
+	if err != nil {
+		return nil, err
+	}
+	m := r.Manifest
+	if len(c.Operator) > 0 && !slices.Contains(c.Operator, m.Operator) {
+		return nil, exit.Refused(fmt.Errorf("backup %s of space %s is signed by operator %s, which --operator does not name", m.ID, name, m.Operator),
+			"if that key was never yours, the backup is forged: name an older one with --id")
+	}
+	if identities != nil {
+		if err := r.Unlock(a.Ctx, identities); err != nil {
+			return nil, err
+		}
+	}
+	if err := r.Verify(a.Ctx); err != nil {
+		return nil, err
+	}
+	ids, err := backup.List(a.Ctx, store, name)
+	slices.Reverse(ids)
+	others := slices.DeleteFunc(append([]string{}, ids...), func(id string) bool { return id == m.ID })
+	return &restoration{m, int64(a.Now().Sub(m.Began).Seconds()), others, []provision.Action{}, false, r}, err
+}
+
+// confirm lists the backups and, without --plan or --yes, asks before restoring.
+func (c *spaceRestoreCmd) confirm(a *app.App, found []*restoration) error {
+	if len(found) == 0 {
+		return nil
+	}
+	var lines []string
+	for _, r := range found {
+		lines = append(lines, r.lines()...)
+	}
+	lines = append(lines, "What happened after a backup is lost:",
+		"  later messages, records, keys and principals are gone",
+		"  users revoked and principals retired since then are valid again",
+		"  messages acknowledged since then are delivered again")
+	if !c.JSON() {
+		app.PrintLines(a.Stdout, lines...)
+
+	}
+	if c.Plan {
+		return nil
+	}
+	c.warnOfOperators(a, found)
+	if c.Yes {
+		return nil
+	}
+	return app.AskYes(a, "restore?", lines, !c.JSON())
+}
+
+func (c *spaceRestoreCmd) warnOfOperators(a *app.App, found []*restoration) {
+	known := slices.Clone(c.Operator)
+	if d, _ := space.OpenIfMade(c.Dir); d != nil {
+		known = append(known, d.OperatorKey())
+	}
+	for _, r := range found {
+		if !slices.Contains(known, r.Operator) {
+			known = append(known, r.Operator)
+			fmt.Fprintf(a.Stderr, "cotalctl: warning: operator %s is not this directory's, and whoever can write to the store can "+
+				"forge a backup: name the key that you expect with --operator\n", r.Operator)
+		}
+	}
+}
+
+func (r *restoration) lines() []string {
+	lines := []string{
+		fmt.Sprintf("space %s: backup %s is whole and %s old", r.Space, r.ID, backupAge(time.Duration(r.Age)*time.Second)),
+		fmt.Sprintf("  state of %s, contract %s", r.Began.Format(time.RFC3339), r.Contract),
+		"  signed by operator " + r.Operator,
+	}
+	for _, account := range r.Accounts {
+		lines = append(lines, fmt.Sprintf("  account %s: %s", account.Name, backupContents(account)))
+	}
+	if len(r.Others) > 0 {
+		lines = append(lines, "  other backups: "+textfmt.Some(r.Others, 5))
+	}
+	return lines
+}
+
+func backupAge(d time.Duration) string {
+	if day := 24 * time.Hour; d >= 2*day {
+		return textfmt.Count(int(d/day), "day")
+	}
+	return d.String()
+}
+
+// restore plans the restore and, without --plan, applies it. Without --identity it does nothing, because the backup cannot be read.
+func (c *spaceRestoreCmd) restore(a *app.App, r *restoration) error {
+	if c.Identity == "" {
+		return nil
+	}
+	req, err := c.target(a, r.Space)
+	if err != nil {
+		return err
+	}
+	change, release, err := space.Import(a.Env(), space.ImportRequest{Request: req}, r.reader)
+	if c.All && errors.Is(err, space.ErrRestored) { // an earlier run restored this space
+		if r.Restored = true; !c.JSON() {
+			app.PrintLines(a.Stdout, fmt.Sprintf("space %s %s, and stays as it is", r.Space, space.ErrRestored))
+		}
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer release()
+	r.Actions = append(r.Actions, change.Plan.Actions...)
+	if refusal := change.Plan.Refused(); len(refusal) > 0 {
+		return &provision.RefusedError{Actions: refusal}
+	}
+	result := "can be restored into " + show.Path(c.Dir)
+	if !c.Plan {
+		if err := change.Apply(); err != nil {
+			return err
+		}
+		r.Restored, result = true, "is restored into "+show.Path(c.Dir)+"; no running server knows of it yet"
+		if told := change.Told(); len(told) > 0 {
+			result = "is restored, and in force on " + strings.Join(told, ", ")
+		}
+	}
+	if !c.JSON() {
+		app.PrintLines(a.Stdout, "space "+r.Space+" "+result)
+	}
+	a.Plane.WarnOfSystemCreds(a, r.Space, c.Dir, c.Dir)
+	if !c.Plan && !c.All {
+		a.NextOnServers(r.Space, change.Told())
+	}
+	return nil
+}
+
+func (c *spaceRestoreCmd) target(a *app.App, name string) (space.Request, error) {
+	req, err := c.request(name)
+	req.Replicas, req.PlanOnly, req.Fit = c.Replicas, c.Plan, new(c.Before(a, "space restore", c.Timeout))
+	return req, err
+}
+
+func (c *spaceRestoreCmd) undo(a *app.App) error {
+	req, err := c.target(a, c.Name)
+	if err == nil {
+		err = space.GiveUpImport(a.Env(), req)
+	}
+	if errors.Is(err, space.ErrNoImport) {
+		return exit.Refused(err, "--undo removes no space that is in use")
+	}
+	if err == nil {
+		fmt.Fprintf(a.Stderr, "cotalctl: removed the unfinished restore of space %s\n", c.Name)
+	}
+	return err
+}

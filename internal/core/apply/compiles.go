@@ -1,0 +1,44 @@
+package apply
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// Compiles compiles every profile, in every account and topology, with sample parameters. An error that only the compiler finds, such as a
+// subscribe that no deny can close, is thus reported for the contract and not for its first user.
+func Compiles(c *contract.Contract) error {
+	var probs problem.Problems
+	for _, t := range c.Topologies {
+		err := compile.EachSample(c, t, func(p *contract.Profile, scope *compile.Scope, err error) error {
+			probs = append(probs, problemsOf(err, t, p)...)
+			for _, account := range compile.Accounts(c, t, p) {
+				if scope != nil {
+					_, err := compile.Compile(scope, account)
+					probs = append(probs, problemsOf(err, t, p)...)
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return probs.Err()
+}
+
+func problemsOf(err error, t *contract.Topology, p *contract.Profile) problem.Problems {
+	var probs problem.Problems
+	var one *problem.Problem
+	switch {
+	case err == nil, errors.As(err, &probs):
+		return probs
+	case errors.As(err, &one):
+		return problem.Problems{one}
+	}
+	return problem.Problems{{Pos: p.Pos, What: fmt.Sprintf("profile %s, topology %s: %s", p.Name, t.Name, err)}}
+}

@@ -1,0 +1,67 @@
+package aepcmd
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/demo"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
+)
+
+type aepDemoCmd struct {
+	Page bool `help:"Then stay until Ctrl-C, with made-up agents whose requests you answer in the page."`
+}
+
+func (aepDemoCmd) Help() string {
+	return "It runs a broker and two instances on free loopback ports, and checks events, refusals, a restart and an approval. " +
+		"No command of an agent is executed, and nothing is kept. Exit 3 if a step fails.\n\n" +
+		app.Examples("cotalctl aep demo", "cotalctl aep demo --page")
+}
+
+func (c *aepDemoCmd) Run(a *app.App) error {
+	log := daemon.NewLogBuffer(io.Discard) // the demo provokes warnings on purpose
+	defer log.Close(serve.Wait)
+	serve := func(logins, dir, broker string) (demo.Instance, error) {
+		cmd := &AEPServeCmd{Logins: logins, DirFlag: flags.DirFlag{Dir: dir}, Listen: "127.0.0.1:-1", Broker: broker}
+		cmd.HookCapture = []string{"redacted"}
+		return cmd.start(a, log)
+	}
+	doc, err := demo.RunAEP(a.Env(), a.Stdout, serve, c.Page)
+	if err == nil && doc.Failed > 0 {
+		err = exit.ErrFindings
+	} else if err == nil && !c.Page {
+		a.Next("cotalctl aep demo --page to answer made-up agents, or cotalctl aep serve in an empty folder for your own")
+	}
+	return err
+}
+
+// start starts an instance as serve does, but handles no signals, prints nothing and returns at once.
+func (c *AEPServeCmd) start(a *app.App, log *daemon.LogBuffer) (demo.Instance, error) {
+	config, err := c.config(a, log)
+	if err != nil {
+		return demo.Instance{}, err
+	}
+	life, end := context.WithCancelCause(a.Ctx)
+	site := &aepSite{AEPServeCmd: c, Host: serve.Host{App: a, Life: life, End: end}}
+	var instance *aepd.Instance
+	if err = site.open(&config); err == nil {
+		instance, err = aepd.Start(life, config)
+	}
+	if err != nil {
+		end(nil)
+		return demo.Instance{}, errors.Join(err, site.Close())
+	}
+	return demo.Instance{URL: instance.URL, Broker: strings.TrimPrefix(config.Server, "nats://"), Stop: sync.OnceValue(func() error {
+		defer end(nil)
+		instance.Stop()
+		return site.Close()
+	})}, nil
+}

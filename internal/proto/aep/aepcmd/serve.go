@@ -1,0 +1,185 @@
+package aepcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/cli/logincmd"
+	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
+)
+
+const (
+	aepLoginsFile = "logins.yaml"
+	aepPort       = 8787
+	mostReplay    = 1_000_000
+)
+
+type AEPServeCmd struct {
+	Logins string `arg:"" optional:"" help:"Logins file. Default: logins.yaml, which is written if there is none." placeholder:"FILE"`
+
+	Listen      string `default:"127.0.0.1:8787" help:"Address to serve; port -1 is any free one. Default: ${default}." placeholder:"HOST:PORT"`
+	Cert        string `name:"https-cert" aliases:"tls-cert" type:"path" and:"https" help:"Serve HTTPS with this certificate chain." placeholder:"FILE"`
+	Key         string `name:"https-key" aliases:"tls-key" type:"path" and:"https" help:"Key of that certificate." placeholder:"FILE"`
+	BehindProxy bool   `xor:"local" help:"A proxy in front ends TLS, so plain HTTP may listen on any address."`
+	Anonymous   string `xor:"local" help:"Let local requests without a token use this login, except for its commands." placeholder:"LOGIN"`
+	Replay      int    `default:"10000" help:"How many of a session's latest events can be replayed. Default: ${default}." placeholder:"N"`
+	Metrics     string `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	Verbose     bool   `short:"v" help:"Log all that happens, not only warnings."`
+	aepInboxFlags
+	aepHookFlags
+	flags.LimitFlags
+
+	Space string `help:"Space. Default: the logins file's, else the directory's only one, else main." placeholder:"NAME"`
+	flags.DirFlag
+	Broker string `group:"Connection:" xor:"broker" help:"Address of the broker in this process. Default: 127.0.0.1:4222, else any free port." placeholder:"HOST:PORT"`
+	Server string `group:"Connection:" xor:"broker" help:"Server URLs. Default: the broker that runs on the directory, else one in this process." placeholder:"URL[,URL…]"`
+	Keys   string `group:"Connection:" help:"Sign with the keys from callout provision, and need no directory." placeholder:"FILE"`
+	flags.TLSFlags
+}
+
+func (c *AEPServeCmd) Help() string {
+	return "In an empty folder it makes a space, a broker and two logins. Several instances on one broker behave as one. " +
+		"It follows changes of the logins file, and serves until SIGTERM. See cotalctl explain aep/serve.\n\n" +
+		app.Examples("cotalctl aep serve", "cotalctl aep serve logins.yaml --keys callout/keys.json --server tls://nats.example.com \\\n"+
+			"  --listen 0.0.0.0:8787 --https-cert site.pem --https-key site.key")
+}
+
+func (c *AEPServeCmd) Validate() error {
+	if c.Replay < 1 || c.Replay > mostReplay {
+		return fmt.Errorf("--replay, got %d, want 1 to %d", c.Replay, mostReplay)
+	}
+	if c.Keys != "" && c.Server == "" {
+		return errors.New("--keys needs --server")
+	}
+	if c.Server != "" && c.LimitFlags != (flags.LimitFlags{}) {
+		return errors.New("with --server, give --max-bytes and --max-age to cotalctl provision space")
+	}
+	return nil
+}
+
+func (c *AEPServeCmd) Run(a *app.App) error { return serve.WithLog(a, c.serve) }
+
+func (c *AEPServeCmd) serve(a *app.App, buffer *daemon.LogBuffer) (err error) {
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	config, err := c.config(a, buffer)
+	if err != nil {
+		return err
+	}
+	config.Reload = hangups
+	life, end := context.WithCancelCause(a.Ctx)
+	defer end(nil)
+	site := &aepSite{AEPServeCmd: c, Host: serve.Host{App: a, Life: life, End: end}}
+	defer func() { err = errors.Join(err, site.Close()) }()
+	if err = site.open(&config); err == nil {
+		err = c.run(life, a, config)
+	}
+	if a.Ctx.Err() != nil {
+		return nil
+	}
+	return cmp.Or(context.Cause(life), err)
+}
+
+// config reads the flags. It creates no files, so a wrong flag leaves nothing behind.
+func (c *AEPServeCmd) config(a *app.App, buffer *daemon.LogBuffer) (config aepd.Config, err error) {
+	config = aepd.Config{Server: c.Server, Anonymous: c.Anonymous, Replay: c.Replay, Buffer: buffer,
+		Log:  serve.TextLog(buffer, c.Verbose),
+		Load: func() (*login.Rules, error) { return c.file().Load(a) }}
+	if config.Listen, err = c.address(); err != nil {
+		return config, err
+	}
+	if err := c.aepInboxFlags.configure(&config); err != nil {
+		return config, err
+	}
+	if config.Hooks, err = c.hookPolicy(); err != nil {
+		return config, err
+	}
+	if c.Broker != "" {
+		if _, _, err := serve.ListenAddress("broker", c.Broker, 4222); err != nil {
+			return config, err
+		}
+	}
+	if c.Cert != "" {
+		if config.TLS, err = daemon.ServerTLS(c.Cert, c.Key, "--https-cert and --https-key", config.Log); err != nil {
+			return config, err
+		}
+	}
+	if c.Keys != "" {
+		k, err := calloutkeys.Read(c.Keys)
+		if err != nil {
+			return config, err
+		}
+		config.Signers = aepd.KeySigners(k)
+	}
+	config.Options, err = c.TLSFlags.Options()
+	return config, err
+}
+
+func (c *AEPServeCmd) file() logincmd.LoginsFlags {
+	return logincmd.LoginsFlags{Logins: cmp.Or(c.Logins, aepLoginsFile), Space: c.Space, DirFlag: c.DirFlag}
+}
+
+// address validates --listen against §8.1: "any off-host binding: TLS REQUIRED + bearer token".
+func (c *AEPServeCmd) address() (string, error) {
+	host, address, err := serve.WebAddress(&c.Listen, aepPort)
+	switch {
+	case err != nil:
+		return "", err
+	case aeplogin.Loopback(host):
+	case c.Anonymous != "":
+		return "", exit.Usage(fmt.Errorf("--anonymous on %s, which other machines reach", host), "listen on 127.0.0.1, or leave it out")
+	case c.Cert == "" && !c.BehindProxy:
+		return "", exit.Usage(fmt.Errorf("--listen %s would take tokens from other machines without TLS", c.Listen),
+			"give --https-cert and --https-key, or --behind-proxy if a proxy ends TLS")
+	}
+	return address, nil
+}
+
+func (c *AEPServeCmd) run(life context.Context, a *app.App, config aepd.Config) error {
+	instance, err := aepd.Start(life, config)
+	if err != nil {
+		return err
+	}
+	defer instance.Stop()
+	attrs, stop, err := serve.ListenForProbes(c.Metrics, instance.Probes(), config.Log)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	config.Log.Info("ready", append([]any{"url", instance.URL, "space", instance.Space}, attrs...)...)
+	fmt.Fprintf(a.Stdout, "space %s is ready on %s\n", instance.Space, instance.URL)
+	c.suggest(a, instance.URL)
+	return instance.Wait(life)
+}
+
+// suggest prints the next commands if the default token files exist.
+func (c *AEPServeCmd) suggest(a *app.App, url string) {
+	admin, agent := tokenFileOf(c.file().Logins, "admin"), tokenFileOf(c.file().Logins, "agent")
+	for _, path := range []string{admin, agent} {
+		if _, err := os.Stat(path); err != nil {
+			return
+		}
+	}
+	at := ""
+	if a.Given["listen"] || c.Cert != "" {
+		at = " --url " + url
+	}
+	a.Next("cotalctl aep emit%s --token-file %s --type session.started --session s1", at, show.Arg(agent))
+	a.Next("cotalctl aep tail%s --token-file %s --all", at, show.Arg(admin))
+	a.Next("open %s, which asks for the token in %s", cmp.Or(c.PublicURL, url), show.Path(admin))
+}

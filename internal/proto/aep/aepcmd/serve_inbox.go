@@ -1,0 +1,39 @@
+package aepcmd
+
+import (
+	"errors"
+	"net/url"
+
+	"github.com/cotalctl/cotalctl/broker/aep/calls"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
+)
+
+// aepInboxFlags configure which requests count as dangerous, and whom aep serve calls by webhook.
+type aepInboxFlags struct {
+	Dangerous []string `group:"Requests to people:" help:"A request that has one of these names is dangerous." placeholder:"NAME"`
+	Calls     string   `group:"Requests to people:" type:"path" help:"Call the people in this file by webhooks when a request waits." placeholder:"FILE"`
+	PublicURL string   `group:"Requests to people:" name:"public-url" help:"Address of the page, for the link in a call and at the start." placeholder:"URL"`
+}
+
+func (f aepInboxFlags) configure(config *aepd.Config) error {
+	config.Dangerous, config.Calls.PublicURL = f.Dangerous, f.PublicURL
+	if u, err := url.Parse(f.PublicURL); f.PublicURL != "" &&
+		(err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || u.User != nil || u.RawQuery != "" || u.Fragment != "") {
+		return exit.Usage(errors.New("--public-url must be an http or https URL without user, query or fragment"),
+			"every webhook call includes this URL, so it must contain no token")
+	}
+	if f.Calls == "" {
+		return nil
+	}
+	text, err := source.ReadFile(f.Calls)
+	if err != nil {
+		return err
+	}
+	if config.Calls.People, err = calls.ParsePeople(show.Path(f.Calls), text); err != nil {
+		return exit.Usage(err, "see cotalctl explain aep/calls")
+	}
+	return nil
+}

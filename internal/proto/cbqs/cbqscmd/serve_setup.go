@@ -1,0 +1,147 @@
+package cbqscmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/refchain"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqsd"
+)
+
+// errHostGone restarts the setup, so that this process can take over the NATS server or chain of a process that has ended.
+var errHostGone = errors.New("another process has stopped serving")
+
+// cbqsSite creates whatever cbqs serve lacks: the space, its NATS server, and the parts of a trial.
+type cbqsSite struct {
+	*cbqsServeCmd
+	serve.Host
+	trial    bool
+	chain    *refchain.Server // nil unless it runs in this process
+	chainURL string
+}
+
+// open adds the servers and, in a trial, the chain and keys to config.
+func (s *cbqsSite) open(config *cbqsd.Config) (err error) {
+	if s.Creds != "" {
+		config.Servers, err = s.fromFiles()
+	} else {
+		err = s.InTurn(func() error { return s.fromDir(config) })
+	}
+	if s.SkipDoctor != "" {
+		config.Servers.Check = nil
+		config.Log.Warn("the servers are not asked for sync_interval: always; without it a power cut loses acknowledged records", "reason", s.SkipDoctor)
+	}
+	config.Became = func(i *cbqsd.Instance, role cbqsd.Role) error {
+		if s.trial && role == cbqsd.Writer {
+			if err := s.provide(config, i.Endpoint); err != nil {
+				return err
+			}
+			defer s.suggest()
+		}
+		fmt.Fprintf(s.App.Stdout, "%s of space %s on %s\n", role, config.Servers.Space, i.Endpoint)
+		s.started()
+		return nil
+	}
+	return err
+}
+
+func (s *cbqsSite) close() error {
+	if s.chain != nil {
+		s.chain.Close()
+	}
+	return s.Host.Close()
+}
+
+func (s *cbqsSite) fromFiles() (cbqsd.Servers, error) {
+	options, err := s.TLSFlags.Options()
+	if err != nil {
+		return cbqsd.Servers{}, err
+	}
+	c, _, err := space.Choice{Contract: cbqsd.Contract}.Load(space.Record{})
+	return cbqsd.FromFiles(cbqsd.Files{Server: s.Server, Space: cmp.Or(s.Space, "main"), Options: options, Contract: c,
+		Plugin: map[string]string{"store": s.Creds, "front": s.FrontCreds}, Doctor: s.DoctorCreds}), err
+}
+
+func (s *cbqsSite) fromDir(config *cbqsd.Config) (err error) {
+	request := space.Request{Dir: s.Dir, Server: s.Server, Timeout: serve.Wait, Choice: space.Choice{Default: cbqsd.Contract}}
+	if request.Options, err = s.TLSFlags.Options(); err != nil {
+		return err
+	}
+	if err := s.findSpace(&request); err != nil {
+		return err
+	}
+	dir, err := keydir.Open(s.Dir)
+	if err != nil {
+		return err
+	}
+	if s.Server == "" {
+		if request.Server, err = s.FindBroker(dir, serve.BrokerFlags{DirFlag: s.DirFlag, Listen: serve.BrokerAddress(s.Broker, s.Listen)}); err != nil {
+			return err
+		}
+		if s.Embedded == nil {
+			go s.watchHost(request.Server)
+		}
+		if err := serve.ProvisionQuietly(s.App, request); err != nil { // the first run may have been interrupted
+			return err
+		}
+	}
+	request.Timeout = 5 * time.Second
+	resident, err := space.Reside(s.App.Env(), request)
+	if err != nil {
+		return err
+	}
+	if config.Servers = cbqsd.FromDir(resident); !s.trial {
+		return nil
+	}
+	return s.Locked(dir, func() error { return s.openTrial(config) })
+}
+
+// findSpace chooses the space's name, and provisions the space if the directory has no record of it.
+func (s *cbqsSite) findSpace(request *space.Request) error {
+	names, err := space.SpacesIn(s.Dir)
+	if err != nil {
+		return err
+	}
+	if request.Name = cmp.Or(s.Space, "main"); s.Space == "" && len(names) == 1 {
+		request.Name = names[0]
+	}
+	switch record, err := space.Recorded(s.Dir, request.Name); {
+	case err != nil:
+		return err
+	case record.Contract == "" && s.Server != "":
+		return exit.Failed(fmt.Errorf("%s has no space %s", show.Path(s.Dir), request.Name),
+			"name the directory that the servers trust with --dir, or give --creds; see cotalctl explain cbqs/serve")
+	case record.Contract == "":
+		return serve.ProvisionQuietly(s.App, *request)
+	case record.Contract != cbqsd.Contract:
+		return exit.Refused(fmt.Errorf("space %s of %s has the contract %s, want %s", request.Name, show.Path(s.Dir), record.Contract, cbqsd.Contract),
+			"run it in another folder, or name a new space with --space")
+	}
+	return nil
+}
+
+// watchHost polls a URL that another process serves, and cancels with errHostGone when it refuses connections.
+func (s *cbqsSite) watchHost(location string) {
+	u, err := url.Parse(location)
+	for ticks := time.Tick(500 * time.Millisecond); err == nil; {
+		select {
+		case <-s.Life.Done():
+			return
+		case <-ticks:
+		}
+		if conn, err := net.DialTimeout("tcp", u.Host, serve.Wait); err == nil {
+			conn.Close()
+		} else {
+			s.End(errHostGone)
+		}
+	}
+}

@@ -1,0 +1,226 @@
+package cotalcmd
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+type AgentCmd struct {
+	clientFlags
+	Channel   []string `help:"Channel or pattern to join; repeatable. Default: all that the principal may read." placeholder:"CHANNEL"`
+	NoReplay  bool     `help:"Do not print the history of the channels."`
+	Count     uint     `help:"End after this many messages." placeholder:"N"`
+	Lines     bool     `help:"Write and read one JSON object a line, for a program. It ends with its input, unless --count is given."`
+	ManualAck bool     `help:"With --lines: a message counts as handled when the program says so, not when it is written."`
+}
+
+func (AgentCmd) Help() string {
+	return "Prints the messages of others, and sends each line of standard input: to the first channel that it may post to, or to the " +
+		"#channel, @peer or %role that the line begins with. What is sent to it while it is away arrives at its next start. Ctrl-C ends it.\n\n" +
+		app.Examples("cotalctl agent --creds bob.creds", "cotalctl agent --creds bob.creds --lines --no-replay")
+}
+
+// agentRun is the state of a running cotalctl agent.
+type agentRun struct {
+	*AgentCmd
+	app   *app.App
+	conn  *cotal.Conn
+	peers peers
+	usual string // default channel for input lines
+
+	mu      sync.Mutex // also serializes the output
+	held    map[uint64]*cotal.Message
+	failure error // why the last unsent line failed
+}
+
+// errEnough signals that --count messages were printed, or that the input has ended.
+var errEnough = errors.New("enough")
+
+func (c *AgentCmd) Run(a *app.App) error {
+	if c.ManualAck && !c.Lines {
+		return exit.Usage(errors.New("--manual-ack needs --lines"), "cotalctl agent --help")
+	}
+	for _, channel := range c.Channel {
+		if err := checkChannel(channel); err != nil {
+			return exit.Usage(err, "cotalctl agent --help")
+		}
+	}
+	conn, err := c.connect(a)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	r := &agentRun{AgentCmd: c, app: a, conn: conn, peers: peers{app: a, flags: c.clientFlags, conn: conn}, held: map[uint64]*cotal.Message{}}
+	if err := r.enter(); err != nil {
+		return clientError(err)
+	}
+	ctx, end := context.WithCancelCause(a.Ctx)
+	defer end(nil)
+	go r.readInput(ctx, end)
+	if err := r.listen(ctx); err != errEnough && a.Ctx.Err() == nil {
+		return clientError(err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.failure != nil && a.Ctx.Err() == nil {
+		return clientError(fmt.Errorf("a line of the input has failed: %w", r.failure))
+	}
+	return nil
+}
+
+// enter joins the channels, and then shows the principal as present.
+func (r *agentRun) enter() error {
+	ctx, cancel := r.bounded(r.app)
+	defer cancel()
+	channels, post, err := r.conn.Channels(ctx)
+	if len(r.Channel) > 0 {
+		channels = r.Channel
+	} else if err != nil {
+		return err
+	}
+	for _, channel := range channels {
+		if err := r.join(channel); err != nil {
+			return err
+		}
+	}
+	for _, channel := range slices.Concat(channels, post) {
+		if r.usual == "" && wire.ValidateChannel(channel) == nil && slices.ContainsFunc(post, func(p string) bool { return ep.Covers(p, channel) }) {
+			r.usual = channel
+		}
+	}
+	ctx, cancel = r.bounded(r.app)
+	defer cancel()
+	if err := r.conn.SetStatus(ctx, cotal.Idle, ""); err != nil {
+		return err
+	} else if r.Lines {
+		return r.print(app.JSONLine(agentEvent{Schema: agentSchema, Event: "ready", Self: r.conn.Self().ID, Channels: channels}))
+	}
+	fmt.Fprintf(r.app.Stderr, "cotalctl: %s hears %s\n", r.conn.Self().Principal().Actor, cmp.Or(strings.Join(channels, ", "), "no channel"))
+	return nil
+}
+
+func (r *agentRun) join(channel string) (err error) {
+	ctx, cancel := r.bounded(r.app)
+	defer cancel()
+	if r.NoReplay {
+		_, err = r.conn.Join(ctx, channel, cotal.NoReplay())
+	} else {
+		_, err = r.conn.Join(ctx, channel)
+	}
+	return err
+}
+
+func (r *agentRun) listen(ctx context.Context) error {
+	var shown uint64
+	for m, err := range r.conn.Messages(ctx) {
+		switch {
+		case err != nil && (ctx.Err() != nil || r.conn.Err() != nil):
+			return cmp.Or(context.Cause(ctx), r.conn.Err())
+		case err != nil:
+			r.warn(err)
+		case m.From.ID == r.conn.Self().ID && m.Kind == wire.DeliveryChannel && !m.Historical:
+			r.warn(m.Ack()) // the agent's own message
+		default:
+			shown++
+			if err := r.show(m, shown); err != nil {
+				return err
+			} else if shown == uint64(r.Count) {
+				return errEnough
+			}
+		}
+	}
+	return nil
+}
+
+// show acknowledges a message only after it is written (§8).
+func (r *agentRun) show(m *cotal.Message, ref uint64) error {
+	line := messageText(m)
+	if r.Lines {
+		out := messageJSON(m)
+		out.Schema, out.Event, out.Ref = agentSchema, "message", ref
+		line = app.JSONLine(out)
+	}
+	if r.ManualAck {
+		r.hold(m, ref)
+	}
+	err := r.print(line)
+	if err == nil && !r.ManualAck {
+		r.warn(m.Ack())
+	}
+	return err
+}
+
+func (r *agentRun) print(line string) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, err := fmt.Fprintln(r.app.Stdout, line)
+	return err
+}
+
+func (r *agentRun) warn(err error) {
+	if err != nil && r.Lines {
+		_ = r.print(app.JSONLine(agentEvent{Schema: agentSchema, Event: "warning", Error: codedError(err)})) // a failed write is reported with the next message
+	} else if err != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		fmt.Fprintln(r.app.Stderr, "cotalctl: warning:", textfmt.Clean(err.Error()))
+	}
+}
+
+// readInput handles the lines of standard input. Without --lines, EOF does not end the run: a background job has empty input.
+func (r *agentRun) readInput(ctx context.Context, end context.CancelCauseFunc) {
+	const maxLine = 8 << 20
+	lines := bufio.NewScanner(r.app.Stdin)
+	lines.Buffer(nil, maxLine)
+	for lines.Scan() && ctx.Err() == nil {
+		if line := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\uFEFF")); line != "" && r.Lines {
+			r.obey([]byte(line))
+		} else if line != "" {
+			r.typed(line)
+		}
+	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		end(fmt.Errorf("a line of the input has more than %d bytes", maxLine))
+	} else if r.Lines && lines.Err() != nil {
+		end(fmt.Errorf("the input is unreadable: %w", lines.Err()))
+	} else if r.Lines && r.Count == 0 {
+		end(errEnough)
+	}
+}
+
+func (r *agentRun) typed(line string) {
+	word, text := r.usual, line
+	if strings.ContainsAny(line[:1], "#@%") {
+		word, text, _ = strings.Cut(line, " ")
+	}
+	to, err := destination(word)
+	if word == "" || text == "" {
+		err = errors.New("want #channel, @peer or %role, and then a text")
+	} else if err == nil && word[0] == '@' {
+		to, err = r.peers.find(word[1:])
+	}
+	if err == nil {
+		ctx, cancel := r.bounded(r.app)
+		defer cancel()
+		err = r.conn.Send(ctx, to, text)
+	}
+	if err != nil {
+		r.mu.Lock()
+		r.failure = err
+		r.mu.Unlock()
+		r.warn(clientError(err))
+	}
+}

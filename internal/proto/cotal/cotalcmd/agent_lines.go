@@ -1,0 +1,147 @@
+package cotalcmd
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const agentSchema = "cotalctl/agent/v1"
+
+// agentOrder is a line from the program. It has one of channel, to, toService, status, join, leave, ack, nak and roster.
+type agentOrder struct {
+	Tag string `json:"tag"` // echoed in the reply
+
+	Channel   string      `json:"channel"`
+	To        string      `json:"to"`
+	ToService string      `json:"toService"`
+	Text      string      `json:"text"`
+	Parts     []wire.Part `json:"parts"`
+	Mentions  []string    `json:"mentions"`
+	ReplyTo   string      `json:"replyTo"`
+	ContextID string      `json:"contextId"`
+
+	Status   wire.PresenceStatus `json:"status"`
+	Activity string              `json:"activity"`
+	Join     string              `json:"join"`
+	Leave    string              `json:"leave"`
+	Ack      uint64              `json:"ack"`
+	Nak      uint64              `json:"nak"`
+	Roster   bool                `json:"roster"`
+}
+
+// agentEvent is a line to the program, other than a message.
+type agentEvent struct {
+	Schema   string          `json:"schema"`
+	Event    string          `json:"event"` // ready or warning; done or error, once for each order
+	Tag      string          `json:"tag,omitzero"`
+	ID       string          `json:"id,omitzero"`
+	Self     string          `json:"self,omitzero"`
+	Channels []string        `json:"channels,omitzero"`
+	Roster   []wire.Presence `json:"roster,omitzero"`
+	Error    *cotal.Error    `json:"error,omitzero"`
+}
+
+func (r *agentRun) obey(line []byte) {
+	var o agentOrder
+	err, done := ep.UnmarshalClosed(line, &o), agentEvent{Schema: agentSchema, Event: "done"}
+	if done.Tag = o.Tag; err != nil {
+		var rest struct { // the tag may come after the invalid member
+			Tag string `json:"tag"`
+		}
+		_ = ep.Unmarshal(line, &rest)
+		done.Tag, err = rest.Tag, ep.Refuse(ep.BadRequest, "the line is unreadable: %s", ep.Unreadable(err))
+	} else {
+		err = r.carryOut(o, &done)
+	}
+	if err != nil {
+		done.Event, done.Error = "error", codedError(err)
+		r.mu.Lock()
+		r.failure = err
+		r.mu.Unlock()
+	}
+	_ = r.print(app.JSONLine(done)) // a failed write is reported with the next message
+}
+
+func (r *agentRun) carryOut(o agentOrder, done *agentEvent) (err error) {
+	given := 0
+	for _, set := range []bool{o.Channel != "", o.To != "", o.ToService != "", o.Status != "", o.Join != "", o.Leave != "", o.Ack != 0, o.Nak != 0, o.Roster} {
+		if set {
+			given++
+		}
+	}
+	ctx, cancel := r.bounded(r.app)
+	defer cancel()
+	to := cotal.Channel(o.Channel)
+	switch {
+	case given != 1:
+		return ep.Refuse(ep.BadRequest, "want exactly one of channel, to, toService, status, join, leave, ack, nak and roster")
+	case o.Status != "":
+		return r.conn.SetStatus(ctx, o.Status, o.Activity)
+	case o.Join != "":
+		return r.join(o.Join)
+	case o.Leave != "":
+		return r.conn.Leave(ctx, o.Leave)
+	case o.Ack != 0:
+		return r.answerHeld(o.Ack, (*cotal.Message).Ack)
+	case o.Nak != 0:
+		return r.answerHeld(o.Nak, (*cotal.Message).Nak)
+	case o.Roster:
+		done.Roster, err = r.conn.Roster(ctx)
+		return err
+	case o.Text == "" && len(o.Parts) == 0:
+		return ep.Refuse(ep.BadRequest, "a message needs text or parts")
+	case o.To != "":
+		if to, err = r.peers.find(strings.TrimPrefix(o.To, "@")); err != nil {
+			return err
+		}
+	case o.ToService != "":
+		to = cotal.Role(o.ToService)
+	}
+	ctx, cancel = r.bounded(r.app) // looking up the peer may have used up the timeout
+	defer cancel()
+	done.ID, err = r.conn.Post(ctx, to, o.Text, cotal.Parts(o.Parts...), cotal.Mention(o.Mentions...), cotal.ReplyTo(o.ReplyTo),
+		cotal.InContext(o.ContextID))
+	return err
+}
+
+// hold remembers a message until the program acks or naks it. Beyond maxHeld the oldest is dropped, and redelivered if it is durable.
+func (r *agentRun) hold(m *cotal.Message, ref uint64) {
+	const maxHeld = 4096
+	kept := *m
+	kept.CotalMessage = wire.CotalMessage{}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.held[ref] = &kept
+	delete(r.held, ref-maxHeld)
+}
+
+func (r *agentRun) answerHeld(ref uint64, answer func(*cotal.Message) error) error {
+	r.mu.Lock()
+	m := r.held[ref]
+	r.mu.Unlock()
+	if m == nil {
+		return ep.Refuse(ep.NotFound, "no message with the ref %d waits for an answer: is --manual-ack given?", ref)
+	} else if err := answer(m); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.held, ref)
+	return nil
+}
+
+// codedError converts err to a cotal.Error with the code and outcome of its cause, and the full text of err.
+func codedError(err error) *cotal.Error {
+	coded, _ := errors.AsType[*cotal.Error](err)
+	if coded != err {
+		cause := cmp.Or(coded, &cotal.Error{Code: ep.Internal})
+		return ep.Errorf(cause.Code, cause.Outcome, "%v", err)
+	}
+	return coded
+}

@@ -1,0 +1,213 @@
+package cotalcmd
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+type CallCmd struct {
+	clientFlags
+	flags.OutputFlag
+	Endpoint string `arg:"" help:"Endpoint, such as com.acme.dice."`
+	Command  string `arg:"" optional:"" help:"Command. Without one, the endpoint's commands are listed."`
+	Args     string `arg:"" optional:"" help:"Arguments as JSON; - reads them from standard input."`
+
+	All      bool   `xor:"route" help:"Call every instance that is ready."`
+	Instance string `xor:"route" help:"Call the instance with this name or id." placeholder:"NAME|ID"`
+	Target   string `help:"Whom the command acts on: self, or a lifecycle. The mode is by default the command's first." placeholder:"self|[MODE:]OWNER.ACTOR.UID"`
+	ID       string `name:"id" help:"Id of the request, its idempotency key. A journal command runs once for one id." placeholder:"ID"`
+}
+
+func (CallCmd) Help() string {
+	return "Prints the result. A journal command is submitted and awaited, with its progress on standard error. Nothing is ever sent twice. " +
+		"An error says whether the command has run; the exit code is 3 if it was refused, and 1 if it failed or got no answer.\n\n" +
+		app.Examples("cotalctl call --creds alice.creds com.acme.dice", `cotalctl call --creds alice.creds com.acme.dice roll '{"sides": 6}'`)
+}
+
+// called is the JSON form of a call's result.
+type called struct {
+	Schema string          `json:"schema"`
+	Result json.RawMessage `json:"result,omitzero"`
+	Error  *cotal.Error    `json:"error,omitzero"`
+	*cotal.Gathered
+}
+
+const calledSchema = "cotalctl/call/v1"
+
+func (c *CallCmd) Run(a *app.App) error {
+	args, err := c.check(a)
+	if err != nil {
+		return err
+	}
+	conn, err := c.connect(a)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ctx, cancel := c.bounded(a)
+	defer cancel()
+	e, err := conn.Endpoint(ctx, c.Endpoint)
+	if err == nil && c.Instance != "" && !ep.ValidUID(c.Instance) {
+		c.Instance, err = e.InstanceID(ctx, c.Instance)
+	}
+	switch {
+	case err != nil:
+		return c.end(a, nil, err)
+	case c.Command == "":
+		return c.list(a, e)
+	}
+	err = c.send(ctx, a, e, args)
+	if coded, ok := errors.AsType[*exit.Error](err); ok && e.Contract.Commands[c.Command] == nil {
+		coded.Hint = e.Name + " has the commands " + strings.Join(e.Contract.Names(), ", ")
+	}
+	return err
+}
+
+// check refuses a malformed command line before anything is sent, and returns the arguments: nil for none.
+func (c *CallCmd) check(a *app.App) (args any, err error) {
+	usage := func(format string, values ...any) (any, error) {
+		return nil, exit.Usage(fmt.Errorf(format, values...), "cotalctl call --help")
+	}
+	_, target, _ := c.target()
+	switch {
+	case !wire.ValidEndpoint(c.Endpoint):
+		return usage("endpoint, got %.80q, want a name such as com.acme.dice", c.Endpoint)
+	case c.Command == "" && (c.All || c.Instance+c.Target+c.ID+c.Args != ""):
+		return usage("arguments, --all, --instance, --target and --id need a command")
+	case c.Command != "" && !wire.ValidCommand(c.Command):
+		return usage("command, got %.40q, want 1 to 32 of a-z 0-9 -", c.Command)
+	case a.Given["id"] && !ep.ValidID(c.ID):
+		return usage("--id, got %.80q, want 1 to 64 of A-Z a-z 0-9 _ -", c.ID)
+	case a.Given["instance"] && !ep.ValidUID(c.Instance) && !wire.ValidCommand(c.Instance):
+		return usage("--instance, got %.80q, want a name such as main, or an id", c.Instance)
+	case a.Given["target"] && c.Target != string(ep.Self) && !target.Caller().Valid():
+		return usage("--target, got %.200q, want self or [MODE:]OWNER.ACTOR.UID", c.Target)
+	case c.Args == "":
+		return nil, nil
+	}
+	text := []byte(c.Args)
+	if c.Args == source.StdinPath {
+		if text, err = a.Files.Text(c.Args, source.MaxBytes); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := ep.Measure(text); err != nil {
+		return nil, exit.Usage(fmt.Errorf("the arguments are no JSON: %w", err), `quote them for the shell: '{"sides": 6}'`)
+	}
+	return json.RawMessage(text), nil
+}
+
+// target parses --target as [MODE:]OWNER.ACTOR.UID, and reports whether it has that form.
+func (c *CallCmd) target() (ep.Mode, ep.Target, bool) {
+	mode, rest, named := strings.Cut(c.Target, ":")
+	if !named {
+		mode, rest = "", c.Target
+	}
+	tokens := strings.Split(rest, ".")
+	if len(tokens) != 3 {
+		return "", ep.Target{}, false
+	}
+	return ep.Mode(mode), ep.Target{Owner: tokens[0], Actor: tokens[1], UID: tokens[2]}, true
+}
+
+// callOptions converts the flags to options. command is nil if the endpoint does not declare it.
+func (c *CallCmd) callOptions(command *ep.Command) ([]cotal.CallOption, error) {
+	options := []cotal.CallOption{cotal.ID(c.ID)}
+	if c.Instance != "" {
+		options = append(options, cotal.OnInstance(c.Instance))
+	}
+	if command == nil {
+		return options, nil
+	}
+	mode, target, other := c.target()
+	if first := slices.IndexFunc(command.Modes, func(m ep.Mode) bool { return m != ep.Self }); other && mode == "" && first >= 0 {
+		mode = command.Modes[first]
+	}
+	switch {
+	case command.Class == wire.ClassJournal && (c.All || c.Instance != ""):
+		return nil, exit.Usage(fmt.Errorf("%s is a journal command, which takes neither --all nor --instance", c.Command), "")
+	case c.Target == "" && !command.Targeted:
+		return options, nil
+	case c.Target == string(ep.Self) && command.Admits(ep.Self):
+		return append(options, cotal.OnSelf()), nil
+	case other && mode != ep.Self && slices.Contains(command.Modes, mode):
+		return append(options, cotal.Target(mode, target)), nil
+	case !command.Targeted:
+		return nil, exit.Usage(fmt.Errorf("%s takes no --target", c.Command), "")
+	}
+	return nil, exit.Usage(fmt.Errorf("%s needs a --target in one of the modes %s", c.Command, modesOf(command)), "cotalctl call --help")
+}
+
+func (c *CallCmd) send(ctx context.Context, a *app.App, e *cotal.Endpoint, args any) error {
+	command := e.Contract.Commands[c.Command]
+	options, err := c.callOptions(command)
+	if err != nil {
+		return err
+	}
+	result := json.RawMessage("null")
+	switch {
+	case c.All:
+		gathered, err := e.Scatter(ctx, c.Command, args, options...)
+		if gathered != nil {
+			return c.printGathered(a, gathered, err)
+		}
+		return c.end(a, nil, err)
+	case command != nil && command.Class == wire.ClassJournal:
+		return c.submit(ctx, a, e, args, options)
+	default:
+		err = e.Call(ctx, c.Command, args, &result, options...)
+	}
+	return c.end(a, result, err)
+}
+
+// submit submits a journal command and waits for its result, without a limit unless --timeout is given.
+func (c *CallCmd) submit(ctx context.Context, a *app.App, e *cotal.Endpoint, args any, options []cotal.CallOption) error {
+	id, result := cmp.Or(c.ID, rand.Text()), json.RawMessage("null")
+	s, err := e.Submit(ctx, c.Command, args, append(options, cotal.ID(id))...)
+	if err == nil {
+		defer s.Close()
+		if fmt.Fprintf(a.Stderr, "cotalctl: accepted with the id %s\n", id); !a.Given["timeout"] {
+			ctx = a.Ctx
+		}
+		for event, err := range s.Progress(ctx) {
+			if err != nil { // only actions have progress; Result reports any real error
+				break
+			}
+			fmt.Fprintf(a.Stderr, "cotalctl: progress: %s\n", app.ResultText(event.Data))
+		}
+		err = s.Result(ctx, &result)
+	}
+	failure, _ := errors.AsType[*cotal.Error](err)
+	err = c.end(a, result, err)
+	if coded, ok := errors.AsType[*exit.Error](err); ok && failure != nil && failure.Outcome == ep.Unknown && !failure.Has(ep.CachedOutcome) {
+		coded.Hint = "the work may go on: the same call with --id " + id + " waits for it, and does not run it again"
+	}
+	return err
+}
+
+// end prints the result of a call, or returns its error.
+func (c *CallCmd) end(a *app.App, result json.RawMessage, err error) error {
+	switch failure, refused := errors.AsType[*cotal.Error](err); {
+	case err == nil && c.JSON():
+		return app.WriteJSON(a.Stdout, called{Schema: calledSchema, Result: result})
+	case err == nil:
+		fmt.Fprintln(a.Stdout, app.ResultText(result))
+	case refused && c.JSON():
+		_ = app.WriteJSON(a.Stdout, called{Schema: calledSchema, Error: failure}) // output.complete reports a failed write
+	}
+	return clientError(err)
+}

@@ -1,0 +1,97 @@
+package cotalcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// clientFlags are for commands that join a space with only a credential file.
+type clientFlags struct {
+	Creds   string         `required:"" type:"path" help:"Credential file, from principal activate or endpoint add." placeholder:"FILE"`
+	Server  string         `group:"Connection:" help:"Server URLs. Default: those that the credential file names." placeholder:"URL[,URL…]"`
+	Timeout flags.WaitFlag `group:"Connection:" default:"15s" help:"Longest wait for an answer. Default: 15s." placeholder:"DURATION"`
+	flags.TLSFlags
+}
+
+// connect connects as the credential's principal. The caller closes the connection.
+func (f clientFlags) connect(a *app.App, more ...cotal.Option) (*cotal.Conn, error) {
+	text, err := source.ReadFileUpTo(f.Creds, creds.MaxBytes)
+	if err != nil {
+		return nil, err
+	}
+	if decoded, err := source.Text(f.Creds, text); err == nil { // PowerShell writes UTF-16
+		text = decoded
+	}
+	if _, err := creds.Parse(text); err != nil {
+		return nil, exit.Failed(fmt.Errorf("%s: %w", show.Path(f.Creds), err), "cotalctl principal activate and endpoint add write one")
+	}
+	options, err := f.Options()
+	if err != nil {
+		return nil, err
+	}
+	options = append(options, nats.Timeout(f.Timeout.Duration()), connect.Reach(f.Timeout.Duration()))
+	c, err := connect.Interruptible(a.Ctx, func() (*cotal.Conn, error) {
+		return cotal.Connect(f.Server, append(more, cotal.Credentials(text), cotal.NATS(options...))...)
+	})
+	if failure, ok := errors.AsType[*cotal.Error](err); ok {
+		return nil, clientError(fmt.Errorf("%s: %w", show.Path(f.Creds), failure))
+	} else if errors.Is(err, cotal.ErrDropped) {
+		return nil, exit.Failed(err, "cotalctl doctor reads the max_control_line of each server")
+	} else if err != nil {
+		err = connect.Explained("connect with "+show.Path(f.Creds), err)
+		if coded, ok := errors.AsType[*exit.Error](err); ok && f.Server == "" && strings.HasPrefix(coded.Hint, "check --server") {
+			coded.Hint = "check that the broker runs at the address in the credential file; --server names another"
+		}
+		return nil, err
+	}
+	return c, nil
+}
+
+// bounded returns a context with the timeout for one request.
+func (f clientFlags) bounded(a *app.App) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(a.Ctx, f.Timeout.Duration())
+}
+
+// clientError adds a message and an exit code to a cotal.Error: 3 for a refusal, 1 for a failure or no answer. Other errors, and nil, pass
+// unchanged.
+func clientError(err error) error {
+	failure, ok := errors.AsType[*cotal.Error](err)
+	if !ok {
+		return err
+	}
+	text := strings.Replace(err.Error(), failure.Error(), failure.Message, 1)
+	outcome := map[ep.Outcome]string{ep.NotExecuted: "not executed", ep.Executed: "executed"}[failure.Outcome]
+	hint := clientHints[failure.Code]
+	if outcome == "" {
+		outcome, hint = "outcome unknown", "it may have taken effect: find that out before you repeat it"
+	} else if failure.Outcome == ep.Executed {
+		hint = "" // the hints advise a retry, which would run it twice
+	}
+	switch failure.Code {
+	case ep.Unavailable, ep.DeadlineExceeded, ep.Cancelled, ep.ResourceExhausted, ep.Internal:
+	case ep.PermissionDenied:
+		return exit.Refused(fmt.Errorf("refused: %s (%s)", text, outcome), hint)
+	default:
+		return exit.Refused(fmt.Errorf("refused: %s: %s (%s)", failure.Code, text, outcome), hint)
+	}
+	return exit.Failed(fmt.Errorf("%s: %s (%s)", failure.Code, text, outcome), hint)
+}
+
+var clientHints = map[ep.Code]string{
+	ep.Unauthenticated:   "ask the operator of the space for a new credential file",
+	ep.ResourceExhausted: "try again later, or send less",
+}

@@ -1,0 +1,48 @@
+package cotalcmd
+
+import (
+	"errors"
+
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+)
+
+// PlaneFlags name the space whose plane the operator asks.
+type PlaneFlags struct {
+	Space string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
+	flags.DirFlag
+}
+
+func (f PlaneFlags) Client(a *app.App) (*api.Client, error) {
+	dir, record, err := space.OpenRecorded(f.Dir, f.Space)
+	if err != nil {
+		return nil, err
+	}
+	return api.Operator(dir.Path(), record.Space).Noting(a.Stderr), nil
+}
+
+// askPlane calls a route on the operator's socket.
+func askPlane[In, Out any](a *app.App, f PlaneFlags, route api.Route[In, Out], in In) (out Out, err error) {
+	f.Await(a)
+	client, err := f.Client(a)
+	if err != nil {
+		return out, err
+	}
+	return route.Call(a.Ctx, client, in)
+}
+
+// Await waits for a plane that is starting. If there is none, the caller's next request reports that.
+func (f PlaneFlags) Await(a *app.App) {
+	serve.AwaitStart(a, f.Dir, func() bool {
+		client, err := f.Client(a)
+		return err == nil && client.Listening(a.Ctx)
+	})
+}
+
+func NotFound(err error) bool {
+	failure, ok := errors.AsType[*api.Error](err)
+	return ok && failure.Code == api.NotFound
+}

@@ -1,0 +1,46 @@
+package cotalcmd
+
+import (
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
+)
+
+type planeEnableCmd struct {
+	Spaces []string `arg:"" name:"space" help:"Spaces of the directory."`
+	flags.DirFlag
+}
+
+func (planeEnableCmd) Help() string {
+	return "This cannot be undone: from then on agents come from cotalctl principal, not from mint. It changes only the directory. " +
+		"A running plane serve --all or up --all starts to serve the spaces at once. See cotalctl explain plane/spaces.\n\n" +
+		app.Examples("cotalctl provision space acme --dir many", "cotalctl plane enable acme --dir many")
+}
+
+// Run checks all spaces before it changes one.
+func (c *planeEnableCmd) Run(a *app.App) error {
+	var found []*space.Resident
+	for _, name := range c.Spaces {
+		s, err := space.Reside(a.Env(), space.Request{Dir: c.Dir, Name: name, Timeout: serve.Wait})
+		if err == nil {
+			err = plane.CanEnable(s)
+		}
+		if err != nil {
+			return err
+		}
+		found = append(found, s)
+	}
+	for _, s := range found {
+		if err := plane.Enable(a.Ctx, s); err != nil {
+			return err
+		}
+		fmt.Fprintf(a.Stdout, "space %s: only its plane issues credentials to principals\n", s.Name)
+	}
+	Plane{}.WarnOfSystemCreds(a, c.Spaces[0], c.Dir, c.Dir)
+	a.Next("unless it runs already, start cotalctl plane serve --all%s", a.Repeat("dir"))
+	return nil
+}

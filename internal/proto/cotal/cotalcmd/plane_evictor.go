@@ -1,0 +1,111 @@
+package cotalcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/host"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+type planeEvictorCmd struct {
+	Space string `help:"Space. Default: the directory's only one." placeholder:"NAME"`
+	flags.DirFlag
+	Creds       string         `help:"Credential of the profile evictor. Default: minted with the directory's key." placeholder:"FILE"`
+	Observer    string         `name:"observer-creds" aliases:"observer" help:"Credential of the profile membership-observer. Default: the directory's." placeholder:"FILE"`
+	Kicker      string         `name:"kicker-creds" aliases:"kicker" help:"Credential of the profile connection-evictor. Default: the directory's." placeholder:"FILE"`
+	Account     []string       `help:"Public key of another account of the space; repeatable. Default: the directory's." placeholder:"KEY"`
+	Caller      []string       `help:"Principal that may ask; repeatable. Default: local.auth and local.manager." placeholder:"OWNER.ACTOR"`
+	Server      string         `group:"Connection:" help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
+	Metrics     string         `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	AuthTimeout flags.WaitFlag `help:"Longest authorization timeout of the servers. Default: 2s, with TLS 3s." placeholder:"DURATION"`
+	Timeout     flags.WaitFlag `group:"Connection:" default:"5s" help:"A server is silent after this time. Default: ${default}." placeholder:"DURATION"`
+	flags.TLSFlags
+}
+
+func (c *planeEvictorCmd) Help() string {
+	return "Start it before the plane. With --creds, --observer-creds and --kicker-creds it needs no space directory and no signing key. " +
+		"It adopts renewed credential files, and logs each request as JSON on standard error. " +
+		"SIGTERM answers the requests that have arrived and ends. Several instances share the work.\n\n" +
+		app.Examples("cotalctl plane evictor")
+}
+
+func (c *planeEvictorCmd) Validate() error {
+	for _, account := range c.Account {
+		if !nkeys.IsValidPublicAccountKey(account) {
+			return errors.New("--account, want the public key of an account") // the value may be a seed
+		}
+	}
+	if got := c.AuthTimeout.Duration(); got > time.Minute {
+		return fmt.Errorf("--auth-timeout, got %s, want at most 1m", got)
+	}
+	return nil
+}
+
+func (c *planeEvictorCmd) Run(a *app.App) error { return serve.WithLog(a, c.serve) }
+
+func (c *planeEvictorCmd) serve(a *app.App, buffer *daemon.LogBuffer) error {
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	options, err := c.TLSFlags.Options()
+	if err != nil {
+		return err
+	}
+	config := evictord.Config{Dir: c.Dir, Space: c.Space, Creds: c.Creds, Observer: c.Observer, Kicker: c.Kicker, Accounts: c.Account,
+		AuthTimeout: c.AuthTimeout.Duration(), Timeout: c.Timeout.Duration(), Options: append(options, connect.Reach(nats.DefaultTimeout)),
+		Log: slog.New(slog.NewJSONHandler(buffer, nil)), LogDropped: buffer.Dropped, Reload: hangups}
+	for _, name := range c.Caller {
+		caller, err := wire.ParsePrincipal(name)
+		if err != nil {
+			return exit.Usage(fmt.Errorf("--caller: %w", err), "write owner.actor, such as local.auth")
+		}
+		config.Callers = append(config.Callers, caller)
+	}
+	probes := &serve.ProbeListener{Address: c.Metrics, Log: config.Log}
+	defer probes.Close()
+	serve := func(ctx context.Context) error {
+		process, err := evictord.New(config)
+		if err != nil {
+			return err
+		}
+		servers, err := serve.Servers(ctx, c.Server, c.Dir)
+		if err != nil {
+			return err
+		}
+		if err := probes.Serve(process.Endpoints()); err != nil {
+			return err
+		}
+		return process.Run(ctx, servers, probes.Attrs...)
+	}
+	if config.FilesOnly() {
+		return serve(a.Ctx)
+	}
+	return host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Linger: c.outlastPlane, Away: probes.Away}.WhileHere(a.Ctx, serve)
+}
+
+// outlastPlane waits until the space's plane has stopped, because its last calls may need the evictor.
+func (c *planeEvictorCmd) outlastPlane(ctx context.Context, space string) {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	for plane := api.Operator(c.Dir, space); plane.Listening(ctx); {
+		time.Sleep(serve.StartPoll)
+	}
+}

@@ -1,0 +1,88 @@
+package cotalcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/access"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+)
+
+// Plane is Cotal's plane as an [app.Plane].
+type Plane struct{}
+
+// Ledger implements [app.Plane].
+func (Plane) Ledger(a *app.App, dir, space string) access.Plane {
+	return planeLedger{PlaneFlags{space, flags.DirFlag{Dir: dir}}, a}
+}
+
+// ledgerResource is the bucket of Cotal's credential rows.
+const ledgerResource = "auth"
+
+// planeLedger is Cotal's plane as an [access.Plane].
+type planeLedger struct {
+	PlaneFlags
+	app *app.App
+}
+
+func (planeLedger) ServiceProfiles() []string { return plane.ServiceProfiles() }
+
+func (planeLedger) StaticRows(userKey string, tags []string) []login.Ref {
+	for _, tag := range tags {
+		if uid, ok := strings.CutPrefix(tag, "uid:"); ok {
+			return []login.Ref{{Resource: ledgerResource, Key: "cred." + uid + "." + userKey}}
+		}
+	}
+	return nil
+}
+
+func (p planeLedger) Revoke(ctx context.Context, name string, refs []login.Ref) (_ string, rows []access.Row, _ error) {
+	client, err := p.Client(p.app)
+	if err != nil {
+		return "", nil, err
+	}
+	in := api.LoginRevocation{Name: name}
+	for _, ref := range refs {
+		in.Rows = append(in.Rows, ref.Key)
+	}
+	out, err := api.RevokeLogin.Call(ctx, client, in)
+	for _, key := range sorted.Keys(out.Rows) {
+		rows = append(rows, access.Row{Ref: login.Ref{Resource: ledgerResource, Key: key}, Changed: out.Rows[key]})
+	}
+	return out.Principal, rows, err
+}
+
+// WarnOfSystemCreds warns if the space has a plane in the directory from, but dir lacks a plane's system credentials. A directory has those
+// of the contract that it was made for, and a policy's are not enough.
+func (Plane) WarnOfSystemCreds(a *app.App, name, from, dir string) {
+	if record, _ := space.Recorded(from, name); record.Plane && !evictord.HasCreds(dir) {
+		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: warning: %s lacks the system credentials of a plane; with the space there, run "+
+			"cotalctl rotate system --space %s --dir %s", show.Path(dir), name, show.Arg(dir)))
+	}
+}
+
+// CheckNotOwned refuses to change the durables and ACL row of a lifecycle that the plane owns. Lifecycles older than the plane pass.
+func (Plane) CheckNotOwned(a *app.App, dir, space string, values map[string]any) error {
+	f := PlaneFlags{space, flags.DirFlag{Dir: dir}}
+	list, err := askPlane(a, f, api.Show, api.Who{Name: fmt.Sprintf("%v.%v", values["owner"], values["actor"])})
+	if NotFound(err) {
+		return nil
+	}
+	for _, p := range list {
+		if p.UID == fmt.Sprint(values["uid"]) {
+			return exit.Refused(fmt.Errorf("lifecycle %s of %s belongs to the authority plane", p.UID, p.Principal),
+				"cotalctl principal retire removes it; to change its grants, then activate it again")
+		}
+	}
+	return err
+}

@@ -1,0 +1,98 @@
+package cotalcmd
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+)
+
+// IssueFlags select the credential and secret files to write after an operation.
+type IssueFlags struct {
+	Out       string             `short:"o" help:"Write a credential, which has a row in the ledger." placeholder:"FILE"`
+	TTL       flags.LifetimeFlag `help:"Lifetime of that credential, such as 12h or 30d. Default: the profile's." placeholder:"DURATION"`
+	SecretOut string             `help:"Write the secret that a managed agent exchanges for bearers." placeholder:"FILE"`
+}
+
+// Operation builds the request. It checks the output files first: a takeover must not end a credential whose replacement cannot be stored.
+func (f IssueFlags) Operation(who api.Who) (o api.Operation, err error) {
+	o = api.Operation{Who: who, Creds: f.Out != "", TTL: time.Duration(f.TTL), Secret: f.SecretOut != ""}
+	switch {
+	case !o.Creds && o.TTL != 0:
+		return o, exit.Usage(errors.New("--ttl needs a credential to apply to"), "add -o FILE")
+	case o.Creds && o.Secret && kong.ExpandPath(f.Out) == kong.ExpandPath(f.SecretOut):
+		return o, exit.Usage(errors.New("-o and --secret-out name the same file"), "")
+	case o.Creds:
+		err = errors.Join(flags.CheckCredsFile(f.Out), checkFolderOf(f.Out))
+	}
+	if err == nil && o.Secret {
+		err = errors.Join(checkSecretTarget(f.SecretOut), checkFolderOf(f.SecretOut))
+	}
+	return o, err
+}
+
+func checkFolderOf(path string) error {
+	probe, err := os.CreateTemp(filepath.Dir(path), ".cotalctl-*.tmp")
+	if err != nil {
+		return exit.Failed(fmt.Errorf("cannot write %s: %v", show.Path(path), errors.Unwrap(err)), "name a file in a writable folder")
+	}
+	return errors.Join(probe.Close(), os.Remove(probe.Name()))
+}
+
+func checkSecretTarget(path string) error {
+	switch old, err := target.ReadFile(path); {
+	case path == "-":
+		return exit.Usage(errors.New("--secret-out, got -, want a file name"), "")
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return err
+	case len(old) > 0 && !bytes.HasPrefix(old, []byte(api.SecretPrefix)):
+		return exit.Refused(fmt.Errorf("%s holds something other than a secret", show.Path(path)), "name another file, or remove it first")
+	}
+	return nil
+}
+
+func (f IssueFlags) Store(a *app.App, out api.Outcome) error {
+	for _, file := range []struct{ path, text, about string }{
+		{f.Out, out.Creds, "expires " + app.Stamp(out.Expires) + "; connect with the inbox prefix " + out.Inbox},
+		{f.SecretOut, out.Secret + "\n", "valid until the next takeover; exchange it with cotalctl principal token"},
+	} {
+		if file.path == "" {
+			continue
+		}
+		if err := files.Replace(file.path, []byte(file.text)); err != nil {
+			return exit.Failed(err, "get the file again with cotalctl principal activate "+out.Principal.Principal+" and -o or --secret-out")
+		}
+		fmt.Fprintf(a.Stdout, "%s: %s\n", show.Path(file.path), file.about)
+	}
+	return nil
+}
+
+// storeAgent stores an agent's files, and says how it connects.
+func (f IssueFlags) storeAgent(a *app.App, out api.Outcome, subject string) error {
+	if err := f.Store(a, out); err != nil {
+		return err
+	}
+	switch {
+	case f.Out != "":
+		a.Next("cotalctl agent --creds %s", show.Arg(f.Out))
+	case f.SecretOut != "":
+		a.Next("cotalctl principal token %s --plane URL -o FILE", show.Arg(f.SecretOut))
+	case out.Changed && subject == "":
+		a.Next("unless it logs in by OIDC, it needs a new file: cotalctl principal activate %s with -o FILE or --secret-out FILE",
+			out.Principal.Principal)
+	}
+	return nil
+}

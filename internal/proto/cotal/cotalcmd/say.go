@@ -1,0 +1,84 @@
+package cotalcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+type SayCmd struct {
+	clientFlags
+	flags.OutputFlag
+	To   string   `arg:"" help:"A channel, @peer or %role. A peer is a name in the roster, or owner.actor."`
+	Text []string `arg:"" help:"The text; - reads it from standard input."`
+
+	Mention []string `help:"Name of a peer to wake; repeatable." placeholder:"NAME"`
+	ReplyTo string   `help:"Id of the message that this one answers." placeholder:"ID"`
+}
+
+func (SayCmd) Help() string {
+	return "Ends when the broker has stored the message, and prints nothing; -o json prints its id. " +
+		"For a peer that is not present, or a role, it does not check that anybody gets it. The exit code is 3 if the sender may not post " +
+		"there.\n\n" +
+		app.Examples("cotalctl say --creds alice.creds team.backend I rolled a 4", "cotalctl say --creds alice.creds @bob are you there")
+}
+
+func (c *SayCmd) Run(a *app.App) error {
+	to, err := destination(c.To)
+	if err != nil {
+		return exit.Usage(err, "cotalctl say --help")
+	}
+	text := strings.Join(c.Text, " ")
+	if text == source.StdinPath {
+		data, err := a.Files.Text(text, source.MaxBytes)
+		if err != nil {
+			return err
+		}
+		text = strings.TrimSuffix(string(data), "\n")
+	}
+	if text == "" {
+		return exit.Usage(errors.New("the text is empty"), "cotalctl say --help")
+	}
+	conn, err := c.connect(a)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if name, ok := strings.CutPrefix(c.To, "@"); ok {
+		if to, err = (&peers{app: a, flags: c.clientFlags, conn: conn}).find(name); err != nil {
+			return clientError(err)
+		}
+	}
+	ctx, cancel := c.bounded(a)
+	defer cancel()
+	id, err := conn.Post(ctx, to, text, cotal.Mention(c.Mention...), cotal.ReplyTo(c.ReplyTo))
+	if err == nil && c.JSON() {
+		return app.WriteJSON(a.Stdout, struct {
+			Schema string `json:"schema"`
+			ID     string `json:"id"`
+		}{"cotalctl/say/v1", id})
+	}
+	return clientError(err)
+}
+
+// destination reads #channel, @peer or %role. The # may be left out.
+func destination(word string) (cotal.Destination, error) {
+	if peer, ok := strings.CutPrefix(word, "@"); ok {
+		if p, err := wire.ParsePrincipal(wire.FullID(peer)); err != nil || !wire.ValidOpenOwner(p.Owner) {
+			return cotal.Destination{}, fmt.Errorf("peer, got %.140q, want a name such as bob, or owner.actor", peer)
+		}
+		return cotal.Peer(peer), nil
+	} else if role, ok := strings.CutPrefix(word, "%"); ok {
+		return cotal.Role(role), wire.ValidateRole(role)
+	}
+	channel := strings.TrimPrefix(word, "#")
+	return cotal.Channel(channel), cmp.Or(wire.ValidateChannel(channel), checkChannel(channel))
+}

@@ -1,0 +1,125 @@
+package cotalcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/cotalctl/cotalctl/broker/services"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/host"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/programs"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/servicesd"
+)
+
+type ServicesCmd struct {
+	Serve  servicesServeCmd  `cmd:"" next:"endpoint add,principal activate" help:"Run a copy of the trusted services: one works, the others wait."`
+	Secret servicesSecretCmd `cmd:"" next:"services serve" help:"Write the secret with which a copy on another machine reaches the plane."`
+}
+
+// dutyFlags configure the services, for services serve and up.
+type dutyFlags struct {
+	Programs string `help:"File of the programs that the manager may run. Default: none." placeholder:"FILE"`
+}
+
+func (f dutyFlags) services(a *app.App) (all []services.Service, err error) {
+	var list []programs.Program
+	if f.Programs != "" {
+		list, err = programs.Load(a.Ctx, f.Programs)
+	}
+	return append(services.All(), programs.Manager(list)), err
+}
+
+type servicesServeCmd struct {
+	PlaneFlags
+	Plane   string `help:"URL of the plane's exchange. Default: the socket in the space directory." placeholder:"URL"`
+	PlaneCA string `name:"plane-ca" help:"CA certificates that the plane is checked against. Default: the system's." placeholder:"FILE"`
+	Secret  string `help:"With --plane: the file that cotalctl services secret has written." placeholder:"FILE"`
+	Server  string `group:"Connection:" help:"Server URLs. Default: those of the plane." placeholder:"URL[,URL…]"`
+	Metrics string `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	flags.TLSFlags
+	dutyFlags
+}
+
+func (c *servicesServeCmd) Help() string {
+	return "It holds no key: the plane logs each of its duties in. It waits for the plane and for the working copy, " +
+		"and logs as JSON on standard error. SIGTERM hands the work to the next copy and ends. See cotalctl explain cotal/services.\n\n" +
+		app.Examples("cotalctl plane evictor &", "cotalctl plane serve &", "cotalctl services serve")
+}
+
+func (c *servicesServeCmd) Validate() error {
+	if (c.Plane == "") != (c.Secret == "") {
+		return errors.New("--plane and --secret, got one, want both")
+	}
+	return nil
+}
+
+func (c *servicesServeCmd) Run(a *app.App) error { return serve.WithLog(a, c.serve) }
+
+func (c *servicesServeCmd) serve(a *app.App, buffer *daemon.LogBuffer) (err error) {
+	config := servicesd.Config{Server: c.Server, Log: slog.New(slog.NewJSONHandler(buffer, nil)), LogDropped: buffer.Dropped}
+	if c.Plane == "" {
+		config.Plane, err = c.Client(a)
+	} else {
+		config.Plane, err = exchangeFlags{c.Plane, c.PlaneCA}.holder(a, c.Secret)
+	}
+	if err != nil {
+		return err
+	}
+	config.Plane.Noting(nil) // standard error is the log
+	if config.Options, err = c.TLSFlags.Options(); err != nil {
+		return err
+	}
+	if config.Services, err = c.services(a); err != nil {
+		return err
+	}
+	probes := &serve.ProbeListener{Address: c.Metrics, Log: config.Log}
+	defer probes.Close()
+	serve := func(ctx context.Context) error {
+		process := servicesd.New(config)
+		if err := probes.Serve(process.Endpoints()); err != nil {
+			return err
+		}
+		config.Log.Info("started", probes.Attrs...)
+		return process.Run(ctx)
+	}
+	if c.Plane != "" {
+		return serve(a.Ctx)
+	}
+	return host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Away: probes.Away}.WhileHere(a.Ctx, serve)
+}
+
+type servicesSecretCmd struct {
+	Out string `short:"o" required:"" help:"File to write the secret to." placeholder:"FILE"`
+	PlaneFlags
+}
+
+func (servicesSecretCmd) Help() string {
+	return app.Examples("cotalctl services secret -o services.secret") + "\n\n" +
+		"Protect it like the space directory: its holder can read all messages and activate agents. " +
+		"cotalctl principal retire local.manager ends it."
+}
+
+func (c *servicesSecretCmd) Run(a *app.App) error {
+	if err := errors.Join(checkSecretTarget(c.Out), checkFolderOf(c.Out)); err != nil {
+		return err
+	}
+	secret, err := askPlane(a, c.PlaneFlags, api.ServicesSecret, api.Done{})
+	if err != nil {
+		return err
+	}
+	if err := files.Replace(c.Out, []byte(secret+"\n")); err != nil {
+		return exit.Failed(err, "")
+	}
+	fmt.Fprintf(a.Stdout, "%s: secret of the services\n", show.Path(c.Out))
+	a.Next("on the other machine, run cotalctl services serve --plane URL --secret %s", show.Arg(c.Out))
+	return nil
+}
