@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/backlog"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -146,7 +147,7 @@ func (m *Membership) subscribe(ctx context.Context) error {
 		}
 		if _ = sub.Unsubscribe(); err != nil {
 			return brokerError(err, ep.NotExecuted)
-		} else if errors.Is(last, nats.ErrPermissionViolation) && strings.Contains(last.Error(), `"`+subject+`"`) {
+		} else if sysapi.Denied(last, subject) {
 			return denial
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // seenAccount holds the streams that were seen in one account of the space.
@@ -105,16 +106,13 @@ func (j *judging) addStreams(h *seenAccount, a *AccountView) {
 		for i := range a.Inspection.Streams {
 			s := &a.Inspection.Streams[i]
 			believed := s.Data != nil && h.unseen.why != "" // if every server answered and none has the stream, the inspector's answer is forged
-			if believed || h.streams[s.Stream] != nil || s.Error != nil && s.Error.Code != codeNoStream {
+			if believed || h.streams[s.Stream] != nil || s.Error != nil && s.Error.Code != jsapi.CodeNoStream {
 				h.stream(s.Stream).inspected = s
 			}
 		}
 	}
 	j.addConsumers(h, a)
 }
-
-// codeNoStream is JetStream's error code for "stream not found".
-const codeNoStream = 10059
 
 func (h *seenAccount) stream(name string) *seenStream {
 	if h.streams[name] == nil {
@@ -229,7 +227,7 @@ func (h *seenAccount) config(stream string) resources.Config {
 
 // offline returns why the broker cannot serve an existing stream, or "".
 func (s *seenStream) offline() string {
-	if s.inspected == nil || s.inspected.Error == nil || s.inspected.Error.Code == codeNoStream {
+	if s.inspected == nil || s.inspected.Error == nil || s.inspected.Error.Code == jsapi.CodeNoStream {
 		return ""
 	}
 	return s.inspected.Error.Description

@@ -2,7 +2,6 @@ package cotal
 
 import (
 	"context"
-	"encoding/json"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 const (
@@ -29,16 +29,13 @@ type brokerClock struct {
 type clockReading struct{ broker, local time.Time }
 
 func (c *brokerClock) read(ctx context.Context, wait time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	reply, err := c.nc.RequestWithContext(ctx, "$JS.API.STREAM.INFO.KV_"+c.bucket, nil)
-	if err != nil {
-		return refuse(Unavailable, "read the broker's clock: %w", err)
-	}
 	var info struct {
 		Time time.Time `json:"ts"`
 	}
-	if json.Unmarshal(reply.Data, &info) != nil || info.Time.IsZero() {
+	if err := jsapi.Once(c.nc, wait).Call(ctx, "STREAM.INFO.KV_"+c.bucket, nil, &info); err != nil {
+		return refuse(Unavailable, "read the broker's clock: %w", err)
+	}
+	if info.Time.IsZero() {
 		return refuse(Unavailable, "read the broker's clock: the answer for %s has no time", c.bucket)
 	}
 	c.last.Store(&clockReading{info.Time, time.Now()})

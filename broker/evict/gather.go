@@ -2,13 +2,14 @@ package evict
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 )
 
 // server is the server block of every system reply.
@@ -46,28 +47,18 @@ func (e *Evictor) gather(ctx context.Context, subject string, body []byte, missi
 }
 
 func (e *Evictor) collect(ctx context.Context, subject string, body []byte, got replies, missing func(replies) []string) error {
-	nc := e.config.Observer
-	sub, err := nc.SubscribeSync(nc.NewInbox() + rand.Text()) // add randomness, because the library's inboxes are predictable
-	if err != nil {
+	if len(missing(got)) == 0 {
+		return nil
+	}
+	var faulty error
+	err := sysapi.Broadcast(ctx, e.config.Observer, subject, body, func(msg *nats.Msg) (bool, error) {
+		faulty = got.add(msg.Data)
+		return faulty == nil && len(missing(got)) == 0, faulty
+	})
+	if err == nil || faulty != nil || sysapi.Denied(err, subject) {
 		return err
 	}
-	defer sub.Unsubscribe()
-	if err := errors.Join(sub.SetPendingLimits(-1, -1), nc.PublishRequest(subject, sub.Subject, body)); err != nil {
-		return err
-	}
-	for silent := missing(got); len(silent) > 0; silent = missing(got) {
-		msg, err := sub.NextMsgWithContext(ctx)
-		if err != nil {
-			if last := nc.LastError(); errors.Is(last, nats.ErrPermissionViolation) && strings.Contains(last.Error(), subject) {
-				return last
-			}
-			return fmt.Errorf("no answer from %s: %w", strings.Join(silent, ", "), err)
-		}
-		if err := got.add(msg.Data); err != nil {
-			return err
-		}
-	}
-	return nil
+	return fmt.Errorf("no answer from %s: %w", strings.Join(missing(got), ", "), err)
 }
 
 func (got replies) add(data []byte) error {

@@ -3,21 +3,11 @@ package ledger
 import (
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"strings"
-	"time"
 
-	"github.com/nats-io/nats.go"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
-
-type message struct {
-	Subject  string    `json:"subject"`
-	Sequence uint64    `json:"seq"`
-	Header   []byte    `json:"hdrs"`
-	Data     []byte    `json:"data"`
-	Time     time.Time `json:"time"`
-}
 
 // Get reads a row from the leader. With [ErrAbsent] it returns a row that has only its key, ready to be created.
 // With [ErrMarker] and [ErrCorrupt] the row has key and revision.
@@ -25,7 +15,7 @@ func (s *Store) Get(ctx context.Context, key string) (Row, error) {
 	if err := checkKey(key, false); err != nil {
 		return Row{}, err
 	}
-	return s.read(ctx, key, []byte(`{"last_by_subj":"`+s.prefix+key+`"}`))
+	return s.read(ctx, key, jsapi.Query{LastFor: s.prefix + key})
 }
 
 // List reads the rows that match a pattern from the leader, oldest write first, with one request for each.
@@ -44,7 +34,7 @@ func (s *Store) ListAfter(ctx context.Context, pattern string, revision uint64) 
 			return
 		}
 		for next := revision + 1; ; {
-			r, err := s.read(ctx, pattern, fmt.Appendf(nil, `{"seq":%d,"next_by_subj":"%s%s"}`, next, s.prefix, pattern))
+			r, err := s.read(ctx, pattern, jsapi.Query{Seq: next, NextFor: s.prefix + pattern})
 			if errors.Is(err, ErrAbsent) {
 				return
 			}
@@ -61,41 +51,35 @@ func (s *Store) ListAfter(ctx context.Context, pattern string, revision uint64) 
 	}
 }
 
-func (s *Store) read(ctx context.Context, pattern string, body []byte) (Row, error) {
+func (s *Store) read(ctx context.Context, pattern string, query jsapi.Query) (Row, error) {
 	if err := s.ready(ctx); err != nil {
 		return Row{}, err
 	}
-	a, _, err := s.request(ctx, s.reader, &nats.Msg{Subject: "$JS.API.STREAM.MSG.GET.KV_" + s.name, Data: body})
+	m, err := s.client(s.reader).Get(ctx, "KV_"+s.name, query)
 	switch {
-	case codeOf(err) == codeNoMessage:
-		return Row{Key: pattern}, s.fail(pattern, ErrAbsent, nil)
-	case codeOf(err) == codeNoStream:
+	case jsapi.CodeOf(err) == jsapi.CodeNoStream:
 		s.proved.Store(0)
 		return Row{}, s.fail(pattern, ErrShape, err)
 	case err != nil:
-		return Row{}, s.fail(pattern, ErrUnavailable, err)
-	case a.Message == nil || a.Message.Sequence == 0 || !matches(s.prefix+pattern, a.Message.Subject):
+		return Row{}, s.fail(pattern, ErrUnavailable, gaveUp(ctx, "$JS.API.STREAM.MSG.GET.KV_"+s.name, err))
+	case m.Seq == 0:
+		return Row{Key: pattern}, s.fail(pattern, ErrAbsent, nil)
+	case !matches(s.prefix+pattern, m.Subject):
 		return Row{}, s.fail(pattern, ErrUnavailable, errors.New("the answer is not the row that was asked for"))
 	}
-	return s.row(a.Message)
+	return s.row(m)
 }
 
-func (b *bucket) row(m *message) (Row, error) {
-	r := Row{Key: strings.TrimPrefix(m.Subject, b.prefix), Revision: m.Sequence, Time: m.Time}
-	var writeID string
-	for line := range strings.Lines(string(m.Header)) {
-		switch name, value, _ := strings.Cut(line, ":"); {
-		case strings.EqualFold(name, "KV-Operation"), strings.EqualFold(name, "Nats-Marker-Reason"):
-			return r, b.fail(r.Key, ErrMarker, nil)
-		case name == headerWriteID:
-			writeID = strings.TrimSpace(value)
-		}
+func (b *bucket) row(m jsapi.Message) (Row, error) {
+	r := Row{Key: strings.TrimPrefix(m.Subject, b.prefix), Revision: m.Seq, Time: m.Time}
+	if m.IsMarker() {
+		return r, b.fail(r.Key, ErrMarker, nil)
 	}
 	if f := b.table.family(r.Key); f != nil {
 		if err := f.checkStored(m.Data); err != nil {
 			return r, b.fail(r.Key, ErrCorrupt, err)
 		}
 	}
-	r.Value, r.seen = m.Data, &snapshot{m.Subject, m.Sequence, string(m.Data), writeID}
+	r.Value, r.seen = m.Data, &snapshot{m.Subject, m.Seq, string(m.Data), m.Header().Get(headerWriteID)}
 	return r, nil
 }

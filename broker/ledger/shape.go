@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nats-io/nats.go"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 type streamConfig struct {
@@ -33,13 +33,14 @@ type streamConfig struct {
 // check after its reader has reconnected. After [ErrShape] every read and write fails until the bucket's configuration is fixed.
 func (s *Store) Prove(ctx context.Context) error {
 	epoch := s.reader.Stats().Reconnects + 1
-	a, _, err := s.request(ctx, s.reader, &nats.Msg{Subject: "$JS.API.STREAM.INFO.KV_" + s.name})
+	var a struct{ Config *streamConfig }
+	err := s.client(s.reader).Call(ctx, "STREAM.INFO.KV_"+s.name, nil, &a)
 	var faults []string
 	switch {
-	case codeOf(err) == codeNoStream:
+	case jsapi.CodeOf(err) == jsapi.CodeNoStream:
 		faults = []string{"it does not exist"}
 	case err != nil:
-		return fmt.Errorf("%s: %w: %w", s.name, ErrUnavailable, err)
+		return fmt.Errorf("%s: %w: %w", s.name, ErrUnavailable, gaveUp(ctx, "$JS.API.STREAM.INFO.KV_"+s.name, err))
 	case a.Config == nil:
 		return fmt.Errorf("%s: %w: the answer has no configuration", s.name, ErrUnavailable)
 	default:

@@ -2,13 +2,14 @@ package ledger
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // Store is one bucket. It is safe for concurrent use and does not own its connections.
@@ -71,87 +72,22 @@ func Open(ctx context.Context, nc *nats.Conn, name string, t Table, options ...O
 // credentials that may write a few keys and read nothing, and costs no request.
 func (s *Store) Writer(nc *nats.Conn) *Store { return &Store{s.bucket, nc} }
 
-// Error codes of the JetStream API.
-const (
-	codeNotAvailable  = 10008
-	codeNoMessage     = 10037
-	codeNoStream      = 10059
-	codeWrongRevision = 10071
-	codeOffline       = 10118
-	codeNotReady      = 10163 // the leader cannot compare revisions yet
-	codeInFlight      = 10164 // another write that is compared with the same key is being replicated
-)
-
-type apiError struct {
-	Code        int    `json:"err_code"`
-	Description string `json:"description"`
+// client sends a request again until the server accepts or rejects it, or the patience runs out.
+func (b *bucket) client(nc *nats.Conn) jsapi.Client {
+	return jsapi.Client{Send: nc.RequestMsgWithContext, Wait: b.patience / 5, Resend: true, Patience: b.patience}
 }
 
-func (e *apiError) Error() string { return fmt.Sprintf("%s (%d)", e.Description, e.Code) }
-
-func codeOf(err error) int {
-	if e, ok := errors.AsType[*apiError](err); ok {
-		return e.Code
+// gaveUp explains the last error of a request to subject, if a timeout or the context ended its retries.
+func gaveUp(ctx context.Context, subject string, err error) error {
+	if errors.Is(err, context.DeadlineExceeded) && jsapi.Unanswered(err) {
+		err = fmt.Errorf("no answer on %s: the stream has no reachable leader, or the credential may not publish there", subject)
+	} else if !jsapi.Transient(err) {
+		return err
 	}
-	return 0
-}
-
-// answer has the fields of all JetStream responses that this package reads.
-type answer struct {
-	Error    *apiError     `json:"error"`
-	Config   *streamConfig `json:"config"`
-	Message  *message      `json:"message"`
-	Stream   string        `json:"stream"`
-	Sequence uint64        `json:"seq"`
-}
-
-// request retries m until the server accepts or rejects it, or the patience runs out. silent reports whether any attempt got no answer.
-func (b *bucket) request(ctx context.Context, nc *nats.Conn, m *nats.Msg) (a answer, silent bool, err error) {
-	end := time.Now().Add(b.patience)
-	for pause := time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
-		if ctx.Err() != nil {
-			return a, silent, because(ctx.Err(), err)
-		}
-		a, err = attempt(ctx, nc, m, min(b.patience/5, time.Until(end)))
-		switch code := codeOf(err); {
-		case code == codeNotAvailable, code == codeOffline, code == codeNotReady, code == codeInFlight:
-		case errors.Is(err, nats.ErrNoResponders):
-		case errors.Is(err, context.DeadlineExceeded):
-			silent, err = true, fmt.Errorf("no answer on %s: the stream has no reachable leader, or the credential may not publish there", m.Subject)
-		default:
-			return a, silent || err != nil && code == 0, err
-		}
-		if time.Until(end) <= pause {
-			return a, silent, err
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+	if ctx.Err() != nil {
+		return fmt.Errorf("%w (%w)", err, ctx.Err())
 	}
-}
-
-func because(ended, last error) error {
-	if last == nil {
-		return ended
-	}
-	return fmt.Errorf("%w (%w)", last, ended)
-}
-
-func attempt(ctx context.Context, nc *nats.Conn, m *nats.Msg, wait time.Duration) (a answer, err error) {
-	ctx, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	reply, err := nc.RequestMsgWithContext(ctx, m)
-	if err != nil {
-		return a, err
-	}
-	if err := json.Unmarshal(reply.Data, &a); err != nil {
-		return a, fmt.Errorf("the answer is not from JetStream: %w", err)
-	}
-	if a.Error != nil {
-		return a, a.Error
-	}
-	return a, nil
+	return err
 }
 
 func (b *bucket) fail(key string, kind, cause error) error {

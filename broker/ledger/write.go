@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 const (
@@ -142,13 +144,12 @@ func (s *Store) write(ctx context.Context, r Row, o writeOptions) (Row, error) {
 	}
 	id := rand.Text()
 	m := &nats.Msg{Subject: s.prefix + r.Key, Data: r.Value, Header: s.header(r, o, id)}
-	a, silent, err := s.request(ctx, s.writer, m)
-	lost := codeOf(err) == codeWrongRevision
-	switch {
-	case err == nil && (a.Stream != "KV_"+s.name || a.Sequence == 0):
-		return Row{}, s.fail(r.Key, ErrUnknown, errors.New("the answer is not an acknowledgement from this bucket"))
-	case err == nil:
-		return Row{Key: r.Key, Value: r.Value, Revision: a.Sequence, seen: &snapshot{m.Subject, a.Sequence, string(r.Value), id}}, nil
+	ack, err := s.client(s.writer).Publish(ctx, "KV_"+s.name, m)
+	if err == nil {
+		return Row{Key: r.Key, Value: r.Value, Revision: ack.Seq, seen: &snapshot{m.Subject, ack.Seq, string(r.Value), id}}, nil
+	}
+	lost, silent := jsapi.CodeOf(err) == jsapi.CodeWrongSequence, jsapi.Unanswered(err)
+	switch err = gaveUp(ctx, m.Subject, err); {
 	case lost && silent:
 		// The retry may have conflicted with this write's own first attempt.
 		if now, err := s.Get(ctx, r.Key); err == nil && now.seen.writeID == id {

@@ -10,11 +10,11 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 const (
-	codeConsumerExists = 10148
 	// abandonedAfter is how long another process of the same lifecycle may keep the consumer. A process needs it for one page only.
 	abandonedAfter = 2 * time.Second
 )
@@ -80,7 +80,7 @@ func (h *History) create(ctx context.Context, q ep.Query) (uint64, error) {
 	for holder, since := "", time.Now(); ; {
 		var info nats.ConsumerInfo
 		err := store.Request(ctx, h.consumer.Conn, &nats.Msg{Subject: h.CreateSubject(q.Name), Data: body}, &info)
-		if store.CodeOf(err) != codeConsumerExists {
+		if store.CodeOf(err) != jsapi.CodeConsumerExists {
 			return info.NumPending, err
 		}
 		if store.Request(ctx, h.consumer.Conn, &nats.Msg{Subject: h.api("INFO")}, &info) != nil || info.Config.Description != holder {

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // ackWait is how long an append waits for its acknowledgement.
@@ -106,37 +107,23 @@ func (d *Driver) setStatus(ctx context.Context, state State, replaces func(old S
 // publish appends at the expected head, and returns moved if the subject has a different last sequence. It avoids store.Update, which
 // retries after a lost answer: the retry would be refused, and the driver would mistake its own record for a successor's.
 func (d *Driver) publish(ctx context.Context, data []byte, moved error) error {
-	const wrongSequence, undecided = 10071, 10164
 	ctx, cancel := context.WithTimeout(ctx, ackWait)
 	defer cancel()
 	msg := &nats.Msg{Subject: d.run.subject(), Data: data, Header: nats.Header{nats.ExpectedLastSubjSeqHdr: {strconv.FormatUint(d.head, 10)}}}
-	for {
-		reply, err := d.conn.RequestMsgWithContext(ctx, msg)
-		if err != nil {
-			return fmt.Errorf("record %d has no acknowledgement: %w", d.next, err)
-		}
-		var ack struct {
-			Stream    string
-			Seq       uint64
-			Duplicate bool
-			Error     *store.APIError
-		}
-		switch err := json.Unmarshal(reply.Data, &ack); {
-		case err == nil && ack.Error == nil && ack.Stream == d.run.stream() && ack.Seq > d.head && !ack.Duplicate:
-			d.next, d.head = d.next+1, ack.Seq
-			return nil
-		case ack.Error == nil:
-			return fmt.Errorf("record %d: the answer is not the stream's acknowledgement", d.next)
-		case ack.Error.Code == wrongSequence:
-			return moved
-		case ack.Error.Code != undecided:
-			return fmt.Errorf("record %d: %w", d.next, ack.Error)
-		}
-		// A cluster refuses to compare sequences while it is still applying a write to the subject, possibly this driver's last.
-		if err := store.Sleep(ctx, pause); err != nil {
-			return err
-		}
+	ack, err := jsapi.Client{Send: d.conn.RequestMsgWithContext, Patience: jsapi.Forever}.Publish(ctx, d.run.stream(), msg)
+	refusal, refused := errors.AsType[*jsapi.Error](err)
+	switch {
+	case jsapi.Unanswered(err), err != nil && !refused:
+		return fmt.Errorf("record %d has no acknowledgement: %w", d.next, err)
+	case refused && refusal.Code == jsapi.CodeWrongSequence:
+		return moved
+	case refused:
+		return fmt.Errorf("record %d: %w", d.next, (*store.APIError)(refusal))
+	case ack.Seq <= d.head || ack.Duplicate:
+		return fmt.Errorf("record %d: the answer is not the stream's acknowledgement", d.next)
 	}
+	d.next, d.head = d.next+1, ack.Seq
+	return nil
 }
 
 // inTurn runs f when all earlier calls have ended, unless the driver has stopped.

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 const (
@@ -23,7 +25,7 @@ const (
 	shortPull, longPull = 2 * time.Second, 30 * time.Second // pull durations of [Durable.Consume]: after work, and when idle
 
 	// CodeNoConsumer is JetStream's number for a consumer that does not exist.
-	CodeNoConsumer = 10014
+	CodeNoConsumer = jsapi.CodeNoConsumer
 )
 
 // ErrEdited is the error for a consumer whose configuration is not the contract's.
@@ -174,7 +176,7 @@ func (d *Durable) fetch(ctx context.Context, limit int, wait time.Duration, chan
 		size = 0 // no limit: with one, the server sends a status after each full batch
 	}
 	body := fmt.Appendf(nil, `{"batch":%d,"max_bytes":%d,"no_wait":true,"expires":%d}`, limit, size, wait)
-	if err := d.Conn.PublishRequest(d.api("MSG.NEXT"), reply, body); err != nil && !transient(err) {
+	if err := d.Conn.PublishRequest(d.api("MSG.NEXT"), reply, body); err != nil && !jsapi.Transient(err) {
 		return nil, d.fail(err)
 	}
 	silence := time.NewTimer(wait + firstWait) // the consumer has no leader, or the request was lost

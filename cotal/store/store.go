@@ -5,7 +5,6 @@ package store
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -13,17 +12,16 @@ import (
 	"strings"
 	"time"
 
-	jsonv2 "github.com/go-json-experiment/json"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 const (
 	// An attempt that gets no answer is made again after firstWait, then after twice as long, up to lastWait.
 	firstWait, lastWait = time.Second, 4 * time.Second
 	pause               = 50 * time.Millisecond
-
-	codeNoMessage = 10037
 )
 
 // Errors that callers branch on.
@@ -51,64 +49,32 @@ func CodeOf(err error) int {
 
 // Request asks JetStream until it answers or ctx ends, and decodes the answer. The request must be safe to repeat.
 func Request(ctx context.Context, nc *nats.Conn, msg *nats.Msg, answer any) error {
-	for wait := firstWait; ; {
-		attempt, cancel := context.WithTimeout(ctx, wait)
-		reply, err := nc.RequestMsgWithContext(attempt, msg)
-		cancel()
-		if err == nil {
-			err = decode(reply.Data, answer)
-		}
-		if !transient(err) {
-			return err
-		} else if errors.Is(err, context.DeadlineExceeded) {
-			wait = min(2*wait, lastWait)
-		}
-		if Sleep(ctx, pause) == nil {
-			continue
-		} else if errors.Is(err, ctx.Err()) {
-			return fmt.Errorf("no answer to %.120s: %w", msg.Subject, ctx.Err())
-		}
-		return fmt.Errorf("no answer to %.120s (%v): %w", msg.Subject, err, ctx.Err())
+	data, err := client(nc).Request(ctx, msg)
+	if err != nil || answer == nil { // the reply to an acknowledgement is empty
+		return public(ctx, msg.Subject, err)
 	}
+	return jsapi.Decode(data, answer)
 }
 
-func decode(data []byte, answer any) error {
-	if len(data) == 0 && answer == nil { // the reply to an acknowledgement is empty
-		return nil
-	}
-	var failed struct{ Error *APIError }
-	if head := string(data[:min(len(data), 96)]); strings.Contains(head, `"error":`) && json.Unmarshal(data, &failed) == nil && failed.Error != nil {
-		return failed.Error
-	} else if answer == nil {
-		return nil
-	}
-	return jsonv2.Unmarshal(data, answer, lenient)
+func client(nc *nats.Conn) jsapi.Client {
+	return jsapi.Client{Send: nc.RequestMsgWithContext, Wait: firstWait, MaxWait: lastWait, Resend: true, Patience: jsapi.Forever}
 }
 
-// lenient decodes like encoding/json, but in one pass instead of two.
-var lenient = jsonv2.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
-
-// transient reports whether a retry may help: there is no connection, no leader, or no answer yet.
-func transient(err error) bool {
-	const unavailable, offline, consumerOffline, noLeader = 10008, 10118, 10119, 10009
-	switch CodeOf(err) {
-	case unavailable, offline, consumerOffline, noLeader:
-		return true
+// public turns the error of a request into an [*APIError], or into that of the context if it ended the retries.
+func public(ctx context.Context, subject string, err error) error {
+	ended := ctx.Err()
+	if ended != nil && errors.Is(err, ended) {
+		return fmt.Errorf("no answer to %.120s: %w", subject, ended)
+	} else if ended != nil && (jsapi.Transient(err) || errors.Is(err, context.DeadlineExceeded)) {
+		return fmt.Errorf("no answer to %.120s (%v): %w", subject, err, ended)
+	} else if refusal, ok := errors.AsType[*jsapi.Error](err); ok {
+		return (*APIError)(refusal)
 	}
-	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, nats.ErrNoResponders) ||
-		errors.Is(err, nats.ErrReconnectBufExceeded) || errors.Is(err, nats.ErrConnectionReconnecting)
+	return err
 }
 
 // Sleep waits, or returns the error of a context that ends first.
-func Sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	return ctx.Err()
-}
+func Sleep(ctx context.Context, d time.Duration) error { return retry.Sleep(ctx, d) }
 
 // Store is a stream, whose keys are subjects, or a bucket.
 type Store struct {
@@ -133,7 +99,7 @@ type Entry struct {
 
 // Get reads the last message of a key from the leader. With [ErrMarker] the entry has its key and sequence.
 func (s Store) Get(ctx context.Context, key string) (Entry, error) {
-	return s.read(ctx, key, map[string]any{"last_by_subj": s.prefix + key})
+	return s.read(ctx, key, jsapi.Query{LastFor: s.prefix + key})
 }
 
 // List reads the messages that match a pattern and follow a sequence, oldest first, with one request for each. A key that is
@@ -141,7 +107,7 @@ func (s Store) Get(ctx context.Context, key string) (Entry, error) {
 func (s Store) List(ctx context.Context, pattern string, after uint64) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		for {
-			e, err := s.read(ctx, pattern, map[string]any{"seq": after + 1, "next_by_subj": s.prefix + pattern})
+			e, err := s.read(ctx, pattern, jsapi.Query{Seq: after + 1, NextFor: s.prefix + pattern})
 			if e.Seq == 0 && err == nil || !yield(e, err) || e.Seq == 0 {
 				return
 			}
@@ -150,29 +116,15 @@ func (s Store) List(ctx context.Context, pattern string, after uint64) iter.Seq2
 	}
 }
 
-func (s Store) read(ctx context.Context, key string, query map[string]any) (Entry, error) {
-	var answer struct {
-		Message struct {
-			Subject    string
-			Seq        uint64
-			Hdrs, Data []byte
-			Time       time.Time
-		}
-	}
-	body, _ := json.Marshal(query) // cannot fail: only strings and numbers
-	err := Request(ctx, s.Conn, &nats.Msg{Subject: "$JS.API.STREAM.MSG.GET." + s.Name, Data: body}, &answer)
-	m := answer.Message
-	switch {
-	case CodeOf(err) == codeNoMessage:
-		return Entry{Key: key}, nil
-	case err == nil && m.Seq == 0:
-		err = errors.New("the answer has no message")
-	}
+func (s Store) read(ctx context.Context, key string, query jsapi.Query) (Entry, error) {
+	m, err := client(s.Conn).Get(ctx, s.Name, query)
 	if err != nil {
-		return Entry{Key: key}, s.fail(key, err)
+		return Entry{Key: key}, s.fail(key, public(ctx, "$JS.API.STREAM.MSG.GET."+s.Name, err))
+	} else if m.Seq == 0 {
+		return Entry{Key: key}, nil
 	}
 	e := Entry{strings.TrimPrefix(m.Subject, s.prefix), m.Seq, m.Data, m.Time}
-	if headers := strings.ToLower(string(m.Hdrs)); s.prefix != "" && (strings.Contains(headers, "\nkv-operation:") || strings.Contains(headers, "\nnats-marker-reason:")) {
+	if s.prefix != "" && m.IsMarker() {
 		return e, s.fail(e.Key, ErrMarker)
 	}
 	return e, nil
@@ -185,16 +137,9 @@ func (s Store) fail(key string, err error) error {
 // Append stores a message and returns its sequence. After a lost answer it is sent again, so only a message id in the header
 // keeps it from being stored twice.
 func (s Store) Append(ctx context.Context, key string, data []byte, header nats.Header) (uint64, error) {
-	var ack struct {
-		Stream string
-		Seq    uint64
-	}
-	err := Request(ctx, s.Conn, &nats.Msg{Subject: s.prefix + key, Data: data, Header: header}, &ack)
-	if err == nil && (ack.Stream != s.Name || ack.Seq == 0) {
-		err = errors.New("the answer is not this stream's acknowledgement")
-	}
+	ack, err := client(s.Conn).Publish(ctx, s.Name, &nats.Msg{Subject: s.prefix + key, Data: data, Header: header})
 	if err != nil {
-		return 0, s.fail(key, err)
+		return 0, s.fail(key, public(ctx, s.prefix+key, err))
 	}
 	return ack.Seq, nil
 }
@@ -207,10 +152,9 @@ func (s Store) Update(ctx context.Context, key string, data []byte, last uint64)
 
 // UpdateWith is [Store.Update] for a message with a header, to which it adds its condition.
 func (s Store) UpdateWith(ctx context.Context, key string, data []byte, last uint64, header nats.Header) (uint64, error) {
-	const wrongSequence, inFlight = 10071, 10164
 	header.Set(nats.ExpectedLastSubjSeqHdr, strconv.FormatUint(last, 10))
 	seq, err := s.Append(ctx, key, data, header)
-	if code := CodeOf(err); code == wrongSequence || code == inFlight || code != 0 && strings.Contains(err.Error(), "messages per subject") {
+	if code := CodeOf(err); code == jsapi.CodeWrongSequence || code != 0 && strings.Contains(err.Error(), "messages per subject") {
 		return 0, s.fail(key, ErrLost)
 	}
 	return seq, err

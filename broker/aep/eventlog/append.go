@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -113,9 +114,7 @@ func (l *Log) Send(ctx context.Context, w Writer, e *aep.Event, to Target) (uint
 }
 
 func isBehind(err error) bool {
-	const whileAnotherIsReplicated = 10164
-	api, ok := errors.AsType[*jetstream.APIError](err)
-	return ok && (api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence || api.ErrorCode == whileAnotherIsReplicated)
+	return jsapi.CodeOf(err) == jsapi.CodeWrongSequence || jsapi.CodeOf(err) == jsapi.CodeInFlight
 }
 
 // prepare checks events and builds their subjects. It binds sources last, so that a forbidden batch reserves no source.
@@ -179,17 +178,9 @@ func (l *Log) publish(ctx context.Context, conn *nats.Conn, round []outgoing, he
 
 // store publishes a message to a stream and waits for its acknowledgement.
 func store(ctx context.Context, conn *nats.Conn, m *nats.Msg) (uint64, error) {
-	var ack struct {
-		Error *jetstream.APIError
-		Seq   uint64
-	}
-	switch err := ask(ctx, conn, m, &ack); {
-	case err != nil:
+	ack, err := jsapi.Once(conn, requestWait).Publish(ctx, "", m)
+	if err != nil {
 		return 0, fmt.Errorf("storing an event: %w", err)
-	case ack.Error != nil:
-		return 0, ack.Error
-	case ack.Seq == 0:
-		return 0, errors.New("the reply to a published event is not a JetStream acknowledgement")
 	}
 	return ack.Seq, nil
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 const (
@@ -30,7 +32,7 @@ type firsts struct {
 }
 
 func (f *firsts) get(ctx context.Context, subject string) (message, error) {
-	return getMessage(ctx, f.conn, f.stream, map[string]any{"last_by_subj": subject})
+	return getMessage(ctx, f.conn, f.stream, jsapi.Query{LastFor: subject})
 }
 
 // First stores a short value under key, unless the key already has one. It returns the stored value, which is the same on every instance.

@@ -3,7 +3,6 @@ package eventlog
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -12,8 +11,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
@@ -133,7 +132,7 @@ func (l *Log) ownEvents(owner, session string) string {
 
 // Get returns the event that is stored at a sequence, or nil.
 func (l *Log) Get(ctx context.Context, stored uint64) (*Entry, error) {
-	m, err := getMessage(ctx, l.conn, l.stream, map[string]any{"seq": stored})
+	m, err := getMessage(ctx, l.conn, l.stream, jsapi.Query{Seq: stored})
 	if err != nil || m.stored == 0 {
 		return nil, err
 	}
@@ -141,39 +140,14 @@ func (l *Log) Get(ctx context.Context, stored uint64) (*Entry, error) {
 }
 
 func (l *Log) lastOf(ctx context.Context, filter string) (message, error) {
-	return getMessage(ctx, l.conn, l.stream, map[string]any{"last_by_subj": filter})
+	return getMessage(ctx, l.conn, l.stream, jsapi.Query{LastFor: filter})
 }
 
-// getMessage fetches a message from the leader, and returns the zero message if there is none. It avoids nats.go's GetMsg, which fails on
-// malformed headers.
-func getMessage(ctx context.Context, conn *nats.Conn, stream string, which map[string]any) (message, error) {
-	var answer struct {
-		Error   *jetstream.APIError
-		Message struct {
-			Subject    string
-			Seq        uint64
-			Hdrs, Data []byte
-			Time       time.Time
-		}
-	}
-	request, _ := json.Marshal(which)
-	if err := ask(ctx, conn, &nats.Msg{Subject: "$JS.API.STREAM.MSG.GET." + stream, Data: request}, &answer); err != nil {
+// getMessage fetches a message from the leader, and returns the zero message if there is none.
+func getMessage(ctx context.Context, conn *nats.Conn, stream string, which jsapi.Query) (message, error) {
+	m, err := jsapi.Once(conn, requestWait).Get(ctx, stream, which)
+	if err != nil {
 		return message{}, fmt.Errorf("stream %s: %w", stream, err)
 	}
-	if answer.Error != nil && answer.Error.ErrorCode != jetstream.JSErrCodeMessageNotFound {
-		return message{}, fmt.Errorf("stream %s: %w", stream, answer.Error)
-	}
-	m := answer.Message
-	header, _ := nats.DecodeHeadersMsg(m.Hdrs)
-	return message{subject: m.Subject, body: m.Data, header: header, stored: m.Seq, at: m.Time}, nil
-}
-
-func ask(ctx context.Context, conn *nats.Conn, request *nats.Msg, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, requestWait)
-	defer cancel()
-	m, err := conn.RequestMsgWithContext(ctx, request)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(m.Data, answer)
+	return message{subject: m.Subject, body: m.Data, header: m.Header(), stored: m.Seq, at: m.Time}, nil
 }

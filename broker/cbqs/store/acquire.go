@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 const watchEvery = time.Second
@@ -92,9 +93,9 @@ func (s *Store) ping(ctx context.Context, wait time.Duration) error {
 
 // checkFormat is rule 4 of §18.
 func (s *Store) checkFormat(ctx context.Context, space string) error {
-	m, err := s.getFrom(ctx, "KV_meta_"+space, getRequest{LastFor: "$KV.meta_" + space + ".cbqs/store-format"})
+	m, err := s.getFrom(ctx, "KV_meta_"+space, jsapi.Query{LastFor: "$KV.meta_" + space + ".cbqs/store-format"})
 	switch {
-	case codeOf(err) == jetstream.JSErrCodeStreamNotFound:
+	case jsapi.CodeOf(err) == jsapi.CodeNoStream:
 		return fmt.Errorf("%w: space %s has no bucket meta", ErrFormat, space)
 	case err != nil:
 		return err
@@ -108,7 +109,7 @@ func (s *Store) checkFormat(ctx context.Context, space string) error {
 
 // lastMessage asks the leader for the stream's last message. For an empty stream, only the sequence is set.
 func (s *Store) lastMessage(ctx context.Context) (message, error) {
-	m, err := s.get(ctx, getRequest{LastFor: ">"})
+	m, err := s.get(ctx, jsapi.Query{LastFor: ">"})
 	if err != nil {
 		return message{}, err
 	}
@@ -160,7 +161,7 @@ func (s *Store) writeClaim() error {
 }
 
 func (s *Store) lastClaim(ctx context.Context) (uint64, error) {
-	m, err := s.get(ctx, getRequest{LastFor: s.prefix + "writer"})
+	m, err := s.get(ctx, jsapi.Query{LastFor: s.prefix + "writer"})
 	if m == nil {
 		return 0, err
 	}

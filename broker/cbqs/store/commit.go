@@ -1,9 +1,9 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -11,6 +11,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 const (
@@ -103,11 +105,14 @@ func (s *Store) commit(messages []message) error {
 		if stored, err := s.isStored(len(messages), id); stored || err != nil {
 			return err
 		}
-		switch codeOf(err) {
-		case 0, jetstream.JSErrCodeStreamWrongLastSequence, codeStillReplicating, codeNoLeader:
-		case codeAccountFull, codeServerFull, codeStorageFull, codeStoreFailed:
+		switch jsapi.CodeOf(err) {
+		case 0, jsapi.CodeWrongSequence:
+		case jsapi.CodeAccountFull, jsapi.CodeNoResources, jsapi.CodeNoStorage, jsapi.CodeStoreFailed:
 			return fmt.Errorf("%w: %w", ErrFull, err)
 		default:
+			if jsapi.Transient(err) {
+				break
+			}
 			if refusals++; refusals == maxRefusals {
 				return err
 			}
@@ -185,15 +190,9 @@ func (s *Store) nextAnswer(answers inbox) (stored uint64, err error) {
 	if err != nil || len(m.Data) == 0 {
 		return 0, err
 	}
-	var ack struct {
-		Error *jetstream.APIError
-		Seq   uint64
-	}
-	if err := json.Unmarshal(m.Data, &ack); err != nil {
+	var ack jsapi.Ack
+	if err := cmp.Or(jsapi.Refusal(m.Data), jsapi.Decode(m.Data, &ack)); err != nil {
 		return 0, err
-	}
-	if ack.Error != nil {
-		return 0, ack.Error
 	}
 	return ack.Seq, nil
 }

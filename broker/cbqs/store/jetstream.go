@@ -4,13 +4,15 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 const (
@@ -21,23 +23,6 @@ const (
 	maxReadBytes = 1 << 20
 )
 
-// Codes of JetStream that nats.go has no name for.
-const (
-	codeAccountFull      = 10002
-	codeNoLeader         = 10008
-	codeServerFull       = 10023
-	codeStorageFull      = 10047
-	codeStoreFailed      = 10077
-	codeStillReplicating = 10164
-)
-
-func codeOf(err error) jetstream.ErrorCode {
-	if api, ok := errors.AsType[*jetstream.APIError](err); ok {
-		return api.ErrorCode
-	}
-	return 0
-}
-
 // message is a message of the JetStream stream.
 type message struct {
 	subject string
@@ -46,18 +31,10 @@ type message struct {
 	stored  uint64 // JetStream sequence
 }
 
-type getRequest struct {
-	From     uint64 `json:"seq,omitempty"`
-	NextFor  string `json:"next_by_subj,omitempty"`
-	LastFor  string `json:"last_by_subj,omitempty"`
-	Batch    int    `json:"batch,omitempty"`
-	MaxBytes int    `json:"max_bytes,omitempty"`
-}
-
 // scan returns the next messages that match filter, starting at from; only one if maxBytes is 0. An empty result means the end of the
 // stream. It reads from any replica, but confirms an empty result with the leader, because a replica may lag.
 func (s *Store) scan(ctx context.Context, filter string, from uint64, maxBytes int) (found []message, err error) {
-	one := getRequest{From: max(from, 1), NextFor: filter}
+	one := jsapi.Query{Seq: max(from, 1), NextFor: filter}
 	err = s.retry(ctx, func(ctx context.Context) error {
 		many := one
 		if maxBytes > 0 {
@@ -76,7 +53,7 @@ func (s *Store) scan(ctx context.Context, filter string, from uint64, maxBytes i
 }
 
 // getDirect reads from any replica. It returns the messages received before the first error.
-func (s *Store) getDirect(ctx context.Context, request getRequest) (found []message) {
+func (s *Store) getDirect(ctx context.Context, request jsapi.Query) (found []message) {
 	ctx, cancel := context.WithTimeout(ctx, requestWait)
 	defer cancel()
 	answers, err := s.listen(request.Batch + 1)
@@ -128,26 +105,18 @@ func (in inbox) next(ctx context.Context) (*nats.Msg, error) {
 }
 
 // get asks the leader for one message. It returns nil if there is none.
-func (s *Store) get(ctx context.Context, request getRequest) (*message, error) {
+func (s *Store) get(ctx context.Context, request jsapi.Query) (*message, error) {
 	return s.getFrom(ctx, s.name, request)
 }
 
-func (s *Store) getFrom(ctx context.Context, stream string, request getRequest) (*message, error) {
-	var answer struct {
-		Message struct {
-			Subject    string
-			Seq        uint64
-			Hdrs, Data []byte
-		}
-	}
-	if err := s.ask(ctx, "MSG.GET."+stream, request, &answer); codeOf(err) == jetstream.JSErrCodeMessageNotFound {
+func (s *Store) getFrom(ctx context.Context, stream string, request jsapi.Query) (*message, error) {
+	m, err := jsapi.Once(s.conn, requestWait).Get(ctx, stream, request)
+	if err != nil {
+		return nil, fmt.Errorf("MSG.GET.%s: %w", stream, err)
+	} else if m.Seq == 0 {
 		return nil, nil
-	} else if err != nil {
-		return nil, err
 	}
-	m := answer.Message
-	header, _ := nats.DecodeHeadersMsg(m.Hdrs)
-	return &message{subject: m.Subject, body: m.Data, header: header, stored: m.Seq}, nil
+	return &message{subject: m.Subject, body: m.Data, header: m.Header(), stored: m.Seq}, nil
 }
 
 // purge removes the messages of a filter that are stored before a sequence.
@@ -155,30 +124,16 @@ func (s *Store) purge(ctx context.Context, filter string, before uint64) error {
 	if before <= 1 { // 0 would mean all
 		return nil
 	}
-	return s.ask(ctx, "PURGE."+s.name, jetstream.StreamPurgeRequest{Subject: filter, Sequence: before}, &struct{}{})
+	request := jetstream.StreamPurgeRequest{Subject: filter, Sequence: before}
+	if err := jsapi.Once(s.conn, requestWait).Call(ctx, "STREAM.PURGE."+s.name, request, nil); err != nil {
+		return fmt.Errorf("PURGE.%s: %w", s.name, err)
+	}
+	return nil
 }
 
 // purgeSoon purges superseded messages in the background. If it fails, the next purge of the same filter removes them.
 func (s *Store) purgeSoon(filter string, before uint64) {
 	s.work(func() { _ = s.purge(s.life, filter, before) })
-}
-
-func (s *Store) ask(ctx context.Context, verb string, request, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, requestWait)
-	defer cancel()
-	body, _ := json.Marshal(request)
-	m, err := s.conn.RequestWithContext(ctx, "$JS.API.STREAM."+verb, body)
-	var failure struct{ Error *jetstream.APIError }
-	if err == nil {
-		err = cmp.Or(json.Unmarshal(m.Data, &failure), json.Unmarshal(m.Data, answer))
-	}
-	if failure.Error != nil {
-		err = failure.Error
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", verb, err)
-	}
-	return nil
 }
 
 func (s *Store) info(ctx context.Context, options ...jetstream.StreamInfoOpt) (*jetstream.StreamInfo, error) {
@@ -216,10 +171,8 @@ func (s *Store) retry(ctx context.Context, read func(context.Context) error) err
 
 // Sleep waits for d. If ctx ends first, it returns the cause.
 func Sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
+	if retry.Sleep(ctx, d) != nil {
 		return context.Cause(ctx)
 	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -67,7 +68,7 @@ func (s *Store) Log(ctx context.Context, c LogConfig) (*Log, error) {
 	l.tail.Sequence = 1
 	var last *message
 	err := s.retry(ctx, func(ctx context.Context) (err error) {
-		last, err = s.get(ctx, getRequest{LastFor: l.prefix + "r.*"})
+		last, err = s.get(ctx, jsapi.Query{LastFor: l.prefix + "r.*"})
 		return err
 	})
 	if last != nil {

@@ -12,12 +12,13 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 const (
-	answerWait     = 10 * time.Second // timeout for one request
-	retryPause     = 5 * time.Millisecond
-	codeNoConsumer = 10014
+	answerWait = 10 * time.Second // timeout for one request
+	retryPause = 5 * time.Millisecond
 )
 
 // consumerConfig has every setting that changes which rows a consumer delivers, where to, or how long it lives.
@@ -47,7 +48,6 @@ func (s *scanner) forced(pattern string) consumerConfig {
 
 // answer is a response of the consumer API.
 type answer struct {
-	Error     *nats.APIError    `json:"error"`
 	Success   bool              `json:"success"`
 	Config    consumerConfig    `json:"config"`
 	Delivered nats.SequenceInfo `json:"delivered"`
@@ -61,15 +61,10 @@ func (s *scanner) subject(verb string) string {
 	return "$JS.API.CONSUMER." + verb + "." + s.stream() + "." + s.consumer
 }
 
-func (s *scanner) ask(ctx context.Context, subject string, body []byte) (a answer, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerWait)
-	defer cancel()
-	reply, err := s.conn.RequestWithContext(ctx, subject, body)
+func (s *scanner) request(ctx context.Context, subject string, body []byte) (a answer, err error) {
+	data, err := jsapi.Once(s.conn, answerWait).Request(ctx, &nats.Msg{Subject: subject, Data: body})
 	if err == nil {
-		err = json.Unmarshal(reply.Data, &a)
-	}
-	if err == nil && a.Error != nil {
-		err = a.Error
+		err = jsapi.Decode(data, &a)
 	}
 	if err != nil {
 		return a, fmt.Errorf("%s: %w", subject, err)
@@ -79,9 +74,9 @@ func (s *scanner) ask(ctx context.Context, subject string, body []byte) (a answe
 
 // remove deletes the consumer. It succeeds only if the server confirms the deletion or reports that there is no such consumer.
 func (s *scanner) remove(ctx context.Context) error {
-	a, err := s.ask(ctx, s.subject("DELETE"), nil)
+	a, err := s.request(ctx, s.subject("DELETE"), nil)
 	switch {
-	case a.Error != nil && a.Error.ErrorCode == codeNoConsumer:
+	case jsapi.CodeOf(err) == jsapi.CodeNoConsumer:
 		return nil
 	case err == nil && !a.Success:
 		return errors.New("the server did not delete the consumer")
@@ -92,7 +87,7 @@ func (s *scanner) remove(ctx context.Context) error {
 func (s *scanner) create(ctx context.Context, config consumerConfig) error {
 	body, err := json.Marshal(map[string]any{"stream_name": s.stream(), "action": "create", "config": config})
 	if err == nil {
-		_, err = s.ask(ctx, s.subject("CREATE")+"."+config.Filter, body)
+		_, err = s.request(ctx, s.subject("CREATE")+"."+config.Filter, body)
 	}
 	return err
 }
@@ -100,7 +95,7 @@ func (s *scanner) create(ctx context.Context, config consumerConfig) error {
 // verify returns the number of pending rows. It fails if the consumer's configuration has changed, or if it has delivered rows that this
 // scan did not receive.
 func (s *scanner) verify(ctx context.Context, want consumerConfig, received uint64) (pending uint64, err error) {
-	a, err := s.ask(ctx, s.subject("INFO"), nil)
+	a, err := s.request(ctx, s.subject("INFO"), nil)
 	maps.DeleteFunc(a.Config.Metadata, func(name, _ string) bool { return strings.HasPrefix(name, "_nats.") })
 	switch {
 	case err != nil:

@@ -2,13 +2,14 @@ package demo
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // surfaced is a message that a client showed its user.
@@ -140,17 +141,8 @@ func (c *participant) pinned(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var answer struct {
-		Error *struct {
-			Code        int    `json:"err_code"`
-			Description string `json:"description"`
-		} `json:"error"`
+	if refusal := jsapi.Refusal(reply.Data); refusal != nil {
+		return refusal.Error(), nil
 	}
-	if err := json.Unmarshal(reply.Data, &answer); err != nil {
-		return "", err
-	}
-	if answer.Error == nil {
-		return "", errors.New("the broker created it")
-	}
-	return fmt.Sprintf("%s (%d)", answer.Error.Description, answer.Error.Code), nil
+	return "", errors.New("the broker created it")
 }

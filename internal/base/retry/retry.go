@@ -1,4 +1,4 @@
-// Package retry repeats an operation until it succeeds or a timeout passes.
+// Package retry waits and repeats: a sleep that a context ends, a pause that doubles, and a loop of attempts with a timeout.
 package retry
 
 import (
@@ -6,19 +6,45 @@ import (
 	"time"
 )
 
+// Sleep waits for d. It returns the error of a context that has ended.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+// Backoff is a pause that doubles each time it is taken.
+type Backoff struct{ first, last, next time.Duration }
+
+// NewBackoff returns a pause that grows from first to last.
+func NewBackoff(first, last time.Duration) *Backoff { return &Backoff{first, last, first} }
+
+// Next returns the pause to take now.
+func (b *Backoff) Next() time.Duration {
+	pause := b.next
+	b.next = min(2*pause, b.last)
+	return pause
+}
+
+// Sleep takes the next pause.
+func (b *Backoff) Sleep(ctx context.Context) error { return Sleep(ctx, b.Next()) }
+
+// Reset makes the next pause the first again.
+func (b *Backoff) Reset() { b.next = b.first }
+
 // For calls try until it succeeds or returns again == false. After the timeout it returns the last error. The pause between calls
 // doubles from 10 ms up to maxPause.
 func For(ctx context.Context, timeout, maxPause time.Duration, try func() (again bool, err error)) error {
 	deadline := time.Now().Add(timeout)
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, maxPause) {
+	for pause := NewBackoff(10*time.Millisecond, maxPause); ; {
 		again, err := try()
 		if err == nil || !again || !time.Now().Before(deadline) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pause):
+		if err := pause.Sleep(ctx); err != nil {
+			return err
 		}
 	}
 }

@@ -42,6 +42,8 @@ type App struct {
 
 // Plane is what the general commands need of the authority plane of a space. The plane belongs to a protocol, which they do not import.
 type Plane interface {
+	// Runs reports whether a plane serves the space now.
+	Runs(a *App, dir, space string) bool
 	// Ledger returns the plane of a space as the login commands use it.
 	Ledger(a *App, dir, space string) access.Plane
 	// CheckNotOwned refuses to change a lifecycle, given by its parameters, that the plane owns.

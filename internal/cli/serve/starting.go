@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
 // While they start, cotalctl up and cbqs serve keep touching a marker file. It is next to the space directory, not in it, because a new
 // space directory must be empty.
 const (
 	StartSuffix = ".starting"
+	startWait   = 2 * time.Minute
 	startFresh  = 5 * time.Second
 	startGrace  = time.Second // time allowed for a process that was launched together with this one
 	StartPoll   = 25 * time.Millisecond
@@ -38,7 +38,7 @@ func AnnounceStart(dir string) (started func()) {
 
 // AwaitStart waits for as long as a start is announced, and then briefly until ready.
 func AwaitStart(a *app.App, dir string, ready func() bool) {
-	for began := time.Now(); a.Ctx.Err() == nil && time.Since(began) < api.CallTime; time.Sleep(StartPoll) {
+	for began := time.Now(); a.Ctx.Err() == nil && time.Since(began) < startWait; time.Sleep(StartPoll) {
 		if info, err := os.Stat(dir + StartSuffix); err == nil && time.Since(info.ModTime()) < startFresh {
 			continue
 		}

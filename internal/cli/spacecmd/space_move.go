@@ -15,7 +15,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/space"
-	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/tool/move"
 )
 
@@ -106,7 +105,7 @@ func (c *SpaceMoveCmd) request(a *app.App) (r move.Request, err error) {
 		return r, err
 	}
 	r = move.Request{URL: c.URL, Via: c.Via, Wait: c.Wait.Duration(),
-		Served: func(dir string) bool { return api.Operator(dir, c.Name).Listening(a.Ctx) }}
+		Served: func(dir string) bool { return a.Plane.Runs(a, dir, c.Name) }}
 	if c.Switch != "" {
 		r.Switch = func(ctx context.Context) error { return c.runSwitch(ctx, a) }
 	}

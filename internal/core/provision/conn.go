@@ -1,7 +1,6 @@
 package provision
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
+	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 )
 
 // Conn is a connection that reports permission errors instead of timing out. Create it with [Dial].
@@ -63,7 +64,7 @@ func (c *Conn) request(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 		for {
 			select {
 			case err := <-c.denied:
-				if strings.Contains(err.Error(), fmt.Sprintf("%q", msg.Subject)) {
+				if sysapi.Denied(err, msg.Subject) {
 					cancel(&DeniedError{Subject: msg.Subject, Cause: err})
 					return
 				}
@@ -115,70 +116,19 @@ func (c *Conn) send(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 	}
 }
 
-// api calls a JetStream API subject, such as "STREAM.INFO.x", and decodes the answer into out. It retries "JetStream not enabled for
-// account", because the JetStream leader may not have applied a new account yet.
+// client retries up to the connection's timeout. The leader may not have applied a new account yet.
+func (c *Conn) client() jsapi.Client {
+	return jsapi.Client{Send: c.request, Patience: c.nc.Opts.Timeout, NewAccount: true, MayBeOff: true}
+}
+
+// api calls a JetStream API subject, such as "STREAM.INFO.x", and decodes the answer into out. Numbers stay as they are written.
 func (c *Conn) api(ctx context.Context, tail string, body, out any) error {
-	return c.retry(ctx, func(ctx context.Context) (bool, error) {
-		err := c.call(ctx, tail, body, out)
-		return isCode(err, codeNotForAccount), err
-	})
-}
-
-// retry repeats attempt while it returns again, up to the connection's timeout.
-func (c *Conn) retry(ctx context.Context, attempt func(context.Context) (again bool, err error)) error {
-	ctx, stop := context.WithTimeout(ctx, c.nc.Opts.Timeout)
-	defer stop()
-	for {
-		again, err := attempt(ctx)
-		if !again {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(lookupRetry):
-		}
+	var answer json.RawMessage
+	if err := c.client().Call(ctx, tail, body, &answer); err != nil || out == nil {
+		return refusedOn("$JS.API."+tail, err)
 	}
-}
-
-func (c *Conn) call(ctx context.Context, tail string, body, out any) error {
-	var data []byte
-	if body != nil {
-		var err error
-		if data, err = json.Marshal(body); err != nil {
-			return err
-		}
-	}
-	reply, err := c.request(ctx, &nats.Msg{Subject: "$JS.API." + tail, Data: data})
-	if err != nil {
-		return err
-	}
-	// Decode for an error only if the answer can contain one.
-	if out == nil || bytes.Contains(reply.Data, []byte(`"error"`)) {
-		if err := apiError(tail, reply.Data); err != nil || out == nil {
-			return err
-		}
-	}
-	if err := resources.Unmarshal(reply.Data, out); err != nil {
+	if err := resources.Unmarshal(answer, out); err != nil {
 		return fmt.Errorf("$JS.API.%s: answer is not as expected: %w", tail, err)
-	}
-	return nil
-}
-
-// apiError returns the error that an answer carries.
-func apiError(tail string, answer []byte) error {
-	var head struct {
-		Error *struct {
-			Code        int    `json:"code"`
-			ErrCode     int    `json:"err_code"`
-			Description string `json:"description"`
-		} `json:"error"`
-	}
-	if err := json.Unmarshal(answer, &head); err != nil {
-		return fmt.Errorf("$JS.API.%s: answer is not JSON: %w", tail, err)
-	}
-	if head.Error != nil {
-		return &APIError{Subject: "$JS.API." + tail, Code: head.Error.Code, ErrCode: head.Error.ErrCode, Description: head.Error.Description}
 	}
 	return nil
 }

@@ -2,12 +2,11 @@ package provision
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
 	"strconv"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // Headers of a KV write.
@@ -28,32 +27,11 @@ func (c *Conn) del(ctx context.Context, bucket, key string, over *row) error {
 }
 
 func (c *Conn) write(ctx context.Context, bucket, key string, value []byte, header nats.Header) error {
-	subject := "$KV." + bucket + "." + key
-	var reply *nats.Msg
-	err := c.retry(ctx, func(ctx context.Context) (again bool, err error) {
-		reply, err = c.request(ctx, &nats.Msg{Subject: subject, Data: value, Header: header})
-		return errors.Is(err, nats.ErrNoResponders), err // this server may not have heard of a new bucket yet
-	})
-	if err != nil {
-		return err
-	}
-	var ack struct {
-		Stream string `json:"stream"`
-		Error  *struct {
-			ErrCode     int    `json:"err_code"`
-			Description string `json:"description"`
-		} `json:"error"`
-	}
-	if err := json.Unmarshal(reply.Data, &ack); err != nil {
-		return fmt.Errorf("%s: acknowledgement is not JSON: %w", subject, err)
-	}
-	if ack.Error != nil {
-		return &APIError{Subject: subject, ErrCode: ack.Error.ErrCode, Description: ack.Error.Description}
-	}
-	if ack.Stream != "KV_"+bucket {
-		return fmt.Errorf("%s: acknowledged by stream %q, want %q", subject, ack.Stream, "KV_"+bucket)
-	}
-	return nil
+	m := &nats.Msg{Subject: "$KV." + bucket + "." + key, Data: value, Header: header}
+	js := c.client()
+	js.MayBeOff = false // this server may not have heard of a new bucket yet
+	_, err := js.Publish(ctx, "KV_"+bucket, m)
+	return refusedOn(m.Subject, err)
 }
 
 // row is a KV row as read through STREAM.MSG.GET.
@@ -76,24 +54,9 @@ func (r *row) sequence() string {
 
 // get reads the last value of a KV row; a missing one is (nil, nil).
 func (c *Conn) get(ctx context.Context, bucket, key string) (*row, error) {
-	var out struct {
-		Message struct {
-			Seq     uint64 `json:"seq"`
-			Data    []byte `json:"data"`
-			Headers []byte `json:"hdrs"`
-		} `json:"message"`
+	m, err := c.client().Get(ctx, "KV_"+bucket, jsapi.Query{LastFor: "$KV." + bucket + "." + key})
+	if err != nil || m.Seq == 0 {
+		return nil, refusedOn("$JS.API.STREAM.MSG.GET.KV_"+bucket, err)
 	}
-	err := c.api(ctx, "STREAM.MSG.GET.KV_"+bucket, map[string]any{"last_by_subj": "$KV." + bucket + "." + key}, &out)
-	switch {
-	case isCode(err, codeMessageNotFound):
-		return nil, nil
-	case err != nil:
-		return nil, err
-	}
-	h, err := nats.DecodeHeadersMsg(out.Message.Headers)
-	if err != nil && len(out.Message.Headers) > 0 {
-		return nil, fmt.Errorf("row %s of %s: headers do not parse: %w", key, bucket, err)
-	}
-	op := h.Get(headerOperation)
-	return &row{value: out.Message.Data, deleted: op == "DEL" || op == "PURGE", seq: out.Message.Seq}, nil
+	return &row{value: m.Data, deleted: m.IsMarker(), seq: m.Seq}, nil
 }

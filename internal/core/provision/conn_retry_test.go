@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // noResponderTap calls heard before the client reads a "no responders" answer.
@@ -85,7 +86,7 @@ func TestLostStreamInfoIsSentAgain(t *testing.T) {
 		nats.SetCustomDialer(dialer))
 	natstest.OK(t, err)
 	err = c.api(t.Context(), "STREAM.INFO.none", nil, nil)
-	if c.Close(); !isCode(err, 10059) || !dialer.dropped {
+	if c.Close(); jsapi.CodeOf(err) != 10059 || !dialer.dropped {
 		t.Errorf("got %v, dropped %t; want stream not found after a dropped request", err, dialer.dropped)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // consumers plans the durables that are created with the space.
@@ -136,7 +137,7 @@ func writeConsumer(ctx context.Context, c *Conn, verb, stream, name string, decl
 func (c *Conn) consumer(ctx context.Context, stream, name string) (*ConsumerInfo, error) {
 	info := &ConsumerInfo{}
 	switch err := c.api(ctx, "CONSUMER.INFO."+stream+"."+name, nil, info); {
-	case isCode(err, codeConsumerNotFound) || isCode(err, codeStreamNotFound):
+	case jsapi.CodeOf(err) == jsapi.CodeNoConsumer || jsapi.CodeOf(err) == jsapi.CodeNoStream:
 		return nil, nil
 	case err != nil:
 		return nil, err
@@ -219,7 +220,7 @@ func (s *Session) DeleteConsumer(account, stream, name string) Action {
 
 // deleteConsumer deletes a consumer. A missing one is no error.
 func (c *Conn) deleteConsumer(ctx context.Context, stream, name string) error {
-	if err := c.api(ctx, "CONSUMER.DELETE."+stream+"."+name, nil, nil); !isCode(err, codeConsumerNotFound) {
+	if err := c.api(ctx, "CONSUMER.DELETE."+stream+"."+name, nil, nil); jsapi.CodeOf(err) != jsapi.CodeNoConsumer {
 		return err
 	}
 	return nil

@@ -2,42 +2,27 @@ package provision
 
 import (
 	"errors"
-	"fmt"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
-// Error codes of the JetStream API that a caller branches on, or that have a hint (nats-server errors.json).
-const (
-	codeStreamNotFound   = 10059
-	codeConsumerNotFound = 10014
-	codeMessageNotFound  = 10037
-	codeNotForAccount    = 10039
-
-	codeAccountFull   = 10002
-	codeNoPeers       = 10005
-	codeNoResources   = 10023
-	codeMostConsumers = 10026
-	codeMostStreams   = 10027
-	codeNoMemory      = 10028
-	codeNoStorage     = 10047
-	codeNoCluster     = 10074
-)
-
-// APIError is a refusal by the JetStream API.
+// APIError is a refusal by JetStream, with the subject of the request and a hint.
 type APIError struct {
-	Subject     string
-	Code        int
-	ErrCode     int
-	Description string
+	Subject string
+	Refusal jsapi.Error
 }
 
-func (e *APIError) Error() string {
-	return fmt.Sprintf("%s: %s (%d)", e.Subject, e.Description, e.ErrCode)
-}
+func (e *APIError) Error() string { return e.Subject + ": " + e.Refusal.Error() }
 
-func isCode(err error, code int) bool {
-	var api *APIError
-	return errors.As(err, &api) && api.ErrCode == code
+func (e *APIError) Unwrap() error { return &e.Refusal }
+
+// refusedOn turns a refusal into an [*APIError]. Other errors name their subject already.
+func refusedOn(subject string, err error) error {
+	if refusal, ok := errors.AsType[*jsapi.Error](err); ok {
+		return &APIError{subject, *refusal}
+	}
+	return err
 }
 
 // DeniedError reports that the broker refused a publish. The refusal arrives asynchronously; the request itself would only time out.
@@ -57,15 +42,15 @@ func (e *DeniedError) Hint() string {
 
 // remedies maps JetStream error codes (nats-server errors.json) to what the operator can do about them.
 var remedies = map[int]string{
-	codeNoStorage: hintSpace,
-	codeNoResources: "free space where the broker keeps its stores, or raise max_ha_assets in the limits of its jetstream block where that " +
+	jsapi.CodeNoStorage: hintSpace,
+	jsapi.CodeNoResources: "free space where the broker keeps its stores, or raise max_ha_assets in the limits of its jetstream block where that " +
 		"is reached; then run it again: the steps before it were done",
-	codeNoMemory:      "raise max_memory_store in the server's jetstream block, or the memory of the account; then run it again",
-	codeAccountFull:   "the account is at its limit of stored bytes: cotalctl provision space NAME brings its limits up to date",
-	codeMostStreams:   "the account is at its limit of streams: cotalctl provision space NAME brings its limits up to date",
-	codeMostConsumers: hintConsumers,
-	codeNoPeers:       "the cluster needs as many servers with JetStream, and with room, as there are replicas: add one, or ask for fewer with --replicas",
-	codeNoCluster:     "more than one replica needs a cluster: name its servers with --server, or ask for --replicas 1",
+	jsapi.CodeNoMemory:      "raise max_memory_store in the server's jetstream block, or the memory of the account; then run it again",
+	jsapi.CodeAccountFull:   "the account is at its limit of stored bytes: cotalctl provision space NAME brings its limits up to date",
+	jsapi.CodeMostStreams:   "the account is at its limit of streams: cotalctl provision space NAME brings its limits up to date",
+	jsapi.CodeMostConsumers: hintConsumers,
+	jsapi.CodeNoPeers:       "the cluster needs as many servers with JetStream, and with room, as there are replicas: add one, or ask for fewer with --replicas",
+	jsapi.CodeNoCluster:     "more than one replica needs a cluster: name its servers with --server, or ask for --replicas 1",
 }
 
 const (
@@ -77,19 +62,19 @@ const (
 
 // Hint says what to do next, or returns "" if no remedy is known.
 func (e *APIError) Hint() string {
-	if hint, ok := remedies[e.ErrCode]; ok {
+	if hint, ok := remedies[e.Refusal.Code]; ok {
 		return hint
 	}
 	switch { // these errors share their codes with other causes
-	case strings.Contains(e.Description, "no space left"):
+	case strings.Contains(e.Refusal.Description, "no space left"):
 		return hintSpace
-	case strings.Contains(e.Description, "unknown field"):
+	case strings.Contains(e.Refusal.Description, "unknown field"):
 		return hintTooOld
-	case strings.Contains(e.Description, "server limit"), strings.Contains(e.Description, "system limit"):
+	case strings.Contains(e.Refusal.Description, "server limit"), strings.Contains(e.Refusal.Description, "system limit"):
 		return hintLimits
 	}
 	return ""
 }
 
 // NoRoom reports whether a server has refused a stream because it cannot reserve its size.
-func NoRoom(err error) bool { return isCode(err, codeNoStorage) }
+func NoRoom(err error) bool { return jsapi.CodeOf(err) == jsapi.CodeNoStorage }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // TestHints checks the error codes against the server's constants.
@@ -23,14 +25,14 @@ func TestHints(t *testing.T) {
 		server.JSStreamNotFoundErr:             "",
 	} {
 		tried++
-		if got := (&APIError{ErrCode: int(id)}).Hint(); !strings.Contains(got, want) || (got == "") != (want == "") {
+		if got := (&APIError{Refusal: jsapi.Error{Code: int(id)}}).Hint(); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("code %d: got hint %q, want %q", id, got, want)
 		}
 	}
 	if want := len(remedies) + 1; tried != want { // one code has no hint
 		t.Errorf("tried %d codes, want %d", tried, want)
 	}
-	if got := (&APIError{Description: "write: no space left on device"}).Hint(); got != hintSpace {
+	if got := (&APIError{Refusal: jsapi.Error{Description: "write: no space left on device"}}).Hint(); got != hintSpace {
 		t.Errorf("a full disk: got hint %q", got)
 	}
 }
@@ -44,7 +46,7 @@ func TestHintsByDescription(t *testing.T) {
 		{server.NewJSConsumerMaxRequestBatchExceededError(1).Description, hintLimits},
 		{"invalid JSON", ""},
 	} {
-		if diff := cmp.Diff(tt.want, (&APIError{Description: tt.description}).Hint()); diff != "" {
+		if diff := cmp.Diff(tt.want, (&APIError{Refusal: jsapi.Error{Description: tt.description}}).Hint()); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.description, diff)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // Space is what provisioning works on: a contract bound to one space, and a way to reach its accounts.
@@ -193,7 +194,7 @@ func (p *planner) record(ctx context.Context, r *contract.Resource, initial *con
 	a := Action{Kind: KindRecord, Name: bucket + "/" + key, Account: p.account, Action: Create, Diff: []string{}}
 	var existing *row
 	if p.conn != nil {
-		if existing, err = p.conn.get(ctx, bucket, key); err != nil && !isCode(err, codeStreamNotFound) {
+		if existing, err = p.conn.get(ctx, bucket, key); err != nil && jsapi.CodeOf(err) != jsapi.CodeNoStream {
 			return err
 		}
 		if existing.exists() {

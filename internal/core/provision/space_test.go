@@ -247,7 +247,7 @@ func TestRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	var api *provision.APIError
-	if err := p.Apply(bounded(t), nil); !errors.As(err, &api) || api.ErrCode != 10071 {
+	if err := p.Apply(bounded(t), nil); !errors.As(err, &api) || api.Refusal.Code != 10071 {
 		t.Errorf("record that appeared meanwhile, got %v, want wrong last sequence", err)
 	}
 	if err := kv.Delete("=defaults"); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 func (p *planner) resources(ctx context.Context) error {
@@ -139,7 +140,7 @@ type streamInfo struct {
 // stream reads a stream's configuration and state; a missing stream is (nil, nil).
 func (c *Conn) stream(ctx context.Context, name string) (*streamInfo, error) {
 	info, err := c.streamOnce(ctx, name)
-	if isCode(err, codeStreamNotFound) {
+	if jsapi.CodeOf(err) == jsapi.CodeNoStream {
 		return nil, nil
 	}
 	return info, err

@@ -215,7 +215,7 @@ func (s *Space) takeStreams(w *backup.Writer) (Inventory, error) {
 		*stream, err = c.Take(ctx, stream.Name, part)
 		return cmp.Or(err, part.Close())
 	})
-	if errors.Is(err, snapshot.ErrGone) {
+	if snapshot.Gone(err) {
 		return nil, exit.Failed(err, "it was deleted meanwhile: run it again")
 	}
 	if errors.Is(err, snapshot.ErrStalled) {

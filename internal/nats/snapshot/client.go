@@ -4,15 +4,13 @@ package snapshot
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // The subjects that a client works with.
@@ -48,63 +46,15 @@ type Client struct {
 	Timeout time.Duration // timeout of a short request
 }
 
-// apiError is an error reply from JetStream.
-type apiError struct {
-	Status      int    `json:"code"`
-	Code        int    `json:"err_code"`
-	Description string `json:"description"`
-}
+// Gone reports whether an error says that the stream is not there.
+func Gone(err error) bool { return jsapi.CodeOf(err) == jsapi.CodeNoStream }
 
-func (e *apiError) Error() string { return fmt.Sprintf("%q (%d)", e.Description, e.Code) }
-
-// ErrGone is the error for a stream that is not there.
-var ErrGone = errors.New("no such stream")
-
-// Is matches ErrGone to JetStream's "stream not found".
-func (e *apiError) Is(target error) bool { return target == ErrGone && e.Code == 10059 }
-
-// decode reads an answer of JetStream.
-func decode(data []byte, into any) error {
-	var answer struct{ Error *apiError }
-	if err := json.Unmarshal(data, &answer); err != nil {
-		return fmt.Errorf("answer: %w", err)
-	}
-	if answer.Error != nil {
-		return answer.Error
-	}
-	if into == nil {
-		return nil
-	}
-	return json.Unmarshal(data, into)
-}
-
-func (c *Client) send(ctx context.Context, subject string, data []byte, wait time.Duration) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	msg, err := c.Conn.RequestWithContext(ctx, c.Prefix+subject, data)
-	if err != nil {
-		return nil, err
-	}
-	return msg.Data, nil
-}
-
-// request calls the JetStream API. It retries while there is no responder or no leader.
+// request calls the JetStream API, and waits up to wait for an answer.
 func (c *Client) request(ctx context.Context, api string, body, into any, wait time.Duration) error {
-	var data []byte
-	if body != nil {
-		var err error
-		if data, err = json.Marshal(body); err != nil {
-			return err
-		}
+	send := func(ctx context.Context, m *nats.Msg) (*nats.Msg, error) {
+		return c.Conn.RequestWithContext(ctx, c.Prefix+m.Subject, m.Data)
 	}
-	return retry.For(ctx, c.Timeout, maxPause, func() (bool, error) {
-		answer, err := c.send(ctx, "$JS.API."+api, data, wait)
-		if err == nil {
-			err = decode(answer, into)
-		}
-		var refusal *apiError
-		return errors.Is(err, nats.ErrNoResponders) || errors.As(err, &refusal) && refusal.Status == 503, err
-	})
+	return jsapi.Client{Send: send, Wait: wait, Patience: c.Timeout, NewAccount: true}.Call(ctx, api, body, into)
 }
 
 // Names lists the streams and buckets of the account, sorted.
@@ -127,7 +77,7 @@ func (c *Client) Names(ctx context.Context) ([]string, error) {
 
 // Delete removes a stream with its durables; one that is not there is fine.
 func (c *Client) Delete(ctx context.Context, name string) error {
-	if err := c.request(ctx, "STREAM.DELETE."+name, nil, nil, c.Timeout+time.Minute); err != nil && !errors.Is(err, ErrGone) {
+	if err := c.request(ctx, "STREAM.DELETE."+name, nil, nil, c.Timeout+time.Minute); err != nil && !Gone(err) {
 		return fmt.Errorf("delete stream %s: %w", name, err)
 	}
 	return nil

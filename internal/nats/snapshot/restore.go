@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // Restore creates a stream from its snapshot, and returns once every replica has the data. A failed restore may leave a partial stream.
@@ -74,7 +76,7 @@ func (c *Client) restore(ctx context.Context, s Stream, snapshot io.Reader) erro
 			}
 			answer, err := next(ctx, answers, c.stepTimeout(s))
 			if err == nil && len(answer.Data) > 0 {
-				err = decode(answer.Data, nil)
+				err = cmp.Or(jsapi.Refusal(answer.Data), jsapi.Decode(answer.Data, nil))
 			}
 			return errors.Is(err, nats.ErrNoResponders), err
 		})

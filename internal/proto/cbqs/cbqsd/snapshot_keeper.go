@@ -2,10 +2,11 @@ package cbqsd
 
 import (
 	"context"
-	"encoding/json"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // keeper is a chain.Keeper that stores snapshots in a KV bucket, under snapshot.<name>.
@@ -18,25 +19,8 @@ func (k keeper) subject(name string) string { return "$KV." + k.bucket + ".snaps
 
 // Load reads from the stream's leader. The library's Get may read from a lagging replica, which could miss a revocation.
 func (k keeper) Load(ctx context.Context, name string) ([]byte, error) {
-	request, err := json.Marshal(map[string]string{"last_by_subj": k.subject(name)})
-	if err != nil {
-		return nil, err
-	}
-	reply, err := k.conn.RequestWithContext(ctx, "$JS.API.STREAM.MSG.GET.KV_"+k.bucket, request)
-	if err != nil {
-		return nil, err
-	}
-	var answer struct {
-		Error   *jetstream.APIError
-		Message struct{ Data []byte } // none if the key was deleted
-	}
-	if err := json.Unmarshal(reply.Data, &answer); err != nil {
-		return nil, err
-	}
-	if answer.Error != nil && answer.Error.ErrorCode != jetstream.JSErrCodeMessageNotFound {
-		return nil, answer.Error
-	}
-	return answer.Message.Data, nil
+	m, err := jsapi.Once(k.conn, 0).Get(ctx, "KV_"+k.bucket, jsapi.Query{LastFor: k.subject(name)})
+	return m.Data, err // a deleted key has no data
 }
 
 func (k keeper) Save(ctx context.Context, name string, data []byte) error {

@@ -21,6 +21,11 @@ import (
 // Plane is Cotal's plane as an [app.Plane].
 type Plane struct{}
 
+// Runs implements [app.Plane].
+func (Plane) Runs(a *app.App, dir, space string) bool {
+	return api.Operator(dir, space).Listening(a.Ctx)
+}
+
 // Ledger implements [app.Plane].
 func (Plane) Ledger(a *app.App, dir, space string) access.Plane {
 	return planeLedger{PlaneFlags{space, flags.DirFlag{Dir: dir}}, a}

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
@@ -60,14 +61,13 @@ func (t *term) proveStores() error {
 
 // proveStream checks a stream against its floor, and returns its last sequence.
 func proveStream(ctx context.Context, nc *nats.Conn, floor api.Floor) (uint64, error) {
-	const codeNoStream = 10059
 	var info struct {
 		Config json.RawMessage
 		State  struct {
 			Last uint64 `json:"last_seq"`
 		}
 	}
-	if err := store.Request(ctx, nc, &nats.Msg{Subject: "$JS.API.STREAM.INFO." + floor.Name}, &info); store.CodeOf(err) == codeNoStream {
+	if err := store.Request(ctx, nc, &nats.Msg{Subject: "$JS.API.STREAM.INFO." + floor.Name}, &info); store.CodeOf(err) == jsapi.CodeNoStream {
 		return 0, fmt.Errorf("%w: it does not exist", errBelowFloor)
 	} else if err != nil {
 		return 0, err

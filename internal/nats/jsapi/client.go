@@ -1,0 +1,132 @@
+// Package jsapi calls the JetStream API with no more grants than a call needs. The jetstream package of nats.go would also ask for
+// STREAM.INFO, read from followers, and retry out of sight.
+//
+// client.go sends and retries, errors.go says which errors are retried, and message.go reads and writes the messages of a stream.
+package jsapi
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	jsonv2 "github.com/go-json-experiment/json"
+	jsonv1 "github.com/go-json-experiment/json/v1"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+)
+
+// Forever is the Patience of a client that gives up only when its context ends.
+const Forever = time.Duration(math.MaxInt64)
+
+// The pause between two attempts doubles from firstPause to lastPause.
+const firstPause, lastPause = time.Millisecond, 100 * time.Millisecond
+
+// Client says how requests are sent, and for how long.
+type Client struct {
+	Send func(context.Context, *nats.Msg) (*nats.Msg, error) // usually RequestMsgWithContext of a connection
+
+	Wait     time.Duration // for the answer to one attempt; 0 leaves the limit to the context
+	Patience time.Duration // how long [Transient] errors are retried; 0 makes one attempt
+
+	// Resend also repeats a request that got no answer within Wait, so the request must be safe to repeat. Each time the wait doubles, up
+	// to MaxWait, and it never outlasts Patience.
+	Resend  bool
+	MaxWait time.Duration
+
+	// NewAccount also retries "JetStream not enabled for account", which the leader says until it has applied a new account.
+	NewAccount bool
+	// MayBeOff does not retry a request that nobody listens for, because the server may run without JetStream.
+	MayBeOff bool
+}
+
+// Once returns a client that makes one attempt.
+func Once(nc *nats.Conn, wait time.Duration) Client {
+	return Client{Send: nc.RequestMsgWithContext, Wait: wait}
+}
+
+// Request sends m and returns the answer. If it gives up, the error is that of the last attempt. A refusal is an [*Error].
+func (c Client) Request(ctx context.Context, m *nats.Msg) ([]byte, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	began, silent := time.Now(), false
+	for pause := retry.NewBackoff(firstPause, lastPause); ; {
+		if c.Resend {
+			c.Wait = max(min(c.Wait, c.Patience-time.Since(began)), time.Millisecond)
+		}
+		data, err := c.attempt(ctx, m)
+		if err == nil {
+			return data, nil
+		}
+		nobody := errors.Is(err, nats.ErrNoResponders)
+		silent = silent || CodeOf(err) == 0 && !nobody
+		again := Transient(err) && !(nobody && c.MayBeOff) || c.NewAccount && CodeOf(err) == CodeNotForAccount
+		if c.Resend && errors.Is(err, context.DeadlineExceeded) {
+			again, c.Wait = true, max(c.Wait, min(2*c.Wait, c.MaxWait))
+		}
+		if again && time.Since(began) < c.Patience && pause.Sleep(ctx) == nil {
+			continue
+		}
+		if silent {
+			return nil, unanswered{err}
+		}
+		return nil, err
+	}
+}
+
+func (c Client) attempt(ctx context.Context, m *nats.Msg) ([]byte, error) {
+	if c.Wait > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.Wait)
+		defer cancel()
+	}
+	reply, err := c.Send(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	return reply.Data, Refusal(reply.Data)
+}
+
+// Refusal returns the error that an answer carries, or nil.
+func Refusal(answer []byte) error {
+	var head struct{ Error *Error }
+	if bytes.Contains(answer, []byte(`"error"`)) && json.Unmarshal(answer, &head) == nil && head.Error != nil {
+		return head.Error
+	}
+	return nil
+}
+
+// Call sends body as JSON to $JS.API.<api>, such as "STREAM.INFO.ORDERS", and decodes the answer. body and answer may be nil.
+func (c Client) Call(ctx context.Context, api string, body, answer any) (err error) {
+	m := &nats.Msg{Subject: "$JS.API." + api}
+	if body != nil {
+		if m.Data, err = json.Marshal(body); err != nil {
+			return err
+		}
+	}
+	data, err := c.Request(ctx, m)
+	if err != nil {
+		return err
+	}
+	return Decode(data, answer)
+}
+
+// lenient decodes like encoding/json, but in one pass instead of two.
+var lenient = jsonv2.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
+
+// Decode reads an answer into a value, or with nil only checks that it is a JSON object. Somebody else may have answered in place of
+// JetStream, so a failure counts as [Unanswered].
+func Decode(answer []byte, into any) error {
+	if into == nil {
+		into = new(struct{})
+	}
+	if err := jsonv2.Unmarshal(answer, into, lenient); err != nil {
+		return unanswered{fmt.Errorf("the answer is not from JetStream: %w", err)}
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+package jsapi
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// The error codes that callers branch on, from errors.json of nats-server.
+const (
+	CodeAccountFull     = 10002
+	CodeNoPeers         = 10005
+	CodeUnavailable     = 10008
+	CodeNotLeader       = 10009
+	CodeNoConsumer      = 10014
+	CodeNoResources     = 10023
+	CodeMostConsumers   = 10026
+	CodeMostStreams     = 10027
+	CodeNoMemory        = 10028
+	CodeNoMessage       = 10037
+	CodeNotForAccount   = 10039
+	CodeNoStorage       = 10047
+	CodeNoStream        = 10059
+	CodeWrongSequence   = 10071
+	CodeNoCluster       = 10074
+	CodeStoreFailed     = 10077
+	CodeStreamOffline   = 10118
+	CodeConsumerOffline = 10119
+	CodeConsumerExists  = 10148
+	CodeNotReady        = 10163 // the leader cannot compare sequences yet
+	CodeInFlight        = 10164 // another write with the same condition is being replicated
+)
+
+// Error is a refusal by JetStream.
+type Error struct {
+	Status      int    `json:"code"`
+	Code        int    `json:"err_code"`
+	Description string `json:"description"`
+}
+
+func (e *Error) Error() string { return fmt.Sprintf("%s (%d)", e.Description, e.Code) }
+
+// Unwrap returns the refusal as nats.go has it, for the callers of our public packages.
+func (e *Error) Unwrap() error {
+	return &jetstream.APIError{Code: e.Status, ErrorCode: jetstream.ErrorCode(e.Code), Description: e.Description}
+}
+
+// CodeOf returns the code of a refusal, also of one that nats.go reports, or 0.
+func CodeOf(err error) int {
+	if e, ok := errors.AsType[*jetstream.APIError](err); ok {
+		return int(e.ErrorCode)
+	}
+	return 0
+}
+
+// Transient reports whether the same request may succeed a moment later, because there is no connection, no leader, or no decision yet.
+// It is the one table of the errors that are retried.
+func Transient(err error) bool {
+	switch CodeOf(err) {
+	case CodeUnavailable, CodeNotLeader, CodeStreamOffline, CodeConsumerOffline, CodeNotReady, CodeInFlight:
+		return true
+	}
+	return errors.Is(err, nats.ErrNoResponders) || errors.Is(err, nats.ErrReconnectBufExceeded) || errors.Is(err, nats.ErrConnectionReconnecting)
+}
+
+// unanswered marks the error of a request of which an attempt got no answer.
+type unanswered struct{ error }
+
+func (e unanswered) Unwrap() error { return e.error }
+
+// Unanswered reports whether JetStream may have carried out a request that failed. A later attempt may have been refused because of it.
+func Unanswered(err error) bool { return errors.As(err, new(unanswered)) }
