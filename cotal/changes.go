@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -51,7 +51,7 @@ func (l *changeListeners) tell(news ep.Settled) bool {
 func (j *journal) followChanges() {
 	const pause, wait = 50 * time.Millisecond, 3 * time.Second
 	var news ep.Settled
-	for store.Sleep(j.work, pause) == nil {
+	for retry.Sleep(j.work, pause) == nil {
 		if !j.changes.tell(ep.Settled{}) {
 			continue
 		}

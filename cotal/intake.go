@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -84,7 +85,7 @@ func (j *journal) stop(patience context.Context) {
 		j.mu.Lock()
 		left := len(j.held)
 		j.mu.Unlock()
-		if left == 0 || j.failed.Err() != nil || store.Sleep(patience, 10*time.Millisecond) != nil {
+		if left == 0 || j.failed.Err() != nil || retry.Sleep(patience, 10*time.Millisecond) != nil {
 			break
 		}
 	}
@@ -123,7 +124,7 @@ func (j *journal) backOff(err error) bool {
 		j.fail(err)
 		return false
 	}
-	return store.Sleep(j.intake, bounce) == nil
+	return retry.Sleep(j.intake, bounce) == nil
 }
 
 func (j *journal) acquire(ctx context.Context) error {
@@ -158,7 +159,7 @@ func (j *journal) drop(m *store.Delivery) {
 }
 
 func (j *journal) reportProgress() {
-	for store.Sleep(j.work, progressInterval) == nil {
+	for retry.Sleep(j.work, progressInterval) == nil {
 		j.mu.Lock()
 		for _, m := range j.held {
 			_ = j.authority.Publish(m.Reply, []byte(store.InProgress)) // if this is lost, the claim still excludes other instances
@@ -231,7 +232,7 @@ func (a *activity) idleFor() time.Duration {
 func (s *Service) Idle(ctx context.Context, d time.Duration) error {
 	d = max(d, time.Millisecond)
 	for s.activity.idleFor() < d {
-		if err := store.Sleep(ctx, d-s.activity.idleFor()); err != nil {
+		if err := retry.Sleep(ctx, d-s.activity.idleFor()); err != nil {
 			return err
 		}
 	}

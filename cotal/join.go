@@ -12,7 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal/backlog"
 	"github.com/cotalctl/cotalctl/cotal/rail"
-	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -201,7 +201,7 @@ func (m *Membership) note(err error) {
 }
 
 func (m *Membership) retry(err error) {
-	for n := 0; retryable(err) && store.Sleep(m.life, backoff(n)) == nil; n++ {
+	for n := 0; retryable(err) && retry.Sleep(m.life, backoff(n)) == nil; n++ {
 		if m.state == nil {
 			if err = m.readState(m.life); err != nil {
 				continue

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/backlog"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -61,7 +62,7 @@ func (c *Conn) presenceSubject(key string) string {
 }
 
 func (c *Conn) keepBeating() {
-	for store.Sleep(c.life, wire.HeartbeatInterval) == nil {
+	for retry.Sleep(c.life, wire.HeartbeatInterval) == nil {
 		c.beat()
 	}
 }

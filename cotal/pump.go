@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -55,7 +56,7 @@ func (r *receiver) pump(of string, limit int, answered <-chan struct{}) {
 			r.notify(fmt.Errorf("direct messages and durable copies wait: %w", err))
 		}
 		failures, release = failures+1, release || of == ep.OfDirect // a lost answer may have contained items
-		_ = store.Sleep(life, backoff(failures-1))
+		_ = retry.Sleep(life, backoff(failures-1))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()

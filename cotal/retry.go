@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cotal/rail"
-	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -36,7 +36,7 @@ func (c *Conn) retry(ctx context.Context, wait time.Duration, attempt func(conte
 			margin = min(2*margin, lastMargin)
 		}
 		doubt = doubt || failure.Outcome != ep.NotExecuted
-		if store.Sleep(ctx, rail.Backoff(failures)) != nil {
+		if retry.Sleep(ctx, rail.Backoff(failures)) != nil {
 			if doubt && failure.Outcome == ep.NotExecuted {
 				failure.Outcome = ep.Unknown
 			}

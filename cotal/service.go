@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -205,7 +206,7 @@ func (s *Service) register(ctx context.Context) error {
 		return err
 	}
 	s.readySeq = seq
-	for pause := time.Millisecond; ; pause = min(2*pause, time.Second/4) {
+	for pause := retry.NewBackoff(time.Millisecond, time.Second/4); ; {
 		var status ep.ServiceStatus
 		var own ep.Mapping
 		err := s.conn.retry(ctx, 0, func(ctx context.Context) (err error) {
@@ -223,7 +224,7 @@ func (s *Service) register(ctx context.Context) error {
 			return ep.Refuse(ep.FailedPrecondition, "instance %s of %s has restarted too often, and is escalated", s.Self.Instance, s.Endpoint)
 		case status.SourceSeq >= seq:
 			return nil
-		case store.Sleep(ctx, pause) != nil:
+		case pause.Sleep(ctx) != nil:
 			return ep.Refuse(ep.Unavailable, "the services have not recorded that instance %s of %s is ready", s.Self.Instance, s.Endpoint)
 		}
 	}

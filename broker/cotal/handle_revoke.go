@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 const kindHandleRevocation = "handle-revocation"
@@ -69,10 +70,7 @@ func (p *Plane) revokeSource(ctx context.Context, handle string) error {
 			return err
 		}
 		if len(creds) == 0 { // no eviction will delay the second list, so wait here
-			select {
-			case <-time.After(staleReads):
-			case <-ctx.Done():
-			}
+			_ = retry.Sleep(ctx, staleReads)
 		}
 		if err := p.revoke(ctx, revocation{creds: creds}); err != nil {
 			return err

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 // Defaults of a [Config].
@@ -73,7 +75,7 @@ func New(c Config) (*Evictor, error) {
 	}
 	c.Accounts = slices.Compact(slices.Sorted(slices.Values(c.Accounts)))
 	c.Wait, c.Timeout = cmp.Or(c.Wait, DefaultWait), cmp.Or(c.Timeout, DefaultTimeout)
-	return &Evictor{config: c, scans: make(chan struct{}, parallelScans), pause: pause}, nil
+	return &Evictor{config: c, scans: make(chan struct{}, parallelScans), pause: retry.Sleep}, nil
 }
 
 // Sweep returns the connections that match, or all if match is nil. Only a nil error proves that there are no others; with an error it
@@ -129,15 +131,6 @@ func (e *Evictor) evict(ctx context.Context, t target) (_ int, err error) {
 	}
 	err = run.last(ctx)
 	return run.dropped, err
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 func isToken(s string) bool { return s != "" && !strings.ContainsAny(s, ".*> \t\r\n") }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -141,7 +142,7 @@ func TestInterruptedWait(t *testing.T) {
 	e := evictorAt(t, s, s.System, s.Account)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	e.pause = func(ctx context.Context, _ time.Duration) error { cancel(); return pause(ctx, time.Hour) }
+	e.pause = func(ctx context.Context, _ time.Duration) error { cancel(); return retry.Sleep(ctx, time.Hour) }
 	if _, err := e.Evict(ctx, alice); !errors.Is(err, ErrIncomplete) || !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want a canceled, incomplete scan", err)
 	}

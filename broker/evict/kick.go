@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 const (
@@ -56,7 +58,7 @@ func (v *eviction) last(ctx context.Context) error {
 			return err
 		}
 		if closing {
-			_ = pause(ctx, closeTime<<round) // the next scan reports a cancelled context
+			_ = retry.Sleep(ctx, closeTime<<round) // the next scan reports a cancelled context
 		}
 	}
 	return fmt.Errorf("%w: %s was still connected in %d scans; revoke its credentials first", ErrReturns, v.target.principal, maxRounds)

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -88,7 +89,7 @@ func (h *History) create(ctx context.Context, q ep.Query) (uint64, error) {
 		} else if time.Since(since) > abandonedAfter {
 			h.remove(ctx)
 		}
-		if err := store.Sleep(ctx, 10*time.Millisecond); err != nil {
+		if err := retry.Sleep(ctx, 10*time.Millisecond); err != nil {
 			return 0, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 const (
@@ -87,7 +88,7 @@ func (p *replay) read(ctx context.Context, status Status) error {
 			err = fmt.Errorf("%w: it has %d records, and had reached ordinal %d", ErrTruncated, p.count, status.JournalHigh)
 		default:
 			pauses++
-			err = store.Sleep(ctx, pause)
+			err = retry.Sleep(ctx, pause)
 		}
 		if err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -55,10 +56,8 @@ func (r *Runner) process(ctx context.Context) (*process, error) {
 		default:
 			return p, nil
 		}
-		select {
-		case <-time.After(time.Until(p.started.Add(restartWait))):
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := retry.Sleep(ctx, time.Until(p.started.Add(restartWait))); err != nil {
+			return nil, err
 		}
 	}
 	life, kill := context.WithCancel(r.life)

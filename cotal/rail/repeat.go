@@ -8,6 +8,7 @@ import (
 	mathrand "math/rand/v2"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -37,9 +38,7 @@ func (c *Caller) repeat(ctx context.Context, call Call) (Answer, error) {
 		if !passing || ran && !call.Read || time.Until(deadline) <= pause || c.Conn.IsClosed() {
 			return answer, err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, pause) != nil {
 			return answer, err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
@@ -200,7 +201,7 @@ func (d *Durable) fetch(ctx context.Context, limit int, wait time.Duration, chan
 					continue
 				}
 				if len(batch) == 0 && status != "404" && status != "408" { // keeps a loop from spinning
-					return nil, cmp.Or(Sleep(ctx, min(wait, 4*pause)), d.missing(ctx))
+					return nil, cmp.Or(retry.Sleep(ctx, min(wait, 4*pause)), d.missing(ctx))
 				}
 				return batch, nil
 			}

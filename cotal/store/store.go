@@ -170,7 +170,7 @@ func (s Store) Create(ctx context.Context, key string, data []byte) (Entry, erro
 		if winner, err := s.Get(ctx, key); err != nil || winner.Seq != 0 {
 			return winner, err
 		}
-		if err := Sleep(ctx, pause); err != nil { // the competing write is not committed yet, or was already consumed from a work queue
+		if err := retry.Sleep(ctx, pause); err != nil { // the competing write is not committed yet, or was already consumed from a work queue
 			return Entry{}, s.fail(key, err)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -77,7 +78,7 @@ func Start(c Config, log *eventlog.Log, inbox Inbox, logger *slog.Logger) *Calle
 	caller := &Caller{Config: c, log: log, inbox: inbox, logger: logger, client: newClient(c.Every / 12), stop: stop,
 		busy: map[line]bool{}, notBefore: map[line]time.Time{}}
 	caller.running.Go(func() {
-		for len(c.People) > 0 && sleep(ctx, min(c.After/4, 250*time.Millisecond)) {
+		for len(c.People) > 0 && retry.Sleep(ctx, min(c.After/4, 250*time.Millisecond)) == nil {
 			for party, waiting := range byParty(inbox.Waiting()) {
 				caller.startDueCalls(ctx, party, waiting)
 			}
@@ -90,15 +91,6 @@ func Start(c Config, log *eventlog.Log, inbox Inbox, logger *slog.Logger) *Calle
 func (c *Caller) Close() {
 	c.stop()
 	c.running.Wait()
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }
 
 func byParty(waiting []Request) map[string][]Request {
@@ -185,7 +177,7 @@ func (c *Caller) call(ctx context.Context, l line, p Person, rank int) (time.Tim
 		again, err := post(ctx, c.client, p, c.message(l, waiting))
 		if err == nil {
 			break
-		} else if !again || try == maxAttempts || !sleep(ctx, c.Every/60*time.Duration(try)) {
+		} else if !again || try == maxAttempts || retry.Sleep(ctx, c.Every/60*time.Duration(try)) != nil {
 			return until, err
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -72,7 +73,7 @@ func (c *Client) Post(ctx context.Context, events []*aep.Event) error {
 	for _, e := range events {
 		body = append(append(body, e.Bytes()...), '\n')
 	}
-	again := retry{client: c, until: time.Now().Add(c.patience())}
+	again := retrier{client: c, until: time.Now().Add(c.patience())}
 	for {
 		err := c.post(ctx, body)
 		if err == nil {
@@ -137,15 +138,15 @@ func (c *Client) note(err error) {
 
 const longestPause = 2 * time.Second
 
-// retry is the backoff state for one series of failures.
-type retry struct {
+// retrier is the backoff state for one series of failures.
+type retrier struct {
 	client *Client
 	until  time.Time // deadline; zero means retry forever
 	pause  time.Duration
 }
 
 // wait sleeps until the next attempt. It returns an error if the caller should give up.
-func (r *retry) wait(ctx context.Context, failure error) error {
+func (r *retrier) wait(ctx context.Context, failure error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -164,10 +165,5 @@ func (r *retry) wait(ctx context.Context, failure error) error {
 	if first {
 		r.client.note(fmt.Errorf("%w; trying again", failure))
 	}
-	select {
-	case <-time.After(pause):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return retry.Sleep(ctx, pause)
 }

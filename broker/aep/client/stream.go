@@ -51,7 +51,7 @@ func (c *Client) Stream(ctx context.Context, request Request) iter.Seq2[Item, er
 		for _, p := range request.From {
 			s.positions[p.Session] = reached{Position: p}
 		}
-		again := retry{client: c, until: time.Now().Add(c.patience())}
+		again := retrier{client: c, until: time.Now().Add(c.patience())}
 		for {
 			before, began := s.count, time.Now()
 			opened, err := s.once(ctx)
@@ -64,7 +64,7 @@ func (c *Client) Stream(ctx context.Context, request Request) iter.Seq2[Item, er
 					again.pause = 0
 				}
 			case progress:
-				again = retry{client: c, until: time.Now().Add(c.patience())}
+				again = retrier{client: c, until: time.Now().Add(c.patience())}
 			}
 			if err := again.wait(ctx, err); err != nil {
 				yield(Item{}, err)

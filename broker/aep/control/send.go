@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -110,10 +111,8 @@ func (r *Router) await(ctx context.Context, session, owner string, since time.Ti
 // Settle waits if the instance has just started or reconnected, and so may know only some of the claims.
 func (r *Router) Settle(ctx context.Context) error {
 	if wait := time.Until(*r.settled.Load()); wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := retry.Sleep(ctx, wait); err != nil {
+			return err
 		}
 	}
 	return nil

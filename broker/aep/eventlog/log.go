@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -132,7 +133,7 @@ func (l *Log) Evicted() bool { return l.evicted.Load() }
 // may read from a replica that stored a message first.
 func (l *Log) info(ctx context.Context) (*jetstream.StreamInfo, error) {
 	read := l.recent.position()
-	for wait, began := time.Millisecond, time.Now(); ; wait = min(2*wait, retryWait) {
+	for pause, began := retry.NewBackoff(time.Millisecond, retryWait), time.Now(); ; {
 		info, err := l.askLeader(ctx)
 		switch {
 		case err != nil || info.State.LastSeq >= read:
@@ -140,7 +141,7 @@ func (l *Log) info(ctx context.Context) (*jetstream.StreamInfo, error) {
 		case time.Since(began) > requestWait:
 			return nil, fmt.Errorf("stream %s ends at %d, and this instance has read to %d: %w", l.stream, info.State.LastSeq, read, errRewound)
 		}
-		time.Sleep(wait)
+		time.Sleep(pause.Next())
 	}
 }
 

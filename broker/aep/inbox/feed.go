@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 const (
@@ -176,10 +177,8 @@ func (h *Inbox) feed(w http.ResponseWriter, r *http.Request, l *login.Login) err
 			}
 			_ = out.SetWriteDeadline(time.Time{})
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, min(max(feedPoll, 10*time.Since(began)), feedSlow/2)) != nil {
 			return nil
-		case <-time.After(min(max(feedPoll, 10*time.Since(began)), feedSlow/2)):
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/broker/internal/transport"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 // How long a connection may take to end.
@@ -200,10 +201,8 @@ func (c *conn) retry(ctx context.Context, request func() error) error {
 		if code, _ := refusal(err); code != unavailable || time.Since(start) > c.config.Patience {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, 100*time.Millisecond) != nil {
 			return err
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/broker/aep/subscription"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -50,10 +51,7 @@ func (c *conn) route(command *aep.Event, m message) {
 // awaitOthers delays m by Limits.Lag, so that a claim sent just before on another socket is handled first. Clients cannot wait for that
 // themselves, because events are not acknowledged.
 func (c *conn) awaitOthers(m message) {
-	select {
-	case <-time.After(c.config.Lag - time.Since(m.arrived)):
-	case <-c.work.Done():
-	}
+	_ = retry.Sleep(c.work, c.config.Lag-time.Since(m.arrived))
 }
 
 // settle marks events as handled. If err is not nil, it sends an error frame for each.

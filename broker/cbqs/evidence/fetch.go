@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -106,9 +107,7 @@ func (f *fetcher) checkpoint(ctx context.Context, id *cbqs.ID) (*cbqs.Receipt, e
 		if !errors.Is(err, cbqs.RateLimited) {
 			return r, err
 		}
-		select {
-		case <-time.After(250 * time.Millisecond):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, 250*time.Millisecond) != nil {
 			return nil, err
 		}
 	}

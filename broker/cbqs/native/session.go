@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/queue"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -156,9 +157,6 @@ func (se *session) spend(frameBytes int) {
 		if wait == 0 {
 			return
 		}
-		select {
-		case <-time.After(wait):
-		case <-se.ctx.Done():
-		}
+		_ = retry.Sleep(se.ctx, wait)
 	}
 }

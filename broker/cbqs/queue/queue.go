@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/group"
 	"github.com/cotalctl/cotalctl/broker/cbqs/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -179,7 +180,7 @@ func (q *Queue) fail(journal *store.Journal, err error) {
 	q.qs.spawn(func() {
 		q.qs.warn("cannot store the state of a stream; it takes no changes for now", q.id, err)
 		for err := q.load(); err != nil; err = q.load() {
-			if q.qs.warn("cannot load a stream", q.id, err); store.Sleep(q.qs.life, q.qs.config.Upkeep) != nil {
+			if q.qs.warn("cannot load a stream", q.id, err); retry.Sleep(q.qs.life, q.qs.config.Upkeep) != nil {
 				return
 			}
 		}

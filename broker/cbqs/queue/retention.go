@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -48,7 +49,7 @@ func (q *Queue) allowPurge(floor uint64, written error) {
 
 // upkeep periodically applies retention and lease expiry to all streams.
 func (qs *Queues) upkeep() {
-	for store.Sleep(qs.life, qs.config.Upkeep) == nil {
+	for retry.Sleep(qs.life, qs.config.Upkeep) == nil {
 		for _, q := range qs.all() {
 			if err := q.upkeep(); err != nil {
 				qs.warn("cannot apply the retention of a stream", q.id, err)
@@ -89,7 +90,7 @@ func (q *Queue) upkeep() error {
 
 // loadStored loads every stream of the store. It tries again while the chain has no snapshot of one.
 func (qs *Queues) loadStored() {
-	for pause := qs.config.Upkeep; ; pause = min(2*pause, time.Minute) {
+	for pause := retry.NewBackoff(qs.config.Upkeep, time.Minute); ; {
 		streams, err := qs.config.Store.Streams(qs.life)
 		for _, stream := range streams {
 			if _, failure := qs.Get(qs.life, stream); failure != nil {
@@ -97,7 +98,7 @@ func (qs *Queues) loadStored() {
 				qs.warn("cannot load a stored stream; its retention waits until it is loaded", stream, err)
 			}
 		}
-		if err == nil || store.Sleep(qs.life, pause) != nil {
+		if err == nil || pause.Sleep(qs.life) != nil {
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
@@ -80,7 +81,7 @@ func (s *Store) standBy(ctx context.Context, c Config) error {
 				c.Standby()
 			}
 		}
-		_ = Sleep(ctx, min(c.Takeover/4, 250*time.Millisecond))
+		_ = retry.Sleep(ctx, min(c.Takeover/4, 250*time.Millisecond))
 	}
 }
 
@@ -182,7 +183,7 @@ func (s *Store) checkClaim(ctx context.Context) error {
 
 // watch polls the server, so that an idle writer notices a takeover, an outage, or newly freed space.
 func (s *Store) watch() {
-	for Sleep(s.life, watchEvery) == nil {
+	for retry.Sleep(s.life, watchEvery) == nil {
 		if err := s.checkClaim(s.life); err != nil {
 			s.unreachable.Store(&err)
 			continue

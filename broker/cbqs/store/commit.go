@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
@@ -117,7 +118,7 @@ func (s *Store) commit(messages []message) error {
 				return err
 			}
 		}
-		_ = Sleep(s.life, retryEvery)
+		_ = retry.Sleep(s.life, retryEvery)
 	}
 	return s.Err()
 }
@@ -127,7 +128,7 @@ func (s *Store) commit(messages []message) error {
 func (s *Store) isStored(count int, id string) (bool, error) {
 	m, err := s.lastMessage(s.life)
 	for ; err != nil; m, err = s.lastMessage(s.life) {
-		if Sleep(s.life, retryEvery) != nil {
+		if retry.Sleep(s.life, retryEvery) != nil {
 			return false, s.Err()
 		}
 	}

@@ -163,7 +163,7 @@ func (s *Store) retry(ctx context.Context, read func(context.Context) error) err
 	}
 	for began := time.Now(); ; {
 		err := read(ctx)
-		if err == nil || time.Since(began) > patience || Sleep(ctx, retryEvery) != nil {
+		if err == nil || time.Since(began) > patience || retry.Sleep(ctx, retryEvery) != nil {
 			return cmp.Or(s.Err(), context.Cause(ctx), err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -38,7 +39,7 @@ type Sweeper struct {
 
 // Run sweeps until ctx ends or a request fails. A later call continues where it stopped.
 func (s *Sweeper) Run(ctx context.Context) error {
-	for store.Sleep(ctx, sweepPause) == nil {
+	for retry.Sleep(ctx, sweepPause) == nil {
 		if err := s.Round(ctx); err != nil {
 			return err
 		}

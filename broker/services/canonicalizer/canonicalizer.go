@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/admission"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -148,7 +149,7 @@ func (c *canonicalizer) checkContractCurrent(ctx context.Context) error {
 		return nil
 	}
 	// Wait: the new contract will restart this canonicalizer.
-	return cmp.Or(store.Sleep(ctx, 5*time.Second), fmt.Errorf("%s has a new contract", c.endpoint))
+	return cmp.Or(retry.Sleep(ctx, 5*time.Second), fmt.Errorf("%s has a new contract", c.endpoint))
 }
 
 func (c *canonicalizer) quarantine(ctx context.Context, s *submission, why *ep.Error) error {

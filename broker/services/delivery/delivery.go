@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -90,7 +91,7 @@ func (s *service) mayRead(ctx context.Context, who ep.Caller, channel string) (b
 }
 
 func (s *service) upkeep(ctx context.Context) error {
-	for store.Sleep(ctx, upkeepTime) == nil {
+	for retry.Sleep(ctx, upkeepTime) == nil {
 		if err := errors.Join(s.renewLease(ctx), s.sweep(ctx)); err != nil {
 			return err
 		}

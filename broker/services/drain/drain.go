@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/broker/services/admission"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -130,7 +131,7 @@ func (o *operation) quiesce(ctx context.Context) ([]admission.Row, error) {
 		}
 		if len(unsettled) == 0 {
 			return all, nil
-		} else if err := store.Sleep(ctx, pause); err != nil {
+		} else if err := retry.Sleep(ctx, pause); err != nil {
 			return nil, err
 		} else if err := o.eachRow(ctx, unsettled, o.settle); err != nil {
 			return nil, err

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -55,7 +55,7 @@ func (g *Group) EachEndpoint(ctx context.Context, service string, start StartFun
 					g.Log.Error("failed", "service", service, "error", logged)
 				}
 				all.eager = eagerPolls
-				_ = store.Sleep(g.ctx, time.Second)
+				_ = retry.Sleep(g.ctx, time.Second)
 			}
 		}
 		<-g.ctx.Done()
@@ -72,13 +72,13 @@ func (g *Group) EachEndpoint(ctx context.Context, service string, start StartFun
 func (all *endpoints) pause() error {
 	g := all.parent
 	if all.eager = max(all.eager-1, 0); g.Registered == nil || all.eager > 0 {
-		return store.Sleep(g.ctx, pollInterval)
+		return retry.Sleep(g.ctx, pollInterval)
 	}
 	select {
 	case <-all.registered:
 		all.registered, all.eager = g.Registered(), eagerPolls
 	case <-all.ended:
-		return store.Sleep(g.ctx, pollInterval)
+		return retry.Sleep(g.ctx, pollInterval)
 	case <-time.After(quietInterval):
 	case <-g.ctx.Done():
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -62,19 +63,20 @@ func (g *Group) Dial(ctx context.Context, profile, account string, params Params
 func (g *Group) Go(service string, loop func(ctx context.Context) error) {
 	const firstPause, lastPause = 100 * time.Millisecond, 5 * time.Second
 	g.running.Go(func() {
-		for pause, logged := firstPause, ""; ; pause = min(2*pause, lastPause) {
+		for pause, logged := retry.NewBackoff(firstPause, lastPause), ""; ; {
 			began, err := time.Now(), loop(g.ctx)
 			if err == nil || g.ctx.Err() != nil {
 				return
 			}
 			if time.Since(began) > lastPause {
-				pause, logged = firstPause, ""
+				pause.Reset()
+				logged = ""
 			}
 			if g.Count(service, "failed"); err.Error() != logged && !errors.Is(err, nats.ErrConnectionClosed) {
 				logged = err.Error()
 				g.Log.Error("failed", "service", service, "error", logged)
 			}
-			if store.Sleep(g.ctx, pause) != nil {
+			if pause.Sleep(g.ctx) != nil {
 				return
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -58,7 +59,7 @@ func Start(ctx context.Context, g *duty.Group, _ *duty.Delivery) error {
 			if err := f.write(ctx, round%fullEvery == 0); err != nil {
 				return err
 			}
-			_ = store.Sleep(ctx, interval)
+			_ = retry.Sleep(ctx, interval)
 		}
 		return nil
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -78,7 +79,7 @@ func (l *Lease) Take(ctx context.Context, nc *nats.Conn, waiting func(holder str
 			last = r.Holder
 			waiting(last)
 		}
-		if err := store.Sleep(ctx, pollInterval); err != nil {
+		if err := retry.Sleep(ctx, pollInterval); err != nil {
 			return released, err
 		}
 	}
@@ -97,7 +98,7 @@ func (l *Lease) Confirm(ctx context.Context, nc *nats.Conn) error {
 // again. That is safe because any copy that had it meanwhile ends this copy's epoch before working.
 func (l *Lease) Keep(ctx context.Context, nc *nats.Conn) error {
 	for {
-		if err := store.Sleep(ctx, cmp.Or(l.Renew, renewInterval)); err != nil {
+		if err := retry.Sleep(ctx, cmp.Or(l.Renew, renewInterval)); err != nil {
 			return err
 		} else if err := l.set(ctx, nc, ep.Incarnation{}); err != nil {
 			return err

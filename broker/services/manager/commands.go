@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/rail"
-	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -149,7 +149,7 @@ func (m *manager) awaitReady(ctx context.Context, u *unit, before uint64) (any, 
 			answer.State = ep.Uncertain
 			return answer, nil
 		}
-		if err := store.Sleep(ctx, firstPoll); err != nil {
+		if err := retry.Sleep(ctx, firstPoll); err != nil {
 			return nil, err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/admission"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -39,7 +40,7 @@ func (m *manager) keepInstance(ctx context.Context, p Program) error {
 			m.Log.Warn("waiting", "service", service, "program", p.Name, "for", "the instance "+p.Instance+" of "+p.Endpoint,
 				"hint", "cotalctl endpoint add registers it")
 		}
-		if err := store.Sleep(ctx, lastPoll); err != nil {
+		if err := retry.Sleep(ctx, lastPoll); err != nil {
 			return err
 		}
 	}

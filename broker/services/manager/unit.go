@@ -8,7 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services/admission"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
-	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -64,7 +64,7 @@ func (u *unit) retire(ctx context.Context) error {
 	defer u.poke()
 	defer u.retiring.Add(-1)
 	for {
-		if err := u.m.Plane.Retire(ctx, u.Caller); ep.CodeOf(err) != ep.Conflict || store.Sleep(ctx, lastPoll/4) != nil {
+		if err := u.m.Plane.Retire(ctx, u.Caller); ep.CodeOf(err) != ep.Conflict || retry.Sleep(ctx, lastPoll/4) != nil {
 			return err
 		}
 	}

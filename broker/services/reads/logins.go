@@ -9,7 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/backlog"
-	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -119,7 +119,7 @@ func (all *logins) remove(key loginKey) {
 
 // closeIdle closes idle logins until ctx ends, and then closes the rest.
 func (all *logins) closeIdle(ctx context.Context) error {
-	for store.Sleep(ctx, idleTime/6) == nil {
+	for retry.Sleep(ctx, idleTime/6) == nil {
 		all.mu.Lock()
 		for key, l := range all.open {
 			if l.calls == 0 && time.Since(l.used) > idleTime {

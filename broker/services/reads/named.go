@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -56,7 +57,7 @@ func (from *source) await(ctx context.Context, c *call) error {
 		pause, left := min(max(time.Since(began)/8, first), last), time.Until(c.until)
 		if left <= 0 {
 			return nil
-		} else if err := store.Sleep(ctx, min(pause, left)); err != nil {
+		} else if err := retry.Sleep(ctx, min(pause, left)); err != nil {
 			return err
 		}
 		if changed = true; pause > shared && pause < left {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -50,7 +51,7 @@ func (r *Registrar) fetch(ctx context.Context) ep.Fetch {
 		for range attempts {
 			if stored, err := r.Registry.Artifact(ctx, digest); err != nil || stored != nil {
 				return stored, err
-			} else if err := store.Sleep(ctx, followerWait); err != nil {
+			} else if err := retry.Sleep(ctx, followerWait); err != nil {
 				return nil, err
 			}
 		}

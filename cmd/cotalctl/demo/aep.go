@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/aep/client"
-	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
 	"github.com/cotalctl/cotalctl/wire/aep"
@@ -194,7 +194,7 @@ func (d *aepDemo) resume(ctx context.Context) (err error) {
 
 func await(ctx context.Context, done func() bool) error {
 	for !done() {
-		if err := store.Sleep(ctx, 10*time.Millisecond); err != nil {
+		if err := retry.Sleep(ctx, 10*time.Millisecond); err != nil {
 			return err
 		}
 	}

@@ -18,7 +18,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/client"
 	"github.com/cotalctl/cotalctl/broker/aep/inbox"
-	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 // call posts JSON, or gets if in is nil. A status other than 2xx is a *client.Refusal.
@@ -200,7 +200,7 @@ func (a madeUpAgent) work(ctx context.Context, c *client.Client, answered func(s
 			_, err := a.hook(ctx, c, "SessionEnd", nil)
 			return err
 		}
-		if err := store.Sleep(ctx, 8*time.Second); err != nil {
+		if err := retry.Sleep(ctx, 8*time.Second); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
@@ -126,10 +127,8 @@ func (e Minter) IssueTime(after int64) (time.Time, error) {
 	}
 	wait := time.Unix(after+1, 0).Sub(now)
 	if wait <= longestWait {
-		select {
-		case <-e.Context.Done():
-			return now, e.Context.Err()
-		case <-time.After(wait):
+		if err := retry.Sleep(e.Context, wait); err != nil {
+			return now, err
 		}
 		if now = e.Now(); now.Unix() > after {
 			return now, nil

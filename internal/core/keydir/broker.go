@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
 
@@ -45,10 +46,8 @@ func (d *Dir) AcquireBroker(ctx context.Context, wait time.Duration) (*BrokerLoc
 		if !errors.Is(err, ErrLocked) {
 			return held, running, err
 		}
-		select {
-		case <-waiting.Done():
+		if retry.Sleep(waiting, lockRetry) != nil {
 			return nil, nil, err
-		case <-time.After(lockRetry):
 		}
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 const (
@@ -86,11 +88,7 @@ func awaitJWT(ctx context.Context, nc *nats.Conn, claims *jwt.AccountClaims, acc
 			return nil
 		}
 		if err == nil {
-			select {
-			case <-ctx.Done():
-				err = ctx.Err()
-			case <-time.After(lookupRetry):
-			}
+			err = retry.Sleep(ctx, lookupRetry)
 		}
 		if err != nil {
 			return fmt.Errorf("look up account %s: %d of %d servers hold the pushed JWT: %w", claims.Subject, same, servers, err)

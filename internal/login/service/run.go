@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 )
 
@@ -98,10 +99,8 @@ func (s *Service) dial(ctx context.Context, servers string, options []nats.Optio
 		if first {
 			s.log.Warn("waiting for a server", "url", connect.Redacted(servers), "error", err)
 		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(retryWait):
+		if err := retry.Sleep(ctx, retryWait); err != nil {
+			return nil, err
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -62,14 +63,11 @@ func (r *rollout) reload() error {
 func (r *rollout) await(limit time.Duration, done func() bool) {
 	ctx, cancel := context.WithTimeout(r.Context, limit)
 	defer cancel()
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	for pause := retry.NewBackoff(20*time.Millisecond, time.Second); ; {
 		if r.survey(); done() || ctx.Err() != nil {
 			return
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		_ = pause.Sleep(ctx)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -92,10 +93,8 @@ func (r *rollout) await(a *account) (err error) {
 		if a.held, err = r.serverVersions(a); err != nil || r.servers.pushErr != nil || len(r.lacking(a)) == 0 {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(askAgain):
+		if err := retry.Sleep(ctx, askAgain); err != nil {
+			return err
 		}
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
@@ -48,11 +48,9 @@ func StartCluster(ctx context.Context, dir *keydir.Dir, stores string, n int) (*
 		}
 	}
 	for !slices.ContainsFunc(c.nodes, c.leadsAll) {
-		select {
-		case <-ctx.Done():
+		if err := retry.Sleep(ctx, readyPoll); err != nil {
 			c.Shutdown()
-			return nil, fmt.Errorf("the cluster has no leader: %w", ctx.Err())
-		case <-time.After(readyPoll):
+			return nil, fmt.Errorf("the cluster has no leader: %w", err)
 		}
 	}
 	return c, nil

@@ -27,6 +27,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/live"
@@ -162,10 +163,8 @@ func (i *Instance) connect(ctx context.Context, profile, account string) (*nats.
 		case first:
 			i.log.Warn("waiting for a server", "url", connect.Redacted(i.config.Server), "error", err)
 		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(250 * time.Millisecond):
+		if err := retry.Sleep(ctx, 250*time.Millisecond); err != nil {
+			return nil, err
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -47,10 +48,7 @@ func (o cbqsOutcome) notStored() bool { return o.err != nil && !o.unknown() }
 func (w *cbqsAppender) appendAll(records [][]byte) error {
 	const firstPause = 250 * time.Millisecond
 	for pause, progress := firstPause, time.Now(); len(records) > 0; {
-		select {
-		case <-time.After(time.Until(w.due)):
-		case <-w.app.Ctx.Done():
-		}
+		_ = retry.Sleep(w.app.Ctx, time.Until(w.due))
 		if w.app.Ctx.Err() != nil {
 			return w.interrupted()
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cbqs/socket"
 	"github.com/cotalctl/cotalctl/broker/cbqs/store"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
@@ -56,7 +57,7 @@ func (i *Instance) run(life context.Context) error {
 			warned = time.Now()
 			i.log.Warn("waiting for the servers", "error", err)
 		}
-		if store.Sleep(life, retryWait) != nil {
+		if retry.Sleep(life, retryWait) != nil {
 			return nil
 		}
 	}
@@ -197,7 +198,7 @@ func (i *Instance) checkServers(t *term, conn *nats.Conn) error {
 
 // recheckServers asks again after each reconnect, because a server may have been started with other settings.
 func (i *Instance) recheckServers(t *term, conn *nats.Conn, reconnects uint64, due bool) {
-	for wait := time.Second; store.Sleep(t.ctx, wait) == nil; {
+	for wait := time.Second; retry.Sleep(t.ctx, wait) == nil; {
 		now := conn.Stats().Reconnects
 		if wait = time.Second; !due && now == reconnects || !conn.IsConnected() {
 			continue

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
@@ -84,7 +84,7 @@ func (c *planeServeCmd) serve(a *app.App, buffer *daemon.LogBuffer) (err error) 
 		return c.serveAll(a, config, probes)
 	}
 	watch := host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Away: probes.Away,
-		Linger: func(ctx context.Context, _ string) { _ = store.Sleep(ctx, servicesLead) }}
+		Linger: func(ctx context.Context, _ string) { _ = retry.Sleep(ctx, servicesLead) }}
 	return watch.WhileHere(a.Ctx, func(ctx context.Context) (err error) {
 		if config.Space.Server, err = serve.Servers(ctx, c.Server, c.Dir); err != nil {
 			return err

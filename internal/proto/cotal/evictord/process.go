@@ -18,6 +18,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -115,10 +116,8 @@ func (p *Process) await(ctx context.Context, servers string) (*session, error) {
 			return s, err
 		}
 		p.warn("waiting for a server", "url", connect.Redacted(servers), "error", err)
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(retryWait):
+		if err := retry.Sleep(ctx, retryWait); err != nil {
+			return nil, err
 		}
 	}
 }

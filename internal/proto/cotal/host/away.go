@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
@@ -62,7 +62,7 @@ func (w Watch) WhileHere(ctx context.Context, serve func(context.Context) error)
 		for {
 			if r.update(dir, w.Space, w.Log) == nil && (r.Away != "") == away {
 				return true
-			} else if store.Sleep(ctx, recordInterval) != nil {
+			} else if retry.Sleep(ctx, recordInterval) != nil {
 				return false
 			}
 		}

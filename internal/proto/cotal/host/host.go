@@ -20,8 +20,8 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -96,7 +96,7 @@ func (h *Host) Run(ctx context.Context, ready func(url string)) error {
 	h.parts.Plane.Shared = shared
 	var serving sync.WaitGroup
 	defer serving.Wait()
-	for announced := false; life.Err() == nil; _ = store.Sleep(life, scanInterval) {
+	for announced := false; life.Err() == nil; _ = retry.Sleep(life, scanInterval) {
 		if h.scan(life, &serving) && !announced {
 			announced = true
 			h.ready.Store(true)
@@ -184,7 +184,7 @@ func (h *Host) note(level slog.Level, name string, e *entry, reason, hint string
 
 // keep serves a space until ctx ends, and restarts it whenever it fails.
 func (h *Host) keep(ctx context.Context, name string, e *entry) {
-	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, lastPause) {
+	for backoff := retry.NewBackoff(firstPause, lastPause); ctx.Err() == nil; {
 		var since time.Time
 		err := h.serve(ctx, name, func(s *Space) {
 			h.mu.Lock()
@@ -193,10 +193,11 @@ func (h *Host) keep(ctx context.Context, name string, e *entry) {
 			h.log.Info("serving", "space", name, "exchange", s.Plane.URL())
 		})
 		if !since.IsZero() && time.Since(since) > lastPause {
-			pause = firstPause
+			backoff.Reset()
 		}
 		h.ended(name, e, err)
-		_ = store.Sleep(ctx, pause/2+rand.N(pause/2))
+		pause := backoff.Next()
+		_ = retry.Sleep(ctx, pause/2+rand.N(pause/2))
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

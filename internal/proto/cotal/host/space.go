@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/services"
-	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
@@ -83,7 +83,7 @@ func (s *Space) run(part func(context.Context) error, ready func() bool) error {
 		}
 	}()
 	s.stops = append(s.stops, func() error { stop(); <-ended; return nil })
-	for began := time.Now(); !ready() && store.Sleep(s.life, readyPoll) == nil; {
+	for began := time.Now(); !ready() && retry.Sleep(s.life, readyPoll) == nil; {
 		if time.Since(began) > readyWait {
 			return exit.Failed(errors.New("the space did not become ready in time"), "the log above has the cause")
 		}

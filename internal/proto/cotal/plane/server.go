@@ -23,6 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/drain"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
@@ -218,10 +219,8 @@ func (s *Server) sweep(name string, job func(context.Context) error) {
 				failing.Set(0)
 				s.log.Info("sweep recovered", "sweep", name)
 			}
-			select {
-			case <-s.life.Done():
+			if retry.Sleep(s.life, sweepInterval) != nil {
 				return
-			case <-time.After(sweepInterval):
 			}
 		}
 	})

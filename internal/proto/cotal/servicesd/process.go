@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/lease"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -74,10 +75,11 @@ func (p *Process) Ready() bool { return p.state.Load() != starting }
 // Run waits for the lease and works until ctx ends, and then stops cleanly. It waits indefinitely for an unreachable plane or server. It
 // fails only if retrying cannot help.
 func (p *Process) Run(ctx context.Context) error {
-	for pause, logged := firstPause, ""; ; pause = min(2*pause, lastPause) {
+	for pause, logged := retry.NewBackoff(firstPause, lastPause), ""; ; {
 		err := p.serveTerm(ctx)
 		if p.state.Swap(starting) != starting {
-			pause, logged = firstPause, ""
+			pause.Reset()
+			logged = ""
 		}
 		if ctx.Err() != nil {
 			p.config.Log.Info("stopped")
@@ -88,7 +90,7 @@ func (p *Process) Run(ctx context.Context) error {
 			logged = err.Error()
 			p.config.Log.Warn("not working", "reason", logged)
 		}
-		_ = store.Sleep(ctx, pause) // if ctx has ended, the next term returns at once
+		_ = pause.Sleep(ctx) // if ctx has ended, the next term returns at once
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/raw"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/probe"
@@ -175,10 +176,8 @@ func (s *scene) eventually(otherwise string, done func() bool) {
 	ctx, cancel := context.WithTimeout(s.ctx, s.streams.Wait)
 	defer cancel()
 	for s.err == nil && !done() {
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, time.Millisecond) != nil {
 			s.err = cmp.Or[error](s.ctx.Err(), noEffect(otherwise))
-		case <-time.After(time.Millisecond):
 		}
 	}
 }
