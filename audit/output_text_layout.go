@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode"
-	"unicode/utf8"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // most returns how many items of a list to print: n, or all with -v.
@@ -40,27 +41,6 @@ func (t *textWriter) line(prefix, indent, text string) {
 	fmt.Fprintln(t, prefix+wrapped(clean(text), indent))
 }
 
-// wrapped breaks a line at spaces, so that each indented part fits textWidth.
-func wrapped(line, indent string) string {
-	var b strings.Builder
-	at := len(indent)
-	for i, word := range strings.Split(line, " ") {
-		n := utf8.RuneCountInString(word)
-		switch {
-		case i == 0:
-		case at+1+n > textWidth:
-			b.WriteString("\n" + indent)
-			at = len(indent)
-		default:
-			b.WriteByte(' ')
-			at++
-		}
-		b.WriteString(word)
-		at += n
-	}
-	return b.String()
-}
-
 // clean escapes control characters, so that input cannot send commands to a terminal.
 func clean(s string) string {
 	var b strings.Builder
@@ -84,3 +64,6 @@ func distinct[T comparable](found []*Finding, of func(*Finding) T) (values []T) 
 	}
 	return values
 }
+
+// wrapped breaks a line at spaces, so that each indented part fits textWidth.
+func wrapped(line, indent string) string { return textfmt.Hang(line, len(indent), textWidth, indent) }

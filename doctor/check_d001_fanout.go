@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // judgeFanOut (D001) returns one row for each cluster that answered or that the operator named, the connected cluster first. It compares
@@ -61,12 +63,12 @@ func (c *cluster) judge(stated int, faults []string) Result {
 	absent := hintMissing
 	r.Want = "a set of servers on which two sources agree, or a stated number"
 	if stated > 0 {
-		r.Want = plural(stated, "server")
+		r.Want = textfmt.Count(stated, "server")
 		if unnamed := stated - len(c.members) - len(missing); unnamed > 0 {
 			missing, absent = append(missing, fmt.Sprintf("%d that no source names", unnamed)), hintUnnamed
 		}
 	}
-	r.Got = plural(len(c.members), "server")
+	r.Got = textfmt.Count(len(c.members), "server")
 	if len(c.members) > 0 {
 		r.Got += " (" + memberNames(c.members) + ")"
 	}

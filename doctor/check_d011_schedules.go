@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
@@ -26,7 +27,7 @@ func judgeSchedules(j *judging) []Result {
 		if n == 0 {
 			return finding{}
 		}
-		f.unseen, f.got = h.unseen, plural(n, "stream")+" with schedules"
+		f.unseen, f.got = h.unseen, textfmt.Count(n, "stream")+" with schedules"
 		return f
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // judgeSystemUsers (D019) fails on a connected system user that is not restricted enough.
@@ -30,7 +32,7 @@ func judgeSystemUsers(j *judging) []Result {
 			case len(notes) > 0:
 				return listed(notes) + " without a known profile", Pass, "find out who owns them: the contract's system users have a profile tag"
 			}
-			return plural(len(users), "user"), Pass, ""
+			return textfmt.Count(len(users), "user"), Pass, ""
 		})
 }
 

@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // judgeResolvers (D022) returns one row for each account whose LOOKUP some resolver listens for.
@@ -55,13 +57,13 @@ func (j *judging) copies(c *accountCase) (string, Status, string) {
 		}
 	}
 	if n := j.view.serverCount(); total > n {
-		faults = append(faults, plural(total, "answer")+" of "+plural(n, "server"))
+		faults = append(faults, textfmt.Count(total, "answer")+" of "+textfmt.Count(n, "server"))
 	}
 	wanted := "the wanted JWT"
 	if c.want != nil {
 		wanted = c.label(c.want)
 	}
-	got := fmt.Sprintf("%d of %s with %s", same, plural(total, "answer"), wanted)
+	got := fmt.Sprintf("%d of %s with %s", same, textfmt.Count(total, "answer"), wanted)
 	const push = "push the directory's JWT: cotalctl provision space NAME, once for each server with --server; " +
 		"any extra answer was forged with an unrestricted system credential"
 	switch {
@@ -70,7 +72,7 @@ func (j *judging) copies(c *accountCase) (string, Status, string) {
 	case len(explainCommand) > 0:
 		return got + "; " + listed(explainCommand), Skip, "see " + idAccountJWT + ", or the check that it names"
 	case same == 0:
-		return "none of " + plural(empty, "resolver") + " holds it", Fail, push
+		return "none of " + textfmt.Count(empty, "resolver") + " holds it", Fail, push
 	case empty > 0:
 		return fmt.Sprintf("%s, %d hold none", got, empty), Pass, "push it to those too; until then they ask the other resolvers when a client connects"
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
@@ -118,7 +119,7 @@ func judgeSigners(j *judging) []Result {
 			if len(lost) > 0 {
 				return listed(lost), Fail, "restore its seed from where it is kept, or take the key out of the account"
 			}
-			return plural(len(a.Claims.Signers), "signing key"), Pass, ""
+			return textfmt.Count(len(a.Claims.Signers), "signing key"), Pass, ""
 		})
 }
 
@@ -139,7 +140,7 @@ func judgeUsable(j *judging) []Result {
 			case a.Claims != nil && a.Claims.JetStream && !a.JetStream && m.varz.JetStream != nil:
 				return "JetStream is off for the account", Fail, "its JWT allows JetStream: see the server's log for why it is off"
 			}
-			return "in force, " + plural(a.Connections, "connection"), Pass, ""
+			return "in force, " + textfmt.Count(a.Connections, "connection"), Pass, ""
 		})
 	for _, c := range j.accounts() {
 		out = append(out, j.connectionLimit(c)...)
@@ -164,7 +165,7 @@ func (j *judging) connectionLimit(c *accountCase) []Result {
 			all = false
 		}
 	}
-	r := Result{Object: c.object(), Status: Pass, Got: plural(n, "connection"), Want: fmt.Sprintf("fewer than %d", most)}
+	r := Result{Object: c.object(), Status: Pass, Got: textfmt.Count(n, "connection"), Want: fmt.Sprintf("fewer than %d", most)}
 	const hint = "raise the account's connection limit, or close some connections"
 	switch {
 	case n >= most:

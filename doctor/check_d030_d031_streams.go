@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
@@ -35,7 +36,7 @@ func judgeStreams(j *judging) []Result {
 			}
 			f.rows = append(f.rows, r)
 		}
-		f.got = plural(len(declared), "stream") + " present"
+		f.got = textfmt.Count(len(declared), "stream") + " present"
 		return f
 	})
 }
@@ -71,7 +72,7 @@ func judgeSettings(j *judging) []Result {
 			}
 		}
 		if n > 0 { // otherwise D030 reports the missing streams
-			f.got = plural(n, "stream") + " as declared"
+			f.got = textfmt.Count(n, "stream") + " as declared"
 		}
 		return f
 	})

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
@@ -48,10 +49,10 @@ func judgeReplicas(j *judging) []Result {
 			}
 		}
 		if len(away) > 0 {
-			f.unseen.why = fmt.Sprintf("%s of %d without a verdict (%s): %s", plural(len(away), "stream"), n, list(away, maxPlaces), f.unseen.why)
+			f.unseen.why = fmt.Sprintf("%s of %d without a verdict (%s): %s", textfmt.Count(len(away), "stream"), n, list(away, maxPlaces), f.unseen.why)
 		}
 		if n > 0 { // otherwise D030 reports the missing streams
-			f.got = plural(n, "stream") + " led and current"
+			f.got = textfmt.Count(n, "stream") + " led and current"
 		}
 		return f
 	})

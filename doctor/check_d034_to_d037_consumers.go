@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
@@ -37,7 +38,7 @@ func judgeDurables(j *judging) []Result {
 				f.rows = append(f.rows, h.missingDurable(d)...)
 			}
 		}
-		f.got = plural(n, "consumer") + " as declared"
+		f.got = textfmt.Count(n, "consumer") + " as declared"
 		return f
 	})
 }
@@ -113,7 +114,7 @@ func judgeUndeclaredConsumers(j *judging) []Result {
 		})
 		f.got = "none"
 		if n > 0 {
-			f.got += fmt.Sprintf("; %s under names of client libraries", plural(n, "ephemeral"))
+			f.got += fmt.Sprintf("; %s under names of client libraries", textfmt.Count(n, "ephemeral"))
 		}
 		return f
 	})
@@ -164,7 +165,7 @@ func judgePush(j *judging) []Result {
 		})
 		f.got = "none"
 		if n > 0 {
-			f.got += fmt.Sprintf("; %s of client libraries", plural(n, "watcher"))
+			f.got += fmt.Sprintf("; %s of client libraries", textfmt.Count(n, "watcher"))
 		}
 		return f
 	})
@@ -205,7 +206,7 @@ func judgeConsumerHealth(j *judging) []Result {
 		})
 		f.unseen = cmp.Or(f.unseen, away)
 		f.rows = append(f.rows, j.strandedDurables(h)...)
-		f.got = plural(n, "durable") + " led and current"
+		f.got = textfmt.Count(n, "durable") + " led and current"
 		return f
 	})
 }
@@ -228,7 +229,7 @@ func (j *judging) strandedDurables(h *seenAccount) (rows []Result) {
 		})
 		if len(alone) > 0 {
 			rows = append(rows, Result{Object: "stream " + name, Status: Fail,
-				Got: fmt.Sprintf("no server answers for %s with one replica: %s", plural(len(alone), "durable"), list(alone, maxPlaces)),
+				Got: fmt.Sprintf("no server answers for %s with one replica: %s", textfmt.Count(len(alone), "durable"), list(alone, maxPlaces)),
 				Hint: "their messages are kept: start " + strings.Join(h.gone, ", ") + " again, or remove a server that is gone for good with " +
 					"nats server cluster peer-remove; they then deliver again from their start"})
 		}

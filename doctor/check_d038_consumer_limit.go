@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
@@ -38,7 +39,7 @@ func judgeRoom(j *judging) []Result {
 			}
 			f.rows = append(f.rows, r)
 		}
-		f.got = plural(n, "stream") + " with room"
+		f.got = textfmt.Count(n, "stream") + " with room"
 		return f
 	})
 }

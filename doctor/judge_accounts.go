@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // accountCase pairs the answers about one account with the expectations for it.
@@ -238,12 +240,7 @@ func (c *accountCase) users(id string) (out []Connection, why, hint string) {
 }
 
 // shortKey abbreviates a public key to a prefix that is long enough to search for.
-func shortKey(key string) string {
-	if len(key) <= 12 {
-		return key
-	}
-	return key[:12] + "…"
-}
+func shortKey(key string) string { return textfmt.Cut(key, 12) }
 
 func (u *Connection) String() string {
 	text := "user " + shortKey(u.User)

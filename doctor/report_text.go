@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // Text writes the report as plain text, like [Report.Write] with a zero Render.
@@ -61,7 +63,7 @@ func (r *Report) Verdict() string {
 	case len(r.Checks) == 0:
 		return "UNKNOWN: nothing was checked"
 	}
-	text := "FIT: " + countChecks(r.Checks) + " passed on " + plural(len(r.Servers), "server")
+	text := "FIT: " + countChecks(r.Checks) + " passed on " + textfmt.Count(len(r.Servers), "server")
 	if notes := slices.DeleteFunc(slices.Clone(r.Checks), func(c Result) bool { return c.Hint == "" }); len(notes) > 0 {
 		text += ", " + strconv.Itoa(len(notes)) + " with advice"
 	}
@@ -74,14 +76,7 @@ func countChecks(rows []Result) string {
 	for _, c := range rows {
 		ids[c.ID] = true
 	}
-	return plural(len(ids), "check")
-}
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return strconv.Itoa(n) + " " + noun + "s"
+	return textfmt.Count(len(ids), "check")
 }
 
 // maxPlaces limits the names in the verdict and in short lists.
@@ -235,7 +230,7 @@ func (t *textWriter) passes(r *Report) {
 	for i, id := range ids {
 		ids[i] = id + " " + strconv.Itoa(count[id])
 	}
-	t.row("pass", fmt.Sprintf(" %s of %s (-v lists them): %s", plural(n, "result"), plural(len(ids), "check"), strings.Join(ids, ", ")))
+	t.row("pass", fmt.Sprintf(" %s of %s (-v lists them): %s", textfmt.Count(n, "result"), textfmt.Count(len(ids), "check"), strings.Join(ids, ", ")))
 }
 
 func (t *textWriter) servers(r *Report) {

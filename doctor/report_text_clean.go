@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // Byte limits for printing untrusted text. The end is kept too, because a long list often ends with the problem.
@@ -36,13 +37,7 @@ func cleanObject(s string) string {
 	return plain(s)
 }
 
-func plain(s string) string {
-	s = strings.ToValidUTF8(s, "\ufffd")
-	if strings.IndexFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) < 0 {
-		return s
-	}
-	return strconv.Quote(s)
-}
+func plain(s string) string { return textfmt.Printable(strings.ToValidUTF8(s, "\ufffd")) }
 
 // clip keeps the first head and the last tail bytes of a long string, and inserts its full length.
 func clip(s string, head, tail int) string {
@@ -79,25 +74,7 @@ func wrap(line string, width int, indent string) string {
 	if width == 0 || utf8.RuneCountInString(line) <= width {
 		return line
 	}
-	width = max(width, narrowest)
 	body := strings.TrimLeft(line, " ")
-	start := line[:len(line)-len(body)]
-	var b strings.Builder
-	b.WriteString(start)
-	col, first := len(start), true
-	for word := range strings.SplitSeq(body, " ") {
-		n := utf8.RuneCountInString(word)
-		switch {
-		case first:
-		case col+1+n > width:
-			b.WriteString("\n" + indent)
-			col = len(indent)
-		default:
-			b.WriteByte(' ')
-			col++
-		}
-		b.WriteString(word)
-		col, first = col+n, false
-	}
-	return b.String()
+	start := len(line) - len(body)
+	return line[:start] + textfmt.Hang(body, start, max(width, narrowest), indent)
 }

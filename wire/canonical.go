@@ -1,14 +1,12 @@
 package wire
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
-	"fmt"
-	"math"
-	"slices"
 	"strconv"
-	"strings"
-	"unicode/utf16"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Canonical returns the RFC 8785 form of a JSON document. It returns [Faults] for duplicate names, lone surrogates, numbers that overflow a
@@ -48,78 +46,38 @@ func overflows(n *jsonNode, out Faults) Faults {
 
 // canonical is the RFC 8785 form of a value. A number that overflows stays as it was written.
 func canonical(n *jsonNode) string {
-	var b strings.Builder
-	writeCanonical(&b, n)
-	return b.String()
+	value := jsontext.Value(appendJSON(nil, n))
+	_ = value.Format(jsontext.ReorderRawObjects(true)) // cannot fail: the nodes come from valid JSON
+	return string(value)
 }
 
-func writeCanonical(b *strings.Builder, n *jsonNode) {
+// appendJSON writes strings and numbers in their canonical form, and members in the order in which they came.
+func appendJSON(out []byte, n *jsonNode) []byte {
 	switch n.kind {
 	case jsonObject:
-		members := slices.Clone(n.members)
-		slices.SortFunc(members, func(x, y jsonMember) int {
-			return slices.Compare(utf16.Encode([]rune(x.name)), utf16.Encode([]rune(y.name)))
-		})
-		b.WriteByte('{')
-		for i, m := range members {
-			if i > 0 {
-				b.WriteByte(',')
-			}
-			writeString(b, m.name)
-			b.WriteByte(':')
-			writeCanonical(b, m.value)
+		out = append(out, '{')
+		for _, m := range n.members {
+			out, _ = jsontext.AppendQuote(out, m.name)
+			out = append(appendJSON(append(out, ':'), m.value), ',')
 		}
-		b.WriteByte('}')
+		return append(bytes.TrimSuffix(out, []byte(",")), '}')
 	case jsonArray:
-		b.WriteByte('[')
-		for i, item := range n.items {
-			if i > 0 {
-				b.WriteByte(',')
-			}
-			writeCanonical(b, item)
+		out = append(out, '[')
+		for _, item := range n.items {
+			out = append(appendJSON(out, item), ',')
 		}
-		b.WriteByte(']')
+		return append(bytes.TrimSuffix(out, []byte(",")), ']')
 	case jsonString:
-		writeString(b, n.text)
-	case jsonNumber:
-		b.WriteString(canonicalNumber(n.text))
+		out, _ = jsontext.AppendQuote(out, n.text)
+		return out
 	case jsonNull:
-		b.WriteString("null")
-	default:
-		b.WriteString(n.text)
+		return append(out, "null"...)
 	}
-}
-
-// canonicalNumber formats a number as ECMAScript does (RFC 8785, 3.2.2.3).
-func canonicalNumber(text string) string {
-	f, err := strconv.ParseFloat(text, 64)
-	switch abs := math.Abs(f); {
-	case err != nil:
-		return text
-	case abs == 0:
-		return "0"
-	case abs >= 1e-6 && abs < 1e21:
-		return strconv.FormatFloat(f, 'f', -1, 64)
+	value := jsontext.Value(n.text)
+	if _, err := strconv.ParseFloat(n.text, 64); err == nil {
+		_ = value.Canonicalize()
 	}
-	return strings.Replace(strconv.FormatFloat(f, 'e', -1, 64), "e-0", "e-", 1)
-}
-
-// writeString escapes only what RFC 8785 escapes. encoding/json would also escape U+2028 and U+2029.
-func writeString(b *strings.Builder, s string) {
-	const special, letters = "\"\\\b\t\n\f\r", `"\btnfr`
-	b.WriteByte('"')
-	for _, c := range []byte(s) {
-		switch i := strings.IndexByte(special, c); {
-		case i >= 0:
-			b.WriteByte('\\')
-			b.WriteByte(letters[i])
-		case c < ' ':
-			fmt.Fprintf(b, `\u%04x`, c)
-		default:
-			b.WriteByte(c)
-		}
-	}
-	b.WriteByte('"')
+	return append(out, value...)
 }
 
 // contentDigest is the digest by which a child names its parent: of the whole artifact, sig included (§13.7 Content addressing).

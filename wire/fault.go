@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // Fault is one problem in an artifact, with its JSON path and position.
@@ -64,16 +65,6 @@ func (fs Faults) err() error {
 }
 
 // short cuts a text for a message.
-func short(s string) string {
-	const most = 80
-	if len(s) <= most {
-		return s
-	}
-	end := most
-	for end > 0 && !utf8.RuneStart(s[end]) {
-		end--
-	}
-	return s[:end] + "…"
-}
+func short(s string) string { return textfmt.Cut(s, 80) }
 
 func quoted(s string) string { return fmt.Sprintf("%q", short(s)) }

@@ -1,10 +1,13 @@
 package wire
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // maxJSONDepth is how deep a strict document may nest: a handle needs five levels.
@@ -40,164 +43,137 @@ type jsonMember struct {
 	value *jsonNode
 }
 
-// jsonScanner reads strict RFC 8259. It also refuses duplicate names and lone surrogates, which I-JSON forbids.
-type jsonScanner struct {
-	data      string
-	at        int
+// jsonReader builds nodes from the tokens of jsontext, which reads strict RFC 8259 and refuses lone surrogates, as I-JSON does.
+type jsonReader struct {
+	data      []byte
+	tokens    *jsontext.Decoder
+	at        int // the offset that line and col are of
 	line, col int
-	fault     *Fault // the first fault stops the scanner
 }
 
 // parseJSON reads one document.
 func parseJSON(data []byte) (*jsonNode, *Fault) {
-	s := &jsonScanner{data: string(data), line: 1, col: 1}
-	if !utf8.Valid(data) || strings.HasPrefix(s.data, "\uFEFF") {
-		for !utf8.Valid(data) { // find the first invalid byte
-			if r, n := utf8.DecodeRuneInString(s.data[s.at:]); r == utf8.RuneError && n == 1 {
-				break
-			}
-			s.step()
+	// members reports duplicate names, with the line of the first.
+	r := &jsonReader{data: data, tokens: jsontext.NewDecoder(bytes.NewBuffer(data), jsontext.AllowDuplicateNames(true)), line: 1, col: 1}
+	if !utf8.Valid(data) || bytes.HasPrefix(data, []byte("\uFEFF")) {
+		return nil, r.faultAt(firstInvalid(data), "not plain UTF-8", "", "UTF-8 without a byte order mark")
+	}
+	root, fault := r.value("", 1)
+	if rest := r.skip(""); fault == nil && rest < len(data) {
+		fault = r.faultAt(rest, "not valid JSON", r.found(rest), "the end of the input")
+	}
+	return root, fault
+}
+
+// firstInvalid returns the offset of the first byte that is not UTF-8, or 0.
+func firstInvalid(data []byte) int {
+	for at, c := range string(data) {
+		if c == utf8.RuneError && !bytes.HasPrefix(data[at:], []byte("\uFFFD")) {
+			return at
 		}
-		s.fail("not plain UTF-8", "", "UTF-8 without a byte order mark")
-		return nil, s.fault
 	}
-	root := s.value("", 1)
-	s.space()
-	if s.fault == nil && s.at < len(s.data) {
-		s.fail("not valid JSON", s.found(), "the end of the input")
-	}
-	return root, s.fault
+	return 0
 }
 
-func (s *jsonScanner) fail(what, got, want string) {
-	if s.fault == nil {
-		s.fault = &Fault{Line: s.line, Col: s.col, What: what, Got: got, Want: want}
-	}
+// skip returns the offset of the first byte after the last token that is neither white space nor one of the separators.
+func (r *jsonReader) skip(separators string) int {
+	return len(r.data) - len(bytes.TrimLeft(r.data[r.tokens.InputOffset():], " \t\r\n"+separators))
 }
 
-func (s *jsonScanner) peek() byte {
-	if s.fault != nil || s.at >= len(s.data) {
-		return 0
-	}
-	return s.data[s.at]
-}
-
-// step consumes the next rune.
-func (s *jsonScanner) step() rune {
-	r, n := utf8.DecodeRuneInString(s.data[s.at:])
-	s.at += n
-	s.col++
-	if r == '\n' {
-		s.line, s.col = s.line+1, 1
-	}
-	return r
-}
-
-func (s *jsonScanner) space() {
-	for s.at < len(s.data) && strings.IndexByte(" \t\r\n", s.data[s.at]) >= 0 {
-		s.step()
+// moveTo advances line and col to an offset.
+func (r *jsonReader) moveTo(offset int) {
+	for r.at < offset {
+		c, size := utf8.DecodeRune(r.data[r.at:])
+		r.at, r.col = r.at+size, r.col+1
+		if c == '\n' {
+			r.line, r.col = r.line+1, 1
+		}
 	}
 }
 
-// found describes the input at the current position, for an error message.
-func (s *jsonScanner) found() string {
-	if s.at >= len(s.data) {
+func (r *jsonReader) faultAt(offset int, what, got, want string) *Fault {
+	r.moveTo(offset)
+	return &Fault{Line: r.line, Col: r.col, What: what, Got: got, Want: want}
+}
+
+// found describes the input at an offset, for an error message.
+func (r *jsonReader) found(offset int) string {
+	if offset >= len(r.data) {
 		return "the end of the file"
 	}
-	r, _ := utf8.DecodeRuneInString(s.data[s.at:])
-	return strconv.QuoteRune(r)
+	c, _ := utf8.DecodeRune(r.data[offset:])
+	return strconv.QuoteRune(c)
 }
 
-// eat moves over one expected character.
-func (s *jsonScanner) eat(c byte, want string) bool {
-	if s.peek() != c {
-		s.fail("not valid JSON", s.found(), want)
-		return false
+// token reads the next token, and moves to its start.
+func (r *jsonReader) token() (jsontext.Token, *Fault) {
+	start := r.skip(",:")
+	token, err := r.tokens.ReadToken()
+	syntax, ok := errors.AsType[*jsontext.SyntacticError](err)
+	switch {
+	case err == nil:
+		r.moveTo(start)
+		return token, nil
+	case !ok || r.tokens.StackDepth() == 0 && int(syntax.ByteOffset) == start:
+		return token, r.faultAt(r.skip(""), "not valid JSON", r.found(r.skip("")), "a value")
 	}
-	s.step()
-	return true
+	return token, r.faultAt(int(syntax.ByteOffset), "not valid JSON: "+syntax.Err.Error(), "", "")
 }
 
-func (s *jsonScanner) value(path string, depth int) *jsonNode {
-	s.space()
-	n := &jsonNode{path: path, line: s.line, col: s.col}
+var jsonKinds = map[jsontext.Kind]jsonKind{'{': jsonObject, '[': jsonArray, '"': jsonString, '0': jsonNumber, 't': jsonBool, 'f': jsonBool,
+	'n': jsonNull}
+
+func (r *jsonReader) value(path string, depth int) (*jsonNode, *Fault) {
+	token, fault := r.token()
+	if fault != nil {
+		return nil, fault
+	}
 	if depth > maxJSONDepth {
-		s.fail("nested too deep", fmt.Sprintf("more than %d levels", maxJSONDepth), "the levels of a handle")
-		return n
+		return nil, r.faultAt(r.at, "nested too deep", fmt.Sprintf("more than %d levels", maxJSONDepth), "the levels of a handle")
 	}
-	switch c := s.peek(); {
-	case c == '{':
-		n.kind = jsonObject
-		s.object(n, depth)
-	case c == '[':
-		n.kind = jsonArray
-		s.array(n, depth)
-	case c == '"':
-		n.kind, n.text = jsonString, s.str()
-	case c == '-' || c >= '0' && c <= '9':
-		n.kind, n.text = jsonNumber, s.number()
-	case s.word("true"), s.word("false"):
-		n.kind, n.text = jsonBool, strconv.FormatBool(c == 't')
-	case s.word("null"):
-		n.kind = jsonNull
-	default:
-		s.fail("not valid JSON", s.found(), "a value")
+	n := &jsonNode{kind: jsonKinds[token.Kind()], path: path, line: r.line, col: r.col}
+	switch n.kind {
+	case jsonObject:
+		fault = r.members(n, depth)
+	case jsonArray:
+		fault = r.items(n, depth)
+	case jsonString, jsonNumber, jsonBool:
+		n.text = token.String()
 	}
-	return n
+	return n, fault
 }
 
-func (s *jsonScanner) word(w string) bool {
-	if s.fault != nil || !strings.HasPrefix(s.data[s.at:], w) {
-		return false
-	}
-	s.at, s.col = s.at+len(w), s.col+len(w)
-	return true
-}
-
-func (s *jsonScanner) object(n *jsonNode, depth int) {
-	s.step()
+func (r *jsonReader) members(n *jsonNode, depth int) *Fault {
 	seen := map[string]int{}
-	for s.space(); s.peek() != '}'; s.space() {
-		if len(n.members) > 0 && !s.eat(',', "',' or '}'") {
-			return
+	for {
+		token, fault := r.token()
+		if fault != nil || token.Kind() == '}' {
+			return fault
 		}
-		s.space()
-		key := &jsonNode{kind: jsonString, line: s.line, col: s.col}
-		if s.peek() != '"' {
-			s.fail("not valid JSON", s.found(), "a name in quotes")
-			return
-		}
-		key.text = s.str()
-		key.path = joinPath(n.path, key.text)
-		if line, dup := seen[key.text]; dup && s.fault == nil {
-			s.fault = &Fault{Path: key.path, Line: key.line, Col: key.col, What: fmt.Sprintf("duplicate key, first given in line %d", line),
+		key := &jsonNode{kind: jsonString, path: joinPath(n.path, token.String()), line: r.line, col: r.col, text: token.String()}
+		if line, dup := seen[key.text]; dup {
+			return &Fault{Path: key.path, Line: key.line, Col: key.col, What: fmt.Sprintf("duplicate key, first given in line %d", line),
 				Hint: "leave one of them: two readers would take different ones"}
 		}
 		seen[key.text] = key.line
-		s.space()
-		if !s.eat(':', "':'") {
-			return
+		value, fault := r.value(key.path, depth+1)
+		if fault != nil {
+			return fault
 		}
-		n.members = append(n.members, jsonMember{key.text, key, s.value(key.path, depth+1)})
-		if s.fault != nil {
-			return
-		}
+		n.members = append(n.members, jsonMember{key.text, key, value})
 	}
-	s.eat('}', "'}'")
 }
 
-func (s *jsonScanner) array(n *jsonNode, depth int) {
-	s.step()
-	for s.space(); s.peek() != ']'; s.space() {
-		if len(n.items) > 0 && !s.eat(',', "',' or ']'") {
-			return
+func (r *jsonReader) items(n *jsonNode, depth int) *Fault {
+	for r.tokens.PeekKind() != ']' {
+		item, fault := r.value(fmt.Sprintf("%s[%d]", n.path, len(n.items)), depth+1)
+		if fault != nil {
+			return fault
 		}
-		n.items = append(n.items, s.value(fmt.Sprintf("%s[%d]", n.path, len(n.items)), depth+1))
-		if s.fault != nil {
-			return
-		}
+		n.items = append(n.items, item)
 	}
-	s.eat(']', "']'")
+	_, fault := r.token()
+	return fault
 }
 
 func joinPath(path, name string) string {
@@ -217,38 +193,4 @@ func plainKey(name string) bool {
 		}
 	}
 	return name != "" && len(name) <= maxToken
-}
-
-// number consumes a number. The caller checks its range.
-func (s *jsonScanner) number() string {
-	from := s.at
-	if s.peek() == '-' {
-		s.step()
-	}
-	if s.peek() == '0' {
-		s.step()
-	} else {
-		s.digits()
-	}
-	if s.peek() == '.' {
-		s.step()
-		s.digits()
-	}
-	if c := s.peek(); c == 'e' || c == 'E' {
-		s.step()
-		if c := s.peek(); c == '+' || c == '-' {
-			s.step()
-		}
-		s.digits()
-	}
-	return s.data[from:s.at]
-}
-
-func (s *jsonScanner) digits() {
-	if c := s.peek(); c < '0' || c > '9' {
-		s.fail("not valid JSON", s.found(), "a digit")
-	}
-	for c := s.peek(); c >= '0' && c <= '9'; c = s.peek() {
-		s.step()
-	}
 }

@@ -13,13 +13,13 @@ func TestStrictJSON(t *testing.T) {
 		{"repeated name", "{\"a\": 1,\n \"a\": 2}", "2:2: a: duplicate key, first given in line 1"},
 		{"repeated by escape", `{"a": 1, "\u0061": 2}`, "1:10: a: duplicate key, first given in line 1"},
 		{"repeated deep", `{"x": [{"b": 1, "b": 1}]}`, "1:17: x[0].b: duplicate key, first given in line 1"},
-		{"lone surrogate", `"\ud800"`, "1:8: not I-JSON, got a lone surrogate, want a pair"},
-		{"two high surrogates", `"\ud800\ud800"`, "1:14: not I-JSON, got a lone surrogate, want a pair"},
+		{"lone surrogate", `"\ud800"`, "1:2: not valid JSON: invalid surrogate pair `\\ud800\"` in string"},
+		{"two high surrogates", `"\ud800\ud800"`, "1:2: not valid JSON: invalid surrogate pair `\\ud800\\ud800` in string"},
 		{"bad UTF-8", "\"\xff\"", "1:2: not plain UTF-8, want UTF-8 without a byte order mark"},
 		{"byte order mark", "\uFEFF{}", "1:1: not plain UTF-8, want UTF-8 without a byte order mark"},
 		{"too deep", strings.Repeat("[", 17) + strings.Repeat("]", 17), "1:17: nested too deep, got more than 16 levels, want the levels of a handle"},
 		{"much too deep", strings.Repeat("[", 60000), "1:17: nested too deep, got more than 16 levels, want the levels of a handle"},
-		{"column after runes", "{\"é\": x}", "1:7: not valid JSON, got 'x', want a value"},
+		{"column after runes", "{\"é\": x}", "1:7: not valid JSON: invalid character 'x' at start of value"},
 	} {
 		_, fault := parseJSON([]byte(tt.in))
 		if fault == nil || fault.Error() != tt.want {
@@ -45,7 +45,7 @@ func FuzzStrictJSON(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		root, fault := parseJSON(data)
 		if fault != nil {
-			stricter := strings.HasPrefix(fault.What, "duplicate") || strings.HasPrefix(fault.What, "not I-JSON") ||
+			stricter := strings.HasPrefix(fault.What, "duplicate") || bytes.Contains(bytes.ToLower(data), []byte(`\ud`)) ||
 				strings.HasPrefix(fault.What, "nested") || strings.HasPrefix(fault.What, "not plain")
 			if json.Valid(data) && !stricter {
 				t.Fatalf("%q is refused: %v", data, fault)

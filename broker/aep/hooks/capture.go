@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -94,15 +94,7 @@ func (c capture) value(data object, name string, v jsontext.Value, kinds string)
 }
 
 // clip copies, so that a short string does not keep a long one in memory.
-func clip(s string, limit int) string {
-	if len(s) <= limit {
-		return strings.Clone(s)
-	}
-	for limit > 0 && !utf8.RuneStart(s[limit]) {
-		limit--
-	}
-	return s[:limit] + "…"
-}
+func clip(s string, limit int) string { return strings.Clone(textfmt.Cut(s, limit)) }
 
 // encode leaves out the members that are nil or "".
 func encode(data object) ([]byte, error) {

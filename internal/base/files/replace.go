@@ -2,8 +2,10 @@
 package files
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -159,4 +161,23 @@ func SyncDir(path string) error {
 		return fmt.Errorf("sync: %w", err)
 	}
 	return nil
+}
+
+// Write is [Replace] for a file of any mode, whose content may be large. Its errors are those of the system.
+func Write(path string, mode fs.FileMode, content io.Reader) error {
+	tmp := tempOf(path)
+	_ = os.Remove(tmp) // left by a killed run; if this fails, OpenFile reports it
+	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(tmp)
+	_, err = io.Copy(f, content)
+	if err := cmp.Or(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(tmp, path); err != nil {
+		return err
+	}
+	return SyncDir(filepath.Dir(path))
 }

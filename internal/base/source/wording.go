@@ -3,9 +3,10 @@ package source
 import (
 	"fmt"
 	"strings"
-	"unicode/utf8"
 
 	"gopkg.in/yaml.v3"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // meantBool returns a hint for a word such as yes that was meant as a boolean.
@@ -62,14 +63,4 @@ func describe(n *yaml.Node) string {
 // quote quotes s for a message. It truncates s, so that hostile input cannot flood the output.
 func quote(s string) string { return fmt.Sprintf("%q", cut(s)) }
 
-func cut(s string) string {
-	const most = 80
-	if len(s) <= most {
-		return s
-	}
-	end := most
-	for end > 0 && !utf8.RuneStart(s[end]) {
-		end--
-	}
-	return s[:end] + "…"
-}
+func cut(s string) string { return textfmt.Cut(s, 80) }

@@ -20,11 +20,3 @@ func Count[N int | uint64](n N, noun string) string {
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
 }
-
-// Shorten shortens text to at most the given number of characters.
-func Shorten(text string, most int) string {
-	if list := []rune(text); len(list) > most {
-		return string(list[:most-1]) + "…"
-	}
-	return text
-}

@@ -4,13 +4,7 @@ package textfmt
 import (
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
-	"unicode"
-
-	"golang.org/x/text/width"
-
-	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
 // Style is an ANSI attribute. All styles are readable on both light and dark backgrounds.
@@ -65,46 +59,4 @@ func (s Screen) Field(label string, texts ...string) {
 			label = ""
 		}
 	}
-}
-
-// Wrap breaks a text at blanks. A word stays whole, so that a subject can be copied.
-func Wrap(text string, columns int) (lines []string) {
-	start, at, used := 0, 0, 0
-	for word := range strings.SplitSeq(text, " ") {
-		if columns > 0 && used > 0 && used+Columns(word) > columns {
-			lines, start, used = append(lines, text[start:at-1]), at, 0
-		}
-		at, used = at+len(word)+1, used+Columns(word)+1
-	}
-	if start < len(text) {
-		lines = append(lines, text[start:])
-	}
-	return lines
-}
-
-// Columns is the width of a clean text on a terminal.
-func Columns(text string) (n int) {
-	for _, r := range text {
-		switch kind := width.LookupRune(r).Kind(); {
-		case unicode.Is(unicode.Mn, r):
-		case kind == width.EastAsianWide || kind == width.EastAsianFullwidth:
-			n += 2
-		default:
-			n++
-		}
-	}
-	return n
-}
-
-// Clean removes seeds and JWTs from a text, and escapes non-printable characters.
-func Clean(text string) string {
-	var b strings.Builder
-	for _, r := range problem.Redact(text) {
-		if unicode.IsPrint(r) {
-			b.WriteRune(r)
-		} else {
-			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
-		}
-	}
-	return b.String()
 }

@@ -5,11 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"strconv"
 	"strings"
 	"syscall"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
@@ -35,28 +32,12 @@ func (a *App) Report(err error) int {
 		return code
 	}
 	for _, line := range Lines(err) {
-		fmt.Fprintf(a.Stderr, "cotalctl: error: %s\n", Escaped(problem.Redact(line.Text)))
+		fmt.Fprintf(a.Stderr, "cotalctl: error: %s\n", textfmt.Escape(problem.Redact(line.Text)))
 		if line.Hint != "" {
-			fmt.Fprintf(a.Stderr, "cotalctl: hint: %s\n", Escaped(problem.Redact(line.Hint)))
+			fmt.Fprintf(a.Stderr, "cotalctl: hint: %s\n", textfmt.Escape(problem.Redact(line.Hint)))
 		}
 	}
 	return code
-}
-
-// Escaped escapes control characters and invalid UTF-8 for a terminal. A file name may contain any byte.
-func Escaped(text string) string {
-	var out strings.Builder
-	for i, r := range text {
-		switch {
-		case r == utf8.RuneError && text[i] != "\uFFFD"[0]:
-			fmt.Fprintf(&out, `\x%02x`, text[i])
-		case unicode.IsControl(r):
-			out.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
-		default:
-			out.WriteRune(r)
-		}
-	}
-	return out.String()
 }
 
 func CodeOf(err error) int {

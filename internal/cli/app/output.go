@@ -92,7 +92,7 @@ func WriteJSON(w io.Writer, v any) error {
 // PrintLines prints untrusted lines, with secrets redacted and control characters escaped.
 func PrintLines(w io.Writer, lines ...string) {
 	for _, line := range lines {
-		fmt.Fprintln(w, Escaped(problem.Redact(line)))
+		fmt.Fprintln(w, textfmt.Escape(problem.Redact(line)))
 	}
 }
 

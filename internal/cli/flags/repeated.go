@@ -8,7 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
-	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 )
 
@@ -25,7 +25,7 @@ func WarnRepeated(w io.Writer, path []*kong.Path) {
 		}
 		if earlier, again := last[name]; again && earlier != value {
 			text := fmt.Sprintf("%s is given twice, as %q and as %q; the last one counts", name, shown(name, earlier), shown(name, value))
-			fmt.Fprintf(w, "cotalctl: warning: %s\n", app.Escaped(problem.Redact(text)))
+			fmt.Fprintf(w, "cotalctl: warning: %s\n", textfmt.Escape(problem.Redact(text)))
 		}
 		last[name] = value
 	}

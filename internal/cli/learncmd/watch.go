@@ -76,7 +76,7 @@ func (c *LearnCmd) again(command []string) string {
 }
 
 func (w *relayRun) note(text string) {
-	fmt.Fprintf(w.a.Stderr, "cotalctl: %s\n", app.Escaped(problem.Redact(text)))
+	fmt.Fprintf(w.a.Stderr, "cotalctl: %s\n", textfmt.Escape(problem.Redact(text)))
 }
 
 func (w *relayRun) run(policy *contract.Contract, profile string) (err error) {
@@ -196,7 +196,7 @@ func (w *relayRun) summary(took time.Duration) error {
 		what = w.command[0]
 	}
 	connections, operations := seen.Totals()
-	fmt.Fprintf(w.a.Stderr, "watched %s for %s: %s, %s\n", app.Escaped(what), took.Round(10*time.Millisecond),
+	fmt.Fprintf(w.a.Stderr, "watched %s for %s: %s, %s\n", textfmt.Escape(what), took.Round(10*time.Millisecond),
 		textfmt.Count(connections, "connection"), textfmt.Count(operations, "operation"))
 	if missing := sandbox.Missing(seen); w.Server == "" && len(missing) > 0 {
 		w.note("missing on the embedded broker: " + textfmt.Some(missing, 10))

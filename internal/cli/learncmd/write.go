@@ -186,7 +186,7 @@ func (l *lesson) prompt(a *app.App, question string, defaultYes bool) learn.Answ
 		choices, fallback = " [Y/n] ", "y"
 	}
 	for a.Ctx.Err() == nil {
-		fmt.Fprint(a.Stderr, app.Escaped(question)+choices)
+		fmt.Fprint(a.Stderr, textfmt.Escape(question)+choices)
 		line, err := app.ReadAnswer(a.Ctx, l.answers)
 		switch word := cmp.Or(line, fallback); {
 		case err != nil:

@@ -10,8 +10,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/gofrs/flock"
-
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
@@ -31,8 +29,8 @@ type Running struct {
 
 // BrokerLock is the right to run the broker of a directory.
 type BrokerLock struct {
-	dir  *Dir
-	lock *flock.Flock
+	dir    *Dir
+	unlock func() // nil after Release
 }
 
 // AcquireBroker locks the broker's stores, because two brokers on one store would both start and lose acknowledged messages. It returns the
@@ -57,12 +55,11 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 	if err := regular(d.join(brokerLock)); err != nil {
 		return nil, nil, fmt.Errorf("broker lock: %w", err)
 	}
-	l := flock.New(d.join(brokerLock), flock.SetPermissions(files.FileMode))
-	ok, err := l.TryLock()
-	if err != nil {
+	unlock, err := files.TryLock(d.join(brokerLock))
+	if err != nil && !errors.Is(err, files.ErrLocked) {
 		return nil, nil, fmt.Errorf("broker lock: %w", err)
 	}
-	if !ok {
+	if err != nil {
 		if r := d.Announced(ctx); r != nil {
 			return nil, r, nil
 		}
@@ -77,9 +74,10 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 		err = d.blockStockServer()
 	}
 	if err != nil || running != nil {
-		return nil, running, errors.Join(err, l.Unlock())
+		unlock()
+		return nil, running, err
 	}
-	held := &BrokerLock{dir: d, lock: l}
+	held := &BrokerLock{dir: d, unlock: unlock}
 	if err := os.Remove(d.join(brokerFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, errors.Join(fmt.Errorf("broker record: %w", err), held.Release())
 	}
@@ -117,14 +115,16 @@ func (l *BrokerLock) Announce(r Running) error {
 
 // Release removes the record and the lock, and lets a stock server start again. Call it after the broker's stores are closed.
 func (l *BrokerLock) Release() error {
-	if !l.lock.Locked() {
+	if l.unlock == nil {
 		return nil
 	}
+	defer l.unlock()
+	l.unlock = nil
 	err := os.Remove(l.dir.join(brokerFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	return errors.Join(err, l.dir.unblockStockServer(), l.lock.Unlock())
+	return errors.Join(err, l.dir.unblockStockServer())
 }
 
 // Announced returns the recorded broker if it answers with the recorded id. It returns nil for a stale record.

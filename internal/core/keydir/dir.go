@@ -8,10 +8,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/gofrs/flock"
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -128,24 +128,18 @@ func (d *Dir) Lock(ctx context.Context) (unlock func(), err error) {
 	if err := regular(d.join(lockFile)); err != nil { // opening a named pipe would block regardless of ctx
 		return nil, fmt.Errorf("lock: %w", err)
 	}
-	l := flock.New(d.join(lockFile), flock.SetPermissions(files.FileMode))
-	if ok, err := l.TryLockContext(ctx, lockRetry); !ok {
-		if ctx.Err() != nil {
-			return nil, exit.WithHint(fmt.Errorf("%s: %w: another command is editing it (%w)", d.path, ErrLocked, ctx.Err()), "wait for it to end, then run again")
-		}
+	release, err := files.Lock(ctx, d.join(lockFile))
+	if errors.Is(err, files.ErrLocked) {
+		return nil, exit.WithHint(fmt.Errorf("%s: %w: another command is editing it (%w)", d.path, ErrLocked, ctx.Err()), "wait for it to end, then run again")
+	} else if err != nil {
 		return nil, fmt.Errorf("lock: %w", err)
 	}
 	if err := d.sweep(); err != nil {
-		return nil, errors.Join(fmt.Errorf("leftovers: %w", err), l.Unlock())
+		release()
+		return nil, fmt.Errorf("leftovers: %w", err)
 	}
 	d.held.Store(true)
-	var released atomic.Bool
-	return func() {
-		if released.CompareAndSwap(false, true) {
-			d.held.Store(false)
-			_ = l.Unlock() // closes the descriptor, which releases the lock in any case
-		}
-	}, nil
+	return sync.OnceFunc(func() { d.held.Store(false); release() }), nil
 }
 
 // checkName accepts only names that are safe as file and account names. Contracts have stricter grammars.

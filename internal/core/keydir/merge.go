@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // threeWay merges this directory's desired claims into an account that other writers may have changed.
@@ -100,7 +102,7 @@ func (m threeWay) conflicts(p position) []Conflict {
 		if l[path] == n[path] || l[path] == h[path] || n[path] == h[path] || strings.HasSuffix(path, tokenPart) { // only this directory signs its tokens
 			continue
 		}
-		out = append(out, Conflict{Path: printable(path), Last: shown(path, l[path]), Held: shown(path, h[path]), Next: shown(path, n[path])})
+		out = append(out, Conflict{Path: textfmt.Printable(path), Last: shown(path, l[path]), Held: shown(path, h[path]), Next: shown(path, n[path])})
 	}
 	return out
 }

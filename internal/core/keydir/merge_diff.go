@@ -8,7 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // diff returns one sorted plan line for each value that differs in next.
@@ -19,7 +20,7 @@ func (e entries) diff(next entries) []string {
 	out := []string{}
 	for _, path := range slices.Sorted(maps.Keys(all)) {
 		if old[path] != now[path] {
-			out = append(out, fmt.Sprintf("%s: %s → %s", printable(path), shown(path, old[path]), shown(path, now[path])))
+			out = append(out, fmt.Sprintf("%s: %s → %s", textfmt.Printable(path), shown(path, old[path]), shown(path, now[path])))
 		}
 	}
 	return out
@@ -42,14 +43,6 @@ func shown(path, v string) string {
 
 // tokenPart ends the path of an import's activation token.
 const tokenPart = ".token"
-
-// printable quotes a path that has control characters. Other writers control these names.
-func printable(path string) string {
-	if strings.ContainsFunc(path, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		return strconv.Quote(path)
-	}
-	return path
-}
 
 // flat returns the value of each entry, keyed by path.
 func (e entries) flat() map[string]string {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
 // mergedSuffix names the file next to an account's JWT that stores its mergeState.
@@ -109,7 +110,7 @@ func kept(others []string) []string {
 			users++
 			continue
 		}
-		out = append(out, printable(path)+": not of this directory")
+		out = append(out, textfmt.Printable(path)+": not of this directory")
 	}
 	if users > 0 {
 		out = append(out, fmt.Sprintf("%s: %d not of this directory", revocations, users))

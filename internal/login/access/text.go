@@ -4,19 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
-// printable quotes text with control characters, so that a credential's tags cannot control the terminal.
-func printable(text string) string {
-	if strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
-		return strconv.Quote(text)
-	}
-	return cmp.Or(text, "-")
-}
+// printable keeps a credential's tags from controlling the terminal.
+func printable(text string) string { return cmp.Or(textfmt.Printable(text), "-") }
 
 func writeProblems(w io.Writer, label string, problems []Problem) {
 	for _, p := range problems {

@@ -8,8 +8,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/gofrs/flock"
-
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -48,13 +46,10 @@ func (f recordFiles) lock() (unlock func(), err error) {
 	if err := os.MkdirAll(filepath.Dir(f.path("")), 0o700); err != nil {
 		return nil, err
 	}
-	l := flock.New(f.path(".lock"), flock.SetPermissions(0o600))
-	if ok, err := l.TryLock(); err != nil {
-		return nil, err
-	} else if !ok {
+	if unlock, err = files.TryLock(f.path(".lock")); errors.Is(err, files.ErrLocked) {
 		return nil, exit.Refused(fmt.Errorf("another command is moving space %s of %s", f.space, show.Path(f.dir)), "wait for it, or end it")
 	}
-	return func() { _ = l.Unlock() }, nil // Unlock closes the file, which releases the lock even on an error
+	return unlock, err
 }
 
 func (f recordFiles) read() (r record, err error) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/mintcmd"
 	"github.com/cotalctl/cotalctl/internal/cli/spacecmd"
@@ -263,9 +264,9 @@ func (r *batchRun) tell(l *batchLine) {
 	if r.report.Tally().Bad() >= mostTold {
 		return
 	}
-	text := fmt.Sprintf("cotalctl: error: line %d: %s\n", l.pos.Line, app.Escaped(l.result.Error))
+	text := fmt.Sprintf("cotalctl: error: line %d: %s\n", l.pos.Line, textfmt.Escape(l.result.Error))
 	if l.result.Hint != "" {
-		text += "cotalctl: hint: " + app.Escaped(l.result.Hint) + "\n"
+		text += "cotalctl: hint: " + textfmt.Escape(l.result.Hint) + "\n"
 	}
 	fmt.Fprint(r.app.Stderr, text)
 }

@@ -9,9 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
-
-	"github.com/gofrs/flock"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
@@ -178,11 +175,9 @@ func Lock(req Request, home string) (unlock func(), err error) {
 	}
 	ctx, cancel := context.WithTimeout(req.Context, req.Timeout)
 	defer cancel()
-	lock := flock.New(path)
-	if _, err = lock.TryLockContext(ctx, 20*time.Millisecond); errors.Is(err, context.DeadlineExceeded) {
+	unlock, err = files.Lock(ctx, path)
+	if errors.Is(err, context.DeadlineExceeded) {
 		return nil, exit.Failed(fmt.Errorf("another apply holds %s", show.Path(path)), "wait for it to end, then run it again")
-	} else if err != nil {
-		return nil, err
 	}
-	return func() { _ = lock.Unlock() }, nil // the end of the process releases it in any case
+	return unlock, err
 }

@@ -19,7 +19,7 @@ const idTime = "20060102T150405.000Z"
 var (
 	spaceForm = lazy.Regexp(`^[0-9A-Za-z][0-9A-Za-z_-]*$`)
 	idForm    = lazy.Regexp(`^\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{4}$`)
-	partForm  = lazy.Regexp(`^(\d{6,}\.age|manifest\.json)(\.tmp)?$`)
+	partForm  = lazy.Regexp(`^(\d{6,}\.age|manifest\.json)$|^\.?(\d{6,}\.age|manifest\.json)\.tmp$`)
 )
 
 func partFile(index int) string { return fmt.Sprintf("%06d.age", index+1) }

@@ -49,21 +49,7 @@ func (f folder) put(_ context.Context, key string, r io.Reader) error {
 	if err := makeFolder(filepath.Dir(path)); err != nil {
 		return err
 	}
-	file, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file.Name())
-	if _, err = io.Copy(file, r); err == nil {
-		err = file.Sync()
-	}
-	if err = errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(file.Name(), path); err != nil {
-		return err
-	}
-	return files.SyncDir(filepath.Dir(path))
+	return files.Write(path, files.FileMode, r)
 }
 
 // makeFolder creates a folder and its parents, and syncs them to survive a power loss.

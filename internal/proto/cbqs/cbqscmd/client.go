@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
@@ -82,7 +83,7 @@ func (h *cbqsHolder) patiently() (context.Context, context.CancelFunc) {
 }
 
 func (h *cbqsHolder) note(format string, args ...any) {
-	fmt.Fprintf(h.app.Stderr, "cotalctl: %s\n", app.Escaped(fmt.Sprintf(format, args...)))
+	fmt.Fprintf(h.app.Stderr, "cotalctl: %s\n", textfmt.Escape(fmt.Sprintf(format, args...)))
 }
 
 // cbqsAsk makes a request whose response has the type R.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -73,7 +74,7 @@ func (c *CallCmd) printGathered(a *app.App, g *cotal.Gathered, unsure error) err
 		_ = app.WriteJSON(a.Stdout, called{Schema: calledSchema, Gathered: g}) // output.complete reports a failed write
 	}
 	note := func(by ep.Incarnation, text string) {
-		fmt.Fprintf(a.Stderr, "cotalctl: %s: %s\n", by.Instance, app.Escaped(text))
+		fmt.Fprintf(a.Stderr, "cotalctl: %s: %s\n", by.Instance, textfmt.Escape(text))
 	}
 	results := 0
 	for _, answer := range g.Answers {

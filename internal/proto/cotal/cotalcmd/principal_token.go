@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -95,7 +96,7 @@ func (c *principalTokenCmd) store(a *app.App, bearer api.Bearer) (err error) {
 		err = files.Replace(c.Out, []byte(bearer.Token+"\n"))
 	}
 	if err == nil {
-		fmt.Fprintf(a.Stdout, "%s: bearer of %s, expires %s\n", show.Path(c.Out), app.Escaped(bearer.Principal), bearer.Expires.Format(time.RFC3339))
+		fmt.Fprintf(a.Stdout, "%s: bearer of %s, expires %s\n", show.Path(c.Out), textfmt.Escape(bearer.Principal), bearer.Expires.Format(time.RFC3339))
 		fmt.Fprintln(a.Stdout, "connect with the sentinel (principal token --sentinel-out), a random user ID and the inbox prefix _INBOX_<ID>")
 		fmt.Fprintf(a.Stdout, "  nats --creds %s -s \"nats://$(openssl rand -hex 16):$(cat %s)@HOST:PORT\"\n",
 			show.Path(cmp.Or(c.SentinelOut, "sentinel.creds")), show.Path(c.Out))

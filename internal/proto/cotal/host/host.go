@@ -18,9 +18,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gofrs/flock"
-
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
@@ -81,11 +80,11 @@ func New(p Parts) (*Host, error) {
 // Run waits until no other process serves the directory, and then serves until ctx ends. It calls ready with the URL of the exchange once
 // it has tried each space. A failing space does not make Run fail.
 func (h *Host) Run(ctx context.Context, ready func(url string)) error {
-	lock := flock.New(filepath.Join(h.dir.Path(), lockName), flock.SetPermissions(0o600))
-	defer lock.Close()
-	if err := h.awaitLock(ctx, lock); err != nil || ctx.Err() != nil {
+	unlock, err := h.awaitLock(ctx)
+	if unlock == nil {
 		return err
 	}
+	defer unlock()
 	life, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	shared, err := plane.Share(h.parts.Plane.Web, h.log, end)
@@ -111,17 +110,18 @@ func (h *Host) Run(ctx context.Context, ready func(url string)) error {
 
 // awaitLock takes the directory's lock, so that two processes do not split the spaces between two listeners. Safety does not depend on it:
 // each space has its own claim.
-func (h *Host) awaitLock(ctx context.Context, lock *flock.Flock) error {
-	if ok, err := lock.TryLock(); ok || err != nil {
-		return err
+func (h *Host) awaitLock(ctx context.Context) (unlock func(), err error) {
+	path := filepath.Join(h.dir.Path(), lockName)
+	if unlock, err = files.TryLock(path); !errors.Is(err, files.ErrLocked) {
+		return unlock, err
 	}
 	h.log.Warn("waiting", "for", "the process that serves all spaces of "+show.Path(h.dir.Path()))
 	h.setWaiting(true)
 	defer h.setWaiting(false)
-	if _, err := lock.TryLockContext(ctx, recordInterval); ctx.Err() == nil {
-		return err
+	if unlock, err = files.Lock(ctx, path); errors.Is(err, files.ErrLocked) { // ctx has ended
+		return nil, nil
 	}
-	return nil
+	return unlock, err
 }
 
 func (h *Host) setWaiting(waiting bool) {

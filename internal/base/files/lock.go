@@ -1,0 +1,36 @@
+package files
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/gofrs/flock"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+)
+
+// ErrLocked means that another process holds a lock.
+var ErrLocked = errors.New("locked by another process")
+
+// TryLock takes an exclusive lock on a file, which it creates if necessary. The end of the process also releases the lock.
+func TryLock(path string) (unlock func(), err error) {
+	l := flock.New(path, flock.SetPermissions(FileMode))
+	if ok, err := l.TryLock(); !ok {
+		return nil, cmp.Or(err, ErrLocked)
+	}
+	return func() { _ = l.Unlock() }, nil // it closes the file, which releases the lock even on an error
+}
+
+// Lock is [TryLock] that waits for another process until ctx ends. Its error is then both ErrLocked and that of ctx.
+func Lock(ctx context.Context, path string) (unlock func(), err error) {
+	for ctx.Err() == nil {
+		if unlock, err := TryLock(path); !errors.Is(err, ErrLocked) {
+			return unlock, err
+		}
+		_ = retry.Sleep(ctx, 20*time.Millisecond)
+	}
+	return nil, fmt.Errorf("%w: %w", ErrLocked, ctx.Err())
+}
