@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
 // errIdle ends a first attempt that has stalled with answers missing. Messages can get lost, especially between clusters, so Gather asks
@@ -127,7 +129,7 @@ func watchDenials(nc *nats.Conn, refused chan<- string) (restore func()) {
 
 // deniedSubject returns the subject of a permission error, or "".
 func deniedSubject(err error) string {
-	if !is(nats.ErrPermissionViolation)(err) {
+	if !natserr.Is(err, nats.ErrPermissionViolation) {
 		return ""
 	}
 	_, rest, _ := strings.Cut(err.Error(), `"`)

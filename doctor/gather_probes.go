@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
 // Active configures the active probes of [Gather]. They leave no lasting change.
@@ -61,7 +63,7 @@ func tried(err error) Tried {
 		nats.ErrAuthRevoked, context.DeadlineExceeded, context.Canceled, syscall.ECONNREFUSED} {
 		t.Blind = t.Blind || errors.Is(err, unseen)
 	}
-	t.Blind = t.Blind || err != nil && timedOut(err)
+	t.Blind = t.Blind || err != nil && natserr.TimedOut(err)
 	return t
 }
 

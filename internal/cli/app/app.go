@@ -11,11 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/source"
-	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login/access"
@@ -91,11 +88,6 @@ func (a *App) RefuseFlags(why, hint string, flags ...string) error {
 		return exit.Usage(fmt.Errorf("--%s %s", flag, why), hint)
 	}
 	return nil
-}
-
-// Dial connects to the servers, and gives up early on a signal.
-func (a *App) Dial(urls string, options ...nats.Option) (*nats.Conn, error) {
-	return connect.Interruptible(a.Ctx, func() (*nats.Conn, error) { return nats.Connect(urls, options...) })
 }
 
 // Version is the version that the tool was built as.

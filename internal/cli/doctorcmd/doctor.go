@@ -188,7 +188,7 @@ func (c *DoctorCmd) connect(a *app.App, ct *contract.Contract) (*nats.Conn, erro
 		return nil, err
 	}
 	opts = append(opts, c.Patience(url)...)
-	nc, err := a.Dial(url, append(opts, user...)...)
+	nc, err := connect.To(a.Ctx, url, append(opts, user...)...)
 	if err != nil {
 		return nil, connect.NotConnected("server "+connect.Redacted(url), err, line+len(doctorinput.ClientName), ct.Broker.Margin)
 	}

@@ -130,7 +130,7 @@ func (c *ExplainCmd) probeBorder(a *app.App, plan *crossaccount.Plan) (*crossacc
 	if err != nil {
 		return nil, err
 	}
-	nc, err := a.Dial(c.Server, opts...)
+	nc, err := connect.To(a.Ctx, c.Server, opts...)
 	if err != nil {
 		return nil, connect.Explained(connect.Redacted(c.Server), err)
 	}

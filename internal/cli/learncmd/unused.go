@@ -82,7 +82,7 @@ func (c *LearnCmd) dialWatcher(a *app.App, more []nats.Option) (*nats.Conn, erro
 	if err != nil {
 		return nil, err
 	}
-	nc, err := a.Dial(c.Server, opts...)
+	nc, err := connect.To(a.Ctx, c.Server, opts...)
 	what := "connect to " + connect.Redacted(c.Server)
 	switch {
 	case errors.Is(err, nats.ErrAuthorization):

@@ -118,7 +118,7 @@ func (c *calloutExplainCmd) readRows(a *app.App, rules *login.Rules, e *explain.
 	}
 	wait := c.Timeout.Duration()
 	options = slices.Concat(credential.Options, options, []nats.Option{connect.Quiet(), nats.Timeout(wait), connect.Reach(wait)})
-	nc, err := a.Dial(c.Server, options...)
+	nc, err := connect.To(a.Ctx, c.Server, options...)
 	if err != nil {
 		return connect.Explained(connect.Redacted(c.Server), err)
 	}

@@ -4,17 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"runtime"
-	"syscall"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
@@ -57,18 +53,15 @@ func (c *calloutServeCmd) Validate() error {
 	return nil
 }
 
-func (c *calloutServeCmd) Run(a *app.App) error { return serve.WithLog(a, c.serve) }
+func (c *calloutServeCmd) Run(a *app.App) error { return serve.Run(a, c.Metrics, c.serve) }
 
-func (c *calloutServeCmd) serve(a *app.App, buffer *daemon.LogBuffer) error {
-	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP)
-	defer signal.Stop(hangups)
+func (c *calloutServeCmd) serve(a *app.App, p *serve.Process) error {
+	hangups := p.Hangups()
 	options, err := c.TLSFlags.Options()
 	if err != nil {
 		return err
 	}
-	log := slog.New(slog.NewJSONHandler(buffer, nil))
-	s, err := c.service(a, log, buffer)
+	s, err := c.service(a, p)
 	if err != nil {
 		return err
 	}
@@ -77,29 +70,27 @@ func (c *calloutServeCmd) serve(a *app.App, buffer *daemon.LogBuffer) error {
 	if err != nil {
 		return err
 	}
-	attrs, stop, err := serve.ListenForProbes(c.Metrics, s.Endpoints(), log)
-	if err != nil {
+	if err := p.Probes.Serve(s.Endpoints()); err != nil {
 		return err
 	}
-	defer stop()
 	ctx, cancel := context.WithCancel(a.Ctx)
 	defer cancel()
 	go s.Watch(ctx, hangups, time.Tick(c.Watch))
-	return s.Run(ctx, servers, append(options, connect.Reach(nats.DefaultTimeout)), attrs...)
+	return s.Run(ctx, servers, append(options, connect.Reach(nats.DefaultTimeout)), p.Probes.Attrs...)
 }
 
-func (c *calloutServeCmd) service(a *app.App, log *slog.Logger, buffer *daemon.LogBuffer) (*service.Service, error) {
+func (c *calloutServeCmd) service(a *app.App, p *serve.Process) (*service.Service, error) {
 	k, err := calloutkeys.Read(c.Keys)
 	if err != nil {
 		return nil, err
 	}
 	// Only a warning, and none for the group: Kubernetes mounts a secret with 0644 by default, and fsGroup needs 0440.
 	if info, err := os.Stat(c.Keys); err == nil && info.Mode()&0o006 != 0 && runtime.GOOS != "windows" {
-		log.Warn("the keys file is readable by all users", "file", c.Keys, "hint", "chmod 600 the file; in Kubernetes set defaultMode: 0440 and fsGroup")
+		p.Log.Warn("the keys file is readable by all users", "file", c.Keys, "hint", "chmod 600 the file; in Kubernetes set defaultMode: 0440 and fsGroup")
 	}
 	c.Topology = cmp.Or(c.Topology, k.Topology)
 	reader := cmp.Or(c.Reader, filepath.Join(filepath.Dir(c.Keys), calloutkeys.ReaderFile))
-	return service.New(service.Config{Keys: k, Load: func() (*login.Rules, error) { return c.Load(a) }, Log: log, Buffer: buffer,
+	return service.New(service.Config{Keys: k, Load: func() (*login.Rules, error) { return c.Load(a) }, Log: p.Log, Buffer: p.Buffer,
 		Reader:  func() ([]byte, error) { return source.ReadFile(reader) },
 		Workers: c.Workers, Queue: c.Queue, Timeout: c.Timeout.Duration()})
 }

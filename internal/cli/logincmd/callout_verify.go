@@ -143,7 +143,7 @@ func (c *calloutVerifyCmd) connect(a *app.App, ct *contract.Contract, k *callout
 		return nil, err
 	}
 	opts = slices.Concat(opts, user, d.Patience(url), []nats.Option{nats.Name(verify.ClientName), connect.Quiet()})
-	nc, err := a.Dial(url, opts...)
+	nc, err := connect.To(a.Ctx, url, opts...)
 	if err == nil {
 		return nc, nil
 	}

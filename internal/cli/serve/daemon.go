@@ -7,15 +7,10 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
-	"net/http"
+	"os"
 	"os/signal"
-	"sync/atomic"
 	"syscall"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/net/netutil"
 
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -23,67 +18,46 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// WithLog runs a service with a log that never blocks it.
-func WithLog(a *app.App, serve func(*app.App, *daemon.LogBuffer) error) error {
+// Process is what a long-running command gets to work with.
+type Process struct {
+	Log    *slog.Logger      // JSON on standard error; see [Process.ForPeople]
+	Buffer *daemon.LogBuffer // behind Log, so that logging never blocks
+	Probes *daemon.ProbeListener
+
+	hangups chan os.Signal
+}
+
+// Run runs a service. metrics is the address of its probes, or "".
+func Run(a *app.App, metrics string, serve func(*app.App, *Process) error) error {
 	signal.Ignore(syscall.SIGPIPE) // otherwise a closed log pipe kills the process
-	buffer := daemon.NewLogBuffer(a.Stderr)
-	slog.SetDefault(slog.New(slog.NewJSONHandler(buffer, nil)))
-	err := serve(a, buffer)
-	if !buffer.Close(time.Second) {
+	p := &Process{Buffer: daemon.NewLogBuffer(a.Stderr), hangups: make(chan os.Signal, 1)}
+	p.Log = slog.New(slog.NewJSONHandler(p.Buffer, nil))
+	p.Probes = &daemon.ProbeListener{Address: metrics, Log: p.Log}
+	slog.SetDefault(p.Log)
+	err := serve(a, p)
+	p.Probes.Close()
+	signal.Stop(p.hangups)
+	if !p.Buffer.Close(time.Second) {
 		a.Stderr = io.Discard // printing err would block too
 	}
 	return err
 }
 
-const probeConnections = 512
-
-// ListenForProbes serves the address of --metrics, if there is one. The attributes are for the log line "ready".
-func ListenForProbes(address string, handler http.Handler, log *slog.Logger) (attrs []any, stop func(), err error) {
-	if address == "" {
-		return nil, func() {}, nil
-	}
-	listener, err := net.Listen("tcp", address)
-	if err != nil {
-		return nil, nil, exit.Failed(err, "give --metrics a free address, such as 127.0.0.1:9464")
-	}
-	unread := func(w http.ResponseWriter, r *http.Request) {
-		daemon.SkipBody(w, r)
-		handler.ServeHTTP(w, r)
-	}
-	web := &http.Server{Handler: http.HandlerFunc(unread), ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10,
-		ConnState: daemon.Shed(probeConnections),
-		ErrorLog:  slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
-	go web.Serve(netutil.LimitListener(listener, probeConnections))
-	return []any{"metrics", listener.Addr().String()}, func() { web.Close() }, nil
+// Hangups makes SIGHUP reload the service instead of ending it.
+func (p *Process) Hangups() <-chan os.Signal {
+	signal.Notify(p.hangups, syscall.SIGHUP)
+	return p.hangups
 }
 
-// ProbeListener keeps the address of --metrics open while the service behind it changes.
-type ProbeListener struct {
-	Address string
-	Log     *slog.Logger
-	handler atomic.Pointer[http.Handler]
-	Attrs   []any // attributes of the log line "ready"
-	stop    func()
-}
-
-// Serve switches to a new handler. The first call opens the listener.
-func (p *ProbeListener) Serve(handler http.Handler) (err error) {
-	if p.handler.Swap(&handler) == nil {
-		current := func(w http.ResponseWriter, r *http.Request) { (*p.handler.Load()).ServeHTTP(w, r) }
-		p.Attrs, p.stop, err = ListenForProbes(p.Address, http.HandlerFunc(current), p.Log)
+// ForPeople switches to the log of a service that a person watches, and returns it: text, and only warnings unless verbose.
+func (p *Process) ForPeople(verbose bool) *slog.Logger {
+	level := slog.LevelWarn
+	if verbose {
+		level = slog.LevelInfo
 	}
-	return err
-}
-
-// Away reports the process as healthy but not ready, while its space is being moved or restored.
-func (p *ProbeListener) Away() error {
-	return p.Serve(daemon.Probes(prometheus.Gatherers{}, func() bool { return true }, func() bool { return false }))
-}
-
-func (p *ProbeListener) Close() {
-	if p.stop != nil {
-		p.stop()
-	}
+	p.Log = slog.New(slog.NewTextHandler(p.Buffer, &slog.HandlerOptions{Level: level}))
+	p.Probes.Log = p.Log
+	return p.Log
 }
 
 // brokerWait is how long a service waits for a broker that is starting at the same time.
@@ -107,10 +81,4 @@ func Servers(ctx context.Context, server, path string) (string, error) {
 		}
 	}
 	return "", exit.Failed(fmt.Errorf("no broker runs on %s", path), hint)
-}
-
-// TextLog returns the log of a service that a person watches: only warnings, unless verbose.
-func TextLog(w io.Writer, verbose bool) *slog.Logger {
-	level := map[bool]slog.Level{false: slog.LevelWarn, true: slog.LevelInfo}[verbose]
-	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level}))
 }

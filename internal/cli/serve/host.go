@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -21,8 +22,61 @@ import (
 type Host struct {
 	App      *app.App
 	Life     context.Context
-	End      context.CancelCauseFunc
+	end      context.CancelCauseFunc
 	Embedded *embedded.Server // nil unless it runs in this process
+}
+
+// ErrHostGone restarts the setup, so that this process can take over the NATS server or chain of a process that has ended.
+var ErrHostGone = errors.New("another process has stopped serving")
+
+// NewHost returns a host without a broker. Its Life ends with a signal, with a broker that can store no more, or with Close.
+func NewHost(a *app.App) *Host {
+	h := &Host{App: a}
+	h.Life, h.end = context.WithCancelCause(a.Ctx)
+	return h
+}
+
+// Close stops the broker, if it runs in this process.
+func (h *Host) Close() error {
+	defer h.end(nil)
+	if h.Embedded == nil {
+		return nil
+	}
+	return h.Embedded.Shutdown()
+}
+
+// Hosted runs a service on a new Host, and returns why it ended.
+func Hosted(a *app.App, serve func(*Host) error) error {
+	h := NewHost(a)
+	err := whyEnded(a.Ctx, h.Life, serve(h))
+	return errors.Join(err, h.Close())
+}
+
+// whyEnded returns why the service stopped, or nil if a signal came first. Stopping on a full disk takes seconds, and a signal during that
+// time must not hide the failure.
+func whyEnded(process, life context.Context, err error) error {
+	cause := context.Cause(life)
+	if process.Err() != nil && (errors.Is(cause, context.Cause(process)) || errors.Is(cause, ErrHostGone)) {
+		return nil
+	}
+	return cmp.Or(cause, err)
+}
+
+// Watch polls a URL that another process serves, and cancels with ErrHostGone when it refuses connections.
+func (h *Host) Watch(location string) {
+	u, err := url.Parse(location)
+	for ticks := time.Tick(500 * time.Millisecond); err == nil; {
+		select {
+		case <-h.Life.Done():
+			return
+		case <-ticks:
+		}
+		if conn, err := net.DialTimeout("tcp", u.Host, Wait); err == nil {
+			conn.Close()
+		} else {
+			h.end(ErrHostGone)
+		}
+	}
 }
 
 // InTurn repeats an attempt while another process is setting up the same directory.
@@ -56,17 +110,10 @@ func (h *Host) FindBroker(dir *keydir.Dir, flags BrokerFlags) (url string, err e
 	if running := dir.Announced(h.Life); running != nil {
 		return running.URL, nil
 	}
-	if h.Embedded, err = HostBroker(h.Life, h.End, h.App, flags); err != nil {
+	if h.Embedded, err = HostBroker(h.Life, h.end, h.App, flags); err != nil {
 		return "", err
 	}
 	return h.Embedded.ClientURL(), nil
-}
-
-func (h *Host) Close() error {
-	if h.Embedded == nil {
-		return nil
-	}
-	return h.Embedded.Shutdown()
 }
 
 // BrokerAddress chooses the embedded broker's address from --broker and --listen. It prefers port 4222, where native clients and other

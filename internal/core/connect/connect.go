@@ -5,19 +5,22 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 	"golang.org/x/mod/semver"
 
-	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
 // Interruptible calls dial, but returns early if ctx ends. A connection that arrives later is closed.
@@ -116,8 +119,8 @@ func Explained(what string, err error) error {
 	if refused := (*url.Error)(nil); errors.As(err, &refused) && refused.Op == "parse" { // the error text may contain the password
 		return exit.Failed(fmt.Errorf("%s: this is no URL", what), "want nats://HOST:PORT; in a name or password write special characters as %XX")
 	}
-	text, hint, _ := strings.Cut(doctor.Explain(err), "; hint: ")
-	return exit.Failed(&explained{what + ": " + text, err}, hint)
+	cause := natserr.Of(err)
+	return exit.Failed(&explained{what + ": " + cause.What, err}, cause.Hint)
 }
 
 type explained struct {
@@ -139,6 +142,27 @@ func Cause(err error) error {
 func Unreachable(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	return ok && op.Op == "dial" || errors.Is(err, nats.ErrNoServers) || errors.Is(err, io.EOF)
+}
+
+// Await calls dial until it finds a server, or ctx ends. It logs once that it waits.
+func Await(ctx context.Context, log *slog.Logger, servers string, dial func() (*nats.Conn, error)) (*nats.Conn, error) {
+	for first := true; ; first = false {
+		conn, err := dial()
+		if !Unreachable(err) {
+			return conn, err
+		}
+		if first {
+			log.Warn("waiting for a server", "url", Redacted(servers), "error", err)
+		}
+		if err := retry.Sleep(ctx, 250*time.Millisecond); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// To connects to the servers, and gives up early if ctx ends.
+func To(ctx context.Context, servers string, options ...nats.Option) (*nats.Conn, error) {
+	return Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(servers, options...) })
 }
 
 // CheckVersion refuses a server version below the contract's floor.

@@ -83,7 +83,7 @@ func (d *dialer) systemFile(path string) (*nats.Conn, error) {
 
 // dial connects with opts. line is the size of the CONNECT line in bytes, for the error message.
 func (d *dialer) dial(line int, opts ...nats.Option) (*nats.Conn, error) {
-	nc, err := connect.Interruptible(d.env.Context, func() (*nats.Conn, error) { return nats.Connect(d.url, append(opts, d.options()...)...) })
+	nc, err := connect.To(d.env.Context, d.url, append(opts, d.options()...)...)
 	if err != nil {
 		return nil, d.unreachable(err, line+len(clientName))
 	}

@@ -201,7 +201,7 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 		nats.Name(clientName + " " + d.Profile), nats.Timeout(r.req.Timeout), connect.Reach(r.req.Timeout), connect.Quiet(),
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(redialWait), nats.ReconnectJitter(redialWait, redialWait),
 	}, r.req.Options, more)
-	nc, err := connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(r.req.Server, options...) })
+	nc, err := connect.To(ctx, r.req.Server, options...)
 	if err != nil {
 		return nil, connect.Explained("server "+connect.Redacted(r.req.Server), err)
 	}

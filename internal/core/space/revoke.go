@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/nats-io/jwt/v2"
-	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -225,7 +224,7 @@ func (s *Space) checkKeptOut(file string) error {
 		return nil //nolint:nilerr // a bare JWT cannot connect
 	}
 	for _, url := range strings.Split(s.dialer.url, ",") {
-		nc, err := connect.Interruptible(s.env.Context, func() (*nats.Conn, error) { return nats.Connect(url, append(opts, s.dialer.options()...)...) })
+		nc, err := connect.To(s.env.Context, url, append(opts, s.dialer.options()...)...)
 		if err == nil {
 			nc.Close()
 			return exit.Failed(fmt.Errorf("server %s still lets the revoked user in", connect.Redacted(url)),

@@ -75,7 +75,7 @@ func (p *keyProbe) dial(url string) (*nats.Conn, chan struct{}, error) {
 	}
 	closed := make(chan struct{})
 	opts = append(append(opts, w.dialer.options()...), nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
-	nc, err := connect.Interruptible(w.env.Context, func() (*nats.Conn, error) { return nats.Connect(url, opts...) })
+	nc, err := connect.To(w.env.Context, url, opts...)
 	if err != nil && !errors.Is(err, nats.ErrAuthorization) {
 		err = w.dialer.unreachable(err, cred.ConnectBytes(clientName))
 	}

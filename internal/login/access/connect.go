@@ -49,7 +49,7 @@ func (s *Site) connect(ctx context.Context, d duty) (*nats.Conn, error) {
 		}
 		url, options = connect.Redacted(url), append(options, user...)
 	}
-	nc, err := connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(url, options...) })
+	nc, err := connect.To(ctx, url, options...)
 	if err != nil {
 		return nil, connect.Explained("server "+connect.Redacted(url)+", to "+d.purpose, err)
 	}

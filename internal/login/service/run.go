@@ -11,7 +11,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 )
 
@@ -25,7 +24,8 @@ const (
 func (s *Service) Run(ctx context.Context, servers string, options []nats.Option, attrs ...any) error {
 	closed := make(chan struct{})
 	own := []nats.Option{s.config.Keys.Login(), nats.ErrorHandler(s.connectionError)}
-	conn, err := s.dial(ctx, servers, slices.Concat(reconnectForever("cotalctl callout", s.log), own, options))
+	own = slices.Concat(reconnectForever("cotalctl callout", s.log), own, options)
+	conn, err := connect.Await(ctx, s.log, servers, func() (*nats.Conn, error) { return connect.To(ctx, servers, own...) })
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil
@@ -36,7 +36,7 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 	conn.SetClosedHandler(func(*nats.Conn) { close(closed) })
 	stopReader, err := s.startReader(ctx, func(login []nats.Option) (*nats.Conn, error) {
 		all := slices.Concat(reconnectForever("cotalctl callout reader", s.log.With("connection", "reader")), login, options)
-		return connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(servers, all...) })
+		return connect.To(ctx, servers, all...)
 	})
 	if err != nil {
 		return err
@@ -88,21 +88,6 @@ func explained(servers string, err error) error {
 		return exit.Failed(errors.New(connect.Redacted(servers)+" refuses the service's user"), provisionHint)
 	}
 	return connect.Explained(connect.Redacted(servers), err)
-}
-
-func (s *Service) dial(ctx context.Context, servers string, options []nats.Option) (*nats.Conn, error) {
-	for first := true; ; first = false {
-		conn, err := connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(servers, options...) })
-		if !connect.Unreachable(err) {
-			return conn, err
-		}
-		if first {
-			s.log.Warn("waiting for a server", "url", connect.Redacted(servers), "error", err)
-		}
-		if err := retry.Sleep(ctx, retryWait); err != nil {
-			return nil, err
-		}
-	}
 }
 
 // reconnectForever returns the options for a connection that reconnects forever.

@@ -30,7 +30,7 @@ func (s *site) login(ctx context.Context, token string) error {
 	wait := s.connected.AuthTimeout + time.Second
 	opts := append(slices.Clip(s.Client), nats.Name(ClientName), nats.UserInfo(trialUser, ""), nats.Token(token),
 		nats.Timeout(wait), connect.Reach(wait), nats.NoReconnect(), connect.Quiet())
-	nc, err := connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(s.url, opts...) })
+	nc, err := connect.To(ctx, s.url, opts...)
 	if err == nil {
 		nc.Close()
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -22,10 +22,10 @@ func TestIdleConnectionsKeepNoProbeOut(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			healthy := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
-			attrs, stop, err := serve.ListenForProbes("127.0.0.1:0", healthy, slog.New(slog.DiscardHandler))
-			natstest.OK(t, err)
-			defer stop()
-			address := attrs[1].(string)
+			probes := &daemon.ProbeListener{Address: "127.0.0.1:0", Log: slog.New(slog.DiscardHandler)}
+			natstest.OK(t, probes.Serve(healthy))
+			defer probes.Close()
+			address := probes.Attrs[1].(string)
 			for range 1000 {
 				conn := natstest.Must(net.Dial("tcp", address))(t)
 				defer conn.Close()

@@ -164,7 +164,7 @@ func (r *calloutRollout) try(url string) (server, error) {
 	dial := func(login ...nats.Option) (*nats.Conn, error) {
 		options := slices.Concat(login, []nats.Option{nats.Timeout(r.Timeout), connect.Reach(r.Timeout), nats.NoReconnect(),
 			nats.IgnoreDiscoveredServers(), connect.Quiet()}, r.Options)
-		return connect.Interruptible(r.Context, func() (*nats.Conn, error) { return nats.Connect(url, options...) })
+		return connect.To(r.Context, url, options...)
 	}
 	nc, err := dial(r.secrets.Login())
 	if err != nil {

@@ -98,7 +98,7 @@ func (r *rollout) connect() error {
 // join adds the servers behind a URL, unless an earlier URL led to them.
 func (r *rollout) join(url string, login []nats.Option) error {
 	s, what := &r.servers, "server "+connect.Redacted(url)
-	nc, err := connect.Interruptible(r.Req.Context, func() (*nats.Conn, error) { return nats.Connect(url, r.options(login)...) })
+	nc, err := connect.To(r.Req.Context, url, r.options(login)...)
 	if err != nil {
 		return connect.Explained(what, err)
 	}

@@ -87,7 +87,7 @@ func (s *Space) dial(ctx context.Context, url string, user []nats.Option) (*nats
 	if deadline, ok := ctx.Deadline(); ok {
 		opts = append(opts, nats.Timeout(time.Until(deadline)), connect.Reach(time.Until(deadline)))
 	}
-	return connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(url, opts...) })
+	return connect.To(ctx, url, opts...)
 }
 
 func (s *Space) mint(p *contract.Profile, account string, ttl time.Duration) ([]nats.Option, error) {

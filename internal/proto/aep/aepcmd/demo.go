@@ -1,7 +1,6 @@
 package aepcmd
 
 import (
-	"context"
 	"errors"
 	"io"
 	"strings"
@@ -29,12 +28,12 @@ func (aepDemoCmd) Help() string {
 func (c *aepDemoCmd) Run(a *app.App) error {
 	log := daemon.NewLogBuffer(io.Discard) // the demo provokes warnings on purpose
 	defer log.Close(serve.Wait)
-	serve := func(logins, dir, broker string) (demo.Instance, error) {
+	start := func(logins, dir, broker string) (demo.Instance, error) {
 		cmd := &AEPServeCmd{Logins: logins, DirFlag: flags.DirFlag{Dir: dir}, Listen: "127.0.0.1:-1", Broker: broker}
 		cmd.HookCapture = []string{"redacted"}
-		return cmd.start(a, log)
+		return cmd.start(a, &serve.Process{Buffer: log, Probes: &daemon.ProbeListener{}})
 	}
-	doc, err := demo.RunAEP(a.Env(), a.Stdout, serve, c.Page)
+	doc, err := demo.RunAEP(a.Env(), a.Stdout, start, c.Page)
 	if err == nil && doc.Failed > 0 {
 		err = exit.ErrFindings
 	} else if err == nil && !c.Page {
@@ -44,24 +43,21 @@ func (c *aepDemoCmd) Run(a *app.App) error {
 }
 
 // start starts an instance as serve does, but handles no signals, prints nothing and returns at once.
-func (c *AEPServeCmd) start(a *app.App, log *daemon.LogBuffer) (demo.Instance, error) {
-	config, err := c.config(a, log)
+func (c *AEPServeCmd) start(a *app.App, p *serve.Process) (demo.Instance, error) {
+	config, err := c.config(a, p)
 	if err != nil {
 		return demo.Instance{}, err
 	}
-	life, end := context.WithCancelCause(a.Ctx)
-	site := &aepSite{AEPServeCmd: c, Host: serve.Host{App: a, Life: life, End: end}}
+	s := &setup{AEPServeCmd: c, Host: serve.NewHost(a)}
 	var instance *aepd.Instance
-	if err = site.open(&config); err == nil {
-		instance, err = aepd.Start(life, config)
+	if err = s.open(&config); err == nil {
+		instance, err = aepd.Start(s.Life, config)
 	}
 	if err != nil {
-		end(nil)
-		return demo.Instance{}, errors.Join(err, site.Close())
+		return demo.Instance{}, errors.Join(err, s.Close())
 	}
 	return demo.Instance{URL: instance.URL, Broker: strings.TrimPrefix(config.Server, "nats://"), Stop: sync.OnceValue(func() error {
-		defer end(nil)
 		instance.Stop()
-		return site.Close()
+		return s.Close()
 	})}, nil
 }

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
-	"syscall"
 
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
@@ -71,34 +69,27 @@ func (c *AEPServeCmd) Validate() error {
 	return nil
 }
 
-func (c *AEPServeCmd) Run(a *app.App) error { return serve.WithLog(a, c.serve) }
+func (c *AEPServeCmd) Run(a *app.App) error { return serve.Run(a, c.Metrics, c.serve) }
 
-func (c *AEPServeCmd) serve(a *app.App, buffer *daemon.LogBuffer) (err error) {
-	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP)
-	defer signal.Stop(hangups)
-	config, err := c.config(a, buffer)
+func (c *AEPServeCmd) serve(a *app.App, p *serve.Process) (err error) {
+	hangups := p.Hangups()
+	config, err := c.config(a, p)
 	if err != nil {
 		return err
 	}
 	config.Reload = hangups
-	life, end := context.WithCancelCause(a.Ctx)
-	defer end(nil)
-	site := &aepSite{AEPServeCmd: c, Host: serve.Host{App: a, Life: life, End: end}}
-	defer func() { err = errors.Join(err, site.Close()) }()
-	if err = site.open(&config); err == nil {
-		err = c.run(life, a, config)
-	}
-	if a.Ctx.Err() != nil {
-		return nil
-	}
-	return cmp.Or(context.Cause(life), err)
+	return serve.Hosted(a, func(host *serve.Host) error {
+		if err := (&setup{AEPServeCmd: c, Host: host}).open(&config); err != nil {
+			return err
+		}
+		return c.run(host.Life, a, p, config)
+	})
 }
 
 // config reads the flags. It creates no files, so a wrong flag leaves nothing behind.
-func (c *AEPServeCmd) config(a *app.App, buffer *daemon.LogBuffer) (config aepd.Config, err error) {
-	config = aepd.Config{Server: c.Server, Anonymous: c.Anonymous, Replay: c.Replay, Buffer: buffer,
-		Log:  serve.TextLog(buffer, c.Verbose),
+func (c *AEPServeCmd) config(a *app.App, p *serve.Process) (config aepd.Config, err error) {
+	config = aepd.Config{Server: c.Server, Anonymous: c.Anonymous, Replay: c.Replay, Buffer: p.Buffer,
+		Log:  p.ForPeople(c.Verbose),
 		Load: func() (*login.Rules, error) { return c.file().Load(a) }}
 	if config.Listen, err = c.address(); err != nil {
 		return config, err
@@ -150,18 +141,16 @@ func (c *AEPServeCmd) address() (string, error) {
 	return address, nil
 }
 
-func (c *AEPServeCmd) run(life context.Context, a *app.App, config aepd.Config) error {
+func (c *AEPServeCmd) run(life context.Context, a *app.App, p *serve.Process, config aepd.Config) error {
 	instance, err := aepd.Start(life, config)
 	if err != nil {
 		return err
 	}
 	defer instance.Stop()
-	attrs, stop, err := serve.ListenForProbes(c.Metrics, instance.Probes(), config.Log)
-	if err != nil {
+	if err := p.Probes.Serve(instance.Probes()); err != nil {
 		return err
 	}
-	defer stop()
-	config.Log.Info("ready", append([]any{"url", instance.URL, "space", instance.Space}, attrs...)...)
+	config.Log.Info("ready", append([]any{"url", instance.URL, "space", instance.Space}, p.Probes.Attrs...)...)
 	fmt.Fprintf(a.Stdout, "space %s is ready on %s\n", instance.Space, instance.URL)
 	c.suggest(a, instance.URL)
 	return instance.Wait(life)

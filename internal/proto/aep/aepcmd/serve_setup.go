@@ -17,22 +17,22 @@ import (
 	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
 )
 
-// aepSite creates whatever aep serve lacks: the space, its broker and the logins file.
-type aepSite struct {
+// setup creates whatever aep serve lacks: the space, its broker and the logins file.
+type setup struct {
 	*AEPServeCmd
-	serve.Host
+	*serve.Host
 	name string // the space's name
 }
 
 // open adds the broker and the directory's keys to config. It waits while another process sets up the same directory.
-func (s *aepSite) open(config *aepd.Config) error {
+func (s *setup) open(config *aepd.Config) error {
 	if s.Keys != "" {
 		return nil
 	}
 	return s.InTurn(func() error { return s.attempt(config) })
 }
 
-func (s *aepSite) attempt(config *aepd.Config) error {
+func (s *setup) attempt(config *aepd.Config) error {
 	if err := s.findSpace(); err != nil {
 		return err
 	}
@@ -55,13 +55,13 @@ func (s *aepSite) attempt(config *aepd.Config) error {
 	return s.Locked(dir, s.writeFirstLogins)
 }
 
-func (s *aepSite) lacksLogins() bool {
+func (s *setup) lacksLogins() bool {
 	_, err := os.Lstat(aepLoginsFile)
 	return s.Logins == "" && errors.Is(err, fs.ErrNotExist)
 }
 
 // findSpace chooses the space's name, and provisions the space if the directory has no record of it.
-func (s *aepSite) findSpace() error {
+func (s *setup) findSpace() error {
 	names, err := space.SpacesIn(s.Dir)
 	if err != nil {
 		return err
@@ -95,7 +95,7 @@ func (s *aepSite) findSpace() error {
 
 // provision creates or completes the space. If the disk is too small on the first start, it retries with a smaller event log. Later starts
 // never shrink the log, which could drop events.
-func (s *aepSite) provision(server string) error {
+func (s *setup) provision(server string) error {
 	request := space.Request{Dir: s.Dir, Name: s.name, Server: server, Timeout: serve.Wait, Limits: s.Limits(),
 		Choice: space.Choice{Default: aepd.Contract}}
 	err := serve.ProvisionQuietly(s.App, request)
@@ -113,7 +113,7 @@ func (s *aepSite) provision(server string) error {
 }
 
 // writeFirstLogins writes the default tokens, then the logins file. After an interruption, the next run makes new tokens.
-func (s *aepSite) writeFirstLogins() (err error) {
+func (s *setup) writeFirstLogins() (err error) {
 	if !s.lacksLogins() { // another instance was quicker
 		return nil
 	}

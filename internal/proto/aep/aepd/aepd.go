@@ -27,7 +27,6 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/live"
@@ -153,25 +152,16 @@ func (i *Instance) openLog(ctx context.Context) (err error) {
 
 // connect opens one of the instance's own connections.
 func (i *Instance) connect(ctx context.Context, profile, account string) (*nats.Conn, error) {
-	for first := true; ; first = false {
-		conn, err := i.Logins.Own(ctx, i.own(profile, account))
-		switch {
-		case err == nil:
-			return conn, nil
-		case !connect.Unreachable(err):
-			return nil, connect.Explained(fmt.Sprintf("%s as %s in account %s", connect.Redacted(i.config.Server), profile, account), err)
-		case first:
-			i.log.Warn("waiting for a server", "url", connect.Redacted(i.config.Server), "error", err)
-		}
-		if err := retry.Sleep(ctx, 250*time.Millisecond); err != nil {
-			return nil, err
-		}
+	conn, err := connect.Await(ctx, i.log, i.config.Server, func() (*nats.Conn, error) { return i.Logins.Own(ctx, i.own(profile, account)) })
+	if err != nil {
+		return nil, connect.Explained(fmt.Sprintf("%s as %s in account %s", connect.Redacted(i.config.Server), profile, account), err)
 	}
+	return conn, nil
 }
 
 func (i *Instance) dial(ctx context.Context, options ...nats.Option) (*nats.Conn, error) {
 	options = slices.Concat(options, i.config.Options, []nats.Option{connect.Reach(nats.DefaultTimeout)})
-	return connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(i.config.Server, options...) })
+	return connect.To(ctx, i.config.Server, options...)
 }
 
 // onStop registers f to be called by Stop, in reverse order of registration.

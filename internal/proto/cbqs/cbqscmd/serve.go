@@ -1,7 +1,6 @@
 package cbqscmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,70 +76,62 @@ func (c *cbqsServeCmd) Validate() error {
 	return nil
 }
 
-func (c *cbqsServeCmd) Run(a *app.App) error { return serve.WithLog(a, c.serve) }
+func (c *cbqsServeCmd) Run(a *app.App) error { return serve.Run(a, c.Metrics, c.serve) }
 
-func (c *cbqsServeCmd) serve(a *app.App, buffer *daemon.LogBuffer) error {
+func (c *cbqsServeCmd) serve(a *app.App, p *serve.Process) error {
 	trial, err := c.isTrial()
 	if err != nil {
 		return err
 	}
-	config, err := c.config(a, buffer, trial)
+	config, err := c.config(a, p, trial)
 	if err != nil {
 		return err
 	}
-	if c.started = func() {}; trial {
+	c.started = func() {}
+	if trial {
 		fmt.Fprint(a.Stderr, cbqsTrialWarning)
 		c.started = serve.AnnounceStart(cbqsDefaultsFile)
 		defer c.started()
 	}
 	for {
-		if err := c.serveSite(a, config, trial); !errors.Is(err, errHostGone) {
+		if err := c.serveOnce(a, p, config, trial); !errors.Is(err, serve.ErrHostGone) {
 			return err
 		}
 		config.Log.Warn("the process that ran the NATS server or the reference chain has ended; looking for them anew")
 	}
 }
 
-func (c *cbqsServeCmd) serveSite(a *app.App, config cbqsd.Config, trial bool) (err error) {
-	life, end := context.WithCancelCause(a.Ctx)
-	defer end(nil)
-	site := &cbqsSite{cbqsServeCmd: c, Host: serve.Host{App: a, Life: life, End: end}, trial: trial}
-	defer func() { err = errors.Join(err, site.close()) }()
-	if err = site.open(&config); err == nil {
-		err = c.run(life, config)
-	}
-	return whyEnded(a.Ctx, life, err)
+func (c *cbqsServeCmd) serveOnce(a *app.App, p *serve.Process, config cbqsd.Config, trial bool) error {
+	return serve.Hosted(a, func(host *serve.Host) error {
+		s := &setup{cbqsServeCmd: c, Host: host, trial: trial}
+		err := s.open(&config)
+		if s.chain != nil {
+			defer s.chain.Close()
+		}
+		if err != nil {
+			return err
+		}
+		return c.run(host.Life, p, config)
+	})
 }
 
-// whyEnded returns why the service stopped, or nil if a signal came first. Stopping on a full disk takes seconds, and a signal during that
-// time must not hide the failure.
-func whyEnded(process, life context.Context, err error) error {
-	cause := context.Cause(life)
-	if process.Err() != nil && (errors.Is(cause, context.Cause(process)) || errors.Is(cause, errHostGone)) {
-		return nil
-	}
-	return cmp.Or(cause, err)
-}
-
-func (c *cbqsServeCmd) run(life context.Context, config cbqsd.Config) error {
+func (c *cbqsServeCmd) run(life context.Context, p *serve.Process, config cbqsd.Config) error {
 	instance, err := cbqsd.Start(config)
 	if err != nil {
 		return err
 	}
 	defer instance.Stop()
-	attrs, stop, err := serve.ListenForProbes(c.Metrics, instance.Probes(), config.Log)
-	if err != nil {
+	if err := p.Probes.Serve(instance.Probes()); err != nil {
 		return err
 	}
-	defer stop()
-	config.Log.Info("listening", append([]any{"url", instance.URL}, attrs...)...)
+	config.Log.Info("listening", append([]any{"url", instance.URL}, p.Probes.Attrs...)...)
 	return instance.Wait(life)
 }
 
 // config reads the flags. It creates no files, so a wrong flag leaves nothing behind.
-func (c *cbqsServeCmd) config(a *app.App, buffer *daemon.LogBuffer, trial bool) (config cbqsd.Config, err error) {
+func (c *cbqsServeCmd) config(a *app.App, p *serve.Process, trial bool) (config cbqsd.Config, err error) {
 	config = cbqsd.Config{Takeover: c.Takeover, Provider: c.Provider, ChainInstance: c.ChainInstance, BlockTime: c.BlockTime,
-		Version: app.Version(), Buffer: buffer, Log: serve.TextLog(buffer, c.Verbose)}
+		Version: app.Version(), Buffer: p.Buffer, Log: p.ForPeople(c.Verbose)}
 	config.Limits.Connections = c.Connections
 	var host string
 	if host, config.Listen, err = serve.WebAddress(&c.Listen, cbqsPort); err != nil {

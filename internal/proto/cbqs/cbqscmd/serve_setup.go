@@ -2,10 +2,7 @@ package cbqscmd
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"net"
-	"net/url"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/refchain"
@@ -17,20 +14,17 @@ import (
 	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqsd"
 )
 
-// errHostGone restarts the setup, so that this process can take over the NATS server or chain of a process that has ended.
-var errHostGone = errors.New("another process has stopped serving")
-
-// cbqsSite creates whatever cbqs serve lacks: the space, its NATS server, and the parts of a trial.
-type cbqsSite struct {
+// setup creates whatever cbqs serve lacks: the space, its NATS server, and the parts of a trial.
+type setup struct {
 	*cbqsServeCmd
-	serve.Host
+	*serve.Host
 	trial    bool
 	chain    *refchain.Server // nil unless it runs in this process
 	chainURL string
 }
 
 // open adds the servers and, in a trial, the chain and keys to config.
-func (s *cbqsSite) open(config *cbqsd.Config) (err error) {
+func (s *setup) open(config *cbqsd.Config) (err error) {
 	if s.Creds != "" {
 		config.Servers, err = s.fromFiles()
 	} else {
@@ -54,14 +48,7 @@ func (s *cbqsSite) open(config *cbqsd.Config) (err error) {
 	return err
 }
 
-func (s *cbqsSite) close() error {
-	if s.chain != nil {
-		s.chain.Close()
-	}
-	return s.Host.Close()
-}
-
-func (s *cbqsSite) fromFiles() (cbqsd.Servers, error) {
+func (s *setup) fromFiles() (cbqsd.Servers, error) {
 	options, err := s.TLSFlags.Options()
 	if err != nil {
 		return cbqsd.Servers{}, err
@@ -71,7 +58,7 @@ func (s *cbqsSite) fromFiles() (cbqsd.Servers, error) {
 		Plugin: map[string]string{"store": s.Creds, "front": s.FrontCreds}, Doctor: s.DoctorCreds}), err
 }
 
-func (s *cbqsSite) fromDir(config *cbqsd.Config) (err error) {
+func (s *setup) fromDir(config *cbqsd.Config) (err error) {
 	request := space.Request{Dir: s.Dir, Server: s.Server, Timeout: serve.Wait, Choice: space.Choice{Default: cbqsd.Contract}}
 	if request.Options, err = s.TLSFlags.Options(); err != nil {
 		return err
@@ -88,7 +75,7 @@ func (s *cbqsSite) fromDir(config *cbqsd.Config) (err error) {
 			return err
 		}
 		if s.Embedded == nil {
-			go s.watchHost(request.Server)
+			go s.Watch(request.Server)
 		}
 		if err := serve.ProvisionQuietly(s.App, request); err != nil { // the first run may have been interrupted
 			return err
@@ -106,7 +93,7 @@ func (s *cbqsSite) fromDir(config *cbqsd.Config) (err error) {
 }
 
 // findSpace chooses the space's name, and provisions the space if the directory has no record of it.
-func (s *cbqsSite) findSpace(request *space.Request) error {
+func (s *setup) findSpace(request *space.Request) error {
 	names, err := space.SpacesIn(s.Dir)
 	if err != nil {
 		return err
@@ -127,21 +114,4 @@ func (s *cbqsSite) findSpace(request *space.Request) error {
 			"run it in another folder, or name a new space with --space")
 	}
 	return nil
-}
-
-// watchHost polls a URL that another process serves, and cancels with errHostGone when it refuses connections.
-func (s *cbqsSite) watchHost(location string) {
-	u, err := url.Parse(location)
-	for ticks := time.Tick(500 * time.Millisecond); err == nil; {
-		select {
-		case <-s.Life.Done():
-			return
-		case <-ticks:
-		}
-		if conn, err := net.DialTimeout("tcp", u.Host, serve.Wait); err == nil {
-			conn.Close()
-		} else {
-			s.End(errHostGone)
-		}
-	}
 }

@@ -64,7 +64,7 @@ func checkTrialFlags(a *app.App, host string) error {
 }
 
 // openTrial runs with the directory locked, so that two instances agree on one key, certificate and chain.
-func (s *cbqsSite) openTrial(config *cbqsd.Config) error {
+func (s *setup) openTrial(config *cbqsd.Config) error {
 	if err := os.MkdirAll(trialFolder, 0o700); err != nil {
 		return err
 	}
@@ -119,12 +119,12 @@ func writeTrialCertificate(now time.Time) error {
 }
 
 // findChain joins the reference chain of this folder, or runs it, at the same address as before if that is free.
-func (s *cbqsSite) findChain() (instance cbqs.ID, err error) {
+func (s *setup) findChain() (instance cbqs.ID, err error) {
 	last, _ := os.ReadFile(trialChainURL) // no file means that no chain runs
 	location, id, _ := strings.Cut(strings.TrimSpace(string(last)), " ")
 	if remote, err := refchain.Dial(s.Life, location); err == nil && remote.ChainInstanceID.String() == id {
 		s.chainURL = location
-		go s.watchHost(location)
+		go s.Watch(location)
 		return remote.ChainInstanceID, nil
 	}
 	config := refchain.Config{File: trialChain, BlockTime: time.Second}
@@ -139,10 +139,10 @@ func (s *cbqsSite) findChain() (instance cbqs.ID, err error) {
 }
 
 // provide registers the writer's endpoint on the chain as the provider's only one, so that the folder's other commands find it.
-func (s *cbqsSite) provide(config *cbqsd.Config, endpoint string) error {
+func (s *setup) provide(config *cbqsd.Config, endpoint string) error {
 	remote, err := refchain.Dial(s.Life, s.chainURL)
 	if err != nil && s.chain == nil {
-		return errHostGone
+		return serve.ErrHostGone
 	} else if err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (s *cbqsSite) provide(config *cbqsd.Config, endpoint string) error {
 }
 
 // suggest names the next command, until the folder has a stream.
-func (s *cbqsSite) suggest() {
+func (s *setup) suggest() {
 	if d, err := readCBQSDefaults(); err == nil && d.Stream == (cbqs.ID{}) {
 		s.App.Next("in another terminal in this folder, run cotalctl cbqs stream create")
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -52,8 +53,9 @@ func (f clientFlags) connect(a *app.App, more ...cotal.Option) (*cotal.Conn, err
 	} else if errors.Is(err, cotal.ErrDropped) {
 		return nil, exit.Failed(err, "cotalctl doctor reads the max_control_line of each server")
 	} else if err != nil {
+		unreachable := natserr.Of(err) == natserr.NoServer
 		err = connect.Explained("connect with "+show.Path(f.Creds), err)
-		if coded, ok := errors.AsType[*exit.Error](err); ok && f.Server == "" && strings.HasPrefix(coded.Hint, "check --server") {
+		if coded, ok := errors.AsType[*exit.Error](err); ok && f.Server == "" && unreachable {
 			coded.Hint = "check that the broker runs at the address in the credential file; --server names another"
 		}
 		return nil, err

@@ -4,16 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
@@ -59,19 +54,17 @@ func (c *planeEvictorCmd) Validate() error {
 	return nil
 }
 
-func (c *planeEvictorCmd) Run(a *app.App) error { return serve.WithLog(a, c.serve) }
+func (c *planeEvictorCmd) Run(a *app.App) error { return serve.Run(a, c.Metrics, c.serve) }
 
-func (c *planeEvictorCmd) serve(a *app.App, buffer *daemon.LogBuffer) error {
-	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP)
-	defer signal.Stop(hangups)
+func (c *planeEvictorCmd) serve(a *app.App, p *serve.Process) error {
+	hangups := p.Hangups()
 	options, err := c.TLSFlags.Options()
 	if err != nil {
 		return err
 	}
 	config := evictord.Config{Dir: c.Dir, Space: c.Space, Creds: c.Creds, Observer: c.Observer, Kicker: c.Kicker, Accounts: c.Account,
 		AuthTimeout: c.AuthTimeout.Duration(), Timeout: c.Timeout.Duration(), Options: append(options, connect.Reach(nats.DefaultTimeout)),
-		Log: slog.New(slog.NewJSONHandler(buffer, nil)), LogDropped: buffer.Dropped, Reload: hangups}
+		Log: p.Log, LogDropped: p.Buffer.Dropped, Reload: hangups}
 	for _, name := range c.Caller {
 		caller, err := wire.ParsePrincipal(name)
 		if err != nil {
@@ -79,8 +72,6 @@ func (c *planeEvictorCmd) serve(a *app.App, buffer *daemon.LogBuffer) error {
 		}
 		config.Callers = append(config.Callers, caller)
 	}
-	probes := &serve.ProbeListener{Address: c.Metrics, Log: config.Log}
-	defer probes.Close()
 	serve := func(ctx context.Context) error {
 		process, err := evictord.New(config)
 		if err != nil {
@@ -90,15 +81,15 @@ func (c *planeEvictorCmd) serve(a *app.App, buffer *daemon.LogBuffer) error {
 		if err != nil {
 			return err
 		}
-		if err := probes.Serve(process.Endpoints()); err != nil {
+		if err := p.Probes.Serve(process.Endpoints()); err != nil {
 			return err
 		}
-		return process.Run(ctx, servers, probes.Attrs...)
+		return process.Run(ctx, servers, p.Probes.Attrs...)
 	}
 	if config.FilesOnly() {
 		return serve(a.Ctx)
 	}
-	return host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Linger: c.outlastPlane, Away: probes.Away}.WhileHere(a.Ctx, serve)
+	return host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Linger: c.outlastPlane, Away: p.Probes.Away}.WhileHere(a.Ctx, serve)
 }
 
 // outlastPlane waits until the space's plane has stopped, because its last calls may need the evictor.

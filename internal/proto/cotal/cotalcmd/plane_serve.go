@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/source"
@@ -71,19 +70,17 @@ func (c *planeServeCmd) Validate() error {
 	return nil
 }
 
-func (c *planeServeCmd) Run(a *app.App) error { return serve.WithLog(a, c.serve) }
+func (c *planeServeCmd) Run(a *app.App) error { return serve.Run(a, c.Metrics, c.serve) }
 
-func (c *planeServeCmd) serve(a *app.App, buffer *daemon.LogBuffer) (err error) {
-	config, err := c.config(a, buffer)
+func (c *planeServeCmd) serve(a *app.App, p *serve.Process) (err error) {
+	config, err := c.config(a, p)
 	if err != nil {
 		return err
 	}
-	probes := &serve.ProbeListener{Address: c.Metrics, Log: config.Log}
-	defer probes.Close()
 	if c.All {
-		return c.serveAll(a, config, probes)
+		return c.serveAll(a, config, p)
 	}
-	watch := host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Away: probes.Away,
+	watch := host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Away: p.Probes.Away,
 		Linger: func(ctx context.Context, _ string) { _ = retry.Sleep(ctx, servicesLead) }}
 	return watch.WhileHere(a.Ctx, func(ctx context.Context) (err error) {
 		if config.Space.Server, err = serve.Servers(ctx, c.Server, c.Dir); err != nil {
@@ -94,10 +91,10 @@ func (c *planeServeCmd) serve(a *app.App, buffer *daemon.LogBuffer) (err error) 
 			return err
 		}
 		defer func() { err = errors.Join(err, server.Close()) }()
-		if err := probes.Serve(server.Endpoints()); err != nil {
+		if err := p.Probes.Serve(server.Endpoints()); err != nil {
 			return err
 		}
-		config.Log.Info("serving", append(probes.Attrs, "exchange", server.URL())...)
+		config.Log.Info("serving", append(p.Probes.Attrs, "exchange", server.URL())...)
 		fmt.Fprintln(a.Stdout, server.URL())
 		config.Web.Address = server.Address() // credential files name the port
 		return server.Wait(ctx)
@@ -106,7 +103,7 @@ func (c *planeServeCmd) serve(a *app.App, buffer *daemon.LogBuffer) (err error) 
 
 // serveAll serves every space that has a plane. Leases carry the machine's name: only one such process serves a directory, so an existing
 // lease of that name is stale.
-func (c *planeServeCmd) serveAll(a *app.App, config plane.Config, probes *serve.ProbeListener) (err error) {
+func (c *planeServeCmd) serveAll(a *app.App, config plane.Config, p *serve.Process) (err error) {
 	machine, _ := os.Hostname() // leases are not used for fencing, so any name is safe
 	config.Space.Server = c.Server
 	parts := host.Parts{Plane: config, Holder: "all on " + machine, AuthTimeout: c.AuthTimeout.Duration()}
@@ -117,20 +114,20 @@ func (c *planeServeCmd) serveAll(a *app.App, config plane.Config, probes *serve.
 	if err != nil {
 		return err
 	}
-	if err := probes.Serve(all.Endpoints()); err != nil {
+	if err := p.Probes.Serve(all.Endpoints()); err != nil {
 		return err
 	}
-	config.Log.Info("started", probes.Attrs...)
+	config.Log.Info("started", p.Probes.Attrs...)
 	return all.Run(a.Ctx, func(url string) { fmt.Fprintln(a.Stdout, url) })
 }
 
 // servicesLead gives the services of a departing space time to release their lease before the plane stops.
 const servicesLead = 1500 * time.Millisecond
 
-func (c *planeServeCmd) config(a *app.App, buffer *daemon.LogBuffer) (config plane.Config, err error) {
+func (c *planeServeCmd) config(a *app.App, p *serve.Process) (config plane.Config, err error) {
 	config = plane.Config{Env: a.Env(), Space: space.Request{Dir: c.Dir, Name: c.Space, Timeout: c.Timeout.Duration()},
 		Web:      plane.Web{Address: c.Exchange, URL: c.URL, Cert: c.ExchangeCert, Key: c.ExchangeKey},
-		Lifetime: c.TTL.Duration(), Log: slog.New(slog.NewJSONHandler(buffer, nil)), Buffer: buffer}
+		Lifetime: c.TTL.Duration(), Log: p.Log, Buffer: p.Buffer}
 	config.Env.Notes = slog.NewLogLogger(config.Log.Handler(), slog.LevelWarn).Writer()
 	sample := config.Web
 	if c.All {

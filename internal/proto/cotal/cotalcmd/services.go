@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 
 	"github.com/cotalctl/cotalctl/broker/services"
-	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -62,10 +60,10 @@ func (c *servicesServeCmd) Validate() error {
 	return nil
 }
 
-func (c *servicesServeCmd) Run(a *app.App) error { return serve.WithLog(a, c.serve) }
+func (c *servicesServeCmd) Run(a *app.App) error { return serve.Run(a, c.Metrics, c.serve) }
 
-func (c *servicesServeCmd) serve(a *app.App, buffer *daemon.LogBuffer) (err error) {
-	config := servicesd.Config{Server: c.Server, Log: slog.New(slog.NewJSONHandler(buffer, nil)), LogDropped: buffer.Dropped}
+func (c *servicesServeCmd) serve(a *app.App, p *serve.Process) (err error) {
+	config := servicesd.Config{Server: c.Server, Log: p.Log, LogDropped: p.Buffer.Dropped}
 	if c.Plane == "" {
 		config.Plane, err = c.Client(a)
 	} else {
@@ -81,20 +79,18 @@ func (c *servicesServeCmd) serve(a *app.App, buffer *daemon.LogBuffer) (err erro
 	if config.Services, err = c.services(a); err != nil {
 		return err
 	}
-	probes := &serve.ProbeListener{Address: c.Metrics, Log: config.Log}
-	defer probes.Close()
 	serve := func(ctx context.Context) error {
 		process := servicesd.New(config)
-		if err := probes.Serve(process.Endpoints()); err != nil {
+		if err := p.Probes.Serve(process.Endpoints()); err != nil {
 			return err
 		}
-		config.Log.Info("started", probes.Attrs...)
+		config.Log.Info("started", p.Probes.Attrs...)
 		return process.Run(ctx)
 	}
 	if c.Plane != "" {
 		return serve(a.Ctx)
 	}
-	return host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Away: probes.Away}.WhileHere(a.Ctx, serve)
+	return host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Away: p.Probes.Away}.WhileHere(a.Ctx, serve)
 }
 
 type servicesSecretCmd struct {

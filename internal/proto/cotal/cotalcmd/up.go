@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
@@ -41,13 +40,13 @@ func (c *UpCmd) Validate() error {
 	return nil
 }
 
-func (c *UpCmd) Run(a *app.App) error { return serve.WithLog(a, c.serve) }
+func (c *UpCmd) Run(a *app.App) error { return serve.Run(a, "", c.serve) }
 
-func (c *UpCmd) serve(a *app.App, buffer *daemon.LogBuffer) (err error) {
+func (c *UpCmd) serve(a *app.App, p *serve.Process) (err error) {
 	if _, _, err := serve.ListenAddress("broker", c.Broker, 4222); err != nil {
 		return err
 	}
-	parts, err := c.parts(a, buffer) // validate before anything is created
+	parts, err := c.parts(a, p) // validate before anything is created
 	if err != nil {
 		return err
 	}
@@ -80,13 +79,13 @@ func (c *UpCmd) serve(a *app.App, buffer *daemon.LogBuffer) (err error) {
 
 // parts configures the plane and services. Leases carry the fixed name "up": only one broker runs on a directory, so an existing lease of
 // that name is stale.
-func (c *UpCmd) parts(a *app.App, buffer *daemon.LogBuffer) (parts host.Parts, err error) {
+func (c *UpCmd) parts(a *app.App, p *serve.Process) (parts host.Parts, err error) {
 	usual := "127.0.0.1:4280"
 	if strings.HasSuffix(c.Broker, ":-1") {
 		usual = "127.0.0.1:0"
 	}
 	parts = host.Parts{Holder: "up", Plane: plane.Config{Env: a.Env(), Space: space.Request{Dir: c.Dir, Timeout: serve.Wait},
-		Web: plane.Web{Address: cmp.Or(c.Exchange, usual)}, Log: serve.TextLog(buffer, c.Verbose)}}
+		Web: plane.Web{Address: cmp.Or(c.Exchange, usual)}, Log: p.ForPeople(c.Verbose)}}
 	parts.Services, err = c.services(a)
 	return parts, err
 }

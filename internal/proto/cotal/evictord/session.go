@@ -69,7 +69,7 @@ func (p *Process) start(ctx context.Context, servers string, s *session) (err er
 
 func (p *Process) connect(ctx context.Context, servers string, c credential, closed chan<- error) (*nats.Conn, func(), error) {
 	dial := func(options []nats.Option) (*nats.Conn, error) {
-		return connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(servers, options...) })
+		return connect.To(ctx, servers, options...)
 	}
 	if pool := p.config.Pool; pool != nil && c.profile != serveProfile {
 		owner := &Process{config: Config{Log: pool.Log, Options: p.config.Options}} // the connection outlasts this evictor

@@ -114,7 +114,7 @@ func (l logins) connect(ctx context.Context, login duty.Login) (*nats.Conn, erro
 				log.Error("connection error", "error", err)
 			}
 		})}, l.Options)
-	nc, err := connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(l.Server, options...) })
+	nc, err := connect.To(ctx, l.Server, options...)
 	if err != nil {
 		return nil, connect.Explained("server "+connect.Redacted(l.Server), err)
 	}

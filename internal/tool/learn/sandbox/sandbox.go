@@ -6,9 +6,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -18,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/tempserver"
 )
 
 const patience = 30 * time.Second
@@ -26,53 +25,36 @@ const patience = 30 * time.Second
 type Broker struct {
 	Skipped []string // the stores and consumers of the policy that could not be created, each with the reason
 
-	server *server.Server
-	dir    string
+	server *tempserver.Server
 }
 
 // Start runs a broker for policy, which may be nil. All stores share one account; where their subjects overlap, those in the account of
 // profile win. The caller closes the broker.
 func Start(ctx context.Context, policy *contract.Contract, profile string) (_ *Broker, err error) {
-	b := &Broker{}
-	if b.dir, err = os.MkdirTemp("", "cotalctl-learn-"); err != nil {
-		return nil, err
-	}
-	defer func() {
-		if err != nil {
-			b.Close()
-		}
-	}()
-	o := &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoLog: true, NoSigs: true, JetStream: true, StoreDir: b.dir,
-		MaxControlLine: 1 << 20, MaxPayload: 8 << 20,
+	o := &server.Options{JetStream: true, MaxControlLine: 1 << 20, MaxPayload: 8 << 20,
 		AlwaysEnableNonce: true} // a client with an nkey fails if INFO has no nonce
 	if policy != nil {
 		for _, r := range sorted.Values(policy.Resources) {
 			o.JetStreamDomain = cmp.Or(o.JetStreamDomain, r.Domain)
 		}
 	}
-	if b.server, err = server.NewServer(o); err != nil {
+	b := &Broker{}
+	if b.server, err = tempserver.Start(o, patience); err != nil {
 		return nil, err
 	}
-	b.server.Start()
-	if !b.server.ReadyForConnections(patience) {
-		return nil, errors.New("the embedded broker did not start")
-	}
 	if policy != nil {
-		err = b.provision(ctx, policy, profile)
+		if err := b.provision(ctx, policy, profile); err != nil {
+			b.Close()
+			return nil, err
+		}
 	}
-	return b, err
+	return b, nil
 }
 
 func (b *Broker) URL() string { return b.server.ClientURL() }
 
 // Close stops the broker and removes its data.
-func (b *Broker) Close() {
-	if b.server != nil {
-		b.server.Shutdown()
-		b.server.WaitForShutdown()
-	}
-	_ = os.RemoveAll(b.dir)
-}
+func (b *Broker) Close() { b.server.Close() }
 
 func (b *Broker) provision(ctx context.Context, policy *contract.Contract, profile string) error {
 	topology, _ := policy.Topology("")

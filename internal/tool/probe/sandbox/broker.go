@@ -2,11 +2,9 @@
 package sandbox
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -21,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/nats/raw"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/internal/nats/tempserver"
 	"github.com/cotalctl/cotalctl/internal/tool/probe"
 )
 
@@ -37,8 +36,7 @@ type Options struct {
 // Broker is a nats-server on a loopback port, with keys that exist only in memory.
 type Broker struct {
 	Options
-	server   *server.Server
-	dir      string
+	server   *tempserver.Server
 	accounts map[string]key
 	admins   map[string]*raw.Conn
 }
@@ -61,22 +59,12 @@ const maxLine = 16 << 20
 // Start runs a broker until Close.
 func Start(o Options) (_ *Broker, err error) {
 	b := &Broker{Options: o, accounts: map[string]key{}, admins: map[string]*raw.Conn{}}
-	opts := &server.Options{Host: "127.0.0.1", Port: -1, NoLog: true, NoSigs: true, MaxControlLine: maxLine, PingInterval: 24 * time.Hour}
+	opts := &server.Options{JetStream: o.JetStream, MaxControlLine: maxLine, PingInterval: 24 * time.Hour}
 	if err := b.trust(opts); err != nil {
 		return nil, err
 	}
-	if o.JetStream {
-		if b.dir, err = os.MkdirTemp("", "cotalctl-probe-"); err != nil {
-			return nil, err
-		}
-		opts.JetStream, opts.StoreDir = true, b.dir
-	}
-	if b.server, err = server.NewServer(opts); err != nil {
-		return nil, errors.Join(err, os.RemoveAll(b.dir))
-	}
-	if b.server.Start(); !b.server.ReadyForConnections(o.Wait) {
-		b.Close()
-		return nil, fmt.Errorf("the probe's broker did not start within %s", o.Wait)
+	if b.server, err = tempserver.Start(opts, o.Wait); err != nil {
+		return nil, err
 	}
 	return b, nil
 }
@@ -86,9 +74,7 @@ func (b *Broker) Close() {
 	for _, c := range b.admins {
 		c.Close()
 	}
-	b.server.Shutdown()
-	b.server.WaitForShutdown()
-	_ = os.RemoveAll(b.dir) // a temporary directory without data
+	b.server.Close()
 }
 
 // trust creates the operator and the accounts.

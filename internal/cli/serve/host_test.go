@@ -1,4 +1,4 @@
-package cbqscmd
+package serve
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 
 func TestCBQSServeReportsAFailureThatCameBeforeTheSignal(t *testing.T) {
 	full := errors.New("the disk is full")
-	for first, want := range map[error]error{nil: nil, errHostGone: nil, full: full} {
+	for first, want := range map[error]error{nil: nil, ErrHostGone: nil, full: full} {
 		process, signal := context.WithCancel(t.Context())
 		life, end := context.WithCancelCause(process)
 		if first != nil {
