@@ -57,11 +57,14 @@ func parameters(c *contract.Contract, p *contract.Profile) []*contract.Param {
 // maxProblems limits the problems of one binding, so that a hostile list cannot produce a million lines.
 const maxProblems = 100
 
-func (b *binder) fail(path, what, got, want, hint string) {
+func (b *binder) fail(path, what, got, want, hint string) { b.failAs(0, path, what, got, want, hint) }
+
+func (b *binder) failAs(kind problem.Kind, path, what, got, want, hint string) {
 	if len(b.probs) >= maxProblems {
 		return
 	}
-	b.probs = append(b.probs, &problem.Problem{Pos: b.pos(path), What: "parameter " + path + ": " + what, Got: got, Want: want, Hint: hint})
+	b.probs = append(b.probs, &problem.Problem{Kind: kind, About: path, Pos: b.pos(path),
+		What: "parameter " + path + ": " + what, Got: got, Want: want, Hint: hint})
 }
 
 // pos returns the file position of a value, or of its nearest parent if the value is missing.
@@ -111,7 +114,7 @@ func (b *binder) param(p *contract.Param, given any, path string) *value {
 		if strings.Contains(path, ".") || ofRecords(p.Type) {
 			hint = "give it in -f FILE: a flag carries no records"
 		}
-		b.fail(path, "missing", "nothing", describe(p.Type), hint)
+		b.failAs(problem.Missing, path, "missing", "nothing", describe(p.Type), hint)
 	}
 	return nil
 }
@@ -170,7 +173,7 @@ func (b *binder) value(t *contract.Type, given any, path string) *value {
 			return textValue(text)
 		}
 		if err := CheckGrammar(t.Grammar, text); err != nil {
-			b.fail(path, "does not fit "+grammarName(t.Grammar), quote(text), err.Want, cmp.Or(err.Hint, t.Grammar.Hint))
+			b.failAs(problem.Grammar, path, "does not fit "+grammarName(t.Grammar), quote(text), err.Want, cmp.Or(err.Hint, t.Grammar.Hint))
 			return nil
 		}
 		return &value{text: text, grammar: t.Grammar}

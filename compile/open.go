@@ -65,7 +65,8 @@ func (e *Evaluator) Open(p *contract.Profile, space string, stated map[string]st
 			continue
 		}
 		if err := CheckGrammar(t.Grammar, text); err != nil {
-			return nil, &problem.Problem{What: "parameter " + param.Name + " does not fit its grammar", Want: err.Want, Hint: err.Hint}
+			return nil, &problem.Problem{Kind: problem.Grammar, About: param.Name, What: "parameter " + param.Name + " does not fit its grammar",
+				Want: err.Want, Hint: err.Hint}
 		}
 		late[param.Name], key = token, fmt.Appendf(key, " %s", param.Name)
 	}

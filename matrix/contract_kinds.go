@@ -42,7 +42,7 @@ func (l *loader) kindName(f source.Field) bool {
 func (l *loader) kindKey(n source.Node, key contract.Template) {
 	for _, path := range key.Paths() {
 		if name := strings.Join(path, "."); !l.names()[name] {
-			n.Fail(fmt.Sprintf("placeholder {%s} is not declared", name), "", "a grammar, parameter, derived name or record field",
+			n.Undeclared(fmt.Sprintf("placeholder {%s}", name), "a grammar, parameter, derived name or record field",
 				source.Suggest(name, sorted.Keys(l.names())))
 		}
 	}

@@ -146,7 +146,7 @@ func (l *loader) variant(f source.Field) {
 	r, ok := l.c.Records[f.Name]
 	switch {
 	case !ok:
-		f.Key.Fail(fmt.Sprintf("record %q is not declared", f.Name), "", "", source.Suggest(f.Name, sorted.Keys(l.c.Records)))
+		f.Key.Undeclared(fmt.Sprintf("record %q", f.Name), "", source.Suggest(f.Name, sorted.Keys(l.c.Records)))
 		return
 	case r.Cases == nil:
 		f.Key.Fail(fmt.Sprintf("record %q has no cases", f.Name), "", "a record with one-of", "")

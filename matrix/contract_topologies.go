@@ -88,7 +88,7 @@ func (l *loader) places(t *contract.Topology, m source.Map) {
 		_, profile := l.c.Profiles[f.Name]
 		if f.Name != "*" && !resource && !profile {
 			known := slices.Concat(sorted.Keys(l.c.Resources), sorted.Keys(l.c.Profiles))
-			f.Key.Fail(fmt.Sprintf("resource or profile %q is not declared", f.Name), "", "", source.Suggest(f.Name, known))
+			f.Key.Undeclared(fmt.Sprintf("resource or profile %q", f.Name), "", source.Suggest(f.Name, known))
 		}
 		t.Place[f.Name] = accountIn(f.Value, t)
 	}
@@ -109,7 +109,7 @@ func (l *loader) declaredAccount(n source.Node, in []*contract.Topology) string 
 		for _, t := range l.c.Topologies {
 			known = append(known, t.Accounts...)
 		}
-		n.Fail(fmt.Sprintf("account %q is not declared", name), "", "an account of a topology", source.Suggest(name, known))
+		n.Undeclared(fmt.Sprintf("account %q", name), "an account of a topology", source.Suggest(name, known))
 		return name
 	}
 	for _, t := range in {

@@ -75,7 +75,7 @@ func (l *loader) fixture(n source.Node, byName map[string]*contract.Fixture, nam
 	if t := m.Get("topology"); t.Given() {
 		if f.Topology = t.Text(); f.Topology != "" {
 			if _, ok := l.c.Topology(f.Topology); !ok {
-				t.Fail(fmt.Sprintf("topology %q is not declared", f.Topology), "", "", "")
+				t.Undeclared(fmt.Sprintf("topology %q", f.Topology), "", "")
 			}
 		}
 	}

@@ -166,7 +166,7 @@ func (l *loader) queue(inv *contract.Invariant, n source.Node) {
 		inv.Queue = t
 		for _, path := range t.Paths() {
 			if name := path[0]; !l.names()[name] {
-				n.Fail(fmt.Sprintf("placeholder {%s} is not declared", name), "", "", source.Suggest(name, sorted.Keys(l.names())))
+				n.Undeclared(fmt.Sprintf("placeholder {%s}", name), "", source.Suggest(name, sorted.Keys(l.names())))
 			}
 		}
 	}
@@ -183,7 +183,7 @@ func (l *loader) tokens(n source.Node, inv *contract.Invariant) map[int]string {
 		}
 		name := f.Value.Text()
 		if name != "" && !l.someProfileBinds(name, inv.Profiles) {
-			f.Value.Fail(fmt.Sprintf("parameter %q is not declared", name), "", "a parameter of a profile that the rule is about"+inProfiles(slices.Clone(inv.Profiles)), "")
+			f.Value.Undeclared(fmt.Sprintf("parameter %q", name), "a parameter of a profile that the rule is about"+inProfiles(slices.Clone(inv.Profiles)), "")
 		}
 		out[i] = name
 	}

@@ -122,7 +122,7 @@ func (p *policy) read(root source.Node) {
 func (p *policy) account(n source.Node) string {
 	name := cmp.Or(n.Text(), p.accounts[0])
 	if name != contract.SystemAccount && !slices.Contains(p.accounts, name) {
-		n.Fail(fmt.Sprintf("account %q is not declared", name), "", "", cmp.Or(source.Suggest(name, p.accounts), "list it under accounts:"))
+		n.Undeclared(fmt.Sprintf("account %q", name), "", cmp.Or(source.Suggest(name, p.accounts), "list it under accounts:"))
 		return p.accounts[0]
 	}
 	return name

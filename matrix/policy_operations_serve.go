@@ -119,7 +119,7 @@ func (p *policy) answers(account string, request phrase) bool {
 
 func (pr *policyProfile) warn(s phrase, format, hint string) {
 	what := "profile " + pr.name + ": " + fmt.Sprintf(format, s.text)
-	pr.policy.warnings = append(pr.policy.warnings, &problem.Problem{Pos: s.at.Pos(), What: what, Hint: hint})
+	pr.policy.warnings = append(pr.policy.warnings, &problem.Problem{About: pr.name, Pos: s.at.Pos(), What: what, Hint: hint})
 }
 
 // checkInboxes refuses a custom inbox prefix that overlaps a subject or another inbox.

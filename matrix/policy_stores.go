@@ -196,7 +196,7 @@ func (p *policy) undeclared(op string, n source.Node, kind *storeKind) {
 		return
 	}
 	hint := cmp.Or(source.Suggest(name, known), "add it to "+kind.section+".")
-	n.Fail(fmt.Sprintf("%s %q is not declared", kind.noun, name), "", "",
+	n.Undeclared(fmt.Sprintf("%s %q", kind.noun, name), "",
 		hint+" One that exists already is declared as "+written+": {manage: false}")
 }
 

@@ -64,16 +64,16 @@ func explainSyntax(file string, data []byte, err error) error {
 		return err
 	}
 	for _, e := range list {
-		switch {
-		case strings.HasPrefix(e.What, "not valid YAML"):
+		switch e.Kind {
+		case problem.Syntax:
 			text, _ := source.Text(file, data) // cannot fail: the parser has decoded the same bytes
 			if cause := missingQuotes(file, text); cause != nil && cause.Pos.Line <= e.Pos.Line {
 				return source.Errors{cause}
 			}
 			e.Hint = "check the indentation and the brackets here and in the line before"
-		case strings.HasPrefix(e.What, "duplicate key"):
+		case problem.DuplicateKey:
 			e.Hint = "rename one, or join the two; several values are written [a, b]"
-		case strings.HasPrefix(e.What, "tab character"):
+		case problem.Tab:
 			e.Hint = "indent with two spaces"
 		}
 		e.Hint = cmp.Or(e.Hint, policyHint)

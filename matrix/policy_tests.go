@@ -46,7 +46,7 @@ func testUser(f source.Field, params source.Node, c *contract.Contract) (contrac
 	test := contract.Test{User: f.Name, Profile: profile}
 	known := contract.DeclaredProfiles(c)
 	if !slices.Contains(known, profile) {
-		f.Key.Fail(fmt.Sprintf("test %s: profile %q is not declared", f.Name, profile), "", "",
+		f.Key.Undeclared(fmt.Sprintf("test %s: profile %q", f.Name, profile), "",
 			cmp.Or(source.Suggest(profile, known), "write PROFILE or PROFILE.USER with one of "+strings.Join(known, ", ")))
 		return test, false
 	}
@@ -107,7 +107,7 @@ func testStore(n source.Node, test contract.Test, name string, c *contract.Contr
 		}
 		known = append(known, r.Name.Source)
 	}
-	n.Fail(fmt.Sprintf("test %s: %s %q is not declared", test.User, kind, name), "", "",
+	n.Undeclared(fmt.Sprintf("test %s: %s %q", test.User, kind, name), "",
 		cmp.Or(source.Suggest(name, known), "write "+test.Op+" "+testForms[test.Op]))
 	return ""
 }

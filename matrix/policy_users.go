@@ -53,7 +53,7 @@ func profileOfUsers(group source.Field, c *contract.Contract) *contract.Profile 
 	topology, _ := c.Topology("")
 	switch p := c.Profiles[group.Name]; {
 	case p == nil || p.Builtin:
-		group.Key.Fail(fmt.Sprintf("users: profile %q is not declared", group.Name), "", "",
+		group.Key.Undeclared(fmt.Sprintf("users: profile %q", group.Name), "",
 			cmp.Or(source.Suggest(group.Name, contract.DeclaredProfiles(c)), "write users: {PROFILE: [alice, bob]}"))
 	case topology.Account(p.Name, p.Home) == contract.SystemAccount:
 		group.Key.Fail("users: profile "+p.Name+" is in the system account", "", "", "make its credentials with cotalctl mint")

@@ -44,7 +44,7 @@ func oneOfList(n source.Node, words []string) []string {
 func declared[V any](n source.Node, known map[string]V, noun string) string {
 	name := n.Text()
 	if _, ok := known[name]; name != "" && !ok {
-		n.Fail(fmt.Sprintf("%s %q is not declared", noun, name), "", "", source.Suggest(name, sorted.Keys(known)))
+		n.Undeclared(fmt.Sprintf("%s %q", noun, name), "", source.Suggest(name, sorted.Keys(known)))
 		return ""
 	}
 	return name

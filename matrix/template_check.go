@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -12,6 +13,7 @@ import (
 
 // templateFault is an error in a template or condition within one scope. The same problem in several scopes is reported once.
 type templateFault struct {
+	kind                  problem.Kind
 	what, got, want, hint string
 }
 
@@ -127,7 +129,10 @@ func report(n source.Node, prefix string, envs []*env, problems func(*env) []tem
 		}
 	}
 	for p, names := range holders { // map order is harmless: errors are sorted later
-		n.Fail(prefix+p.what+inProfiles(names), p.got, p.want, p.hint)
+		if inProfiles(names) != "" { // the name may be declared, in another profile
+			p.kind = 0
+		}
+		n.FailAs(p.kind, prefix+p.what+inProfiles(names), p.got, p.want, p.hint)
 	}
 	return len(holders) == 0
 }

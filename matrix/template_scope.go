@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -135,7 +136,7 @@ func (e *env) resolve(path []string) (b binding, p templateFault) {
 	b, ok := e.lookup(path[0])
 	if !ok {
 		known := slices.Concat(sorted.Keys(e.names), sorted.Keys(e.l.c.Resources))
-		return b, templateFault{what: fmt.Sprintf("placeholder {%s} is not declared", path[0]), hint: source.Suggest(path[0], known)}
+		return b, templateFault{kind: problem.Undeclared, what: fmt.Sprintf("placeholder {%s} is not declared", path[0]), hint: source.Suggest(path[0], known)}
 	}
 	for i, field := range path[1:] {
 		if b, p = e.field(b, field, path[:i+2]); p.found() {

@@ -183,7 +183,7 @@ func tags(n source.Node, names map[string]bool) []string {
 	out := n.Strings()
 	for _, item := range n.Elements() {
 		if name := item.Text(); name != "" && !names[name] {
-			item.Fail(fmt.Sprintf("tag %q is not declared", name), "", "a parameter or derived name of the profile", source.Suggest(name, sorted.Keys(names)))
+			item.Undeclared(fmt.Sprintf("tag %q", name), "a parameter or derived name of the profile", source.Suggest(name, sorted.Keys(names)))
 		}
 	}
 	return out

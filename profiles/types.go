@@ -178,7 +178,7 @@ func scalarExtras(p *contract.Param, m source.Map) {
 func (s *Scope) pattern(p *contract.Param, m source.Map) {
 	id := m.Get("pattern").Text()
 	if _, ok := s.Resources[id]; id != "" && !ok {
-		m.Get("pattern").Fail(fmt.Sprintf("resource %q is not declared", id), "", "", source.Suggest(id, sorted.Keys(s.Resources)))
+		m.Get("pattern").Undeclared(fmt.Sprintf("resource %q", id), "", source.Suggest(id, sorted.Keys(s.Resources)))
 	}
 	p.Type = &contract.Type{Kind: contract.TypePattern, Of: id, Within: filter(m.Get("within")), Never: filter(m.Get("never"))}
 	p.Optional = m.Get("optional").Bool()
@@ -229,7 +229,7 @@ func (s *Scope) named(n source.Node) *contract.Type {
 		return &contract.Type{Kind: contract.TypeRecord, Record: r}
 	}
 	known := slices.Concat(sorted.Keys(s.Grammars), sorted.Keys(s.Records))
-	n.Fail(fmt.Sprintf("type %q is not declared", name), "", "a grammar or a record", source.Suggest(name, known))
+	n.Undeclared(fmt.Sprintf("type %q", name), "a grammar or a record", source.Suggest(name, known))
 	return &contract.Type{}
 }
 
@@ -237,7 +237,7 @@ func (s *Scope) grammarNamed(n source.Node) *contract.Grammar {
 	name := n.Text()
 	g, ok := s.Grammars[name]
 	if name != "" && !ok {
-		n.Fail(fmt.Sprintf("grammar %q is not declared", name), "", "", source.Suggest(name, sorted.Keys(s.Grammars)))
+		n.Undeclared(fmt.Sprintf("grammar %q", name), "", source.Suggest(name, sorted.Keys(s.Grammars)))
 	}
 	return g
 }
@@ -248,7 +248,7 @@ func (s *Scope) recordNamed(n source.Node) *contract.Type {
 		return &contract.Type{Kind: contract.TypeRecord, Record: r}
 	}
 	if name != "" {
-		n.Fail(fmt.Sprintf("record %q is not declared", name), "", "", source.Suggest(name, sorted.Keys(s.Records)))
+		n.Undeclared(fmt.Sprintf("record %q", name), "", source.Suggest(name, sorted.Keys(s.Records)))
 	}
 	return &contract.Type{}
 }

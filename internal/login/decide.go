@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nkeys"
@@ -86,9 +85,9 @@ func (r *Rule) refuse(reason string, err error) error {
 		err = all[0]
 	}
 	hint := ""
-	if p := (*problem.Problem)(nil); errors.As(err, &p) && !strings.Contains(p.Hint, "-f FILE") { // a hint about command-line flags does not apply to a login
+	if p := (*problem.Problem)(nil); errors.As(err, &p) && p.Kind != problem.Missing { // that hint is about flags of a command
 		hint = p.Hint
-		if hint != "" && strings.Contains(p.What, "grammar") {
+		if hint != "" && p.Kind == problem.Grammar {
 			hint += "; or " + anyFitHint
 		}
 	}

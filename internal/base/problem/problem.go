@@ -16,7 +16,26 @@ type Problem struct {
 	Got  string // the value found, or ""
 	Want string // the value required, or ""
 	Hint string // what to do next, or ""
+
+	// For code, which never reads the texts above.
+	Kind  Kind   `json:"-"`
+	About string `json:"-"` // the parameter (by its path), profile or test that has the problem; else ""
 }
+
+// Kind tells apart the problems that some caller treats in a way of its own.
+type Kind int
+
+// The kinds. All other problems have the zero Kind.
+const (
+	Syntax       Kind = iota + 1 // the text is not YAML
+	Tab                          // a tab where YAML wants spaces
+	DuplicateKey                 // a key is given twice
+	UnknownKey                   // a key that the format does not have
+	Undeclared                   // a name is used, and not declared
+	Missing                      // a required parameter has no value
+	Grammar                      // a value does not fit its grammar
+	Empty                        // a folder has no file to read
+)
 
 // Error renders "file:line:col: row ID: what, got X, want Y", leaving out the parts that are empty. The hint is not part of it.
 func (p *Problem) Error() string {

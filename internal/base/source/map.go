@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"gopkg.in/yaml.v3"
+
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
 // Map is a mapping whose keys are known. The zero Map has none.
@@ -34,7 +36,7 @@ func (n Node) MapRefusing(why map[string]string, keys ...string) Map {
 		case refused:
 			f.Key.Fail(fmt.Sprintf("key %q may not be set", f.Name), "", "", reason)
 		default:
-			f.Key.Fail(fmt.Sprintf("unknown key %q", f.Name), "", Known(keys), Suggest(f.Name, keys))
+			f.Key.FailAs(problem.UnknownKey, fmt.Sprintf("unknown key %q", f.Name), "", Known(keys), Suggest(f.Name, keys))
 		}
 	}
 	return m

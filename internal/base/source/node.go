@@ -51,10 +51,18 @@ func (n Node) InRow(id string) Node {
 }
 
 // Fail reports an error at the value's position. got, want and hint may be empty.
-func (n Node) Fail(what, got, want, hint string) {
+func (n Node) Fail(what, got, want, hint string) { n.FailAs(0, what, got, want, hint) }
+
+// FailAs is [Node.Fail] for an error of a certain kind.
+func (n Node) FailAs(kind problem.Kind, what, got, want, hint string) {
 	if n.r != nil {
-		n.r.Add(Error{Pos: n.Pos(), Row: n.row, What: what, Got: got, Want: want, Hint: hint})
+		n.r.Add(Error{Kind: kind, Pos: n.Pos(), Row: n.row, What: what, Got: got, Want: want, Hint: hint})
 	}
+}
+
+// Undeclared reports that the value names something that is not declared. want and hint may be empty.
+func (n Node) Undeclared(what, want, hint string) {
+	n.FailAs(problem.Undeclared, what+" is not declared", "", want, hint)
 }
 
 // IsMap reports whether the value is a mapping.

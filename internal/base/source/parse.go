@@ -82,7 +82,7 @@ func isJSON(text []byte) bool {
 
 // tabs returns one error for all tabs, because a file indented with tabs has one in every line.
 func (u invisibles) tabs(file string) Error {
-	e := Error{Pos: u.tab.pos(file), What: "tab character", Want: "spaces"}
+	e := Error{Kind: problem.Tab, Pos: u.tab.pos(file), What: "tab character", Want: "spaces"}
 	if u.tabbed > 1 {
 		e.What = fmt.Sprintf("tab character, the first of %d lines with one", u.tabbed)
 	}
@@ -176,7 +176,8 @@ func (c *checker) keys(n *yaml.Node) {
 		}
 		c.word(k)
 		if line, dup := seen[k.Value]; dup {
-			c.fail(k, fmt.Sprintf("duplicate key %q, first given in line %d", k.Value, line), "", "")
+			c.r.Add(Error{Kind: problem.DuplicateKey, Pos: problem.Pos{File: c.file, Line: k.Line, Col: k.Column},
+				What: fmt.Sprintf("duplicate key %q, first given in line %d", k.Value, line)})
 			continue
 		}
 		seen[k.Value] = k.Line

@@ -3,7 +3,6 @@ package source
 import (
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
@@ -54,10 +53,10 @@ func CausesFirst(errs Errors) Errors {
 		return errs
 	}
 	rank := func(e *Error) int {
-		switch {
-		case strings.HasPrefix(e.What, "unknown key "):
+		switch e.Kind {
+		case problem.UnknownKey:
 			return 0
-		case strings.HasSuffix(e.What, " is not declared"):
+		case problem.Undeclared:
 			return 2
 		}
 		return 1

@@ -153,7 +153,7 @@ var within = map[string]string{
 func (u invisibles) cause(file string, text []byte, err error) Error {
 	e, ok := err.(*syntaxError)
 	if !ok {
-		return Error{Pos: At(file, nil, 0), What: "not valid YAML: " + err.Error()}
+		return Error{Kind: problem.Syntax, Pos: At(file, nil, 0), What: "not valid YAML: " + err.Error()}
 	}
 	if fence := codeFence(file, text); fence != nil {
 		return *fence
@@ -161,7 +161,7 @@ func (u invisibles) cause(file string, text []byte, err error) Error {
 	if i := slices.IndexFunc(u.blanks, func(b blank) bool { return b.compare(e.at) <= 0 && b.separates(text) }); i >= 0 {
 		return u.blanks[i].wrong(file)
 	}
-	return Error{Pos: e.at.pos(file), What: "not valid YAML: " + e.what}
+	return Error{Kind: problem.Syntax, Pos: e.at.pos(file), What: "not valid YAML: " + e.what}
 }
 
 // PasteError explains a syntax error of dec by a code fence, or by a tab or blank where the parser stopped. It returns nil for any other

@@ -89,15 +89,16 @@ func runTest(c *contract.Contract, t contract.Test) (*problem.Problem, error) {
 	if err != nil {
 		return nil, err
 	}
+	test := fmt.Sprintln(t.User, t.Can, t.Op, t.Target)
 	for _, part := range parts {
 		if t.Can {
 			if witness := u.refused(t, part, stores[t.Resource]); witness != "" {
-				return &problem.Problem{Pos: t.Pos,
+				return &problem.Problem{Pos: t.Pos, About: test,
 					What: fmt.Sprintf("test failed: %s must be able to %s %s, but %s is not granted for that", t.User, t.Op, t.Target, witness),
 					Hint: fmt.Sprintf("grant it with %s in profile %s at %s, or correct the test", t.Op, t.Profile, c.Profiles[t.Profile].Pos)}, nil
 			}
 		} else if p := u.admitted(t, part, stores); p != nil {
-			return &problem.Problem{Pos: t.Pos,
+			return &problem.Problem{Pos: t.Pos, About: test,
 				What: fmt.Sprintf("test failed: %s must not be able to %s %s, but can %s", t.User, t.Op, t.Target, p.does),
 				Hint: grantedBy(p.row)}, nil
 		}

@@ -104,14 +104,13 @@ func (p *paramReader) checkConstants(written map[string]any) {
 		p.report.AddErr(err)
 	}
 	for _, fault := range problems {
-		about := func(path string) bool { return strings.HasPrefix(fault.What, "parameter "+path+":") }
-		if about(compile.SpaceParam) || slices.ContainsFunc(p.open, about) {
+		if fault.About == compile.SpaceParam || slices.Contains(p.open, fault.About) {
 			continue
 		}
 		if fault.Pos == (problem.Pos{}) {
 			fault.Pos = p.rule.Pos
 		}
-		if strings.HasSuffix(fault.What, ": missing") {
+		if fault.Kind == problem.Missing {
 			fault.Hint = "add it under params, as a constant or as \"{claim}\""
 		}
 		p.report.Add(*fault)

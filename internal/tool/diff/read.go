@@ -51,7 +51,7 @@ func Read(o inventory.Options, path string, now time.Time) *Side {
 		return s
 	}
 	for _, p := range e.Unread {
-		if p.What != "nothing to audit in "+path { // the caller detects this case with Empty
+		if p.Kind != problem.Empty { // the caller detects this case with Empty
 			s.fail(p)
 		}
 	}

@@ -155,8 +155,7 @@ func (l *learner) try(p *program, pr proposal) (d draft, err error) {
 		return d, err
 	}
 	for _, f := range failures(d.policy.Contract) {
-		test, _, _ := strings.Cut(f.What, ", but ")
-		if !slices.ContainsFunc(l.failing, func(old *problem.Problem) bool { return strings.HasPrefix(old.What+",", test+",") }) {
+		if !slices.ContainsFunc(l.failing, func(old *problem.Problem) bool { return cmp.Or(old.About, old.What) == cmp.Or(f.About, f.What) }) {
 			return d, &problem.Problem{What: f.What, Hint: "change the program, or the tests and users of the policy"}
 		}
 	}

@@ -35,6 +35,9 @@ var headerKeys = []struct{ key, power string }{
 	{"subject_delete_marker_ttl", "marker TTLs turn roll-up on and deny_purge off"},
 }
 
+// MayRollUp is the finding for a bucket whose settings are not known. The report groups these findings apart.
+const MayRollUp = "can purge other keys of the bucket with Nats-Rollup, unless roll-up is forbidden there"
+
 // headers assumes that a bucket outside the contract allows roll-up, because clients create buckets that way.
 func headers(s *Set) (hits []Hit) {
 	var declared []subject.Pattern
@@ -51,7 +54,7 @@ func headers(s *Set) (hits []Hit) {
 		for _, root := range []subject.Pattern{"$KV.*.>", "$O.*.>"} {
 			witness, ok := s.Reaches(g, root, declared...)
 			hits = append(hits, when(ok && g.Dir == subject.Pub && !s.NoJetStream, Hit{Severity: Warning, Grant: g, Witness: witness,
-				Says: "can purge other keys of the bucket with Nats-Rollup, unless roll-up is forbidden there"})...)
+				Says: MayRollUp})...)
 		}
 	}
 	return hits

@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -89,11 +90,8 @@ func (s *Set) policyLine(g subject.Grant) problem.Pos {
 // policyWarnings reports the warnings of the policy loader, such as a request that no profile serves.
 func policyWarnings(ctx *Context, _ []*grantee.Holder) (hits []Hit) {
 	for _, w := range ctx.Contract.Warnings {
-		who, says, ok := strings.Cut(strings.TrimPrefix(w.What, "profile "), ": ")
-		if !ok {
-			who, says = ctx.Contract.Name, w.What
-		}
-		hits = append(hits, Hit{Subject: who, Says: says, At: w.Pos, Fix: w.Hint})
+		who, says := w.About, strings.TrimPrefix(w.What, "profile "+w.About+": ")
+		hits = append(hits, Hit{Subject: cmp.Or(who, ctx.Contract.Name), Says: says, At: w.Pos, Fix: w.Hint})
 	}
 	return hits
 }

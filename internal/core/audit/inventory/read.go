@@ -106,7 +106,7 @@ func (o *Options) streamName(path string) string {
 }
 
 func nothingIn(dir string, skipped []Skipped) *problem.Problem {
-	p := &problem.Problem{What: "nothing to audit in " + dir, Got: fmt.Sprintf("%d other files", len(skipped)),
+	p := &problem.Problem{Kind: problem.Empty, What: "nothing to audit in " + dir, Got: fmt.Sprintf("%d other files", len(skipped)),
 		Want: "credentials or compiled sets", Hint: "name a directory that holds .creds files, JWTs, server configurations or compiled sets"}
 	if _, err := os.Stat(filepath.Join(dir, "contract.yaml")); err == nil {
 		p.Hint = "it is a contract: judge it with --contract " + dir + " and no path"
