@@ -18,6 +18,20 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
+// accountUpdate brings the accounts of a space, in the directory and on the servers, in line with the contract and with one command's edit.
+type accountUpdate struct {
+	*Space
+	edit     accountEdit
+	accounts []accountState // filled by inspectAccounts
+	shareErr error          // from the AccountSpec.Claims callback, which cannot return one
+}
+
+// planAccounts inspects every account of the space for an edit.
+func (s *Space) planAccounts(edit accountEdit) (*accountUpdate, error) {
+	u := &accountUpdate{Space: s, edit: edit}
+	return u, u.inspectAccounts()
+}
+
 // accountState compares one account in the directory with the broker's copy.
 type accountState struct {
 	name   string
@@ -72,58 +86,58 @@ func (acc *accountState) outdated() bool {
 
 // catchUp pushes a signing key that was rotated while the servers were not reached. Until then they reject the credentials that
 // provisioning needs to inspect the streams.
-func (s *Space) catchUp() error {
-	if !slices.ContainsFunc(s.accounts, func(acc accountState) bool { return acc.outdated() }) {
+func (u *accountUpdate) catchUp() error {
+	if !slices.ContainsFunc(u.accounts, func(acc accountState) bool { return acc.outdated() }) {
 		return nil
 	}
-	if s.req.PlanOnly {
-		return exit.Refused(fmt.Errorf("the servers have not been told of the new signing key of space %s, so its streams cannot be inspected", s.name),
+	if u.req.PlanOnly {
+		return exit.Refused(fmt.Errorf("the servers have not been told of the new signing key of space %s, so its streams cannot be inspected", u.name),
 			"run it without --plan, which pushes the key first")
 	}
-	if err := s.syncAccounts(); err != nil {
+	if err := u.syncAccounts(); err != nil {
 		return err
 	}
-	return s.inspectAccounts()
+	return u.inspectAccounts()
 }
 
 // inspectAccounts compares the spec of each account with the directory and with the running broker.
-func (s *Space) inspectAccounts() error {
-	if err := s.checkCalloutName(); err != nil {
+func (u *accountUpdate) inspectAccounts() error {
+	if err := u.checkCalloutName(); err != nil {
 		return err
 	}
-	s.accounts = nil
-	for _, name := range s.topology.Accounts {
-		acc := accountState{name: name, spec: s.accountSpec(name), change: keydir.Create, fresh: true}
-		if s.dir != nil {
-			if err := s.inspect(&acc); err != nil {
+	u.accounts = nil
+	for _, name := range u.topology.Accounts {
+		acc := accountState{name: name, spec: u.accountSpec(name), change: keydir.Create, fresh: true}
+		if u.dir != nil {
+			if err := u.inspect(&acc); err != nil {
 				return err
 			}
 		}
-		s.accounts = append(s.accounts, acc)
+		u.accounts = append(u.accounts, acc)
 	}
 	return nil
 }
 
 // inspect plans the change of one account.
-func (s *Space) inspect(acc *accountState) error {
-	held, err := s.dir.Account(s.name, acc.spec.Account)
+func (u *accountUpdate) inspect(acc *accountState) error {
+	held, err := u.dir.Account(u.name, acc.spec.Account)
 	switch {
 	case errors.Is(err, keydir.ErrNotFound):
 	case err != nil:
 		return err
 	default:
-		if err := s.lookUp(acc, held); err != nil {
+		if err := u.lookUp(acc, held); err != nil {
 			return err
 		}
 	}
-	plan, err := s.dir.PlanAccount(acc.spec)
-	if err := errors.Join(err, s.shareErr); err != nil {
+	plan, err := u.dir.PlanAccount(acc.spec)
+	if err := errors.Join(err, u.shareErr); err != nil {
 		return err
 	}
 	acc.change, acc.diff = plan.Change, plan.Diff
 	switch {
 	case plan.Change == keydir.Create:
-		return s.checkNeverCreated(acc.name)
+		return u.checkNeverCreated(acc.name)
 	case plan.Adopt: // the servers already have the right JWT
 		acc.stale = len(acc.spec.Held) > 1
 	}
@@ -151,12 +165,12 @@ func (s *Space) lookUp(acc *accountState, held *keydir.Account) error {
 
 // checkNeverCreated refuses to create an account for a space that is already provisioned. The record is written after the accounts, so the
 // JWT must have been lost. A new account would orphan the data while the old credentials kept working.
-func (s *Space) checkNeverCreated(account string) error {
-	if !s.known || slices.Contains(s.edit.added, account) {
+func (u *accountUpdate) checkNeverCreated(account string) error {
+	if !u.provisioned() || slices.Contains(u.edit.added, account) {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("space %s was provisioned, and the JWT of its account %s is missing from %s", s.name, account, show.Path(s.req.Dir)),
-		"restore it from a backup; the broker's copy is in "+filepath.Join(show.Path(s.req.Dir), "resolver"))
+	return exit.Refused(fmt.Errorf("space %s was provisioned, and the JWT of its account %s is missing from %s", u.name, account, show.Path(u.req.Dir)),
+		"restore it from a backup; the broker's copy is in "+filepath.Join(show.Path(u.req.Dir), "resolver"))
 }
 
 // accountEdit lists the rotations and revocations to apply to a space's accounts. The zero value changes nothing.
@@ -167,35 +181,37 @@ type accountEdit struct {
 	untrust   map[string][]string     // signing keys to remove, by account
 	outdated  []keydir.Issued         // credentials that apply revokes
 	added     []string                // accounts that a policy adds to its space
-	rekeyed   []string                // profiles that get a new key in the system account
+	dropped   []string                // scoped signing keys to remove
+	onlyDrop  bool                    // leave the other scoped keys unchanged
+	reclaim   bool                    // see keydir.AccountSpec
 }
 
-// accountSpec returns the desired state of an account: the contract's settings with s.edit applied.
-func (s *Space) accountSpec(name string) keydir.AccountSpec {
-	rotation := s.edit.rotations[name]
-	return keydir.AccountSpec{Space: s.name, Account: keydir.AccountID(s.topology.Accounts, name), Now: s.env.Now(), Rand: s.env.Rand,
-		Rotation: rotation, DropOld: s.edit.dropOld && rotation != nil, Untrust: s.edit.untrust[name], Keep: s.unread,
-		Reclaim: s.applying,
+// accountSpec returns the desired state of an account: the contract's settings with the edit applied.
+func (u *accountUpdate) accountSpec(name string) keydir.AccountSpec {
+	rotation := u.edit.rotations[name]
+	return keydir.AccountSpec{Space: u.name, Account: keydir.AccountID(u.topology.Accounts, name), Now: u.env.Now(), Rand: u.env.Rand,
+		Rotation: rotation, DropOld: u.edit.dropOld && rotation != nil, Untrust: u.edit.untrust[name], Keep: u.unread,
+		Reclaim: u.edit.reclaim,
 		Claims: func(claims *jwt.AccountClaims) {
-			if !s.unread {
-				LoginsOf(s.contract, s.topology, name).allow(claims)
-				s.shareErr = errors.Join(s.shareErr, s.share(name, claims), s.scopes(name, claims))
+			if !u.unread {
+				LoginsOf(u.contract, u.topology, name).allow(claims)
+				u.shareErr = errors.Join(u.shareErr, u.share(name, claims), u.scopes(name, claims))
 			}
-			for _, i := range s.edit.outdated {
+			for _, i := range u.edit.outdated {
 				if i.Account == claims.Subject {
 					claims.RevokeAt(i.User, time.Unix(i.IssuedAt, 0))
 				}
 			}
-			for _, r := range s.edit.revoke[name] {
+			for _, r := range u.edit.revoke[name] {
 				claims.RevokeAt(r.user, r.at)
 			}
 		}}
 }
 
 // ensureAccount writes the account's JWT if it differs from the spec.
-func (s *Space) ensureAccount(spec keydir.AccountSpec) (keydir.Change, error) {
-	_, change, err := s.dir.EnsureAccount(spec)
-	return change, errors.Join(err, s.shareErr)
+func (u *accountUpdate) ensureAccount(spec keydir.AccountSpec) (keydir.Change, error) {
+	_, change, err := u.dir.EnsureAccount(spec)
+	return change, errors.Join(err, u.shareErr)
 }
 
 // chosen returns the accounts that a command acts on: the named account, or all for "".
@@ -223,10 +239,10 @@ func (s *Space) accountLabel(account string) string {
 }
 
 // accountUpdates returns the plan actions for the inspected accounts, including a push of those that the broker lacks.
-func (s *Space) accountUpdates() []provision.Action {
+func (u *accountUpdate) accountUpdates() []provision.Action {
 	var out []provision.Action
-	for _, acc := range s.accounts {
-		a := s.accountActions(&acc)[0]
+	for _, acc := range u.accounts {
+		a := u.accountActions(&acc)[0]
 		if acc.fresh && a.Action == provision.None {
 			a.Action, a.Diff = provision.Update, []string{"broker: none → the directory's JWT"}
 		}
@@ -235,19 +251,17 @@ func (s *Space) accountUpdates() []provision.Action {
 	return out
 }
 
-// account reads an account by its name in the topology. It is cached only while findTargets runs.
+// account reads an account by its name in the topology.
 func (s *Space) account(name string) (*keydir.Account, error) {
-	return s.read.get(name, func() (*keydir.Account, error) {
-		return s.dir.Account(s.name, keydir.AccountID(s.topology.Accounts, name))
-	})
+	return s.dir.Account(s.name, keydir.AccountID(s.topology.Accounts, name))
 }
 
 // ensureAccounts writes the JWT of each inspected account, and reports whether any changed. It makes two passes, because an import
 // needs a token from the exporting account, which the first pass may only just create or give a new key.
-func (s *Space) ensureAccounts() (changed bool, err error) {
+func (u *accountUpdate) ensureAccounts() (changed bool, err error) {
 	for range 2 {
-		for _, acc := range s.accounts {
-			change, err := s.ensureAccount(acc.spec)
+		for _, acc := range u.accounts {
+			change, err := u.ensureAccount(acc.spec)
 			if err != nil {
 				return false, err
 			}
@@ -258,8 +272,8 @@ func (s *Space) ensureAccounts() (changed bool, err error) {
 }
 
 // freshAccounts names the accounts that no server knows yet.
-func (s *Space) freshAccounts() (names []string) {
-	for _, acc := range s.accounts {
+func (u *accountUpdate) freshAccounts() (names []string) {
+	for _, acc := range u.accounts {
 		if acc.fresh {
 			names = append(names, acc.name)
 		}

@@ -33,7 +33,7 @@ type Rollout struct {
 	plan    *apply.Plan
 	req     target.Request
 	state   target.State
-	s       *Space
+	s       *accountUpdate
 	old     *contract.Contract // the policy as last applied; nil if there is none
 	planner *jwtplan.Planner
 	newKeys []nkeys.KeyPair
@@ -43,16 +43,17 @@ type Rollout struct {
 
 // Plan implements target.Target. Unless the request is PlanOnly, a missing directory is made.
 func (t Target) Plan(req target.Request) (target.Rollout, error) {
-	s := &Space{name: req.Policy.Name, contract: req.Policy, applying: true,
+	s := &Space{name: req.Policy.Name, contract: req.Policy,
 		env: &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, Notes: req.Notes, Wrote: req.Wrote},
 		req: Request{Dir: t.Dir, Fit: t.Fit, Server: req.Server, Offline: req.Offline, Creds: req.Creds, Options: req.Options,
-			Timeout: req.Timeout, PlanOnly: req.PlanOnly}}
+			Timeout: req.Timeout, PlanOnly: req.PlanOnly, applying: true}}
 	s.topology, _ = s.contract.Topology("")
 	where := show.Path(t.Dir)
 	if isVacant(t.Dir) {
 		where += " (new, with an operator of its own)"
 	}
-	r := &Rollout{plan: apply.NewPlan(s.name, where), s: s, req: req, state: target.State{Home: t.Home(), Policy: s.name}}
+	r := &Rollout{plan: apply.NewPlan(s.name, where), req: req, s: &accountUpdate{Space: s, edit: accountEdit{reclaim: true}},
+		state: target.State{Home: t.Home(), Policy: s.name}}
 	if err := errors.Join(CheckName(s.contract, s.name), s.checkDirMade()); err != nil {
 		return nil, err
 	}
@@ -72,9 +73,6 @@ func (r *Rollout) Plan() *apply.Plan { return r.plan }
 
 // Close unlocks the directory and ends the connections.
 func (r *Rollout) Close() {
-	for _, key := range r.newKeys {
-		key.Wipe()
-	}
 	r.stores.Close()
 	r.s.Close()
 }
@@ -91,10 +89,10 @@ func (r *Rollout) readRecord() error {
 	if err != nil {
 		return err
 	}
-	s.known = rec.Contract != ""
+	s.was = rec.Contract
 	s.info = keydir.SpaceInfo{Contract: filepath.ToSlash(keydir.PolicyFile(s.name)), Name: s.name, Topology: s.topology.Name,
 		Replicas: max(1, rec.Replicas), Scoped: rec.Scoped, Callout: rec.Callout}
-	if s.known {
+	if s.provisioned() {
 		was, err := rec.contract()
 		switch {
 		case rec.applied() && err != nil:
@@ -132,7 +130,7 @@ func (r *Rollout) keepAccounts() error {
 // noteOthers warns that other spaces stay in force, in case the user has renamed a policy.
 func (r *Rollout) noteOthers() error {
 	s := r.s
-	if s.known || s.dir == nil {
+	if s.provisioned() || s.dir == nil {
 		return nil
 	}
 	others, err := s.dir.Spaces()
@@ -215,7 +213,7 @@ func (r *Rollout) writeAccounts() error {
 	if _, err := s.ensureAccounts(); err != nil {
 		return err
 	}
-	if s.known {
+	if s.provisioned() {
 		return nil
 	}
 	return s.dir.BeginIssued(s.name)
@@ -223,7 +221,7 @@ func (r *Rollout) writeAccounts() error {
 
 func (r *Rollout) writeKeys() error {
 	var errs []error
-	for _, public := range r.s.dropped {
+	for _, public := range r.s.edit.dropped {
 		errs = append(errs, r.s.dir.DropSigningKey(public))
 	}
 	for _, key := range r.newKeys {

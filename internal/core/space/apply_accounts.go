@@ -26,7 +26,7 @@ func (r *Rollout) planAccounts() error {
 			return exit.Refused(fmt.Errorf("the servers have not been told of the new signing key of space %s", s.name),
 				"tell them first: cotalctl provision space "+s.name+" --server URL")
 		}
-		if acc.had == nil || !s.known {
+		if acc.had == nil || !s.provisioned() {
 			continue
 		}
 		held := r.heldClaims(acc)
@@ -54,12 +54,13 @@ func (r *Rollout) planSystem() (err error) {
 	usersOf := func(profile string) []keydir.Issued {
 		return r.planner.Credentials(func(i keydir.Issued) bool { return i.Profile == profile && r.s.signedBySystemKey(i) })
 	}
+	var rekeyed []string
 	for _, p := range apply.Profiles(r.s.contract) {
 		if hasSystemKey(r.s.contract, r.s.topology, p) && r.planner.Revived(p.Name, usersOf(p.Name)) != "" {
-			r.s.edit.rekeyed = append(r.s.edit.rekeyed, p.Name)
+			rekeyed = append(rekeyed, p.Name)
 		}
 	}
-	if r.system, err = r.s.systemKeys(); err != nil {
+	if r.system, err = r.s.systemKeys(rekeyed...); err != nil {
 		return err
 	}
 	for _, a := range r.system.actions {

@@ -21,14 +21,14 @@ func (r *Rollout) planProfiles() error {
 	s, p := r.s, r.planner
 	p.Keys, p.Usable, p.OwnSystemKeys = s.info.Scoped, s.usable, true
 	p.NewKey = func(string) (string, error) {
-		key, public, err := keydir.NewSigningKey(s.env.Rand)
+		key, public, err := s.newSigningKey()
 		if err == nil {
 			r.newKeys = append(r.newKeys, key)
 		}
 		return public, err
 	}
 	err := target.InTurn(r.readAccounts, p.PlanProfiles)
-	s.info.Scoped, s.dropped = p.Keys, p.Dropped
+	s.info.Scoped, s.edit.dropped = p.Keys, p.Dropped
 	return err
 }
 

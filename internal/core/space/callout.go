@@ -16,7 +16,7 @@ import (
 
 // calloutRollout is a run of callout provision against a directory.
 type calloutRollout struct {
-	*Space
+	*accountUpdate
 	want    calloutsetup.Request
 	plan    *calloutsetup.Plan
 	callout *calloutsetup.Operator
@@ -32,12 +32,11 @@ func (t Target) PlanCallout(req calloutsetup.Request) (calloutsetup.Rollout, err
 	}
 	env := &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, Notes: req.Notes, Wrote: req.Wrote}
 	s, err := Open(env, Request{Dir: t.Dir, Name: req.Space, Server: req.Server, Offline: req.Offline, Creds: req.Creds,
-		Options: req.Options, Timeout: req.Timeout, PlanOnly: req.PlanOnly})
+		Options: req.Options, Timeout: req.Timeout, PlanOnly: req.PlanOnly, applying: true})
 	if err != nil {
 		return nil, err
 	}
-	s.applying = true
-	r := &calloutRollout{Space: s, want: req, plan: calloutsetup.NewPlan(s.name, show.Path(t.Dir))}
+	r := &calloutRollout{accountUpdate: &accountUpdate{Space: s}, want: req, plan: calloutsetup.NewPlan(s.name, show.Path(t.Dir))}
 	servers := func() error { return s.findServers(req.Servers) }
 	if err := target.InTurn(r.check, s.checkTrustReachesServers, s.checkAccess, servers, r.planKeys, r.planAccounts, r.planConfig); err != nil {
 		s.Close()
@@ -100,7 +99,7 @@ func (r *calloutRollout) planKeys() (err error) {
 // spec returns the spec of an account. In the contract's accounts it changes only the service's signing key.
 func (r *calloutRollout) spec(name string) keydir.AccountSpec {
 	spec, own := r.accountSpec(name), name == keydir.CalloutAccount
-	spec.Keep, spec.Reclaim = !own, false
+	spec.Keep = !own
 	spec.Claims = func(c *jwt.AccountClaims) {
 		c.SigningKeys.Remove(r.callout.Record.Retired...)
 		if own {

@@ -107,7 +107,7 @@ func (s *Space) checkFitness() (err error) {
 	case s.broker != nil && (r.Servers > 1 || len(r.Cluster) > 0):
 		return exit.Usage(fmt.Errorf("--servers or --cluster, and no server runs on %s: got more than the embedded broker", show.Path(s.req.Dir)),
 			"name a server with --server URL")
-	case s.broker != nil && s.info.Replicas > 1 && !s.applying: // the broker would reject the first stream, or duplicate the cluster's space
+	case s.broker != nil && s.info.Replicas > 1 && !s.req.applying: // the broker would reject the first stream, or duplicate the cluster's space
 		return exit.Usage(fmt.Errorf("space %s is to have %d replicas, and no server runs on %s: got the embedded broker, which holds one",
 			s.name, s.info.Replicas, show.Path(s.req.Dir)), "name the servers of the cluster with --server URL[,URL…]; cotalctl explain cluster shows how to make one")
 	case s.broker != nil:

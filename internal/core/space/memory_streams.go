@@ -136,7 +136,7 @@ func (r hosted) restore(env *Env, h *Hosted, broker *embedded.Server) error {
 	if err != nil {
 		return err
 	}
-	s := &Space{env: env, name: r.Space, contract: r.contract, topology: topology, info: r.SpaceInfo, dir: h.dir, broker: broker}
+	s := &Space{env: env, name: r.Space, contract: r.contract, topology: topology, info: r.SpaceInfo, dir: h.dir, brokerLink: brokerLink{broker: broker}}
 	s.dialer = &dialer{env: env, dir: h.dir, contract: r.contract, topology: topology, space: r.Space, url: broker.ClientURL(), timeout: restoreTime}
 	s.session = s.space().Open()
 	defer s.session.Close()

@@ -12,21 +12,22 @@ func (s *Space) Provision() (*Change, error) {
 	if err := s.checkStreamsAreLocal(); err != nil {
 		return nil, err
 	}
-	if err := s.inspectAccounts(); err != nil {
+	u, err := s.planAccounts(accountEdit{})
+	if err != nil {
 		return nil, err
 	}
 	head, err := s.cutRefusals()
 	if err != nil {
 		return nil, err
 	}
-	for _, acc := range s.accounts {
+	for _, acc := range u.accounts {
 		head = append(head, s.accountActions(&acc)...)
 	}
-	if err := s.catchUp(); err != nil {
+	if err := u.catchUp(); err != nil {
 		return nil, err
 	}
-	fresh := s.freshAccounts()
-	if s.known {
+	fresh := u.freshAccounts()
+	if s.provisioned() {
 		if err := s.restoreMemory(fresh...); err != nil {
 			return nil, err
 		}
@@ -49,7 +50,7 @@ func (s *Space) Provision() (*Change, error) {
 	}
 	head = append(append(head, moved...), system.actions...)
 	plan.Actions = append(head, plan.Actions...)
-	return s.newChange(plan, func() error { return s.provision(plan, system) }), nil
+	return s.newChange(plan, func() error { return u.provision(plan, system) }), nil
 }
 
 // refuseRisks keeps provision from making a change of an applied policy that apply makes only with --force.
@@ -62,42 +63,42 @@ func (s *Space) refuseRisks(plan *provision.Plan) {
 }
 
 // provision writes the accounts, pushes them to the broker, and applies the plan.
-func (s *Space) provision(plan *provision.Plan, system *systemEdit) error {
-	if err := s.begin(plan); err != nil {
+func (u *accountUpdate) provision(plan *provision.Plan, system *systemEdit) error {
+	if err := u.begin(plan); err != nil {
 		return err
 	}
-	changed, err := s.ensureAccounts()
+	changed, err := u.ensureAccounts()
 	if err != nil {
 		return err
 	}
-	if !s.known { // mark the records as complete before the first credential is minted
-		if err := s.dir.BeginIssued(s.name); err != nil {
+	if !u.provisioned() { // mark the records as complete before the first credential is minted
+		if err := u.dir.BeginIssued(u.name); err != nil {
 			return err
 		}
 	}
-	if err := s.writeRecord(); err != nil {
+	if err := u.writeRecord(); err != nil {
 		return err
 	}
-	if s.known && s.was != s.info.Contract {
-		fmt.Fprintf(s.env.Notes, "cotalctl: note: the contract of space %s is now recorded as %s, before as %s\n", s.name, s.info.Contract, s.was)
+	if u.provisioned() && u.was != u.info.Contract {
+		fmt.Fprintf(u.env.Notes, "cotalctl: note: the contract of space %s is now recorded as %s, before as %s\n", u.name, u.info.Contract, u.was)
 	}
-	if done, err := s.configured(); err != nil {
+	if done, err := u.configured(); err != nil {
 		return err
 	} else if !done {
-		if err := s.writeConfig(); err != nil {
+		if err := u.writeConfig(); err != nil {
 			return err
 		}
 	}
-	if changed || slices.ContainsFunc(s.accounts, func(acc accountState) bool { return acc.stale || acc.fresh }) {
-		if err := s.push(); err != nil {
+	if changed || slices.ContainsFunc(u.accounts, func(acc accountState) bool { return acc.stale || acc.fresh }) {
+		if err := u.push(); err != nil {
 			return err
 		}
 	}
-	if s.uncached != nil {
-		return s.uncached
+	if u.uncached != nil {
+		return u.uncached
 	}
-	if err := s.applySystem(system); err != nil {
+	if err := u.applySystem(system); err != nil {
 		return err
 	}
-	return plan.Apply(s.env.Context, s.env.applied)
+	return plan.Apply(u.env.Context, u.env.applied)
 }

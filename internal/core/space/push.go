@@ -114,24 +114,24 @@ func (s *Space) pushHere(account, accountJWT string) error {
 }
 
 // syncAccounts writes the space's accounts and server.conf, and pushes the accounts to every server.
-func (s *Space) syncAccounts() error {
-	if _, err := s.ensureAccounts(); err != nil {
+func (u *accountUpdate) syncAccounts() error {
+	if _, err := u.ensureAccounts(); err != nil {
 		return err
 	}
-	if err := s.writeConfig(); err != nil {
+	if err := u.writeConfig(); err != nil {
 		return err
 	}
-	return s.push()
+	return u.push()
 }
 
 // push sends the account JWTs to every server.
-func (s *Space) push() error {
-	for _, acc := range s.accounts {
-		held, err := s.dir.Account(s.name, acc.spec.Account)
+func (u *accountUpdate) push() error {
+	for _, acc := range u.accounts {
+		held, err := u.dir.Account(u.name, acc.spec.Account)
 		if err != nil {
 			return err
 		}
-		if err := s.pushEverywhere(held.Name, held.Public, held.JWT); err != nil {
+		if err := u.pushEverywhere(held.Name, held.Public, held.JWT); err != nil {
 			return err
 		}
 	}

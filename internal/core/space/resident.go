@@ -243,16 +243,14 @@ func (r *Resident) Revoke(ctx context.Context, records []keydir.Issued) error {
 	for _, i := range records {
 		users = append(users, i.User)
 	}
-	if s.edit.revoke, err = s.revocations(users, records, s.topology.Accounts); err != nil {
-		return err
-	}
-	if err := s.inspectAccounts(); err != nil {
+	u, err := s.planRevocations(users, records, s.topology.Accounts)
+	if err != nil {
 		return err
 	}
 	if err := s.dir.RecordRevoked(s.name, users, records, s.env.Now()); err != nil {
 		return err
 	}
-	return errors.Join(s.syncAccounts(), s.unproven)
+	return errors.Join(u.syncAccounts(), s.unproven)
 }
 
 // Edit calls change on the space's record with the directory locked, and stores the result.

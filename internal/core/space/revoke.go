@@ -70,23 +70,21 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 		return nil, all[0].Err
 	}
 	known := slices.Concat(t.given, records) // the file's key may have newer credentials, also in other accounts
-	if s.edit.revoke, err = s.revocations(t.users, known, names); err != nil {
+	u, err := s.planRevocations(t.users, known, names)
+	if err != nil {
 		return nil, err
 	}
-	if err := s.inspectAccounts(); err != nil {
-		return nil, err
-	}
-	s.noteOthers(t, records)
+	u.noteOthers(t, records)
 	system, err := s.revokeInSystem(t.users, account, known)
 	if err != nil {
 		return nil, err
 	}
-	s.markNeeded(all, system)
-	return s.newChange(newPlan(s.name, append(s.accountUpdates(), system.actions...)...), func() error {
-		if err := s.recordRevoked(t, roster); err != nil {
+	u.markNeeded(all, system)
+	return s.newChange(newPlan(s.name, append(u.accountUpdates(), system.actions...)...), func() error {
+		if err := u.recordRevoked(t, roster); err != nil {
 			return err
 		}
-		if err := errors.Join(s.syncAccounts(), s.applySystem(system)); err != nil {
+		if err := errors.Join(u.syncAccounts(), s.applySystem(system)); err != nil {
 			return err
 		}
 		for _, r := range all {
@@ -101,9 +99,9 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 // ErrStopped is the error of a revocation that was left out because an earlier one failed.
 var ErrStopped = errors.New("an earlier one failed")
 
-func (s *Space) markNeeded(all []*Revocation, system *systemEdit) {
+func (u *accountUpdate) markNeeded(all []*Revocation, system *systemEdit) {
 	needed := map[string]bool{}
-	for _, r := range slices.Concat(sorted.Values(s.edit.revoke)...) {
+	for _, r := range slices.Concat(sorted.Values(u.edit.revoke)...) {
 		needed[r.user] = true
 	}
 	for _, r := range all {
@@ -112,9 +110,9 @@ func (s *Space) markNeeded(all []*Revocation, system *systemEdit) {
 }
 
 // recordRevoked records how long each revocation is needed, and which listed users apply must not renew.
-func (s *Space) recordRevoked(t revokeTarget, roster *keydir.Roster) error {
+func (u *accountUpdate) recordRevoked(t revokeTarget, roster *keydir.Roster) error {
 	var users []string
-	for _, r := range slices.Concat(sorted.Values(s.edit.revoke)...) {
+	for _, r := range slices.Concat(sorted.Values(u.edit.revoke)...) {
 		users = append(users, r.user)
 		for _, m := range roster.Users {
 			m.Revoked = m.Revoked || r.account == m.Newest().Account && (r.user == jwt.All || r.user == m.Newest().User)
@@ -125,32 +123,32 @@ func (s *Space) recordRevoked(t revokeTarget, roster *keydir.Roster) error {
 			roster.Users[i.Name] = &keydir.Member{Issued: []keydir.Issued{i}, Revoked: true}
 		}
 	}
-	if err := s.dir.WriteRoster(s.name, roster, s.env.Now()); err != nil {
+	if err := u.dir.WriteRoster(u.name, roster, u.env.Now()); err != nil {
 		return err
 	}
-	return s.dir.RecordRevoked(s.name, users, t.given, s.env.Now())
+	return u.dir.RecordRevoked(u.name, users, t.given, u.env.Now())
 }
 
 // noteOthers lists the holders' other credentials. These have their own keys and keep working.
-func (s *Space) noteOthers(t revokeTarget, records []keydir.Issued) {
+func (u *accountUpdate) noteOthers(t revokeTarget, records []keydir.Issued) {
 	holders := map[string]bool{}
 	for _, cred := range t.given {
 		holders[holderOf(cred)] = len(tagsWithout(cred, generations...)) > 0 // without tags the holder is unknown
 	}
 	var others []string
 	for _, i := range records {
-		if _, revoked := slices.BinarySearch(t.users, i.User); !revoked && holders[holderOf(i)] && !s.alreadyRevoked(i) {
+		if _, revoked := slices.BinarySearch(t.users, i.User); !revoked && holders[holderOf(i)] && !u.alreadyRevoked(i) {
 			others = append(others, i.User)
 		}
 	}
 	if len(others) > 0 {
 		slices.Sort(others)
-		fmt.Fprintf(s.env.Notes, "cotalctl: note: the holder has other credentials, which go on working: %s\n", strings.Join(slices.Compact(others), ", "))
+		fmt.Fprintf(u.env.Notes, "cotalctl: note: the holder has other credentials, which go on working: %s\n", strings.Join(slices.Compact(others), ", "))
 	}
 }
 
-func (s *Space) alreadyRevoked(i keydir.Issued) bool {
-	return slices.ContainsFunc(s.accounts, func(acc accountState) bool {
+func (u *accountUpdate) alreadyRevoked(i keydir.Issued) bool {
+	return slices.ContainsFunc(u.accounts, func(acc accountState) bool {
 		return acc.had != nil && acc.had.Public == i.Account && jwtplan.IsRevoked(acc.had.Claims.Revocations, i)
 	})
 }
@@ -162,7 +160,7 @@ func (s *Space) Untrust(key, account string) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.edit.untrust = map[string][]string{}
+	untrust := map[string][]string{}
 	for _, name := range names {
 		r, err := s.dir.Rotation(s.name, keydir.AccountID(s.topology.Accounts, name))
 		if err != nil {
@@ -172,16 +170,17 @@ func (s *Space) Untrust(key, account string) (*Change, error) {
 			return nil, exit.Refused(fmt.Errorf("signing key %s is the one that this directory is replacing", key),
 				"finish that: cotalctl rotate signing-key --remove-old")
 		}
-		s.edit.untrust[name] = []string{key}
+		untrust[name] = []string{key}
 	}
-	if err := s.inspectAccounts(); err != nil {
+	u, err := s.planAccounts(accountEdit{untrust: untrust})
+	if err != nil {
 		return nil, err
 	}
-	return s.newChange(newPlan(s.name, s.accountUpdates()...), s.syncAccounts), nil
+	return s.newChange(newPlan(s.name, u.accountUpdates()...), u.syncAccounts), nil
 }
 
-// revocations returns the revocations to add, by account.
-func (s *Space) revocations(users []string, known []keydir.Issued, names []string) (map[string][]revocation, error) {
+// planRevocations plans to revoke the users in the named accounts.
+func (s *Space) planRevocations(users []string, known []keydir.Issued, names []string) (*accountUpdate, error) {
 	out, of := map[string][]revocation{}, map[string][]keydir.Issued{jwt.All: known}
 	for _, i := range known {
 		of[i.User] = append(of[i.User], i)
@@ -197,7 +196,7 @@ func (s *Space) revocations(users []string, known []keydir.Issued, names []strin
 			}
 		}
 	}
-	return out, nil
+	return s.planAccounts(accountEdit{revoke: out})
 }
 
 // revocationIn returns a user's revocation in one account. It is needed if the user is unknown, or has an unrevoked credential there. Its

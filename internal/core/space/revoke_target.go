@@ -23,17 +23,26 @@ type revokeTarget struct {
 	given []keydir.Issued // the credentials in file
 }
 
+// targetFinder reads each account once, however many users are revoked.
+type targetFinder struct {
+	*Space
+	read *memo[string, *keydir.Account]
+}
+
+func (f *targetFinder) account(name string) (*keydir.Account, error) {
+	return f.read.get(name, func() (*keydir.Account, error) { return f.Space.account(name) })
+}
+
 // findTargets resolves each revocation, and returns the users and credentials of those that resolved.
 func (s *Space) findTargets(all []*Revocation, accounts []string, records []keydir.Issued, roster *keydir.Roster, stop bool) (t revokeTarget) {
-	s.read = &memo[string, *keydir.Account]{}
-	defer func() { s.read = nil }()
+	f := &targetFinder{s, &memo[string, *keydir.Account]{}}
 	named := slices.DeleteFunc(slices.Clone(records), func(i keydir.Issued) bool { return i.Name == "" && i.Alias == "" })
 	failed := false
 	for _, r := range all {
 		if r.Err = ErrStopped; failed && stop {
 			continue
 		}
-		if r.target, r.Err = s.findTarget(r.User, accounts, recordsNamed(r.User, named, roster)); r.Err != nil {
+		if r.target, r.Err = f.findTarget(r.User, accounts, recordsNamed(r.User, named, roster)); r.Err != nil {
 			failed = true
 			continue
 		}
@@ -44,12 +53,12 @@ func (s *Space) findTargets(all []*Revocation, accounts []string, records []keyd
 }
 
 // findTarget resolves the argument of Revoke. A file wins over a user of the same name.
-func (s *Space) findTarget(arg string, accounts []string, named []keydir.Issued) (revokeTarget, error) {
+func (f *targetFinder) findTarget(arg string, accounts []string, named []keydir.Issued) (revokeTarget, error) {
 	if arg == jwt.All || nkeys.IsValidPublicUserKey(arg) {
 		return revokeTarget{users: []string{arg}}, nil
 	}
 	hint := "cotalctl mint prints the key, and for a policy the name, of the user that it mints"
-	if s.info.Plane {
+	if f.info.Plane {
 		hint = "to remove a principal for good: cotalctl principal retire NAME; to replace its credentials: cotalctl principal takeover NAME"
 	}
 	unknown := exit.Usage(fmt.Errorf("user, got %q, want a public user key, a .creds or .jwt file, \"*\", or a public signing key, "+
@@ -59,7 +68,7 @@ func (s *Space) findTarget(arg string, accounts []string, named []keydir.Issued)
 		if err == nil {
 			t := revokeTarget{nil, arg, creds}
 			for _, cred := range creds {
-				t.users, err = append(t.users, cred.User), cmp.Or(err, s.ownsCredential(cred, accounts))
+				t.users, err = append(t.users, cred.User), cmp.Or(err, f.ownsCredential(cred, accounts))
 			}
 			return t, err
 		} else if !errors.Is(err, fs.ErrNotExist) {
@@ -69,7 +78,7 @@ func (s *Space) findTarget(arg string, accounts []string, named []keydir.Issued)
 	}
 	var t revokeTarget
 	for _, i := range named {
-		if err := s.ownsCredential(i, accounts); err != nil && i.Account != s.dir.SystemAccount() {
+		if err := f.ownsCredential(i, accounts); err != nil && i.Account != f.dir.SystemAccount() {
 			return t, err
 		}
 		t.users = append(t.users, i.User)
@@ -96,9 +105,9 @@ func recordsNamed(name string, records []keydir.Issued, roster *keydir.Roster) [
 }
 
 // ownsCredential fails unless a credential belongs to one of the named accounts or to the space's system keys.
-func (s *Space) ownsCredential(cred keydir.Issued, names []string) error {
+func (f *targetFinder) ownsCredential(cred keydir.Issued, names []string) error {
 	for _, name := range names {
-		acc, err := s.account(name)
+		acc, err := f.account(name)
 		if err != nil {
 			return err
 		}
@@ -106,16 +115,16 @@ func (s *Space) ownsCredential(cred keydir.Issued, names []string) error {
 			return nil
 		}
 	}
-	if s.signedBySystemKey(cred) {
+	if f.signedBySystemKey(cred) {
 		return nil
 	}
-	if len(names) < len(s.topology.Accounts) && s.ownsCredential(cred, s.topology.Accounts) == nil {
+	if len(names) < len(f.topology.Accounts) && f.ownsCredential(cred, f.topology.Accounts) == nil {
 		return exit.Refused(fmt.Errorf("user %s is not of account %s", cred.User, names[0]), "leave --account out")
 	}
-	if cred.Account == s.dir.SystemAccount() {
-		return exit.Refused(fmt.Errorf("user %s is of the system account, not of space %s", cred.User, s.name),
+	if cred.Account == f.dir.SystemAccount() {
+		return exit.Refused(fmt.Errorf("user %s is of the system account, not of space %s", cred.User, f.name),
 			"cotalctl rotate system makes every system credential anew")
 	}
-	return exit.Refused(fmt.Errorf("user %s is of account %s, which does not belong to space %s", cred.User, cred.Account, s.name),
+	return exit.Refused(fmt.Errorf("user %s is of account %s, which does not belong to space %s", cred.User, cred.Account, f.name),
 		"name its space with --space, or its directory with --dir")
 }

@@ -12,6 +12,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
+// rotation is one run of rotate signing-key.
+type rotation struct {
+	accountUpdate
+	keys []*keyRotation
+}
+
 // keyRotation is the state of one account's signing key rotation.
 type keyRotation struct {
 	name     string // the account's name in the topology
@@ -43,19 +49,19 @@ func (s *Space) keyAction(k *keyRotation) provision.Action {
 	return provision.Action{Kind: provision.KindKey, Name: s.accountLabel(k.name) + " signing key", Account: k.name, Action: provision.None}
 }
 
-// edits sets s.edit to the rotations in progress and inspects the accounts again.
-func (s *Space) edits(keys []*keyRotation, dropOld bool) error {
-	s.edit = accountEdit{rotations: map[string]*keydir.Rotation{}, dropOld: dropOld}
-	for _, k := range keys {
+// refresh makes the rotations in progress the edit, and inspects the accounts again.
+func (o *rotation) refresh(dropOld bool) error {
+	o.edit = accountEdit{rotations: map[string]*keydir.Rotation{}, dropOld: dropOld}
+	for _, k := range o.keys {
 		if k.rotation != nil && k.seed && (!dropOld || k.overlap || k.dropped) {
-			s.edit.rotations[k.name] = k.rotation
+			o.edit.rotations[k.name] = k.rotation
 		}
 	}
-	return s.inspectAccounts()
+	return o.inspectAccounts()
 }
 
-// rotations returns the rotation state of an account, or of all accounts for "".
-func (s *Space) rotations(account string) ([]*keyRotation, error) {
+// rotation reads how far the rotation of an account, or of all accounts for "", has come, and inspects them.
+func (s *Space) rotation(account string, dropOld bool) (*rotation, error) {
 	if s.unproven != nil {
 		return nil, s.unproven
 	}
@@ -63,27 +69,24 @@ func (s *Space) rotations(account string) ([]*keyRotation, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys := make([]*keyRotation, len(names))
+	o := &rotation{accountUpdate{Space: s}, make([]*keyRotation, len(names))}
 	for i, name := range names {
-		if keys[i], err = s.keyRotation(name); err != nil {
+		if o.keys[i], err = s.keyRotation(name); err != nil {
 			return nil, err
 		}
 	}
-	return keys, nil
+	return o, o.refresh(dropOld)
 }
 
 // AddKey plans to add a new signing key next to the old one, in one account or in all for "".
 func (s *Space) AddKey(account string) (*Change, error) {
-	keys, err := s.rotations(account)
+	o, err := s.rotation(account, false)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.edits(keys, false); err != nil {
-		return nil, err
-	}
-	actions := s.accountUpdates()
+	actions := o.accountUpdates()
 	var head []provision.Action
-	for _, k := range keys {
+	for _, k := range o.keys {
 		act := s.addition(k)
 		if act.Action == provision.Create && (k.rotation == nil || !k.seed) { // the key is not generated yet
 			for i := range actions {
@@ -94,7 +97,7 @@ func (s *Space) AddKey(account string) (*Change, error) {
 		}
 		head = append(head, act)
 	}
-	return s.newChange(newPlan(s.name, append(head, actions...)...), func() error { return s.applyNew(keys) }), nil
+	return s.newChange(newPlan(s.name, append(head, actions...)...), o.applyNew), nil
 }
 
 // addition returns the plan action for adding a key.
@@ -118,25 +121,25 @@ func (s *Space) addition(k *keyRotation) provision.Action {
 	return act
 }
 
-func (s *Space) applyNew(keys []*keyRotation) error {
-	for _, k := range keys {
+func (o *rotation) applyNew() error {
+	for _, k := range o.keys {
 		if k.dropped {
 			continue
 		}
-		r, err := s.dir.BeginRotation(s.accountSpec(k.name))
+		r, err := o.dir.BeginRotation(o.accountSpec(k.name))
 		if err != nil {
 			return err
 		}
 		k.rotation, k.seed = r, true
 	}
-	if err := s.edits(keys, false); err != nil {
+	if err := o.refresh(false); err != nil {
 		return err
 	}
-	if err := s.syncAccounts(); err != nil {
+	if err := o.syncAccounts(); err != nil {
 		return err
 	}
-	for _, k := range keys {
-		if err := s.checkAdmits(k, k.rotation.New); err != nil {
+	for _, k := range o.keys {
+		if err := o.checkAdmits(k, k.rotation.New); err != nil {
 			return err
 		}
 	}
@@ -146,22 +149,19 @@ func (s *Space) applyNew(keys []*keyRotation) error {
 // RemoveOldKey plans to remove the old signing key of one account, or of all for "". Unless abandon is set, it refuses to leave a holder
 // without a credential.
 func (s *Space) RemoveOldKey(account string, abandon bool) (*Change, error) {
-	keys, err := s.rotations(account)
+	o, err := s.rotation(account, true)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.edits(keys, true); err != nil {
-		return nil, err
-	}
 	var head []provision.Action
-	for _, k := range keys {
+	for _, k := range o.keys {
 		act, err := s.removal(k, abandon)
 		if err != nil {
 			return nil, err
 		}
 		head = append(head, act)
 	}
-	return s.newChange(newPlan(s.name, append(head, s.accountUpdates()...)...), func() error { return s.applyRemoval(keys) }), nil
+	return s.newChange(newPlan(s.name, append(head, o.accountUpdates()...)...), o.applyRemoval), nil
 }
 
 // removal returns the plan action for removing an old key.
@@ -227,8 +227,8 @@ func describeCredential(i keydir.Issued) string {
 	return strings.Join(append(append([]string{i.Profile}, tags...), "of user", i.User+",", until), " ")
 }
 
-func (s *Space) applyRemoval(keys []*keyRotation) error {
-	keys = slices.DeleteFunc(keys, func(k *keyRotation) bool { return k.rotation == nil })
+func (o *rotation) applyRemoval() error {
+	keys := slices.DeleteFunc(o.keys, func(k *keyRotation) bool { return k.rotation == nil })
 	var old []*keyProbe
 	defer func() {
 		for _, p := range old {
@@ -237,27 +237,27 @@ func (s *Space) applyRemoval(keys []*keyRotation) error {
 	}()
 	for _, k := range keys {
 		if k.overlap { // if a killed run dropped the old key, the servers may not know the new one yet
-			if err := s.checkAdmits(k, k.rotation.New); err != nil {
+			if err := o.checkAdmits(k, k.rotation.New); err != nil {
 				return err
 			}
 		}
-		p, err := s.probe(k, k.rotation.Old)
+		p, err := o.probe(k, k.rotation.Old)
 		if err != nil {
 			return err
 		}
 		old = append(old, p)
 	}
-	if err := s.syncAccounts(); err != nil {
+	if err := o.syncAccounts(); err != nil {
 		return err
 	}
 	for i, k := range keys {
 		if err := old[i].awaitDistrusted(); err != nil {
 			return err
 		}
-		if err := s.checkAdmits(k, k.rotation.New); err != nil {
+		if err := o.checkAdmits(k, k.rotation.New); err != nil {
 			return err
 		}
-		if err := s.dir.EndRotation(s.name, keydir.AccountID(s.topology.Accounts, k.name)); err != nil {
+		if err := o.dir.EndRotation(o.name, keydir.AccountID(o.topology.Accounts, k.name)); err != nil {
 			return err
 		}
 	}

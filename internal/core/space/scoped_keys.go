@@ -71,6 +71,7 @@ func (s *Space) provisionScoped(next keydir.ScopedKey) (*Change, error) {
 			old.Profile, old.Account),
 			"name another key, or remove this one: cotalctl deprovision scoped "+next.Name)
 	}
+	u := &accountUpdate{Space: s}
 	keep := func() error { return nil }
 	made := provision.None
 	if usable, err := s.usable(old); err != nil {
@@ -78,19 +79,18 @@ func (s *Space) provisionScoped(next keydir.ScopedKey) (*Change, error) {
 	} else if usable {
 		next.Key = old.Key
 	} else {
-		key, public, err := keydir.NewSigningKey(s.env.Rand)
+		key, public, err := s.newSigningKey()
 		if err != nil {
 			return nil, err
 		}
-		s.drawn = key
 		if had {
-			s.dropped = []string{old.Key} // the old key's seed was lost, or a killed run never stored it
+			u.edit.dropped = []string{old.Key} // the old key's seed was lost, or a killed run never stored it
 		}
 		next.Key, made = public, provision.Create
 		keep = func() error { return s.dir.KeepSigningKey(key) }
 	}
 	s.info = s.info.WithScoped(next.Name, &next)
-	return s.editScoped(next, made, keep)
+	return u.editScoped(next, made, keep)
 }
 
 // usable reports whether a scoped key's seed is stored.
@@ -101,21 +101,21 @@ func (s *Space) usable(k keydir.ScopedKey) (bool, error) {
 	return s.dir.HasSeed(k.Key)
 }
 
-// editScoped plans to bring the key's account in line with s.info. made is the action on the key, and seed stores or deletes its seed.
-func (s *Space) editScoped(k keydir.ScopedKey, made string, seed func() error) (*Change, error) {
-	acc := accountState{name: k.Account, spec: s.accountSpec(k.Account)}
-	had, err := s.dir.Account(s.name, acc.spec.Account)
+// editScoped plans to bring the key's account in line with u.info. made is the action on the key, and seed stores or deletes its seed.
+func (u *accountUpdate) editScoped(k keydir.ScopedKey, made string, seed func() error) (*Change, error) {
+	acc := accountState{name: k.Account, spec: u.accountSpec(k.Account)}
+	had, err := u.dir.Account(u.name, acc.spec.Account)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.inspect(&acc); err != nil {
+	if err := u.inspect(&acc); err != nil {
 		return nil, err
 	}
-	s.accounts = []accountState{acc}
-	actions := s.accountActions(&acc)[:1]
+	u.accounts = []accountState{acc}
+	actions := u.accountActions(&acc)[:1]
 	key := provision.Action{Kind: provision.KindKey, Name: actions[0].Name + " scoped " + k.Name, Account: k.Account, Action: made}
 	if made != provision.Delete {
-		scope, err := s.scopeOf(k)
+		scope, err := u.scopeOf(k)
 		if err != nil {
 			return nil, err
 		}
@@ -128,14 +128,14 @@ func (s *Space) editScoped(k keydir.ScopedKey, made string, seed func() error) (
 	if acc.change != keydir.None {
 		actions[0].Diff = append(actions[0].Diff, "signing keys: "+key.Action+" scoped "+k.Name)
 	}
-	tell := func() error { return s.tellAccount(&acc) }
-	steps := []func() error{s.writeRecord, seed, tell}
+	tell := func() error { return u.tellAccount(&acc) }
+	steps := []func() error{u.writeRecord, seed, tell}
 	if made == provision.Delete { // the record goes last, so a killed removal can be repeated
-		steps = []func() error{tell, seed, s.writeRecord}
+		steps = []func() error{tell, seed, u.writeRecord}
 	}
-	plan := newPlan(s.name, append(actions, key)...)
-	return s.newChange(plan, func() error {
-		if err := s.begin(plan); err != nil {
+	plan := newPlan(u.name, append(actions, key)...)
+	return u.newChange(plan, func() error {
+		if err := u.begin(plan); err != nil {
 			return err
 		}
 		return target.InTurn(steps...)
@@ -143,15 +143,15 @@ func (s *Space) editScoped(k keydir.ScopedKey, made string, seed func() error) (
 }
 
 // tellAccount writes the account's JWT, and pushes it unless the broker already has it.
-func (s *Space) tellAccount(acc *accountState) error {
-	change, err := s.ensureAccount(acc.spec)
+func (u *accountUpdate) tellAccount(acc *accountState) error {
+	change, err := u.ensureAccount(acc.spec)
 	if err != nil {
 		return err
 	}
 	if change == keydir.None && !acc.stale && !acc.fresh {
 		return nil
 	}
-	return s.push()
+	return u.push()
 }
 
 // DeprovisionScoped removes a scoped key, which disconnects its users.
@@ -163,8 +163,9 @@ func (s *Space) DeprovisionScoped(name string) (*Change, error) {
 	if err := s.checkTrustReachesServers(); err != nil {
 		return nil, err
 	}
-	s.info, s.dropped, s.removing = s.info.WithScoped(name, nil), []string{k.Key}, true
-	return s.editScoped(k, provision.Delete, func() error { return s.dir.DropSigningKey(k.Key) })
+	s.info = s.info.WithScoped(name, nil)
+	u := &accountUpdate{Space: s, edit: accountEdit{dropped: []string{k.Key}, onlyDrop: true}}
+	return u.editScoped(k, provision.Delete, func() error { return s.dir.DropSigningKey(k.Key) })
 }
 
 func noScoped(info keydir.SpaceInfo, space, name string) error {
@@ -199,16 +200,16 @@ func (s *Space) template(k keydir.ScopedKey, pos map[string]problem.Pos) (*compi
 }
 
 // scopes adds the record's scoped keys to the claims of their account.
-func (s *Space) scopes(account string, claims *jwt.AccountClaims) error {
-	claims.SigningKeys.Remove(s.dropped...)
-	if s.removing { // a removal must work even if another key's template no longer compiles
+func (u *accountUpdate) scopes(account string, claims *jwt.AccountClaims) error {
+	claims.SigningKeys.Remove(u.edit.dropped...)
+	if u.edit.onlyDrop { // a removal must work even if another key's template no longer compiles
 		return nil
 	}
-	for _, k := range s.info.Scoped {
+	for _, k := range u.info.Scoped {
 		if k.Account != account {
 			continue
 		}
-		scope, err := s.scopeOf(k)
+		scope, err := u.scopeOf(k)
 		if err != nil {
 			return fmt.Errorf("scoped key %s: %w", k.Name, err)
 		}

@@ -172,7 +172,7 @@ func (s *Space) checkNoRemoteServers(by string) error {
 		return exit.Refused(fmt.Errorf("no server runs on %s, and its streams are on %s", show.Path(s.req.Dir), strings.Join(at, ", ")),
 			"name them with --server URL[,URL…]")
 	}
-	if s.applying {
+	if s.req.applying {
 		return exit.Refused(err, "name them with --server URL[,URL…], or change the directory alone with --offline")
 	}
 	if s.req.PlanOnly {

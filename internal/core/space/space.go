@@ -44,40 +44,55 @@ type Request struct {
 
 	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.
 	AskPlane func(values map[string]any) error
+
+	applying bool // the command is apply or callout provision
 }
 
-// Space is an open space: its directory, its contract and its broker.
+// Space is an open space: its directory, its contract and its broker. What one command plans is in a type of that command: see
+// accountUpdate, rotation, Rollout and importer.
 type Space struct {
-	env      *Env
-	req      Request
+	env *Env
+	req Request
+
 	name     string
+	dir      *keydir.Dir // nil when planning for a directory that does not exist yet
+	unlock   func()
+	unlocked bool // the lock was released early, after the servers were recorded
+	info     keydir.SpaceInfo
+	drawn    []nkeys.KeyPair // new signing keys, which Close wipes
+
 	contract *contract.Contract
 	topology *contract.Topology
-	info     keydir.SpaceInfo
-	dir      *keydir.Dir // nil when planning for a directory that does not exist yet
-	broker   *embedded.Server
-	dialer   *dialer
-	system   *nats.Conn // connection to an external broker's system account, opened on demand
-	session  *provision.Session
-	unlock   func()
-	accounts []accountState
-	known    bool                           // the space was provisioned before
-	was      string                         // the previously recorded contract
-	dropped  []string                       // scoped signing keys to remove from the account
-	drawn    nkeys.KeyPair                  // a new scoped signing key; Close wipes it
-	removing bool                           // a scoped key is being removed; leave the others unchanged
-	shareErr error                          // error from the AccountSpec.Claims callback, which cannot return one
-	servers  []doctor.ReportServer          // servers that must accept a push; if empty, any one will do
-	unproven error                          // why servers may be incomplete
-	edit     accountEdit                    // rotations and revocations to apply
-	fitness  *Fitness                       // nil if the doctor did not run
-	uncached error                          // set when no server knows or accepts a pushed account
-	applying bool                           // a policy is being applied
-	logged   bool                           // the doctor's result is in the log
-	unlocked bool                           // the lock was released early, after the servers were recorded
-	read     *memo[string, *keydir.Account] // cache for Space.account
-	restored bool                           // restoreMemory has run
-	unread   bool                           // the contract failed to load, see useWithoutContract
+	was      string // the contract that the record named before this run; "" for a new space, and after Open
+	unread   bool   // the contract failed to load, see useWithoutContract
+
+	brokerLink
+}
+
+// brokerLink is a space's way to its servers, and what it has learned about them.
+type brokerLink struct {
+	broker  *embedded.Server // nil unless it runs in this process
+	dialer  *dialer
+	system  *nats.Conn // connection to an external broker's system account, opened on demand
+	session *provision.Session
+
+	servers  []doctor.ReportServer // servers that must accept a push; if empty, any one will do
+	unproven error                 // why servers may be incomplete
+	uncached error                 // set when no server knows or accepts a pushed account
+	fitness  *Fitness              // nil if the doctor did not run
+	logged   bool                  // the doctor's result is in the log
+	restored bool                  // restoreMemory has run
+}
+
+// provisioned reports whether the space existed before this run.
+func (s *Space) provisioned() bool { return s.was != "" }
+
+// newSigningKey draws a key that is wiped when the space is closed.
+func (s *Space) newSigningKey() (key nkeys.KeyPair, public string, err error) {
+	if key, public, err = keydir.NewSigningKey(s.env.Rand); err == nil {
+		s.drawn = append(s.drawn, key)
+	}
+	return key, public, err
 }
 
 // Close closes the connections, stops the embedded broker and unlocks the directory.
@@ -99,8 +114,8 @@ func (s *Space) Close() {
 	if s.unlock != nil {
 		s.unlock()
 	}
-	if s.drawn != nil {
-		s.drawn.Wipe()
+	for _, key := range s.drawn {
+		key.Wipe()
 	}
 }
 
@@ -123,7 +138,7 @@ func Prepare(env *Env, req Request) (*Space, error) {
 	if err := errors.Join(CheckName(s.contract, req.Name), s.requireRole(contract.RoleProvision)); err != nil {
 		return nil, err
 	}
-	s.known, s.was = recorded.Contract != "", recorded.Contract
+	s.was = recorded.Contract
 	if s.info, err = s.record(recorded); err != nil {
 		return nil, err
 	}

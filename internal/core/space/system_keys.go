@@ -94,7 +94,8 @@ func (s *Space) applySystem(e *systemEdit) error {
 }
 
 // systemKeys plans one scoped key for each of a policy's profiles in the system account, and the removal of the space's other system keys.
-func (s *Space) systemKeys() (*systemEdit, error) {
+// The rekeyed profiles get a new key.
+func (s *Space) systemKeys(rekeyed ...string) (*systemEdit, error) {
 	prefix := systemRole(s.name, "")
 	if !s.contract.Policy && (s.dir == nil || len(keydir.ScopesByRole(s.dir.SystemClaims(), prefix)) == 0) {
 		return &systemEdit{}, nil
@@ -113,7 +114,7 @@ func (s *Space) systemKeys() (*systemEdit, error) {
 	for _, p := range sorted.Values(s.contract.Profiles) {
 		if hasSystemKey(s.contract, s.topology, p) {
 			delete(gone, systemRole(s.name, p.Name))
-			if err := s.planSystemKey(e, p); err != nil {
+			if err := s.planSystemKey(e, p, slices.Contains(rekeyed, p.Name)); err != nil {
 				return nil, err
 			}
 		}
@@ -124,7 +125,7 @@ func (s *Space) systemKeys() (*systemEdit, error) {
 	return e, e.check()
 }
 
-func (s *Space) planSystemKey(e *systemEdit, p *contract.Profile) error {
+func (s *Space) planSystemKey(e *systemEdit, p *contract.Profile, rekey bool) error {
 	if p.Bearer() || p.Leaf() {
 		return exit.Refused(&problem.Problem{Pos: p.Pos, What: "profile " + p.Name + ": the system account takes no MQTT client and no leaf node",
 			Hint: "take them out of connection_types, or use another account"}, "")
@@ -142,7 +143,7 @@ func (s *Space) planSystemKey(e *systemEdit, p *contract.Profile) error {
 	if err != nil {
 		return err
 	}
-	if !usable || slices.Contains(s.edit.rekeyed, p.Name) {
+	if !usable || rekey {
 		key, public, err := keydir.NewSigningKey(s.env.Rand)
 		if err != nil {
 			return err
