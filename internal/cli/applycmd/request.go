@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -84,15 +85,9 @@ func (c *ApplyCmd) load(a *app.App, into target.Target) (req target.Request, err
 	if req.Policy, req.Text, err = readPolicy(a, file); err != nil {
 		return req, err
 	}
-	if err := apply.Compiles(req.Policy); err != nil {
-		return req, err
-	}
 	req.DeleteConsumers = c.DeleteConsumers
-	req.Adopt, err = target.Adopted(req.Policy, c.Adopt, c.DeleteConsumers)
-	if err := cmp.Or(err, target.CheckRenew(c.Renew, req.Policy), apply.CheckUsers(req.Policy), apply.RunTests(req.Policy)); err != nil {
-		return req, err
-	}
-	return req, apply.Audit(req.Policy, a.Now())
+	err = rollout.Check(&req, c.Adopt)
+	return req, err
 }
 
 func readPolicy(a *app.App, file string) (*contract.Contract, []byte, error) {

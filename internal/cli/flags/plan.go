@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
@@ -96,4 +97,15 @@ func (f PlanFlags) print(w io.Writer, plan planDocument) error {
 		fmt.Fprintf(w, "in force on %s\n", strings.Join(plan.Servers, ", "))
 	}
 	return nil
+}
+
+// Rollout returns how a run with these flags prints and asks. With -o json it prints nothing: the command writes the plan at its end.
+func (f PlanFlags) Rollout(a *app.App, yes bool, question string) rollout.Options {
+	return rollout.Options{Plan: f.Plan, Yes: yes,
+		Confirm: func(plan []string) error { return app.AskYes(a, question, plan, !f.JSON()) },
+		Print: func(lines ...string) {
+			if !f.JSON() {
+				app.PrintLines(a.Stdout, lines...)
+			}
+		}}
 }

@@ -1,12 +1,9 @@
 package logincmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
-	"sync"
 
 	"github.com/alecthomas/kong"
 
@@ -17,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
+	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -55,13 +53,8 @@ func (c *calloutProvisionCmd) Run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	plan, err := c.attempt(a, into, req, nil)
-	if err == nil && plan.Pending() && !c.Plan && !c.Yes {
-		if err = app.AskYes(a, "provision?", plan.Lines(), !c.JSON()); err == nil {
-			req.PlanOnly = false
-			plan, err = c.attempt(a, into, req, plan)
-		}
-	}
+	plan, err := rollout.Callout{Options: c.Rollout(a, c.Yes, "provision?"), Target: into, NoServer: c.noServer,
+		Extend: func(plan *calloutsetup.Plan) (func() error, error) { return c.planReader(a, plan) }}.Run(req)
 	if plan != nil && c.JSON() {
 		return errors.Join(err, app.WriteJSON(a.Stdout, plan))
 	}
@@ -99,7 +92,7 @@ func (c *calloutProvisionCmd) wanted(a *app.App) (req calloutsetup.Request, err 
 	}
 	c.rules = rules
 	req.Policy, req.Space, req.Topology, req.Accounts = rules.Contract, rules.Space, rules.Topology, rules.SignedAccounts()
-	req.PlanOnly, req.Rotate, req.Write, req.Creds, req.Servers = c.Plan || !c.Yes, c.Rotate, c.Write, c.Creds, int(c.Servers)
+	req.Rotate, req.Write, req.Creds, req.Servers = c.Rotate, c.Write, c.Creds, int(c.Servers)
 	for _, rule := range rules.Granting() {
 		if rule.Account == contract.SystemAccount {
 			return req, exit.Refused(fmt.Errorf("rule %s reaches the system account, for which the service gets no key", rule.ID),
@@ -111,45 +104,6 @@ func (c *calloutProvisionCmd) wanted(a *app.App) (req calloutsetup.Request, err 
 		return req, exit.Refused(errors.New("the rules reach no account"), "add a rule first")
 	}
 	return req, nil
-}
-
-// attempt makes a plan and, unless the request is PlanOnly, applies it. confirmed is the plan that the user agreed to, if any.
-func (c *calloutProvisionCmd) attempt(a *app.App, into calloutsetup.Target, req calloutsetup.Request, confirmed *calloutsetup.Plan) (*calloutsetup.Plan, error) {
-	rollout, err := into.PlanCallout(req)
-	if err != nil {
-		return nil, err
-	}
-	unlock := sync.OnceFunc(rollout.Close)
-	defer unlock()
-	plan := rollout.Plan()
-	apply := plan.Pending()
-	mintReader, err := c.planReader(a, plan)
-	if err != nil {
-		return nil, err
-	}
-	if confirmed != nil && !slices.Equal(plan.Changes, confirmed.Changes) {
-		return plan, applycmd.PlanChanged()
-	}
-	if confirmed == nil && !c.JSON() {
-		app.PrintLines(a.Stdout, plan.Lines()...)
-	}
-	if plan.Pending() && req.PlanOnly {
-		return plan, nil
-	}
-	if apply {
-		if err := rollout.Apply(); err != nil {
-			return plan, err
-		}
-		plan.Applied = true
-	}
-	err = rollout.Conclude()
-	if unlock(); mintReader {
-		err = cmp.Or(c.mintReader(a, plan), err)
-	}
-	if !c.JSON() && (err == nil || len(plan.Servers) > 0) {
-		app.PrintLines(a.Stdout, plan.Outcome(c.noServer(plan))...)
-	}
-	return plan, err
 }
 
 // noServer returns the advice to print if no running server received the callout.

@@ -28,16 +28,16 @@ func readerCredential(a *app.App, rules *login.Rules, path string) (c rows.Crede
 	return c, nil
 }
 
-// planReader adds the reader's credential to the plan, and reports whether to mint it. Only a space directory can mint it.
-func (c *calloutProvisionCmd) planReader(a *app.App, plan *calloutsetup.Plan) (mint bool, err error) {
+// planReader adds the reader's credential to the plan, and returns the step that mints it, if any. Only a space directory can mint it.
+func (c *calloutProvisionCmd) planReader(a *app.App, plan *calloutsetup.Plan) (mint func() error, err error) {
 	if c.rules.Reader == nil {
-		return false, nil
+		return nil, nil
 	}
 	path, profile := filepath.Join(c.Out, calloutkeys.ReaderFile), c.rules.Reader.Profile.Name
 	switch had, err := readerCredential(a, c.rules, path); {
 	case c.Conf != "" || c.Nsc != "":
 		plan.Note("the rules require rows: list a user of profile " + profile + " in the policy, and give its file to callout serve --reader-creds")
-		return false, nil
+		return nil, nil
 	case err != nil:
 		plan.Change("+ %s: profile %s, which reads the required rows", path, profile)
 	case c.Rotate:
@@ -46,10 +46,10 @@ func (c *calloutProvisionCmd) planReader(a *app.App, plan *calloutsetup.Plan) (m
 	case had.Due:
 		plan.Change("~ %s: renewed, as half of its lifetime has passed", path)
 	default:
-		return false, nil
+		return nil, nil
 	}
 	plan.Note(fmt.Sprintf("%s lasts %s: run this regularly to renew it", path, c.rules.Reader.Longest()))
-	return true, flags.CheckCredsFile(path)
+	return func() error { return c.mintReader(a, plan) }, flags.CheckCredsFile(path)
 }
 
 func (c *calloutProvisionCmd) mintReader(a *app.App, plan *calloutsetup.Plan) error {

@@ -1,0 +1,66 @@
+package rollout
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
+)
+
+// Callout is one run of callout provision.
+type Callout struct {
+	Options
+	Target   calloutsetup.Target
+	NoServer func(*calloutsetup.Plan) string // what to do if no running server has the callout
+
+	// Extend adds to the plan. It may return a last step, which runs once the target is unlocked.
+	Extend func(*calloutsetup.Plan) (last func() error, err error)
+}
+
+// Run sets the callout up. The plan is nil if none could be made.
+func (c Callout) Run(req calloutsetup.Request) (*calloutsetup.Plan, error) {
+	return run(c.Options, func(planOnly bool, confirmed *calloutsetup.Plan) (*calloutsetup.Plan, error) {
+		req.PlanOnly = planOnly
+		return c.attempt(req, confirmed)
+	})
+}
+
+// attempt makes a plan and, unless the request is PlanOnly, applies it.
+func (c Callout) attempt(req calloutsetup.Request, confirmed *calloutsetup.Plan) (*calloutsetup.Plan, error) {
+	rollout, err := c.Target.PlanCallout(req)
+	if err != nil {
+		return nil, err
+	}
+	unlock := sync.OnceFunc(rollout.Close)
+	defer unlock()
+	plan := rollout.Plan()
+	pending := plan.Pending()
+	last, err := c.Extend(plan)
+	switch {
+	case err != nil:
+		return nil, err
+	case confirmed == nil:
+		c.Print(plan.Lines()...)
+	case !slices.Equal(plan.Changes, confirmed.Changes):
+		return plan, planChanged()
+	}
+	if plan.Pending() && req.PlanOnly {
+		return plan, nil
+	}
+	if pending {
+		if err := rollout.Apply(); err != nil {
+			return plan, err
+		}
+		plan.Applied = true
+	}
+	err = rollout.Conclude()
+	unlock()
+	if last != nil {
+		err = cmp.Or(last(), err)
+	}
+	if err == nil || len(plan.Servers) > 0 {
+		c.Print(plan.Outcome(c.NoServer(plan))...)
+	}
+	return plan, err
+}

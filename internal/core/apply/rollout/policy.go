@@ -1,0 +1,135 @@
+package rollout
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// Policy is one run of apply.
+type Policy struct {
+	Options
+	Target   target.Target
+	NoServer string            // the last line of a run that reached no server
+	Wrote    func(*apply.Plan) // called when credentials may have been written
+
+	// Revokes is set if the run ended before it applied anything, and would have ended credentials.
+	Revokes bool
+
+	force bool
+}
+
+// Check returns why a policy must not be applied: it must compile, and pass its tests and its audit. It adds to the request the streams
+// and consumers that are named for adoption.
+func Check(req *target.Request, adopt []string) (err error) {
+	if err := apply.Compiles(req.Policy); err != nil {
+		return err
+	}
+	if req.Adopt, err = target.Adopted(req.Policy, adopt, req.DeleteConsumers); err != nil {
+		return err
+	}
+	if err := target.CheckRenew(req.Renew, req.Policy); err != nil {
+		return err
+	}
+	if err := apply.CheckUsers(req.Policy); err != nil {
+		return err
+	}
+	if err := apply.RunTests(req.Policy); err != nil {
+		return err
+	}
+	return apply.Audit(req.Policy, req.Now())
+}
+
+// Run puts a checked policy into force. The plan is nil if none could be made.
+func (p *Policy) Run(req target.Request) (*apply.Plan, error) {
+	p.force = req.Force
+	return run(p.Options, func(planOnly bool, confirmed *apply.Plan) (*apply.Plan, error) {
+		req.PlanOnly = planOnly
+		return p.attempt(req, confirmed)
+	})
+}
+
+// attempt makes a plan and, unless the request is PlanOnly, applies it.
+func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan, error) {
+	rollout, err := p.Target.Plan(req)
+	if err != nil {
+		p.Revokes = DropsUsers(p.Target, req)
+		return nil, err
+	}
+	defer rollout.Close()
+	plan := rollout.Plan()
+	if p.Yes && !p.force && !p.Plan {
+		plan.LeaveStores(apply.Refused, apply.Deletes, apply.Widens, apply.Revokes)
+	} else if !p.Plan {
+		plan.LeaveStores(apply.Refused)
+	}
+	if confirmed == nil {
+		p.Print(plan.Lines()...)
+	}
+	if err := p.refusal(plan, confirmed); err != nil || plan.Pending() && req.PlanOnly {
+		p.Revokes = plan.Revokes()
+		return plan, err
+	}
+	p.Revokes = false
+	if plan.Pending() {
+		err := rollout.Apply()
+		p.Print(plan.Files(string(req.Out))...)
+		p.Wrote(plan)
+		if err != nil {
+			return plan, err
+		}
+	}
+	shown := slices.Clone(plan.Items)
+	if err = rollout.Conclude(); err == nil && !p.Plan {
+		err = target.State{Home: p.Target.Home(), Policy: plan.Policy}.Settle()
+	}
+	p.Print(plan.LinesSince(shown)...)
+	if len(plan.With(apply.Unmet))+len(plan.Undone) == 0 {
+		p.Print(plan.Outcome(p.NoServer))
+	}
+	return plan, err
+}
+
+// refusal returns the reason why the plan must not be applied (exit code 3), or nil.
+func (p *Policy) refusal(plan, confirmed *apply.Plan) error {
+	const force = "add --force if that is meant"
+	refused, repairs, deletes, widens := plan.With(apply.Refused), plan.With(apply.Repair), plan.With(apply.Deletes), plan.With(apply.Widens)
+	switch {
+	case confirmed != nil && !plan.Same(confirmed):
+		return planChanged()
+	case len(plan.Undone) > 0:
+	case len(refused) > 0:
+		return exit.Refused(fmt.Errorf("%s cannot be applied; nothing was changed", apply.Names(refused)), "the lines with ! say why")
+	case p.Plan && len(repairs) > 0:
+		return exit.Refused(fmt.Errorf("not as last applied: %s", apply.Names(repairs)), "run it without --plan to repair that")
+	case p.Plan || !p.Yes || p.force:
+	case slices.ContainsFunc(plan.Items, func(i apply.Item) bool { return i.Effect == apply.Revokes && i.Kind == apply.KindUser }):
+		return exit.Refused(errors.New("an adopted login would be deleted with its password; nothing was changed"),
+			"move its line outside the marks to keep it, or add --force")
+	case len(plan.With(apply.Revokes)) > 0:
+		return exit.Refused(errors.New("more than half of the users would be revoked; nothing was changed"), force)
+	case len(widens) > 0:
+		return exit.Refused(fmt.Errorf("the change widens access through %s; nothing was changed", apply.Names(widens)), force)
+	case len(deletes) > 0:
+		return exit.Refused(fmt.Errorf("the new settings of %s can delete messages or cannot be undone; nothing was changed", apply.Names(deletes)), force)
+	}
+	return nil
+}
+
+// DropsUsers reports, without a plan, whether the policy lacks a user that the applied one lists.
+func DropsUsers(into target.Target, req target.Request) bool {
+	if req.Policy == nil || req.Policy.Users == nil {
+		return false
+	}
+	listed := map[string]bool{}
+	for _, u := range req.Policy.Users {
+		listed[u.Name] = true
+	}
+	old, _ := target.State{Home: into.Home(), Policy: req.Policy.Name}.Applied() // nil if it cannot be read
+	return old != nil && slices.ContainsFunc(old.Users, func(u contract.User) bool { return !listed[u.Name] })
+}
