@@ -33,3 +33,11 @@ func Refused(err error, hint string) error { return &Error{CodeFindings, err, hi
 
 // ErrFindings ends a command whose findings were already printed.
 var ErrFindings = &Error{Code: CodeFindings}
+
+// With returns an error that sets the exit code and prints nothing, or nil for code 0.
+func With(code int) error {
+	if code == CodeClean {
+		return nil
+	}
+	return &Error{Code: code}
+}

@@ -33,6 +33,7 @@ const (
 	UnknownKey                   // a key that the format does not have
 	Undeclared                   // a name is used, and not declared
 	Missing                      // a required parameter has no value
+	Needed                       // an optional parameter has no value, and a row needs it
 	Grammar                      // a value does not fit its grammar
 	Empty                        // a folder has no file to read
 )

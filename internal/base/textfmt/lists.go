@@ -3,6 +3,7 @@ package textfmt
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // Some joins the first names of a list and counts the rest: "a, b and 3 more".
@@ -20,3 +21,5 @@ func Count[N int | uint64](n N, noun string) string {
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
 }
+
+func Stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"strings"
-	"syscall"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
-	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
@@ -31,7 +28,7 @@ func (a *App) Report(err error) int {
 	if errors.As(err, &coded) && coded.Err == nil {
 		return code
 	}
-	for _, line := range Lines(err) {
+	for _, line := range show.ErrorLines(err) {
 		fmt.Fprintf(a.Stderr, "cotalctl: error: %s\n", textfmt.Escape(problem.Redact(line.Text)))
 		if line.Hint != "" {
 			fmt.Fprintf(a.Stderr, "cotalctl: hint: %s\n", textfmt.Escape(problem.Redact(line.Hint)))
@@ -58,61 +55,6 @@ func CodeOf(err error) int {
 		return exit.CodeUsage
 	}
 	return exit.CodeFailed
-}
-
-// MostLines limits how many problems are printed.
-const MostLines = 200
-
-type messageLine struct{ Text, Hint string }
-
-func Lines(err error) []messageLine {
-	var problems problem.Problems
-	if errors.As(err, &problems) {
-		out := make([]messageLine, 0, min(len(problems), MostLines+1))
-		for i, p := range source.CausesFirst(problems) {
-			if i == MostLines {
-				return append(out, messageLine{fmt.Sprintf("and %d more", len(problems)-i), ""})
-			}
-			out = append(out, messageLine{p.Error(), p.Hint})
-		}
-		return out
-	}
-	return []messageLine{{strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "; "), HintOf(err)}}
-}
-
-// HintOf returns the hint attached to err, else a standard hint for its kind.
-func HintOf(err error) string {
-	var (
-		coded   *exit.Error
-		problem *problem.Problem
-		hinted  interface{ Hint() string }
-		path    *fs.PathError
-	)
-	switch {
-	case errors.As(err, &coded) && coded.Hint != "":
-		return coded.Hint
-	case errors.As(err, &problem) && problem.Hint != "":
-		return problem.Hint
-	case exit.HintOf(err) != "":
-		return exit.HintOf(err)
-	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
-		return "the file system is full: free some space and run it again"
-	case errors.Is(err, syscall.EFBIG):
-		return "a file is larger than this process may write: raise the limit (ulimit -f) and run it again"
-	case errors.As(err, &hinted):
-		return hinted.Hint()
-	case errors.As(err, &path):
-		return "check the path and its permissions"
-	}
-	return ""
-}
-
-// ExitWith returns an error that sets the exit code and prints nothing, or nil for code 0.
-func ExitWith(code int) error {
-	if code == exit.CodeClean {
-		return nil
-	}
-	return &exit.Error{Code: code}
 }
 
 // PartialAnswer returns an error if some input could not be read, else nil.

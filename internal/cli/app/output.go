@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
@@ -119,8 +118,6 @@ func ResultText(data json.RawMessage) string {
 	}
 	return text.String()
 }
-
-func Stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 func JSONLine(value any) string {
 	data, _ := json.Marshal(value) // cannot fail for strings, numbers and validated parts

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
@@ -22,6 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
+	"github.com/cotalctl/cotalctl/internal/tool/watch"
 )
 
 type DoctorCmd struct {
@@ -180,7 +182,7 @@ func (c *DoctorCmd) connect(a *app.App, ct *contract.Contract) (*nats.Conn, erro
 		return nil, err
 	}
 	if has, err := credential.Credential(creds); err == nil && has.Expires <= a.Now().Unix() {
-		return nil, exit.Failed(fmt.Errorf("%s: the credential expired at %s", show.Path(creds), app.Stamp(time.Unix(has.Expires, 0))),
+		return nil, exit.Failed(fmt.Errorf("%s: the credential expired at %s", show.Path(creds), textfmt.Stamp(time.Unix(has.Expires, 0))),
 			"make the system credentials anew: cotalctl rotate system")
 	}
 	url, err := c.URL(a)
@@ -239,4 +241,21 @@ func (c *DoctorCmd) URL(a *app.App) (string, error) {
 			"start it with cotalctl broker run, or name one with --server URL")
 	}
 	return running.URL, nil
+}
+
+// watch shows what each round finds until a signal ends it, with the exit code of the last round.
+func (c *DoctorCmd) watch(a *app.App, round func(context.Context) (*doctor.Report, error)) error {
+	ticker := time.NewTicker(c.Every.Duration())
+	defer ticker.Stop()
+	w := &watch.Watcher{Round: round, Ticks: ticker.C, Now: a.Now}
+	switch {
+	case c.Output == doctor.FormatJSON:
+		w.Show = (&watch.JSON{Out: a.Stdout, Err: a.Stderr}).Show
+	case app.Steers(a.Stdout, os.Getenv):
+		w.Show = (&watch.Screen{Out: a.Stdout, Every: c.Every.Duration(), Verbose: c.Verbose, Color: app.Colors(a.Stdout, os.Getenv),
+			Size: func() (int, int) { return app.TerminalSize(a.Stdout, os.Getenv) }}).Show
+	default:
+		w.Show = (&watch.Lines{Out: a.Stdout}).Show
+	}
+	return w.Run(a.Ctx)
 }

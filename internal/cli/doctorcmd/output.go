@@ -52,5 +52,5 @@ func (c *DoctorCmd) finish(a *app.App, r *doctor.Report) error {
 	if err := r.Write(a.Stdout, o); err != nil {
 		return err
 	}
-	return app.ExitWith(r.ExitCode())
+	return exit.With(r.ExitCode())
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/diff"
+	"github.com/cotalctl/cotalctl/internal/tool/diff/gitrev"
 )
 
 type DiffCmd struct {
@@ -69,7 +70,7 @@ func (c *DiffCmd) Run(a *app.App) error {
 
 func (c *DiffCmd) read(a *app.App, version string) (*diff.Side, error) {
 	if c.Git {
-		return readRevision(a.Ctx, version, c.Path, a.Now())
+		return gitrev.Read(a.Ctx, version, c.Path, a.Now())
 	}
 	options := inventory.Options{Stream: a.Files.Read}
 	dir, err := space.OpenIfMade(c.Dir)

@@ -73,7 +73,7 @@ func (c *calloutVerifyCmd) Run(a *app.App) (err error) {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(a.Print(c.JSON(), report, func() { report.Write(a.Screen()) }), app.ExitWith(report.ExitCode()))
+	return cmp.Or(a.Print(c.JSON(), report, func() { report.Write(a.Screen()) }), exit.With(report.ExitCode()))
 }
 
 // read adds the keys, configurations, token and sentinel to req.

@@ -58,7 +58,7 @@ func (f accessFlags) answer(a *app.App, c access.Config, ask func(*access.Site) 
 	if err != nil {
 		return err
 	}
-	return cmp.Or(a.Print(f.JSON(), result, func() { result.Write(a.Stdout) }), app.ExitWith(result.ExitCode()))
+	return cmp.Or(a.Print(f.JSON(), result, func() { result.Write(a.Stdout) }), exit.With(result.ExitCode()))
 }
 
 func (f accessFlags) readFiles(a *app.App, c *access.Config) (err error) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -18,7 +19,7 @@ const inboxLines = `  Go          nats.CustomInboxPrefix(%[1]q)
 
 // report prints what was minted and how its holder connects.
 func (c *MintCmd) report(a *app.App, m *space.Minted) {
-	file, expires := show.Path(c.Out), app.Stamp(time.Unix(m.Expires, 0))
+	file, expires := show.Path(c.Out), textfmt.Stamp(time.Unix(m.Expires, 0))
 	if m.Policy {
 		fmt.Fprintf(a.Stdout, "%s: %s of policy %s, user %s, expires %s\n", file, m.Name, m.Space, m.PublicKey, expires)
 	} else {

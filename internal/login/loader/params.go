@@ -110,7 +110,7 @@ func (p *paramReader) checkConstants(written map[string]any) {
 		if fault.Pos == (problem.Pos{}) {
 			fault.Pos = p.rule.Pos
 		}
-		if fault.Kind == problem.Missing {
+		if fault.Kind == problem.Missing || fault.Kind == problem.Needed {
 			fault.Hint = "add it under params, as a constant or as \"{claim}\""
 		}
 		p.report.Add(*fault)

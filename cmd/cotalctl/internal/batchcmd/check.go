@@ -14,7 +14,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/mintcmd"
 	"github.com/cotalctl/cotalctl/internal/cli/spacecmd"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -54,7 +53,7 @@ func (r *batchRun) checkFile(all iter.Seq[batch.Line]) (n int, err error) {
 		if n++; err != nil {
 			problems = append(problems, l.problems(err)...)
 		}
-		if len(problems) >= app.MostLines || r.app.Ctx.Err() != nil {
+		if len(problems) >= show.MostLines || r.app.Ctx.Err() != nil {
 			break
 		}
 	}
@@ -67,7 +66,7 @@ func (l *batchLine) problems(err error) problem.Problems {
 	if one, single := errors.AsType[*problem.Problem](err); !ok && single {
 		problems = problem.Problems{one}
 	} else if !ok {
-		problems = problem.Problems{{What: err.Error(), Hint: app.HintOf(err)}}
+		problems = problem.Problems{{What: err.Error(), Hint: show.HintOf(err)}}
 	}
 	for _, p := range problems {
 		p.Pos = cmp.Or(p.Pos, l.pos)
@@ -144,7 +143,7 @@ func (f *fileCheck) command(l *batchLine) error {
 	if _, makes := l.cmd.(*spacecmd.ProvisionSpaceCmd); makes || !known {
 		s.contract, s.topology, s.err = f.contractOf(l)
 		if f.spaces[name] = s; s.err != nil {
-			return l.problem("space", app.HintOf(s.err), "%s", app.Lines(s.err)[0].Text)
+			return l.problem("space", show.HintOf(s.err), "%s", show.ErrorLines(s.err)[0].Text)
 		}
 	}
 	switch c := l.cmd.(type) {
@@ -207,7 +206,7 @@ func (f *fileCheck) parameters(l *batchLine, s checkedSpace) error {
 	}
 	p, err := space.FindProfile(s.contract, profile)
 	if err != nil {
-		return l.problem("profile", app.HintOf(err), "%s", err)
+		return l.problem("profile", show.HintOf(err), "%s", err)
 	}
 	in, err := l.params.Input(p, l.result.Space)
 	if c, ok := l.cmd.(*mintcmd.MintCmd); err != nil || ok && c.Scoped != "" { // the scoped key supplies the other parameters

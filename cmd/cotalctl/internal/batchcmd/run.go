@@ -9,10 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/mintcmd"
@@ -22,7 +21,6 @@ import (
 )
 
 const (
-	spacesAtOnce   = 8
 	holdersAtOnce  = 500         // most lines whose credentials are written together
 	mostRemembered = 100_000     // most files and spaces remembered while reading standard input
 	rememberTime   = time.Minute // how long contracts and the doctor's results are cached
@@ -145,36 +143,7 @@ func sameHolder(a, b *batchLine) bool {
 }
 
 func (r *batchRun) spaces(lines []*batchLine) {
-	if r.StopOnError {
-		r.steps(lines)
-		return
-	}
-	var names []string
-	of := map[string][]*batchLine{}
-	for _, l := range lines {
-		if of[l.result.Space] == nil {
-			names = append(names, l.result.Space)
-		}
-		of[l.result.Space] = append(of[l.result.Space], l)
-	}
-	var all errgroup.Group
-	all.SetLimit(spacesAtOnce)
-	for _, name := range names {
-		all.Go(func() error { r.steps(of[name]); return nil })
-	}
-	_ = all.Wait() // each line has its own error
-}
-
-// steps runs lines in order. Consecutive lines that can share work form one step.
-func (r *batchRun) steps(lines []*batchLine) {
-	for len(lines) > 0 {
-		n := 1
-		for n < len(lines) && joins(lines[:n], lines[n]) {
-			n++
-		}
-		r.step(lines[:n])
-		lines = lines[n:]
-	}
+	batch.Schedule[*batchLine]{InOrder: r.StopOnError, Space: func(l *batchLine) string { return l.result.Space }, Joins: joins, Step: r.step}.Run(lines)
 }
 
 func joins(step []*batchLine, l *batchLine) bool {
@@ -243,7 +212,7 @@ func (r *batchRun) finish(l *batchLine, changed bool, err error) {
 		if app.CodeOf(err) == exit.CodeFindings {
 			result.Status = batch.Refused
 		}
-		first := app.Lines(err)[0]
+		first := show.ErrorLines(err)[0]
 		result.Error, result.Hint = problem.Redact(first.Text), problem.Redact(first.Hint)
 		r.tell(l)
 	case !changed:

@@ -15,6 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/endpointfile"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/handles"
 	"github.com/cotalctl/cotalctl/matrix"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -51,7 +53,7 @@ func handleText(grants string) string {
 func compileGrants(t testing.TB, ct *contract.Contract, grants string) *compile.PermissionSet {
 	t.Helper()
 	topology, _ := ct.Topology("")
-	set, _, err := cotalcmd.CompileHandle(ct, topology, ct.Profiles[cotalcmd.RedeemedProfile], handleInput(t, ct, grants))
+	set, _, err := handles.Compile(ct, topology, ct.Profiles[cotalcmd.RedeemedProfile], handleInput(t, ct, grants))
 	natstest.OK(t, err)
 	return set
 }
@@ -63,11 +65,11 @@ func handleInput(t testing.TB, ct *contract.Contract, grants string) compile.Inp
 	natstest.OK(t, err)
 	r := &source.Report{}
 	reg := wire.Registry{}
-	cotalcmd.RegistryFile(reg, source.Parse(r, "registry.yaml", []byte(handleRegistry)))
+	endpointfile.RegistryFile(reg, source.Parse(r, "registry.yaml", []byte(handleRegistry)))
 	natstest.OK(t, r.Err())
 	conferral, err := h.Confer(reg)
 	natstest.OK(t, err)
-	in, err := (&cotalcmd.HandleCompileCmd{Set: []string{"connId=conn_id-0123456789abcdef"}}).Input(h, ct.Profiles[cotalcmd.RedeemedProfile], conferral)
+	in, err := handles.Input("", []string{"connId=conn_id-0123456789abcdef"}, h, ct.Profiles[cotalcmd.RedeemedProfile], conferral)
 	natstest.OK(t, err)
 	return in
 }
@@ -193,13 +195,13 @@ func TestHandleWhole(t *testing.T) {
 		return map[string]any{"space": "main", "owner": holderOwner, "actor": "bob", "uid": holderUID, "capabilities": []any{map[string]any{"endpoint": "manager", "whole": whole,
 			"commands": []any{map[string]any{"name": "pause", "class": "ephemeral", "rails": []any{"one"}, "targets": []any{target}}}}}}
 	}
-	if _, _, err := cotalcmd.CompileHandle(ct, topology, ct.Profiles[cotalcmd.RedeemedProfile], compile.Input{Values: values(false, "self")}); err != nil {
+	if _, _, err := handles.Compile(ct, topology, ct.Profiles[cotalcmd.RedeemedProfile], compile.Input{Values: values(false, "self")}); err != nil {
 		t.Errorf("control: %v", err)
 	}
-	if _, _, err := cotalcmd.CompileHandle(ct, topology, ct.Profiles[cotalcmd.RedeemedProfile], compile.Input{Values: values(true, "self")}); err == nil || !strings.Contains(err.Error(), "grants nothing") {
+	if _, _, err := handles.Compile(ct, topology, ct.Profiles[cotalcmd.RedeemedProfile], compile.Input{Values: values(true, "self")}); err == nil || !strings.Contains(err.Error(), "grants nothing") {
 		t.Errorf("whole: got %v", err)
 	}
-	if _, _, err := cotalcmd.CompileHandle(ct, topology, ct.Profiles[cotalcmd.RedeemedProfile], compile.Input{Values: values(false, "any")}); err == nil || !strings.Contains(err.Error(), "is no case of conferred-target") {
+	if _, _, err := handles.Compile(ct, topology, ct.Profiles[cotalcmd.RedeemedProfile], compile.Input{Values: values(false, "any")}); err == nil || !strings.Contains(err.Error(), "is no case of conferred-target") {
 		t.Errorf("any: got %v", err)
 	}
 }

@@ -76,7 +76,7 @@ func readFolder() (*folder, error) {
 		f.spaces, err = f.dir.Spaces()
 	}
 	if err != nil {
-		return nil, exit.Usage(err, app.HintOf(err))
+		return nil, exit.Usage(err, show.HintOf(err))
 	}
 	return f, nil
 }

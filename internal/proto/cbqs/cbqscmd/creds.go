@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -65,7 +66,7 @@ func (c *cbqsCredsCmd) Run(a *app.App) error {
 		return err
 	}
 	fmt.Fprintf(a.Stderr, "cotalctl: wrote %s for user %s, valid from %s to %s\n", out, claims.Subject,
-		app.Stamp(time.Unix(claims.NotBefore, 0)), app.Stamp(time.Unix(claims.Expires, 0)))
+		textfmt.Stamp(time.Unix(claims.NotBefore, 0)), textfmt.Stamp(time.Unix(claims.Expires, 0)))
 	if c.Key == "" {
 		a.Next("the holder adds its key with cotalctl cbqs creds --jwt %s --key holder.key", out)
 	} else {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
@@ -53,7 +55,7 @@ func (c *cbqsGrantShowCmd) Run(a *app.App) error {
 	if !c.Offline {
 		s, err := c.snapshot(a, g.StreamID)
 		if err != nil {
-			return &exit.Error{Code: app.CodeOf(err), Err: err, Hint: app.HintOf(err) + "; --offline shows the grant without a chain"}
+			return &exit.Error{Code: app.CodeOf(err), Err: err, Hint: show.HintOf(err) + "; --offline shows the grant without a chain"}
 		}
 		verdict, detail = "valid", fmt.Sprint("a broker accepts it now, by the chain at height ", s.Height)
 		if refusal = cmp.Or(g.Verify(s, uint64(a.Now().UnixMilli())), s.CheckAccount()); refusal != nil {
@@ -124,5 +126,5 @@ func describeCBQSTime(ms uint64) string {
 	if ms >= year10000 {
 		return "after the year 9999"
 	}
-	return app.Stamp(time.UnixMilli(int64(ms)))
+	return textfmt.Stamp(time.UnixMilli(int64(ms)))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cbqs/evidence"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
@@ -143,7 +144,7 @@ func (c *cbqsVerifyCmd) check(a *app.App, path string, o evidence.Options) (*evi
 	}
 	s, err := c.snapshot(a, stream)
 	if err != nil {
-		return nil, exit.Failed(err, app.HintOf(err)) // exit code 3 would mean "invalid"
+		return nil, exit.Failed(err, show.HintOf(err)) // exit code 3 would mean "invalid"
 	}
 	return evidence.Check(io.MultiReader(&head, file), s, o)
 }

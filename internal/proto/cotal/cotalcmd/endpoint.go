@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/endpointfile"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -57,7 +58,7 @@ func (c *EndpointAddCmd) definition(a *app.App) (def ep.Definition, err error) {
 	case c.File != "" && len(c.Commands)+len(c.Action)+len(c.Pool) > 0:
 		return def, exit.Usage(errors.New("commands are given both by -f and on the command line"), "use only one of the two")
 	case c.File != "":
-		if def, err = readEndpointFile(a, c.File); err == nil && c.Endpoint != "" && c.Endpoint != def.Endpoint {
+		if def, err = endpointfile.ReadDefinition(a.Files, c.File); err == nil && c.Endpoint != "" && c.Endpoint != def.Endpoint {
 			err = exit.Usage(fmt.Errorf("the file defines %s, not %.80q", def.Endpoint, c.Endpoint), "leave the name out")
 		}
 		return def, err

@@ -5,19 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/policycmd"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/endpointfile"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/handles"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -63,17 +62,17 @@ func (c *HandleCompileCmd) Run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	reg, err := readRegistry(a, c.Commands)
+	reg, err := endpointfile.ReadRegistry(a.Files, c.Commands)
 	if err != nil {
 		return err
 	}
 	if c.Space != "" && c.Space != handle.Space {
-		return exit.Refused(fmt.Errorf("%s: handle is bound to space %s, want %s", placed(c.File, handle, "space"), handle.Space, c.Space),
+		return exit.Refused(fmt.Errorf("%s: handle is bound to space %s, want %s", handles.Placed(c.File, handle, "space"), handle.Space, c.Space),
 			"space binds a handle to one space (§13.6)")
 	}
 	conferral, err := handle.Confer(reg)
 	if err != nil {
-		return faults(c.File, err)
+		return handles.Faults(c.File, err)
 	}
 	ct, topology, _, err := c.LoadFor(a, c.Dir, handle.Space, space.MayBeFree)
 	if err != nil {
@@ -84,11 +83,11 @@ func (c *HandleCompileCmd) Run(a *app.App) error {
 		return exit.Failed(fmt.Errorf("contract %s declares no profile %s, so a handle can grant nothing", ct.Name, RedeemedProfile),
 			"name another with --contract")
 	}
-	in, err := c.Input(handle, profile, conferral)
+	in, err := handles.Input(c.File, c.Set, handle, profile, conferral)
 	if err != nil {
 		return err
 	}
-	set, scope, err := CompileHandle(ct, topology, profile, in)
+	set, scope, err := handles.Compile(ct, topology, profile, in)
 	if err != nil {
 		return err
 	}
@@ -134,59 +133,7 @@ func readHandle(a *app.App, file string) (*wire.Handle, error) {
 		return nil, err
 	}
 	h, err := wire.ParseHandle(text)
-	return h, faults(file, err)
-}
-
-// placed returns the file position of a JSON path in a handle.
-func placed(file string, h *wire.Handle, path string) problem.Pos {
-	line, col := h.Place(path)
-	return problem.Pos{File: file, Line: line, Col: col}
-}
-
-// Input combines the handle's parameters with those of --set, which must not name another holder.
-func (c *HandleCompileCmd) Input(h *wire.Handle, profile *contract.Profile, conferral *wire.Conferral) (compile.Input, error) {
-	in := compile.Input{Values: conferral.Params, Pos: map[string]problem.Pos{}}
-	for param, path := range conferral.Paths {
-		if pos := placed(c.File, h, path); pos.Line > 0 {
-			in.Pos[param] = pos
-		}
-	}
-	set, err := compile.ParseSet(profile, c.Set)
-	if err != nil {
-		return in, exit.Usage(err, "")
-	}
-	for _, name := range sorted.Keys(set) {
-		given, signed := in.Values[name]
-		switch {
-		case !signed:
-			in.Values[name] = set[name]
-		case name == "capabilities" || name == "reads":
-			return in, exit.Usage(fmt.Errorf("--set %s, got a value, want none: the handle says what it grants", name), "")
-		case given != set[name]:
-			return in, exit.Refused(fmt.Errorf("%s: handle is bound to the holder %s of lifecycle %s, got %s %v, want %v", placed(c.File, h, "holder"),
-				h.Holder.Principal, h.Holder.LifecycleUID, name, set[name], given),
-				"only its holder may present or redeem a handle (§13.6)")
-		}
-	}
-	return in, nil
-}
-
-// CompileHandle compiles the profile for a handle's parameters.
-func CompileHandle(ct *contract.Contract, topology *contract.Topology, profile *contract.Profile,
-	in compile.Input) (*compile.PermissionSet, *compile.Scope, error) {
-	account, err := space.AccountOf(ct, topology, profile, "")
-	if err != nil {
-		return nil, nil, err
-	}
-	scope, err := credential.NewScope(ct, topology, profile, in)
-	if err != nil {
-		return nil, nil, err
-	}
-	sets, err := credential.Granted(ct, topology, scope, profile, []string{account})
-	if err != nil {
-		return nil, nil, err
-	}
-	return sets[0], scope, nil
+	return h, handles.Faults(file, err)
 }
 
 type handleCheckCmd struct {
@@ -203,45 +150,11 @@ func (handleCheckCmd) Help() string {
 		"Exit codes: 0 contained, 1 a handle is contract-invalid or cannot be read, 2 usage, 3 a widening or a broken link."
 }
 
-// chainDocument is the JSON form of a check.
-type chainDocument struct {
-	Schema    string     `json:"schema"`
-	Links     []link     `json:"links"`
-	Widenings []widening `json:"widenings"`
-	OK        bool       `json:"ok"`
-}
-
-type link struct {
-	File   string `json:"file"`
-	ID     string `json:"id"`
-	Holder string `json:"holder"`
-	Digest string `json:"digest"`
-}
-
-type widening struct {
-	File    string `json:"file"`
-	Line    int    `json:"line"`
-	Col     int    `json:"col"`
-	Path    string `json:"path"`
-	Rule    string `json:"rule"`
-	What    string `json:"what"`
-	Witness string `json:"witness"`
-	Parent  string `json:"parent"` // file of the parent; "" for the first link
-}
-
-// subject returns the path, plus the rule unless the path ends in it: "grants[0].commands[1]: mode", "space".
-func (w *widening) subject() string {
-	if last := w.Path[strings.LastIndexByte(w.Path, '.')+1:]; last == w.Rule {
-		return w.Path
-	}
-	return strings.TrimPrefix(w.Path+": "+w.Rule, ": ")
-}
-
 func (c *handleCheckCmd) Run(a *app.App) error {
 	if len(c.Chain) > wire.MaxChain {
 		return exit.Usage(fmt.Errorf("chain, got %d handles, want at most %d", len(c.Chain), wire.MaxChain), "")
 	}
-	handles := make([]*wire.Handle, len(c.Chain))
+	chain := make([]*wire.Handle, len(c.Chain))
 	var errs problem.Problems
 	for i, file := range c.Chain {
 		h, err := readHandle(a, file)
@@ -252,46 +165,11 @@ func (c *handleCheckCmd) Run(a *app.App) error {
 		case err != nil:
 			return err
 		}
-		handles[i] = h
+		chain[i] = h
 	}
 	if err := errs.Err(); err != nil {
 		return err
 	}
-	doc := checkChain(c.Chain, handles)
-	return cmp.Or(a.Print(c.JSON(), doc, func() { printChain(a.Stdout, doc) }), app.FindingsIf(!doc.OK))
-}
-
-func checkChain(files []string, handles []*wire.Handle) *chainDocument {
-	doc := &chainDocument{Schema: "cotalctl/handle-chain/v1", Links: []link{}, Widenings: []widening{}}
-	for i, h := range handles {
-		doc.Links = append(doc.Links, link{files[i], h.ID, h.Holder.Principal.Dot() + "." + h.Holder.LifecycleUID, h.Digest})
-		parent, found := "", []wire.Widening{}
-		switch {
-		case i > 0:
-			parent, found = files[i-1], wire.Widenings(handles[i-1], h)
-		case h.ParentDigest != "":
-			found = append(found, wire.Widening{Path: "parentDigest", Rule: "link", What: "the first handle has a parent; give the whole chain"})
-		}
-		for _, w := range found {
-			line, col := h.Place(w.Path)
-			doc.Widenings = append(doc.Widenings, widening{files[i], line, col, w.Path, w.Rule, w.What, w.Witness, parent})
-		}
-	}
-	doc.OK = len(doc.Widenings) == 0
-	return doc
-}
-
-func printChain(w io.Writer, doc *chainDocument) {
-	for _, f := range doc.Widenings {
-		fmt.Fprintf(w, "%s:%d:%d: %s: %s\n", f.File, f.Line, f.Col, f.subject(), f.What)
-		if f.Witness != "" {
-			fmt.Fprintf(w, "  admits   %s\n", f.Witness)
-		}
-		if f.Parent != "" {
-			fmt.Fprintf(w, "  parent   %s\n", f.Parent)
-		}
-	}
-	if doc.OK {
-		fmt.Fprintf(w, "%d handles, each within its parent; nothing is verified\n", len(doc.Links))
-	}
+	doc := handles.CheckChain(c.Chain, chain)
+	return cmp.Or(a.Print(c.JSON(), doc, func() { handles.PrintChain(a.Stdout, doc) }), app.FindingsIf(!doc.OK))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/handles"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -52,7 +53,7 @@ func readChain(a *app.App, files []string) (chain api.Chain, leaf *wire.Handle, 
 			leaf, err = wire.ParseHandle(text)
 		}
 		if err != nil {
-			return chain, nil, faults(file, err)
+			return chain, nil, handles.Faults(file, err)
 		}
 		chain.Links = append(chain.Links, text)
 	}

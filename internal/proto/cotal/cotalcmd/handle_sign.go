@@ -14,8 +14,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/handles"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -67,17 +69,17 @@ func (c *handleSignCmd) check(text []byte, parent *wire.Handle, now, end int64) 
 	h, err := wire.ParseHandle(text)
 	switch {
 	case err != nil:
-		return faults(c.File, err)
+		return handles.Faults(c.File, err)
 	case c.TTL != 0 && h.Expires != end:
 		return exit.Usage(errors.New("the lifetime is given twice, by --ttl and by exp"), "leave one out")
 	case h.Expires <= now:
-		return exit.Refused(fmt.Errorf("%s: the handle expired at %s", show.Path(c.File), app.Stamp(time.UnixMilli(h.Expires))),
+		return exit.Refused(fmt.Errorf("%s: the handle expired at %s", show.Path(c.File), textfmt.Stamp(time.UnixMilli(h.Expires))),
 			"leave out iat and exp, and give --ttl; a child needs a parent that has not expired")
 	case parent == nil:
 		return nil
 	}
 	if found := wire.Widenings(parent, h); len(found) > 0 {
-		return exit.Refused(fmt.Errorf("%s: the handle exceeds its parent: %s", placed(c.File, h, found[0].Path), found[0].What),
+		return exit.Refused(fmt.Errorf("%s: the handle exceeds its parent: %s", handles.Placed(c.File, h, found[0].Path), found[0].What),
 			"a child can only narrow")
 	}
 	return nil

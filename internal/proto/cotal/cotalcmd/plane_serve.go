@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/endpointfile"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/host"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
 )
@@ -138,7 +139,7 @@ func (c *planeServeCmd) config(a *app.App, p *serve.Process) (config plane.Confi
 	}
 	config.Fit = c.Before(a, "plane serve", c.Timeout)
 	config.MaxSturdy = time.Duration(c.MaxSturdy)
-	if config.Commands, err = readRegistry(a, c.Commands); err != nil {
+	if config.Commands, err = endpointfile.ReadRegistry(a.Files, c.Commands); err != nil {
 		return config, err
 	}
 	if config.People, err = c.people(); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -66,7 +67,7 @@ func checkSecretTarget(path string) error {
 
 func (f IssueFlags) Store(a *app.App, out api.Outcome) error {
 	for _, file := range []struct{ path, text, about string }{
-		{f.Out, out.Creds, "expires " + app.Stamp(out.Expires) + "; connect with the inbox prefix " + out.Inbox},
+		{f.Out, out.Creds, "expires " + textfmt.Stamp(out.Expires) + "; connect with the inbox prefix " + out.Inbox},
 		{f.SecretOut, out.Secret + "\n", "valid until the next takeover; exchange it with cotalctl principal token"},
 	} {
 		if file.path == "" {

@@ -13,7 +13,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/handles"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -54,7 +56,7 @@ func (c *signerNewCmd) Run(a *app.App) error {
 		return err
 	}
 	if anchor, err := wire.ParseAnchor(text); err != nil {
-		return faults(c.File, err)
+		return handles.Faults(c.File, err)
 	} else if anchor.PublicKey != public {
 		return exit.Refused(fmt.Errorf("%s names another key than %s", show.Path(c.File), show.Path(c.Key)), "leave publicKey out")
 	}
@@ -96,13 +98,13 @@ func (c *signerAddCmd) Run(a *app.App) error {
 	}
 	anchor, err := wire.ParseAnchor(text)
 	if err != nil {
-		return faults(c.File, err)
+		return handles.Faults(c.File, err)
 	}
 	if _, err := askPlane(a, c.PlaneFlags, api.AddSigner, text); err != nil {
 		return err
 	}
 	from, to := time.UnixMilli(anchor.ValidFrom), time.UnixMilli(anchor.ValidTo)
-	fmt.Fprintf(a.Stdout, "key %s of %s is trusted from %s to %s\n", anchor.KeyID, anchor.Owner, app.Stamp(from), app.Stamp(to))
+	fmt.Fprintf(a.Stdout, "key %s of %s is trusted from %s to %s\n", anchor.KeyID, anchor.Owner, textfmt.Stamp(from), textfmt.Stamp(to))
 	a.Next("the key's owner runs cotalctl handle sign FILE --key KEY")
 	return nil
 }

@@ -1,11 +1,11 @@
-package doctorcmd
+// Package watch repeats the doctor's checks, and shows what changes: as JSON, as lines for a log, or on a screen.
+package watch
 
 import (
 	"bytes"
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -14,37 +14,21 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
-	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
-// watch shows what each round finds until a signal ends it, with the exit code of the last round.
-func (c *DoctorCmd) watch(a *app.App, round func(context.Context) (*doctor.Report, error)) error {
-	ticker := time.NewTicker(c.Every.Duration())
-	defer ticker.Stop()
-	w := &watcher{round: round, ticks: ticker.C, now: a.Now}
-	switch {
-	case c.Output == doctor.FormatJSON:
-		w.show = (&watchJSON{out: a.Stdout, err: a.Stderr}).show
-	case app.Steers(a.Stdout, os.Getenv):
-		w.show = (&watchScreen{out: a.Stdout, every: c.Every.Duration(), verbose: c.Verbose, color: app.Colors(a.Stdout, os.Getenv),
-			size: func() (int, int) { return app.TerminalSize(a.Stdout, os.Getenv) }}).show
-	default:
-		w.show = (&watchLines{out: a.Stdout}).show
-	}
-	return w.run(a.Ctx)
+// Watcher runs one round per tick and shows the result.
+type Watcher struct {
+	Round func(context.Context) (*doctor.Report, error)
+	Ticks <-chan time.Time
+	Now   func() time.Time
+	Show  func(*View) error
+	View
 }
 
-// watcher runs one round per tick and shows the result.
-type watcher struct {
-	round func(context.Context) (*doctor.Report, error)
-	ticks <-chan time.Time
-	now   func() time.Time
-	show  func(*viewed) error
-	viewed
-}
-
-// viewed is the state to show after a round.
-type viewed struct {
+// View is the state to show after a round.
+type View struct {
 	rounds  int
 	first   time.Time
 	at      time.Time       // time of the last round
@@ -56,31 +40,31 @@ type viewed struct {
 	since   time.Time
 }
 
-// run starts a round at once, then one per tick. It returns the error if the first round gives no report. A later failure counts as a lost
+// Run starts a round at once, then one per tick. It returns the error if the first round gives no report. A later failure counts as a lost
 // connection, and the next round reconnects.
-func (w *watcher) run(ctx context.Context) error {
+func (w *Watcher) Run(ctx context.Context) error {
 	for {
-		report, err := w.round(ctx)
+		report, err := w.Round(ctx)
 		if ctx.Err() != nil && err != nil && w.rounds > 0 { // an interrupted round says nothing about the cluster
-			return app.ExitWith(w.code())
+			return exit.With(w.code())
 		}
 		if err != nil && (report != nil || w.rounds == 0) {
 			return err
 		}
 		w.add(report, err)
-		if err := w.show(&w.viewed); err != nil {
+		if err := w.Show(&w.View); err != nil {
 			return err
 		}
 		select {
 		case <-ctx.Done():
-			return app.ExitWith(w.code())
-		case <-w.ticks:
+			return exit.With(w.code())
+		case <-w.Ticks:
 		}
 	}
 }
 
-func (w *watcher) add(report *doctor.Report, err error) {
-	w.rounds, w.at, w.changes = w.rounds+1, w.now(), nil
+func (w *Watcher) add(report *doctor.Report, err error) {
+	w.rounds, w.at, w.changes = w.rounds+1, w.Now(), nil
 	if w.rounds == 1 {
 		w.first = w.at
 	}
@@ -96,7 +80,7 @@ func (w *watcher) add(report *doctor.Report, err error) {
 }
 
 // code is the exit code of the last round.
-func (w *viewed) code() int {
+func (w *View) code() int {
 	if w.lost != nil {
 		return exit.CodeFailed
 	}
@@ -104,8 +88,8 @@ func (w *viewed) code() int {
 }
 
 // why describes the lost connection in one line, with the hint.
-func (w *viewed) why() string {
-	l := app.Lines(w.lost)[0]
+func (w *View) why() string {
+	l := show.ErrorLines(w.lost)[0]
 	if l.Hint != "" {
 		l.Text += "; hint: " + l.Hint
 	}
@@ -115,31 +99,31 @@ func (w *viewed) why() string {
 // clock formats a time for the screen; stamp formats one for a log.
 func clock(t time.Time) string { return t.Format(time.TimeOnly) }
 
-// watchJSON writes each report as one line. It reports a lost connection once, on standard error.
-type watchJSON struct {
-	out, err io.Writer
+// JSON writes each report as one line. It reports a lost connection once, on standard error.
+type JSON struct {
+	Out, Err io.Writer
 	told     string
 }
 
-func (v *watchJSON) show(w *viewed) error {
+func (v *JSON) Show(w *View) error {
 	if w.lost == nil {
 		v.told = ""
-		return w.report.Write(v.out, doctor.Render{Format: doctor.FormatJSON, OneLine: true})
+		return w.report.Write(v.Out, doctor.Render{Format: doctor.FormatJSON, OneLine: true})
 	}
 	if why := w.why(); why != v.told {
 		v.told = why
-		fmt.Fprintf(v.err, "cotalctl: lost: %s\n", why)
+		fmt.Fprintf(v.Err, "cotalctl: lost: %s\n", why)
 	}
 	return nil
 }
 
-// watchLines writes a line whenever the verdict or a finding changes.
-type watchLines struct {
-	out  io.Writer
+// Lines writes a line whenever the verdict or a finding changes.
+type Lines struct {
+	Out  io.Writer
 	told string
 }
 
-func (v *watchLines) show(w *viewed) error {
+func (v *Lines) Show(w *View) error {
 	var line string
 	if w.lost != nil {
 		line = "LOST: " + w.why()
@@ -154,8 +138,8 @@ func (v *watchLines) show(w *viewed) error {
 		changes = standing(w.report)
 	}
 	v.told = line
-	news := doctor.DescribeChanges(changes, mostWatched, app.Stamp)
-	_, err := fmt.Fprintf(v.out, "%s %s\n", app.Stamp(w.at), strings.Join(append([]string{line}, news...), "; "))
+	news := doctor.DescribeChanges(changes, mostWatched, textfmt.Stamp)
+	_, err := fmt.Fprintf(v.Out, "%s %s\n", textfmt.Stamp(w.at), strings.Join(append([]string{line}, news...), "; "))
 	return err
 }
 
@@ -177,39 +161,39 @@ const (
 	mostNews    = 10
 )
 
-// watchScreen redraws the terminal with the last report and the recent changes.
-type watchScreen struct {
-	out            io.Writer
-	every          time.Duration
-	verbose, color bool
-	size           func() (columns, rows int)
+// Screen redraws the terminal with the last report and the recent changes.
+type Screen struct {
+	Out            io.Writer
+	Every          time.Duration
+	Verbose, Color bool
+	Size           func() (columns, rows int)
 	news           []string // the newest first
 }
 
 // redraw moves the cursor home and clears the screen. Writing it together with the text avoids flicker.
 const redraw = "\x1b[H\x1b[2J"
 
-func (v *watchScreen) show(w *viewed) error {
-	columns, rows := v.size()
+func (v *Screen) Show(w *View) error {
+	columns, rows := v.Size()
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "cotalctl doctor every %s, round %d at %s\n\n", v.every, w.rounds, clock(w.at))
+	fmt.Fprintf(&b, "cotalctl doctor every %s, round %d at %s\n\n", v.Every, w.rounds, clock(w.at))
 	if w.lost != nil {
-		fmt.Fprintf(&b, "LOST since %s: %s\ntrying again every %s; what was seen at %s:\n\n", clock(w.since), w.why(), v.every, clock(w.seen))
+		fmt.Fprintf(&b, "LOST since %s: %s\ntrying again every %s; what was seen at %s:\n\n", clock(w.since), w.why(), v.Every, clock(w.seen))
 	}
 	v.remember(w)
 	if len(v.news) > 0 { // above the report, which may be longer than the screen
 		fmt.Fprintf(&b, "changes, * in the last round:\n%s\n\n", strings.Join(v.news, "\n"))
 	}
-	err := w.report.Write(&b, doctor.Render{Verbose: v.verbose, Color: v.color, Width: columns, Since: w.standing})
+	err := w.report.Write(&b, doctor.Render{Verbose: v.Verbose, Color: v.Color, Width: columns, Since: w.standing})
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(v.out, redraw+fitted(b.String(), columns, rows))
+	_, err = io.WriteString(v.Out, redraw+fitted(b.String(), columns, rows))
 	return err
 }
 
 // remember puts the changes of a round before those of earlier ones.
-func (v *watchScreen) remember(w *viewed) {
+func (v *Screen) remember(w *View) {
 	for i, line := range v.news {
 		v.news[i] = "  " + strings.TrimPrefix(strings.TrimPrefix(line, "* "), "  ")
 	}
@@ -222,7 +206,7 @@ func (v *watchScreen) remember(w *viewed) {
 }
 
 // standing returns since when a check has had its result. For a result of the first round, the real start is unknown.
-func (w *viewed) standing(c doctor.Result) string {
+func (w *View) standing(c doctor.Result) string {
 	switch since := w.history.Since(c); {
 	case since.IsZero():
 		return ""

@@ -1,4 +1,4 @@
-package cotalcmd
+package endpointfile
 
 import (
 	"cmp"

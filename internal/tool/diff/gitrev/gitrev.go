@@ -1,4 +1,5 @@
-package explaincmd
+// Package gitrev reads one side of a diff from a revision of the git repository in the working directory.
+package gitrev
 
 import (
 	"bufio"
@@ -28,8 +29,8 @@ func gitOutput(args ...string) (string, error) {
 	return strings.TrimSuffix(string(out), "\n"), err
 }
 
-// readRevision reads a path as it is in a revision. The whole tree is unpacked, because an include may name any file of it.
-func readRevision(ctx context.Context, revision, path string, now time.Time) (side *diff.Side, err error) {
+// Read reads a path as it is in a revision. The whole tree is unpacked, because an include may name any file of it.
+func Read(ctx context.Context, revision, path string, now time.Time) (side *diff.Side, err error) {
 	if revision == "" || strings.HasPrefix(revision, "-") {
 		return nil, exit.Usage(fmt.Errorf("revision, got %q, want a branch, tag or commit", revision), "")
 	}

@@ -1,4 +1,5 @@
-package cotalcmd
+// Package endpointfile reads the files that describe endpoints: the definition of one, and a registry of commands.
+package endpointfile
 
 import (
 	"encoding/json"
@@ -6,14 +7,13 @@ import (
 	"math"
 
 	"github.com/cotalctl/cotalctl/internal/base/source"
-	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// readEndpointFile reads the YAML form of an [ep.Definition], whose keys are those of its JSON.
-func readEndpointFile(a *app.App, path string) (ep.Definition, error) {
-	data, err := a.Files.Read(path, source.MaxBytes)
+// ReadDefinition reads the YAML form of an [ep.Definition], whose keys are those of its JSON.
+func ReadDefinition(from *source.Files, path string) (ep.Definition, error) {
+	data, err := from.Read(path, source.MaxBytes)
 	if err != nil {
 		return ep.Definition{}, err
 	}

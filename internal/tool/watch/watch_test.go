@@ -1,4 +1,4 @@
-package doctorcmd
+package watch
 
 import (
 	"bytes"
@@ -33,14 +33,14 @@ func answerReport(a watchRound) *doctor.Report {
 }
 
 // watchAll runs a watcher with one answer per round, 5 s apart on synctest's clock, and cancels the round after the last.
-func watchAll(t *testing.T, answers []watchRound, show func(*viewed) error) error {
+func watchAll(t *testing.T, answers []watchRound, show func(*View) error) error {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ticker := time.NewTicker(5 * time.Second)
 	defer ticker.Stop()
 	start, n := time.Now(), 0
-	w := &watcher{ticks: ticker.C, now: func() time.Time { return time.Now().UTC() }, show: show, round: func(ctx context.Context) (*doctor.Report, error) {
+	w := &Watcher{Ticks: ticker.C, Now: func() time.Time { return time.Now().UTC() }, Show: show, Round: func(ctx context.Context) (*doctor.Report, error) {
 		if d := time.Since(start); d != time.Duration(n)*5*time.Second {
 			t.Errorf("round %d after %v", n, d)
 		}
@@ -55,7 +55,7 @@ func watchAll(t *testing.T, answers []watchRound, show func(*viewed) error) erro
 		}
 		return answerReport(a), nil
 	}}
-	return w.run(ctx)
+	return w.Run(ctx)
 }
 
 var gone = exit.Failed(errors.New("server nats://x: no server is reachable"), "check --server")
@@ -89,7 +89,7 @@ func TestWatchLines(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var out bytes.Buffer
-			err := watchAll(t, tt.answers, (&watchLines{out: &out}).show)
+			err := watchAll(t, tt.answers, (&Lines{Out: &out}).Show)
 			got := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
 			for i, line := range got {
 				got[i] = strings.TrimPrefix(line, "2000-01-01T")
@@ -106,7 +106,7 @@ func TestWatchLines(t *testing.T) {
 	})
 	synctest.Test(t, func(t *testing.T) {
 		full := errors.New("full")
-		if err := watchAll(t, []watchRound{{status: doctor.Pass}}, func(*viewed) error { return full }); !errors.Is(err, full) {
+		if err := watchAll(t, []watchRound{{status: doctor.Pass}}, func(*View) error { return full }); !errors.Is(err, full) {
 			t.Errorf("nobody reads: got %v", err)
 		}
 	})
@@ -116,7 +116,7 @@ func TestWatchJSON(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var out, errs bytes.Buffer
-		err := watchAll(t, []watchRound{{status: doctor.Pass}, {err: gone}, {err: gone}, {status: doctor.Pass}, {err: gone}}, (&watchJSON{out: &out, err: &errs}).show)
+		err := watchAll(t, []watchRound{{status: doctor.Pass}, {err: gone}, {err: gone}, {status: doctor.Pass}, {err: gone}}, (&JSON{Out: &out, Err: &errs}).Show)
 		if app.CodeOf(err) != exit.CodeFailed {
 			t.Errorf("got %v", err)
 		}
@@ -138,8 +138,8 @@ func TestWatchScreen(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
-		v := &watchScreen{out: &out, every: 5 * time.Second, size: func() (int, int) { return 100, 40 }}
-		err := watchAll(t, []watchRound{{status: doctor.Fail}, {status: doctor.Pass}, {status: doctor.Fail}, {err: gone}, {err: gone}}, v.show)
+		v := &Screen{Out: &out, Every: 5 * time.Second, Size: func() (int, int) { return 100, 40 }}
+		err := watchAll(t, []watchRound{{status: doctor.Fail}, {status: doctor.Pass}, {status: doctor.Fail}, {err: gone}, {err: gone}}, v.Show)
 		if app.CodeOf(err) != exit.CodeFailed {
 			t.Errorf("got %v", err)
 		}
@@ -187,46 +187,6 @@ func TestWatchScreenFits(t *testing.T) {
 		got := fitted(tt.text, tt.columns, tt.rows)
 		if strings.Count(got, "\n") != tt.lines || !strings.HasSuffix(got, tt.last) {
 			t.Errorf("%d × %d: got %d lines\n%s, want %d, the last %q", tt.columns, tt.rows, strings.Count(got, "\n"), got, tt.lines, tt.last)
-		}
-	}
-}
-
-func TestProgressLine(t *testing.T) {
-	t.Parallel()
-	var out bytes.Buffer
-	p := &app.ProgressLine{Out: &out, Columns: 30}
-	p.End() // nothing to remove
-	p.Tell(1, 3, "VARZ")
-	p.Tell(1, 3, "VARZ")
-	p.Tell(2, 0, "JSZ of \x1b[2Jn1 "+strings.Repeat("x", 100))
-	p.End()
-	p.End()
-	want := "\rcotalctl: 1 of 3: VARZ\x1b[K" + "\rcotalctl: 2: JSZ of ?[2Jn1 xx\x1b[K" + "\r\x1b[K"
-	if diff := gocmp.Diff(want, out.String()); diff != "" {
-		t.Error(diff)
-	}
-	out.Reset()
-	pipe := app.ProgressOf(&out, func(string) string { return "xterm" })
-	pipe.Tell(1, 3, "VARZ")
-	pipe.End()
-	if out.Len() > 0 {
-		t.Errorf("in a pipe: %q", out.String())
-	}
-}
-
-func TestTerminalSize(t *testing.T) {
-	t.Parallel()
-	for _, tt := range []struct {
-		env           map[string]string
-		columns, rows int
-	}{
-		{map[string]string{}, 80, 24},
-		{map[string]string{"COLUMNS": "132", "LINES": "50"}, 132, 50},
-		{map[string]string{"COLUMNS": "-1", "LINES": "many"}, 80, 24},
-	} {
-		env := func(name string) string { return tt.env[name] }
-		if columns, rows := app.TerminalSize(&bytes.Buffer{}, env); columns != tt.columns || rows != tt.rows {
-			t.Errorf("%v: got %d × %d, want %d × %d", tt.env, columns, rows, tt.columns, tt.rows)
 		}
 	}
 }

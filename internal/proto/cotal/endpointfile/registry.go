@@ -1,12 +1,10 @@
-package cotalcmd
+package endpointfile
 
 import (
 	"fmt"
 	"slices"
 
-	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/source"
-	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -19,12 +17,12 @@ var serveKeys = []string{"owner", "actor", "instance", "epoch", "connId", "crede
 // targetForms are the valid targets of a command: untargeted, or a mode of §13.2 that a handle can confer.
 var targetForms = []string{wire.Untargeted, "self", "owner", "child", "ledger", "handle"}
 
-// readRegistry reads files of registered commands: a serve file, or several endpoints in that shape, as a list or below "endpoints".
-func readRegistry(a *app.App, files []string) (wire.Registry, error) {
+// ReadRegistry reads files of registered commands: a serve file, or several endpoints in that shape, as a list or below "endpoints".
+func ReadRegistry(from *source.Files, files []string) (wire.Registry, error) {
 	reg := wire.Registry{}
 	r := &source.Report{}
 	for _, file := range files {
-		data, err := a.Files.Read(file, source.MaxBytes)
+		data, err := from.Read(file, source.MaxBytes)
 		if err != nil {
 			return nil, err
 		}
@@ -158,18 +156,4 @@ func registryTarget(n source.Node) string {
 		return ""
 	}
 	return n.OneOf(targetForms...)
-}
-
-// faults converts the parse errors of a handle to problems with file positions.
-func faults(file string, err error) error {
-	list, ok := err.(wire.Faults)
-	if !ok {
-		return err
-	}
-	var out problem.Problems
-	for _, f := range list {
-		out = append(out, &problem.Problem{Pos: problem.Pos{File: file, Line: f.Line, Col: f.Col}, What: "contract-invalid: " + f.Message(),
-			Hint: f.Hint})
-	}
-	return out.Err()
 }
