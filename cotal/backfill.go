@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -27,10 +28,7 @@ func (r *receiver) add(b *backfill) {
 		r.mu.Lock()
 		r.backfills = append(r.backfills, b)
 		r.mu.Unlock()
-		select {
-		case r.wake <- struct{}{}:
-		default:
-		}
+		wake.Up(r.wake)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -38,10 +39,7 @@ func (l *changeListeners) tell(news ep.Settled) bool {
 	defer l.mu.Unlock()
 	for changed, name := range l.names {
 		if news.Missed || named[name] {
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
+			wake.Up(changed)
 		}
 	}
 	return len(l.names) > 0

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -142,10 +143,7 @@ func (r *Router) onWho(m *nats.Msg) {
 	defer r.mu.Unlock()
 	for _, g := range r.groups {
 		if asked == aep.AskAll || asked == g.id {
-			select {
-			case g.asked <- struct{}{}:
-			default:
-			}
+			wake.Up(g.asked)
 		}
 	}
 }

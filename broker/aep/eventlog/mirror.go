@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 )
 
 // mirrorRest is the pause between a mirror's batches, so that it does not wake for every event.
@@ -59,10 +61,7 @@ func (m *Mirror) CatchUp(ctx context.Context, head uint64) error {
 		if at >= head {
 			return nil
 		}
-		select {
-		case m.hurry <- struct{}{}:
-		default:
-		}
+		wake.Up(m.hurry)
 		select {
 		case <-moved:
 		case <-ctx.Done():

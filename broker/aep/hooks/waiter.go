@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -114,12 +115,7 @@ type watcher struct {
 	until   time.Time
 }
 
-func (w *watcher) wake() {
-	select {
-	case w.news <- struct{}{}:
-	default:
-	}
-}
+func (w *watcher) wake() { wake.Up(w.news) }
 
 // watch returns once the session is claimed. The caller calls done when its request waits no longer.
 func (a adapter) watch(s *session) (done func()) {

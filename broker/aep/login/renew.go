@@ -10,6 +10,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 )
 
 const (
@@ -90,12 +92,7 @@ func (l *Login) present() (string, error) {
 	return u.jwt, nil
 }
 
-func (l *Login) wake() {
-	select {
-	case l.wakeup <- struct{}{}:
-	default:
-	}
-}
+func (l *Login) wake() { wake.Up(l.wakeup) }
 
 // keep admits the login again whenever it is woken, and before its user expires. It returns when the login has ended.
 func (l *Login) keep() {

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -167,10 +168,7 @@ func (c *Cache) signsFor(s *cbqs.Snapshot) bool {
 func (c *Cache) advance(old, s *cbqs.Snapshot) {
 	before := c.interval()
 	if c.newest.Store(s); c.interval() != before {
-		select {
-		case c.wake <- struct{}{}:
-		default:
-		}
+		wake.Up(c.wake)
 	}
 	if len(c.cfg.Keys) > 0 && !c.signsFor(s) && (old == nil || old.Provider.SigningKey != s.Provider.SigningKey) {
 		c.cfg.Log.Error("NONE OF THIS BROKER'S KEYS IS THE PROVIDER'S SIGNING KEY: appends fail until it runs with that key",

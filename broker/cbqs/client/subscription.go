@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -210,12 +211,7 @@ func (s *Subscription) short(needed uint32) error {
 	return nil
 }
 
-func (s *Subscription) wake() {
-	select {
-	case s.news <- struct{}{}:
-	default:
-	}
-}
+func (s *Subscription) wake() { wake.Up(s.news) }
 
 // Floor returns the stream's first retained sequence if err is a CursorTooOld that has it.
 func Floor(err error) (uint64, bool) {

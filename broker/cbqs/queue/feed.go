@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/group"
 	"github.com/cotalctl/cotalctl/broker/cbqs/store"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -72,10 +73,7 @@ func (f *feed) stop() {
 // wake makes the feed run another step. It accepts a nil feed, for a group without subscriptions.
 func (f *feed) wake() {
 	if f != nil {
-		select {
-		case f.woken <- struct{}{}:
-		default:
-		}
+		wake.Up(f.woken)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/queue"
 	"github.com/cotalctl/cotalctl/broker/internal/transport"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -106,7 +107,7 @@ func (c *conn) credit(call *call, r *cbqs.Credit) error {
 	return c.withOwn(call, r.SubscriptionID, func(sub *subscription) {
 		// A lowered ceiling must not reduce the credit: a queued batch may rely on it.
 		sub.credit = max(sub.credit, min(sub.credit+uint64(r.Bytes), call.snapshot.Params.MaxSubscriptionCreditBytes))
-		signal(sub.credited)
+		wake.Up(sub.credited)
 	})
 }
 

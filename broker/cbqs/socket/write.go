@@ -6,6 +6,7 @@ import (
 
 	"github.com/coder/websocket"
 
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -27,14 +28,7 @@ func (c *conn) send(items ...item) {
 	}
 }
 
-func (c *conn) wakeWriter() { signal(c.wake) }
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (c *conn) wakeWriter() { wake.Up(c.wake) }
 
 // write sends queued items until the connection ends. Items that arrive during one write are batched into the next.
 func (c *conn) write() {
@@ -94,7 +88,7 @@ func (c *conn) writeItem(it item) (written bool, err error) {
 		c.mu.Unlock()
 	}
 	c.window.Release(it.weight)
-	signal(it.written)
+	wake.Up(it.written)
 	return true, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -56,10 +57,7 @@ func (l *Log) enqueue(p pending) error {
 			}
 		})
 	} else if l.isWhole(whole) {
-		select {
-		case l.filled <- struct{}{}:
-		default:
-		}
+		wake.Up(l.filled)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -130,11 +131,6 @@ func (all *endpoints) restart(ctx context.Context, name string) error {
 		return err
 	}
 	all.running[name] = &endpointGroup{group, e.ClusterDigests}
-	context.AfterFunc(group.ctx, func() {
-		select {
-		case all.ended <- struct{}{}:
-		default:
-		}
-	})
+	context.AfterFunc(group.ctx, func() { wake.Up(all.ended) })
 	return nil
 }

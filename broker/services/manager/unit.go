@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/admission"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -32,12 +33,7 @@ type unit struct {
 	died     uint64 // the epoch of the last process that exited unexpectedly
 }
 
-func (u *unit) poke() {
-	select {
-	case u.poked <- struct{}{}:
-	default:
-	}
-}
+func (u *unit) poke() { wake.Up(u.poked) }
 
 // run returns nil when the lifecycle has ended. After an error it can be called again.
 func (u *unit) run(ctx context.Context) error {
