@@ -202,5 +202,5 @@ func (i *Instance) healthy() bool {
 
 // Probes serves /metrics, /healthz and /readyz.
 func (i *Instance) Probes() http.Handler {
-	return daemon.Probes(i.metrics.registry, i.healthy, i.Ready)
+	return daemon.Probes(daemon.WithRuntime(i.metrics.registry), i.healthy, i.Ready)
 }

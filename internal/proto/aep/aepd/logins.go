@@ -10,6 +10,7 @@ import (
 	"time"
 
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -70,7 +71,7 @@ func CheckContract(c *contract.Contract) error {
 }
 
 func (i *Instance) reloaded(err error) {
-	if i.metrics.stale.Set(number(err != nil)); err == nil {
+	if i.metrics.stale.Set(daemon.Bit(err != nil)); err == nil {
 		i.Logins.Review()
 	}
 }

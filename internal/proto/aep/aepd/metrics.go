@@ -2,8 +2,9 @@ package aepd
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
 )
 
 // metrics have no label whose value a client chooses.
@@ -17,7 +18,6 @@ type metrics struct {
 
 func newMetrics(i *Instance) *metrics {
 	m := &metrics{registry: prometheus.NewRegistry()}
-	m.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.add = promauto.With(prometheus.WrapRegistererWithPrefix("cotalctl_aep_", m.registry))
 	m.admissions = m.add.NewCounterVec(prometheus.CounterOpts{Name: "admissions_total", Help: "Tokens that were decided."}, []string{"result"})
 	for _, result := range []string{"admitted", "refused", "undecided"} {
@@ -26,18 +26,11 @@ func newMetrics(i *Instance) *metrics {
 	m.stale = m.add.NewGauge(prometheus.GaugeOpts{Name: "rules_stale", Help: "1 if the last reload failed and older rules are in force."})
 	m.unreadable = m.add.NewGauge(prometheus.GaugeOpts{Name: "rows_unreadable", Help: "1 if a bucket of required rows failed its last check."})
 	m.add.NewCounterFunc(prometheus.CounterOpts{Name: "log_dropped_total", Help: "Log lines that could not be written."}, i.config.Buffer.Dropped)
-	m.gauge("ready", "1 if this instance can store and deliver events.", func() float64 { return number(i.Ready()) })
+	m.gauge("ready", "1 if this instance can store and deliver events.", func() float64 { return daemon.Bit(i.Ready()) })
 	m.gauge("logins", "Tokens that have a connection to the broker.", func() float64 { return float64(i.Logins.Len()) })
 	return m
 }
 
 func (m *metrics) gauge(name, help string, value func() float64) {
 	m.add.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value)
-}
-
-func number(yes bool) float64 {
-	if yes {
-		return 1
-	}
-	return 0
 }

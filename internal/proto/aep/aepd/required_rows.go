@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
@@ -34,7 +35,7 @@ func (i *Instance) proveRows(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, proofWait)
 	defer cancel()
 	err := i.rows.Prove(ctx, i.rules.Current().Buckets())
-	i.metrics.unreadable.Set(number(err != nil))
+	i.metrics.unreadable.Set(daemon.Bit(err != nil))
 	return err
 }
 

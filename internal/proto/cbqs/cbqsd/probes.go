@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
 )
@@ -35,10 +34,9 @@ type Detail struct {
 
 func (i *Instance) newProbes() http.Handler {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		prometheus.CollectorFunc(i.collect))
+	registry.MustRegister(prometheus.CollectorFunc(i.collect))
 	mux := http.NewServeMux()
-	mux.Handle("/", daemon.Probes(registry, i.alive, func() bool { return i.Ready() == nil }))
+	mux.Handle("/", daemon.Probes(daemon.WithRuntime(registry), i.alive, func() bool { return i.Ready() == nil }))
 	began, boot := time.Now(), 1+rand.Uint64N(1<<53-1) // boot is never 0, and JavaScript can represent it exactly
 	mux.HandleFunc("GET /statusz", func(w http.ResponseWriter, _ *http.Request) {
 		status := i.status()

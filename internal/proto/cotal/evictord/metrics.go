@@ -26,12 +26,7 @@ type metrics struct {
 func newMetrics(p *Process) metrics {
 	registry := prometheus.NewRegistry()
 	add := promauto.With(prometheus.WrapRegistererWithPrefix("cotalctl_evictor_", registry))
-	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "ready", Help: "As /readyz."}, func() float64 {
-		if p.Ready() {
-			return 1
-		}
-		return 0
-	})
+	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "ready", Help: "As /readyz."}, func() float64 { return daemon.Bit(p.Ready()) })
 	if dropped := p.config.LogDropped; dropped != nil {
 		add.NewCounterFunc(prometheus.CounterOpts{Name: "log_dropped_total", Help: "Log lines that were lost."}, dropped)
 	}

@@ -87,7 +87,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		if !s.wanted {
 			continue
 		}
-		out <- prometheus.MustNewConstMetric(served, prometheus.GaugeValue, map[bool]float64{true: 1}[s.Served], s.Space)
+		out <- prometheus.MustNewConstMetric(served, prometheus.GaugeValue, daemon.Bit(s.Served), s.Space)
 		out <- prometheus.MustNewConstMetric(failures, prometheus.CounterValue, float64(s.Failures), s.Space)
 		if r := s.running; r != nil {
 			for _, part := range []prometheus.Collector{r.evictor.Metrics(), r.Plane.Metrics(), r.services.Metrics()} {

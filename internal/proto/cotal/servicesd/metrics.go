@@ -20,12 +20,8 @@ type metrics struct {
 func newMetrics(p *Process) metrics {
 	registry := prometheus.NewRegistry()
 	add := promauto.With(prometheus.WrapRegistererWithPrefix("cotalctl_services_", registry))
-	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "working", Help: "1 while this is the copy that works."}, func() float64 {
-		if p.Working() {
-			return 1
-		}
-		return 0
-	})
+	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "working", Help: "1 while this is the copy that works."},
+		func() float64 { return daemon.Bit(p.Working()) })
 	if dropped := p.config.LogDropped; dropped != nil {
 		add.NewCounterFunc(prometheus.CounterOpts{Name: "log_dropped_total", Help: "Log lines that were lost."}, dropped)
 	}
