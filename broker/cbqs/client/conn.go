@@ -14,6 +14,7 @@ import (
 
 	"github.com/coder/websocket"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -137,10 +138,7 @@ func (c *Conn) write() error {
 			}
 			if err := errors.Join(err, c.tcp.release()); err != nil {
 				// Give the reader time for the broker's last frames, which may explain the failure.
-				select {
-				case <-c.Done():
-				case <-time.After(time.Second):
-				}
+				_ = retry.Sleep(c.life, time.Second)
 				return lost(err)
 			}
 		}
@@ -149,12 +147,7 @@ func (c *Conn) write() error {
 
 // watch ends the connection if the broker sends nothing and answers no ping, as when its process is frozen.
 func (c *Conn) watch(silence time.Duration) error {
-	for {
-		select {
-		case <-c.Done():
-			return nil
-		case <-time.After(silence):
-		}
+	for retry.Sleep(c.life, silence) == nil {
 		if c.heard.Swap(false) {
 			continue
 		}
@@ -165,6 +158,7 @@ func (c *Conn) watch(silence time.Duration) error {
 			return lost(errors.New("the broker answers no ping"))
 		}
 	}
+	return nil
 }
 
 func (c *Conn) read() error {
