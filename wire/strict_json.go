@@ -186,11 +186,4 @@ func joinPath(path, name string) string {
 	return path + "." + name
 }
 
-func plainKey(name string) bool {
-	for i := range len(name) {
-		if !isWord(name[i]) && name[i] != '-' {
-			return false
-		}
-	}
-	return name != "" && len(name) <= maxToken
-}
+func plainKey(name string) bool { return isRouting(name) && len(name) <= maxToken }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -83,12 +84,7 @@ func (e *Error) Error() string { return string(e.Code) + ": " + e.Message }
 
 // Has reports whether the error has a detail of that kind.
 func (e *Error) Has(kind string) bool {
-	for _, d := range e.Details {
-		if d.Kind == kind {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(e.Details, func(d Detail) bool { return d.Kind == kind })
 }
 
 // Errorf makes an error. The message is cut to 1,024 bytes, because it may quote untrusted input.

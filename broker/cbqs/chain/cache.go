@@ -1,6 +1,7 @@
 package chain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -90,9 +91,7 @@ func New(cfg Config) *Cache {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	if cfg.Log == nil {
-		cfg.Log = slog.New(slog.DiscardHandler)
-	}
+	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	c := &Cache{
 		cfg: cfg, stopped: make(chan struct{}), wake: make(chan struct{}, 1), stored: map[cbqs.ID]bool{},
 		lookups: rate.NewLimiter(lookupsPerSecond, lookupBurst), warn: rate.Sometimes{Interval: time.Minute},

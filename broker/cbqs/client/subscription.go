@@ -215,9 +215,8 @@ func (s *Subscription) wake() { wake.Up(s.news) }
 
 // Floor returns the stream's first retained sequence if err is a CursorTooOld that has it.
 func Floor(err error) (uint64, bool) {
-	var refusal *cbqs.Error
-	if !errors.As(err, &refusal) {
-		return 0, false
+	if refusal, ok := errors.AsType[*cbqs.Error](err); ok {
+		return refusal.Floor()
 	}
-	return refusal.Floor()
+	return 0, false
 }

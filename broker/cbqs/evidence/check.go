@@ -199,8 +199,7 @@ func (c *checker) compare(anchor, r *Receipt) error {
 
 // prove adds the receipts to Result.Proof if the fault is the provider's.
 func (c *checker) prove(err error, before, r *Receipt) error {
-	var fault *cbqs.Fault
-	if errors.As(err, &fault) && fault.Blame == cbqs.BlameProvider {
+	if fault, ok := errors.AsType[*cbqs.Fault](err); ok && fault.Blame == cbqs.BlameProvider {
 		if before != nil {
 			c.result.Proof = append(c.result.Proof, *before)
 		}
