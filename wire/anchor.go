@@ -3,6 +3,8 @@ package wire
 import (
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // The roles that a [Verifier] asks for.
@@ -15,8 +17,8 @@ const (
 var anchorRoles = []string{roleHandles, RoleTraits, RoleReceipts, "resume", roleSessions, "authz-slots", RoleObligations, "payments"}
 
 var (
-	roleGrammar   = tokenGrammar{"role", expression(`^(` + strings.Join(anchorRoles, "|") + `)$`), 0, "one of " + strings.Join(anchorRoles, ", ")}
-	domainGrammar = tokenGrammar{"endpoint or domain", expression(`^` + label + `(\.` + label + `)*(\.>)?$`), 64,
+	roleGrammar   = tokenGrammar{"role", lazy.Regexp(`^(` + strings.Join(anchorRoles, "|") + `)$`), 0, "one of " + strings.Join(anchorRoles, ", ")}
+	domainGrammar = tokenGrammar{"endpoint or domain", lazy.Regexp(`^` + label + `(\.` + label + `)*(\.>)?$`), 64,
 		"an endpoint such as manager or com.acme.deploy, or a domain such as com.acme.>"}
 )
 

@@ -1,9 +1,13 @@
 package wire
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
+)
 
 // randomGrammar is long enough for 128 random bits in base64url.
-var randomGrammar = tokenGrammar{"a random token", expression(`^[A-Za-z0-9_-]{22,64}$`), 0, "22 to 64 of A-Z a-z 0-9 _ -"}
+var randomGrammar = tokenGrammar{"a random token", lazy.Regexp(`^[A-Za-z0-9_-]{22,64}$`), 0, "22 to 64 of A-Z a-z 0-9 _ -"}
 
 // The reasons for which a session ends (§13.6).
 const (

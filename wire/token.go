@@ -3,7 +3,8 @@ package wire
 import (
 	"regexp"
 	"strings"
-	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // tokenGrammar is what a value of an artifact may be (§2, §13.1, §13.2).
@@ -18,29 +19,24 @@ func (g tokenGrammar) fits(s string) bool {
 	return (g.most == 0 || len(s) <= g.most) && g.re().MatchString(s)
 }
 
-// expression compiles text when it is first asked for: programs that link this package often read no artifact.
-func expression(text string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(text) })
-}
-
 const label = `[a-z0-9]([a-z0-9-]*[a-z0-9])?`
 
 // The grammars of a handle. Their contract declares the same ones: a test compares them.
 var (
-	ownerGrammar    = tokenGrammar{"owner", expression(`^(local|u_[a-z2-7]{26})$`), 0, "u_ and 26 of a-z 2-7, or local in open mode"}
-	actorGrammar    = tokenGrammar{"actor", expression(`^[A-Za-z0-9_]{1,64}$`), 0, "1 to 64 of A-Z a-z 0-9 _"}
-	uidGrammar      = tokenGrammar{"uid", expression(`^[a-z0-9]{26,32}$`), 0, "26 to 32 of a-z 0-9"}
-	instanceGrammar = tokenGrammar{"instance", expression(`^[a-z0-9]{26,32}$`), 0, "26 to 32 of a-z 0-9"}
-	endpointGrammar = tokenGrammar{"endpoint", expression(`^` + label + `(\.` + label + `)*$`), 64,
+	ownerGrammar    = tokenGrammar{"owner", lazy.Regexp(`^(local|u_[a-z2-7]{26})$`), 0, "u_ and 26 of a-z 2-7, or local in open mode"}
+	actorGrammar    = tokenGrammar{"actor", lazy.Regexp(`^[A-Za-z0-9_]{1,64}$`), 0, "1 to 64 of A-Z a-z 0-9 _"}
+	uidGrammar      = tokenGrammar{"uid", lazy.Regexp(`^[a-z0-9]{26,32}$`), 0, "26 to 32 of a-z 0-9"}
+	instanceGrammar = tokenGrammar{"instance", lazy.Regexp(`^[a-z0-9]{26,32}$`), 0, "26 to 32 of a-z 0-9"}
+	endpointGrammar = tokenGrammar{"endpoint", lazy.Regexp(`^` + label + `(\.` + label + `)*$`), 64,
 		"a core name such as manager, or reverse-DNS such as com.acme.deploy: labels of a-z 0-9 and inner -, at most 64 bytes"}
-	commandGrammar = tokenGrammar{"command", expression(`^[a-z0-9-]{1,32}$`), 0, "1 to 32 of a-z 0-9 -"}
-	idGrammar      = tokenGrammar{"id", expression(`^[A-Za-z0-9_-]{1,64}$`), 0, "1 to 64 of A-Z a-z 0-9 _ -"}
-	keyIDGrammar   = tokenGrammar{"keyId", expression(`^[A-Za-z0-9_-]{1,64}$`), 0, "1 to 64 of A-Z a-z 0-9 _ -"}
-	spaceGrammar   = tokenGrammar{"space", expression(`^[A-Za-z0-9_-]{1,32}$`), 0, "1 to 32 of A-Z a-z 0-9 _ -"}
-	digestGrammar  = tokenGrammar{"digest", expression(`^sha256:[0-9a-f]{64}$`), 0, "sha256: and 64 of 0-9 a-f"}
-	sigGrammar     = tokenGrammar{"signature", expression(`^[A-Za-z0-9_-]{1,128}$`), 0, "base64url without padding"}
+	commandGrammar = tokenGrammar{"command", lazy.Regexp(`^[a-z0-9-]{1,32}$`), 0, "1 to 32 of a-z 0-9 -"}
+	idGrammar      = tokenGrammar{"id", lazy.Regexp(`^[A-Za-z0-9_-]{1,64}$`), 0, "1 to 64 of A-Z a-z 0-9 _ -"}
+	keyIDGrammar   = tokenGrammar{"keyId", lazy.Regexp(`^[A-Za-z0-9_-]{1,64}$`), 0, "1 to 64 of A-Z a-z 0-9 _ -"}
+	spaceGrammar   = tokenGrammar{"space", lazy.Regexp(`^[A-Za-z0-9_-]{1,32}$`), 0, "1 to 32 of A-Z a-z 0-9 _ -"}
+	digestGrammar  = tokenGrammar{"digest", lazy.Regexp(`^sha256:[0-9a-f]{64}$`), 0, "sha256: and 64 of 0-9 a-f"}
+	sigGrammar     = tokenGrammar{"signature", lazy.Regexp(`^[A-Za-z0-9_-]{1,128}$`), 0, "base64url without padding"}
 	// A subtree has no inner wildcards (§13.6 "exact"), so that subtrees can be compared by prefix.
-	subtreeGrammar = tokenGrammar{"subtree", expression(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*(\.>)?$`), maxSubtree,
+	subtreeGrammar = tokenGrammar{"subtree", lazy.Regexp(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*(\.>)?$`), maxSubtree,
 		"literal tokens of A-Z a-z 0-9 _ - joined by '.', and a final '>' for what is below alone; at most 512 bytes"}
 )
 

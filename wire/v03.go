@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // Section numbers in this file are those of v0.3.
@@ -12,7 +14,7 @@ import (
 // KindCtl is the control rail of v0.3, cotal.<space>.ctl.<service>.<id>. It carries requests, not deliveries. v0.5 retired it.
 const KindCtl Kind = "ctl"
 
-var userKeyGrammar = tokenGrammar{"id", expression(`^U[A-Z2-7]{55}$`), 0, "a user's public key: U and 55 of A-Z 2-7"}
+var userKeyGrammar = tokenGrammar{"id", lazy.Regexp(`^U[A-Z2-7]{55}$`), 0, "a user's public key: U and 55 of A-Z 2-7"}
 
 // SubjectV03 is a subject of v0.3, split. Its sender is one token, the user key of the connection (§2).
 type SubjectV03 struct {

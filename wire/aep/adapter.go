@@ -3,6 +3,8 @@ package aep
 import (
 	"crypto/sha256"
 	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // Adapter enforces a capture ceiling where events are made (AEP-0003 §9). Unlike Event.Cut it can redact, and so it may
@@ -30,7 +32,7 @@ func (a Adapter) ApplyAnswer(e *Event, form Form) *Event {
 	return e
 }
 
-var plainIdentifier = compile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$`)
+var plainIdentifier = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$`)
 
 // Identifier returns name unchanged if it is empty, or fits the grammar of AEP-0003 §9 item 6 and has at most 128 bytes. Any other name
 // could leak content, and is replaced by "h-" and its hash.

@@ -4,20 +4,16 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 )
 
 // pattern finds one kind of text to redact. Each has its own expression, because a combined alternation would rescan the text and not run
-// in linear time.
+// in linear time. A pattern replaces its last group, or else its whole match.
 type pattern struct {
 	clues      []string // lower-case substrings; the expression runs only on text that contains one, which is far cheaper
 	expression func() *regexp.Regexp
 	accept     func(before, found, after string) bool // nil accepts all
-}
-
-// compile compiles an expression on first use. A pattern replaces its last group, or else its whole match.
-func compile(expression string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
 }
 
 func find(text string, patterns ...pattern) (spans []span) {
@@ -44,37 +40,37 @@ const (
 
 var (
 	secretClues = []string{"passw", "secret", "key", "token"}
-	secretNames = pattern{clues: secretClues, expression: compile(secretName + `$`)}
+	secretNames = pattern{clues: secretClues, expression: lazy.Regexp(secretName + `$`)}
 
 	secretPatterns = []pattern{
 		// The minimum that the protocol requires, apart from PEM blocks.
-		{[]string{"akia"}, compile(`AKIA[0-9A-Z]{16}`), nil},
-		{[]string{"bearer"}, compile(`(?i:bearer)` + blank + `+` + credential), isBearerToken},
-		{secretClues, compile(secretName + blank + `*[=:]` + blank + `*(\S+)`), nil},
-		{[]string{"eyj"}, compile(`eyJ[\w=-]*\.[\w=-]+\.[\w=-]*`), nil},
+		{[]string{"akia"}, lazy.Regexp(`AKIA[0-9A-Z]{16}`), nil},
+		{[]string{"bearer"}, lazy.Regexp(`(?i:bearer)` + blank + `+` + credential), isBearerToken},
+		{secretClues, lazy.Regexp(secretName + blank + `*[=:]` + blank + `*(\S+)`), nil},
+		{[]string{"eyj"}, lazy.Regexp(`eyJ[\w=-]*\.[\w=-]+\.[\w=-]*`), nil},
 		// Additional patterns: quoted values with spaces, embedded JSON, headers, passwords in URLs, tokens with a well-known prefix, and
 		// NATS seeds.
-		{secretClues, compile(secretName + `["']?` + blank + `*[=:]` + blank + `*("[^"\n;&|]*"|'[^'\n;&|]*')`), hasBlank},
-		{secretClues, compile(secretName + `\\?["']\s*[=:]\s*\\?["']([^\s"']*[^\s"'\\])`), nil},
-		{[]string{"authorization"}, compile(`(?i:authorization["']?\s*[=:]\s*["']?(?:bearer|basic|token)) +` + credential), nil},
-		{[]string{"://"}, compile(`://[^\s/:@"']*:([^\s/@"']+)@`), nil},
-		{[]string{"gh", "github_pat_", "sk-", "xox"}, compile(`\b(?:gh[pousr]_|github_pat_|sk-|xox[abprs]-)[\w-]{20,}`), hasDigit},
-		{[]string{"su", "sa", "so"}, compile(`S[UAO][A-Z2-7]{56}\b`), standsAlone},
+		{secretClues, lazy.Regexp(secretName + `["']?` + blank + `*[=:]` + blank + `*("[^"\n;&|]*"|'[^'\n;&|]*')`), hasBlank},
+		{secretClues, lazy.Regexp(secretName + `\\?["']\s*[=:]\s*\\?["']([^\s"']*[^\s"'\\])`), nil},
+		{[]string{"authorization"}, lazy.Regexp(`(?i:authorization["']?\s*[=:]\s*["']?(?:bearer|basic|token)) +` + credential), nil},
+		{[]string{"://"}, lazy.Regexp(`://[^\s/:@"']*:([^\s/@"']+)@`), nil},
+		{[]string{"gh", "github_pat_", "sk-", "xox"}, lazy.Regexp(`\b(?:gh[pousr]_|github_pat_|sk-|xox[abprs]-)[\w-]{20,}`), hasDigit},
+		{[]string{"su", "sa", "so"}, lazy.Regexp(`S[UAO][A-Z2-7]{56}\b`), standsAlone},
 	}
 
 	homePatterns = []pattern{
-		{[]string{"/home/", "/users/"}, compile(`/(?:home|Users)/[\pL\pN_]+(?:[.-][\pL\pN_]+)*`), isHome},
-		{[]string{`\users\`}, compile(`\b[A-Za-z]:\\{1,2}Users\\{1,2}[\pL\pN_]+(?:[.-][\pL\pN_]+)*`), nil},
+		{[]string{"/home/", "/users/"}, lazy.Regexp(`/(?:home|Users)/[\pL\pN_]+(?:[.-][\pL\pN_]+)*`), isHome},
+		{[]string{`\users\`}, lazy.Regexp(`\b[A-Za-z]:\\{1,2}Users\\{1,2}[\pL\pN_]+(?:[.-][\pL\pN_]+)*`), nil},
 	}
 
 	piiPatterns = []pattern{
-		{[]string{"@"}, compile(`[\pL\pN_][\pL\pN._%+-]*@(?:[\pL\pN-]+\.)+\pL{2,}`), isEmail},
-		{[]string{"+"}, compile(`\+[1-9](?:[ .()-]{0,2}\d){7,14}`), isInternational},
-		{strings.Split(digits, ""), compile(`(?:1[ .-])?(?:\(\d{3}\) ?|\d{3}[ .-])\d{3}[ .-]\d{4}|0[1-9]\d{1,3}[ -]\d{3,4}[ -]\d{3,4}`), standsAlone},
+		{[]string{"@"}, lazy.Regexp(`[\pL\pN_][\pL\pN._%+-]*@(?:[\pL\pN-]+\.)+\pL{2,}`), isEmail},
+		{[]string{"+"}, lazy.Regexp(`\+[1-9](?:[ .()-]{0,2}\d){7,14}`), isInternational},
+		{strings.Split(digits, ""), lazy.Regexp(`(?:1[ .-])?(?:\(\d{3}\) ?|\d{3}[ .-])\d{3}[ .-]\d{4}|0[1-9]\d{1,3}[ -]\d{3,4}[ -]\d{3,4}`), standsAlone},
 	}
 
-	sshCommand = compile(`\b(?:ssh|sftp|mosh)(?: +-\S+(?: +[^\s-]\S*)?)* +$`)
-	notPhone   = compile(`^\+(?:\d{4}-\d\d-\d\d(?:$| )|\d+\.\d{1,8}$|\d{1,3}(?:\.\d{1,3}){3}$)`) // a date, a decimal, an IP address
+	sshCommand = lazy.Regexp(`\b(?:ssh|sftp|mosh)(?: +-\S+(?: +[^\s-]\S*)?)* +$`)
+	notPhone   = lazy.Regexp(`^\+(?:\d{4}-\d\d-\d\d(?:$| )|\d+\.\d{1,8}$|\d{1,3}(?:\.\d{1,3}){3}$)`) // a date, a decimal, an IP address
 )
 
 func hasBlank(_, found, _ string) bool { return strings.Contains(found, " ") }
@@ -118,8 +114,8 @@ func occurrences(text, part string) (spans []span) {
 }
 
 var (
-	pemMarker = compile(`-----(BEGIN|END) [A-Z0-9 ]+-----`)
-	pemLines  = compile(`^(?:(?:\s|\\[rn])+[A-Za-z0-9+/=]{16,})+`)
+	pemMarker = lazy.Regexp(`-----(BEGIN|END) [A-Z0-9 ]+-----`)
+	pemLines  = lazy.Regexp(`^(?:(?:\s|\\[rn])+[A-Za-z0-9+/=]{16,})+`)
 )
 
 // findPEM finds blocks from BEGIN to END. Of a block that was cut off it takes the lines of base64, and not the rest of the text.

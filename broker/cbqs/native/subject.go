@@ -3,12 +3,11 @@ package native
 import (
 	"encoding/hex"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -64,9 +63,7 @@ func splitSubject(subject string) (prefix, method string) {
 	return subject[:len(subject)-len(method)-1], method
 }
 
-var prefixForm = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^cbqs\.([a-z0-9_-]+)\.do\.(\w{64})\.(\d+)\.(\w{56})\.(\w{16})-(\d+)-(\d+)-(\d+)-(\d+)-(\d+)-(any|\d+)-(\w+)$`)
-})
+var prefixForm = lazy.Regexp(`^cbqs\.([a-z0-9_-]+)\.do\.(\w{64})\.(\d+)\.(\w{56})\.(\w{16})-(\d+)-(\d+)-(\d+)-(\d+)-(\d+)-(any|\d+)-(\w+)$`)
 
 // ParseSubject reads the space and the grant from the subject of a request. The grant has no nonce and no signature, and only the first
 // 8 bytes of its chain instance.
