@@ -2,7 +2,6 @@ package wire
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -166,5 +165,3 @@ func oneOf[T ~string](field string, got T, want ...T) error {
 	}
 	return fmt.Errorf("%s, got %q, want one of %q", field, got, want)
 }
-
-func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

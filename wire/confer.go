@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // EndpointCommand is the part of a command's contract (§13.7) that compiling a handle needs: its class, rails and target forms.
@@ -70,7 +72,7 @@ func (c *conferrer) from(param, path string) { c.out.Paths[param] = path }
 func (c *conferrer) grant(g HandleGrant, at string) {
 	commands, known := c.reg[g.Endpoint]
 	if !known && len(g.Commands) > 0 {
-		c.fail(at+".endpoint", "endpoint is not registered", quoted(g.Endpoint), "one of "+strings.Join(sortedKeys(c.reg), ", "),
+		c.fail(at+".endpoint", "endpoint is not registered", quoted(g.Endpoint), "one of "+strings.Join(sorted.Keys(c.reg), ", "),
 			"add it to the file of registered commands")
 		return
 	}
@@ -80,7 +82,7 @@ func (c *conferrer) grant(g HandleGrant, at string) {
 		path := fmt.Sprintf("%s.commands[%d]", at, i)
 		ec, ok := commands[hc.Name]
 		if !ok {
-			c.fail(path+".name", "command is not registered by "+g.Endpoint, quoted(hc.Name), "one of "+strings.Join(sortedKeys(commands), ", "), "")
+			c.fail(path+".name", "command is not registered by "+g.Endpoint, quoted(hc.Name), "one of "+strings.Join(sorted.Keys(commands), ", "), "")
 			continue
 		}
 		if grant, ok := c.command(g, hc, ec, at, path); ok {

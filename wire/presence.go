@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // The presence timing of §6.
@@ -96,7 +98,7 @@ func (p Presence) Validate(key string) error {
 	if !validUID(p.LifecycleUID) {
 		errs = append(errs, fmt.Errorf("lifecycleUid, got %q, want 26 to 32 of a-z and 0-9", p.LifecycleUID))
 	}
-	for _, channel := range sortedKeys(p.ChannelModes) {
+	for _, channel := range sorted.Keys(p.ChannelModes) {
 		errs = append(errs, ValidateChannel(channel), oneOf("channelModes."+channel, p.ChannelModes[channel], ChannelQuiet, ChannelMuted))
 	}
 	if !(p.TS > 0) {
