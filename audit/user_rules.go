@@ -119,7 +119,7 @@ func (r *ruleRun) flush() {
 	}
 	found, err := r.cfg.Rules.Judge(r.input)
 	if err != nil {
-		found, r.report.problems = nil, append(r.report.problems, grantee.Problems(err)...)
+		found, r.report.problems = nil, append(r.report.problems, problem.From(err)...)
 	}
 	for _, f := range found {
 		if fault := r.addFinding(f); fault != "" {

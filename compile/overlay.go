@@ -1,7 +1,6 @@
 package compile
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -79,14 +78,9 @@ func CheckOverlay(c *contract.Contract, space string) error {
 // compileSample compiles one input in all accounts and returns the problems.
 func compileSample(c *contract.Contract, t *contract.Topology, p *contract.Profile, in Input) (probs problem.Problems) {
 	add := func(err error) {
-		var several problem.Problems
-		var one *problem.Problem
-		switch {
-		case errors.As(err, &several):
-			probs = append(probs, several...)
-		case errors.As(err, &one):
-			probs = append(probs, one)
-		case err != nil:
+		if found, ok := problem.In(err); ok {
+			probs = append(probs, found...)
+		} else if err != nil {
 			probs = append(probs, &problem.Problem{Pos: p.Pos, What: fmt.Sprintf("profile %s, topology %s: %s", p.Name, t.Name, err)})
 		}
 	}

@@ -4,6 +4,7 @@ package problem
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 )
@@ -84,4 +85,23 @@ func (ps Problems) Error() string {
 		lines[i] = p.Error()
 	}
 	return strings.Join(lines, "\n")
+}
+
+// In returns the problems that err holds, one or several. It returns false for nil and for any other error.
+func In(err error) (Problems, bool) {
+	if several, ok := errors.AsType[Problems](err); ok {
+		return several, true
+	}
+	if one, ok := errors.AsType[*Problem](err); ok {
+		return Problems{one}, true
+	}
+	return nil, false
+}
+
+// From converts an error to a list of problems. An error that holds none becomes one without a position.
+func From(err error) Problems {
+	if probs, ok := In(err); ok || err == nil {
+		return probs
+	}
+	return Problems{{What: err.Error()}}
 }

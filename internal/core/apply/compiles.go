@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/compile"
@@ -32,13 +31,8 @@ func Compiles(c *contract.Contract) error {
 }
 
 func problemsOf(err error, t *contract.Topology, p *contract.Profile) problem.Problems {
-	var probs problem.Problems
-	var one *problem.Problem
-	switch {
-	case err == nil, errors.As(err, &probs):
+	if probs, ok := problem.In(err); ok || err == nil {
 		return probs
-	case errors.As(err, &one):
-		return problem.Problems{one}
 	}
 	return problem.Problems{{Pos: p.Pos, What: fmt.Sprintf("profile %s, topology %s: %s", p.Name, t.Name, err)}}
 }

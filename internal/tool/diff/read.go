@@ -12,7 +12,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
-	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -113,7 +112,7 @@ func (s *Side) Empty() bool { return len(s.parties)+len(s.Unknown)+len(s.Files) 
 func (s *Side) unreadable() bool { return len(s.parties) == 0 && len(s.Unknown) > 0 }
 
 func (s *Side) fail(err error) bool {
-	for _, p := range grantee.Problems(err) {
+	for _, p := range problem.From(err) {
 		s.Unknown = append(s.Unknown, p.Error())
 	}
 	return err != nil

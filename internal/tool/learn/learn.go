@@ -83,7 +83,7 @@ func (l *learner) addProfiles() (err error) {
 		}
 		if l.policy, err = l.changed(data, yamledit.Change{Path: []string{"profiles", p.Profile}, Value: "{}"}); err != nil {
 			return &problem.Problem{Pos: problem.Pos{File: l.old.File},
-				What: "cannot add profile " + p.Profile + ": " + problems(err)[0].What,
+				What: "cannot add profile " + p.Profile + ": " + problem.From(err)[0].What,
 				Hint: "choose another name with --profile, or a new file with --policy"}
 		}
 	}
@@ -163,7 +163,7 @@ func (l *learner) try(p *program, pr proposal) (d draft, err error) {
 }
 
 func failures(c *contract.Contract) problem.Problems {
-	return append(problems(apply.CheckUsers(c)), problems(apply.RunTests(c))...)
+	return append(problem.From(apply.CheckUsers(c)), problem.From(apply.RunTests(c))...)
 }
 
 // declareParams declares the new placeholders of a line whose values are not single tokens.
@@ -189,10 +189,10 @@ func (l *learner) propose(p *program, pr proposal) (kept bool) {
 	d, err := l.try(p, pr)
 	if err != nil {
 		for _, n := range missing {
-			n.left = problems(err)[0]
+			n.left = problem.From(err)[0]
 		}
 		if pr.store.name != "" {
-			p.blocked[pr.store.name] = problems(err)[0]
+			p.blocked[pr.store.name] = problem.From(err)[0]
 		}
 		return false
 	}

@@ -141,16 +141,3 @@ func decide(perms *subject.Permissions, dir subject.Dir, subj, queue string) sub
 	}
 	return perms.CanPublish(subj)
 }
-
-func problems(err error) problem.Problems {
-	if err == nil {
-		return nil
-	}
-	if all, ok := errors.AsType[problem.Problems](err); ok {
-		return all
-	}
-	if one, ok := errors.AsType[*problem.Problem](err); ok {
-		return problem.Problems{one}
-	}
-	return problem.Problems{{What: err.Error()}}
-}

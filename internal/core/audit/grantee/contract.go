@@ -2,7 +2,6 @@ package grantee
 
 import (
 	"cmp"
-	"errors"
 	"iter"
 	"slices"
 	"strconv"
@@ -65,19 +64,8 @@ func NewContract(of *contract.Contract, topology, space string) (*Contract, erro
 
 // Fail adds err to c.Problems and reports whether err is non-nil.
 func (c *Contract) Fail(err error) bool {
-	c.Problems = append(c.Problems, Problems(err)...)
+	c.Problems = append(c.Problems, problem.From(err)...)
 	return err != nil
-}
-
-// Problems converts an error to a list of problems.
-func Problems(err error) problem.Problems {
-	if several, ok := errors.AsType[problem.Problems](err); ok || err == nil {
-		return several
-	}
-	if one, ok := errors.AsType[*problem.Problem](err); ok {
-		return problem.Problems{one}
-	}
-	return problem.Problems{{What: err.Error()}}
 }
 
 // Space has the contract's resources, resolved for one space.

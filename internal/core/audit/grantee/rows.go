@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -56,7 +57,7 @@ func (h *Holder) Expected() (_ *compile.OpenSet, err error) {
 		err = errors.New("no space is stated: not compared with what the profile compiles to")
 	default:
 		if h.open, err = h.Contract.Eval.Open(h.Profile, h.Space, h.stated()); err != nil {
-			err = fmt.Errorf("the stated identity does not fit the profile: %w", Problems(err)[0])
+			err = fmt.Errorf("the stated identity does not fit the profile: %w", problem.From(err)[0])
 		}
 	}
 	return h.open, err
