@@ -58,7 +58,7 @@ func tempOf(path string) string {
 func (f File) replace() error {
 	tmp, flags := tempOf(f.Path), 0
 	if !f.Staged {
-		if err := os.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := Remove(tmp); err != nil {
 			return fmt.Errorf("leftover: %w", err)
 		}
 		flags = os.O_CREATE | os.O_EXCL
@@ -83,7 +83,7 @@ func notWritten(path string, err error) error {
 
 // Stage writes data to the temporary file of path, without a sync. A run after a kill finds it with [Leftover].
 func Stage(path string, data []byte) error {
-	if err := os.Remove(tempOf(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := Remove(tempOf(path)); err != nil {
 		return fmt.Errorf("leftover: %w", err)
 	}
 	err := writeTo(tempOf(path), os.O_CREATE|os.O_EXCL, data, false)
@@ -139,6 +139,14 @@ func Create(path string, data []byte) error {
 		return exit.WithHint(fmt.Errorf("write %s: %w", path, WithoutPath(err)), "check the folder, its permissions and its free space")
 	}
 	return SyncDir(filepath.Dir(path))
+}
+
+// Remove deletes a file. One that does not exist is no error.
+func Remove(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 // WithoutPath strips the temporary file's path from an error.

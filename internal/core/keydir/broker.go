@@ -78,7 +78,7 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 		return nil, running, err
 	}
 	held := &BrokerLock{dir: d, unlock: unlock}
-	if err := os.Remove(d.join(brokerFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := files.Remove(d.join(brokerFile)); err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("broker record: %w", err), held.Release())
 	}
 	return held, nil, nil

@@ -3,11 +3,8 @@ package keydir
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/crc32"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -104,7 +101,7 @@ func (d *Dir) dropIssued(space string, drop func(user string, expires int64) boo
 	for _, n := range names {
 		user := strings.TrimSuffix(n[strings.LastIndex(n, "-")+1:], issuedSuffix)
 		if expires, ok := issuedName(n); ok && drop(user, expires) {
-			if err := os.Remove(d.join(filepath.Join(issuedRel(space), n))); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if err := files.Remove(d.join(filepath.Join(issuedRel(space), n))); err != nil {
 				return fmt.Errorf("record: %w", err)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -16,7 +17,7 @@ import (
 func (m *Move) folder() string { return filepath.Join(m.record.Via, m.name+".moving") }
 
 func (m *Move) removeCopy() error {
-	return errors.Join(os.RemoveAll(m.folder()), remove(m.files.path(".key")))
+	return errors.Join(os.RemoveAll(m.folder()), files.Remove(m.files.path(".key")))
 }
 
 // copy backs up the source and restores it at the target. It reuses an earlier run's complete backup, because the source has been shut

@@ -75,13 +75,6 @@ func (f recordFiles) write(r record) error {
 	return files.Replace(f.path(".json"), append(text, '\n'))
 }
 
-func remove(path string) error {
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
-}
-
 func sameDir(a, b string) bool {
 	x, errX := os.Stat(a)
 	y, errY := os.Stat(b)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -50,7 +51,7 @@ func (m *Move) undo() error {
 	if err := m.giveUp(); err != nil {
 		m.note("warning: the target keeps a shut copy until this command is run again with --to %s: %s", show.Arg(m.To.Dir), err)
 	}
-	return remove(m.files.path(".json"))
+	return files.Remove(m.files.path(".json"))
 }
 
 // Drop plans to delete the old copy of a space that has moved.
@@ -67,5 +68,5 @@ func (m *Move) drop(at space.Request) error {
 	if err := m.on(at, (*space.Space).Drop); err != nil {
 		return err
 	}
-	return remove(recordFiles{at.Dir, m.name}.path(".json"))
+	return files.Remove(recordFiles{at.Dir, m.name}.path(".json"))
 }

@@ -175,7 +175,7 @@ func (r *rollout) finish() error {
 	if err := target.InTurn(r.RemoveEndedFiles, r.removeEndedUsers, r.removeSeeds); err != nil {
 		return err
 	}
-	if err := remove(r.state.Path(changeFile)); err != nil {
+	if err := files.Remove(r.state.Path(changeFile)); err != nil {
 		return err
 	}
 	for _, a := range r.accounts {
@@ -197,7 +197,7 @@ func (r *rollout) removeSeeds() error {
 		if used[public] || r.Recorded(public) {
 			kept = append(kept, public)
 		} else if r.store.firstWithSeed(public) != "" {
-			if err := remove(r.store.seedFile(public)); err != nil {
+			if err := files.Remove(r.store.seedFile(public)); err != nil {
 				return err
 			}
 		}

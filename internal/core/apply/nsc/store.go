@@ -212,10 +212,3 @@ func writeFiles(req target.Request, step string, files map[string][]byte) error 
 	}
 	return req.Step(step)
 }
-
-func remove(path string) error {
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
-}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -151,7 +152,7 @@ func (r *rollout) removeEndedUsers() error {
 			if current {
 				delete(r.rec.Filed, name)
 			}
-			if err := remove(u.path); err != nil {
+			if err := files.Remove(u.path); err != nil {
 				return err
 			}
 		}

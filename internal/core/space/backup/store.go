@@ -87,8 +87,5 @@ func (f folder) list(_ context.Context, folder string) (names []string, err erro
 }
 
 func (f folder) remove(_ context.Context, key string) error {
-	if err := os.Remove(f.path(key)); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return files.Remove(f.path(key))
 }
