@@ -191,8 +191,7 @@ func (b *bundle) parse(fsys fs.FS, dir, name, label string) source.Node {
 
 // reason returns the error's text without the path, which the position already shows.
 func reason(err error) string {
-	var pathErr *fs.PathError
-	if errors.As(err, &pathErr) {
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		return pathErr.Err.Error()
 	}
 	return err.Error()

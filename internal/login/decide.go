@@ -80,8 +80,7 @@ func checkClientID(param *contract.Param, id string) error {
 
 // refuse turns err into a refusal. It keeps only the first problem, so that the log line stays short.
 func (r *Rule) refuse(reason string, err error) error {
-	var all problem.Problems
-	if errors.As(err, &all) {
+	if all, ok := errors.AsType[problem.Problems](err); ok {
 		err = all[0]
 	}
 	hint := ""

@@ -151,8 +151,7 @@ func Remove(path string) error {
 
 // WithoutPath strips the temporary file's path from an error.
 func WithoutPath(err error) error {
-	var pe *fs.PathError
-	if errors.As(err, &pe) {
+	if pe, ok := errors.AsType[*fs.PathError](err); ok {
 		return pe.Err
 	}
 	return err

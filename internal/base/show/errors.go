@@ -13,8 +13,7 @@ import (
 )
 
 func ErrorLines(err error) []ErrorLine {
-	var problems problem.Problems
-	if errors.As(err, &problems) {
+	if problems, ok := errors.AsType[problem.Problems](err); ok {
 		out := make([]ErrorLine, 0, min(len(problems), MostLines+1))
 		for i, p := range source.CausesFirst(problems) {
 			if i == MostLines {

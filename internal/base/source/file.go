@@ -166,8 +166,7 @@ func ParseFile(r *Report, fsys fs.FS, name, label string) Node {
 
 // unreadable turns a read error into a problem. It drops the path, which the position shows.
 func unreadable(err error) *problem.Problem {
-	var at *fs.PathError
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*fs.PathError](err); ok {
 		err = at.Err
 	}
 	return &problem.Problem{What: "cannot be read: " + err.Error()}

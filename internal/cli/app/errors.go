@@ -24,8 +24,7 @@ func (a *App) Report(err error) int {
 		return exit.CodeFailed
 	}
 	code := CodeOf(err)
-	var coded *exit.Error
-	if errors.As(err, &coded) && coded.Err == nil {
+	if coded, ok := errors.AsType[*exit.Error](err); ok && coded.Err == nil {
 		return code
 	}
 	for _, line := range show.ErrorLines(err) {

@@ -53,8 +53,7 @@ func (f fixturesFlags) build(a *app.App) (*fixtures.Set, error) {
 // refusedByContract gives exit code 3 to fixtures that differ from their declaration. Other errors, such as a contract without fixtures,
 // keep code 1.
 func refusedByContract(err error) error {
-	var problems problem.Problems
-	if errors.As(err, &problems) {
+	if _, ok := errors.AsType[problem.Problems](err); ok {
 		return exit.Refused(err, "")
 	}
 	return err
@@ -135,8 +134,7 @@ func (c *fixturesUpdateCmd) Run(a *app.App) error {
 		return err
 	}
 	changed, err := set.Write(show.Path(c.Path))
-	var problem *problem.Problem
-	if errors.As(err, &problem) {
+	if _, ok := errors.AsType[*problem.Problem](err); ok {
 		return exit.Refused(err, "")
 	}
 	if err != nil {

@@ -122,8 +122,7 @@ func NewScope(c *contract.Contract, t *contract.Topology, p *contract.Profile, i
 
 // BadInput turns problems without a file position, which came from flags, into a usage error. It returns other errors unchanged.
 func BadInput(err error) error {
-	var problems problem.Problems
-	if errors.As(err, &problems) && !slices.ContainsFunc(problems, func(p *problem.Problem) bool { return p.Pos != (problem.Pos{}) }) {
+	if problems, ok := errors.AsType[problem.Problems](err); ok && !slices.ContainsFunc(problems, func(p *problem.Problem) bool { return p.Pos != (problem.Pos{}) }) {
 		return exit.Usage(err, "")
 	}
 	return err

@@ -133,8 +133,7 @@ func (d *Dir) make(o Options) error {
 
 // unmake removes the files of a failed make, for example after a full disk. A simulated kill skips this.
 func (d *Dir) unmake(cause error) error {
-	var stopped *stoppedError
-	if errors.As(cause, &stopped) {
+	if _, ok := errors.AsType[*stoppedError](cause); ok {
 		return cause
 	}
 	return errors.Join(cause, d.remove("keys", "creds", systemFile, ignoreFile, makingFile))

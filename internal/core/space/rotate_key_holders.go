@@ -115,8 +115,7 @@ func (s *Space) live(acc *keydir.Account) ([]keydir.Issued, error) {
 	}
 	defer nc.Close()
 	users, err := provision.LiveUsers(s.env.Context, nc, acc.Public, len(s.servers))
-	var denied *provision.DeniedError
-	if errors.As(err, &denied) {
+	if _, ok := errors.AsType[*provision.DeniedError](err); ok {
 		fmt.Fprintf(s.env.Notes, "cotalctl: note: profile %s may not ask who is connected to account %s: only what is on record counts\n",
 			s.contract.Roles[contract.RoleDoctor], acc.Name)
 		return nil, nil

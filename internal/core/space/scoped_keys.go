@@ -183,8 +183,7 @@ func noScoped(info keydir.SpaceInfo, space, name string) error {
 
 // NoTemplate turns err into a refusal if a row cannot be expressed as a template. Other errors are reported as bad input.
 func NoTemplate(err error) error {
-	var probs problem.Problems
-	if errors.As(err, &probs) && slices.ContainsFunc(probs, func(p *problem.Problem) bool { return p.Row != "" }) {
+	if probs, ok := errors.AsType[problem.Problems](err); ok && slices.ContainsFunc(probs, func(p *problem.Problem) bool { return p.Row != "" }) {
 		return exit.Refused(err, "")
 	}
 	return credential.BadInput(err)

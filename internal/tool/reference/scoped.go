@@ -72,8 +72,7 @@ func leastTemplate(c *contract.Contract, topology *contract.Topology, profile *c
 		return template, nil
 	}
 	why := &refusal{reason: err.Error(), remedy: "none"}
-	var probs problem.Problems
-	if errors.As(err, &probs) && len(probs) > 0 {
+	if probs, ok := errors.AsType[problem.Problems](err); ok && len(probs) > 0 {
 		why.row, why.reason = probs[0].Row, probs[0].What
 	}
 	if _, err := fix(compile.FixLists); err == nil {

@@ -46,8 +46,7 @@ func checkStores(dir string) error {
 	if err == nil {
 		err = sweep(filepath.Join(dir, jetstreamDir))
 	}
-	var denied *AccessError
-	if errors.As(err, &denied) {
+	if denied, ok := errors.AsType[*AccessError](err); ok {
 		denied.Dir = dir
 	}
 	return err
