@@ -97,6 +97,38 @@ func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 	return f, nil
 }
 
+// Fit runs the checks that precede mint. unfit names the checks that a server fails. unsure says why some server could not be judged.
+func (r *Resident) Fit(ctx context.Context, req FitRequest) (unfit, unsure error) {
+	if req.SkipDoctor != "" {
+		skipped, _ := r.dialer(ctx).askDoctor(req) // a skip cannot fail
+		return nil, skipped.record()
+	}
+	floors, err := FloorsFor(r.Dir.Path(), r.Contract, r.Topology)
+	if err != nil {
+		return nil, err
+	}
+	nc, err := r.dialer(ctx).doctor("")
+	if err != nil {
+		return nil, err
+	}
+	defer nc.Close()
+	judge, err := consult(r.within(ctx), nc, cmp.Or(req.Wait, doctor.DefaultTimeout), doctor.Expect{Servers: req.Servers, Clusters: req.Cluster})
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range judge(floors).Checks {
+		found := fmt.Errorf("%s %s on %s: got %s, want %s", c.ID, c.Title, *cmp.Or(c.Server, new("the cluster")), c.Got, c.Want)
+		switch {
+		case c.Status == doctor.Pass || !slices.Contains(gateChecks, c.ID):
+		case c.Status == doctor.Fail && c.ID != gateChecks[0]:
+			unfit = cmp.Or(unfit, found)
+		default:
+			unsure = cmp.Or(unsure, found)
+		}
+	}
+	return unfit, unsure
+}
+
 // checkFitness runs the doctor on the space's broker. An embedded broker is skipped, because it takes its settings from the directory. A
 // broker that was already running is checked, because its configuration may be old or edited.
 func (s *Space) checkFitness() (err error) {
