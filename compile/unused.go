@@ -125,7 +125,7 @@ func (n near) cost() int {
 }
 
 func (n near) String() string {
-	ids, verb := slices.Compact(slices.Sorted(slices.Values(n.ids))), " needs "
+	ids, verb := sorted.Set(n.ids), " needs "
 	if len(ids) > 1 {
 		verb = " need "
 	}
@@ -137,7 +137,7 @@ func (n near) String() string {
 }
 
 func (l lack) String() string {
-	want := strings.Join(slices.Compact(slices.Sorted(slices.Values(l.want))), " or ")
+	want := strings.Join(sorted.Set(l.want), " or ")
 	switch at := cmp.Or(l.at, "it"); l.kind {
 	case contract.CondPresent:
 		return at

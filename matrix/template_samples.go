@@ -77,7 +77,7 @@ func (e *env) spliceSamples(b binding) []string {
 			out[len(out)-1] = emptySplice
 		}
 	}
-	return unique(out)
+	return sorted.Set(out)
 }
 
 func bindingSamples(b binding) []string {
@@ -91,7 +91,7 @@ func bindingSamples(b binding) []string {
 	if len(out) == 0 {
 		out = []string{"x"}
 	}
-	return unique(out)
+	return sorted.Set(out)
 }
 
 func typeSamples(t *contract.Type) []string {
@@ -106,11 +106,6 @@ func typeSamples(t *contract.Type) []string {
 		return []string{"x.x"}
 	}
 	return []string{"x"}
-}
-
-func unique(s []string) []string {
-	slices.Sort(s)
-	return slices.Compact(s)
 }
 
 // samplesOf expands a template with "x" for every placeholder.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 )
@@ -94,7 +95,7 @@ func (r *Rules) Accounts() []string {
 
 // SignedAccounts returns the accounts for which the service needs a key, sorted.
 func (r *Rules) SignedAccounts() []string {
-	return slices.Compact(slices.Sorted(slices.Values(append(r.Accounts(), r.Signs...))))
+	return sorted.Set(r.Accounts(), r.Signs)
 }
 
 // Longest returns the maximum lifetime of a login. The token's expiry can shorten it.

@@ -1,7 +1,10 @@
-// Package sorted reads maps in key order, so that no map order reaches an output.
+// Package sorted reads maps in key order and lists as sets, so that no accidental order reaches an output.
 package sorted
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Values returns the values of m in key order, so that no map order reaches an output.
 func Values[V any](m map[string]V) []V {
@@ -20,4 +23,11 @@ func Keys[V any](m map[string]V) []string {
 	}
 	slices.Sort(keys)
 	return keys
+}
+
+// Set returns the members of the lists in order, each once, or nil if there is none. It leaves the lists as they are.
+func Set[T cmp.Ordered](lists ...[]T) []T {
+	all := slices.Concat(lists...)
+	slices.Sort(all)
+	return slices.Compact(all)
 }

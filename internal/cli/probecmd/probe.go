@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -135,7 +136,7 @@ func (c *ProbeCmd) plan(a *app.App, key string) (*probe.Plan, error) {
 	if err != nil {
 		return nil, credential.BadInput(err)
 	}
-	names := slices.Compact(slices.Sorted(slices.Values(c.Profiles)))
+	names := sorted.Set(c.Profiles)
 	if c.All {
 		names = contract.DeclaredProfiles(ct)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
@@ -48,7 +49,7 @@ func (s *Space) findTargets(all []*Revocation, accounts []string, records []keyd
 		}
 		t.users, t.given = append(t.users, r.target.users...), append(t.given, r.target.given...)
 	}
-	t.users = slices.Compact(slices.Sorted(slices.Values(t.users)))
+	t.users = sorted.Set(t.users)
 	return t
 }
 
@@ -86,7 +87,7 @@ func (f *targetFinder) findTarget(arg string, accounts []string, named []keydir.
 	if t.users == nil {
 		return t, unknown
 	}
-	t.users = slices.Compact(slices.Sorted(slices.Values(t.users)))
+	t.users = sorted.Set(t.users)
 	return t, nil
 }
 

@@ -108,7 +108,7 @@ func (l *loader) text(path, text string) (*Node, *problem.Problem) {
 	defer func() { l.open = l.open[:len(l.open)-1] }()
 	u := &unit{loader: l, path: path, mark: fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))), included: map[string]*Node{}}
 	var prelude strings.Builder
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(envReference().FindAllString(text, -1)))) {
+	for _, name := range sorted.Set(envReference().FindAllString(text, -1)) {
 		fmt.Fprintf(&prelude, "'%s':'%s%s',", name[1:], u.mark, name)
 	}
 	u.prelude = prelude.String() + "\n"

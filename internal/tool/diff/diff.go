@@ -163,7 +163,5 @@ func tidy(changes []Change, old, next *Side) []Change {
 }
 
 func keysOf[V any](a, b map[string]V) []string {
-	keys := append(sorted.Keys(a), sorted.Keys(b)...)
-	slices.Sort(keys)
-	return slices.Compact(keys)
+	return sorted.Set(sorted.Keys(a), sorted.Keys(b))
 }

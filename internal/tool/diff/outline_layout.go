@@ -27,7 +27,7 @@ func (l layout) add(kind, name string, forms ...string) {
 	if l[kind] == nil {
 		l[kind] = map[string][]string{}
 	}
-	l[kind][name] = slices.Compact(slices.Sorted(slices.Values(append(l[kind][name], forms...))))
+	l[kind][name] = sorted.Set(l[kind][name], forms)
 }
 
 func layoutOf(c *contract.Contract) layout {

@@ -30,8 +30,8 @@ func Deputies(c *contract.Contract) (string, error) {
 func (d *document) deputies(list []audit.Deputy) {
 	stores, free := map[string][]string{}, map[string][]string{}
 	for _, deputy := range list {
-		stores[deputy.Account] = union(stores[deputy.Account], deputy.Stores)
-		free[deputy.Account] = union(free[deputy.Account], deputy.FreeOnly)
+		stores[deputy.Account] = sorted.Set(stores[deputy.Account], deputy.Stores)
+		free[deputy.Account] = sorted.Set(free[deputy.Account], deputy.FreeOnly)
 	}
 	var rows [][]string
 	for _, account := range sorted.Keys(stores) {
@@ -49,11 +49,4 @@ func (d *document) deputies(list []audit.Deputy) {
 			strings.Join(deputy.Residuals, ", ")})
 	}
 	d.table([]string{"profile", "account", "class", "stored by", "rows", "residuals"}, rows)
-}
-
-// union joins two lists into a sorted one without repeats.
-func union(a, b []string) []string {
-	out := slices.Concat(a, b)
-	slices.Sort(out)
-	return slices.Compact(out)
 }

@@ -93,7 +93,7 @@ func (r *Report) tellApart(users []*user) {
 	}
 	choices = append(choices, each(users, func(u *user) string { return "…" + u.Key }))
 	best := slices.IndexFunc(choices, func(marks []string) bool {
-		return !slices.Contains(marks, "") && len(slices.Compact(slices.Sorted(slices.Values(marks)))) == len(users)
+		return !slices.Contains(marks, "") && len(sorted.Set(marks)) == len(users)
 	})
 	for i, u := range users {
 		if best < 0 {

@@ -101,7 +101,7 @@ func (r *calloutRollout) findExempt() error {
 		}
 		r.exempt = append(r.exempt, id.Text())
 	}
-	if r.exempt = slices.Compact(slices.Sorted(slices.Values(r.exempt))); len(r.exempt) > 0 {
+	if r.exempt = sorted.Set(r.exempt); len(r.exempt) > 0 {
 		r.result.Note("listed in auth_users, so that they log in as before: " + apply.Names(r.exempt))
 	}
 	return nil

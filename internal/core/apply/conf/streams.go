@@ -134,7 +134,7 @@ func (r *rollout) applyShownStores(url string) error {
 		return exit.Refused(fmt.Errorf("%s cannot be applied", apply.Names(refused)), "the lines with ! say why")
 	}
 	postponed := r.stores.Postpone(news.With(apply.Change, apply.Repair, apply.Deletes, apply.Widens))
-	postponed = slices.Compact(slices.Sorted(slices.Values(append(postponed, news.With(apply.Deletes)...)))) // and consumers to delete
+	postponed = sorted.Set(postponed, news.With(apply.Deletes)) // and consumers to delete
 	if err = r.stores.Apply(); len(postponed) == 0 {
 		return err
 	} else if err != nil { // a new stream may need subjects that a postponed change frees

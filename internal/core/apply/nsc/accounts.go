@@ -215,7 +215,7 @@ func (r *rollout) compareServers(a *account) error {
 	for _, id := range sorted.Keys(a.held) {
 		held, server := a.held[id], r.servers.names[id]
 		if held.token == "" {
-			unknown = union(unknown, []string{server})
+			unknown = sorted.Set(unknown, []string{server})
 			continue
 		}
 		switch outside, err := a.part.differences(a.stored, held); {
@@ -227,7 +227,7 @@ func (r *rollout) compareServers(a *account) error {
 				fmt.Sprintf("if the store is right: nsc push -a %s; if the server is right: nsc pull -A -F, which replaces all accounts",
 					show.Arg(a.name)))
 		case !a.part.same(a.stored, held):
-			behind = union(behind, []string{server})
+			behind = sorted.Set(behind, []string{server})
 		}
 	}
 	if len(behind) > 0 {

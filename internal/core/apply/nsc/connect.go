@@ -114,7 +114,7 @@ func (r *rollout) join(url string, login []nats.Option) error {
 	}
 	maps.Copy(s.names, census.Names)
 	s.links = append(s.links, link{url, nc, sorted.Keys(census.Names)})
-	s.silent, s.expected = union(s.silent, census.Silent), s.expected+census.Expected
+	s.silent, s.expected = sorted.Set(s.silent, census.Silent), s.expected+census.Expected
 	return nil
 }
 

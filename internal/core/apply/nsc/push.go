@@ -56,7 +56,7 @@ func (r *rollout) checkServerVersions(a *account) error {
 func (r *rollout) lacking(a *account) (names []string) {
 	for id, name := range r.servers.names {
 		if !a.part.same(a.held[id], a.next) {
-			names = union(names, []string{name})
+			names = sorted.Set(names, []string{name})
 		}
 	}
 	return names
@@ -104,7 +104,7 @@ func (r *rollout) proveInForce(what, command string) error {
 	s, plan := r.servers, r.Plan()
 	var lacking []string
 	for _, a := range r.accounts {
-		lacking = union(lacking, r.lacking(a))
+		lacking = sorted.Set(lacking, r.lacking(a))
 	}
 	for _, name := range slices.Sorted(maps.Values(s.names)) {
 		if !slices.Contains(lacking, name) {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -71,8 +70,4 @@ func (r *rollout) writeRecord() error {
 		m.Stored, m.Seed = m.Stored || m.Seed != nil, nil
 	}
 	return r.state.WriteJSON(r.Req, recordFile, r.rec)
-}
-
-func union(a, b []string) []string {
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }

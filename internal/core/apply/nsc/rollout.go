@@ -145,9 +145,9 @@ func (r *rollout) begin() error {
 // storeSeeds writes the new seeds to the key store. It records their keys first, so that a later run can remove a seed that was never used.
 func (r *rollout) storeSeeds() error {
 	for _, a := range r.accounts {
-		r.rec.Accounts = union(r.rec.Accounts, []string{a.name})
+		r.rec.Accounts = sorted.Set(r.rec.Accounts, []string{a.name})
 	}
-	r.rec.Drawn, r.rec.Seeds = r.drawn, union(r.rec.Seeds, sorted.Keys(r.seeds))
+	r.rec.Drawn, r.rec.Seeds = r.drawn, sorted.Set(r.rec.Seeds, sorted.Keys(r.seeds))
 	files := map[string][]byte{}
 	for public, seed := range r.seeds {
 		files[r.store.seedFile(public)] = seed

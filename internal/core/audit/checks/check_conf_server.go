@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
@@ -176,7 +177,7 @@ func unknownValues(_ *Context, s *inventory.Server) []Hit {
 		}
 	}
 	join := func(names []string) string {
-		return strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", ")
+		return strings.Join(sorted.Set(names), ", ")
 	}
 	h := Hit{At: s.Unknowns[0].At, Says: "not set or not found here: " + join(all)}
 	if len(decisive) > 0 {
