@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
@@ -23,7 +24,7 @@ type change struct {
 func changeFor(may *inventory.Powers, found []finding) (c change) {
 	for _, f := range found {
 		if !f.Optional {
-			c.remove = appendNew(c.remove, f.denies...)
+			c.remove = slice.AppendNew(c.remove, f.denies...)
 		}
 		if f.unlisted || slices.ContainsFunc(f.denies, func(g subject.Grant) bool { return g.String() == ">" && may.List(g.Dir).Open() }) {
 			c.add = append(c.add, f.Need)
@@ -122,7 +123,7 @@ func (u *User) nscMend(c change) string {
 // that must stay.
 func nscFlags(may *inventory.Powers, c change) (flags [2]string) {
 	removed := texts(c.remove)
-	for _, text := range appendNew(nil, removed...) {
+	for _, text := range slice.AppendNew(nil, removed...) {
 		flags[0] += nscFlag("rm", text)
 	}
 	for g := range may.Written() {
@@ -150,7 +151,7 @@ func (u *User) queueMend(call calls.Call) string {
 	var queues []string
 	for _, e := range u.powers().Sub.Allow {
 		if queue := string(e.Queue); queue != "" && u.powers().CanSubscribe(call.Subject, queue).Allowed {
-			queues = appendNew(queues, queue)
+			queues = slice.AppendNew(queues, queue)
 		}
 	}
 	if queues == nil || call.Op != "subscribe" && call.Op != "serve" || u.powers().CanSubscribe(call.Subject, call.Queue).Allowed {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
@@ -68,7 +69,7 @@ func (u *User) report(d *decision.Decision, found []finding) string {
 	var has []subject.Grant
 	var remarks []string
 	for _, f := range found {
-		has, remarks = appendNew(has, slices.Concat(f.denies, f.allows, f.withheld)...), appendNew(remarks, f.remark)
+		has, remarks = slice.AppendNew(has, slices.Concat(f.denies, f.allows, f.withheld)...), slice.AppendNew(remarks, f.remark)
 		if !f.met() && f.never == "" {
 			d.WouldNeed = append(d.WouldNeed, f.Need)
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -112,9 +113,9 @@ func allActions(may *inventory.Powers, inbox string) (all []action) {
 		switch _, live := may.Reaches(g, ">"); {
 		case !live:
 		case g.Dir == subject.Pub:
-			all = appendNew(all, publishing(g.Pattern))
+			all = slice.AppendNew(all, publishing(g.Pattern))
 		case g.String() != inbox+".>":
-			all = appendNew(all, action{verb: "subscribes to", object: entryWords(may.Admits(g), g.Queue)})
+			all = slice.AppendNew(all, action{verb: "subscribes to", object: entryWords(may.Admits(g), g.Queue)})
 			if e, ok := subject.Closing(g.Entry); ok {
 				closing = append(closing, e)
 			}
@@ -140,7 +141,7 @@ func inWords(may *inventory.Powers, inbox string) (out []string) {
 		if !slices.ContainsFunc(all, func(o action) bool {
 			return o != d && o.object == d.object && (minor(d) && !minor(o) || o.verb == d.verb && o.part == "")
 		}) {
-			verbs, objects[d.verb] = appendNew(verbs, d.verb), append(objects[d.verb], d.object+d.part)
+			verbs, objects[d.verb] = slice.AppendNew(verbs, d.verb), append(objects[d.verb], d.object+d.part)
 		}
 	}
 	for _, verb := range verbs {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
@@ -73,13 +74,13 @@ func (f *finding) try(may subject.Permissions, dir subject.Dir, text, queue stri
 	}
 	list := may.List(dir)
 	if d := decide(subject.List{Allow: list.Allow, AllowNone: list.AllowNone}); d.Allowed {
-		f.allows = appendNew(f.allows, grants(d.By, dir, false)...)
+		f.allows = slice.AppendNew(f.allows, grants(d.By, dir, false)...)
 	} else {
 		f.unlisted = true
 	}
 	for _, e := range list.Deny {
 		if !decide(*list).Allowed && !decide(subject.List{Deny: []subject.Entry{e}}).Allowed {
-			f.denies = appendNew(f.denies, subject.Grant{Entry: e, Dir: dir, Deny: true})
+			f.denies = slice.AppendNew(f.denies, subject.Grant{Entry: e, Dir: dir, Deny: true})
 		}
 	}
 }
@@ -98,7 +99,7 @@ func (f *finding) trySubscribe(may subject.Permissions, pattern, queue string) {
 	var held []string
 	for _, g := range grants(may.Sub.Deny, subject.Sub, true) {
 		if both, ok := subject.Intersect(subject.Pattern(pattern), g.Pattern); ok && slices.Contains(may.Withheld(both.Witness(), queue), g.Entry) {
-			f.withheld, held = append(f.withheld, g), appendNew(held, string(both))
+			f.withheld, held = append(f.withheld, g), slice.AppendNew(held, string(both))
 		}
 	}
 	if held != nil {
@@ -188,7 +189,7 @@ func (u *User) tryAskers(f *finding, call calls.Call) {
 	for _, prefix := range prefixes {
 		var reply finding
 		if reply.try(u.powers().Permissions, subject.Pub, prefix+".*.*", ""); reply.met() {
-			allows = appendNew(allows, reply.allows...)
+			allows = slice.AppendNew(allows, reply.allows...)
 			*f = finding{Need: f.Need, allows: allows, remark: "it can answer askers with an inbox prefix such as " + prefix}
 		}
 	}

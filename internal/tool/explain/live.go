@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
@@ -48,7 +49,7 @@ func (u *User) Consult(ctx context.Context, dial func() (*nats.Conn, error), inb
 	if own := subject.Inbox + "_" + u.Label; inbox == "" && u.Profile != "" && !strings.ContainsAny(own, " \t\r\n*>") {
 		inbox = own // the private inbox that a policy gives by default
 	}
-	may, err := userInfo(limited, nc, appendNew(nil, u.inbox(), inbox, subject.Inbox))
+	may, err := userInfo(limited, nc, slice.AppendNew(nil, u.inbox(), inbox, subject.Inbox))
 	if err != nil {
 		u.live = &serverView{unreported: "the server did not report the permissions: " + err.Error()}
 		return ctx.Err()

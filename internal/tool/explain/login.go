@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
@@ -64,7 +65,7 @@ func (u *User) obstacles() (refusals []decision.Other, limits []string) {
 		if h.Ended || h.LocksOut {
 			refusals = append(refusals, decision.Other{Cause: says + " [" + h.Code + "]", Mend: cmp.Or(loginMends[h.Code], h.Fix)})
 		} else if h.Code == "A035" || h.Code == "A058" {
-			limits = appendNew(limits, says)
+			limits = slice.AppendNew(limits, says)
 		}
 	}
 	if len(u.Servers) == 0 && len(u.Site.Estate.Servers) > 0 {
@@ -85,7 +86,7 @@ func (u *User) login() decision.Decision {
 	case len(refusals) > 0:
 		var causes, mends []string
 		for _, r := range refusals {
-			causes, mends = append(causes, r.Cause), appendNew(mends, r.Mend)
+			causes, mends = append(causes, r.Cause), slice.AppendNew(mends, r.Mend)
 		}
 		d.Verdict, d.Cause, d.Mend = decision.LoginRefused, lines(append(causes, d.Cause)...), lines(mends...)
 	case u.powers() == nil && u.JWT == nil:

@@ -137,15 +137,6 @@ func texts[T fmt.Stringer](list []T) (out []string) {
 	return out
 }
 
-func appendNew[T comparable](list []T, values ...T) []T {
-	for _, v := range values {
-		if !slices.Contains(list, v) {
-			list = append(list, v)
-		}
-	}
-	return list
-}
-
 // lines joins the texts that are not empty.
 func lines(all ...string) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(all), func(s string) bool { return s == "" }), "\n")

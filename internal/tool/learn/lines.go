@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -25,7 +26,7 @@ var lineOrder = []string{"request", "publish", "subscribe", "consume", "read", "
 // addCalls adds the lines of the calls that do the program's work.
 func (l *learner) addCalls(p *program) {
 	served := p.served()
-	watches := where(p.needs, func(n *need) bool { return n.is("kv watch") && n.call.Key != "" && n.left == nil })
+	watches := slice.Filter(p.needs, func(n *need) bool { return n.is("kv watch") && n.call.Key != "" && n.left == nil })
 	var all []proposal
 	for _, n := range p.open() {
 		if n.Kind == record.Subscribe && (served[n.Subject] != nil || strings.HasPrefix(n.Subject, "$SRV.")) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -26,10 +27,10 @@ func (p *program) services() (names []string) {
 // even if it received no request.
 func (p *program) served() map[string][]*need {
 	micro, replies, served := p.services() != nil, map[string][]*need{}, map[string][]*need{}
-	for _, n := range where(p.needs, func(n *need) bool { return n.Kind == record.Reply && n.left == nil }) {
+	for _, n := range slice.Filter(p.needs, func(n *need) bool { return n.Kind == record.Reply && n.left == nil }) {
 		replies[n.Served.Subject] = append(replies[n.Served.Subject], n)
 	}
-	for _, n := range where(p.needs, func(n *need) bool { return n.Kind == record.Subscribe && n.left == nil }) {
+	for _, n := range slice.Filter(p.needs, func(n *need) bool { return n.Kind == record.Subscribe && n.left == nil }) {
 		if replies[n.Subject] != nil || micro && n.Queue != "" {
 			served[n.Subject] = slices.Concat([]*need{n}, served[n.Subject], replies[n.Subject])
 		}
@@ -46,7 +47,7 @@ func (l *learner) addServices(p *program) {
 		endpoint = subjects[i]
 	}
 	for _, name := range p.services() {
-		discovery := where(p.open(), func(n *need) bool {
+		discovery := slice.Filter(p.open(), func(n *need) bool {
 			t := strings.Split(cmp.Or(n.Served.Subject, n.Subject), ".")
 			return n.Kind != record.Publish && t[0] == "$SRV" && (len(t) < 3 || t[2] == name)
 		})
@@ -57,7 +58,7 @@ func (l *learner) addServices(p *program) {
 	for _, subj := range subjects {
 		l.serve(p, subj, "", served[subj])
 	}
-	for _, n := range where(p.open(), func(n *need) bool { return n.Kind == record.Reply }) {
+	for _, n := range slice.Filter(p.open(), func(n *need) bool { return n.Kind == record.Reply }) {
 		if n.Served.Subject == "" {
 			n.leave("it answers a request that was not seen", "write serve: {subject: SUBJECT, askers: PREFIX} for that request")
 		} else {
@@ -97,9 +98,9 @@ func (l *learner) serve(p *program, subj, service string, needs []*need) {
 // addInbox sets the profile's inbox to the prefix that the program uses.
 func (l *learner) addInbox(p *program) {
 	isInbox := func(n *need) bool { return n.Kind == record.Inbox }
-	for _, n := range where(p.open(), isInbox) {
+	for _, n := range slice.Filter(p.open(), isInbox) {
 		inUse := slices.ContainsFunc(l.programs, func(o *program) bool {
-			own := where(o.needs, isInbox)
+			own := slice.Filter(o.needs, isInbox)
 			return o.Profile == p.Profile && l.refresh(o) == nil && len(o.missing(own)) < len(own)
 		})
 		if inUse {

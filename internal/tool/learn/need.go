@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/calls"
@@ -40,23 +41,14 @@ func (n *need) admittedBy(perms *subject.Permissions) bool {
 }
 
 func refusedBy(perms *subject.Permissions, needs []*need) []*need {
-	return where(needs, func(n *need) bool { return !n.admittedBy(perms) })
+	return slice.Filter(needs, func(n *need) bool { return !n.admittedBy(perms) })
 }
 
 func (p *program) missing(needs []*need) []*need { return refusedBy(p.perms, needs) }
 
 // open returns the needs that are still refused and have not been left out.
 func (p *program) open() []*need {
-	return p.missing(where(p.needs, func(n *need) bool { return n.left == nil }))
-}
-
-func where(needs []*need, keep func(*need) bool) (kept []*need) {
-	for _, n := range needs {
-		if keep(n) {
-			kept = append(kept, n)
-		}
-	}
-	return kept
+	return p.missing(slice.Filter(p.needs, func(n *need) bool { return n.left == nil }))
 }
 
 func (n *need) is(ops ...string) bool { return slices.Contains(ops, n.call.Op) }

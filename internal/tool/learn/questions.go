@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -83,7 +84,7 @@ func withStar(subj string, i int) string {
 func (p *program) widen(n *need, i int, comment string) {
 	wide := withStar(n.Subject, i)
 	if n.Kind == record.Subscribe {
-		for _, reply := range where(p.needs, func(r *need) bool { return r.Served.Subject == n.Subject }) {
+		for _, reply := range slice.Filter(p.needs, func(r *need) bool { return r.Served.Subject == n.Subject }) {
 			reply.Served.Subject = wide
 		}
 	}

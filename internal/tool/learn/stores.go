@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -41,7 +42,7 @@ func (l *learner) declare(p *program, st store) ([]yamledit.Change, error) {
 	}
 	var body, domain string
 	for _, other := range l.programs {
-		for _, n := range where(other.needs, func(n *need) bool { return n.store() == st }) {
+		for _, n := range slice.Filter(other.needs, func(n *need) bool { return n.store() == st }) {
 			if n.configuresStore() && (body == "" || n.ErrCode == 0) {
 				body = n.Body
 			}

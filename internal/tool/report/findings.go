@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -40,7 +41,7 @@ var byRisk = []string{"door", "A001 all", "A001", "A004", "A021", "A011", "A002"
 func (r *Report) decisions() []decision {
 	sets := collect(r.concerns(), concern.cause)
 	slices.SortStableFunc(sets, func(a, b []concern) int { return a[0].cause().rank() - b[0].cause().rank() })
-	return each(sets, r.decision)
+	return slice.Map(sets, r.decision)
 }
 
 func (k cause) rank() int {
@@ -72,7 +73,7 @@ func (r *Report) concerns() (list []concern) {
 		}
 		users, ofUser := usersOf(f)
 		if f.Entry != "" || plainWords[f.Code].says != "" { // other findings may explain the refused login, so they keep their users
-			if users = filter(users, func(u *user) bool { return !u.group.Refused }); ofUser && len(users) == 0 {
+			if users = slice.Filter(users, func(u *user) bool { return !u.group.Refused }); ofUser && len(users) == 0 {
 				continue
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
@@ -34,8 +35,8 @@ func (r *Report) findUsers() {
 			u.Key = keyEnd(token.Subject)
 		}
 		u.rights = editRights(rightsOf(p), r.clean)
-		entries := strings.Join(slices.Concat(each(u.rights, Rights.entries)...), " ")
-		u.own = filter(ownNamesOf(p), func(o ownName) bool {
+		entries := strings.Join(slices.Concat(slice.Map(u.rights, Rights.entries)...), " ")
+		u.own = slice.Filter(ownNamesOf(p), func(o ownName) bool {
 			return strings.Contains(entries, o.value) && !strings.Contains(entries, "{"+o.slot+"}") && r.clean(o.slot) == o.slot
 		})
 		r.users = append(r.users, u)
@@ -63,7 +64,7 @@ func keepOwn(users []*user, shared bool) {
 		}
 	}
 	for _, u := range users {
-		u.own = filter(u.own, func(o ownName) bool { return u.person.Samples != nil || (count[o] == len(users)) == shared })
+		u.own = slice.Filter(u.own, func(o ownName) bool { return u.person.Samples != nil || (count[o] == len(users)) == shared })
 	}
 }
 
@@ -89,9 +90,9 @@ func (r *Report) tellApart(users []*user) {
 	}
 	var choices [][]string
 	for _, tag := range sorted.Keys(users[0].person.Logins[0].Tags) {
-		choices = append(choices, each(users, func(u *user) string { return r.clean(u.person.Logins[0].Tags[tag]) }))
+		choices = append(choices, slice.Map(users, func(u *user) string { return r.clean(u.person.Logins[0].Tags[tag]) }))
 	}
-	choices = append(choices, each(users, func(u *user) string { return "…" + u.Key }))
+	choices = append(choices, slice.Map(users, func(u *user) string { return "…" + u.Key }))
 	best := slices.IndexFunc(choices, func(marks []string) bool {
 		return !slices.Contains(marks, "") && len(sorted.Set(marks)) == len(users)
 	})
@@ -147,7 +148,7 @@ func (r *Report) groupOf(u *user) *Group {
 }
 
 func (r *Report) linesOf(u *user, access []whocan.Access) []*Line {
-	lines := each(access, func(a whocan.Access) *Line {
+	lines := slice.Map(access, func(a whocan.Access) *Line {
 		parts := editParts(a.Parts, func(text string) string { return u.own.mask(r.clean(text)) })
 		return &Line{Thing: r.position[a.Thing], Means: a.Means, Parts: parts}
 	})
@@ -156,7 +157,7 @@ func (r *Report) linesOf(u *user, access []whocan.Access) []*Line {
 }
 
 func editParts(parts []whocan.Part, edit func(string) string) []whocan.Part {
-	parts = each(parts, func(p whocan.Part) whocan.Part { return each(p, edit) })
+	parts = slice.Map(parts, func(p whocan.Part) whocan.Part { return slice.Map(p, edit) })
 	slices.SortFunc(parts, slices.Compare)
 	return slices.CompactFunc(parts, slices.Equal)
 }
@@ -176,7 +177,7 @@ func nameOf(members []*Member) (name string, count int) {
 	if len(members) > namesInCell {
 		return first + andOthers, len(members)
 	}
-	return strings.Join(each(members, func(m *Member) string { return m.Name }), ", "), 0
+	return strings.Join(slice.Map(members, func(m *Member) string { return m.Name }), ", "), 0
 }
 
 // hasStem reports whether name begins with stem, as web.alice, web7 and web-7 do with "web". web-admin counts only if many is true, because

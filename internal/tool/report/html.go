@@ -9,6 +9,8 @@ import (
 	"html/template"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 //go:embed page
@@ -51,7 +53,7 @@ func (r *Report) HTML() ([]byte, error) {
 
 func (r *Report) view() view {
 	l, decisions := newLayout(r.Data), r.decisions()
-	unknown := each(slices.Concat(r.Missing, r.survey.OtherLogins), func(text string) []phrase { return []phrase{{Text: r.clean(text)}} })
+	unknown := slice.Map(slices.Concat(r.Missing, r.survey.OtherLogins), func(text string) []phrase { return []phrase{{Text: r.clean(text)}} })
 	return view{Title: r.Title, Time: r.Time.Format("2 January 2006, 15:04 UTC"), Totals: totals(r.Groups, r.Things), Headline: r.Headline,
 		Source: r.source(), Unsure: r.Unsure, Unknown: fold(unknown), Causes: len(decisions), Decisions: fold(decisions), Since: r.changes,
 		Ends: r.ends(), Legend: r.legend(), Things: l.tables(l.thingTable), Groups: l.tables(l.groupTable)}

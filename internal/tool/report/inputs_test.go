@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/dev/test/audittest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
@@ -95,7 +96,7 @@ func shop(t *testing.T) (*estate, *Report) {
 }
 
 func policyOf(name string, streams []string) string {
-	lines := each(streams, func(s string) string { return fmt.Sprintf("  %s: {subjects: %s.events.>}\n", strings.ToUpper(s), s) })
+	lines := slice.Map(streams, func(s string) string { return fmt.Sprintf("  %s: {subjects: %s.events.>}\n", strings.ToUpper(s), s) })
 	return "policy: " + name + "\nbuckets: {sessions: {}}\nprofiles: {idle: {subscribe: idle}}\nstreams:\n" + strings.Join(lines, "")
 }
 

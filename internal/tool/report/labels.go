@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
 
@@ -166,7 +167,7 @@ func (d *Data) legend() string {
 			}
 		}
 	}
-	meanings := filter([][2]string{
+	meanings := slice.Filter([][2]string{
 		{"(2)", "two users with the same rights"},
 		{"part", "the name before it reaches only some of the subjects"},
 		{"own part", "the name before it reaches only subjects with its own name or tag"},
@@ -175,5 +176,5 @@ func (d *Data) legend() string {
 		{"copies", "the server does it for the user (dashed line)"},
 		{"any subject", "these users can have the server deliver what they may read to any subject of the account (dashed line)"},
 	}, func(m [2]string) bool { return occurs[m[0]] })
-	return strings.Join(each(meanings, func(m [2]string) string { return "“" + m[0] + "”: " + m[1] + "." }), " ")
+	return strings.Join(slice.Map(meanings, func(m [2]string) string { return "“" + m[0] + "”: " + m[1] + "." }), " ")
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
 
@@ -36,9 +37,9 @@ type names struct {
 
 func listOf[T any](items []T, href string, show func(T) name) names {
 	if len(items) <= namesInCell+1 {
-		return names{First: each(items, show)}
+		return names{First: slice.Map(items, show)}
 	}
-	all := each(items[:min(len(items), namesInPrint)], show)
+	all := slice.Map(items[:min(len(items), namesInPrint)], show)
 	list := names{First: all[:namesInCell], Rest: all[namesInCell:], More: number(len(items) - namesInCell), Href: href}
 	if len(items) > len(all) {
 		list.Beyond = number(len(items) - len(all))
@@ -114,7 +115,7 @@ func (d *Data) inAccount(n name, account int) name {
 }
 
 func membersOf(groups []*Group) []*Member {
-	return slices.Concat(each(groups, func(g *Group) []*Member { return g.Members })...)
+	return slices.Concat(slice.Map(groups, func(g *Group) []*Member { return g.Members })...)
 }
 
 func number(n int) string {

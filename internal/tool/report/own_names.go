@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -107,7 +108,7 @@ func maskInbox(entry string) string {
 
 func rightsOf(p *whocan.Person) (list []Rights) {
 	for _, u := range p.InForce() {
-		r := Rights{PubDeny: each(u.May.Pub.Deny, subject.Entry.String), SubDeny: each(u.May.Sub.Deny, subject.Entry.String),
+		r := Rights{PubDeny: slice.Map(u.May.Pub.Deny, subject.Entry.String), SubDeny: slice.Map(u.May.Sub.Deny, subject.Entry.String),
 			Responses: u.May.Responses}
 		for g := range u.May.Allows(subject.Pub) {
 			r.Pub = append(r.Pub, g.Entry.String())
@@ -116,8 +117,8 @@ func rightsOf(p *whocan.Person) (list []Rights) {
 			r.Sub = append(r.Sub, g.Entry.String())
 		}
 		// With several inboxes, some are those of other users.
-		if len(filter(r.Sub, func(entry string) bool { return maskInbox(entry) != entry })) == 1 {
-			r.Sub = each(r.Sub, maskInbox)
+		if len(slice.Filter(r.Sub, func(entry string) bool { return maskInbox(entry) != entry })) == 1 {
+			r.Sub = slice.Map(r.Sub, maskInbox)
 		}
 		list = append(list, r)
 	}
@@ -128,7 +129,7 @@ func rightsOf(p *whocan.Person) (list []Rights) {
 func editRights(list []Rights, edit func(string) string) (out []Rights) {
 	for _, r := range list {
 		for _, entries := range []*[]string{&r.Pub, &r.PubDeny, &r.Sub, &r.SubDeny} {
-			*entries = each(*entries, edit)
+			*entries = slice.Map(*entries, edit)
 			slices.Sort(*entries)
 			*entries = slices.Compact(*entries)
 		}

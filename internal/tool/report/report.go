@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
@@ -43,7 +44,7 @@ type Report struct {
 // New makes the report of a site.
 func New(cfg Config) *Report {
 	r := &Report{cfg: cfg, survey: whocan.NewSurvey(cfg.Site)}
-	r.Missing = each(r.survey.Partial, r.clean)
+	r.Missing = slice.Map(r.survey.Partial, r.clean)
 	r.Data = &Data{Schema: Schema, Title: r.clean(cmp.Or(cfg.Title, titleOf(cfg.Site))), Time: cfg.Site.Now.UTC().Truncate(time.Second),
 		Partial: len(r.Missing) > 0, Unsure: len(r.Missing)+len(r.survey.OtherLogins) > 0,
 		Accounts: []string{}, Things: []*Thing{}, Groups: []*Group{}}
@@ -126,13 +127,6 @@ func byName(a, b string) int {
 	return cmp.Or(cmp.Compare(strings.ToLower(a), strings.ToLower(b)), cmp.Compare(a, b))
 }
 
-func each[A, B any](list []A, f func(A) B) (out []B) {
-	for _, item := range list {
-		out = append(out, f(item))
-	}
-	return out
-}
-
 // collect groups items by key. The groups are in order of first appearance.
 func collect[T any, K comparable](list []T, key func(T) K) (sets [][]T) {
 	at := map[K]int{}
@@ -144,8 +138,4 @@ func collect[T any, K comparable](list []T, key func(T) K) (sets [][]T) {
 		sets[at[k]] = append(sets[at[k]], item)
 	}
 	return sets
-}
-
-func filter[T any](list []T, keep func(T) bool) []T {
-	return slices.DeleteFunc(slices.Clone(list), func(item T) bool { return !keep(item) })
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
@@ -18,7 +19,7 @@ func textsOf(r *Report, section, tag string) []string {
 	_, page, _ := strings.Cut(string(must.Get(r.HTML())), `<section id="`+section+`">`)
 	page, _, _ = strings.Cut(page, "</section>")
 	page = strings.NewReplacer(`<th scope="row">`, " | ", "</th>", " | ").Replace(regexp.MustCompile(`<thead>.*`).ReplaceAllString(page, ""))
-	return each(regexp.MustCompile(`(?s)<`+tag+`\b.*?</`+tag+`>`).FindAllString(page, -1), func(element string) string {
+	return slice.Map(regexp.MustCompile(`(?s)<`+tag+`\b.*?</`+tag+`>`).FindAllString(page, -1), func(element string) string {
 		return strings.Join(strings.Fields(html.UnescapeString(regexp.MustCompile(`<.*?>`).ReplaceAllString(element, ""))), " ")
 	})
 }
@@ -71,7 +72,7 @@ func TestGroups(t *testing.T) {
 				name, pub, _ := strings.Cut(user, "=")
 				e.user(name, 1, pub, fmt.Sprintf("_INBOX_r%d.>", i))
 			}
-			expect(t, each(e.report(nil).Groups, func(g *Group) string { return fmt.Sprint(g.Name, " ", g.Count) }), strings.Split(c.want, "; ")...)
+			expect(t, slice.Map(e.report(nil).Groups, func(g *Group) string { return fmt.Sprint(g.Name, " ", g.Count) }), strings.Split(c.want, "; ")...)
 		})
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // changes is the page's section "Since the report of DATE".
@@ -72,7 +74,7 @@ func (c *comparison) match() (before map[*Member]*Member, gone []*Member) {
 				before[m], taken[was] = was, true
 			}
 		}
-		gone = filter(gone, func(m *Member) bool { return !taken[m] })
+		gone = slice.Filter(gone, func(m *Member) bool { return !taken[m] })
 	}
 	return before, gone
 }
@@ -117,19 +119,19 @@ func (c *comparison) sentences(list []change) [][]phrase {
 		return slices.Index([]bool{strings.HasSuffix(says, "everything"), strings.Contains(says, "delete"), says != isNew, true}, true)
 	}
 	slices.SortStableFunc(sets, func(a, b []change) int { return cmp.Compare(rank(a[0].says), rank(b[0].says)) })
-	return each(sets, func(set []change) []phrase {
-		members := each(set, func(ch change) *Member { return ch.member })
+	return slice.Map(sets, func(set []change) []phrase {
+		members := slice.Map(set, func(ch change) *Member { return ch.member })
 		things := listOf(set[0].things, "", func(n name) name { return n })
 		return []phrase{{Names: c.now.who(members)}, {" " + inflect(len(members), set[0].says), things}}
 	})
 }
 
 func (c *comparison) gone(members []*Member) [][]phrase {
-	members = filter(members, func(m *Member) bool { return !m.group.Refused })
-	return each(collect(members, func(m *Member) bool { return m.group.Everything }), func(set []*Member) []phrase {
+	members = slice.Filter(members, func(m *Member) bool { return !m.group.Refused })
+	return slice.Map(collect(members, func(m *Member) bool { return m.group.Everything }), func(set []*Member) []phrase {
 		list, says := c.old.who(set), " [is|are] gone"
 		unlink := func(n name) name { n.Href = ""; return n }
-		list.First, list.Rest = each(list.First, unlink), each(list.Rest, unlink)
+		list.First, list.Rest = slice.Map(list.First, unlink), slice.Map(list.Rest, unlink)
 		// Deleting a JWT's file does not revoke it.
 		valid := slices.ContainsFunc(set, func(m *Member) bool { return m.Key != "" && (m.Ends == never || m.Ends > c.now.Time.Unix()) })
 		if c.now.Partial {

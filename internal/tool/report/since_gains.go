@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/tool/diff"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
@@ -29,13 +30,13 @@ func (c *comparison) gains(a, b version, m *Member, prefix string) (list []chang
 	if list != nil || keyOf(had) == keyOf(has) {
 		return list
 	}
-	gained, err := diff.Subjects(each(had, Rights.permissions), each(has, Rights.permissions))
+	gained, err := diff.Subjects(slice.Map(had, Rights.permissions), slice.Map(has, Rights.permissions))
 	if err != nil {
 		return []change{{member: m, says: "[has|have] other rights, which are too complex to compare"}}
 	}
 	for _, same := range collect(gained, func(g diff.Change) string { return g.Dir }) {
 		verb := map[string]string{"pub": "send to ", "sub": "listen to "}[same[0].Dir]
-		list = append(list, change{m, prefix + verb, each(same, b.subjectName)})
+		list = append(list, change{m, prefix + verb, slice.Map(same, b.subjectName)})
 	}
 	return list
 }
@@ -108,7 +109,7 @@ func (c *comparison) gainedMeans(a, b version, had, has reach, id thingID) whoca
 		}
 	}
 	if keyOf(before) != keyOf(after) {
-		if more, err := diff.Subjects(each(before, Rights.permissions), each(after, Rights.permissions)); err != nil || len(more) > 0 {
+		if more, err := diff.Subjects(slice.Map(before, Rights.permissions), slice.Map(after, Rights.permissions)); err != nil || len(more) > 0 {
 			gained |= whocan.Direct
 		}
 	}
@@ -121,7 +122,7 @@ func (v version) sets(l *Line, t *Thing) []Rights {
 	case l.Means&whocan.Direct == 0:
 		return nil
 	case l.Parts != nil:
-		return each(editParts(l.Parts, v.expand), func(p whocan.Part) Rights { return Rights{Pub: p[:1], PubDeny: p[1:]} })
+		return slice.Map(editParts(l.Parts, v.expand), func(p whocan.Part) Rights { return Rights{Pub: p[:1], PubDeny: p[1:]} })
 	case t.Subjects == nil:
 		return []Rights{{Pub: []string{">"}}}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
@@ -54,7 +55,7 @@ func mayDoEverything(g *Group) bool { return g.Everything }
 
 func (r *Report) everything() string {
 	all := strings.Join(people(r.Groups), " and ")
-	some, unknown := membersOf(filter(r.Groups, mayDoEverything)), filter(r.Groups, func(g *Group) bool { return g.Unknown })
+	some, unknown := membersOf(slice.Filter(r.Groups, mayDoEverything)), slice.Filter(r.Groups, func(g *Group) bool { return g.Unknown })
 	switch {
 	case len(r.users) == 0:
 		return "These files hold no user."
@@ -70,7 +71,7 @@ func (r *Report) everything() string {
 
 // people counts users and profiles.
 func people(groups []*Group) (counts []string) {
-	profiles := len(filter(groups, func(g *Group) bool { return g.Profile }))
+	profiles := len(slice.Filter(groups, func(g *Group) bool { return g.Profile }))
 	if users := len(membersOf(groups)) - profiles; users > 0 || profiles == 0 {
 		counts = append(counts, count(users, "user"))
 	}
@@ -83,7 +84,7 @@ func people(groups []*Group) (counts []string) {
 func totals(groups []*Group, things []*Thing) string {
 	counts := people(groups)
 	for _, kind := range []string{whocan.Stream, whocan.Bucket, whocan.ObjectStore, whocan.Subject} {
-		if n := len(filter(things, func(t *Thing) bool { return t.Kind == kind })); n > 0 {
+		if n := len(slice.Filter(things, func(t *Thing) bool { return t.Kind == kind })); n > 0 {
 			counts = append(counts, count(n, kind))
 		}
 	}
@@ -106,7 +107,7 @@ func inDays(n int) string {
 // ends describes when credentials expire: the next ones by name, the rest as a count, then the users who never expire.
 func (d *Data) ends() (says []phrase) {
 	all := membersOf(d.Groups)
-	ending := filter(all, func(m *Member) bool { return m.Ends > 0 && !m.group.Refused })
+	ending := slice.Filter(all, func(m *Member) bool { return m.Ends > 0 && !m.group.Refused })
 	slices.SortStableFunc(ending, func(a, b *Member) int { return d.daysLeft(a) - d.daysLeft(b) })
 	for i, next := range collect(ending, d.daysLeft) {
 		const namedDays, week = 3, 7
@@ -117,7 +118,7 @@ func (d *Data) ends() (says []phrase) {
 		says, ending = append(says, phrase{Names: d.who(next)}, phrase{Text: " " + inDays(d.daysLeft(next[0])) + ". "}), ending[len(next):]
 	}
 	list := func(title string, keep func(*Member) bool) {
-		if members := filter(all, keep); len(members) > 0 {
+		if members := slice.Filter(all, keep); len(members) > 0 {
 			says = append(says, phrase{title, d.who(members)}, phrase{Text: ". "})
 		}
 	}

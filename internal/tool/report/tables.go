@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
 
@@ -62,7 +63,7 @@ func newLayout(d *Data) *layout {
 }
 
 func shownEdges(g *Group, lines []*Line) []edge {
-	return each(filter(lines, func(l *Line) bool { return !l.Hidden }), func(l *Line) edge { return edge{l, g} })
+	return slice.Map(slice.Filter(lines, func(l *Line) bool { return !l.Hidden }), func(l *Line) edge { return edge{l, g} })
 }
 
 // tables returns the table of each account that has rows. The first ones are open.
@@ -71,8 +72,8 @@ func (l *layout) tables(of func(account, room int) table) (tables []table) {
 	for account, name := range l.Accounts {
 		t := of(account, max(0, min(rowsInTable, rowsInPart-drawn)))
 		if t.Account, t.Open = account, drawn < rowsInTable; len(l.Accounts) > 1 {
-			t.Name, t.Totals = name, totals(l.groups[account], each(l.things[account], func(i int) *Thing { return l.Things[i] }))
-			if n := len(membersOf(filter(l.groups[account], mayDoEverything))); n > 0 {
+			t.Name, t.Totals = name, totals(l.groups[account], slice.Map(l.things[account], func(i int) *Thing { return l.Things[i] }))
+			if n := len(membersOf(slice.Filter(l.groups[account], mayDoEverything))); n > 0 {
 				t.Totals += "; " + number(n) + " may do everything"
 			}
 		}
@@ -85,14 +86,14 @@ func (l *layout) tables(of func(account, room int) table) (tables []table) {
 
 func addRows[T any](t *table, items []T, room int, draw func(T) row) {
 	t.Drawn = min(len(items), room)
-	if t.Rows = append(t.Rows, each(items[:t.Drawn], draw)...); t.Drawn < len(items) {
+	if t.Rows = append(t.Rows, slice.Map(items[:t.Drawn], draw)...); t.Drawn < len(items) {
 		t.More = count(len(items)-t.Drawn, "more row")
 	}
 }
 
 func (l *layout) thingTable(account, room int) table {
 	t := table{Of: "things", Left: "can write", Mid: "stream, bucket or subject", Right: "can read"}
-	if all := filter(l.groups[account], mayDoEverything); len(all) > 0 {
+	if all := slice.Filter(l.groups[account], mayDoEverything); len(all) > 0 {
 		c := cell{Arrow: "solid", Names: listOf(all, l.href(whocan.EverySubject, "", account), func(g *Group) name {
 			n := l.groupName(g)
 			if g.hasDenies() {
@@ -116,7 +117,7 @@ func (l *layout) thingTable(account, room int) table {
 
 func (l *layout) groupTable(account, room int) table {
 	t := table{Of: "groups", Left: "can read", Mid: "user", Right: "can write"}
-	addRows(&t, filter(l.groups[account], func(g *Group) bool { return !g.Everything && !g.Refused }), room, l.groupRow)
+	addRows(&t, slice.Filter(l.groups[account], func(g *Group) bool { return !g.Everything && !g.Refused }), room, l.groupRow)
 	return t
 }
 
@@ -135,7 +136,7 @@ func (l *layout) thingRow(i int) row {
 func (l *layout) groupRow(g *Group) row {
 	n := l.groupName(g)
 	side := func(lines []*Line) cell {
-		edges, note := filter(shownEdges(g, lines), func(e edge) bool { return l.Things[e.Thing].Kind != whocan.CopyTarget }), ""
+		edges, note := slice.Filter(shownEdges(g, lines), func(e edge) bool { return l.Things[e.Thing].Kind != whocan.CopyTarget }), ""
 		if g.Unknown {
 			note = "not known"
 		} else if len(edges) == 0 {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -74,7 +75,7 @@ func looserLimits(ctx *Context, u *inventory.User) []Hit {
 
 // withoutRow lists the allow entries that no row gives.
 func (s *Set) withoutRow() []subject.Grant {
-	return filterGrants(slices.Collect(s.Written()), func(g subject.Grant) bool { return !g.Deny && len(s.Rows[g]) == 0 })
+	return slice.Filter(slices.Collect(s.Written()), func(g subject.Grant) bool { return !g.Deny && len(s.Rows[g]) == 0 })
 }
 
 // lacks reports a deny of the profile that the credential is missing, if that deny would block one of its allow entries.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -71,7 +72,7 @@ func responses(s *Set) []Hit {
 
 func anyInbox(s *Set) []Hit {
 	const says = "can forge an answer to any client with the default inbox prefix, if it learns or guesses the subject"
-	return s.reaching(filterGrants(s.server, notEverything), target{subject.Pub, "_INBOX.{}", says}, target{subject.Pub, "_INBOX.{}.>", says})
+	return s.reaching(slice.Filter(s.server, notEverything), target{subject.Pub, "_INBOX.{}", says}, target{subject.Pub, "_INBOX.{}.>", says})
 }
 
 // declaredInboxes is A002 for a profile with "inbox:". Sharing an inbox is the author's choice and a warning. Any other subscription

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -205,7 +206,7 @@ func metadata(s *Set) []Hit {
 
 // listening returns the subscribe grants that may reach JetStream's subjects.
 func (s *Set) listening() []subject.Grant {
-	return filterGrants(s.server, func(g subject.Grant) bool { return g.Dir == subject.Sub && !s.NoJetStream })
+	return slice.Filter(s.server, func(g subject.Grant) bool { return g.Dir == subject.Sub && !s.NoJetStream })
 }
 
 func pullingAcks(s *Set) (hits []Hit) {

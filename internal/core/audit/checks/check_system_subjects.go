@@ -3,6 +3,7 @@ package checks
 import (
 	"cmp"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -45,7 +46,7 @@ func systemGrants(s *Set) (hits []Hit) {
 	if s.Profile == nil && !s.SystemKnown {
 		doubt = "; no given file makes it a system user"
 	}
-	for _, g := range filterGrants(s.server, func(g subject.Grant) bool { return subject.Overlaps(g.Pattern, "$SYS.>") }) {
+	for _, g := range slice.Filter(s.server, func(g subject.Grant) bool { return subject.Overlaps(g.Pattern, "$SYS.>") }) {
 		if s.Callout && (g.Dir == subject.Sub && g.Pattern == "$SYS.REQ.USER.AUTH" || g.Dir == subject.Pub && g.Pattern == "$SYS._INBOX.>") {
 			continue
 		}
@@ -128,6 +129,6 @@ func serverSubjects(s *Set) []Hit {
 		}
 	}
 	wild := func(g subject.Grant) bool { return begins(g, "*") || begins(g, ">") }
-	return append(s.reaching(filterGrants(s.server, wild), inUse...),
-		s.reaching(filterGrants(s.server, func(g subject.Grant) bool { return !wild(g) && !begins(g, subject.API) }), named...)...)
+	return append(s.reaching(slice.Filter(s.server, wild), inUse...),
+		s.reaching(slice.Filter(s.server, func(g subject.Grant) bool { return !wild(g) && !begins(g, subject.API) }), named...)...)
 }

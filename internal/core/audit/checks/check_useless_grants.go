@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -81,7 +82,7 @@ func missingCompanionGrants(s *Set) (hits []Hit) {
 		return nil
 	}
 	seen := map[string]bool{"": true}
-	for _, g := range filterGrants(s.server, func(g subject.Grant) bool { return g.Dir == subject.Pub }) {
+	for _, g := range slice.Filter(s.server, func(g subject.Grant) bool { return g.Dir == subject.Pub }) {
 		if id, ok := strings.CutPrefix(string(g.Pattern), subject.API+"CONSUMER.MSG.NEXT."); ok {
 			says := s.pullLacks(id)
 			hits = append(hits, when(says != "", Hit{Grant: g, Says: says})...)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -116,7 +117,7 @@ type ack struct {
 
 // acks parses the acknowledgement grants. It assumes the short subject form unless only the long form fits.
 func (s *Set) acks() (acks []ack) {
-	named := filterGrants(s.server, func(g subject.Grant) bool { return begins(g, subject.Ack) && !s.NoJetStream && !ackTooShort(g) })
+	named := slice.Filter(s.server, func(g subject.Grant) bool { return begins(g, subject.Ack) && !s.NoJetStream && !ackTooShort(g) })
 	for _, h := range s.reaching(named, target{subject.Pub, subject.Ack + ">", ""}) {
 		a, t := ack{Hit: h}, h.Grant.Pattern.Tokens()
 		if t[2] == subject.NoDomain || len(t) > 5 && strings.Trim(t[4], "0123456789*") != "" {

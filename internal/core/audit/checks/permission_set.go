@@ -114,16 +114,6 @@ func (s *Set) allowed() (patterns []subject.Pattern) {
 	return patterns
 }
 
-// filterGrants returns the grants for which keep is true.
-func filterGrants(grants []subject.Grant, keep func(subject.Grant) bool) (kept []subject.Grant) {
-	for _, g := range grants {
-		if keep(g) {
-			kept = append(kept, g)
-		}
-	}
-	return kept
-}
-
 func notEverything(g subject.Grant) bool { return g.Pattern != ">" }
 
 func begins(g subject.Grant, prefix string) bool { return strings.HasPrefix(string(g.Pattern), prefix) }

@@ -1,0 +1,41 @@
+// Package slice has the few functions on slices that the standard library lacks.
+package slice
+
+import "slices"
+
+// Map returns the result of f for each item, or nil if there is no item.
+func Map[A, B any](list []A, f func(A) B) []B {
+	out := slices.Grow([]B(nil), len(list))
+	for _, item := range list {
+		out = append(out, f(item))
+	}
+	return out
+}
+
+// Filter returns the items for which keep is true, or nil if there is none. It leaves the list as it is.
+func Filter[T any](list []T, keep func(T) bool) (kept []T) {
+	for _, item := range list {
+		if keep(item) {
+			kept = append(kept, item)
+		}
+	}
+	return kept
+}
+
+// Find returns the first item that matches, or nil.
+func Find[T any](list []*T, match func(*T) bool) *T {
+	if i := slices.IndexFunc(list, match); i >= 0 {
+		return list[i]
+	}
+	return nil
+}
+
+// AppendNew appends the values that the list does not have yet.
+func AppendNew[T comparable](list []T, values ...T) []T {
+	for _, v := range values {
+		if !slices.Contains(list, v) {
+			list = append(list, v)
+		}
+	}
+	return list
+}
