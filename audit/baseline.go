@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -196,10 +197,7 @@ func (f *Finding) within(e *baselineEntry) bool {
 	if slices.ContainsFunc(f.reach, func(r string) bool { return !slices.Contains(e.Reach, r) }) {
 		return false
 	}
-	var now []subject.Pattern
-	for _, d := range f.limits() {
-		now = append(now, subject.Pattern(d))
-	}
+	now := slice.Map(f.limits(), func(d string) subject.Pattern { return subject.Pattern(d) })
 	return !slices.ContainsFunc(e.Denies, func(d string) bool { return !subject.CoveredBy(subject.Pattern(d), now) })
 }
 

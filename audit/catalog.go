@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/invariants"
@@ -23,11 +24,7 @@ type Check struct {
 
 // Checks lists the generic checks by code.
 func Checks() []Check {
-	var list []Check
-	for _, c := range checks.All {
-		list = append(list, Check{c.Code, c.Severity, c.Title, c.Cite, c.Fix})
-	}
-	return list
+	return slice.Map(checks.All, func(c *checks.Check) Check { return Check{c.Code, c.Severity, c.Title, c.Cite, c.Fix} })
 }
 
 // Kinds of invariant that a contract may state.

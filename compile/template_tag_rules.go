@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
@@ -78,11 +79,7 @@ func typeExpr(t *contract.Type) string {
 	case contract.TypeScalar:
 		return grammarExpr(t.Grammar)
 	case contract.TypeEnum:
-		quoted := make([]string, len(t.Enum))
-		for i, v := range t.Enum {
-			quoted[i] = regexp.QuoteMeta(v)
-		}
-		return strings.Join(quoted, "|")
+		return strings.Join(slice.Map(t.Enum, regexp.QuoteMeta), "|")
 	case contract.TypeBool:
 		return "true|false"
 	case contract.TypePattern:

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
@@ -77,10 +78,7 @@ func (s *Scope) nearest(v *value) string {
 			}
 		}
 	}
-	var texts []string
-	for _, n := range closest(all) {
-		texts = append(texts, n.String())
-	}
+	texts := slice.Map(closest(all), near.String)
 	slices.Sort(texts)
 	return strings.Join(texts, "; ")
 }
@@ -129,10 +127,7 @@ func (n near) String() string {
 	if len(ids) > 1 {
 		verb = " need "
 	}
-	words := make([]string, len(n.lacks))
-	for i, l := range n.lacks {
-		words[i] = l.String()
-	}
+	words := slice.Map(n.lacks, lack.String)
 	return strings.Join(ids, ", ") + verb + strings.Join(words, " and ")
 }
 

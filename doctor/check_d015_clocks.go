@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // maxSkew is how far apart clocks may be. JWTs and revocations use whole seconds, so less does not matter. With more skew, a credential can
@@ -36,10 +38,7 @@ func (d skew) off(low, high time.Duration) time.Duration {
 
 // judgeClocks (D015) compares each server's clock with the local clock and with the other servers' clocks.
 func judgeClocks(j *judging) []Result {
-	var skews []skew
-	for _, m := range j.usable() {
-		skews = append(skews, j.skew(m))
-	}
+	skews := slice.Map(j.usable(), j.skew)
 	norm := medianSkew(skews)
 	here := localClockSkew(skews, norm)
 	var out []Result

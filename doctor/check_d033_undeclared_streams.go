@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
@@ -39,9 +40,6 @@ func captures(s *Stream) string {
 		}
 	}
 	subjects, _ := s.Config["subjects"].([]any)
-	var out []string
-	for _, v := range subjects {
-		out = append(out, fmt.Sprint(v))
-	}
+	out := slice.Map(subjects, func(v any) string { return fmt.Sprint(v) })
 	return "captures " + strings.Join(out, ", ")
 }

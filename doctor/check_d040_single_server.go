@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 const wantProof = "one server, in no cluster, and no gateway or leaf node that extends the accounts"
@@ -52,10 +54,7 @@ func (j *judging) breaks() []string {
 			}
 		}
 	}
-	var out []string
-	for _, c := range sortedSet(clusters) {
-		out = append(out, "cluster "+c)
-	}
+	out := slice.Map(sortedSet(clusters), func(c string) string { return "cluster " + c })
 	if len(names) > 1 {
 		out = append(out, fmt.Sprintf("%d servers (%s)", len(names), strings.Join(names, ", ")))
 	}

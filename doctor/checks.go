@@ -1,5 +1,7 @@
 package doctor
 
+import "github.com/cotalctl/cotalctl/internal/base/slice"
+
 // Check identifies one check.
 type Check struct {
 	ID    string // never reused
@@ -85,9 +87,5 @@ const (
 
 // Checks returns all checks, sorted by ID. Each has a page in docs/doctor.
 func Checks() []Check {
-	var out []Check
-	for _, c := range checks() {
-		out = append(out, Check{c.id, c.title})
-	}
-	return out
+	return slice.Map(checks(), func(c check) Check { return Check{c.id, c.title} })
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // cluster collects the evidence of which servers belong to one cluster.
@@ -160,11 +162,7 @@ func (c *cluster) known() []string {
 
 // missing describes each server that did not answer, with the source that says it exists.
 func (c *cluster) missing() []string {
-	var out []string
-	for _, a := range c.absent() {
-		out = append(out, a.name+" (by "+a.source+")")
-	}
-	return out
+	return slice.Map(c.absent(), func(a absentee) string { return a.name + " (by " + a.source + ")" })
 }
 
 const byAddress = "the address "

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // serverJudge judges one server with a usable VARZ answer. An empty status means that the check does not apply to it.
@@ -200,9 +202,5 @@ func (f *verdict) row(clean string) (string, Status, string) {
 }
 
 func memberNames(members []*member) string {
-	var out []string
-	for _, m := range members {
-		out = append(out, m.Name)
-	}
-	return strings.Join(out, ", ")
+	return strings.Join(slice.Map(members, func(m *member) string { return m.Name }), ", ")
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
@@ -196,10 +197,7 @@ func (t *textWriter) skips(groups []group) {
 			t.hint(reason[0].rows[0].Hint)
 			continue
 		}
-		var ids []string
-		for _, g := range reason {
-			ids = append(ids, g.rows[0].ID)
-		}
+		ids := slice.Map(reason, func(g group) string { return g.rows[0].ID })
 		first := reason[0]
 		t.row("SKIP", " "+strings.Join(ids, " ")+places(first.rows, t.names())+": "+clean(first.rows[0].Got)+first.suffix())
 		t.hint(first.rows[0].Hint)
@@ -234,10 +232,7 @@ func (t *textWriter) passes(r *Report) {
 }
 
 func (t *textWriter) servers(r *Report) {
-	var names []string
-	for _, s := range r.Servers {
-		names = append(names, cleanName(s.Name)+" "+clean(s.Version))
-	}
+	names := slice.Map(r.Servers, func(s ReportServer) string { return cleanName(s.Name) + " " + clean(s.Version) })
 	expected := "an unknown number"
 	if r.ExpectedServers > 0 {
 		expected = strconv.Itoa(r.ExpectedServers)

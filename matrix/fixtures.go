@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/profiles"
@@ -152,10 +153,7 @@ func sizeTable(n source.Node, byName map[string]*contract.Fixture, name func(sou
 
 // rising reads a strictly increasing list of numbers.
 func rising(n source.Node, low, high int64) []int {
-	var out []int
-	for _, item := range n.Items() {
-		out = append(out, int(item.Int(low, high)))
-	}
+	out := slice.Map(n.Items(), func(item source.Node) int { return int(item.Int(low, high)) })
 	if !slices.IsSorted(out) || len(slices.Compact(slices.Clone(out))) != len(out) {
 		n.Fail(n.Name(), "numbers out of order", "each greater than the one before", "")
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
@@ -165,10 +166,7 @@ func (p *policy) rowID(series, owner string) string {
 
 // longForm returns the contract that the policy expands to.
 func (p *policy) longForm(r *source.Report) *bundle {
-	var declared []source.Field
-	for _, pr := range p.profiles {
-		declared = append(declared, pr.declaration())
-	}
+	declared := slice.Map(p.profiles, (*policyProfile).declaration)
 	header := source.Object{"contract": p.m.Get("policy"), "base": true, "accounts": p.accounts, "inbox": p.m.Get("inbox")}
 	expand := func(l *loader) {
 		if r.Err() == nil { // otherwise the rows would repeat the errors of the declarations

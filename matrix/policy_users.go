@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
@@ -118,10 +119,7 @@ func paramValues(p *contract.Profile, name string, given source.Map) (values map
 	for _, param := range p.Params {
 		switch {
 		case given.Has(param.Name):
-			var items []string
-			for _, item := range anyNumber(given.Get(param.Name)) {
-				items = append(items, item.Text())
-			}
+			items := slice.Map(anyNumber(given.Get(param.Name)), source.Node.Text)
 			slices.Sort(items)
 			values[param.Name] = strings.Join(items, ",")
 		case param.Default != nil:

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 )
@@ -113,9 +114,5 @@ func (r *Rules) Match(id *identity.Identity) (*Rule, error) {
 
 // AllOf joins conditions into one phrase.
 func AllOf(conditions []Condition) string {
-	texts := make([]string, len(conditions))
-	for i, c := range conditions {
-		texts[i] = c.String()
-	}
-	return strings.Join(texts, " and ")
+	return strings.Join(slice.Map(conditions, Condition.String), " and ")
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
@@ -85,12 +86,7 @@ func (r *Rules) Granting() []*Rule {
 
 // Accounts returns the accounts that logins are placed in, sorted.
 func (r *Rules) Accounts() []string {
-	var names []string
-	for _, rule := range r.Granting() {
-		names = append(names, rule.Account)
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return sorted.Set(slice.Map(r.Granting(), func(rule *Rule) string { return rule.Account }))
 }
 
 // SignedAccounts returns the accounts for which the service needs a key, sorted.

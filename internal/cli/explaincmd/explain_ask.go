@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
@@ -97,10 +98,7 @@ func (c *ExplainCmd) printNeeds(a *app.App, call calls.Call) error {
 	if c.JSON() {
 		return a.Decide(d, true)
 	}
-	var needs []string
-	for _, n := range d.WouldNeed {
-		needs = append(needs, n.String())
-	}
+	needs := slice.Map(d.WouldNeed, decision.Need.String)
 	s.Line(textfmt.Bold, call.String())
 	s.Field("needs", needs...)
 	s.Field("note", strings.Split(d.Cause, "\n")...)

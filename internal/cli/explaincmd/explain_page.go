@@ -6,6 +6,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
@@ -59,10 +60,7 @@ func (c *ExplainCmd) explainPages(a *app.App, pages manual.Manual) error {
 
 // noPage returns the error for an unknown page, with a suggestion.
 func noPage(pages manual.Manual, word string) error {
-	names := make([]string, len(pages))
-	for i, page := range pages {
-		names[i] = page.Name
-	}
+	names := slice.Map(pages, func(page manual.Page) string { return page.Name })
 	hint := source.Suggest(word, names)
 	if hint == "" {
 		hint = source.Suggest(strings.ToUpper(word), names)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -21,10 +22,7 @@ type user struct {
 
 // Input turns the values of a test or a listed user into the compiler's input.
 func Input(c *contract.Contract, p *contract.Profile, written map[string]string) (compile.Input, error) {
-	var sets []string
-	for _, name := range sorted.Keys(written) {
-		sets = append(sets, name+"="+written[name])
-	}
+	sets := slice.Map(sorted.Keys(written), func(name string) string { return name + "=" + written[name] })
 	values, err := compile.ParseSet(p, sets)
 	if err == nil {
 		values[compile.SpaceParam] = c.Name

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // ExclusiveWrite is the kind of invariant that names the only profiles that may publish in a family.
@@ -134,10 +135,7 @@ func (r *Resource) Setting(key string) any {
 
 // SubjectList formats subjects for comparison with [Invariant].Settings.
 func SubjectList(list []Template) string {
-	var out []string
-	for _, t := range list {
-		out = append(out, t.Source)
-	}
+	out := slice.Map(list, func(t Template) string { return t.Source })
 	slices.Sort(out)
 	return strings.Join(out, " ")
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -203,10 +204,7 @@ func (r *Rollout) Apply() error {
 
 func (r *Rollout) writeAccounts() error {
 	s := r.s
-	var users []string
-	for _, i := range s.edit.outdated {
-		users = append(users, i.User)
-	}
+	users := slice.Map(s.edit.outdated, func(i keydir.Issued) string { return i.User })
 	if err := s.dir.RecordRevoked(s.name, users, nil, s.env.Now()); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -114,10 +115,7 @@ func (f Choice) topology(c *contract.Contract, rec Record) (*contract.Topology, 
 		return nil, exit.Failed(fmt.Errorf("topology of the space's record is not declared by %s, got %q", c.Name, rec.Topology),
 			"restore its space.yaml, or the contract that it names")
 	}
-	var names []string
-	for _, t := range c.Topologies {
-		names = append(names, t.Name)
-	}
+	names := slice.Map(c.Topologies, func(t *contract.Topology) string { return t.Name })
 	want := strings.Join(names, ", ")
 	return nil, exit.Usage(fmt.Errorf("topology is not declared by %s, got %q, want one of %s", c.Name, f.Topology, want),
 		source.Suggest(f.Topology, names))

@@ -16,6 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -239,10 +240,7 @@ func (r *Resident) Revoke(ctx context.Context, records []keydir.Issued) error {
 		return err
 	}
 	defer s.Close()
-	var users []string
-	for _, i := range records {
-		users = append(users, i.User)
-	}
+	users := slice.Map(records, func(i keydir.Issued) string { return i.User })
 	u, err := s.planRevocations(users, records, s.topology.Accounts)
 	if err != nil {
 		return err

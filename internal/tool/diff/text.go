@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -19,10 +20,7 @@ func (c Change) String() string {
 			text = "publish " + string(c.Pattern)
 		}
 	}
-	var except []string
-	for _, p := range c.Except {
-		except = append(except, string(p))
-	}
+	except := slice.Map(c.Except, func(p subject.Pattern) string { return string(p) })
 	if len(except) > 0 {
 		text += " except " + textfmt.Some(except, 3)
 	}

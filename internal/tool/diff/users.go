@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -101,10 +102,7 @@ func (s *Side) user(u *inventory.User) {
 
 func (p *party) limits(l *jwt.UserPermissionLimits) {
 	p.connects(l.AllowedConnectionTypes, l.Src)
-	var times []string
-	for _, t := range l.Times {
-		times = append(times, strings.TrimSpace(t.Start+"-"+t.End+" "+l.Locale))
-	}
+	times := slice.Map(l.Times, func(t jwt.TimeRange) string { return strings.TrimSpace(t.Start + "-" + t.End + " " + l.Locale) })
 	p.limitedTo("connects at", "any time", times, token)
 	if l.BearerToken {
 		p.grant("connection", "logs in with the JWT alone (bearer)")

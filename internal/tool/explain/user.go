@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -130,12 +131,7 @@ func (u *User) inbox() string {
 	return connect.Inbox(jwt.Permission{Allow: texts(may.Sub.Allow), Deny: texts(may.Sub.Deny)}, id, prefixes...)
 }
 
-func texts[T fmt.Stringer](list []T) (out []string) {
-	for _, v := range list {
-		out = append(out, v.String())
-	}
-	return out
-}
+func texts[T fmt.Stringer](list []T) []string { return slice.Map(list, T.String) }
 
 // lines joins the texts that are not empty.
 func lines(all ...string) string {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
@@ -102,10 +103,7 @@ func (t text) residuals(all []Residual) int {
 }
 
 func (r Residual) evidence() string {
-	var parts []string
-	for _, action := range sorted.Keys(r.Shown) {
-		parts = append(parts, action+" by "+r.Shown[action])
-	}
+	parts := slice.Map(sorted.Keys(r.Shown), func(action string) string { return action + " by " + r.Shown[action] })
 	if len(r.NotShown) > 0 {
 		parts = append(parts, "not shown: "+strings.Join(r.NotShown, ", "))
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // document builds a Markdown page.
@@ -65,11 +67,7 @@ func code(text string) string {
 }
 
 func codes(texts []string) string {
-	out := make([]string, len(texts))
-	for i, t := range texts {
-		out[i] = code(t)
-	}
-	return strings.Join(out, ", ")
+	return strings.Join(slice.Map(texts, code), ", ")
 }
 
 // anchor returns the link anchor of a heading.
@@ -84,11 +82,7 @@ func link(kind, name string) string {
 }
 
 func links(kind string, names []string) string {
-	out := make([]string, len(names))
-	for i, n := range names {
-		out[i] = link(kind, n)
-	}
-	return strings.Join(out, ", ")
+	return strings.Join(slice.Map(names, func(n string) string { return link(kind, n) }), ", ")
 }
 
 // duration formats d in the syntax of a contract.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
@@ -29,10 +30,7 @@ func repeated(items []contract.Each) []string {
 	for _, e := range items {
 		over := code(strings.Join(e.Path, "."))
 		if e.Path == nil {
-			texts := make([]string, len(e.Literals))
-			for i, l := range e.Literals {
-				texts[i] = cmp.Or(l.Resource, l.Text.String())
-			}
+			texts := slice.Map(e.Literals, func(l contract.Literal) string { return cmp.Or(l.Resource, l.Text.String()) })
 			over = codes(texts)
 		}
 		out = append(out, fmt.Sprintf("each `%s` of %s", e.As, over))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -152,10 +153,7 @@ func mentioned(s *input.Site, prefix, token string) bool {
 }
 
 func declared(s *input.Site) string {
-	var names []string
-	for _, store := range s.Stores.All {
-		names = append(names, store.Stream)
-	}
+	names := slice.Map(s.Stores.All, func(store *deputy.Store) string { return store.Stream })
 	return textfmt.Some(names, 8)
 }
 

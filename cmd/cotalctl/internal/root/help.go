@@ -8,6 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 )
 
@@ -103,10 +104,7 @@ func (g commandGroup) row(n int) string {
 // names returns the heading, followed by the names of the commands on as many lines as they need.
 func (g commandGroup) names() string {
 	const indent = "                "
-	var names []string
-	for _, command := range g.commands {
-		names = append(names, command.Name)
-	}
+	names := slice.Map(g.commands, func(command *kong.Node) string { return command.Name })
 	wrap := comment.Printer{TextPrefix: indent, TextWidth: helpWidth - len(indent)}
 	lines := wrap.Text(new(comment.Parser).Parse(strings.Join(names, ", ")))
 	return g.title + ":" + string(lines[len(g.title)+1:])

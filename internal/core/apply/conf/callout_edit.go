@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
@@ -21,10 +22,7 @@ type calloutSetting struct {
 
 // hasValues reports whether n holds exactly the strings in want, in any order.
 func hasValues(n *natsconf.Node, want ...string) bool {
-	var got []string
-	for _, item := range n.Items() {
-		got = append(got, item.Text())
-	}
+	got := slice.Map(n.Items(), (*natsconf.Node).Text)
 	return slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want)))
 }
 

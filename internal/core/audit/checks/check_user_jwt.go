@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -199,10 +200,7 @@ func loginTimes(ctx *Context, limits *jwt.UserPermissionLimits) []Hit {
 	if len(limits.Times) == 0 {
 		return nil
 	}
-	var spans []string
-	for _, t := range limits.Times {
-		spans = append(spans, t.Start+" to "+t.End)
-	}
+	spans := slice.Map(limits.Times, func(t jwt.TimeRange) string { return t.Start + " to " + t.End })
 	says := "can log in only from " + strings.Join(spans, ", ") + " (" + cmp.Or(limits.Locale, "the server's time zone") + ")"
 	h := Hit{Says: says, Was: says} // keep the fingerprint independent of the time of day
 	if zone, err := time.LoadLocation(limits.Locale); err == nil && limits.Locale != "" && !ctx.Now.IsZero() {

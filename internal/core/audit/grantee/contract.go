@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -38,10 +39,7 @@ type Contract struct {
 func NewContract(of *contract.Contract, topology, space string) (*Contract, error) {
 	t, ok := of.Topology(topology)
 	if !ok {
-		var names []string
-		for _, t := range of.Topologies {
-			names = append(names, t.Name)
-		}
+		names := slice.Map(of.Topologies, func(t *contract.Topology) string { return t.Name })
 		return nil, &problem.Problem{What: "topology of contract " + of.Name, Got: strconv.Quote(topology), Want: "one of " + strings.Join(names, ", ")}
 	}
 	if g := of.Grammars[compile.SpaceParam]; space == "" && g != nil {

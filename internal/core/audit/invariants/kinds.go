@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
@@ -68,11 +69,7 @@ func directions(inv *contract.Invariant, byDefault string) []subject.Dir {
 func some(names []string, none string) string { return cmp.Or(textfmt.Some(names, 3), none) }
 
 func familiesText(inv *contract.Invariant) string {
-	var texts []string
-	for _, f := range inv.Families {
-		texts = append(texts, f.String())
-	}
-	return some(texts, inv.Kind)
+	return some(slice.Map(inv.Families, contract.Template.String), inv.Kind)
 }
 
 // does returns a phrase such as "publishes or subscribes", in the plural for several holders.

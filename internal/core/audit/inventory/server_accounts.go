@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -70,10 +71,7 @@ func (a *Account) readShares(n *natsconf.Node) {
 		if what := cmp.Or(e.Get("stream"), e.Get("service")); what.Text() != "" {
 			position := e.Get("account_token_position")
 			perAccount := position.Int() > 0 || position.Unknown()
-			var accounts []string
-			for _, name := range e.Get("accounts").Items() {
-				accounts = append(accounts, name.Text())
-			}
+			accounts := slice.Map(e.Get("accounts").Items(), (*natsconf.Node).Text)
 			many := slices.Contains([]string{"stream", "chunk", "chunked"}, strings.ToLower(e.Get("response").Text()))
 			a.Exports = append(a.Exports, Export{Node: e, At: what.At, Subject: Pattern(what.Text()), Kind: kinds[what.Name],
 				Public: len(accounts) == 0 && !perAccount, PerAccount: perAccount, Accounts: accounts, ManyReplies: many})

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -105,10 +106,7 @@ type declaration struct {
 }
 
 func citing(c *contract.Contract) []declaration {
-	var out []declaration
-	for _, r := range c.Rows {
-		out = append(out, declaration{r.Pos, r.ID, r.Cite})
-	}
+	out := slice.Map(c.Rows, func(r *contract.Row) declaration { return declaration{r.Pos, r.ID, r.Cite} })
 	for _, i := range c.Invariants {
 		out = append(out, declaration{i.Pos, i.Code, i.Cite})
 	}

@@ -3,6 +3,8 @@ package conformance
 import (
 	"fmt"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // Difference is one sentence in which a text and a book differ.
@@ -34,10 +36,7 @@ func (b *Book) Recheck(text string) ([]Difference, error) {
 
 // extract returns the sections of the text that have a sheet, in the sheets' order.
 func (b *Book) extract(text string) ([]Section, error) {
-	var wanted []string
-	for _, s := range b.Sheets {
-		wanted = append(wanted, s.Section)
-	}
+	wanted := slice.Map(b.Sheets, func(s *Sheet) string { return s.Section })
 	return b.Outline.Extract(text, wanted)
 }
 

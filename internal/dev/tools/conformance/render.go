@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"path"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 const pageHead = `# Conformance: every normative sentence, and what answers it
@@ -48,10 +50,7 @@ func (b *Book) page(w *strings.Builder, known *Known) {
 	for _, s := range b.Sheets {
 		fmt.Fprintf(w, "\n### %s\n\n| sentence | key word | in words | answered by |\n|---|---|---|---|\n", s.heading())
 		for _, e := range s.Entries {
-			answers := make([]string, len(e.Answers))
-			for i, a := range e.Answers {
-				answers[i] = known.render(a)
-			}
+			answers := slice.Map(e.Answers, known.render)
 			fmt.Fprintf(w, "| %s | %s | %s | %s |\n", e.ID, e.Must, cell(e.Words), strings.Join(answers, "; "))
 		}
 	}

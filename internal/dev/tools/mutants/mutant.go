@@ -6,6 +6,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
 // The classes of mutants.
@@ -170,12 +172,7 @@ func hasFinding(before []audit.Finding, f audit.Finding) bool {
 }
 
 func codesOf(found []audit.Finding) []string {
-	var out []string
-	for _, f := range found {
-		out = append(out, f.Code)
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return sorted.Set(slice.Map(found, func(f audit.Finding) string { return f.Code }))
 }
 
 // judges caches one audit.Judge per world. Each goroutine has its own.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/raw"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/probe"
@@ -144,10 +145,7 @@ func (c *Conn) subscribe(ops []probe.Op) error {
 		return nil
 	}
 	for chunk := range slices.Chunk(c.harmless(ops), 50) {
-		var lines []string
-		for _, op := range chunk {
-			lines = append(lines, raw.Sub(op.Subject, op.Queue, anchorID))
-		}
+		lines := slice.Map(chunk, func(op probe.Op) string { return raw.Sub(op.Subject, op.Queue, anchorID) })
 		replies, err := c.raw.Do(lines...)
 		if err != nil {
 			return err

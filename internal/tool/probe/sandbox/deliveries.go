@@ -6,6 +6,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/nats/raw"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -131,10 +132,7 @@ func (s *session) receives(op probe.Op) (some bool, _ error) {
 
 // exchange publishes to a subscription and returns the subjects that it received.
 func exchange(publisher, subscriber *raw.Conn, sub probe.Op, subjects ...string) (got []string, _ error) {
-	var lines []string
-	for _, to := range subjects {
-		lines = append(lines, raw.Pub(to, "", payload))
-	}
+	lines := slice.Map(subjects, func(to string) string { return raw.Pub(to, "", payload) })
 	if _, err := subscriber.One(sub.Line(0)); err != nil {
 		return nil, err
 	}
