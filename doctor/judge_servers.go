@@ -188,9 +188,7 @@ func (f *verdict) note(got, hint string) {
 
 func (f *verdict) add(got, hint string) {
 	f.got = append(f.got, got)
-	if !slices.Contains(f.hints, hint) {
-		f.hints = append(f.hints, hint)
-	}
+	f.hints = slice.AppendNew(f.hints, hint)
 }
 
 // row returns the collected result, or a pass with the text clean if nothing was collected.

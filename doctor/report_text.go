@@ -248,9 +248,7 @@ func (t *textWriter) servers(r *Report) {
 func (t *textWriter) pages(r *Report) {
 	var ids []string
 	for _, c := range r.withStatus(Fail) {
-		if !slices.Contains(ids, c.ID) {
-			ids = append(ids, c.ID)
-		}
+		ids = slice.AppendNew(ids, c.ID)
 	}
 	if len(ids) > 0 {
 		t.row("see", " "+explainCommand(ids...))

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -61,9 +62,7 @@ func ruleKeys(kind string) []string {
 	keys := []string{"code", "kind", "title", "severity", "cite", "topologies"}
 	add := func(k ruleKind) {
 		for _, key := range slices.Concat(k.need, k.may) {
-			if !slices.Contains(keys, key) {
-				keys = append(keys, key)
-			}
+			keys = slice.AppendNew(keys, key)
 		}
 		if k.family != noFamily && !slices.Contains(keys, "family") {
 			keys = append(keys, "family", "families")

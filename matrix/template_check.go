@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -123,9 +124,7 @@ func report(n source.Node, prefix string, envs []*env, problems func(*env) []tem
 			if first, ok := sameButHint(holders, key); ok {
 				p = first
 			}
-			if !slices.Contains(holders[p], e.holder) {
-				holders[p] = append(holders[p], e.holder)
-			}
+			holders[p] = slice.AppendNew(holders[p], e.holder)
 		}
 	}
 	for p, names := range holders { // map order is harmless: errors are sorted later

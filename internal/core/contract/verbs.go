@@ -3,6 +3,8 @@ package contract
 import (
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // Verb groups. An invariant can name a group in place of all its verbs.
@@ -79,13 +81,7 @@ func APIVerbs() []Verb {
 
 // Verbs returns the named verb, or the verbs of the named group. It returns nil for an unknown name.
 func Verbs(name string) []Verb {
-	var out []Verb
-	for _, v := range verbs {
-		if v.Name == name || v.Group == name || name == VerbAny && !v.Account {
-			out = append(out, v)
-		}
-	}
-	return out
+	return slice.Filter(verbs, func(v Verb) bool { return v.Name == name || v.Group == name || name == VerbAny && !v.Account })
 }
 
 // VerbNames lists the names of all verbs and groups, sorted.

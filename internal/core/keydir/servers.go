@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // serversFile lists the directory's external servers.
@@ -47,9 +48,7 @@ func (d *Dir) RecordServers(servers ...Server) error {
 	}
 	list := slices.Clone(had)
 	for _, s := range servers {
-		if !slices.Contains(list, s) {
-			list = append(list, s)
-		}
+		list = slice.AppendNew(list, s)
 	}
 	if len(list) == len(had) {
 		return nil

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // PlanSchema names the JSON form of a plan.
@@ -59,13 +61,7 @@ type Plan struct {
 
 // Refused returns the refused actions.
 func (p *Plan) Refused() []Action {
-	var out []Action
-	for _, a := range p.Actions {
-		if a.Action == Refuse {
-			out = append(out, a)
-		}
-	}
-	return out
+	return slice.Filter(p.Actions, func(a Action) bool { return a.Action == Refuse })
 }
 
 // Pending counts the actions that would change something.

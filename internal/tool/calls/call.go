@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -91,13 +92,8 @@ func New(op string, args ...string) Call {
 
 func (f form) String() string { return strings.TrimSpace(f.op + " " + f.args) }
 
-func formsOf(op string) (out []form) {
-	for _, f := range forms {
-		if f.op == op {
-			out = append(out, f)
-		}
-	}
-	return out
+func formsOf(op string) []form {
+	return slice.Filter(forms, func(f form) bool { return f.op == op })
 }
 
 // form returns the first form of the operation whose last argument is set, or else the shortest.

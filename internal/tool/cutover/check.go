@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -73,10 +73,7 @@ func (r *Report) newSpace(given string) (string, error) {
 }
 
 func (s Site) account(key string) *keydir.Account {
-	if i := slices.IndexFunc(s.Accounts, func(a *keydir.Account) bool { return a.Public == key }); i >= 0 {
-		return s.Accounts[i]
-	}
-	return nil
+	return slice.Find(s.Accounts, func(a *keydir.Account) bool { return a.Public == key })
 }
 
 // locate sets each credential's Place. Without a directory, an account belongs to the new space if any of its users names that space.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
@@ -135,9 +136,7 @@ func (c *Cut) classify(u *inventory.User, old, next *matcher) *Credential {
 		}
 	}
 	for _, p := range append(was, is...) {
-		if !slices.Contains(cred.Profiles, p.Name) {
-			cred.Profiles = append(cred.Profiles, p.Name)
-		}
+		cred.Profiles = slice.AppendNew(cred.Profiles, p.Name)
 	}
 	return cred
 }

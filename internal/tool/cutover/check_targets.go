@@ -3,6 +3,7 @@ package cutover
 import (
 	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -62,10 +63,7 @@ func (c *Cut) surface(placed *grantee.Contract, account string) *surface {
 }
 
 func (s *surface) store(id string) *deputy.Store {
-	if i := slices.IndexFunc(s.stores.All, func(st *deputy.Store) bool { return st.ID == id }); i >= 0 {
-		return s.stores.All[i]
-	}
-	return nil
+	return slice.Find(s.stores.All, func(st *deputy.Store) bool { return st.ID == id })
 }
 
 func (s *surface) add(kind, name, how string, dir subject.Dir, families []subject.Pattern) {

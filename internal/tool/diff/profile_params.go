@@ -7,15 +7,13 @@ import (
 	"slices"
 	"unicode"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 func paramOf(params []*contract.Param, name string) *contract.Param {
-	if i := slices.IndexFunc(params, func(p *contract.Param) bool { return p.Name == name }); i >= 0 {
-		return params[i]
-	}
-	return nil
+	return slice.Find(params, func(p *contract.Param) bool { return p.Name == name })
 }
 
 // widerParams lists the parameters that may take a value in b that they cannot take in a.

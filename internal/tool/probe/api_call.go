@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -88,9 +89,7 @@ func Targets(may subject.Permissions) (targets []Call) {
 			if len(names) > 1 && (Call{Verb: verb.API}).OnConsumer() {
 				target.Consumer = names[1]
 			}
-			if !slices.Contains(targets, target) {
-				targets = append(targets, target)
-			}
+			targets = slice.AppendNew(targets, target)
 		}
 	}
 	return targets

@@ -9,6 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/cotalctl/cotalctl/docs"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/tool/manual"
@@ -148,12 +149,7 @@ func matching(all []candidate, before, begun string) []candidate {
 }
 
 func childNamed(node *kong.Node, name string) *kong.Node {
-	for _, child := range node.Children {
-		if child.Name == name {
-			return child
-		}
-	}
-	return nil
+	return slice.Find(node.Children, func(child *kong.Node) bool { return child.Name == name })
 }
 
 // flagNamed returns the flag that word names, or nil if there is none or it takes no value.

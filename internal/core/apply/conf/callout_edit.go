@@ -68,9 +68,7 @@ func (r *calloutRollout) planEdits() error {
 			return err
 		}
 		splices, r.edits = append(splices, x), append(r.edits, edit)
-		if !slices.Contains(r.change.order, x.file) {
-			r.change.order = append(r.change.order, x.file)
-		}
+		r.change.order = slice.AppendNew(r.change.order, x.file)
 		if r.want.Write {
 			r.result.Change("~ %s", edit.Where)
 		} else {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
@@ -117,12 +118,7 @@ func (s *site) block(account string) *natsconf.Node {
 	if account == natsconf.GlobalAccount {
 		return s.Root.Get("authorization")
 	}
-	for _, n := range s.Accounts() {
-		if natsconf.AccountName(n) == account {
-			return n
-		}
-	}
-	return nil
+	return slice.Find(s.Accounts(), func(n *natsconf.Node) bool { return natsconf.AccountName(n) == account })
 }
 
 func (s *site) list(p place) *natsconf.Node { return s.block(p.account).Get(p.key) }

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
@@ -54,10 +55,7 @@ func (a *account) lastIssued() (last int64) {
 }
 
 func (r *rollout) find(match func(*account) bool) *account {
-	if i := slices.IndexFunc(r.accounts, match); i >= 0 {
-		return r.accounts[i]
-	}
-	return nil
+	return slice.Find(r.accounts, match)
 }
 
 func (r *rollout) accountFor(role string) *account {

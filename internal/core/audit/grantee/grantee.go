@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -139,12 +140,7 @@ func (h *Holder) AdminRow() *contract.Row {
 	if h.Profile == nil || !h.Contract.IsPolicy() {
 		return nil
 	}
-	for _, row := range h.Contract.Rows {
-		if row.Short == "admin" && row.Holds(h.Profile.Name) {
-			return row
-		}
-	}
-	return nil
+	return slice.Find(h.Contract.Rows, func(row *contract.Row) bool { return row.Short == "admin" && row.Holds(h.Profile.Name) })
 }
 
 // InDataPath reports whether the holder is a user with known permissions that can reach stored data. A system user without a profile

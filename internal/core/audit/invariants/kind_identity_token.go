@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -17,9 +18,7 @@ var identityToken = &Kind{
 	title: func(inv *contract.Invariant) string {
 		var params []string
 		for _, at := range slices.Sorted(maps.Keys(inv.Tokens)) {
-			if !slices.Contains(params, inv.Tokens[at]) {
-				params = append(params, inv.Tokens[at])
-			}
+			params = slice.AppendNew(params, inv.Tokens[at])
 		}
 		return "a publisher on " + familiesText(inv) + " must use its own " + strings.Join(params, ", ") + " there"
 	},

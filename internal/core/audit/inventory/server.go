@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
@@ -57,12 +58,7 @@ var listenerKinds = []string{"websocket", "mqtt", "leafnodes", "cluster", "gatew
 
 // Listener returns the listener of a kind, or nil if the server does not open that port.
 func (s *Server) Listener(kind string) *Listener {
-	for _, l := range s.Listeners {
-		if l.Kind == kind {
-			return l
-		}
-	}
-	return nil
+	return slice.Find(s.Listeners, func(l *Listener) bool { return l.Kind == kind })
 }
 
 // Peers reports whether the listener is for routes or gateways, which carry every account.

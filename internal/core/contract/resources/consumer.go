@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
@@ -43,9 +44,7 @@ func (c *Consumer) close() {
 	for _, f := range c.filters {
 		text, closed := f.match.write(f.form)
 		open = open || !closed
-		if !slices.Contains(c.Filters, text) {
-			c.Filters = append(c.Filters, text)
-		}
+		c.Filters = slice.AppendNew(c.Filters, text)
 	}
 	slices.Sort(c.Filters)
 	if len(c.Filters) == 1 && !open && c.Config != nil {

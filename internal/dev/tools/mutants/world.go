@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
@@ -105,20 +106,10 @@ func (w *world) errors(judge *audit.Judge, h audit.Holder, set *compile.Permissi
 
 // in returns the base of a profile's first sample in an account; nil where it has no credential there.
 func (w *world) in(profile, account string) *base {
-	for _, b := range w.bases {
-		if b.profile.Name == profile && b.account == account {
-			return b
-		}
-	}
-	return nil
+	return slice.Find(w.bases, func(b *base) bool { return b.profile.Name == profile && b.account == account })
 }
 
 // of returns the first base of a profile, or nil.
 func (w *world) of(profile string) *base {
-	for _, b := range w.bases {
-		if b.profile.Name == profile {
-			return b
-		}
-	}
-	return nil
+	return slice.Find(w.bases, func(b *base) bool { return b.profile.Name == profile })
 }
