@@ -83,7 +83,7 @@ var redirectable = map[string][]subject.Pattern{
 
 func (l *loader) redirectedBy(published []subject.Pattern) (classes []string) {
 	for _, class := range sorted.Keys(redirectable) {
-		if anyOverlap(published, redirectable[class]) {
+		if subject.AnyOverlap(published, redirectable[class]) {
 			classes = append(classes, class)
 		}
 	}
@@ -110,7 +110,7 @@ func (l *loader) storing(published []subject.Pattern) []*contract.Resource {
 		if r.Bucket {
 			stored = []contract.Template{joinTemplate("$KV.", r.Name.Source, ".>")}
 		}
-		return !slices.ContainsFunc(stored, func(t contract.Template) bool { return anyOverlap(published, l.coveringPatterns(t, nil)) })
+		return !slices.ContainsFunc(stored, func(t contract.Template) bool { return subject.AnyOverlap(published, l.coveringPatterns(t, nil)) })
 	})
 }
 
@@ -151,10 +151,4 @@ func (l *loader) openTexts(t contract.Template, each []contract.Each) []string {
 		texts = combine(texts, values)
 	}
 	return texts
-}
-
-func anyOverlap(some, others []subject.Pattern) bool {
-	return slices.ContainsFunc(some, func(p subject.Pattern) bool {
-		return slices.ContainsFunc(others, func(q subject.Pattern) bool { return subject.Overlaps(p, q) })
-	})
 }

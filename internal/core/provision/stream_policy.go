@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Ownership says whether a policy may change a stream or consumer.
@@ -211,7 +212,7 @@ func (p *planner) refuseOverlaps(declared map[string]resources.Config) {
 }
 
 func sharesSubjects(a, b resources.Config) bool {
-	return resources.Overlap(a.Patterns("subjects"), b.Patterns("subjects"))
+	return subject.AnyOverlap(a.Patterns("subjects"), b.Patterns("subjects"))
 }
 
 // streams reads every stream of the account, by name. It returns none if c is nil, which means that the account does not exist yet.

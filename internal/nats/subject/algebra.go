@@ -1,6 +1,9 @@
 package subject
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Covers reports whether a matches every subject that b matches. It does not allocate.
 func Covers(a, b Pattern) bool { return subset(string(b), string(a)) }
@@ -49,6 +52,13 @@ func Overlaps(a, b Pattern) bool {
 		}
 		x, y = xRest, yRest
 	}
+}
+
+// AnyOverlap reports whether two lists of patterns share a subject.
+func AnyOverlap(a, b []Pattern) bool {
+	return slices.ContainsFunc(a, func(p Pattern) bool {
+		return slices.ContainsFunc(b, func(q Pattern) bool { return Overlaps(p, q) })
+	})
 }
 
 // Intersect returns the pattern that matches exactly the subjects that a and b both match; false when there is none. The

@@ -178,7 +178,7 @@ func (s *Stores) checkWorkQueues() {
 				leftOver := c.deletable && (c.excess != "" || !c.named)
 				switch {
 				case c.name == name:
-				case !resources.Overlap(c.info.Config.Filters(), a.Durable.Declared.Filters()):
+				case !subject.AnyOverlap(c.info.Config.Filters(), a.Durable.Declared.Filters()):
 					left = append(left, c)
 				case leftOver && s.req.DeleteConsumers:
 					steps, c.excess, c.deletable = append(steps, s.session.DeleteConsumer(c.Account, stream, c.name)), "", false

@@ -59,13 +59,6 @@ func Uncovered(patterns, covers []subject.Pattern) subject.Pattern {
 	return ""
 }
 
-// Overlap reports whether two lists of patterns share a subject.
-func Overlap(a, b []subject.Pattern) bool {
-	return slices.ContainsFunc(a, func(p subject.Pattern) bool {
-		return slices.ContainsFunc(b, func(q subject.Pattern) bool { return subject.Overlaps(p, q) })
-	})
-}
-
 // Declares returns the declaration of a stream, or nil.
 func (s *Space) Declares(stream string) *Stream {
 	if i := slices.IndexFunc(s.Streams, func(st Stream) bool { return st.Name == stream }); i >= 0 {

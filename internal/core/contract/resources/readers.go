@@ -85,7 +85,7 @@ func (s *Space) addRow(r *reader, row *contract.Row, streams map[string]string) 
 }
 
 func reachesConsumers(publish string) bool {
-	return Overlap([]subject.Pattern{subject.Pattern(publish)}, []subject.Pattern{"$JS.API.CONSUMER.CREATE.>", "$JS.API.CONSUMER.DURABLE.>"})
+	return subject.AnyOverlap([]subject.Pattern{subject.Pattern(publish)}, []subject.Pattern{"$JS.API.CONSUMER.CREATE.>", "$JS.API.CONSUMER.DURABLE.>"})
 }
 
 func (r *reader) addUser(u contract.User) {
