@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 )
 
@@ -32,11 +33,7 @@ func (c *AuditCmd) subject(cfg audit.Config) string {
 		here = slices.DeleteFunc(here, func(path string) bool { return strings.HasPrefix(kong.ExpandPath(path), own) })
 	}
 	if len(here) > 0 {
-		more := ""
-		if n := len(here) - unjudgedShown; n > 0 {
-			here, more = here[:unjudgedShown], fmt.Sprintf(" and %d more", n)
-		}
-		said += fmt.Sprintf("\nnot judged: %s%s; to judge them, run: cotalctl audit .", strings.Join(here, ", "), more)
+		said += fmt.Sprintf("\nnot judged: %s; to judge them, run: cotalctl audit .", textfmt.Some(here, unjudgedShown))
 	}
 	return said
 }
