@@ -215,10 +215,7 @@ func (r *Report) Truncation(o Render) string {
 }
 
 func (r *Rule) sarif() sarifRule {
-	help := clean(r.Help)
-	if help == "" {
-		help = "see " + clean(r.Cite)
-	}
+	help := cmp.Or(clean(r.Help), "see "+clean(r.Cite))
 	return sarifRule{ID: r.Code, Short: sarifText{sentence(r.Title)}, Full: sarifText{sentence(r.Title + " (" + r.Cite + ")")},
 		Help: sarifText{sentence(help)}, HelpURI: r.URL(), Config: sarifConfig{r.Severity},
 		Properties: sarifRuleProps{Tags: []string{"security", r.Family}, Kind: r.Kind, Cite: r.Cite}}

@@ -1,6 +1,7 @@
 package compile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -101,9 +102,7 @@ func (r *resolver) fail(err error) {
 	p.Pos, p.Row = r.row.Pos, r.row.ID
 	if r.from != nil {
 		p.Pos = r.from.pos
-		if p.Hint == "" {
-			p.Hint = "it comes from parameter " + r.from.path
-		}
+		p.Hint = cmp.Or(p.Hint, "it comes from parameter "+r.from.path)
 	}
 	r.probs = append(r.probs, p)
 }

@@ -78,9 +78,7 @@ func (r *Request) check() (terms, error) {
 	if t.gate < 0 || t.subs < 0 {
 		return terms{}, refuse("limits", fmt.Sprintf("gate %d, subs %d", t.gate, t.subs), "no negative number", "")
 	}
-	if t.subs == 0 {
-		t.subs = noLimit
-	}
+	t.subs = cmp.Or(t.subs, noLimit)
 	return t, nil
 }
 

@@ -1,6 +1,7 @@
 package move
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -105,10 +106,7 @@ func (m *Move) checkRoom(held space.Inventory) (string, error) {
 		}
 	}
 	const hint = "name a folder for the copy with --via"
-	folder := m.From.Dir
-	if m.Via != "" {
-		folder = m.Via
-	}
+	folder := cmp.Or(m.Via, m.From.Dir)
 	if info, err := os.Stat(folder); err != nil || !info.IsDir() {
 		return "", exit.Failed(fmt.Errorf("%s is not a folder", show.Path(folder)), hint)
 	}

@@ -4,6 +4,7 @@ package errortext
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -165,9 +166,7 @@ func (l *log) answers() []Answer {
 	if l.language < len(languages) {
 		lang = languages[l.language]
 	}
-	if l.call.Client == "" {
-		l.call.Client = lang.client
-	}
+	l.call.Client = cmp.Or(l.call.Client, lang.client)
 	answers := l.explainRefusals(lang)
 	for _, f := range l.findings {
 		// Assume that one or two lines are from NATS even if they do not say so: the user pasted them here.
