@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -21,25 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-func TestAEPKilled(t *testing.T) { killAEP(t, 1, 3) }
-
-func TestLongAEPKilled(t *testing.T) {
-	for _, servers := range []int{1, 3} {
-		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) { killAEP(t, servers, 20) })
-	}
-}
-
-// TestLongAEPFrozen freezes the server for periods shorter and longer than a client's ping timeout.
-func TestLongAEPFrozen(t *testing.T) {
-	underAEPLoad(t, 1, func(k *aepKills) {
-		for _, seconds := range []time.Duration{3, 8, 14, 25} {
-			k.awaitProgress()
-			k.space.Processes[0].Freeze()
-			time.Sleep(seconds * time.Second)
-			k.space.Processes[0].Thaw()
-		}
-	})
-}
+func TestAEPKilled(t *testing.T) { onOneAndThree(t, sized(3, 20), killAEP) }
 
 // killAEP kills, in each round, a server and one of two instances at random moments.
 func killAEP(t *testing.T, servers, rounds int) {
@@ -61,9 +45,6 @@ func killAEP(t *testing.T, servers, rounds int) {
 
 // underAEPLoad runs harm under load: emitters retry each batch until it gets a 202, and one subscriber resumes from its last positions.
 func underAEPLoad(t *testing.T, servers int, harm func(*aepKills)) {
-	if testing.Short() {
-		t.Skip("kills processes")
-	}
 	k := &aepKills{t: t, space: aeptest.New(t, aeptest.Options{Servers: servers, Processes: true}), ports: natstest.FreePorts(t, 2)}
 	k.instances = []*exec.Cmd{k.serve(0), k.serve(1)}
 	ctx, stop := context.WithCancel(t.Context())

@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -245,10 +247,7 @@ func (c pluggedConn) Write(data []byte) (int, error) {
 
 func TestApplyFinishesAStoppedChangeOfConsumers(t *testing.T) {
 	t.Parallel()
-	stride := int64(1)
-	if testing.Short() {
-		stride = 5
-	}
+	stride := int64(sized(5, 1))
 	inEachTarget(t, func(t *testing.T, kind string) {
 		steps := stride
 		for stopped := true; stopped && !t.Failed(); steps += stride {

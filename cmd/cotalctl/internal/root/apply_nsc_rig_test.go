@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
-	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/cotalctl/cotalctl/internal/core/apply/nsc"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -123,22 +124,4 @@ func (s nscSite) user(name string) *jwt.UserClaims {
 	c, err := jwt.DecodeUserClaims(s.read(s.file("users/" + name + ".jwt")))
 	s.check(err)
 	return c
-}
-
-// nscstore DIR: start a server, and write its store with the accounts APP, ACME and PLAIN, which has no JetStream, bearer tokens or leaf
-// nodes. OPERATOR_SEED is the file of the operator's key.
-func nscStore(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) != 1 {
-		ts.Fatalf("usage: nscstore DIR")
-	}
-	t := ts.Value("T").(testing.TB)
-	server := natstest.Start(t, natstest.FullResolver(t))
-	acme := server.NewAccount(t, "ACME")
-	plain := server.NewAccount(t, "PLAIN", func(c *jwt.AccountClaims) {
-		c.Limits.JetStreamLimits, c.Limits.DisallowBearer, c.Limits.LeafNodeConn = jwt.JetStreamLimits{}, true, 0
-	})
-	for _, a := range []*natstest.Account{server.Account, acme, plain} {
-		ts.Check(server.AccountResolver().Store(a.PublicKey(), a.JWT(t)))
-	}
-	ts.Setenv("OPERATOR_SEED", server.WriteNscStore(t, ts.MkAbs(args[0])))
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -16,8 +18,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
-
-func (p policyDir) out() string { return p.dir + "-creds" }
 
 // handOut copies a file that apply wrote, as its holder would.
 func (p policyDir) handOut(name string) string {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -143,22 +145,8 @@ func (f fleet) fill(t *testing.T, killAfter int, then func(file string, d *keydi
 	then(file, d, url)
 }
 
-func TestLongBatch(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes minutes")
-	}
-	const spaces, agents = 100, 100
-	for name, killAfter := range map[string]int{"whole": 0, "killed": spaces * agents} {
-		t.Run(name, func(t *testing.T) {
-			fleet{t.TempDir(), spaces, agents}.fill(t, killAfter, func(string, *keydir.Dir, string) {})
-		})
-	}
-}
-
 func TestBatchKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a broker")
-	}
+	t.Parallel()
 	f := fleet{t.TempDir(), 2, 12}
 	f.fill(t, 2, func(file string, d *keydir.Dir, url string) {
 		// Simulate a kill after the credential was recorded: the temporary file has the key, with or without the JWT.
@@ -180,9 +168,7 @@ func TestBatchKilled(t *testing.T) {
 
 // A batch on standard input answers each line at once, and releases the directory and its stores while it waits.
 func TestBatchStreamIdles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a broker")
-	}
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), ".cotal")
 	stdin, lines := io.Pipe()
 	results, stdout := io.Pipe()
@@ -203,9 +189,7 @@ func TestBatchStreamIdles(t *testing.T) {
 }
 
 func TestBatchRevokesWithOnePush(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a broker")
-	}
+	t.Parallel()
 	dir, d := provisioned(t, "main")
 	s, err := embedded.Start(bounded(t), embedded.Options{Dir: d, Config: keydir.ServerOptions{Port: -1, MaxPayload: 32 << 10}, Announce: true})
 	natstest.OK(t, err)

@@ -1,45 +1,17 @@
+//go:build integration
+
 package root
 
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
-
-// connectWith connects with a .creds file that the tool wrote.
-func connectWith(t testing.TB, url, file string, more ...nats.Option) *nats.Conn {
-	t.Helper()
-	opts, _, err := connect.File(file)
-	natstest.OK(t, err)
-	nc, err := nats.Connect(url, slices.Concat(opts, []nats.Option{nats.Timeout(patience), nats.NoReconnect(), connect.Quiet()}, more)...)
-	natstest.OK(t, err)
-	t.Cleanup(nc.Close)
-	return nc
-}
-
-// subscribe subscribes and waits until the broker has processed it.
-func subscribe(t testing.TB, nc *nats.Conn, subject string) *nats.Subscription {
-	t.Helper()
-	sub, err := nc.SubscribeSync(subject)
-	natstest.OK(t, err)
-	natstest.OK(t, nc.FlushTimeout(patience))
-	return sub
-}
-
-// refusedBy reports whether the connection's last error is a refusal of the subject.
-func refusedBy(t testing.TB, nc *nats.Conn, subject string) bool {
-	t.Helper()
-	natstest.OK(t, nc.FlushTimeout(patience))
-	err := nc.LastError()
-	return err != nil && strings.Contains(err.Error(), `"`+subject+`"`)
-}
 
 // TestStockServer runs a stock nats-server on the printed configuration, and provisions a new space on it.
 func TestStockServer(t *testing.T) {

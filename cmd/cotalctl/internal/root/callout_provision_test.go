@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
-	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
@@ -139,46 +140,6 @@ func TestCalloutProvisionRotates(t *testing.T) {
 			s.Errorf("the old service user: got %v, want a refusal", err)
 		}
 	})
-}
-
-// stopAfter provisions but aborts after the given number of writes, as a kill would. It reports whether it aborted.
-func (s provisionSite) stopAfter(steps int, into calloutsetup.Target, rotate bool) bool {
-	req := calloutsetup.Request{Request: s.request(provisionPolicy), Space: "shop", Accounts: []string{"main"}, Rotate: rotate}
-	req.Topology, _ = req.Policy.Topology("")
-	stop := errors.New("stopped")
-	req.Out, req.Wrote = target.Out(s.work), func(string) error {
-		if steps--; steps <= 0 {
-			return stop
-		}
-		return nil
-	}
-	r, err := into.PlanCallout(req)
-	s.check(err)
-	defer r.Close()
-	if err = r.Apply(); !errors.Is(err, stop) {
-		s.check(err)
-	}
-	return err != nil
-}
-
-func TestCalloutProvisionFinishesAStoppedRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a server for each write")
-	}
-	t.Parallel()
-	for steps, more := 1, true; more; steps++ {
-		more = false
-		provisionTargets(t, func(s provisionSite, into calloutsetup.Target, url string) {
-			for _, rotate := range []bool{false, true} {
-				more = s.stopAfter(steps, into, rotate) || more
-				s.provision(0, "are in force on")
-				s.provision(0, "nothing to write")
-				nc := s.serve(url)
-				s.login(url)
-				nc.Close()
-			}
-		})
-	}
 }
 
 func TestCalloutProvisionKeepsTheUsersOfAConfiguration(t *testing.T) {

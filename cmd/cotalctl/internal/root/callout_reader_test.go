@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package root
 
@@ -18,9 +18,6 @@ import (
 
 // TestCalloutServeWithRows runs the example of docs/callout/must.md, with a static bearer in place of the OIDC issuer.
 func TestCalloutServeWithRows(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits for the service to take up a file")
-	}
 	t.Parallel()
 	page, err := os.ReadFile("../../../../docs/callout/must.md")
 	natstest.OK(t, err)

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package root
 
@@ -138,9 +138,6 @@ func TestCalloutServe(t *testing.T) {
 }
 
 func TestCalloutServeKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits for the server's timeout")
-	}
 	t.Parallel()
 	const clients = 8
 	dir, url := servedSpace(t)
@@ -177,9 +174,6 @@ func TestCalloutServeOutlivesFailingPolicyAndClosedLog(t *testing.T) {
 }
 
 func TestCalloutServeReplacedKeys(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits for the server's timeout")
-	}
 	t.Parallel()
 	dir, _ := servedSpace(t)
 	paste(t, dir, "cp callout/keys.json old\ncotalctl callout provision logins.yaml --rotate --yes")

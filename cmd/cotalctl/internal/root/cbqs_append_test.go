@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -56,9 +58,6 @@ func appendToPeer(t *testing.T, plan, input string, flags ...string) (code int, 
 }
 
 func TestCBQSAppendSaysWhatIsStored(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits out RateLimited")
-	}
 	t.Parallel()
 	const four = "a\nb\nc\nd\n"
 	for name, c := range map[string]struct {

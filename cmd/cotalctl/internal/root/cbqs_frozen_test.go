@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package root
 
@@ -12,12 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-func TestCBQSFrozenWriter(t *testing.T) { freezeCBQS(t, 1, 1) }
-
-func TestLongCBQSFrozenWriter(t *testing.T) {
-	t.Run("1 server", func(t *testing.T) { freezeCBQS(t, 1, 10) })
-	t.Run("3 servers", func(t *testing.T) { freezeCBQS(t, 3, 10) })
-}
+func TestCBQSFrozenWriter(t *testing.T) { onOneAndThree(t, sized(1, 10), freezeCBQS) }
 
 // freezeCBQS thaws a replaced writer that has an append, an Ack and credit for a lease waiting in its socket.
 func freezeCBQS(t *testing.T, servers, rounds int) {

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package root
 
@@ -16,13 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-func TestCBQSKilled(t *testing.T) { killCBQS(t, 1, 4) }
-
-func TestLongCBQSKilled(t *testing.T) {
-	for _, servers := range []int{1, 3} {
-		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) { killCBQS(t, servers, 100) })
-	}
-}
+func TestCBQSKilled(t *testing.T) { onOneAndThree(t, sized(4, 100), killCBQS) }
 
 // killCBQS kills, in turn, the writer, a server, and both, at random moments under load. Then it compares the log with what clients
 // received.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -41,8 +43,8 @@ type changeFinding struct {
 // may receive or publish what the new policy forbids, and every user can do what it grants. After any exit, no stored message is gone
 // without --force, and nothing foreign has changed without --adopt. The test knows apply only by its command line, exit code and JSON.
 //
-//	go test ./cmd/cotalctl -run 'TestChange$' -v -changes 2000 -keep-going -timeout 1h
-//	go test ./cmd/cotalctl -run 'TestChange$/nsc' -seed 17 -changes 10    # one history again
+//	go test -tags integration ./cmd/cotalctl/internal/root -run 'TestChange$' -v -changes 2000 -keep-going -timeout 1h
+//	go test -tags integration ./cmd/cotalctl/internal/root -run 'TestChange$/nsc' -seed 17 -changes 10    # one history again
 func TestChange(t *testing.T) {
 	t.Parallel()
 	if *changeCount > 100 {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -150,9 +152,6 @@ func cutTable() map[string]string {
 }
 
 func TestCutoverInPlace(t *testing.T) {
-	if testing.Short() {
-		t.Skip("part of make test-services")
-	}
 	t.Parallel()
 	s := newOldSite(t)
 	id := s.start()
@@ -177,9 +176,6 @@ func TestCutoverInPlace(t *testing.T) {
 }
 
 func TestCutoverBeside(t *testing.T) {
-	if testing.Short() {
-		t.Skip("part of make test-services")
-	}
 	t.Parallel()
 	s := newOldSite(t)
 	s.start()
@@ -203,9 +199,6 @@ func (s *oldSite) verified(code int, flags string) map[string]string {
 // Two servers that are not joined know nothing of each other; only the directory knows both.
 func TestCutoverNotAsked(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs two servers")
-	}
 	s := newOldSite(t)
 	s.start()
 	s.follow(s.run(0, "cutover plan --server $URL"))
@@ -240,9 +233,6 @@ func TestMintRefusesTheKeyOfTwoUsers(t *testing.T) {
 
 func TestCutoverVerifiesEveryServer(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs a cluster")
-	}
 	s := newOldSite(t)
 	servers, urls := cluster(t, s.dir)
 	s.url = urls

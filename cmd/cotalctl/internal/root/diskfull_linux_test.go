@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -41,6 +43,7 @@ func oneLine(t *testing.T, stdout, stderr string) {
 // TestFullDisk provisions on ever larger disks, so that first cotalctl and then the broker runs out of space. No partial file remains, and
 // a run with enough space finishes.
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	byTool, byBroker := 0, 0
 	for kib := 24; kib <= 168; kib += 48 {
 		dir := filepath.Join(smallDisk(t, kib), "D")
@@ -69,6 +72,7 @@ func TestFullDisk(t *testing.T) {
 
 // TestFullDiskCredential checks that mint leaves no file behind on a full disk.
 func TestFullDiskCredential(t *testing.T) {
+	t.Parallel()
 	space, _ := provisioned(t, "main")
 	disk := smallDisk(t, 32)
 	out := filepath.Join(disk, "alice.creds")

@@ -2,9 +2,6 @@ package root
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -37,19 +34,5 @@ func TestCBQSFramesPageHasEveryTagDomainAndCode(t *testing.T) {
 		if !strings.Contains(page, text) {
 			t.Errorf("the page lacks %q", text)
 		}
-	}
-}
-
-func TestCBQSClientsPageCompiles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs the compiler")
-	}
-	t.Parallel()
-	_, program, _ := strings.Cut(cbqsPage(t, "clients.md"), "```go\n")
-	program, _, _ = strings.Cut(program, "```")
-	file := filepath.Join(t.TempDir(), "main.go")
-	natstest.OK(t, os.WriteFile(file, []byte(program), 0o600))
-	if out, err := exec.Command("go", "build", "-o", os.DevNull, file).CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -16,9 +18,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// TestDoctorRepliesThatNeverEnd floods the doctor with replies. It must end in time and use little memory.
+// TestDoctorRepliesThatNeverEnd floods the doctor with replies. It must end in time and use little memory. It runs alone,
+// because the peak memory of a child includes that of this process.
 func TestDoctorRepliesThatNeverEnd(t *testing.T) {
-	t.Parallel()
 	exe, err := exec.LookPath("cotalctl")
 	natstest.OK(t, err)
 	s := natstest.Start(t)
@@ -27,7 +29,7 @@ func TestDoctorRepliesThatNeverEnd(t *testing.T) {
 		start := time.Now()
 		args = append([]string{"doctor", "--contract", "cotal-v0.5", "--server", s.URL(), "--creds", creds, "--timeout", "2s"}, args...)
 		cmd := exec.Command(exe, args...)
-		cmd.Env = append(os.Environ(), "GOGC=") // measure with the default GOGC, not that of "make test"
+		cmd.Env = append(os.Environ(), "GOGC=") // measure with the default GOGC, not that of "make test-integration"
 		out, err := cmd.CombinedOutput()
 		var exit *exec.ExitError
 		if err != nil && !errors.As(err, &exit) || cmd.ProcessState.ExitCode() != code {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -60,9 +62,6 @@ func spaceLog(t *testing.T, d *keydir.Dir, space string) (entries []keydir.LogEn
 // TestGateOfCluster checks that nothing is provisioned or minted if one of three servers is down or has too low a limit, and that the error
 // names that server.
 func TestGateOfCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a cluster takes its time")
-	}
 	t.Parallel()
 	dir, d := provisioned(t, "first")
 	servers, urls := cluster(t, d)

@@ -1,31 +1,17 @@
+//go:build integration
+
 package root
 
 import (
-	"bufio"
-	"context"
-	"go/doc/comment"
 	"os/exec"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
-
-// exampleCommands returns the indented blocks of a help text that contain commands.
-func exampleCommands(detail string) []string {
-	var out []string
-	for _, block := range new(comment.Parser).Parse(detail).Content {
-		if code, ok := block.(*comment.Code); ok && strings.Contains(code.Text, "cotalctl ") {
-			out = append(out, code.Text)
-		}
-	}
-	return out
-}
 
 // TestExamples pastes the examples of every command into a shell: in an empty folder, or after exampleStart if their heading says so.
 func TestExamples(t *testing.T) {
@@ -48,9 +34,9 @@ func TestExamples(t *testing.T) {
 		switch own {
 		case "cotalctl callout serve", "cotalctl plane evictor": // these commands never exit; their own tests run them
 		case "cotalctl plane serve", "cotalctl principal activate", "cotalctl principal takeover", "cotalctl principal retire",
-			"cotalctl principal show", "cotalctl principal token": // with a plane, mint agent is refused; TestLongPlanePage runs them
-		case "cotalctl serve", "cotalctl call": // these need the services; testdata/script/call.txtar runs them
-		case "cotalctl agent", "cotalctl say", "cotalctl history": // these need the services; testdata/script/chat.txtar runs them
+			"cotalctl principal show", "cotalctl principal token": // with a plane, mint agent is refused; TestPlanePage runs them
+		case "cotalctl serve", "cotalctl call": // these need the services; call.txtar runs them
+		case "cotalctl agent", "cotalctl say", "cotalctl history": // these need the services; chat.txtar runs them
 		case "cotalctl up", "cotalctl services serve", "cotalctl services secret", "cotalctl endpoint add", "cotalctl endpoint show",
 			"cotalctl endpoint takeover", "cotalctl endpoint remove", "cotalctl endpoint transfer": // registration.txtar and services_test.go run them
 		case "cotalctl aep emit", "cotalctl aep tail", "cotalctl aep replay": // these need an endpoint; aep_terminal.txtar runs them
@@ -64,11 +50,11 @@ func TestExamples(t *testing.T) {
 		case "cotalctl space move": // needs a second broker; covered by space_move.txtar
 		case "cotalctl learn": // needs a program; covered by TestLearnDoc
 		case "cotalctl demo", "cotalctl aep demo", "cotalctl cbqs demo": // demo.txtar, aep_demo.txtar and cbqs_demo.txtar run them
-		case "cotalctl callout verify": // needs a callout; covered by testdata/script/callout_verify.txtar
-		case "cotalctl sign": // needs an nsc store; covered by testdata/script/apply_nsc_sign.txtar
-		case "cotalctl callout provision": // needs a logins file; covered by testdata/script/callout_provision.txtar
+		case "cotalctl callout verify": // needs a callout; covered by callout_verify.txtar
+		case "cotalctl sign": // needs an nsc store; covered by apply_nsc_sign.txtar
+		case "cotalctl callout provision": // needs a logins file; covered by callout_provision.txtar
 		case "cotalctl signer add", "cotalctl signer revoke", "cotalctl handle register", "cotalctl handle redeem", "cotalctl handle revoke",
-			"cotalctl handle close": // these need a plane; testdata/script/handle_plane.txtar runs them
+			"cotalctl handle close": // these need a plane; handle_plane.txtar runs them
 		case "cotalctl login list", "cotalctl login revoke", "cotalctl login audit": // these need a callout; login.txtar runs them
 		case "cotalctl broker run":
 			other := t.TempDir()
@@ -88,41 +74,4 @@ func TestExamples(t *testing.T) {
 			}
 		}
 	}
-}
-
-// paste runs lines in bash, and fails if one of them fails.
-func paste(t *testing.T, dir, lines string) {
-	t.Helper()
-	if strings.Contains(lines, "~/") {
-		return // the example would write into the real home directory
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "bash", "-e", "-c", lines)
-	cmd.Dir = dir
-	began := time.Now()
-	out, err := cmd.CombinedOutput()
-	t.Logf("%4d ms  %.60q", time.Since(began).Milliseconds(), lines)
-	if err != nil {
-		t.Errorf("%v:\n%s\n%s", err, lines, out)
-	}
-}
-
-// runBroker runs a broker's command line until the test ends, and returns its client URL.
-func runBroker(t *testing.T, dir, line string) string {
-	t.Helper()
-	cmd := exec.Command("bash", "-c", "exec "+line)
-	cmd.Dir = dir
-	out, err := cmd.StdoutPipe()
-	natstest.OK(t, err)
-	natstest.OK(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM)
-		_ = cmd.Wait()
-	})
-	url, err := bufio.NewReader(out).ReadString('\n')
-	if err != nil || !strings.HasPrefix(url, "nats://") {
-		t.Errorf("%s: got %q, %v, want the URL", line, url, err)
-	}
-	return strings.TrimSpace(url)
 }

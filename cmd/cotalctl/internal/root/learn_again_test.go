@@ -1,10 +1,11 @@
+//go:build integration
+
 package root
 
 import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -25,11 +26,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
 )
 
-var (
-	learnNats = flag.String("nats", "", "the nats command, for TestLearnedPolicy")
-	learnNode = flag.String("node", "", "Node.js, for TestLearnedPolicy")
-)
-
 // learnedLines are the lines that each program must give.
 var learnedLines = map[string][]string{
 	"publisher": {"publish: billing.*.invoiced", "publish: metrics.billing"},
@@ -48,45 +44,36 @@ var learnedLines = map[string][]string{
 		"inbox: shared", "inspect: ORDERS"},
 }
 
-// TestLearnedPolicy learns each program and runs it again with the compiled credential. Then it drops each line in turn: the server
-// must refuse something, and --check must name that. make clients runs all ten.
 func TestLearnedPolicy(t *testing.T) {
-	for name, want := range learnedLines {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := learnedProgram{sampleCommand(t, name), filepath.Join(t.TempDir(), "policy.yaml")}
-			out := p.learn(t, 0)
-			figures := regexp.MustCompile(`\d+ subjects granted, \d+ beyond those used`).FindString(out)
-			head, lines := profileLines(string(orPanic(os.ReadFile(p.policy))))
-			if diff := cmp.Diff(want, lines); diff != "" || figures == "" {
-				t.Fatalf("lines (-want +got):\n%s\n%s", diff, out)
-			}
-			t.Logf("%d lines, %s", len(lines), figures)
-			if refused := p.firstRefusal(t); refused != "" {
-				t.Fatalf("the server refused %s", refused)
-			}
-			p.learn(t, 0, "--check")
-			for i, line := range lines {
-				orPanic(0, os.WriteFile(p.policy, withLines(head, slices.Delete(slices.Clone(lines), i, i+1)), 0o600))
-				refused, named := p.firstRefusal(t), p.learn(t, 3, "--check")
-				if refused == "" || !regexp.MustCompile("would be refused: "+anyIDs(refused)+`\s`).MatchString(named) {
-					t.Errorf("without %s the server refused %q, and --check said:\n%s", line, refused, named)
-				}
-			}
-		})
+	t.Parallel()
+	for _, name := range []string{"publisher", "worker", "kv", "object", "micro", "ordered", "request", "mix"} {
+		t.Run(name, func(t *testing.T) { learnAndRunAgain(t, name, "sample", name) })
 	}
 }
 
-func sampleCommand(t *testing.T, name string) []string {
-	switch {
-	case name == "javascript" && *learnNode != "":
-		return []string{*learnNode, "../../../../internal/dev/test/clientcalls/testdata/js/learn.mjs"}
-	case name == "script" && *learnNats != "":
-		return []string{"bash", "testdata/learn.sh", *learnNats}
-	case name == "javascript", name == "script", name == "mix" && testing.Short():
-		t.Skip("make clients runs it")
+// learnAndRunAgain learns a program and runs it again with the compiled credential. Then it drops each line in turn: the server must
+// refuse something, and --check must name that.
+func learnAndRunAgain(t *testing.T, name string, command ...string) {
+	t.Parallel()
+	p := learnedProgram{command, filepath.Join(t.TempDir(), "policy.yaml")}
+	out := p.learn(t, 0)
+	figures := regexp.MustCompile(`\d+ subjects granted, \d+ beyond those used`).FindString(out)
+	head, lines := profileLines(string(orPanic(os.ReadFile(p.policy))))
+	if diff := cmp.Diff(learnedLines[name], lines); diff != "" || figures == "" {
+		t.Fatalf("lines (-want +got):\n%s\n%s", diff, out)
 	}
-	return []string{"sample", name}
+	t.Logf("%d lines, %s", len(lines), figures)
+	if refused := p.firstRefusal(t); refused != "" {
+		t.Fatalf("the server refused %s", refused)
+	}
+	p.learn(t, 0, "--check")
+	for i, line := range lines {
+		orPanic(0, os.WriteFile(p.policy, withLines(head, slices.Delete(slices.Clone(lines), i, i+1)), 0o600))
+		refused, named := p.firstRefusal(t), p.learn(t, 3, "--check")
+		if refused == "" || !regexp.MustCompile("would be refused: "+anyIDs(refused)+`\s`).MatchString(named) {
+			t.Errorf("without %s the server refused %q, and --check said:\n%s", line, refused, named)
+		}
+	}
 }
 
 // anyIDs returns an expression for an operation in which the tokens that change from run to run may differ.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -11,6 +13,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nats.go/micro"
 )
+
+func init() { programs["sample"] = runSample }
 
 // sample is a connection of a program that learn watches in the tests. The programs panic at an error.
 type sample struct {
@@ -32,13 +36,6 @@ func runSample() {
 		"micro": sample.micro, "ordered": sample.ordered, "request": sample.request, "mix": sample.mix,
 	}[name](sample{nc, orPanic(jetstream.New(nc)), ctx})
 	orPanic(0, nc.FlushWithContext(ctx))
-}
-
-func orPanic[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
 }
 
 // ready tells the test that the program now answers stock.count.

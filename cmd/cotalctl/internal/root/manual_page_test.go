@@ -212,13 +212,6 @@ func commandTree(t *testing.T) *kong.Node {
 	return parser.Model.Node
 }
 
-func commandName(node *kong.Node) string {
-	if node.Parent == nil {
-		return ""
-	}
-	return strings.TrimSpace(commandName(node.Parent) + " " + node.Name)
-}
-
 // findCommand returns the command that args name. The error names the first command or flag that the help does not list.
 func findCommand(node *kong.Node, args string) (*kong.Node, error) {
 	name := regexp.MustCompile(`^(--?)?([a-z][a-z0-9-]*)(=.*)?$`)

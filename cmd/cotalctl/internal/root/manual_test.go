@@ -1,7 +1,9 @@
+//go:build integration
+
 package root
 
 // The scripts in testdata/manual run the commands of README.md and docs/ as the pages show them. They have the commands of
-// TestScripts, and these. WHICH is "all", a count of the next lines, a TEXT in the one line meant, or "to TEXT" for all up to it.
+// TestLiveScripts, and these. WHICH is "all", a count of the next lines, a TEXT in the one line meant, or "to TEXT" for all up to it.
 //
 //	page FILE [WHICH]    open a page, and run lines as shown does
 //	shown WHICH          run lines in bash: exit code 0 or the page's "# exit N", output that begins as shown (… is anything).
@@ -16,7 +18,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -33,8 +34,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-const manualScripts = "../../../../testdata/manual"
-
 var (
 	// shownPorts are the ports that pages use.
 	shownPorts = []string{"4222", "4280", "4301", "4302", "4303", "4333", "4401", "4402", "4403", "8739", "8787", "9464", "9465"}
@@ -50,10 +49,11 @@ var (
 )
 
 func TestManual(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Skip(err)
 	}
-	root, params := commandTree(t), scriptParams(t, manualScripts)
+	root, params := commandTree(t), liveParams(t, manualScripts)
 	setup := params.Setup
 	params.Setup = func(env *testscript.Env) error {
 		r := &pageRun{root: root, ports: map[string]string{}}
@@ -222,66 +222,9 @@ func scriptEnv(ts *testscript.TestScript) []string {
 	return strings.Split(strings.TrimSuffix(ts.ReadFile(saved), "\x00"), "\x00")
 }
 
-// TestManualIsCovered reads the scripts without running them. Every cotalctl line of a page must be run by one of them.
-func TestManualIsCovered(t *testing.T) {
-	t.Parallel()
-	covered, tests := map[string]bool{}, testSources(t)
-	scripts, _ := filepath.Glob(manualScripts + "/*.txtar")
-	word := regexp.MustCompile(`(?:'[^']*')+|\S+`)
-	for _, script := range scripts {
-		var page *manualPage
-		text, _, _ := strings.Cut(readText(t, script), "\n-- ")
-		for _, m := range regexp.MustCompile(`(?m)^(?:\[\S+\] )*(page|shown|omit|testedby) (.*)`).FindAllStringSubmatch(text, -1) {
-			args := word.FindAllString(m[2], -1)
-			for i, arg := range args {
-				if arg[0] == '\'' {
-					args[i] = strings.ReplaceAll(arg[1:len(arg)-1], "''", "'")
-				}
-			}
-			next, lines, err := selectLines(page, m[1], args)
-			if err != nil {
-				t.Fatalf("%s: %s: %v", script, m[0], err)
-			}
-			if page = next; m[1] == "testedby" && !strings.Contains(tests, "\nfunc "+args[0]+"(") {
-				t.Errorf("%s: there is no test %s", script, args[0])
-			}
-			for _, line := range lines {
-				if m[1] != "omit" {
-					covered[fmt.Sprint(page.name, ":", line.number)] = true
-				}
-			}
-		}
+func commandName(node *kong.Node) string {
+	if node.Parent == nil {
+		return ""
 	}
-	for _, page := range manualPages(t) {
-		for _, line := range page.lines {
-			if at := fmt.Sprint(page.name, ":", line.number); line.isCotalctl() && !covered[at] {
-				t.Errorf("%s: no script in testdata/manual runs: %s", at, line.text)
-			}
-		}
-	}
-}
-
-// testSources returns the tests that a script may name.
-func testSources(t *testing.T) string {
-	var all strings.Builder
-	for _, pattern := range []string{"*_test.go", "../../../../interop/*_test.go"} {
-		files, _ := filepath.Glob(pattern)
-		for _, file := range files {
-			all.WriteString(readText(t, file))
-		}
-	}
-	return all.String()
-}
-
-// TestManualNamesListedCommands checks that the pages, prose included, use only commands and flags that the help lists.
-func TestManualNamesListedCommands(t *testing.T) {
-	t.Parallel()
-	root := commandTree(t)
-	for _, page := range manualPages(t) {
-		for _, args := range slices.Sorted(maps.Keys(page.mentions())) {
-			if _, err := findCommand(root, args); err != nil {
-				t.Errorf("%s: cotalctl %s: %v", page.name, args, err)
-			}
-		}
-	}
+	return strings.TrimSpace(commandName(node.Parent) + " " + node.Name)
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -15,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -25,7 +28,7 @@ func TestMintEveryProfile(t *testing.T) {
 	c, err := matrix.Embedded("cotal-v0.5")
 	natstest.OK(t, err)
 	for _, top := range c.Topologies {
-		if testing.Short() && !top.Default {
+		if !tier.Long && !top.Default {
 			continue
 		}
 		t.Run(top.Name, func(t *testing.T) {

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package root
 
@@ -128,10 +128,7 @@ func TestPlaneEvictorWithFiles(t *testing.T) {
 	s.evictAndStop()
 }
 
-func TestLongPlaneEvictorExpiry(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for a credential to expire")
-	}
+func TestPlaneEvictorExpiry(t *testing.T) {
 	s := newEvictorSite(t)
 	paste(t, s.dir, mintEvictor+" --ttl 10s")
 	s.start("--creds evictor.creds")

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package root
 
@@ -55,7 +55,7 @@ func (s *planeShell) tokenLine(secret string) string {
 	return "cotalctl principal token " + secret + " --sentinel-out sentinel.creds --plane " + s.exchange
 }
 
-func TestLongPlaneBelowTheFloor(t *testing.T) {
+func TestPlaneBelowTheFloor(t *testing.T) {
 	const named = "D004 max_control_line on n1: got 9000, want >= "
 	s := newPlaneShell(t)
 	setControlLine := s.node()
@@ -105,7 +105,7 @@ func TestLongPlaneBelowTheFloor(t *testing.T) {
 	s.ends(s.start("cotalctl plane serve --exchange 127.0.0.1:0 --skip-doctor why"), 2, "--skip-doctor")
 }
 
-func TestLongPlaneWithASilentServer(t *testing.T) {
+func TestPlaneWithASilentServer(t *testing.T) {
 	s := newPlaneShell(t)
 	s.node()
 	plane := s.service("cotalctl plane serve --servers 1 --server " + s.broker)
@@ -135,7 +135,7 @@ func TestPlaneFindsAStockServer(t *testing.T) {
 	s.online("ann.creds")
 }
 
-func TestLongPlaneWithoutTheDoctorsCredential(t *testing.T) {
+func TestPlaneWithoutTheDoctorsCredential(t *testing.T) {
 	s := newPlaneShell(t)
 	s.node()
 	s.service("cotalctl plane serve --server " + s.broker)

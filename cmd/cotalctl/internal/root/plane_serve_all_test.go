@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package root
 
@@ -140,6 +140,7 @@ func (s *planeShell) checkSharedExchange() {
 
 // TestHostServicesOutlastAShutAccount shuts a space as a move does, and reopens it. Each service must become ready again.
 func TestHostServicesOutlastAShutAccount(t *testing.T) {
+	t.Parallel()
 	const folder = ".cotal/spaces/main/plane/"
 	for name, line := range map[string]string{"aep": "aep serve --listen 127.0.0.1:0", "cbqs": "cbqs serve --listen 127.0.0.1:0",
 		"callout": "callout serve " + folder + "logins.yaml --keys " + folder + "keys.json --metrics 127.0.0.1:0"} {

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package root
 
@@ -28,9 +28,6 @@ type planeShell struct {
 }
 
 func newPlaneShell(t *testing.T) *planeShell {
-	if testing.Short() {
-		t.Skip("each eviction takes three seconds")
-	}
 	t.Parallel()
 	return &planeShell{loginSite: newLoginSite(t)}
 }
@@ -121,8 +118,8 @@ func (s *planeShell) lockedOut(was *nats.Conn, file string) {
 	}
 }
 
-// TestLongPlanePage runs docs/plane.md and compares the output that it shows. nats.go stands in for the nats command.
-func TestLongPlanePage(t *testing.T) {
+// TestPlanePage runs docs/plane.md and compares the output that it shows. nats.go stands in for the nats command.
+func TestPlanePage(t *testing.T) {
 	s := newPlaneShell(t)
 	page, err := os.ReadFile("../../../../docs/plane.md")
 	s.ok(err)
@@ -158,7 +155,7 @@ func TestLongPlanePage(t *testing.T) {
 	s.online("bob.token")
 }
 
-func TestLongPlaneKilled(t *testing.T) {
+func TestPlaneKilled(t *testing.T) {
 	s := newPlaneShell(t)
 	s.run("cotalctl provision space main")
 	broker, evictor, plane := s.service("cotalctl broker run"), s.service("cotalctl plane evictor"), s.service("cotalctl plane serve")
@@ -193,7 +190,7 @@ func TestLongPlaneKilled(t *testing.T) {
 	s.ends(plane, 1, "cotalctl: error:")
 }
 
-func TestLongPlaneNewSigningKey(t *testing.T) {
+func TestPlaneNewSigningKey(t *testing.T) {
 	s := newPlaneShell(t)
 	s.run("cotalctl provision space main")
 	s.service("cotalctl broker run")
@@ -212,7 +209,7 @@ func TestLongPlaneNewSigningKey(t *testing.T) {
 	s.lockedOut(old, "old.creds")
 }
 
-func TestLongPlaneDamagedFiles(t *testing.T) {
+func TestPlaneDamagedFiles(t *testing.T) {
 	const folder = ".cotal/spaces/main/plane"
 	const repair = "cotalctl callout provision " + folder + "/logins.yaml --out " + folder + " --dir .cotal"
 	s := newPlaneShell(t)

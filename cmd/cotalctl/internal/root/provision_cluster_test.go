@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -77,9 +79,6 @@ func nodeOptions(t *testing.T, d *keydir.Dir, name string) *server.Options {
 
 // TestCluster checks that --replicas 3 replicates every stream and consumer, and that later runs change nothing.
 func TestCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a cluster with fourteen raft groups of three takes its time")
-	}
 	t.Parallel()
 	dir, d := provisioned(t, "first")
 	_, urls := cluster(t, d)

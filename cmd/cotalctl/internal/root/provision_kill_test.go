@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package root
 
@@ -16,14 +16,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
-// killPoints returns the events after which to kill: all, or with -short the first, the last and every eighth.
+// killPoints returns the events after which to kill: the first, the last and every eighth, or all with the tag long.
 func killPoints(t *testing.T, events []string) []int {
 	t.Helper()
 	var out []int
 	for i := range events {
-		if !testing.Short() || i%8 == 0 || i == len(events)-1 {
+		if tier.Long || i%8 == 0 || i == len(events)-1 {
 			out = append(out, i+1)
 		}
 	}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -10,9 +12,6 @@ import (
 // TestClusterReplicas raises a space from one replica to three. Everything but an agent's own durables must be current when the command
 // ends, and lowering is refused. TestReplicas in internal/core/provision is the quick version.
 func TestClusterReplicas(t *testing.T) {
-	if testing.Short() {
-		t.Skip("23 streams of three replicas take their time")
-	}
 	t.Parallel()
 	dir, d := provisioned(t, "first")
 	_, urls := cluster(t, d)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -5,10 +7,7 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"errors"
-	"flag"
 	"io"
-	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,9 +22,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
-
-// recordLists makes the tests write the missing lists of a new release. Existing lists never change.
-var recordLists = flag.Bool("record", false, "write the lists of commands and JSON fields that a release of testdata/released lacks")
 
 // TestReleased runs the scripts of each release on the files that it stored. With COTALCTL_DIR they run on that release's own binary; see
 // docs/compatibility.md.
@@ -137,14 +133,4 @@ func messages(ts *testscript.TestScript, neg bool, args []string) {
 	if info.State.Messages != want {
 		ts.Fatalf("stream %s, got %d messages, want %d: %s", args[2], info.State.Messages, want, strings.TrimSpace(string(answer.Data)))
 	}
-}
-
-// recorded returns the lines of a release's list. With -record it first writes a missing list from now.
-func recorded(file string, now map[string]bool) ([]string, error) {
-	text, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) && *recordLists {
-		text = []byte(strings.Join(slices.Sorted(maps.Keys(now)), "\n") + "\n")
-		err = errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, text, 0o644))
-	}
-	return strings.Split(strings.TrimSpace(string(text)), "\n"), err
 }

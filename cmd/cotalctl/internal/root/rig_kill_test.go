@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package root
 
@@ -19,11 +19,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
-	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// killAt is the variable that makes the test binary run one operation and kill itself after that many events; 0 means never.
-const killAt = "COTALCTL_TEST_KILL_AT"
+func init() { programs["killable"] = killable }
 
 // killer counts the events of a run: every file written in the directory, every action applied at the broker.
 type killer struct {
@@ -45,25 +43,18 @@ func (k *killer) wrote(rel string) error {
 
 func (k *killer) applied(a provision.Action) { k.event(a.Action + " " + a.Kind + " " + a.Name) }
 
-// killable is main for the re-executed test binary. Its arguments are an operation of killer.run and the directory.
-func killable() (code int, ok bool) {
-	at, ok := os.LookupEnv(killAt)
-	if !ok {
-		return 0, false
-	}
-	k := &killer{}
-	err := errors.New("want: OPERATION DIRECTORY")
-	if k.at, _ = strconv.Atoi(at); len(os.Args) == 3 {
-		err = k.run(testApp(context.Background()), os.Args[1], os.Args[2])
+// killable is the program "killable N OPERATION DIRECTORY". It runs an operation of killer.run, and kills itself after N events; 0 means
+// never.
+func killable() {
+	k := &killer{at: orPanic(strconv.Atoi(os.Args[1]))}
+	err := k.run(testApp(context.Background()), os.Args[2], os.Args[3])
+	if err == nil {
+		err = json.NewEncoder(os.Stdout).Encode(k.events)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		return 1, true
+		os.Exit(1)
 	}
-	if err := json.NewEncoder(os.Stdout).Encode(k.events); err != nil {
-		return 1, true
-	}
-	return 0, true
 }
 
 func (k *killer) run(a *app.App, op, dir string) error {
@@ -132,10 +123,7 @@ func (k *killer) carryOut(change *space.Change, err error) error {
 // child runs an operation that is killed after the given event, or not at all for 0; it returns the events of a complete run.
 func child(t *testing.T, op, dir string, at int) []string {
 	t.Helper()
-	exe, err := os.Executable()
-	natstest.OK(t, err)
-	cmd := exec.CommandContext(t.Context(), exe, op, dir)
-	cmd.Env = append(os.Environ(), killAt+"="+strconv.Itoa(at))
+	cmd := exec.CommandContext(t.Context(), "killable", strconv.Itoa(at), op, dir)
 	var errs strings.Builder
 	cmd.Stderr = &errs
 	out, err := cmd.Output()

@@ -3,13 +3,8 @@ package root
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"io/fs"
-	"maps"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -18,13 +13,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
-	"github.com/cotalctl/cotalctl/matrix"
 )
 
 const patience = 30 * time.Second
@@ -63,22 +54,6 @@ func readPlan(t testing.TB, text string) planned {
 		t.Fatal("plan has no action")
 	}
 	return p
-}
-
-// wholeInventory returns the holdings of all accounts of the space "main".
-func wholeInventory(t testing.TB, d *keydir.Dir, url string) map[string]string {
-	t.Helper()
-	c, err := matrix.Embedded(flags.DefaultContract)
-	natstest.OK(t, err)
-	top, _ := c.Topology("")
-	out := map[string]string{}
-	for _, account := range top.Accounts {
-		maps.Copy(out, holdings(t, admin(t, d, url, "main", keydir.AccountID(top.Accounts, account))))
-	}
-	if len(out) == 0 {
-		t.Fatal("the space is empty")
-	}
-	return out
 }
 
 // wantOnlyNone fails unless the plan has actions and all are none.
@@ -166,63 +141,12 @@ func asJSON(t testing.TB, v any) string {
 	return string(data)
 }
 
-// copyTree copies a space directory with its modes, and adjusts the paths in it.
-func copyTree(t testing.TB, from, to string) {
-	t.Helper()
-	err := filepath.WalkDir(from, func(path string, e fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		rel, err := filepath.Rel(from, path)
-		if err != nil {
-			return err
-		}
-		info, err := e.Info()
-		if err != nil {
-			return err
-		}
-		if e.IsDir() {
-			return os.MkdirAll(filepath.Join(to, rel), info.Mode().Perm())
-		}
-		data, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		if e.Name() == "server.conf" { // the only file with absolute paths
-			data = bytes.ReplaceAll(data, []byte(from), []byte(to))
-		}
-		return os.WriteFile(filepath.Join(to, rel), data, info.Mode().Perm())
-	})
-	natstest.OK(t, err)
-}
-
-// testApp returns an app with empty input and buffered output.
-func testApp(ctx context.Context) *app.App {
-	return &app.App{Ctx: ctx, Stdin: strings.NewReader(""), Stdout: &bytes.Buffer{}, Stderr: &bytes.Buffer{}, Now: time.Now, Rand: rand.Reader,
-		Plane: cotalcmd.Plane{}}
-}
-
-// principalSet are the parameters of the principal that tests provision.
-var principalSet = []string{"owner=local", "actor=alice", "uid=" + strings.Repeat("a", 26), "role=reviewer", "allowSubscribe=team.>"}
-
 // serveFile is the serve file of the endpoint that tests provision.
 const serveFile = "testdata/serve.yaml"
 
-// principalArgs returns the command line that provisions or deprovisions the principal of principalSet.
-func principalArgs(verb, dir string, more ...string) []string {
-	args := []string{verb, "principal", "--dir", dir, "--space", "main"}
-	for _, s := range principalSet {
-		args = append(args, "--set", s)
+func orPanic[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
 	}
-	return append(args, more...)
-}
-
-// provisioned returns a new directory with one space. No broker runs on it.
-func provisioned(t testing.TB, space string) (string, *keydir.Dir) {
-	t.Helper()
-	dir := filepath.Join(t.TempDir(), "D")
-	command(t, 0, "provision", "space", space, "--dir", dir)
-	d, err := keydir.Open(dir)
-	natstest.OK(t, err)
-	return dir, d
+	return v
 }

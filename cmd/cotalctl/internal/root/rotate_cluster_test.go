@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -103,9 +105,6 @@ func TestRotateStock(t *testing.T) {
 
 // TestClusterRotation checks that rotations reach every node. With a node down they are refused, but revocations still apply to the others.
 func TestClusterRotation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a cluster takes its time")
-	}
 	t.Parallel()
 	dir, d := provisioned(t, "main")
 	servers, urls := cluster(t, d)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -19,46 +21,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
-
-// watched connects with a .creds file. The channel is closed when the broker closes the connection.
-func watched(t testing.TB, url, file string) (*nats.Conn, <-chan struct{}) {
-	t.Helper()
-	closed := make(chan struct{})
-	return connectWith(t, url, file, nats.ClosedHandler(func(*nats.Conn) { close(closed) })), closed
-}
-
-// wantClosed waits until the broker closes a connection, and checks that it now refuses the credential.
-func wantClosed(t testing.TB, url, file string, closed <-chan struct{}) {
-	t.Helper()
-	select {
-	case <-closed:
-	case <-time.After(patience):
-		t.Fatalf("%s: still connected", filepath.Base(file))
-	}
-	wantRefused(t, url, file)
-}
-
-func wantRefused(t testing.TB, url, file string) {
-	t.Helper()
-	opts, _, err := connect.File(file)
-	natstest.OK(t, err)
-	for _, u := range strings.Split(url, ",") {
-		if nc, err := nats.Connect(u, append(opts, nats.Timeout(patience), nats.MaxReconnects(0), connect.Quiet())...); !errors.Is(err, nats.ErrAuthorization) {
-			if err == nil {
-				nc.Close()
-			}
-			t.Errorf("%s at %s: got %v, want %v", filepath.Base(file), u, err, nats.ErrAuthorization)
-		}
-	}
-}
-
-// wantServed checks that the broker still answers on a connection.
-func wantServed(t testing.TB, nc *nats.Conn) {
-	t.Helper()
-	if err := nc.FlushTimeout(patience); err != nil {
-		t.Errorf("connection: %v", err)
-	}
-}
 
 // mintAgent writes a credential of an agent of the space "main".
 func mintAgent(t testing.TB, dir, actor string) (file string) {

@@ -1,15 +1,13 @@
 package root
 
 import (
-	"bufio"
 	"encoding/json"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
+	"testing"
 
+	"github.com/nats-io/jwt/v2"
 	"github.com/rogpeppe/go-internal/testscript"
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
@@ -31,29 +29,6 @@ func lacks(ts *testscript.TestScript, neg bool, args []string) {
 			ts.Fatalf("%s holds a secret that begins with %s", name, m[:3])
 		}
 	}
-}
-
-// broker DIR VAR: run "cotalctl broker run" on DIR until the script ends, and put its URL into VAR.
-func broker(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) != 2 {
-		ts.Fatalf("usage: broker DIR VAR")
-	}
-	exe, err := exec.LookPath(filepath.Join(strings.Split(ts.Getenv("PATH"), string(filepath.ListSeparator))[0], "cotalctl"))
-	ts.Check(err)
-	cmd := exec.Command(exe, "broker", "run", "--dir", ts.MkAbs(args[0]), "--listen", "127.0.0.1:-1")
-	cmd.Env = append(os.Environ(), "PATH="+ts.Getenv("PATH"))
-	out, err := cmd.StdoutPipe()
-	ts.Check(err)
-	ts.Check(cmd.Start())
-	ts.Defer(func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM)
-		if err := cmd.Wait(); err != nil {
-			ts.Logf("broker: %v", err)
-		}
-	})
-	line, err := bufio.NewReader(out).ReadString('\n')
-	ts.Check(err)
-	ts.Setenv(args[1], strings.TrimSpace(line))
 }
 
 // onlynone FILE: FILE is a plan in JSON with at least one action, all of them none.
@@ -132,4 +107,22 @@ func encode(ts *testscript.TestScript, neg bool, args []string) {
 	data, err := encodings[args[0]].NewEncoder().String(strings.ReplaceAll(ts.ReadFile(args[1]), "\n", "\r\n"))
 	ts.Check(err)
 	ts.Check(os.WriteFile(ts.MkAbs(args[2]), []byte(data), 0o600))
+}
+
+// nscstore DIR: start a server, and write its store with the accounts APP, ACME and PLAIN, which has no JetStream, bearer tokens or leaf
+// nodes. OPERATOR_SEED is the file of the operator's key.
+func nscStore(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: nscstore DIR")
+	}
+	t := ts.Value("T").(testing.TB)
+	server := natstest.Start(t, natstest.FullResolver(t))
+	acme := server.NewAccount(t, "ACME")
+	plain := server.NewAccount(t, "PLAIN", func(c *jwt.AccountClaims) {
+		c.Limits.JetStreamLimits, c.Limits.DisallowBearer, c.Limits.LeafNodeConn = jwt.JetStreamLimits{}, true, 0
+	})
+	for _, a := range []*natstest.Account{server.Account, acme, plain} {
+		ts.Check(server.AccountResolver().Store(a.PublicKey(), a.JWT(t)))
+	}
+	ts.Setenv("OPERATOR_SEED", server.WriteNscStore(t, ts.MkAbs(args[0])))
 }

@@ -9,6 +9,8 @@ import (
 	"syscall"
 )
 
+func init() { programs["limited"] = func() { os.Exit(limited(os.Args[1:])) } }
+
 // limited BYTES args: run cotalctl with a file size limit, so that a write fails halfway, as on a full disk.
 func limited(args []string) int {
 	n, err := strconv.ParseUint(args[0], 10, 64)

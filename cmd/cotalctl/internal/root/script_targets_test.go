@@ -1,9 +1,10 @@
+//go:build integration
+
 package root
 
 import (
 	"fmt"
 	"maps"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -24,10 +25,11 @@ func TestScriptsInEachTarget(t *testing.T) {
 	for _, kind := range applyTargets {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			params := scriptParams(t, filepath.Join("..", "..", "..", "..", "testdata", "script", "targets"))
+			params := liveParams(t, scriptsDir+"/targets")
+			condition := params.Condition
 			params.Condition = func(name string) (bool, error) {
 				if name != "dir" && name != "nsc" && name != "conf" {
-					return false, fmt.Errorf("unknown condition %q", name)
+					return condition(name)
 				}
 				return name == kind, nil
 			}

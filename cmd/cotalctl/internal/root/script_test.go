@@ -12,23 +12,19 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
-func TestMain(m *testing.M) {
-	if code, ok := killable(); ok {
-		os.Exit(code)
-	}
-	testscript.Main(lean{m}, map[string]func(){
-		"watched":  runWatched,
-		"cotalctl": func() { os.Exit(Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) },
-		"limited":  func() { os.Exit(limited(os.Args[1:])) },
-		"asuser":   func() { os.Exit(asUser(os.Args[1:])) },
-		"sample":   runSample,
-	})
+// programs are the names under which the test binary is on PATH. Files with a build tag add their own.
+var programs = map[string]func(){
+	"watched":  runWatched,
+	"cotalctl": func() { os.Exit(Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) },
 }
 
-// lean resets GOGC in the test process. The value from "make test" would raise its peak memory, which the kernel also counts for its
-// children, and TestDoctorRepliesThatNeverEnd limits theirs.
+func TestMain(m *testing.M) { testscript.Main(lean{m}, programs) }
+
+// lean resets GOGC in the test process. The value from "make test-integration" would raise its peak memory, which the kernel also counts
+// for its children, and TestDoctorRepliesThatNeverEnd limits theirs.
 type lean struct{ *testing.M }
 
 func (m lean) Run() int {
@@ -36,18 +32,16 @@ func (m lean) Run() int {
 	return m.M.Run()
 }
 
-// TestScripts runs every script below testdata/script. "exits N cmd…" asserts an exact exit code, which the built-in exec
-// cannot.
+// TestScripts runs the scripts of testdata/script. They have no command that keeps a process running; see TestLiveScripts for those.
+// "exits N cmd…" asserts an exact exit code, which the built-in exec cannot.
 func TestScripts(t *testing.T) {
-	dir := filepath.Join("..", "..", "..", "..", "testdata", "script")
-	scripts, err := filepath.Glob(filepath.Join(dir, "*.txtar"))
-	if err != nil || len(scripts) == 0 {
-		t.Fatalf("no scripts in %s: %v", dir, err)
-	}
-	testscript.Run(t, scriptParams(t, dir))
+	t.Parallel()
+	testscript.Run(t, scriptParams(t, scriptsDir))
 }
 
-// scriptParams returns the commands and the environment of the scripts in dir.
+const scriptsDir = "../../../../testdata/script"
+
+// scriptParams returns the commands and the environment of the scripts in dir. The condition [long] holds with the build tag long.
 func scriptParams(t *testing.T, dir string) testscript.Params {
 	repo, err := filepath.Abs(filepath.Join("..", "..", "..", ".."))
 	natstest.OK(t, err)
@@ -56,27 +50,15 @@ func scriptParams(t *testing.T, dir string) testscript.Params {
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"exits": exits, "lacks": lacks, "broker": broker, "onlynone": onlyNone, "remap": remap, "sameas": sameAs, "truncate": truncate,
-			"oldserver": oldServer, "holdlock": holdLock, "snapshot": snapshot, "stockserver": stockServerOn, "killstock": killStock, "edit": edit,
-			"nscstore":    nscStore,
-			"unpack":      unpack,
-			"certificate": certificate,
-			"identities":  identities,
-			"daemon":      runDaemon,
-			"job":         job,
-			"visitor":     visitor,
-			"putrow":      putRow,
-			"configured":  configuredServer,
-			"encode":      encode,
-			"plane":       servePlane,
-			"refchain":    serveRefchain,
-			"publicdir":   publicDir,
+			"exits": exits, "lacks": lacks, "onlynone": onlyNone, "sameas": sameAs, "truncate": truncate, "edit": edit, "encode": encode,
+			"nscstore": nscStore, "certificate": certificate, "identities": identities,
 		},
 		Condition: func(name string) (bool, error) {
-			if name != "root" {
+			holds, known := map[string]bool{"root": os.Geteuid() == 0, "long": tier.Long}[name]
+			if !known {
 				return false, errors.New("unknown condition")
 			}
-			return os.Geteuid() == 0, nil
+			return holds, nil
 		},
 		Setup: func(env *testscript.Env) error {
 			env.Values["T"] = env.T()
@@ -87,18 +69,6 @@ func scriptParams(t *testing.T, dir string) testscript.Params {
 			return nil
 		},
 	}
-}
-
-// publicdir: continue in a new directory that every user can reach. Both $REPO and $WORK may lie below a private directory, whose mode a
-// test must not change. That is why it is in /tmp and not in TMPDIR.
-func publicDir(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) > 0 {
-		ts.Fatalf("usage: publicdir")
-	}
-	dir, err := os.MkdirTemp("/tmp", "cotalctl-public-")
-	ts.Check(err)
-	ts.Defer(func() { _ = os.RemoveAll(dir) })
-	ts.Check(errors.Join(os.Chmod(dir, 0o755), ts.Chdir(dir)))
 }
 
 // exits N command args: run and compare the exit code.

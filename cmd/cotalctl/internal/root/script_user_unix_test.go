@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package root
 
@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"syscall"
 )
+
+func init() { programs["asuser"] = func() { os.Exit(asUser(os.Args[1:])) } }
 
 // asuser UID args: run cotalctl as another user. The script must have called publicdir.
 func asUser(args []string) int {

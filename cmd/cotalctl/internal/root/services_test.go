@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package root
 
@@ -24,6 +24,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
 // TestUp runs a command while up is starting, and restarts up after a clean stop and after a kill.
@@ -153,9 +154,13 @@ func (s *planeShell) lastSequences(inspector *nats.Conn) (all []uint64) {
 	return all
 }
 
-// TestLongServicesHandOver stops, kills and freezes the working copy under load. On three servers it also freezes one of them.
-func TestLongServicesHandOver(t *testing.T) {
+// TestServicesHandOver stops, kills and freezes the working copy under load. On three servers it also freezes one of them.
+func TestServicesHandOver(t *testing.T) {
+	t.Parallel()
 	t.Run("one server", func(t *testing.T) {
+		if !tier.Long {
+			t.Skip("needs the tag long; the same is done on three servers")
+		}
 		s := newPlaneShell(t)
 		s.run("cotalctl provision space main")
 		s.service("cotalctl broker run")

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package root
 
@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -26,8 +25,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-func TestSpaceMoveUnderLoad(t *testing.T)     { moveUnderLoad(t, 3, 30, false) }
-func TestLongSpaceMoveUnderLoad(t *testing.T) { moveUnderLoad(t, 1000, 100_000, true) }
+func TestSpaceMoveUnderLoad(t *testing.T) { moveUnderLoad(t, 3, 30, false) }
 
 // moveUnderLoad moves a space with its plane and services, killed before every step. A long run is also killed between each step and
 // its record, has actions beside the messages, and moves the space back without a kill.
@@ -241,33 +239,6 @@ func TestSpaceMoveUndo(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(s.work, moveTo, "spaces", "main")); err == nil {
 			t.Fatalf("undone before %s: the target has the space", step)
 		}
-	}
-}
-
-// TestLongSpaceMoveBrokersDie kills the target, and then the source, in the middle of a move.
-func TestLongSpaceMoveBrokersDie(t *testing.T) {
-	s := newMoveSite(t)
-	want := s.fill(2, 10)
-	s.run("cotalctl mint inspector -o any.creds")
-	kill := func(dir string) {
-		s.ok(s.jobs[dir].Process.Signal(syscall.SIGKILL))
-		s.ends(s.jobs[dir], -1, "")
-		s.ends(s.start(s.moveLine(moveFrom, moveTo)), 1, "the source is whole")
-	}
-	child(t, "move", s.work, 7) // before the copy
-	kill(moveTo)
-	s.run(s.moveLine(moveFrom, moveTo) + " --undo")
-	s.startBroker(moveTo)
-	child(t, "move", s.work, 9) // before the proof
-	for _, dir := range []string{moveTo, moveFrom} {
-		kill(dir)
-		if s.startBroker(dir); s.admitting("any.creds") != "" {
-			t.Fatalf("a broker takes clients after the start of that of %s", dir)
-		}
-	}
-	s.run(s.moveLine(moveFrom, moveTo))
-	if got := s.admitting("any.creds"); got != moveTo || !cmp.Equal(want, s.waiting(moveTo)) {
-		t.Errorf("the brokers of %q take clients, and the target has %v, want %v", got, s.waiting(moveTo), want)
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build integration && clients
+
 package root
 
 import (
@@ -36,8 +38,8 @@ func startSeaweed(t *testing.T) (stop func()) {
 	program := *weedProgram
 	if program == "" {
 		var err error
-		if program, err = exec.LookPath("weed"); err != nil || testing.Short() {
-			t.Skip("needs weed of SeaweedFS, and no -short")
+		if program, err = exec.LookPath("weed"); err != nil {
+			t.Skip("needs weed of SeaweedFS")
 		}
 	}
 	dir, secret, ports := t.TempDir(), rand.Text(), natstest.FreePorts(t, 8)

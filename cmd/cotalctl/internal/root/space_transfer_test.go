@@ -1,3 +1,5 @@
+//go:build integration
+
 package root
 
 import (
@@ -114,9 +116,6 @@ func wantEveryKind(t *testing.T, js jetstream.JetStream, replicas int) {
 }
 
 func TestSpaceTransferKeepsEveryKindOfStream(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers")
-	}
 	t.Parallel()
 	source, _ := newTransferSite(t, "shop", 3)
 	_, login := source.user()
@@ -145,9 +144,6 @@ func wantTransferRefused(t *testing.T, err error, text string) {
 }
 
 func TestSpaceTransferSteps(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers")
-	}
 	t.Parallel()
 	source, broker := newTransferSite(t, "shop", 1)
 	target, _ := newTransferSite(t, "other", 1)
@@ -237,9 +233,6 @@ func TestSpaceTransferSteps(t *testing.T) {
 }
 
 func TestSpaceTransferContracts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts servers")
-	}
 	t.Parallel()
 	for _, contract := range []string{"cotal-v0.5", "aep-0.1", "cbqs-v2"} {
 		t.Run(contract, func(t *testing.T) {
@@ -258,33 +251,5 @@ func TestSpaceTransferContracts(t *testing.T) {
 			target.settled()
 			target.with(func(s *space.Space) { cotaltest.OK(t, cotaltest.Must(s.AddKey(""))(t).Apply()) })
 		})
-	}
-}
-
-// A server aborts a restore if one chunk takes five seconds, which happens with this many durables.
-func TestLongSpaceTransferOfManyDurables(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a minute")
-	}
-	const durables, messages = 2000, 100_000
-	source, _ := newTransferSite(t, "shop", 1)
-	_, login := source.user()
-	js := source.streams(login)
-	stream := fillTransfer(t, js, jetstream.StreamConfig{Name: "A"})
-	for n := range durables {
-		cotaltest.Must(stream.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: fmt.Sprint("d", n), Replicas: 1}))(t)
-	}
-	for range messages {
-		cotaltest.Must(js.PublishAsync("A", make([]byte, 200), jetstream.WithStallWait(testspace.Patience)))(t)
-	}
-	<-js.PublishAsyncComplete()
-	began := time.Now()
-	r := source.export()
-	t.Logf("backup: %s", time.Since(began))
-	for _, servers := range []int{1, 3} {
-		target, _ := newTransferSite(t, "other", servers)
-		target, began = target.of(t, "shop"), time.Now()
-		cotaltest.OK(t, target.restore(target.env(), r, servers))
-		t.Logf("restore into %d servers: %s", servers, time.Since(began))
 	}
 }

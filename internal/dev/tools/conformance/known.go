@@ -130,7 +130,7 @@ func (k *Known) tree(tree fs.FS) error {
 			return k.grep(tree, file, codeText, func(m string) { k.add("hygiene", m, file) })
 		case path.Dir(file) == "docs/doctor": // a test of the doctor ensures that each check has a page
 			return k.grep(tree, file, checkHead, func(m string) { k.add("check", m, file) })
-		case path.Dir(file) == "testdata/script" && path.Ext(name) == ".txtar":
+		case strings.HasPrefix(file, "testdata/script/") && path.Ext(name) == ".txtar":
 			k.add("script", strings.TrimSuffix(name, ".txtar"), file)
 		case path.Dir(file) == "docs/adr" && adrFile.MatchString(name):
 			k.add("decision", adrFile.FindStringSubmatch(name)[1], file)

@@ -1,0 +1,24 @@
+//go:build integration
+
+package root
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+)
+
+func TestCBQSClientsPageCompiles(t *testing.T) {
+	t.Parallel()
+	_, program, _ := strings.Cut(cbqsPage(t, "clients.md"), "```go\n")
+	program, _, _ = strings.Cut(program, "```")
+	file := filepath.Join(t.TempDir(), "main.go")
+	natstest.OK(t, os.WriteFile(file, []byte(program), 0o600))
+	if out, err := exec.Command("go", "build", "-o", os.DevNull, file).CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

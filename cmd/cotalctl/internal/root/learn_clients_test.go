@@ -1,0 +1,21 @@
+//go:build integration && clients
+
+package root
+
+import (
+	"flag"
+	"testing"
+)
+
+var (
+	learnNats = flag.String("nats", "nats", "the nats command, for TestLearnedPolicyOfClients")
+	learnNode = flag.String("node", "node", "Node.js, for TestLearnedPolicyOfClients")
+)
+
+func TestLearnedPolicyOfClients(t *testing.T) {
+	t.Parallel()
+	t.Run("javascript", func(t *testing.T) {
+		learnAndRunAgain(t, "javascript", *learnNode, "../../../../internal/dev/test/clientcalls/testdata/js/learn.mjs")
+	})
+	t.Run("script", func(t *testing.T) { learnAndRunAgain(t, "script", "bash", "testdata/learn.sh", *learnNats) })
+}
