@@ -77,7 +77,7 @@ func nodeOptions(t *testing.T, d *keydir.Dir, name string) *server.Options {
 	return opts
 }
 
-// TestCluster checks that --replicas 3 replicates every stream and consumer, and that later runs change nothing.
+// TestCluster checks that --replicas 3 replicates everything but an agent's own durables, and that later runs change nothing.
 func TestCluster(t *testing.T) {
 	t.Parallel()
 	dir, d := provisioned(t, "first")
@@ -105,8 +105,12 @@ func TestCluster(t *testing.T) {
 			}
 			for c := range js.ConsumersInfo(s.Config.Name) {
 				consumers++
-				if c.Cluster == nil || len(c.Cluster.Replicas) != 2 {
-					t.Errorf("consumer %s/%s: cluster %+v, want two replicas beside its leader", s.Config.Name, c.Name, c.Cluster)
+				want := 2
+				if strings.HasPrefix(c.Name, "dm_") || strings.HasPrefix(c.Name, "dlv_") {
+					want = 0
+				}
+				if c.Cluster == nil || len(c.Cluster.Replicas) != want {
+					t.Errorf("consumer %s/%s: cluster %+v, want %d replicas beside its leader", s.Config.Name, c.Name, c.Cluster, want)
 				}
 			}
 		}
