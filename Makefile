@@ -1,12 +1,13 @@
-# Every target needs Go, git, bash and make; clients and bench also need Node.js and Chromium, and clients SeaweedFS.
+# Every target needs Go, git, bash and make; test-race also needs a C compiler,
+# clients and bench need Node.js and Chromium, and clients SeaweedFS.
 GO       ?= go
 BIN      ?= bin/cotalctl
 FUZZTIME ?= 10s
 
-# One way to compile for every target, and for the programs that tests build: another one compiles all dependencies again.
-# Static binaries, as the net and os/user resolvers of libc are not needed.
-export CGO_ENABLED := 0
-export GOFLAGS     := $(shell $(GO) env GOFLAGS) -trimpath
+# The build tags of the tiers of tests; CONTRIBUTING.md says what each may do.
+TAGS   := integration,long,clients,bench
+# As go test -tags, but only the tests that the last tag adds.
+TAGGED := GO="$(GO)" .ci/tagged
 
 # As abspath, for one path that may have spaces.
 absolute = $(if $1,$(if $(filter /%,$(firstword $1)),,$(CURDIR)/)$1)
@@ -14,7 +15,7 @@ absolute = $(if $1,$(if $(filter /%,$(firstword $1)),,$(CURDIR)/)$1)
 PAGE := internal/tool/report/testdata/browser
 
 .DEFAULT_GOAL := build
-.PHONY: build tour test test-services test-long doctor-faults lint platforms release installed fuzz bench mutants demo interop clients browser fixtures drift api check clean
+.PHONY: build tour test test-integration test-race test-long doctor-faults lint release installed fuzz bench mutants demo interop clients browser fixtures drift api check clean
 
 # Leaves out the debugger's symbols, which are a quarter of the size. Stack traces and profiles keep their function names.
 build:
@@ -24,48 +25,32 @@ build:
 tour: build
 	@bash examples/tour.sh "$(call absolute,$(BIN))"
 
-# The slowest tests of -short: they kill processes, break clusters or wait for timeouts. test leaves them to test-services, which runs
-# more of them at a time.
-SLOW    := Killed(Space|Scoped|Principal|Deprovision|Endpoint|Trust)Converges|Killed(BesideRunning|TrustBeside)Broker
-SLOW    := $(SLOW)|(Apply|Nsc)FinishesAStopped(Run|Return)|ApplyKeepsWhomAStoppedRunDidNotRevoke|RevokeAfterAStoppedApply
-SLOW    := $(SLOW)|NscNamesTheServerThatLacksIt|NscRevokesWithoutStreams|CalloutProvision(Rotates|AddsNotesToApplyAndRevoke)
-SLOW    := $(SLOW)|FaultsOf(ACluster|ASupercluster|Processes)|SuperclusterAndLeaf|RevokedUserIsConnected|ForgedCopies
-SLOW    := $(SLOW)|SettingsOfRealServers|DigestsOfProcesses|Measure(Mint|Callout)
-SLOW    := $(SLOW)|Processes(FormOneCluster|OfSuperclusterWithLeaf)|WhatServersSay|BlastRadius|Redirects|DoctorChangesNothing
-SLOW_IN  = $(sort $(dir $(shell grep -rlE '^func Test($(SLOW))[^[:alnum:]_]' --include='*_test.go' --exclude-dir=interop .)))
-# The scripts that skip under -short, and that test-services runs.
-SCRIPTS := aep_demo_page|cbqs_|batch_|space_|host_|login|plane_|handle_plane|call$$|chat|endpoint_traits|manager$$|registration
-
-# The tests of every push. The long differential runs skip themselves under -short and belong to test-long.
-# Vet is left to lint, which vets more. GOGC trades memory for time: a fifth of what the tests work is collecting garbage.
-# The timeout is for a machine that is busy with other work.
+# It has no flags, so that make and plain go share their builds and results.
 test:
-	GOGC=400 $(GO) test -short -vet=off -timeout 20m -skip '^Test($(SLOW))$$' ./...
+	$(GO) test ./...
 
-# SLOW, and the tests that wait for evictions and clusters and so skip under -short.
-test-services:
-	GOGC=400 $(GO) test -short -vet=off -parallel 3 -run '^Test($(SLOW))$$' $(SLOW_IN)
-	GOGC=400 $(GO) test -vet=off ./doctor -run '^TestServices'
-	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong(RegistrationKilled|KilledBeforeEachWrite|RevokedLoginEndsWithinOneSecond)$$' ./internal/proto/...
-	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong' ./cotal/... ./broker/services/... ./broker/aep/... ./broker/cbqs/store
-	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl/internal/root -run 'LongPlane|Cutover|ProbeLive|WithRows|TestUp$$|TestAEPKilled|TestCBQS|^Test(Batch|Host|Space[MT])|^TestManual$$|TestScripts/^($(SCRIPTS))'
+# Most of these tests wait, so more of them run at a time than two cores would allow. GOGC trades memory for time: a fifth of what they
+# work is collecting garbage. Vet is left to lint, which vets more. The timeout is for a machine that is busy with other work.
+test-integration:
+	GOGC=400 $(TAGGED) integration ./... -vet=off -parallel 4 -timeout 30m
+
+# The packages with goroutines.
+test-race:
+	CGO_ENABLED=1 $(GO) test -race -vet=off ./broker/... ./cotal/... ./internal/base/... ./internal/login/... ./internal/proto/...
 
 test-long:
-	$(GO) test -timeout 180m ./...
-	$(GO) test -timeout 60m ./internal/nats/subject -run TestDecisionsAgainstBroker -long
+	$(GO) test -tags integration,long -timeout 180m ./...
 
 # Injects every fault of docs/doctor/faults.md into live clusters, in one process and as stock servers.
 doctor-faults:
-	$(GO) test -count=1 -timeout 20m -v ./doctor -run TestFault
+	$(GO) test -tags integration,long -count=1 -timeout 20m -v ./doctor -run TestFault
 
+# The run without tags finds a helper that only tagged tests use.
 lint:
 	@out=$$(gofmt -l .); test -z "$$out" || { echo "gofmt: not formatted:" >&2; echo "$$out" >&2; exit 1; }
-	$(GO) vet ./...
+	$(GO) vet -tags $(TAGS) ./...
+	$(GO) tool staticcheck -tags $(TAGS) ./...
 	$(GO) tool staticcheck ./...
-
-# Checks the types of every package for Windows and macOS.
-platforms:
-	$(GO) test -count=1 -vet=off ./internal/dev/test/imports -run TestPlatforms
 
 # Every Fuzz target of the module for FUZZTIME each; it fails when it finds no target, or fuzzed nothing.
 fuzz:
@@ -113,21 +98,20 @@ interop: build
 # A lost broker is brought back from SeaweedFS; naming its program keeps that test from skipping.
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/bin/seaweedfs/bin/weed)
 JS := internal/dev/test/clientcalls/testdata/js
+CLIENTS := -nats "$(CURDIR)/interop/bin/nats" -node node
 clients: $(JS)/node_modules browser
 	cd interop && $(GO) build -buildvcs=false -o bin/ github.com/nats-io/natscli/nats
-	$(GO) test -count=1 -vet=off ./internal/dev/test/clientcalls -skip TestGoCalls -nats "$(CURDIR)/interop/bin/nats" -node node
-	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl/internal/root -run TestLearnedPolicy -nats "$(CURDIR)/interop/bin/nats" -node node
-	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl/internal/root -run 'TestScripts/call_python$$'
-	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl/internal/root -run TestSpaceLostBroker -weed "$(WEED)"
+	$(TAGGED) integration,clients ./internal/dev/test/clientcalls -count=1 -vet=off $(CLIENTS)
+	$(TAGGED) integration,clients ./cmd/cotalctl/internal/root -count=1 -vet=off -v $(CLIENTS) -weed "$(WEED)"
 	cd interop && $(GO) test -count=1 -v -run TestScriptClients . -node-modules "$(CURDIR)/$(JS)/node_modules"
 
 # Checks the types of the scripts of the report and of the AEP page, lints them, and tests both in the chromium of PATH or CHROMIUM.
 # SHOTS=DIR also saves screenshots and PDFs of every size.
 browser: $(PAGE)/node_modules
 	cd $(PAGE) && npm run --silent lint
-	$(GO) test -count=1 -vet=off -v ./internal/tool/report -run TestBrowser -node node -shots "$(call absolute,$(SHOTS))"
+	$(TAGGED) integration,clients ./internal/tool/report -count=1 -vet=off -v -node node -shots "$(call absolute,$(SHOTS))"
 	cd broker/aep/page && export PATH="$(CURDIR)/$(PAGE)/node_modules/.bin:$$PATH" && tsc -p testdata/browser && eslint -c testdata/browser/eslint.config.js .
-	$(GO) test -count=1 -vet=off -v ./broker/aep/page -run TestBrowser -node node -shots "$(call absolute,$(SHOTS))"
+	$(TAGGED) integration,clients ./broker/aep/page -count=1 -vet=off -v -node node -shots "$(call absolute,$(SHOTS))"
 
 %/node_modules: %/package-lock.json
 	cd $* && npm ci
