@@ -65,7 +65,7 @@ sentences:
       - {test: cbqsd.TestConformKeyRotation}
       - {test: wire/cbqs.TestVerdicts}
       - {test: wire/cbqs.TestBlame}
-      - {test: cmd/cotalctl/internal/root.TestCBQSKilled}
+      - {test: root.TestCBQSKilled}
       - {resource: LOG}
   - id: "19-007"
     digest: "689ddac92e67"
@@ -103,8 +103,8 @@ sentences:
     must: item 9
     words: "a crash leaves a record with its receipt, or nothing"
     answers:
-      - {test: cmd/cotalctl/internal/root.TestCBQSKilled}
-      - {test: cmd/cotalctl/internal/root.TestCBQSFrozenWriter}
+      - {test: root.TestCBQSKilled}
+      - {test: root.TestCBQSFrozenWriter}
       - {test: broker/cbqs/store.TestTornBatchGetsAReceipt}
       - {decision: "0092"}
       - {open: "processes are killed; no test cuts the power"}

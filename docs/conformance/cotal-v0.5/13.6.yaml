@@ -104,9 +104,9 @@ sentences:
     words: "compiled to exactly the equivalent subjects"
     answers:
       - {profile: redeemed}
-      - {test: cotalctl.TestHandleGoldens}
+      - {test: root.TestHandleGoldens}
       - {test: wire.TestEveryComponentIsConsumed}
-      - {test: cotalctl.TestHandleLive}
+      - {test: root.TestHandleLive}
   - id: "13.6-015"
     digest: "67fcf020b9c0"
     must: never
@@ -115,7 +115,7 @@ sentences:
       - {variant: conferred-target}
       - {invariant: C217}
       - {invariant: C364}
-      - {test: cotalctl.TestHandleGoldens}
+      - {test: root.TestHandleGoldens}
       - {test: wire.TestParseHandleRefuses}
   - id: "13.6-016"
     digest: "b9368d473004"
@@ -124,7 +124,7 @@ sentences:
     answers:
       - {row: EP-INST}
       - {grammar: instance}
-      - {test: cotalctl.TestHandleGoldens}
+      - {test: root.TestHandleGoldens}
   - id: "13.6-017"
     digest: "b36aff01ad4b"
     must: MUST NOT
@@ -153,7 +153,7 @@ sentences:
     words: "reach comes by redemption"
     answers:
       - {profile: redeemed}
-      - {test: cotalctl.TestHandleGoldens}
+      - {test: root.TestHandleGoldens}
       - {test: broker/cotal.TestRedeemedHoldsExactlyTheGrants}
       - {test: wire.TestVerifyChain}
   - id: "13.6-021"
@@ -315,7 +315,7 @@ sentences:
     answers:
       - {consumer: poolD, setting: max_deliver}
       - {consumer: poolD, setting: filter}
-      - {test: shape.TestDiffConsumer}
+      - {test: resources.TestDiffConsumer}
       - {client: "canonicalizer: re-proves both at every read", of: service}
       - {test: canonicalizer.TestDecisions}
   - id: "13.6-042"

@@ -195,7 +195,7 @@ sentences:
     words: "grants come from the classified matrix"
     answers:
       - {test: matrix.TestLoadErrors}
-      - {test: holder.TestShippedRowsAreReached}
+      - {test: grantee.TestShippedRowsAreReached}
       - {script: matrix}
       - {hygiene: A011}
   - id: "13.9-017"
@@ -473,7 +473,7 @@ sentences:
       - {resource: EPT, setting: protect}
       - {resource: records, setting: protect}
       - {resource: auth, setting: protect}
-      - {test: shape.TestWeakens}
+      - {test: resources.TestWeakens}
   - id: "13.9-035"
     digest: "a5ce5670729c"
     must: only

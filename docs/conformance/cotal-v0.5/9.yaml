@@ -7,7 +7,7 @@ sentences:
     words: "trust belongs to the broker; a space has its account"
     answers:
       - {script: provision}
-      - {test: trust.TestEnsureAccount}
+      - {test: keydir.TestEnsureAccount}
   - id: "9-002"
     digest: "ca29d5628eb9"
     must: MUST

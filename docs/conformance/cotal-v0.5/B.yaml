@@ -277,7 +277,7 @@ sentences:
     answers:
       - {profile: membership-observer}
       - {profile: connection-evictor}
-      - {test: trust.TestSystemSeedIsNotKept}
+      - {test: keydir.TestSystemSeedIsNotKept}
       - {script: mint}
       - {decision: "0014"}
   - id: "B-025"
@@ -307,7 +307,7 @@ sentences:
     words: "host grants come from the matrix"
     answers:
       - {test: compile.TestHostProfiles}
-      - {test: holder.TestShippedRowsAreReached}
+      - {test: grantee.TestShippedRowsAreReached}
       - {script: matrix}
       - {hygiene: A004}
       - {hygiene: A011}
