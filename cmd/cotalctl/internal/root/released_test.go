@@ -9,6 +9,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -31,10 +32,18 @@ func TestReleased(t *testing.T) {
 	if err != nil || len(releases) == 0 {
 		t.Fatalf("found no scripts of a release: %v", err)
 	}
+	bin := os.Getenv("COTALCTL_DIR")
+	if bin == "" { // the test binary will not do: it does not know the versions of its libraries, which "cotalctl version" prints
+		bin = t.TempDir()
+		if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", bin, "../..").CombinedOutput(); err != nil {
+			t.Fatalf("go build: %v\n%s", err, out)
+		}
+	}
 	for _, scripts := range releases {
 		release, err := filepath.Abs(filepath.Dir(scripts))
 		natstest.OK(t, err)
 		t.Run(filepath.Base(release), func(t *testing.T) {
+			t.Parallel()
 			testscript.Run(t, testscript.Params{
 				Dir:                 scripts,
 				RequireExplicitExec: true,
@@ -47,9 +56,7 @@ func TestReleased(t *testing.T) {
 				Setup: func(env *testscript.Env) error {
 					env.Values["T"] = env.T()
 					env.Setenv("RELEASE", release)
-					if dir := os.Getenv("COTALCTL_DIR"); dir != "" {
-						env.Setenv("PATH", dir+string(filepath.ListSeparator)+env.Getenv("PATH"))
-					}
+					env.Setenv("PATH", bin+string(filepath.ListSeparator)+env.Getenv("PATH"))
 					return os.CopyFS(env.WorkDir, os.DirFS(filepath.Join(release, "home")))
 				},
 			})
