@@ -154,9 +154,12 @@ func (s *planeShell) lastSequences(inspector *nats.Conn) (all []uint64) {
 	return all
 }
 
-// TestServicesHandOver stops, kills and freezes the working copy under load. On three servers it also freezes one of them.
+// TestServicesHandOver stops, kills and freezes the working copy under load. On three servers it also freezes one of them. Without the
+// tag long it only freezes, and beside other tests, so it does not judge how long a hand-over takes.
 func TestServicesHandOver(t *testing.T) {
-	t.Parallel()
+	if !tier.Long {
+		t.Parallel()
+	}
 	t.Run("one server", func(t *testing.T) {
 		if !tier.Long {
 			t.Skip("needs the tag long; the same is done on three servers")
@@ -183,13 +186,16 @@ func (s *planeShell) handOver(servers []*natstest.Process) {
 		signal syscall.Signal
 		within time.Duration
 	}{{syscall.SIGTERM, 3 * time.Second}, {syscall.SIGKILL, 15 * time.Second}, {syscall.SIGSTOP, 15 * time.Second}} {
+		if !tier.Long && c.signal != syscall.SIGSTOP {
+			continue
+		}
 		next := s.start(serve)
 		s.await(`"msg":"waiting"`, next.output)
 		s.goesOn(l)
 		began := time.Now()
 		s.ok(working.Process.Signal(c.signal))
 		s.await(`"msg":"working"`, next.output)
-		if took := time.Since(began); took > c.within {
+		if took := time.Since(began); tier.Long && took > c.within {
 			s.Errorf("%s: the next copy works after %s, want at most %s", c.signal, took, c.within)
 		}
 		s.Logf("%s: the next copy works after %s", c.signal, time.Since(began))
