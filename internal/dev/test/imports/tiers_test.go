@@ -23,7 +23,7 @@ var (
 	shortCondition = regexp.MustCompile(`(?m)^(\[\S+\] )*\[!?short\]`)
 )
 
-// TestTiers keeps "go test ./..." quick: what is slow needs a build tag, and -short decides nothing.
+// TestTiers keeps "go test ./..." quick: what is slow needs a build tag, and -short only makes benchmarks smaller.
 func TestTiers(t *testing.T) {
 	tree, read := os.DirFS(root(t)), 0
 	err := fs.WalkDir(tree, ".", func(path string, d fs.DirEntry, err error) error {
@@ -57,6 +57,7 @@ func TestOutOfTier(t *testing.T) {
 	all, short := []string{`"m/aeptest"`, "StartCluster", "testing.Short"}, []string{"testing.Short"}
 	for tags, want := range map[string][]string{
 		"": all, "unix": all, "!unix": all, "!long": all, "integration || linux": all, "integration": short, "unix && clients": short,
+		"bench": nil,
 	} {
 		text := source
 		if tags != "" {
@@ -71,6 +72,9 @@ func TestOutOfTier(t *testing.T) {
 // outOfTier returns what a Go file uses although its tier may not.
 func outOfTier(t *testing.T, path, text string) (names []string) {
 	t.Helper()
+	if strings.HasPrefix(text, "//go:build bench") || strings.HasPrefix(path, "internal/dev/test/timing/") {
+		return nil
+	}
 	file, err := parser.ParseFile(token.NewFileSet(), path, text, parser.SkipObjectResolution)
 	if err != nil {
 		t.Fatal(err)
