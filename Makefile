@@ -56,16 +56,15 @@ lint:
 fuzz:
 	GO="$(GO)" .ci/fuzz $(FUZZTIME)
 
-# Mints, compiles and provisions beside what they are made of, in one run; BENCH takes flags, such as BENCH='-d 1m'.
-# The doctor and apply are measured with the stock programs, which the other module has.
+# Runs the benchmarks that match BENCH, or all but the long ones, and fills their rows of the page. bin/bench.txt keeps the results.
+# With QUICK=1 each runs once at a small size, and the page is only checked.
+BENCHMARK = $(GO) test -vet=off -tags integration,clients,bench -run '^$$' -timeout 90m $(if $(BENCH),-bench '$(BENCH)',-bench . -skip Long) \
+	$(if $(QUICK),-short -benchtime 1x,-benchtime 50ms)
 bench: $(PAGE)/node_modules
-	$(GO) run ./internal/dev/tools/bench -o docs/performance.md $(BENCH)
-	cd interop && $(GO) test -count=1 -run Timing -timing ../docs/performance.md .
-	$(GO) test -count=1 -vet=off ./internal/tool/report -run TestTiming -node node -timing "$(CURDIR)/docs/performance.md"
-	$(GO) test -count=1 -vet=off -timeout 40m ./cotal/bench -run Timing -timing "$(CURDIR)/docs/performance.md"
-	$(GO) test -count=1 -vet=off ./broker/aep/bench -run Timing -rounds 5 -timing "$(CURDIR)/docs/performance.md"
-	$(GO) test -count=1 -vet=off ./broker/cbqs/bench -run Timing -rounds 5 -timing "$(CURDIR)/docs/performance.md"
-	$(GO) test -count=1 -vet=off -timeout 40m ./cmd/cotalctl/internal/root -run TestHostTiming -timing "$(CURDIR)/docs/performance.md"
+	@mkdir -p bin
+	{ $(BENCHMARK) ./internal/dev/test/bench ./internal/tool/report ./cotal/bench ./broker/aep/bench ./broker/cbqs/bench && \
+		cd interop && $(BENCHMARK) . || echo FAIL; } | tee bin/bench.txt
+	$(GO) run ./internal/dev/tools/bench $(if $(QUICK),-n) docs/performance.md < bin/bench.txt
 
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
 # MUTANTS takes flags, such as MUTANTS='-class token-widened -v'.

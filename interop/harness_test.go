@@ -38,7 +38,7 @@ type programs struct {
 }
 
 // build compiles the stock programs of this module's go.mod, and the product from the parent module.
-func build(t *testing.T) programs {
+func build(t testing.TB) programs {
 	t.Helper()
 	bin := t.TempDir()
 	compile := func(dir string, packages ...string) {
@@ -127,7 +127,7 @@ func serveUntil(t *testing.T, program, config string) (url string, stop func()) 
 }
 
 // serveFile is serveUntil for a configuration file. text is the startup log.
-func serveFile(t *testing.T, program, file string) (url, text string, stop func()) {
+func serveFile(t testing.TB, program, file string) (url, text string, stop func()) {
 	t.Helper()
 	cmd := exec.Command(program, "-c", file)
 	log, err := cmd.StderrPipe()
@@ -199,7 +199,7 @@ func (c *commandLine) run(t *testing.T, args ...string) result {
 }
 
 // finish runs a process to its end.
-func finish(t *testing.T, cmd *exec.Cmd) result {
+func finish(t testing.TB, cmd *exec.Cmd) result {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr

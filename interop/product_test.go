@@ -21,7 +21,7 @@ type product struct {
 	program, dir, home string
 }
 
-func newProduct(t *testing.T, built programs) *product {
+func newProduct(t testing.TB, built programs) *product {
 	t.Helper()
 	work := t.TempDir()
 	return &product{program: built.product, dir: filepath.Join(work, "D"), home: work}
@@ -34,7 +34,7 @@ func (p *product) command(ctx context.Context, args ...string) *exec.Cmd {
 }
 
 // run waits for one call to end; "--dir" is added.
-func (p *product) run(t *testing.T, args ...string) result {
+func (p *product) run(t testing.TB, args ...string) result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -42,7 +42,7 @@ func (p *product) run(t *testing.T, args ...string) result {
 }
 
 // must is run for a call that has to succeed.
-func (p *product) must(t *testing.T, args ...string) string {
+func (p *product) must(t testing.TB, args ...string) string {
 	t.Helper()
 	r := p.run(t, args...)
 	if r.code != 0 {
@@ -119,7 +119,7 @@ func (p *product) broker(t *testing.T) (url string, stop func() int) {
 }
 
 // brokerWith is broker with further listeners, named by their flags. It returns a URL for each listener, that for NATS clients first.
-func (p *product) brokerWith(t *testing.T, listeners ...string) (urls []string, stop func() int) {
+func (p *product) brokerWith(t testing.TB, listeners ...string) (urls []string, stop func() int) {
 	t.Helper()
 	cmd := p.command(context.WithoutCancel(t.Context()), "broker", "run", "--dir", p.dir, "--listen", "127.0.0.1:-1")
 	for _, flag := range listeners {

@@ -32,7 +32,7 @@ pid_file: %q
 `
 
 // deploy starts a server that has the accounts but no policy yet.
-func deploy(t *testing.T, built programs, target string, accounts ...string) *deployment {
+func deploy(t testing.TB, built programs, target string, accounts ...string) *deployment {
 	d := &deployment{product: newProduct(t, built), built: built}
 	switch target {
 	case "directory":
@@ -64,14 +64,14 @@ func deploy(t *testing.T, built programs, target string, accounts ...string) *de
 	return d
 }
 
-func (d *deployment) start(t *testing.T, config string, flags ...string) {
+func (d *deployment) start(t testing.TB, config string, flags ...string) {
 	d.write(t, "nats.conf", fmt.Sprintf(allListeners, filepath.Join(d.home, "store"), filepath.Join(d.home, "pid"))+config)
 	d.boot(t)
 	d.flags = append(flags, "--server", d.urls["standard"])
 }
 
 // boot runs a stock server on nats.conf.
-func (d *deployment) boot(t *testing.T) {
+func (d *deployment) boot(t testing.TB) {
 	url, log, stop := serveFile(t, d.built.server, filepath.Join(d.home, "nats.conf"))
 	address := func(of string) string {
 		return regexp.MustCompile(`Listening for ` + of + ` \w+ on (\S+)`).FindStringSubmatch(log)[1]
@@ -81,12 +81,12 @@ func (d *deployment) boot(t *testing.T) {
 	d.stop = stop
 }
 
-func (d *deployment) write(t *testing.T, name, text string) {
+func (d *deployment) write(t testing.TB, name, text string) {
 	check(t, os.WriteFile(filepath.Join(d.home, name), []byte(text), 0o600))
 }
 
 // call runs a program that must succeed.
-func (d *deployment) call(t *testing.T, program string, args ...string) string {
+func (d *deployment) call(t testing.TB, program string, args ...string) string {
 	t.Helper()
 	r := finish(t, (&product{program: program, home: d.home}).command(t.Context(), args...))
 	if r.code != 0 {
@@ -96,7 +96,7 @@ func (d *deployment) call(t *testing.T, program string, args ...string) string {
 }
 
 // apply applies policy.yaml and returns the written files by user.
-func (d *deployment) apply(t *testing.T, flags ...string) map[string]string {
+func (d *deployment) apply(t testing.TB, flags ...string) map[string]string {
 	t.Helper()
 	var plan struct {
 		Servers []string

@@ -1,3 +1,5 @@
+//go:build bench
+
 package bench
 
 import (
@@ -72,36 +74,12 @@ func plainRequest(t testing.TB) func() error {
 	}
 }
 
-func TestTimingCalls(t *testing.T) {
-	timing.Measuring(t)
-	plain, class, instance, fresh := callWays(t)
-	took := timing.Medians(timing.P50(t, 2000, plain), timing.P50(t, 2000, class), timing.P50(t, 2000, instance), timing.P50(t, 2000, fresh))
-	rates := timing.Medians(timing.Rate(t, 16, 1000, plain), timing.Rate(t, 16, 500, class), timing.Rate(t, 16, 500, instance), timing.Rate(t, 16, 300, fresh))
-	timing.Report(t, "Calls", "A client calls a `Service` with `Endpoint.Call`. The arguments are validated against their schema once, and the result twice.\n"+
-		"Client, server and service run in one process. The baseline is a plain NATS request that carries the same arguments and result as JSON,\n"+
-		"between two users whose permissions the server checks.\n", "plain NATS request",
-		timing.Figure{What: "class rail, p50, µs", Got: took[1], Beside: took[0], AtMost: 3.5},
-		timing.Figure{What: "class rail, 16 callers, calls/s", Got: rates[1], Beside: rates[0], AtLeast: 0.15},
-		timing.Figure{What: "instance rail, p50, µs", Got: took[2], Beside: took[0], AtMost: 2.2},
-		timing.Figure{What: "instance rail, 16 callers, calls/s", Got: rates[2], Beside: rates[0], AtLeast: 0.35},
-		timing.Figure{What: "class rail with a new nonce for each call, p50, µs", Got: took[3], Beside: took[0]},
-		timing.Figure{What: "class rail with a new nonce for each call, 16 callers, calls/s", Got: rates[3], Beside: rates[0]})
-}
-
-// BenchmarkCalls exists for CPU and memory profiling.
 func BenchmarkCalls(b *testing.B) {
-	plain, class, instance, _ := callWays(b)
-	for name, op := range map[string]func() error{"plain": plain, "class": class, "instance": instance} {
-		b.Run(name, func(b *testing.B) {
-			b.ReportAllocs()
-			b.SetParallelism(8)
-			b.RunParallel(func(pb *testing.PB) {
-				for pb.Next() {
-					if err := op(); err != nil {
-						b.Error(err)
-					}
-				}
-			})
-		})
-	}
+	plain, class, instance, fresh := callWays(b)
+	timing.Turns(b, 9, timing.Ways{
+		"plain/1": timing.Load(1, 2000, plain), "plain/16": timing.Load(16, 1000, plain),
+		"class/1": timing.Load(1, 2000, class), "class/16": timing.Load(16, 500, class),
+		"instance/1": timing.Load(1, 2000, instance), "instance/16": timing.Load(16, 500, instance),
+		"nonce/1": timing.Load(1, 2000, fresh), "nonce/16": timing.Load(16, 300, fresh),
+	})
 }

@@ -1,3 +1,5 @@
+//go:build bench
+
 package bench
 
 import (
@@ -22,50 +24,53 @@ type decider struct {
 	*cotaltest.Journal
 	space *cotaltest.Space
 	alice cotaltest.Submitter
-	done  chan struct{} // gets a value for each decision
+	done  chan string // gets the result of each decision
 	sent  int
 }
 
-func newDecider(t *testing.T, servers int) *decider {
-	s := cotaltest.New(t, cotaltest.Options{Servers: servers})
+func newDecider(b *testing.B, servers int) *decider {
+	s := cotaltest.New(b, cotaltest.Options{Servers: servers})
 	j := s.Journal("com.acme.jobs", ep.Policy{Capacity: 1_000_000})
-	return &decider{Journal: j, space: s, alice: s.Submitter("alice", j.Definition), done: make(chan struct{}, decisionsPerRound)}
+	return &decider{Journal: j, space: s, alice: s.Submitter("alice", j.Definition), done: make(chan string, decisionsPerRound)}
 }
 
-// round returns a function that publishes a batch of submissions, calls work for each, and returns decisions per second.
-func (d *decider) round(t *testing.T, command string, work func(*cotaltest.Submission)) func() float64 {
-	return func() float64 {
-		batch := make([]*cotaltest.Submission, decisionsPerRound)
+// deciding is a benchmark that publishes a batch of submissions and calls work for each.
+func (d *decider) deciding(b *testing.B, command string, work func(*cotaltest.Submission)) {
+	batch := make([]*cotaltest.Submission, timing.Size(decisionsPerRound, 2))
+	for b.Loop() {
+		b.StopTimer()
 		for i := range batch {
 			d.sent++
 			batch[i] = d.Submission(d.alice, command, "n"+strconv.Itoa(d.sent))
 			batch[i].Body = batch[i].Bytes()
 		}
-		began := time.Now()
+		b.StartTimer()
 		for _, s := range batch {
-			cotaltest.OK(t, d.alice.Conn.Publish(s.Address.Subject(), s.Body))
+			cotaltest.OK(b, d.alice.Conn.Publish(s.Address.Subject(), s.Body))
 		}
 		for _, s := range batch {
 			work(s)
 		}
-		took := time.Since(began)
-		cotaltest.Await(t, "the last acknowledgement", func() bool { return cotaltest.Must(d.Submissions.Info(t.Context()))(t).NumAckPending == 0 })
-		return decisionsPerRound / took.Seconds()
 	}
+	b.ReportMetric(float64(b.N*len(batch))/b.Elapsed().Seconds(), "decisions/s")
+	cotaltest.Await(b, "the last acknowledgement", func() bool {
+		return cotaltest.Must(d.Submissions.Info(b.Context()))(b).NumAckPending == 0
+	})
 }
 
 // bare makes the requests that the canonicalizer makes for a submission, in their order and of about their size. It parses nothing
 // but the revision of the obligation.
-func (d *decider) bare(t *testing.T) func(*cotaltest.Submission) {
+func (d *decider) bare(b *testing.B) func(*cotaltest.Submission) {
 	ingress, own, mediator := d.Submissions.Conn, d.Items.Conn, d.Records.Conn
-	cotaltest.OK(t, (&store.Durable{Conn: ingress, Stream: d.Submissions.Stream, Name: d.Submissions.Name, MaxAckPending: 1,
-		Filter: cotaltest.Name.Subject("epj.com_acme_jobs.>")}).Ensure(t.Context()))
+	cotaltest.OK(b, (&store.Durable{Conn: ingress, Stream: d.Submissions.Stream, Name: d.Submissions.Name, MaxAckPending: 1,
+		Filter: cotaltest.Name.Subject("epj.com_acme_jobs.>")}).Ensure(b.Context()))
 	inbox, pulled := ingress.NewInbox(), make(chan *nats.Msg, 1)
-	cotaltest.Must(ingress.ChanSubscribe(inbox, pulled))(t)
+	sub := cotaltest.Must(ingress.ChanSubscribe(inbox, pulled))(b)
+	b.Cleanup(func() { _ = sub.Unsubscribe() })
 	var govern ep.Govern
-	cotaltest.OK(t, ep.Unmarshal(cotaltest.Must(d.Records.Get(t.Context(), "govern.com_acme_jobs"))(t).Data, &govern))
+	cotaltest.OK(b, ep.Unmarshal(cotaltest.Must(d.Records.Get(b.Context(), "govern.com_acme_jobs"))(b).Data, &govern))
 	ask := func(nc *nats.Conn, subject string, data []byte, header nats.Header) []byte {
-		return cotaltest.Must(nc.RequestMsg(&nats.Msg{Subject: subject, Data: data, Header: header}, time.Minute))(t).Data
+		return cotaltest.Must(nc.RequestMsg(&nats.Msg{Subject: subject, Data: data, Header: header}, time.Minute))(b).Data
 	}
 	const records = "$KV.cotal_records_main."
 	read := func(keys ...string) {
@@ -79,13 +84,13 @@ func (d *decider) bare(t *testing.T) func(*cotaltest.Submission) {
 		}
 		answer := ask(nc, subject, data, nats.Header{nats.ExpectedLastSubjSeqHdr: {strconv.FormatUint(last, 10)}})
 		if err := ep.Unmarshal(answer, &ack); err != nil || ack.Seq == 0 {
-			t.Fatalf("%s: %s", subject, answer)
+			b.Fatalf("%s: %s", subject, answer)
 		}
 		return ack.Seq
 	}
 	head, row, fact := ep.MappingKey(d.alice.ID), make([]byte, 220), make([]byte, 1000)
 	return func(s *cotaltest.Submission) {
-		cotaltest.OK(t, ingress.PublishRequest("$JS.API.CONSUMER.MSG.NEXT.EPJ_main.canon_com_acme_jobs", inbox, []byte(`{"batch":1}`)))
+		cotaltest.OK(b, ingress.PublishRequest("$JS.API.CONSUMER.MSG.NEXT.EPJ_main.canon_com_acme_jobs", inbox, []byte(`{"batch":1}`)))
 		m, w, targeted, pooled := <-pulled, s.Work(), s.Address.Mode != ep.Untargeted, s.Address.Command == "on-job"
 		var revision uint64
 		if read(head); targeted {
@@ -110,32 +115,25 @@ func (d *decider) bare(t *testing.T) func(*cotaltest.Submission) {
 	}
 }
 
-func TestTimingDecisions(t *testing.T) {
-	timing.Measuring(t)
-	var figures []timing.Figure
+func BenchmarkDecisions(b *testing.B) {
 	for _, servers := range []int{1, 3} {
-		t.Run(fmt.Sprint(servers), func(t *testing.T) {
-			served, bare := newDecider(t, servers), newDecider(t, servers)
+		b.Run(fmt.Sprint("R", servers), func(b *testing.B) {
+			served, bare := newDecider(b, servers), newDecider(b, servers)
 			env := served.space.Env()
-			env.Count = func(_, result string) {
-				if result == ep.Accepted {
-					served.done <- struct{}{}
-				} else {
-					t.Errorf("counted: %s", result)
-				}
-			}
-			calls := bare.bare(t)
-			for _, c := range [][2]string{{"effect", "untargeted"}, {"on-effect", "with a target"}, {"on-job", "with a target, into a pool"}} {
-				round := served.round(t, c[0], func(*cotaltest.Submission) { <-served.done })
-				got := timing.Medians(func() float64 {
-					defer served.space.ServicesIn(env, canonicalizer.Start)() // the canonicalizer's sweep must not slow the baseline
-					return round()
-				}, bare.round(t, c[0], calls))
-				figures = append(figures, timing.Figure{What: fmt.Sprintf("decisions/s, %s, R%d", c[1], servers), Got: got[0], Beside: got[1], AtLeast: 0.75})
+			env.Count = func(_, result string) { served.done <- result }
+			for _, command := range []string{"effect", "on-effect", "on-job"} {
+				timing.Turns(b, 9, timing.Ways{
+					command + "/bare": func(b *testing.B) { bare.deciding(b, command, bare.bare(b)) },
+					command + "/served": func(b *testing.B) {
+						defer served.space.ServicesIn(env, canonicalizer.Start)() // the canonicalizer's sweep must not slow the baseline
+						served.deciding(b, command, func(*cotaltest.Submission) {
+							if result := <-served.done; result != ep.Accepted {
+								b.Errorf("counted: %s", result)
+							}
+						})
+					},
+				})
 			}
 		})
 	}
-	timing.Report(t, "Decisions", fmt.Sprintf("The canonicalizer decides %d waiting submissions of one endpoint, and runs a few of its broker calls concurrently.\n"+
-		"The baseline is a loop in a second space that makes the same broker calls in sequence and checks nothing.\n"+
-		"R1 is a single server, and R3 is a cluster of three.\n", decisionsPerRound), "bare calls", figures...)
 }

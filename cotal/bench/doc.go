@@ -1,6 +1,4 @@
-// Package bench has only tests: they measure the client and the services of a space, each beside a baseline of the same run.
+// Package bench has only benchmarks: they measure the client and the services of a space, each beside a baseline of the same run.
 //
-//	go test ./cotal/bench -run Timing -timing ../../docs/performance.md
-//
-// With "-timing -" the figures are printed instead.
+//	make bench BENCH=Calls
 package bench

@@ -1,10 +1,10 @@
+//go:build bench
+
 package bench
 
 import (
 	"context"
-	"flag"
 	"fmt"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,30 +12,23 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
-	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/dev/test/timing"
-)
-
-var (
-	crowd   = flag.Int("agents", 1000, "how many agents send heartbeats")
-	watched = flag.Duration("heartbeats", 10*time.Minute, "how long the heap is sampled while they do")
 )
 
 func channelGrants(reads string) map[string]any {
 	return map[string]any{"allowSubscribe": []any{"team"}, "allowPublish": []any{"team"}, "reads": reads}
 }
 
-func TestTimingHistory(t *testing.T) {
-	timing.Measuring(t)
+func BenchmarkHistory(b *testing.B) {
 	const messages, pages = 100, 30
-	s := cotaltest.New(t, cotaltest.Options{})
+	s := cotaltest.New(b, cotaltest.Options{})
 	s.Services()
 	direct, mediated := s.Agent("direct", channelGrants("direct")), s.Agent("mediated", channelGrants("mediated"))
 	for range messages {
-		cotaltest.OK(t, direct.Send(t.Context(), cotal.Channel("team"), strings.Repeat("word ", 40)))
+		cotaltest.OK(b, direct.Send(b.Context(), cotal.Channel("team"), strings.Repeat("word ", 40)))
 	}
-	page := func(c *cotal.Conn) func() float64 {
-		return timing.P50(t, pages, func() error {
+	page := func(c *cotal.Conn) func(*testing.B) {
+		return timing.Load(1, pages, func() error {
 			n := 0
 			for _, err := range c.History(context.Background(), "team", time.Time{}) {
 				if n++; err != nil {
@@ -48,23 +41,19 @@ func TestTimingHistory(t *testing.T) {
 			return nil
 		})
 	}
-	got := timing.Medians(page(mediated), page(direct))
-	timing.Report(t, "History through the read service", "`Conn.History` fetches, validates and parses 100 messages, each with 200 bytes of text.\n"+
-		"The baseline is an agent that reads the stream directly, without the read service.\n",
-		"direct read", timing.Figure{What: "page of 100 messages, p50 in µs", Got: got[0], Beside: got[1], AtMost: 1.4})
+	timing.Turns(b, 9, timing.Ways{"mediated": page(mediated), "direct": page(direct)})
 }
 
-func TestTimingHeartbeats(t *testing.T) {
-	timing.Measuring(t)
-	s, ctx := cotaltest.New(t, cotaltest.Options{}), t.Context()
+func BenchmarkLongHeartbeats(b *testing.B) {
+	s, ctx := cotaltest.New(b, cotaltest.Options{}), b.Context()
 	s.Services()
-	agents, heard := make([]*cotal.Conn, *crowd), new(atomic.Int64)
+	agents, heard := make([]*cotal.Conn, timing.Size(1000, 2)), new(atomic.Int64)
 	for i := range agents {
 		agents[i] = s.Agent(fmt.Sprint("agent", i), channelGrants([]string{"direct", "mediated"}[i%2]))
-		cotaltest.OK(t, agents[i].SetStatus(ctx, cotal.Idle, ""))
-		cotaltest.OK(t, cotaltest.Must(agents[i].Join(ctx, "team"))(t).Err())
+		cotaltest.OK(b, agents[i].SetStatus(ctx, cotal.Idle, ""))
+		cotaltest.OK(b, cotaltest.Must(agents[i].Join(ctx, "team"))(b).Err())
 	}
-	cotaltest.OK(t, agents[0].Send(ctx, cotal.Channel("team"), "hello"))
+	cotaltest.OK(b, agents[0].Send(ctx, cotal.Channel("team"), "hello"))
 	for _, c := range agents {
 		go func() {
 			for m := range c.Messages(ctx) {
@@ -74,24 +63,17 @@ func TestTimingHeartbeats(t *testing.T) {
 			}
 		}()
 	}
-	cotaltest.Await(t, "every agent to hear the message", func() bool { return heard.Load() == int64(len(agents)) })
+	cotaltest.Await(b, "every agent to hear the message", func() bool { return heard.Load() == int64(len(agents)) })
 
-	const samples = 20
-	var heap []float64
-	for range samples {
-		cotaltest.OK(t, store.Sleep(ctx, *watched/samples))
-		if roster := cotaltest.Must(agents[1].Roster(ctx))(t); len(roster) < len(agents) {
-			t.Errorf("the roster has %d of %d agents", len(roster), len(agents))
+	for b.Loop() {
+		heap := make([]float64, 20)
+		for i := range heap {
+			time.Sleep(time.Duration(timing.Size(30, 0)) * time.Second)
+			if roster := cotaltest.Must(agents[1].Roster(ctx))(b); len(roster) < len(agents) {
+				b.Errorf("the roster has %d of %d agents", len(roster), len(agents))
+			}
+			heap[i] = timing.HeapMiB()
 		}
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&stats)
-		heap = append(heap, float64(stats.HeapAlloc)/(1<<20))
+		timing.Figures{"early-MiB": timing.Median(heap[5:10]), "late-MiB": timing.Median(heap[15:])}.Report(b)
 	}
-	t.Logf("MiB: %.0f", heap)
-	early, late := timing.Median(heap[samples/4:samples/2]), timing.Median(heap[samples*3/4:])
-	timing.WriteSection(t, "Memory with heartbeats", fmt.Sprintf("%d agents join one channel, then send heartbeats and wait for messages for %v. "+
-		"Half of them read through the read service.\nThe server, the plane, the services and all agents share one process. "+
-		"Its heap is sampled after a garbage collection,\nand the table compares the last quarter of the run with the second.\n\n| what | last quarter | second quarter | ratio | target |\n|---|---:|---:|---:|---|\n%s", len(agents), *watched,
-		timing.Figure{What: "heap, median in MiB", Got: late, Beside: early, AtMost: 1.05}.Row()))
 }

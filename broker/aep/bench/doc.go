@@ -1,4 +1,4 @@
-// Package bench has only tests: they measure an AEP endpoint beside the same endpoint without a store.
+// Package bench has only benchmarks: they measure an AEP endpoint beside the same endpoint without a store.
 //
-//	go test ./broker/aep/bench -run Timing -rounds 5 -timing -
+//	make bench BENCH=AEP
 package bench

@@ -1,4 +1,4 @@
-// Package bench has only tests: they measure a CBQS provider beside plain JetStream.
+// Package bench has only benchmarks: they measure a CBQS provider beside plain JetStream.
 //
-//	go test ./broker/cbqs/bench -run Timing -rounds 5 -timing -
+//	make bench BENCH=CBQS
 package bench

@@ -34,7 +34,7 @@ func (m *minting) mint(b *testing.B) *Credential {
 	return c
 }
 
-// BenchmarkMint is for profiling. internal/dev/tools/bench compares a mint with its baselines.
+// BenchmarkMint is for profiling. internal/dev/test/bench compares a mint with its baselines.
 func BenchmarkMint(b *testing.B) {
 	m := newMinting(b, agentLike())
 	size := len(m.mint(b).JWT)

@@ -1,29 +1,26 @@
 package report
 
 import (
-	"encoding/json"
+	"cmp"
 	"flag"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/audittest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/timing"
 )
 
 var (
-	node   = flag.String("node", "", "run the browser tests with this Node.js")
-	shots  = flag.String("shots", "", "save pages, screenshots and PDFs in this directory")
-	timing = flag.String("timing", "", "measure, and write the figures into this file")
+	node  = flag.String("node", "", "run the browser tests with this Node.js")
+	shots = flag.String("shots", "", "save pages, screenshots and PDFs in this directory")
 )
 
 // runNode runs a script of testdata/browser on a directory of pages.
-func runNode(t *testing.T, pages string, args ...string) []byte {
-	cmd := exec.CommandContext(t.Context(), *node, args...)
+func runNode(t testing.TB, pages string, args ...string) []byte {
+	cmd := exec.CommandContext(t.Context(), cmp.Or(*node, "node"), args...)
 	cmd.Dir, cmd.Env, cmd.Stderr = "testdata/browser", append(os.Environ(), "PAGES="+pages), t.Output()
 	out, err := cmd.Output()
 	if err != nil {
@@ -32,7 +29,7 @@ func runNode(t *testing.T, pages string, args ...string) []byte {
 	return out
 }
 
-func writePage(t *testing.T, dir, name string, r *Report) int {
+func writePage(t testing.TB, dir, name string, r *Report) int {
 	page := must.Get(r.HTML())
 	audittest.WriteFile(t, filepath.Join(dir, name+".html"), page)
 	return len(page)
@@ -51,65 +48,18 @@ func TestBrowser(t *testing.T) {
 	writePage(t, dir, "overlap", configured(t, "overlap.conf", policyOf("p", []string{"orders"})).report(nil))
 	t.Logf("%s", runNode(t, dir, "--test", "--test-reporter=spec", "page.test.js"))
 	if *shots != "" {
-		writeSizes(t, *shots)
+		inputs, before := sizes(t)
+		for name, e := range inputs {
+			writePage(t, *shots, name, e.report(before[name]))
+		}
 		runNode(t, *shots, "shots.js")
 	}
 }
 
-// size is a benchmark page, with the first cells of its result row.
-type size struct{ name, cells string }
-
-func writeSizes(t *testing.T, dir string) (sizes []size) {
-	add := func(name string, e *estate, before *Report) {
-		start := time.Now()
-		r := e.report(before)
-		bytes := writePage(t, dir, name, r)
-		sizes = append(sizes, size{name, fmt.Sprintf("%s | %s | %.2f | %s",
-			totals(r.Groups, r.Things), number(len(r.Groups)), time.Since(start).Seconds(), number(bytes/1000))})
-	}
-	e, before := shop(t)
-	add("5", e, before)
-	add("500", company(t, 500, "SHOP"), nil)
-	add("10000", company(t, 10_000, "US", "ASIA", "EU"), nil)
-	add("2500-different", different(t, 2_500), nil)
-	add("10000-different", different(t, 10_000), nil)
-	return sizes
-}
-
-const timingHead = `## Report
-
-"Generating" is one run that reads the user JWTs and a policy, audits them and writes the HTML page. "Opening" lasts from the start of the
-navigation until headless Chromium %s has loaded and painted the page; the table shows the median of %d rounds and the slowest round.
-"First click" is the time that the page takes to respond to the first click on a name, which includes reading the page's data.
-
-| page | permission sets | generating, s | KB | opening, ms | slowest, ms | first click, ms | opens in under a second |
-|---|---:|---:|---:|---:|---:|---:|---|
-`
-
-func TestTiming(t *testing.T) {
-	if *timing == "" {
-		t.Skip("make bench runs this")
-	}
-	dir := t.TempDir()
-	audittest.WriteFile(t, filepath.Join(dir, "empty.html"), []byte("<!doctype html><h1>empty</h1>"))
-	sizes := append([]size{{"empty", "an empty page | | |"}}, writeSizes(t, dir)...)
-	var got struct {
-		Version string
-		Rounds  int
-		Pages   map[string]struct{ Open, Worst, Follow float64 }
-	}
-	audittest.Must(t, json.Unmarshal(runNode(t, dir, "timing.js"), &got))
-	section := fmt.Sprintf(timingHead, got.Version, got.Rounds)
-	for _, s := range sizes {
-		p, verdict := got.Pages[s.name], "not met"
-		if p.Open > 0 && p.Open < 1000 {
-			verdict = "met"
-		}
-		section += fmt.Sprintf("| %s | %.0f | %.0f | %.0f | **%s** |\n", s.cells, p.Open, p.Worst, p.Follow, verdict)
-	}
-	kept, rest, _ := strings.Cut(string(must.Get(os.ReadFile(*timing))), "\n## Report\n")
-	if next := strings.Index(rest, "\n## "); next >= 0 {
-		kept += rest[next:]
-	}
-	audittest.Must(t, os.WriteFile(*timing, []byte(kept+"\n"+section), 0o644))
+// sizes returns inputs from small to large, by the name of their page. Only the first has a report from the week before.
+func sizes(t testing.TB) (inputs map[string]*estate, before map[string]*Report) {
+	small, earlier := shop(t)
+	return map[string]*estate{"5": small, "500": company(t, 500, "SHOP"), "10000": company(t, timing.Size(10_000, 50), "US", "ASIA", "EU"),
+			"2500-different": different(t, timing.Size(2_500, 50)), "10000-different": different(t, timing.Size(10_000, 50))},
+		map[string]*Report{"5": earlier}
 }

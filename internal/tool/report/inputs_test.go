@@ -24,13 +24,13 @@ const day = 24 * time.Hour
 
 // estate is a directory of input files.
 type estate struct {
-	t       *testing.T
+	t       testing.TB
 	dir     string
 	cfg     audit.Config
 	account nkeys.KeyPair
 }
 
-func newEstate(t *testing.T, policy string) *estate {
+func newEstate(t testing.TB, policy string) *estate {
 	e := &estate{t: t, dir: t.TempDir(), cfg: audit.Config{Now: time.Now().Add(time.Hour), NoDeputies: true}}
 	if policy != "" {
 		e.cfg.Contract = must.Get(matrix.ParsePolicy("policy.yaml", []byte(policy)))
@@ -81,7 +81,7 @@ func (e *estate) customer(name string, days int) {
 }
 
 // shop returns the files of 5 users, and a report from the week before.
-func shop(t *testing.T) (*estate, *Report) {
+func shop(t testing.TB) (*estate, *Report) {
 	e := newEstate(t, string(must.Get(os.ReadFile("../../../examples/shop.yaml")))).inAccount("SHOP")
 	e.user("admin", 0, "", "")
 	e.user("old-laptop", 0, "", "")
@@ -101,7 +101,7 @@ func policyOf(name string, streams []string) string {
 }
 
 // company has some services in each account. All other users are customers.
-func company(t *testing.T, users int, accounts ...string) *estate {
+func company(t testing.TB, users int, accounts ...string) *estate {
 	services := strings.Fields("billing catalog coupons fraud ledger mail orders pricing returns reviews search sensors shipping stock")
 	e := newEstate(t, policyOf("company", services))
 	for _, account := range accounts {
@@ -131,7 +131,7 @@ func company(t *testing.T, users int, accounts ...string) *estate {
 }
 
 // different has a stream for every five users, and no two users with the same rights. Every tenth can read all streams.
-func different(t *testing.T, users int) *estate {
+func different(t testing.TB, users int) *estate {
 	streams := make([]string, users/5)
 	for i := range streams {
 		streams[i] = fmt.Sprintf("s%04d", i)

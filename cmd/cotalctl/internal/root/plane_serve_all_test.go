@@ -4,8 +4,6 @@ package root
 
 import (
 	"crypto/rand"
-	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -21,8 +19,6 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
-	"github.com/cotalctl/cotalctl/internal/dev/test/timing"
-	"github.com/cotalctl/cotalctl/internal/proto/cotal/host"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
@@ -42,16 +38,6 @@ func (h hostJob) get(path string) []byte {
 	response := cotaltest.Must(http.Get(h.probes + path))(h.s.T)
 	defer response.Body.Close()
 	return cotaltest.Must(io.ReadAll(response.Body))(h.s.T)
-}
-
-func (h hostJob) status() (status host.Status, served int) {
-	h.s.ok(json.Unmarshal(h.get("/statusz"), &status))
-	for _, s := range status.Spaces {
-		if s.Served {
-			served++
-		}
-	}
-	return status, served
 }
 
 func (h hostJob) shows(pattern string) {
@@ -176,67 +162,4 @@ func TestHostServicesOutlastAShutAccount(t *testing.T) {
 			job.stop()
 		})
 	}
-}
-
-var (
-	hostSpaces = flag.Int("host-spaces", 100, "spaces of TestHostTiming")
-	hostAgents = flag.Int("host-agents", 100, "agents in each of them")
-)
-
-const hostText = `One stock nats-server has %d spaces of %d agents each. It is measured alone and with the host process, cotalctl plane serve --all.
-The agents have their durable consumers and records, but are not connected. Memory is the resident size, and 100 %% CPU is one processor.
-Each figure comes from a single run.
-
-The server's start is a restart after a kill. The host process starts once the server is up, and is timed until it serves every space.
-That start used %.0f s of CPU time. The very first start, which also provisions every callout, took %.0f s. Stopping took %.1f s.
-
-| | the server alone | the server with the host process | the host process |
-|---|---:|---:|---:|
-| start, s | %.1f | %.1f | %.1f |
-| memory, MB | %.0f | %.0f | %.0f |
-| idle CPU, %% | %.1f | %.1f | %.1f |
-`
-
-func TestHostTiming(t *testing.T) {
-	timing.Measuring(t)
-	const rest, watch = 12 * time.Second, 10 * time.Second // an idle pull is long after 10 s
-	s, b := &planeShell{loginSite: newLoginSite(t)}, cotaltest.NewBroker(t, 1)
-	b.Grow(*hostSpaces, *hostAgents)
-	server, flags := b.Processes[0], fmt.Sprintf("--dir '%s' --server %s --exchange 127.0.0.1:0", b.Dir, b.URL)
-	serve := func() (h hostJob, seconds float64) {
-		began := time.Now()
-		h = s.startHost(flags)
-		for status, served := h.status(); served < *hostSpaces; status, served = h.status() {
-			if time.Sleep(100 * time.Millisecond); time.Since(began) > 20*time.Minute {
-				t.Fatalf("not all spaces are served: %+v", status)
-			}
-		}
-		return h, time.Since(began).Seconds()
-	}
-	enable := "cotalctl plane enable --dir '" + b.Dir + "'"
-	for _, r := range b.Spaces {
-		enable += " " + r.Name
-	}
-	s.run(enable)
-	h, firstStart := serve()
-	began := time.Now()
-	h.stop()
-	stop := time.Since(began).Seconds()
-	t.Logf("first start %.1f s, stop %.1f s", firstStart, stop)
-
-	server.Kill()
-	began = time.Now()
-	server.Restart()
-	bareStart := time.Since(began).Seconds()
-	time.Sleep(rest / 2)
-	bareCPU, bareMemory := timing.CPUPercent(t, watch, server.PID()), timing.MemoryMB(t, server.PID())
-	h, start := serve()
-	own, startCPU := h.Process.Pid, timing.CPUSeconds(t, h.Process.Pid)
-	time.Sleep(rest)
-	serverBefore := timing.CPUSeconds(t, server.PID())
-	ownCPU := timing.CPUPercent(t, watch, own)
-	serverCPU := 100 * (timing.CPUSeconds(t, server.PID()) - serverBefore) / watch.Seconds()
-	timing.WriteSection(t, "All spaces in one process", fmt.Sprintf(hostText, *hostSpaces, *hostAgents, startCPU, firstStart, stop,
-		bareStart, bareStart, start, bareMemory, timing.MemoryMB(t, server.PID()), timing.MemoryMB(t, own), bareCPU, serverCPU, ownCPU))
-	h.stop()
 }

@@ -54,7 +54,7 @@ func NoErrors(t *testing.T, r *audit.Report) {
 func IsDeputy(code string) bool { return strings.HasPrefix(code, "A07") || code == "T121" }
 
 // WriteFile writes a file and creates its directory.
-func WriteFile(t *testing.T, path string, data []byte) {
+func WriteFile(t testing.TB, path string, data []byte) {
 	t.Helper()
 	Must(t, os.MkdirAll(filepath.Dir(path), 0o700))
 	Must(t, os.WriteFile(path, data, 0o600))

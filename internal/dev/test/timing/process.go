@@ -3,11 +3,20 @@ package timing
 import (
 	"fmt"
 	"os"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 )
+
+// HeapMiB is the live heap of this process.
+func HeapMiB() float64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return float64(stats.HeapAlloc) / (1 << 20)
+}
 
 // MemoryMB is the resident memory of the processes together. It needs the /proc of Linux.
 func MemoryMB(t testing.TB, pids ...int) float64 {

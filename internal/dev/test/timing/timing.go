@@ -1,135 +1,98 @@
-// Package timing helps tests that measure performance. Each figure is compared with a baseline from the same run and written to a section
-// of a Markdown page.
+// Package timing helps the benchmarks behind docs/performance.md. With -short they run one small round, which shows only that they work.
 package timing
 
 import (
-	"flag"
-	"fmt"
-	"os"
 	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-var (
-	file   = flag.String("timing", "", "measure, and write the figures into this file; - prints them")
-	rounds = flag.Int("rounds", 9, "how many rounds each median is of")
-)
+// Ways are sub-benchmarks by name.
+type Ways map[string]func(*testing.B)
 
-// Measuring skips the test unless -timing is set.
-func Measuring(t *testing.T) {
-	if *file == "" {
-		t.Skip("only with -timing FILE: the figures are those of a machine with nothing else to do")
-	}
-}
-
-// Medians measures every way once in each round, in an order that rotates, and returns the median of each. A first round warms up.
-func Medians(ways ...func() float64) []float64 {
-	got := make([][]float64, len(ways))
-	for round := range *rounds + 1 {
-		for k := range ways {
-			i := (round + k) % len(ways)
-			if figure := ways[i](); round > 0 {
-				got[i] = append(got[i], figure)
+// Turns runs each way once to warm up, and once in each round, in an order that rotates. With -count, all runs of one way would come
+// before those of the next, and a change of the machine's load would change their ratio.
+func Turns(b *testing.B, rounds int, ways Ways) {
+	names := sorted.Keys(ways)
+	for round := range Size(rounds+1, 1) {
+		for i := range names {
+			if name := names[(round+i)%len(names)]; !b.Run(name, ways[name]) {
+				b.FailNow()
 			}
 		}
 	}
-	middle := make([]float64, len(ways))
-	for i := range got {
-		middle[i] = Median(got[i])
+}
+
+// Size returns full, or short with -short.
+func Size(full, short int) int {
+	if testing.Short() {
+		return short
 	}
-	return middle
+	return full
+}
+
+// Loop is a benchmark of op.
+func Loop(op func() error) func(*testing.B) {
+	return func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			if err := op(); err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+}
+
+// Load is a benchmark in which each caller runs op n times. It reports the median time of op, and how often it ran per second.
+func Load(callers, n int, op func() error) func(*testing.B) {
+	return func(b *testing.B) {
+		var all []float64
+		Loop(func() error {
+			took, err := Calls(callers, Size(n, 1), op)
+			all = append(all, took...)
+			return err
+		})(b)
+		b.ReportMetric(Median(all)*1e6, "p50-µs")
+		b.ReportMetric(float64(len(all))/b.Elapsed().Seconds(), "ops/s")
+	}
+}
+
+// Calls runs op n times in each of callers goroutines, and returns the seconds that each call took.
+func Calls(callers, n int, op func() error) ([]float64, error) {
+	var group errgroup.Group
+	took := make([]float64, callers*n)
+	for own := range slices.Chunk(took, n) {
+		group.Go(func() (err error) {
+			for i := 0; i < n && err == nil; i++ {
+				own[i] = Seconds(func() { err = op() })
+			}
+			return err
+		})
+	}
+	return took, group.Wait()
+}
+
+// Seconds is how long do takes.
+func Seconds(do func()) float64 {
+	began := time.Now()
+	do()
+	return time.Since(began).Seconds()
 }
 
 // Median is the middle figure.
 func Median(figures []float64) float64 { return slices.Sorted(slices.Values(figures))[len(figures)/2] }
 
-// P50 returns a function for Medians that runs op n times and returns the median time in microseconds.
-func P50(t *testing.T, n int, op func() error) func() float64 {
-	return func() float64 {
-		took := make([]float64, n)
-		for i := range took {
-			began := time.Now()
-			if err := op(); err != nil {
-				t.Fatal(err)
-			}
-			took[i] = float64(time.Since(began)) / float64(time.Microsecond)
-		}
-		return Median(took)
-	}
-}
+// Figures are metrics by unit.
+type Figures map[string]float64
 
-// Rate returns a function for Medians that runs op n times in each of callers goroutines and returns the operations per second.
-func Rate(t *testing.T, callers, n int, op func() error) func() float64 {
-	return func() float64 {
-		var running sync.WaitGroup
-		began := time.Now()
-		for range callers {
-			running.Go(func() {
-				for range n {
-					if err := op(); err != nil {
-						t.Error(err)
-						return
-					}
-				}
-			})
-		}
-		if running.Wait(); t.Failed() {
-			t.FailNow()
-		}
-		return float64(callers*n) / time.Since(began).Seconds()
-	}
-}
-
-// Figure is a table row with at most one target. AtMost and AtLeast bound Got/Beside; AtMostMore bounds Got-Beside.
-type Figure struct {
-	What                        string // the row's label, including the unit
-	Got, Beside                 float64
-	AtMost, AtLeast, AtMostMore float64
-}
-
-// Row is the figure as a line of a table.
-func (f Figure) Row() string {
-	ratio, target := f.Got/f.Beside, ""
-	verdict := map[bool]string{true: "met", false: "not met"}
-	if f.AtMost > 0 {
-		target = fmt.Sprintf("at most %g: **%s**", f.AtMost, verdict[ratio <= f.AtMost])
-	} else if f.AtLeast > 0 {
-		target = fmt.Sprintf("at least %g: **%s**", f.AtLeast, verdict[ratio >= f.AtLeast])
-	} else if f.AtMostMore > 0 {
-		target = fmt.Sprintf("at most %g above the baseline: **%s**", f.AtMostMore, verdict[f.Got-f.Beside <= f.AtMostMore])
-	}
-	return fmt.Sprintf("| %s | %.0f | %.0f | %.2f | %s |\n", f.What, f.Got, f.Beside, ratio, target)
-}
-
-// Report writes a section with a table of figures. baseline is the heading of the Beside column.
-func Report(t *testing.T, title, text, baseline string, figures ...Figure) {
-	text += fmt.Sprintf("\nThe figures are medians of %d rounds, in which the operation and its baseline take turns.\n\n| what | measured | %s | ratio | target |\n|---|---:|---:|---:|---|\n", *rounds, baseline)
-	for _, f := range figures {
-		text += f.Row()
-	}
-	WriteSection(t, title, text)
-}
-
-// WriteSection puts a section at the end of the file, in place of an earlier one with that title.
-func WriteSection(t *testing.T, title, text string) {
-	heading := "\n## " + title + "\n"
-	section := heading + "\n" + strings.TrimSpace(text) + "\n"
-	if *file == "-" {
-		fmt.Print(section)
-		return
-	}
-	page, err := os.ReadFile(*file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	kept, rest, _ := strings.Cut(string(page), heading)
-	if next := strings.Index(rest, "\n## "); next >= 0 {
-		kept += rest[next:]
-	}
-	if err := os.WriteFile(*file, []byte(strings.TrimRight(kept, "\n")+"\n"+section), 0o644); err != nil {
-		t.Fatal(err)
+// Report adds the figures to the result of b, in place of its time. Call it after b.Loop has begun, which clears them.
+func (f Figures) Report(b *testing.B) {
+	b.ReportMetric(0, "ns/op")
+	for unit, figure := range f {
+		b.ReportMetric(figure, unit)
 	}
 }

@@ -1,147 +1,72 @@
-// Command bench measures cotalctl against baselines from the same run, such as a mint against bare Ed25519, and writes the first
-// sections of docs/performance.md. Each section has its own file; measure.go has the timing and case.json the inputs. A missed
-// target does not change the exit code, because a busy machine can cause it.
+// Command bench fills the tables of a Markdown page with the results of benchmarks, which it reads from the output of go test -bench.
+// It leaves the rows of benchmarks that did not run. A missed target does not change the exit code, because a busy machine can cause it.
+// Run it in the root of the module.
 //
-// Usage: bench [-o FILE] [-d DURATION] [-spaces N] [-relay N] [-audit N] [-callout N] [-probe]
+// Usage: bench [-n] PAGE < RESULTS
+//
+// A comment before a table has a formula for each column but the first. A comment in a row names the results a, b and c:
+//
+//	<!-- columns: a.ns/1e3 | a.ns/b.ns | a.ns/b.ns -->
+//	| what | µs | ratio | target |
+//	|---|---:|---:|---|
+//	| a mint <!-- Mint/compiled Mint/bare --> | 69.0 | 1.16 | at most 1.2: **met** |
+//
+// A formula has numbers, + - * /, p10(x), p90(x), max(x) and the metrics of a result: a.cpu_ms is the metric cpu-ms/op of a, and a.ops_s is
+// ops/s. It is computed for each round, and the cell gets the median. A column without a formula is left as it is.
+//
+// A cell keeps its number of decimals; write ?.?? into a new one. A cell that starts with "at most", "at least" or "less than" and a
+// number is a target, and gets a verdict. Any other cell is left as it is.
 package main
 
 import (
-	"bytes"
-	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
-	"path/filepath"
-	"time"
+	"regexp"
+	"strings"
 )
 
-// options are the flags.
-type options struct {
-	out     string        // file to write, or ""
-	d       time.Duration // measuring time for mints and small compiles, and again for large compiles
-	spaces  int           // spaces that each side provisions
-	relay   int           // if not 0, measure only the relay of learn, with this many messages
-	audit   int           // if not 0, measure only the audit, with this many credentials
-	callout int           // if not 0, measure only the auth callout, with this many logins
-	probe   bool          // measure only the probe
-	quick   bool          // set by tests: use a small space, and skip sections that start processes
-}
-
 func main() {
-	var o options
-	flag.StringVar(&o.out, "o", "", "also write the report to this file")
-	flag.DurationVar(&o.d, "d", 20*time.Second, "how long to measure mints and small compiles, and again large compiles")
-	flag.IntVar(&o.spaces, "spaces", 60, "how many spaces each side provisions")
-	flag.IntVar(&o.relay, "relay", 0, "measure only the relay of learn, with this many messages")
-	flag.IntVar(&o.audit, "audit", 0, "measure only the audit, with this many credentials (the targets are for 10000)")
-	flag.IntVar(&o.callout, "callout", 0, "measure only the auth callout, with this many logins (the targets are for 100000)")
-	flag.BoolVar(&o.probe, "probe", false, "measure only the probe")
+	dry := flag.Bool("n", false, "check that page and results agree, and write nothing")
 	flag.Parse()
-	if mine, err := child(context.Background(), os.Stdout); mine {
-		if err != nil {
-			fmt.Fprintln(os.Stderr, "bench:", err)
-			os.Exit(1)
-		}
-		return
-	}
-	if err := run(context.Background(), o, os.Stdout); err != nil {
+	if err := run(flag.Arg(0), *dry); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, o options, stdout io.Writer) error {
-	if o.d <= 0 || o.spaces <= 0 {
-		return fmt.Errorf("-d and -spaces must be positive, got %s and %d", o.d, o.spaces)
-	}
-	if o.relay != 0 {
-		return runRelay(ctx, o, stdout)
-	}
-	c, err := loadCase(caseFile)
-	if err != nil {
+func run(path string, dry bool) error {
+	page, pageErr := os.ReadFile(path)
+	output, outputErr := io.ReadAll(os.Stdin)
+	exists, sourceErr := declared(os.DirFS("."))
+	if err := errors.Join(pageErr, outputErr, sourceErr); err != nil {
 		return err
 	}
-	if o.quick {
-		c.whole.Endpoints = 4
-	}
-	if o.probe {
-		return runProbe(ctx, o, stdout)
-	}
-	if o.callout != 0 {
-		return runCallout(c, o, stdout)
-	}
-	if o.audit != 0 {
-		return runAudit(ctx, c, o, stdout)
-	}
-	f := figures{machine: thisMachine(), name: c.name()}
-	if f.mint, err = measureMint(c, o.d); err != nil {
-		return fmt.Errorf("mint: %w", err)
-	}
-	if f.whole, err = measureWhole(c, o.d); err != nil {
-		return fmt.Errorf("whole space: %w", err)
-	}
-	if f.provision, err = measureProvision(ctx, c, o.spaces); err != nil {
-		return fmt.Errorf("provision: %w", err)
-	}
-	if !o.quick {
-		if f.audit, err = measureAudit(ctx, c); err != nil {
-			return fmt.Errorf("audit: %w", err)
-		}
-		if f.command, err = measureCommand(ctx, c); err != nil {
-			return fmt.Errorf("command: %w", err)
-		}
-		if f.many, err = measureMany(ctx, c); err != nil {
-			return fmt.Errorf("many spaces: %w", err)
-		}
-		if f.probe, err = measureProbe(ctx); err != nil {
-			return fmt.Errorf("probe: %w", err)
-		}
-		if f.callout, err = measureCallout(c, calloutTotal, calloutRounds, calloutSamples); err != nil {
-			return fmt.Errorf("callout: %w", err)
-		}
-	}
-	text := f.report()
-	if _, err := stdout.Write(text); err != nil {
+	filled, err := fill(string(page), string(output), exists)
+	if err != nil || dry {
 		return err
 	}
-	if o.out == "" {
-		return nil
-	}
-	return writeFile(o.out, text)
+	return os.WriteFile(path, []byte(filled), 0o644)
 }
 
-// runAudit prints only the audit's section. It refuses -o, which would replace a whole report with that section.
-func runAudit(ctx context.Context, c *subject, o options, stdout io.Writer) error {
-	if o.audit < 0 || o.out != "" {
-		return errors.New("-audit needs a positive number, and cannot be combined with -o")
-	}
-	c.audit.Credentials = o.audit
-	measured, err := measureAudit(ctx, c)
-	if err != nil {
-		return fmt.Errorf("audit: %w", err)
-	}
-	var text bytes.Buffer
-	figures{audit: measured}.auditTable(&text)
-	_, err = text.WriteTo(stdout)
-	return err
-}
+var declaration = regexp.MustCompile(`(?m)^func Benchmark(\w+)\(`)
 
-// writeFile writes a file whole or not at all: beside its name, then renamed.
-func writeFile(path string, data []byte) (err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			os.Remove(f.Name())
+// declared returns the names of the benchmarks in files with the build tag bench.
+func declared(module fs.FS) (map[string]bool, error) {
+	names := map[string]bool{}
+	return names, fs.WalkDir(module, ".", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, "_test.go") {
+			return err
 		}
-	}()
-	_, err = f.Write(data)
-	if err = errors.Join(err, f.Chmod(0o644), f.Sync(), f.Close()); err != nil {
+		source, err := fs.ReadFile(module, path)
+		if text, tagged := strings.CutPrefix(string(source), "//go:build bench"); tagged {
+			for _, m := range declaration.FindAllStringSubmatch(text, -1) {
+				names[m[1]] = true
+			}
+		}
 		return err
-	}
-	return os.Rename(f.Name(), path)
+	})
 }

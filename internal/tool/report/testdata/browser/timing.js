@@ -1,4 +1,4 @@
-// Prints how long each page takes to open and to follow a name, as JSON.
+// Prints how long each page takes to open and to follow a name, as JSON. The argument is an odd number of rounds.
 import { desk, launch, names, urlOf } from './browser.js';
 
 /** Runs in the page. */
@@ -15,7 +15,7 @@ async function measure() {
   return { open, follow: performance.now() - start };
 }
 
-const rounds = 9, browser = await launch(), context = await browser.newContext({ viewport: desk }), runs = [];
+const rounds = Number(process.argv[2]), browser = await launch(), context = await browser.newContext({ viewport: desk }), runs = [];
 for (let round = 0; round < rounds; round++) {
   for (const name of names) {
     const page = await context.newPage();
@@ -28,5 +28,5 @@ const pages = Object.fromEntries(names.map(name => {
   const sorted = key => runs.filter(run => run.name === name).map(run => run[key]).sort((a, b) => a - b), median = (rounds - 1) / 2;
   return [name, { open: sorted('open')[median], worst: sorted('open').at(-1), follow: sorted('follow')[median] }];
 }));
-console.log(JSON.stringify({ version: browser.version(), rounds, pages }));
+console.log(JSON.stringify({ version: browser.version(), pages }));
 await browser.close();
