@@ -24,7 +24,7 @@ func TestEvictLogins(t *testing.T) {
 				want, wantErr = 0, evict.ErrUntagged
 			}
 			for _, operatorMode := range []bool{true, false} {
-				site := loopback.New(operatorMode, "shop", "one", "app")
+				site := calloutserver.New(operatorMode, "shop", "one", "app")
 				url := serve(t, program, fmt.Sprintf("%s\njetstream {store_dir: %q}\n", site.Config, t.TempDir()))
 				mintLimits(t, site, url)
 				system := connectAs(t, url, site.System)
