@@ -78,7 +78,8 @@ func (c *clinic) look(timeout time.Duration, accounts ...doctor.Account) (*docto
 	if err != nil {
 		return nil, err
 	}
-	return doctor.Judge(s, doctor.Floors{Version: "2.12", Hardened: "2.15.3", ControlLine: 20000, Payload: 1 << 20}, doctor.Expect{Servers: 3}), nil
+	floors := doctor.Floors{Version: "2.12", Hardened: "2.15.3", ControlLine: 20000, Payload: 1 << 20}
+	return doctor.Judge(s, floors, doctor.Expect{Servers: 3}), nil
 }
 
 // process is a benchmark of a program that must exit with one of the codes.

@@ -69,7 +69,8 @@ func (c *caller) posting(n int) func() error {
 		last := c.seq.Add(int64(n))
 		body := make([]byte, 0, 400*n)
 		for seq := last - int64(n); seq < last; seq++ {
-			body = fmt.Appendf(body, `{"aep":"0.1","id":"01JX9YB3P4T9%014d","type":"tool.completed","subject":"Bash","time":"2026-07-03T10:15:04.221Z",`+
+			body = fmt.Appendf(body, `{"aep":"0.1","id":"01JX9YB3P4T9%014d","type":"tool.completed","subject":"Bash",`+
+				`"time":"2026-07-03T10:15:04.221Z",`+
 				`"source":"aep://host-a/agent/coder/session/s_%[2]d","agent":"coder","session":"s_%[2]d","run":"r_0042","seq":%[1]d,`+
 				`"data":{"tool":{"name":"Bash","call_id":"t_91"},"status":"success","duration_ms":1240,"gen_ai.usage.input_tokens":142}}`+"\n",
 				seq, last/int64(n)%8)

@@ -57,14 +57,22 @@ func BenchmarkAudit(b *testing.B) {
 		}
 		writeJWT(open, fmt.Sprint("user", i), nkeys.PrefixByteUser, jwt.NewUserClaims("-"), key)
 	}
-	// way checks that the job has read that many files, and found errors only where everything is allowed.
+	var builtIn float64 // the number of checks without the rule
 	way := func(job auditJob, files int) func(*testing.B) {
 		return func(b *testing.B) {
 			for b.Loop() {
 				got := inChild(b, "audit", job, "GOMAXPROCS=1")
-				if job.Dir != "" && int(got["files"]) != files || (got["errors"] > 0) != (job.Dir == open) ||
-					job.Work == "audit" && int(got["entries"]) != files*entriesOfEach || job.Work == "contract" && got["entries"] == 0 {
+				switch {
+				case job.Dir != "" && int(got["files"]) != files:
 					b.Fatalf("got %v, want %d files", got, files)
+				case job.Work == "audit" && int(got["entries"]) != files*entriesOfEach, job.Work == "contract" && got["entries"] == 0:
+					b.Fatalf("got %v, want every entry read", got)
+				case (got["errors"] > 0) != (job.Dir == open), job.Dir == open && got["text-bytes"] == 0:
+					b.Fatalf("got %v, want a report of errors for the unrestricted users alone", got)
+				case job.Rules != "" && got["checks"] <= builtIn:
+					b.Fatalf("got %v, want the rule among the checks", got)
+				case job.Rules == "":
+					builtIn = max(builtIn, got["checks"])
 				}
 				got.Report(b)
 			}
