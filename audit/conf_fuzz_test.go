@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
 	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // seedText matches an nkey seed.
@@ -184,7 +185,7 @@ func FuzzJWT(f *testing.F) {
 		func(uc *jwt.UserClaims) { uc.Name = string(seed) })
 	claims, _ := base64.RawURLEncoding.DecodeString(strings.Split(string(Signed(f, leaky)), ".")[1])
 	f.Add(claims)
-	account := jwt.NewAccountClaims(must(issuer.PublicKey())(f))
+	account := jwt.NewAccountClaims(natstest.Must(issuer.PublicKey())(f))
 	account.Mappings = jwt.Mapping{"other": {{Subject: "a.x"}}}
 	f.Add(Signed(f, account))
 	set, err := json.Marshal(map[string]any{"schema": compile.DocumentSchema, "contract": c.Name, "profile": "worker", "space": "main",
@@ -224,23 +225,15 @@ func judgedClaims(cfg audit.Config, claims []byte) (*audit.Report, error) {
 func confSeeds(t testing.TB) (texts []string) {
 	const checks = "core/audit/checks/testdata/"
 	for _, pattern := range []string{checks + "cases/*", checks + "examples/A0[69]*", checks + "configmap.yaml", "nats/natsconf/testdata/*.conf"} {
-		for _, path := range must(filepath.Glob("../internal/" + pattern))(t) {
+		for _, path := range natstest.Must(filepath.Glob("../internal/" + pattern))(t) {
 			between := `(?m)^-- .* --\n`
 			if filepath.Ext(path) == ".txt" {
 				between = `\n`
 			}
-			texts = append(texts, regexp.MustCompile(between).Split(string(must(os.ReadFile(path))(t)), -1)...)
+			texts = append(texts, regexp.MustCompile(between).Split(string(natstest.Must(os.ReadFile(path))(t)), -1)...)
 		}
 	}
 	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
-}
-
-func must[T any](v T, err error) func(testing.TB) T {
-	return func(t testing.TB) T {
-		t.Helper()
-		Must(t, err)
-		return v
-	}
 }
 
 // faultyEdits seed FuzzJWT with entries for each group of checks, in each of the four lists.

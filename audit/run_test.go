@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
 // Only the invariants of the audited topology are counted.
@@ -45,7 +46,7 @@ func manySpaces(t *testing.T, sets int, prefix string) []byte {
 func TestSpacesAreForgotten(t *testing.T) {
 	c := AppContract(t)
 	sets := 400
-	if testing.Short() {
+	if !tier.Long {
 		sets = 40
 	}
 	data := manySpaces(t, sets, "app.")

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -20,7 +21,7 @@ func FuzzParams(f *testing.F) {
 	all := contracts(f)
 	names := sorted.Keys(all)
 	for _, text := range hostile {
-		f.Add(uint8(0), uint8(0), uint8(1), "owner="+text+"\nactor="+text+"\nspace="+text, `{"role":`+string(must(json.Marshal(text)))+`}`)
+		f.Add(uint8(0), uint8(0), uint8(1), "owner="+text+"\nactor="+text+"\nspace="+text, `{"role":`+string(must.Get(json.Marshal(text)))+`}`)
 		f.Add(uint8(0), uint8(0), uint8(2), "allowPublish="+text+",x\nallowSubscribe="+text, "")
 	}
 	f.Add(uint8(0), uint8(0), uint8(0), "reads=mediated", `{"capabilities":[{"endpoint":"com.acme.x","commands":[{"name":"run","class":"ephemeral","rails":["one"],"targets":["self",{"handle":{"tOwner":"local","tActor":"a","tUid":"aaaaaaaaaaaaaaaaaaaaaaaaaa"}}]}]}]}`)
@@ -148,11 +149,4 @@ func head(t *testing.T, s *compile.Scope, c *contract.Contract, tpl contract.Tem
 		return strings.TrimSuffix(text, ".") // an empty splice removes the "."
 	}
 	return text
-}
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
 }

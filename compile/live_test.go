@@ -1,3 +1,5 @@
+//go:build integration
+
 package compile_test
 
 import (
@@ -7,12 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
-	"github.com/cotalctl/cotalctl/internal/nats/subject"
-	"github.com/cotalctl/cotalctl/internal/tool/probe"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
-
-// tally counts what the broker answered to the operations of one profile.
-type tally struct{ allowed, denied int }
 
 // TestLiveProfiles tries every profile's set on a server. Each entry's witness must be admitted, and the model must agree with the server
 // on every neighbour of every entry.
@@ -23,7 +21,7 @@ func TestLiveProfiles(t *testing.T) {
 	s := natstest.Start(t)
 	counts := map[string]*tally{}
 	rounds := 3
-	if testing.Short() {
+	if !tier.Long {
 		rounds = 1
 	}
 	for n := range rounds {
@@ -79,26 +77,4 @@ func live(t *testing.T, s *natstest.Server, sample sampleSet, n *tally) {
 			}
 		}
 	}
-}
-
-// operations returns the distinct neighbours of a set's entries, publishes first. It also checks that each allow admits its witness and
-// text and refuses some neighbour, and that each deny refuses its witness.
-func operations(t *testing.T, sample sampleSet, m subject.Permissions) []probe.Op {
-	t.Helper()
-	for g := range m.Written() {
-		near := probe.Neighbours(g)
-		if g.Deny {
-			if near[0].Allowed(m) {
-				t.Errorf("%s: the model allows what %s denies", sample.name, g.Entry)
-			}
-			continue
-		}
-		if !near[0].Allowed(m) || g.Dir == subject.Sub && !probe.Sub(string(g.Pattern), g.Queue).Allowed(m) {
-			t.Errorf("%s: the model refuses %s of its own entry %s", sample.name, g.Dir, g.Entry)
-		}
-		if !slices.ContainsFunc(near, func(o probe.Op) bool { return !o.Allowed(m) }) {
-			t.Errorf("%s: the model refuses no neighbour of %s %s", sample.name, g.Dir, g.Entry)
-		}
-	}
-	return probe.Near(m)
 }

@@ -58,7 +58,7 @@ func spelled(texts []string) []string {
 	return out
 }
 
-// checkUntil repeats a property check until enough returns true. Under -short one check draws too few cases.
+// checkUntil repeats a property check until enough returns true. One check may draw too few cases.
 func checkUntil(t *testing.T, enough func() bool, property func(*rapid.T)) {
 	t.Helper()
 	for range 50 {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package cotal_test
 
 import (
@@ -323,9 +325,6 @@ func (r *callRig) scatter(t *testing.T) {
 	ends(t, "not granted", err, "permission-denied not-executed")
 	cotaltest.OK(t, stop())
 	await(time.Second, "1 answers, 0 missing")
-	if testing.Short() {
-		return
-	}
 	dying := r.Connect(second)
 	dead, _ := runDice(t, dying, rolled)
 	dying.Close()

@@ -1,3 +1,5 @@
+//go:build integration
+
 package cotal_test
 
 import (
@@ -133,9 +135,6 @@ func TestChat(t *testing.T) {
 			{"leave", chatLeave}, {"refusals", chatRefusals}, {"history", chatHistory}, {"replay", chatReplay}, {"mentions", chatMentions},
 			{"roster", chatRoster}, {"largest", chatLargest}, {"junk", chatJunk}, {"slow reader", chatSlow}, {"successor", chatSuccessor},
 		} {
-			if c.name == "history" && testing.Short() { // the remaining cases are slow
-				break
-			}
 			t.Run(reads+"/"+c.name, func(t *testing.T) { c.run(newRoom(t, s, fmt.Sprint(reads, i), reads)) })
 		}
 	}
@@ -423,9 +422,6 @@ func chatSuccessor(r *room) {
 }
 
 func TestChatWithoutServices(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it needs a space of its own")
-	}
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
 	direct, mediated := newRoom(t, s, "direct", "direct"), newRoom(t, s, "mediated", "mediated")

@@ -1,3 +1,5 @@
+//go:build integration
+
 package cotal_test
 
 import (
@@ -92,9 +94,6 @@ func TestDial(t *testing.T) {
 
 // TestEndOfCredentials takes seconds, because each barrier waits for logins in flight.
 func TestEndOfCredentials(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits for barriers and an expiry")
-	}
 	t.Parallel()
 	s, def := cotaltest.New(t, cotaltest.Options{}), diceAt("com.acme.dice")
 	s.Services()

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -86,7 +86,7 @@ func ExampleConn_Serve() {
 }
 
 func TestGoPageShowsTheExamples(t *testing.T) {
-	page, examples := cotaltest.Must(os.ReadFile("../docs/cotal/go.md"))(t), cotaltest.Must(os.ReadFile("example_call_test.go"))(t)
+	page, examples := must.Get(os.ReadFile("../docs/cotal/go.md")), must.Get(os.ReadFile("example_call_test.go"))
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(page, -1)
 	words := func(code []byte) string { return strings.Join(strings.Fields(string(code)), " ") }
 	for _, block := range blocks {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package doctor_test
 
 import (
@@ -100,23 +102,8 @@ func fullCluster(t *testing.T) []*natstest.Server {
 }
 
 // domains gives the servers a JetStream domain, for which they map subjects themselves.
-func domains(o *server.Options) { o.JetStreamDomain = "hub" }
-
-func accountKey(t *testing.T) string { return publicKey(t, nkeys.CreateAccount) }
-func userKey(t *testing.T) string    { return publicKey(t, nkeys.CreateUser) }
-
-func publicKey(t *testing.T, create func() (nkeys.KeyPair, error)) string {
-	t.Helper()
-	key, err := create()
-	if err != nil {
-		t.Fatal(err)
-	}
-	public, err := key.PublicKey()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return public
-}
+func domains(o *server.Options)   { o.JetStreamDomain = "hub" }
+func userKey(t *testing.T) string { return publicKey(t, nkeys.CreateUser) }
 
 func TestAccountsHealthy(t *testing.T) {
 	t.Parallel()

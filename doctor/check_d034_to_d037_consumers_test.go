@@ -1,3 +1,5 @@
+//go:build integration
+
 package doctor_test
 
 import (
@@ -51,9 +53,6 @@ func (s *site) awaitPass() {
 // On three servers, an agent's durables have one replica. When their server is lost the doctor names them, and after its removal they
 // redeliver everything.
 func TestServicesOneReplica(t *testing.T) {
-	if testing.Short() {
-		t.Skip("loses a server of a cluster")
-	}
 	t.Parallel()
 	s := newSite(t, "split", 3)
 	s.Provision(t, "principal", agentOf("ann"))
@@ -128,9 +127,6 @@ func (s *site) agentElsewhere(js nats.JetStreamContext) (actor string, on *natst
 
 // A space whose DLV is a work queue keeps that retention. Its old and new durables stay replicated, and no drift is reported.
 func TestServicesFormerSpace(t *testing.T) {
-	if testing.Short() {
-		t.Skip("provisions a cluster")
-	}
 	t.Parallel()
 	former, err := matrix.Embedded("cotal-v0.5")
 	if err != nil {

@@ -4,10 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -51,33 +49,4 @@ func TestRoom(t *testing.T) {
 			t.Errorf("%s: %s", tt.name, d)
 		}
 	}
-}
-
-// countAssets checks each threshold of D029 against the count that real servers report. All three report the same.
-func (s *rig) countAssets(t *testing.T) {
-	s.awaitHealthy()
-	snap := gather(t, s.nc, s.opts)
-	have := snap.Varz.Answers[0].Data.JetStream.HAAssets
-	if have < 23 {
-		t.Fatalf("got %d replicated assets, want at least the 23 streams of a space", have)
-	}
-	for _, tt := range []struct {
-		many, most int
-		want       string
-	}{{have + 1, have + 2, "pass, hint false"}, {have, have + 1, "pass, hint true"}, {have - 1, have, "fail, hint true"}} {
-		var got []string
-		for _, row := range doctor.JudgeAssets(snap, tt.many, tt.most) {
-			got = append(got, fmt.Sprintf("%s, hint %t", row.Status, row.Hint != ""))
-		}
-		if d := cmp.Diff([]string{tt.want, tt.want, tt.want}, got); d != "" {
-			t.Errorf("%d assets, thresholds %d and %d: %s", have, tt.many, tt.most, d)
-		}
-	}
-}
-
-// fullStreams lowers the account's consumer limit until two streams are full.
-func fullStreams() injected {
-	return injected{"an account without room for a consumer", "its JWT names one consumer a stream", func(s *rig) {
-		s.issue(s.app.Sign(s.t, time.Now(), func(c *jwt.AccountClaims) { c.Limits.Consumer = 1 }), s.servers...)
-	}, []string{"D038 - stream CHAT_main", "D038 - stream INBOX_main"}, nil, 0}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package doctor_test
 
 import (
@@ -148,9 +150,6 @@ func TestAnotherSystemAccountIsSilent(t *testing.T) {
 // hub.
 func TestLeafNodesOfRealServers(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs a supercluster; TestLeafServersOfTheSystemAccount judges recorded answers")
-	}
 	clusters := natstest.StartSupercluster(t, []natstest.Cluster{{Name: "east", Size: 2}, {Name: "west", Size: 1}}, only("east2", natstest.LeafListener))
 	hub := clusters[0][1]
 	leaf := hub.StartLeaf(t, hub.System)

@@ -1,9 +1,10 @@
+//go:build integration
+
 package doctor_test
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"testing"
 	"time"
 
@@ -90,22 +91,6 @@ func (s *site) inspectors() doctor.Options {
 func (s *site) judge(o doctor.Options) *doctor.Report {
 	s.t.Helper()
 	return doctor.Judge(gather(s.t, s.doctor, o), floors, s.expect)
-}
-
-// spaceRows returns the failed and skipped rows, each with its object.
-func spaceRows(r *doctor.Report) []string {
-	out := []string{}
-	for _, c := range r.Checks {
-		if c.Status == doctor.Pass {
-			continue
-		}
-		name := "-"
-		if c.Server != nil {
-			name = *c.Server
-		}
-		out = append(out, fmt.Sprintf("%s %s %s %s", c.Status, c.ID, name, c.Object))
-	}
-	return out
 }
 
 // TestHealthySpace: a space that was just provisioned passes in each topology; TestLiveClusterFaults has it on three servers.

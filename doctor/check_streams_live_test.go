@@ -1,12 +1,19 @@
+//go:build integration
+
 package doctor_test
 
 import (
+	"bytes"
 	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
@@ -14,9 +21,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 )
-
-// A principal of the tests.
-const owner, uid = "u_abcdefghijklmnopqrstuvwxyz", "a1b2c3d4e5f6g7h8i9j0k1l2m3"
 
 // hand tampers with a space as an unrestricted user of its accounts.
 type hand struct {
@@ -221,9 +225,6 @@ func noServers(in []string) []string {
 
 // Replicas lost with a server are not reported as further failures.
 func TestLiveClusterFaults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a cluster")
-	}
 	s := newSite(t, "split", 3)
 	s.expect.Proof = true
 	// 1. Healthy, idle and at work.
@@ -279,9 +280,6 @@ func TestLiveClusterFaults(t *testing.T) {
 
 // Replicas lost because a server's JetStream is off are reported by D006 only.
 func TestLiveJetStreamOff(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a cluster")
-	}
 	s := newSite(t, "split", 3)
 	if err := s.Servers[1].DisableJetStream(); err != nil {
 		t.Fatal(err)
@@ -303,9 +301,6 @@ func TestLiveJetStreamOff(t *testing.T) {
 // The single-server proof holds for one server. A leaf node in an account of the space, a gateway or a second server breaks it.
 func TestLiveProof(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs a supercluster; TestEverySpaceFaultAlone judges recorded answers")
-	}
 	s := newSite(t, "single", 1)
 	s.expect.SingleServer = true
 	if got := find(t, s.judge(s.opts), "D040"); got.Status != doctor.Pass || got.Hint != "" || got.Got != "holds: test alone" {
@@ -387,5 +382,52 @@ func (s *site) busy(t *testing.T) {
 		t.Errorf("published %d messages meanwhile, want at least 100", n)
 	} else {
 		t.Logf("published %d messages; the most that a replica was behind: %d", n, behind)
+	}
+}
+
+// countAssets checks each threshold of D029 against the count that real servers report. All three report the same.
+func (s *rig) countAssets(t *testing.T) {
+	s.awaitHealthy()
+	snap := gather(t, s.nc, s.opts)
+	have := snap.Varz.Answers[0].Data.JetStream.HAAssets
+	if have < 23 {
+		t.Fatalf("got %d replicated assets, want at least the 23 streams of a space", have)
+	}
+	for _, tt := range []struct {
+		many, most int
+		want       string
+	}{{have + 1, have + 2, "pass, hint false"}, {have, have + 1, "pass, hint true"}, {have - 1, have, "fail, hint true"}} {
+		var got []string
+		for _, row := range doctor.JudgeAssets(snap, tt.many, tt.most) {
+			got = append(got, fmt.Sprintf("%s, hint %t", row.Status, row.Hint != ""))
+		}
+		if d := cmp.Diff([]string{tt.want, tt.want, tt.want}, got); d != "" {
+			t.Errorf("%d assets, thresholds %d and %d: %s", have, tt.many, tt.most, d)
+		}
+	}
+}
+
+// fullStreams lowers the account's consumer limit until two streams are full.
+func fullStreams() injected {
+	return injected{"an account without room for a consumer", "its JWT names one consumer a stream", func(s *rig) {
+		s.issue(s.app.Sign(s.t, time.Now(), func(c *jwt.AccountClaims) { c.Limits.Consumer = 1 }), s.servers...)
+	}, []string{"D038 - stream CHAT_main", "D038 - stream INBOX_main"}, nil, 0}
+}
+
+// TestRecordSpace records a space of two accounts on three servers, with a principal at work.
+func TestRecordSpace(t *testing.T) {
+	if !*record {
+		t.Skip("only with -record")
+	}
+	s := newSite(t, "split", 3)
+	s.Provision(t, "principal", map[string]any{"owner": owner, "actor": "ann", "uid": uid, "role": "builder"})
+	o := s.inspectors()
+	o.Identify = true
+	var b bytes.Buffer
+	if err := gather(t, s.doctor, o).Write(&b); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join("testdata", "space.json"), b.Bytes(), 0o644); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -3,6 +3,7 @@ package doctor_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,24 +22,6 @@ import (
 // spaceChecks are the checks that the faults in this file trigger.
 var spaceChecks = map[string]bool{"D011": true, "D030": true, "D031": true, "D032": true, "D033": true, "D034": true, "D035": true, "D036": true,
 	"D037": true, "D038": true, "D040": true}
-
-// TestRecordSpace records a space of two accounts on three servers, with a principal at work.
-func TestRecordSpace(t *testing.T) {
-	if !*record {
-		t.Skip("only with -record")
-	}
-	s := newSite(t, "split", 3)
-	s.Provision(t, "principal", map[string]any{"owner": owner, "actor": "ann", "uid": uid, "role": "builder"})
-	o := s.inspectors()
-	o.Identify = true
-	var b bytes.Buffer
-	if err := gather(t, s.doctor, o).Write(&b); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join("testdata", "space.json"), b.Bytes(), 0o644); err != nil {
-		t.Fatal(err)
-	}
-}
 
 // declaredSpace is what the contract declares for the recorded space.
 var declaredSpace = sync.OnceValues(func() (*resources.Space, error) {
@@ -468,3 +451,49 @@ func judgeSpace(s *doctor.Snapshot, e doctor.Expect) *doctor.Report {
 	r.Checks = slices.DeleteFunc(r.Checks, func(c doctor.Result) bool { return c.ID == "D019" || c.ID >= "D021" && c.ID <= "D027" })
 	return r
 }
+
+// spaceRows returns the failed and skipped rows, each with its object.
+func spaceRows(r *doctor.Report) []string {
+	out := []string{}
+	for _, c := range r.Checks {
+		if c.Status == doctor.Pass {
+			continue
+		}
+		name := "-"
+		if c.Server != nil {
+			name = *c.Server
+		}
+		out = append(out, fmt.Sprintf("%s %s %s %s", c.Status, c.ID, name, c.Object))
+	}
+	return out
+}
+
+// A scratch stream left by a killed probe fails, with a hint on how to remove it.
+func TestScratchIsNamed(t *testing.T) {
+	s, e := recordedSpace(t)
+	streams := &s.Accounts[0].Streams.Answers[0].Data.Streams
+	*streams = append(*streams, doctor.Stream{Name: "DOCTOR_main"})
+	e.Scratch = "DOCTOR_main"
+	if !slices.ContainsFunc(doctor.Judge(s, floors, e).Checks, func(r doctor.Result) bool {
+		return r.ID == "D033" && r.Status == doctor.Fail && strings.Contains(r.Hint, "doctor --active once")
+	}) {
+		t.Error("no failure of D033 with the way out")
+	}
+}
+
+// Trailing data after a snapshot is an error.
+func TestSnapshotAndMore(t *testing.T) {
+	s, _ := recordedSpace(t)
+	var b bytes.Buffer
+	if err := s.Write(&b); err != nil {
+		t.Fatal(err)
+	}
+	for more, fails := range map[string]bool{"": false, " \n": false, "{}": true, "x": true, b.String(): true} {
+		if _, err := doctor.ReadSnapshot(strings.NewReader(b.String() + more)); (err != nil) != fails {
+			t.Errorf("%.10q: got %v, want an error %v", more, err, fails)
+		}
+	}
+}
+
+// A principal of the tests.
+const owner, uid = "u_abcdefghijklmnopqrstuvwxyz", "a1b2c3d4e5f6g7h8i9j0k1l2m3"

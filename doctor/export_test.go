@@ -1,3 +1,5 @@
+//go:build integration
+
 package doctor
 
 // JudgeAssets is D029 with other thresholds: no test can afford a thousand Raft groups.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package doctor_test
 
 import (
@@ -13,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
 // lookingInto makes the rig examine the space's account and the system account, and expect their current JWTs.
@@ -37,7 +40,7 @@ func newProcessRig(t *testing.T) *rig {
 func TestFaultsOfProcesses(t *testing.T) {
 	t.Parallel()
 	s := newProcessRig(t)
-	if testing.Short() { // half a minute of restarts
+	if !tier.Long { // half a minute of restarts
 		s.try(t, endedFaults())
 		return
 	}
@@ -192,11 +195,12 @@ func newSuperProcessRig(t *testing.T) *rig {
 }
 
 func TestFaultsOfASuperclusterOfProcesses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("five processes that elect and restart")
-	}
 	t.Parallel()
-	newSuperProcessRig(t).try(t, superProcessFaults())
+	faults := superProcessFaults()
+	if !tier.Long {
+		faults = faults[:3] // the reloads and one kill
+	}
+	newSuperProcessRig(t).try(t, faults)
 }
 
 func superProcessFaults() []injected {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package doctor_test
 
 import (
@@ -196,10 +198,11 @@ func (f injected) exit() int {
 // missing shortens the timeout, because a gathering with a missing server always runs into it.
 func (s *rig) missing() { s.opts.Timeout = 2 * time.Second }
 
-// docs/doctor/faults.md must list the faults that these tests inject. go test ./doctor -run TestFaultTable -update rewrites it.
+// docs/doctor/faults.md must list the faults that these tests inject.
+// go test -tags integration ./doctor -run TestFaultTable -update rewrites it.
 func TestFaultTable(t *testing.T) {
 	var b bytes.Buffer
-	b.WriteString("# Faults, and what the doctor says\n\n<!-- Generated: go test ./doctor -run TestFaultTable -update -->\n\n" +
+	b.WriteString("# Faults, and what the doctor says\n\n<!-- Generated: go test -tags integration ./doctor -run TestFaultTable -update -->\n\n" +
 		"Each fault is injected into a broker on which every check passes. It must then be the only failure, on the server that has it.\n" +
 		"The column \"could not look\" lists the skipped rows, each of which points to the failure that explains it.\n" +
 		"`make doctor-faults` injects all of them.\n")

@@ -1,3 +1,5 @@
+//go:build integration
+
 package doctor_test
 
 import (
@@ -21,9 +23,6 @@ import (
 // All consumers are listed, even if they exceed one page of the API.
 func TestInspectionIsPaged(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("makes 260 consumers")
-	}
 	const n = 260
 	s := newSite(t, "split", 1)
 	h := &hand{site: s, nc: map[string]*spacetest.Holder{}}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package doctor_test
 
 import (
@@ -20,9 +22,6 @@ import (
 // An attacker answers in the name of a frozen server and names an address that replays its INFO. The doctor must not send a credential
 // there.
 func TestCredentialIsShownToNoRelay(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a cluster takes its time")
-	}
 	t.Parallel()
 	fleet := natstest.StartProcesses(t, 3)
 	n1, n3 := fleet.Server(t, "n1"), fleet.Server(t, "n3")

@@ -1,3 +1,5 @@
+//go:build integration
+
 package doctor_test
 
 import (
@@ -96,10 +98,9 @@ func TestScratch(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !testing.Short() { // the probe waits seconds for the other one to finish
-		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "SCRATCH", Subjects: []string{"scratch.>"}}); err != nil {
-			t.Fatal(err)
-		}
+	// The probe waits seconds for the other one to finish.
+	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "SCRATCH", Subjects: []string{"scratch.>"}}); err != nil {
+		t.Fatal(err)
 	}
 	late, err := scratch.Prove(t.Context(), free)
 	if err != nil || late <= 0 || late > 10*time.Second {
@@ -124,9 +125,6 @@ func TestScratch(t *testing.T) {
 
 // A probe that is cancelled while it creates its stream leaves no stream behind.
 func TestScratchInterrupted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a cluster takes its time")
-	}
 	t.Parallel()
 	s := natstest.StartCluster(t, 3)[0]
 	nc := s.Connect(t, s.User(t, jwt.Permissions{}))

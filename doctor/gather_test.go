@@ -1,7 +1,6 @@
 package doctor_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -69,76 +69,6 @@ func find(t *testing.T, r *doctor.Report, id string) doctor.Result {
 	return doctor.Result{}
 }
 
-func TestClusterHealthyThenDegraded(t *testing.T) {
-	servers := natstest.StartCluster(t, 3)
-	nc := doctorUser(t, servers[0])
-
-	// 1. Healthy: complete by its own sources, before the timeout.
-	start := time.Now()
-	snap := gather(t, nc, doctor.Options{Timeout: time.Minute})
-	if d := time.Since(start); d > 30*time.Second {
-		t.Errorf("a complete answer took %v: the gathering waits for its timeout", d)
-	}
-	for name, e := range map[string]doctor.Expect{"proved": {}, "stated": {Servers: 3}} {
-		r := doctor.Judge(snap, floors, e)
-		if diff := cmp.Diff([]string{}, brief(r)); diff != "" || r.ExitCode() != 0 || !r.Complete || r.ExpectedServers != 3 {
-			t.Errorf("%s: exit %d, complete %v, expected %d: %s", name, r.ExitCode(), r.Complete, r.ExpectedServers, diff)
-		}
-		if got, want := len(r.Checks), 1+14*3+1; got != want {
-			t.Errorf("%s: got %d results, want %d", name, got, want)
-		}
-	}
-
-	// 2. Without ROUTEZ, JetStream's peers and the configured routes still agree.
-	noRoutez := gather(t, doctorUser(t, servers[0], "ROUTEZ"), doctor.Options{Timeout: time.Minute})
-	if noRoutez.Routez.Refused == "" {
-		t.Error("ROUTEZ without the grant: got no refusal")
-	}
-	if r := doctor.Judge(noRoutez, floors, doctor.Expect{}); r.ExitCode() != 0 {
-		t.Errorf("without ROUTEZ: got %v, want a pass", find(t, r, "D001"))
-	}
-
-	// 3. A stopped server is named, whether or not the number is stated.
-	servers[2].Shutdown()
-	servers[2].WaitForShutdown()
-	natstest.AwaitRoutes(t, servers[:2])
-	down := gather(t, nc, doctor.Options{Timeout: 500 * time.Millisecond, Servers: 3})
-	for name, e := range map[string]doctor.Expect{"proved": {}, "stated": {Servers: 3}} {
-		r := doctor.Judge(down, floors, e)
-		if diff := cmp.Diff([]string{"fail D001 -"}, brief(r)); diff != "" || r.ExitCode() != 3 || r.Complete {
-			t.Errorf("%s, n3 down: exit %d: %s", name, r.ExitCode(), diff)
-		}
-		if got := find(t, r, "D001").Got; !strings.Contains(got, "missing: n3") {
-			t.Errorf("%s, n3 down: got %q, want it to name n3", name, got)
-		}
-	}
-}
-
-func TestLowSettingsAreTheOnlyFailures(t *testing.T) {
-	servers := natstest.StartCluster(t, 3, func(o *server.Options) {
-		switch o.ServerName {
-		case "n2":
-			o.MaxControlLine = 4096
-		case "n3":
-			o.MaxPayload = 64 << 10
-		}
-	})
-	r := doctor.Judge(gather(t, doctorUser(t, servers[0]), doctor.Options{Servers: 3}), floors, doctor.Expect{Servers: 3})
-	if diff := cmp.Diff([]string{"fail D004 n2", "fail D005 n3"}, brief(r)); diff != "" || r.ExitCode() != 3 {
-		t.Errorf("exit %d: %s", r.ExitCode(), diff)
-	}
-	want := doctor.Result{ID: "D004", Title: "max_control_line", Status: doctor.Fail, Got: "4096", Want: ">= 65536",
-		Hint: "set max_control_line: 65536 in this server's configuration, then reload or restart it"}
-	for _, c := range r.Checks {
-		if c.ID == "D004" && c.Status == doctor.Fail {
-			c.Server = nil
-			if diff := cmp.Diff(want, c); diff != "" {
-				t.Error(diff)
-			}
-		}
-	}
-}
-
 func TestStandaloneProvesItself(t *testing.T) {
 	s := natstest.Start(t)
 	snap := gather(t, doctorUser(t, s), doctor.Options{Timeout: time.Minute})
@@ -187,4 +117,19 @@ func TestWrongCredential(t *testing.T) {
 			t.Errorf("%s: exit %d, got %q, want %q", tt.name, r.ExitCode(), got.Got, tt.want)
 		}
 	}
+}
+
+func accountKey(t *testing.T) string { return publicKey(t, nkeys.CreateAccount) }
+
+func publicKey(t *testing.T, create func() (nkeys.KeyPair, error)) string {
+	t.Helper()
+	key, err := create()
+	if err != nil {
+		t.Fatal(err)
+	}
+	public, err := key.PublicKey()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return public
 }

@@ -14,15 +14,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/doctor"
-	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-var (
-	update = flag.Bool("update", false, "rewrite the recorded reports")
-	record = flag.Bool("record", false, "record a healthy cluster anew")
-)
+var update = flag.Bool("update", false, "rewrite the recorded reports")
 
-// recorded loads the snapshot of a healthy three-node cluster. go test ./doctor -run TestRecord -record records it again.
+// recorded loads the snapshot of a healthy three-node cluster.
+// go test -tags integration ./doctor -run TestRecord -record records it again.
 func recorded(t *testing.T) *doctor.Snapshot {
 	t.Helper()
 	f, err := os.Open(filepath.Join("testdata", "healthy.json"))
@@ -35,21 +32,6 @@ func recorded(t *testing.T) *doctor.Snapshot {
 		t.Fatal(err)
 	}
 	return s
-}
-
-func TestRecord(t *testing.T) {
-	if !*record {
-		t.Skip("only with -record")
-	}
-	servers := natstest.StartCluster(t, 3)
-	snap := gather(t, doctorUser(t, servers[0]), doctor.Options{Timeout: time.Minute, Identify: true})
-	var b bytes.Buffer
-	if err := snap.Write(&b); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join("testdata", "healthy.json"), b.Bytes(), 0o644); err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestRecordedSnapshots(t *testing.T) {

@@ -16,10 +16,11 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 func publicKey(prefix nkeys.PrefixByte) string {
-	return must(must(nkeys.CreatePair(prefix)).PublicKey())
+	return must.Get(must.Get(nkeys.CreatePair(prefix)).PublicKey())
 }
 
 // draft is a request before it is signed and encrypted.
@@ -30,19 +31,19 @@ type draft struct {
 }
 
 func (r *rig) request(edit func(*draft)) *nats.Msg {
-	curve := must(nkeys.CreateCurveKeys())
-	d := draft{jwt.NewAuthorizationRequestClaims(r.Keys.Callout.Account), must(nkeys.CreateServer()), "$SYS._INBOX.a.b",
-		must(must(nkeys.FromSeed([]byte(r.Keys.Curve))).PublicKey())}
+	curve := must.Get(nkeys.CreateCurveKeys())
+	d := draft{jwt.NewAuthorizationRequestClaims(r.Keys.Callout.Account), must.Get(nkeys.CreateServer()), "$SYS._INBOX.a.b",
+		must.Get(must.Get(nkeys.FromSeed([]byte(r.Keys.Curve))).PublicKey())}
 	d.Audience, d.UserNkey, d.Expires = server.AuthRequestSubject, publicKey(nkeys.PrefixByteUser), time.Now().Unix()+2
-	d.Server = jwt.ServerID{ID: must(d.signer.PublicKey()), XKey: must(curve.PublicKey())}
-	header, _, _ := strings.Cut(must(d.Encode(d.signer)), ".")
+	d.Server = jwt.ServerID{ID: must.Get(d.signer.PublicKey()), XKey: must.Get(curve.PublicKey())}
+	header, _, _ := strings.Cut(must.Get(d.Encode(d.signer)), ".")
 	edit(&d)
-	text := header + "." + base64.RawURLEncoding.EncodeToString(must(json.Marshal(d.AuthorizationRequestClaims)))
-	text += "." + base64.RawURLEncoding.EncodeToString(must(d.signer.Sign([]byte(text))))
+	text := header + "." + base64.RawURLEncoding.EncodeToString(must.Get(json.Marshal(d.AuthorizationRequestClaims)))
+	text += "." + base64.RawURLEncoding.EncodeToString(must.Get(d.signer.Sign([]byte(text))))
 	msg := &nats.Msg{Subject: callout.Subject, Reply: d.reply, Data: []byte(text), Header: nats.Header{}}
 	if d.recipient != "" {
-		msg.Data = must(curve.Seal(msg.Data, d.recipient))
-		msg.Header.Set(server.AuthRequestXKeyHeader, must(curve.PublicKey()))
+		msg.Data = must.Get(curve.Seal(msg.Data, d.recipient))
+		msg.Header.Set(server.AuthRequestXKeyHeader, must.Get(curve.PublicKey()))
 	}
 	return msg
 }
@@ -56,7 +57,7 @@ var requests = []struct {
 	{"no reply", "bad_request", func(d *draft) { d.reply = "" }},
 	{"not encrypted", "wrong_xkey", func(d *draft) { d.recipient = "" }},
 	{"for another xkey", "wrong_xkey", func(d *draft) { d.recipient = publicKey(nkeys.PrefixByteCurve) }},
-	{"bad signature", "bad_request", func(d *draft) { d.signer = must(nkeys.CreateServer()) }},
+	{"bad signature", "bad_request", func(d *draft) { d.signer = must.Get(nkeys.CreateServer()) }},
 	{"names another server", "bad_request", func(d *draft) { d.Server.ID = publicKey(nkeys.PrefixByteServer) }},
 	{"answer to another xkey", "bad_request", func(d *draft) { d.Server.XKey = publicKey(nkeys.PrefixByteCurve) }},
 	{"for another callout", "bad_request", func(d *draft) { d.Subject = publicKey(nkeys.PrefixByteAccount) }},
@@ -69,15 +70,15 @@ var requests = []struct {
 // The service listens in an account without a callout here, because only there can a client send it a request.
 func TestBadRequests(t *testing.T) {
 	r := newRig(t, true)
-	conn := must(nats.Connect(r.server.ClientURL(), r.System))
+	conn := must.Get(nats.Connect(r.server.ClientURL(), r.System))
 	defer conn.Close()
-	inbox := must(conn.SubscribeSync("_INBOX.>"))
+	inbox := must.Get(conn.SubscribeSync("_INBOX.>"))
 	var calls atomic.Int32
 	counting := func(ctx context.Context, q *jwt.AuthorizationRequest) (callout.Grant, error) {
 		calls.Add(1)
 		return r.admit(ctx, q)
 	}
-	s := must(callout.Start(conn, r.config(callout.Config{Handler: counting})))
+	s := must.Get(callout.Start(conn, r.config(callout.Config{Handler: counting})))
 	for _, tt := range requests {
 		if err := conn.PublishMsg(r.request(tt.edit)); err != nil {
 			t.Fatal(err)
@@ -95,7 +96,7 @@ func TestBadRequests(t *testing.T) {
 func TestClientsCannotSendRequests(t *testing.T) {
 	bothModes(t, func(t *testing.T, r *rig) {
 		s, own := r.serve(callout.Config{}), r.connect()
-		admitted := must(r.Login(r.server.ClientURL(), "good"))
+		admitted := must.Get(r.Login(r.server.ClientURL(), "good"))
 		defer admitted.Close()
 		next(t, r.reasons)
 		for _, conn := range []*nats.Conn{own, admitted} {
@@ -112,8 +113,8 @@ func TestClientsCannotSendRequests(t *testing.T) {
 
 // answerByHand answers with the fault that the client's token names.
 func (r *rig) answerByHand(msg *nats.Msg) {
-	curve, signer := must(nkeys.FromSeed([]byte(r.Keys.Curve))), must(nkeys.FromSeed([]byte(r.Keys.Callout.Seed)))
-	q := must(jwt.DecodeAuthorizationRequestClaims(string(must(curve.Open(msg.Data, msg.Header.Get(server.AuthRequestXKeyHeader))))))
+	curve, signer := must.Get(nkeys.FromSeed([]byte(r.Keys.Curve))), must.Get(nkeys.FromSeed([]byte(r.Keys.Callout.Seed)))
+	q := must.Get(jwt.DecodeAuthorizationRequestClaims(string(must.Get(curve.Open(msg.Data, msg.Header.Get(server.AuthRequestXKeyHeader))))))
 	user, answer := jwt.NewUserClaims(q.UserNkey), jwt.NewAuthorizationResponseClaims(q.UserNkey)
 	answer.Audience = q.Server.ID
 	switch q.ConnectOptions.Token {
@@ -128,21 +129,21 @@ func (r *rig) answerByHand(msg *nats.Msg) {
 	case "expired":
 		answer.Expires = 1
 	case "foreign signer":
-		signer = must(nkeys.CreateAccount())
+		signer = must.Get(nkeys.CreateAccount())
 	case "connection type":
 		user.AllowedConnectionTypes.Add(jwt.ConnectionTypeWebsocket)
 	case "source network":
 		user.Src.Add("192.0.2.0/24")
 	}
 	answer.Jwt = r.sign(user)
-	_ = msg.Respond(must(curve.Seal([]byte(must(answer.Encode(signer))), q.Server.XKey)))
+	_ = msg.Respond(must.Get(curve.Seal([]byte(must.Get(answer.Encode(signer))), q.Server.XKey)))
 }
 
 func TestWhatTheServerAccepts(t *testing.T) {
 	bothModes(t, func(t *testing.T, r *rig) {
 		conn := r.connect()
-		must(conn.Subscribe(callout.Subject, r.answerByHand))
-		must(conn.RTT())
+		must.Get(conn.Subscribe(callout.Subject, r.answerByHand))
+		must.Get(conn.RTT())
 		for fault, want := range map[string]bool{"none": true, "junk second": true, "foreign signer": true, "junk first": false,
 			"another key": false, "another server": false, "expired": false, "connection type": false, "source network": false} {
 			if err := r.login(fault); (err == nil) != want {

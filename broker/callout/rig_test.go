@@ -12,16 +12,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 const patience = 30 * time.Second
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
 
 func next[T any](t *testing.T, c <-chan T) (value T) {
 	t.Helper()
@@ -42,7 +36,7 @@ type rig struct {
 
 func newRig(t *testing.T, operatorMode bool, edits ...func(*server.Options)) *rig {
 	r := &rig{Site: calloutserver.New(operatorMode, "shop", "one", "app"), t: t, reasons: make(chan string, 100)}
-	r.server = must(r.Start(edits...))
+	r.server = must.Get(r.Start(edits...))
 	t.Cleanup(r.server.Shutdown)
 	return r
 }
@@ -58,7 +52,7 @@ func bothModes(t *testing.T, test func(*testing.T, *rig)) {
 }
 
 func (r *rig) connect() *nats.Conn {
-	conn := must(nats.Connect(r.server.ClientURL(), r.Keys.Login(), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))
+	conn := must.Get(nats.Connect(r.server.ClientURL(), r.Keys.Login(), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))
 	r.t.Cleanup(conn.Close)
 	return conn
 }
@@ -84,7 +78,7 @@ func (r *rig) config(c callout.Config) callout.Config {
 }
 
 func (r *rig) serve(c callout.Config) *callout.Service {
-	return must(callout.Start(r.connect(), r.config(c)))
+	return must.Get(callout.Start(r.connect(), r.config(c)))
 }
 
 func (r *rig) sign(claims *jwt.UserClaims) string {
@@ -94,7 +88,7 @@ func (r *rig) sign(claims *jwt.UserClaims) string {
 	} else {
 		claims.Audience = signer.Account
 	}
-	return must(claims.Encode(must(nkeys.FromSeed([]byte(signer.Seed)))))
+	return must.Get(claims.Encode(must.Get(nkeys.FromSeed([]byte(signer.Seed)))))
 }
 
 func (r *rig) admit(_ context.Context, request *jwt.AuthorizationRequest) (callout.Grant, error) {
@@ -115,7 +109,7 @@ func (r *rig) expect(token, reason string) {
 	if (err == nil) != (reason == "") || err != nil && err.Error() != "nats: Authorization Violation" {
 		r.t.Errorf("%s: the client got %v, want the outcome %q", token, err, reason)
 	}
-	if took := time.Since(began); took.Seconds() >= must(r.server.Varz(nil)).AuthTimeout {
+	if took := time.Since(began); took.Seconds() >= must.Get(r.server.Varz(nil)).AuthTimeout {
 		r.t.Errorf("%s: took %s, want less than the server's timeout", token, took)
 	}
 	if got := next(r.t, r.reasons); got != reason {

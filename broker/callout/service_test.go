@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 func TestHandlerFailures(t *testing.T) {
@@ -108,7 +109,7 @@ func (r *rig) load() (stop func() int) {
 func (r *rig) busyInstance() (*callout.Service, *nats.Conn) {
 	var answered atomic.Int32
 	conn, busy := r.connect(), make(chan struct{})
-	s := must(callout.Start(conn, r.config(callout.Config{Observe: func(callout.Outcome) {
+	s := must.Get(callout.Start(conn, r.config(callout.Config{Observe: func(callout.Outcome) {
 		if answered.Add(1) == 10 {
 			close(busy)
 		}

@@ -1,16 +1,17 @@
+//go:build integration
+
 package cotal_test
 
 import (
 	"errors"
 	"fmt"
-	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
 type operation struct {
@@ -97,30 +98,9 @@ var operations = append([]operation{
 	}},
 }, handleOperations...)
 
-func activateAda(p *pt.Process) error { return errOf(p.Activate(p.Ctx, opID("op"), ada, adaGrants)) }
-
-func (w *world) takeover(p *pt.Process) error { return errOf(p.Takeover(p.Ctx, opID("op"), w.ada)) }
-
-func (w *world) retire(p *pt.Process) error { return p.Retire(p.Ctx, opID("op"), w.ada) }
-
 func (w *world) withBoth(t testing.TB, p *pt.Process) {
 	w.withRoot(t, p)
 	w.addStatic(t, p)
-}
-
-// withDeadRegistration leaves the gate frozen, and the instance connected.
-func (w *world) withDeadRegistration(t testing.TB, p *pt.Process) {
-	w.withInstance(t, p)
-	w.Twin(t, p).KillAfter(t, 2, func(p *pt.Process) error { return p.BeginRegistration(p.Ctx, opID("op"), billing, biller) })
-}
-
-var (
-	writeDetails = regexp.MustCompile(`stage\.\w+\.|revoke |\.\S+`)
-	aclKey       = regexp.MustCompile(`local-\S+`)
-)
-
-func familiesOf(writes ...string) string {
-	return aclKey.ReplaceAllString(writeDetails.ReplaceAllString(strings.Join(writes, " "), ""), "acl")
 }
 
 // TestOrderOfWrites also kills each operation halfway, and again during its recovery.
@@ -132,24 +112,9 @@ func TestOrderOfWrites(t *testing.T) {
 			s := o.scenario(&world{Rig: rig})
 			writes, end := rig.Uninterrupted(t, s)
 			wantSame(t, o.writes, familiesOf(writes...))
-			if o.name == "activation" || o.name == "takeover" || o.name == "retirement" || !testing.Short() {
+			if o.name == "activation" || o.name == "takeover" || o.name == "retirement" || tier.Long {
 				rig.Crash(t, s, end, len(writes)/2, 1)
 			}
-		})
-	}
-}
-
-func TestLongKilledAtEveryWrite(t *testing.T) {
-	if testing.Short() {
-		t.Skip("kills a plane about a thousand times")
-	}
-	for _, o := range operations {
-		t.Run(o.name, func(t *testing.T) {
-			t.Parallel()
-			w := &world{Rig: pt.New(t, "split")}
-			writes, cases := w.Crashes(t, o.scenario(w), true)
-			wantSame(t, o.writes, familiesOf(writes...))
-			t.Logf("%d writes, %d cases", len(writes), cases)
 		})
 	}
 }

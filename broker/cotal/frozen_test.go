@@ -1,3 +1,5 @@
+//go:build integration
+
 package cotal_test
 
 import (
@@ -10,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
 const (
@@ -62,18 +65,21 @@ func runFrozen(p *pt.Process, s pt.Scenario, server *natstest.Process, at int) (
 	return during, outcome
 }
 
-// The plane and the evictor are connected to n3.
+// The plane and the evictor are connected to n3. Without the tag long, only a takeover is tried, at its middle write.
 func TestLongEachServerFrozenAtEveryWrite(t *testing.T) {
-	if testing.Short() {
-		t.Skip("freezes stock servers some hundred times")
-	}
 	for _, o := range operations {
+		if !tier.Long && o.name != "takeover" {
+			continue
+		}
 		t.Run(o.name, func(t *testing.T) {
 			t.Parallel()
 			w := &world{Rig: pt.NewFleet(t, fleetPatience)}
 			s, outcomes := o.scenario(w), map[string]int{}
 			writes, want := w.Uninterrupted(t, s)
 			for at := range writes {
+				if !tier.Long && at != len(writes)/2 {
+					continue
+				}
 				for _, server := range w.Fleet.All() {
 					t.Run(fmt.Sprint(server.Name(), " before ", at), func(t *testing.T) {
 						p := w.Prepare(t, s)
@@ -103,9 +109,6 @@ func wantStopped(t *testing.T, during []string, outcome string) {
 
 // The leader of the ledger stalls until another is elected, and thaws with old rows.
 func TestLongStalledLeader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for an election")
-	}
 	t.Parallel()
 	w := &world{Rig: pt.NewFleet(t, fleetPatience)}
 	leader := func() string {

@@ -1,8 +1,11 @@
+//go:build integration
+
 package cotal_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
-	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
@@ -69,27 +72,38 @@ func sessionBarrier(name, state, writes string, do func(*handleWorld, *pt.Proces
 	})
 }
 
-// opening interrupts OpenSession, which is never resumed because the grant is used up. Either both halves are valid or neither is, and the
-// sweep cleans up.
-func (w *handleWorld) opening() pt.Scenario {
-	var grant []byte
-	open := func(p *pt.Process) error { return errOf(p.OpenSession(p.Ctx, w.ben.root, grant)) }
-	return pt.Scenario{Varies: true, Do: open, Setup: func(t testing.TB, p *pt.Process) {
-		w.withServer(t, p)
-		grant = w.grant(t)
-	}, Recover: func(p *pt.Process) error {
-		if err := open(p); cotal.CodeOf(err) != cotal.Conflict {
-			return err
+// Either the redemption fails, or it has passed the source gate and the revocation ends its credential.
+func TestRevocationAtEveryWriteOfARedemption(t *testing.T) {
+	w, p := newHandleWorld(t)
+	rival := w.Twin(t, p)
+	var got []cotal.Code
+	for n := 0; ; n++ {
+		id := fmt.Sprint("h", n)
+		w.parent = signAs(t, "acme", w.draft("acme", id, w.ann))
+		natstest.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent}))
+		reached, err := interleave(t, p, n, func() error { return rival.RevokeHandle(p.Ctx, opID(id), "acme", id) },
+			func() error { return errOf(redeem(p, id, w.ben, w.parent, w.live(t, "ann", `"child"`, `"`+id+`"`))) })
+		if got = append(got, cotal.CodeOf(err)); !reached {
+			break
 		}
-		return nil
-	}, Check: func(t testing.TB, p *pt.Process) {
-		s := pt.Row[rows.Session](w.State(t), "session."+sessionID)
-		caller, server := w.ben.root, w.serving
-		caller.ID, server.ID = s.CallerCred, s.ServeCred
-		wantSame(t, s.State == rows.Active, errOf(p.Verify(p.Ctx, caller)) == nil)
-		wantSame(t, s.State == rows.Active, errOf(p.Verify(p.Ctx, server)) == nil)
-		w.Advance(time.Hour)
-		natstest.OK(t, sweepSessions(p))
-		w.ended(rows.Expired, rows.Closed)(t, p)
-	}}
+		w.wantNoneActive(t, ".handle-")
+	}
+	no := cotal.PermissionDenied
+	wantSame(t, []cotal.Code{no, no, no, no, no, no, no, no, ""}, got)
+}
+
+func (w *handleWorld) wantNoneActive(t testing.TB, part string) {
+	t.Helper()
+	s := w.State(t)
+	for key := range s {
+		if strings.Contains(key, part) && stateOf(s, key) == "active" {
+			t.Errorf("%s is active", key)
+		}
+	}
+}
+
+// withRedeemed connects Ann through the parent handle, and Ben through the child.
+func (w *handleWorld) withRedeemed(t testing.TB, p *pt.Process) {
+	w.withHandles(t, p)
+	w.doom(t, natstest.Must(redeem(p, "r", w.ann, w.parent))(t), natstest.Must(redeem(p, "r", w.ben, w.parent, w.child))(t))
 }

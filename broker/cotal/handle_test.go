@@ -3,9 +3,6 @@ package cotal_test
 import (
 	"bytes"
 	"errors"
-	"fmt"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -171,75 +168,4 @@ func interleave(t testing.TB, p *pt.Process, n int, rival, do func() error) (rea
 	defer p.Before(nil)
 	err = do()
 	return n < 0, err
-}
-
-// Either the redemption fails, or it has passed the source gate and the revocation ends its credential.
-func TestRevocationAtEveryWriteOfARedemption(t *testing.T) {
-	w, p := newHandleWorld(t)
-	rival := w.Twin(t, p)
-	var got []cotal.Code
-	for n := 0; ; n++ {
-		id := fmt.Sprint("h", n)
-		w.parent = signAs(t, "acme", w.draft("acme", id, w.ann))
-		natstest.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent}))
-		reached, err := interleave(t, p, n, func() error { return rival.RevokeHandle(p.Ctx, opID(id), "acme", id) },
-			func() error { return errOf(redeem(p, id, w.ben, w.parent, w.live(t, "ann", `"child"`, `"`+id+`"`))) })
-		if got = append(got, cotal.CodeOf(err)); !reached {
-			break
-		}
-		w.wantNoneActive(t, ".handle-")
-	}
-	no := cotal.PermissionDenied
-	wantSame(t, []cotal.Code{no, no, no, no, no, no, no, no, ""}, got)
-}
-
-func (w *handleWorld) wantNoneActive(t testing.TB, part string) {
-	t.Helper()
-	s := w.State(t)
-	for key := range s {
-		if strings.Contains(key, part) && stateOf(s, key) == "active" {
-			t.Errorf("%s is active", key)
-		}
-	}
-}
-
-func TestLongRedemptionsRaceARevocation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("thousands of redemptions")
-	}
-	const rounds, workers = 25, 64
-	w, p := newHandleWorld(t)
-	var mu sync.Mutex
-	for round := range rounds {
-		id := fmt.Sprint("h", round)
-		w.parent = signAs(t, "acme", w.draft("acme", id, w.ann))
-		natstest.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent}))
-		leaf := w.live(t, "ann")
-		var warm, done sync.WaitGroup
-		warm.Add(workers)
-		for worker := range workers {
-			done.Go(func() {
-				for n := 0; ; n++ {
-					a, err := redeem(p, fmt.Sprint(worker, "-", n), w.ben, w.parent, leaf)
-					if n == 0 { // control: before the revocation, every redemption succeeds
-						wantSame(t, "", cotal.CodeOf(err))
-						warm.Done()
-					}
-					if err != nil {
-						wantRefusal(t, err, cotal.PermissionDenied, "revoked")
-						return
-					}
-					mu.Lock()
-					w.issued = append(w.issued, a)
-					mu.Unlock()
-				}
-			})
-		}
-		warm.Wait()
-		natstest.OK(t, p.RevokeHandle(p.Ctx, opID(id), "acme", id))
-		done.Wait()
-	}
-	w.wantRevoked(t, p)
-	w.wantNoneActive(t, ".handle-")
-	t.Logf("%d released and then revoked, %d refused", len(w.issued), rounds*workers)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -64,12 +65,6 @@ func (w *handleWorld) withHandles(t testing.TB, p *pt.Process) {
 	w.withSigners(t, p)
 	natstest.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent}))
 	natstest.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent, w.child}))
-}
-
-// withRedeemed connects Ann through the parent handle, and Ben through the child.
-func (w *handleWorld) withRedeemed(t testing.TB, p *pt.Process) {
-	w.withHandles(t, p)
-	w.doom(t, natstest.Must(redeem(p, "r", w.ann, w.parent))(t), natstest.Must(redeem(p, "r", w.ben, w.parent, w.child))(t))
 }
 
 func (w *handleWorld) doom(t testing.TB, all ...cotal.Access) {
@@ -162,4 +157,29 @@ func wantAdmitted(t testing.TB, nc *nats.Conn, want bool, ops ...string) {
 			t.Errorf("%s: admitted %t, want %t", op, got, want)
 		}
 	}
+}
+
+// opening interrupts OpenSession, which is never resumed because the grant is used up. Either both halves are valid or neither is, and the
+// sweep cleans up.
+func (w *handleWorld) opening() pt.Scenario {
+	var grant []byte
+	open := func(p *pt.Process) error { return errOf(p.OpenSession(p.Ctx, w.ben.root, grant)) }
+	return pt.Scenario{Varies: true, Do: open, Setup: func(t testing.TB, p *pt.Process) {
+		w.withServer(t, p)
+		grant = w.grant(t)
+	}, Recover: func(p *pt.Process) error {
+		if err := open(p); cotal.CodeOf(err) != cotal.Conflict {
+			return err
+		}
+		return nil
+	}, Check: func(t testing.TB, p *pt.Process) {
+		s := pt.Row[rows.Session](w.State(t), "session."+sessionID)
+		caller, server := w.ben.root, w.serving
+		caller.ID, server.ID = s.CallerCred, s.ServeCred
+		wantSame(t, s.State == rows.Active, errOf(p.Verify(p.Ctx, caller)) == nil)
+		wantSame(t, s.State == rows.Active, errOf(p.Verify(p.Ctx, server)) == nil)
+		w.Advance(time.Hour)
+		natstest.OK(t, sweepSessions(p))
+		w.ended(rows.Expired, rows.Closed)(t, p)
+	}}
 }

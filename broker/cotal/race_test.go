@@ -1,7 +1,8 @@
+//go:build integration
+
 package cotal_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -17,23 +18,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
-
-// hookedEvictor calls its hook before each eviction, and fails if the hook does.
-type hookedEvictor struct {
-	cotal.Evictor
-	before func() error
-}
-
-func (e hookedEvictor) Evict(ctx context.Context, principal string, only ...string) (int, error) {
-	if err := e.before(); err != nil {
-		return 0, err
-	}
-	return e.Evictor.Evict(ctx, principal, only...)
-}
-
-func beforeEviction(f func() error) func(*cotal.Config) {
-	return func(c *cotal.Config) { c.Evictor = hookedEvictor{c.Evictor, f} }
-}
 
 // race is one round in which callers mint concurrently for one lifecycle. Every fifth caller mints a root and logs in with it.
 type race struct {
@@ -157,13 +141,4 @@ func runRaces(t *testing.T, callers, rounds int) (released, lost int) {
 func TestMintsAgainstAFreeze(t *testing.T) {
 	t.Parallel()
 	runRaces(t, 50, 2)
-}
-
-func TestLongMintsAgainstAFreeze(t *testing.T) {
-	if testing.Short() {
-		t.Skip("100,000 mints and logins")
-	}
-	if released, lost := runRaces(t, 1000, 100); released == 0 || lost == 0 {
-		t.Error("the freeze never fell among the mints")
-	}
 }

@@ -13,6 +13,7 @@ import (
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
 const (
@@ -139,7 +140,7 @@ func TestSessionEndedWhileOpening(t *testing.T) {
 	w := &handleWorld{world: &world{Rig: pt.New(t, "split")}}
 	for i, end := range []func(*pt.Process) error{closeSession, w.restartBen, restartBilling} {
 		for n := 1; n <= 6; n++ {
-			if testing.Short() && n != []int{1, 6, 3}[i] {
+			if !tier.Long && n != []int{1, 6, 3}[i] {
 				continue
 			}
 			t.Run(fmt.Sprint("end ", i, " before write ", n), func(t *testing.T) {

@@ -1,6 +1,8 @@
 package cotal_test
 
 import (
+	"context"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -118,4 +120,42 @@ func wantSame[T any](t testing.TB, want, got T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
+}
+
+func activateAda(p *pt.Process) error { return errOf(p.Activate(p.Ctx, opID("op"), ada, adaGrants)) }
+
+func (w *world) takeover(p *pt.Process) error { return errOf(p.Takeover(p.Ctx, opID("op"), w.ada)) }
+
+func (w *world) retire(p *pt.Process) error { return p.Retire(p.Ctx, opID("op"), w.ada) }
+
+// withDeadRegistration leaves the gate frozen, and the instance connected.
+func (w *world) withDeadRegistration(t testing.TB, p *pt.Process) {
+	w.withInstance(t, p)
+	w.Twin(t, p).KillAfter(t, 2, func(p *pt.Process) error { return p.BeginRegistration(p.Ctx, opID("op"), billing, biller) })
+}
+
+var (
+	writeDetails = regexp.MustCompile(`stage\.\w+\.|revoke |\.\S+`)
+	aclKey       = regexp.MustCompile(`local-\S+`)
+)
+
+func familiesOf(writes ...string) string {
+	return aclKey.ReplaceAllString(writeDetails.ReplaceAllString(strings.Join(writes, " "), ""), "acl")
+}
+
+// hookedEvictor calls its hook before each eviction, and fails if the hook does.
+type hookedEvictor struct {
+	cotal.Evictor
+	before func() error
+}
+
+func (e hookedEvictor) Evict(ctx context.Context, principal string, only ...string) (int, error) {
+	if err := e.before(); err != nil {
+		return 0, err
+	}
+	return e.Evictor.Evict(ctx, principal, only...)
+}
+
+func beforeEviction(f func() error) func(*cotal.Config) {
+	return func(c *cotal.Config) { c.Evictor = hookedEvictor{c.Evictor, f} }
 }

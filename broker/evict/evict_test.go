@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -42,7 +43,7 @@ func TestWhoseConnection(t *testing.T) {
 		"in another space":         {dial(foreign, alice, aliceTag), 3},
 	}
 	e := evictorAt(t, s, s.System, s.Account, second, second)
-	if named := must(e.Sweep(t.Context(), func(c Conn) bool { return c.User == alice })); len(named) != 3 {
+	if named := must.Get(e.Sweep(t.Context(), func(c Conn) bool { return c.User == alice })); len(named) != 3 {
 		t.Fatalf("got %d connections with the claimed name, want 3", len(named))
 	}
 	for round, only := range [][]string{{"uid:old", "credential:a", "credential:B"}, {"uid:old"}, nil} {
@@ -74,7 +75,7 @@ func TestManyConnections(t *testing.T) {
 		if i%20 == 19 {
 			creds = hers
 		}
-		conns[i] = must(nats.Connect(s.URL(), creds.Option(), nats.NoReconnect(), nats.Timeout(patience)))
+		conns[i] = must.Get(nats.Connect(s.URL(), creds.Option(), nats.NoReconnect(), nats.Timeout(patience)))
 	})
 	wantEvicted(t, evictorAt(t, s, s.System, s.Account), 55)
 	each(func(i int) {
@@ -88,32 +89,34 @@ func TestManyConnections(t *testing.T) {
 func TestLoginInFlight(t *testing.T) {
 	t.Parallel()
 	site := calloutserver.New(true, "shop", "one", "app")
-	s := must(site.Start(func(o *natsserver.Options) {
+	s := must.Get(site.Start(func(o *natsserver.Options) {
 		o.JetStream, o.StoreDir, o.AuthTimeout = true, t.TempDir(), patience.Seconds()
 	}))
 	t.Cleanup(s.Shutdown)
 	dial := func(login nats.Option) *nats.Conn {
-		nc := must(nats.Connect(s.ClientURL(), login, nats.Timeout(patience)))
+		nc := must.Get(nats.Connect(s.ClientURL(), login, nats.Timeout(patience)))
 		t.Cleanup(nc.Close)
 		return nc
 	}
 	k, app := site.Keys, site.Keys.Accounts["app"]
 	decided, release, client := make(chan bool), make(chan bool), make(chan *nats.Conn)
-	must(callout.Start(dial(k.Login()), callout.Config{Account: k.Callout.Account, SignerSeed: []byte(k.Callout.Seed),
+	must.Get(callout.Start(dial(k.Login()), callout.Config{Account: k.Callout.Account, SignerSeed: []byte(k.Callout.Seed),
 		CurveSeed: []byte(k.Curve), Timeout: patience, Handler: func(_ context.Context, r *jwt.AuthorizationRequest) (callout.Grant, error) {
 			user := jwt.NewUserClaims(r.UserNkey)
 			user.Name, user.IssuerAccount, user.Tags = alice, app.Account, []string{aliceTag}
 			close(decided)
 			<-release
-			return callout.Grant{JWT: must(user.Encode(must(nkeys.FromSeed([]byte(app.Seed)))))}, nil
+			return callout.Grant{JWT: must.Get(user.Encode(must.Get(nkeys.FromSeed([]byte(app.Seed)))))}, nil
 		}}))
-	go func() { client <- must(site.Login(s.ClientURL(), "token", nats.NoReconnect(), nats.Timeout(patience))) }()
+	go func() {
+		client <- must.Get(site.Login(s.ClientURL(), "token", nats.NoReconnect(), nats.Timeout(patience)))
+	}()
 	<-decided
 	system := dial(site.System)
-	e := must(New(Config{Observer: system, Kicker: system, Accounts: []string{app.Account}, Timeout: patience}))
+	e := must.Get(New(Config{Observer: system, Kicker: system, Accounts: []string{app.Account}, Timeout: patience}))
 	var nc *nats.Conn
 	e.pause = func(ctx context.Context, d time.Duration) error {
-		if found := must(e.Find(ctx, alice)); len(found) != 0 || d != DefaultWait {
+		if found := must.Get(e.Find(ctx, alice)); len(found) != 0 || d != DefaultWait {
 			t.Errorf("got %v and a wait of %s, want an invisible login and the default", found, d)
 		}
 		close(release)
@@ -154,13 +157,13 @@ func TestWrongSetup(t *testing.T) {
 	s.Connect(t, tagged(t, s.Account, aliceTag), nats.NoReconnect())
 	good := evictorAt(t, s, s.System, s.Account).config
 	for text, edit := range map[string]func(*Config){
-		"does not know account": func(c *Config) { c.Accounts = []string{must(must(nkeys.CreateAccount()).PublicKey())} },
+		"does not know account": func(c *Config) { c.Accounts = []string{must.Get(must.Get(nkeys.CreateAccount()).PublicKey())} },
 		"Permissions Violation": func(c *Config) { c.Observer = c.Kicker },
 		"KICK of connection":    func(c *Config) { c.Kicker = c.Observer },
 	} {
 		config := good
 		edit(&config)
-		wantRefused(t, must(New(config)), ErrIncomplete, text)
+		wantRefused(t, must.Get(New(config)), ErrIncomplete, text)
 	}
 	for _, accounts := range [][]string{nil, {""}, {"*"}, {"a.b"}, {"PING"}} {
 		if _, err := New(Config{Observer: good.Observer, Accounts: accounts}); err == nil {
@@ -168,11 +171,11 @@ func TestWrongSetup(t *testing.T) {
 		}
 	}
 	for _, args := range [][]string{{""}, {alice, "uid"}, {alice, "uid:"}} {
-		if _, err := must(New(good)).Evict(t.Context(), args[0], args[1:]...); err == nil {
+		if _, err := must.Get(New(good)).Evict(t.Context(), args[0], args[1:]...); err == nil {
 			t.Errorf("%q was accepted", args)
 		}
 	}
-	wantEvicted(t, must(New(good)), 1)
+	wantEvicted(t, must.Get(New(good)), 1)
 }
 
 // TestFindOnlyObserves also shows that a sweep's inbox cannot be guessed, even if the inbox prefix is known.
@@ -181,15 +184,15 @@ func TestFindOnlyObserves(t *testing.T) {
 	s := natstest.Start(t)
 	s.Connect(t, tagged(t, s.Account, aliceTag))
 	e, witness := evictorAt(t, s, s.System, s.Account), s.Connect(t, tagged(t, s.System))
-	requests := must(witness.SubscribeSync("$SYS.REQ.ACCOUNT.*.CONNZ"))
-	must(0, witness.Flush())
+	requests := must.Get(witness.SubscribeSync("$SYS.REQ.ACCOUNT.*.CONNZ"))
+	must.Get(0, witness.Flush())
 	e.config.Kicker.Close()
 	nonces := map[string]bool{}
 	for range 2 {
-		if found := must(e.Find(t.Context(), alice)); len(found) != 1 {
+		if found := must.Get(e.Find(t.Context(), alice)); len(found) != 1 {
 			t.Fatalf("got %d connections, want 1", len(found))
 		}
-		inbox := must(requests.NextMsg(patience)).Reply
+		inbox := must.Get(requests.NextMsg(patience)).Reply
 		nonces[inbox[len(inbox)-26:][:8]] = true // the library's own inboxes differ only at their ends
 	}
 	if len(nonces) != 2 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -21,31 +22,24 @@ const (
 	aliceTag = "principal:" + alice
 )
 
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
-
 type dialer interface {
 	Connect(testing.TB, natstest.Creds, ...nats.Option) *nats.Conn
 }
 
 // evictorAt connects with the permissions of the contract's two profiles.
 func evictorAt(t *testing.T, at dialer, system *natstest.Account, accounts ...*natstest.Account) *Evictor {
-	c := must(matrix.Embedded("cotal-v0.5"))
+	c := must.Get(matrix.Embedded("cotal-v0.5"))
 	dial := func(profile string) *nats.Conn {
 		return at.Connect(t, system.User(t, jwt.Permissions{}, func(u *jwt.UserClaims) {
 			in := compile.Input{UserKey: u.Subject, Values: map[string]any{"space": "main"}}
-			u.Permissions = must(compile.Compile(must(compile.NewScope(c, c.Topologies[0], c.Profiles[profile], in)), "system")).JWT()
+			u.Permissions = must.Get(compile.Compile(must.Get(compile.NewScope(c, c.Topologies[0], c.Profiles[profile], in)), "system")).JWT()
 		}), connect.AllowedInbox)
 	}
 	config := Config{Observer: dial("membership-observer"), Kicker: dial("connection-evictor"), Wait: time.Millisecond, Timeout: patience}
 	for _, a := range accounts {
 		config.Accounts = append(config.Accounts, a.PublicKey())
 	}
-	return must(New(config))
+	return must.Get(New(config))
 }
 
 func tagged(t *testing.T, a *natstest.Account, tags ...string) natstest.Creds {
@@ -59,18 +53,6 @@ func wantEvicted(t *testing.T, e *Evictor, want int, only ...string) {
 	if got, err := e.Evict(t.Context(), alice, only...); got != want || err != nil {
 		t.Fatalf("got %d, %v, want %d evicted", got, err, want)
 	}
-}
-
-// awaitEviction repeats an eviction while a cluster is electing or spreading subscriptions.
-func awaitEviction(t *testing.T, e *Evictor) {
-	t.Helper()
-	e.config.Timeout = 3 * time.Second
-	natstest.Await(t, func() string {
-		if _, err := e.Evict(t.Context(), alice); err != nil {
-			return err.Error()
-		}
-		return ""
-	})
 }
 
 // wantRefused fails if an eviction succeeds. It retries until the error is the expected one, because a slow server causes a different

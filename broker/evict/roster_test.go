@@ -1,20 +1,17 @@
+//go:build integration
+
 package evict
 
 import (
+	"fmt"
 	"testing"
+	"time"
 
 	natsserver "github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
-
-func long(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a cluster")
-	}
-	t.Parallel()
-}
 
 func TestDeadServerRefuses(t *testing.T) {
 	t.Parallel()
@@ -42,7 +39,7 @@ func TestDeadServerRefuses(t *testing.T) {
 }
 
 func TestLongFrozenAndKilledServers(t *testing.T) {
-	long(t)
+	t.Parallel()
 	fleet := natstest.StartProcesses(t, 3)
 	for i, p := range fleet.All() {
 		e := evictorAt(t, fleet.All()[(i+1)%3], fleet.System, fleet.Account)
@@ -64,16 +61,17 @@ func TestLongFrozenAndKilledServers(t *testing.T) {
 }
 
 func TestLongRemovedServer(t *testing.T) {
-	long(t)
+	t.Parallel()
 	servers := natstest.StartCluster(t, 3)
 	s := servers[0]
 	e := evictorAt(t, s, s.System, s.Account)
 	awaitEviction(t, e)
 	admin := s.Connect(t, tagged(t, s.System))
-	must(admin.Request("$JS.API.SERVER.REMOVE", []byte(`{"peer":"n3"}`), patience))
 	natstest.Await(t, func() string {
 		if servers[2].JetStreamEnabled() {
-			return "n3 still runs JetStream"
+			// A cluster that has no leader just now does not answer, so ask until it has worked.
+			_, err := admin.Request("$JS.API.SERVER.REMOVE", []byte(`{"peer":"n3"}`), 2*time.Second)
+			return fmt.Sprint("n3 still runs JetStream; the last request: ", err)
 		}
 		return ""
 	})
@@ -83,7 +81,7 @@ func TestLongRemovedServer(t *testing.T) {
 }
 
 func TestLongGatewayRefuses(t *testing.T) {
-	long(t)
+	t.Parallel()
 	s := natstest.StartSupercluster(t, []natstest.Cluster{{Name: "east", Size: 2}, {Name: "west", Size: 2}})[0][0]
 	wantRefused(t, evictorAt(t, s, s.System, s.Account), ErrTopology, "gateway to west")
 }
@@ -103,4 +101,16 @@ func TestNoJetStreamRefuses(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t, func(o *natsserver.Options) { o.JetStream = false })
 	wantRefused(t, evictorAt(t, s, s.System, s.Account), ErrTopology, "without JetStream")
+}
+
+// awaitEviction repeats an eviction while a cluster is electing or spreading subscriptions.
+func awaitEviction(t *testing.T, e *Evictor) {
+	t.Helper()
+	e.config.Timeout = 3 * time.Second
+	natstest.Await(t, func() string {
+		if _, err := e.Evict(t.Context(), alice); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
 }

@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func move(ctx context.Context, s *ledger.Store, key, value string) ledger.Row {
-	return must(s.Update(ctx, key, func(ledger.Row) ([]byte, error) { return []byte(value), nil }))
+	return must.Get(s.Update(ctx, key, func(ledger.Row) ([]byte, error) { return []byte(value), nil }))
 }
 
 func TestGateStates(t *testing.T) {
@@ -21,7 +22,7 @@ func TestGateStates(t *testing.T) {
 	want(t, errOf(g.Observe(ctx)), ledger.ErrClosed)
 	want(t, g.Finish(ctx, 0), ledger.ErrAbsent)
 	move(ctx, r.Store, "gate.a", `{"state":"open","generation":1}`)
-	want(t, g.Finish(ctx, must(g.Observe(ctx))), nil)
+	want(t, g.Finish(ctx, must.Get(g.Observe(ctx))), nil)
 	overtaken := r.open(ledger.Intercept(func(_ context.Context, _ ledger.Row, write func() error) error {
 		move(ctx, r.Store, "gate.a", `{"state":"frozen","generation":1}`)
 		return write()
@@ -59,13 +60,6 @@ func TestGateWritesOnceForAllWhoWait(t *testing.T) {
 
 func TestFreezeSeesEveryRelease(t *testing.T) { raceFreeze(newRig(t), 2) }
 
-func TestLongFreezeOnThreeServers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a cluster")
-	}
-	raceFreeze(rigOn(t, natstest.StartCluster(t, 3)[0], 3), 20)
-}
-
 // raceFreeze lets two stores issue credentials until a third freezes the gate.
 func raceFreeze(r *rig, rounds int) {
 	ctx, issuers := r.t.Context(), []*ledger.Store{r.open(), r.open()}
@@ -76,9 +70,9 @@ func raceFreeze(r *rig, rounds int) {
 		for i := range 20 {
 			group.Go(func() {
 				for n := range 10 {
-					stored := must(issuers[i%2].Put(ctx, row(fmt.Sprintf("cred.%d-%d-%d", round, i, n), "active")))
+					stored := must.Get(issuers[i%2].Put(ctx, row(fmt.Sprintf("cred.%d-%d-%d", round, i, n), "active")))
 					if err := issuers[i%2].Gate(gate).Finish(ctx, 0); !errors.Is(err, ledger.ErrClosed) {
-						released <- must(stored, err).Revision
+						released <- must.Get(stored, err).Revision
 					}
 				}
 			})

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -18,13 +19,6 @@ var table = ledger.Table{
 	{Pattern: "uid.>"},
 	{Pattern: "never", Check: func(string, []byte, []byte) error { return errors.New("no") }},
 	ledger.Intents("stage.*.intent"),
-}
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
 }
 
 func errOf[T any](_ T, err error) error { return err }
@@ -66,16 +60,16 @@ func rigOn(t *testing.T, s *natstest.Server, replicas int) *rig {
 	}
 	r := &rig{t: t, admin: connect(), reader: connect("$JS.API.STREAM.INFO.KV_b", "$JS.API.STREAM.MSG.GET.KV_b"), writer: connect("$KV.b.>")}
 	config := shape()
-	r.js, config.Replicas = must(jetstream.New(r.admin)), replicas
-	must(r.js.CreateStream(t.Context(), config))
+	r.js, config.Replicas = must.Get(jetstream.New(r.admin)), replicas
+	must.Get(r.js.CreateStream(t.Context(), config))
 	r.Store = r.open()
 	return r
 }
 
 func (r *rig) open(options ...ledger.OpenOption) *ledger.Store {
-	return must(ledger.Open(r.t.Context(), r.reader, "b", table, options...)).Writer(r.writer)
+	return must.Get(ledger.Open(r.t.Context(), r.reader, "b", table, options...)).Writer(r.writer)
 }
 
 func (r *rig) writes() uint64 {
-	return must(r.js.Stream(r.t.Context(), "KV_b")).CachedInfo().State.LastSeq
+	return must.Get(r.js.Stream(r.t.Context(), "KV_b")).CachedInfo().State.LastSeq
 }

@@ -1,19 +1,17 @@
 package ledger_test
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/cotalctl/cotalctl/broker/ledger"
-	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 func TestWrongShapes(t *testing.T) {
@@ -44,21 +42,21 @@ func TestWrongShapes(t *testing.T) {
 		edit(&c)
 		want(t, r.js.DeleteStream(ctx, "KV_b"), nil)
 		want(t, errOf(s.Get(ctx, "cred.a")), ledger.ErrShape)
-		must(r.js.CreateStream(ctx, c))
+		must.Get(r.js.CreateStream(ctx, c))
 		if _, err := ledger.Open(ctx, r.reader, "b", table, ledger.NoDirect()); !strings.Contains(fmt.Sprint(err), word) {
 			t.Errorf("got %v, want %s named", err, word)
 		}
 		want(t, errOf(s.Put(ctx, row("cred.a", "active"))), ledger.ErrShape)
 	}
 	want(t, r.js.DeleteStream(ctx, "KV_b"), nil)
-	must(r.js.CreateStream(ctx, shape()))
-	must(s.Put(ctx, row("cred.a", "active")))
+	must.Get(r.js.CreateStream(ctx, shape()))
+	must.Get(s.Put(ctx, row("cred.a", "active")))
 }
 
 func TestShapeIsProvedAfterReconnect(t *testing.T) {
 	r, c := newRig(t), shape()
 	c.MaxAge = time.Hour
-	must(r.js.UpdateStream(t.Context(), c))
+	must.Get(r.js.UpdateStream(t.Context(), c))
 	want(t, errOf(r.Get(t.Context(), "cred.a")), ledger.ErrAbsent)
 	back := r.reader.StatusChanged(nats.CONNECTED)
 	want(t, r.reader.ForceReconnect(), nil)
@@ -68,9 +66,9 @@ func TestShapeIsProvedAfterReconnect(t *testing.T) {
 
 func TestRefusedWrites(t *testing.T) {
 	r, ctx := newRig(t), t.Context()
-	active := must(r.Put(ctx, row("cred.a", "active")))
-	revoked := must(r.Put(ctx, active.With(state("revoked"))))
-	uid := must(r.Put(ctx, row("uid.a.b", "")))
+	active := must.Get(r.Put(ctx, row("cred.a", "active")))
+	revoked := must.Get(r.Put(ctx, active.With(state("revoked"))))
+	uid := must.Get(r.Put(ctx, row("uid.a.b", "")))
 	forged := active
 	forged.Revision = revoked.Revision
 	for name, tt := range map[string]struct{ got, want error }{
@@ -96,28 +94,17 @@ func TestRefusedWrites(t *testing.T) {
 	if r.writes() != 3 {
 		t.Errorf("got %d writes, want 3", r.writes())
 	}
-	must(r.Put(ctx, row("cred.b", "active"), ledger.Fence(revoked)))
-}
-
-func TestTTL(t *testing.T) {
-	r := newRig(t)
-	must(r.Put(t.Context(), row("cred.a", "active"), ledger.TTL(time.Millisecond)))
-	natstest.Await(t, func() string {
-		if _, err := r.Get(t.Context(), "cred.a"); !errors.Is(err, ledger.ErrAbsent) {
-			return "the row to vanish"
-		}
-		return ""
-	})
+	must.Get(r.Put(ctx, row("cred.b", "active"), ledger.Fence(revoked)))
 }
 
 func TestMarkersAndJunk(t *testing.T) {
 	r, ctx := newRig(t), t.Context()
-	kv := must(r.js.KeyValue(ctx, "b"))
+	kv := must.Get(r.js.KeyValue(ctx, "b"))
 	want(t, kv.Delete(ctx, "cred.deleted"), nil)
-	must(kv.PutString(ctx, "cred.ack", `{"stream":"DM","seq":1}`))
-	must(kv.PutString(ctx, "cred.empty", ""))
-	must(r.Put(ctx, row("gate.a", "open")))
-	must(r.Put(ctx, row("cred.good", "active")))
+	must.Get(kv.PutString(ctx, "cred.ack", `{"stream":"DM","seq":1}`))
+	must.Get(kv.PutString(ctx, "cred.empty", ""))
+	must.Get(r.Put(ctx, row("gate.a", "open")))
+	must.Get(r.Put(ctx, row("cred.good", "active")))
 	wanted := map[string]error{"cred.deleted": ledger.ErrMarker, "cred.ack": ledger.ErrCorrupt, "cred.empty": ledger.ErrCorrupt,
 		"cred.good": nil}
 	listed := 0
@@ -138,41 +125,15 @@ func TestMarkersAndJunk(t *testing.T) {
 func TestListSkipsHistory(t *testing.T) {
 	r, ctx, c := newRig(t), t.Context(), shape()
 	c.MaxMsgsPerSubject = 5
-	must(r.js.UpdateStream(ctx, c))
+	must.Get(r.js.UpdateStream(ctx, c))
 	for i, key := range []string{"a", "b", "a"} {
-		must(r.js.Publish(ctx, "$KV.b."+key, fmt.Append(nil, i)))
+		must.Get(r.js.Publish(ctx, "$KV.b."+key, fmt.Append(nil, i)))
 	}
 	var got []string
-	for row, err := range must(ledger.Open(ctx, r.reader, "b", nil)).List(ctx, ">") {
-		got = append(got, must(row, err).Key+string(row.Value))
+	for row, err := range must.Get(ledger.Open(ctx, r.reader, "b", nil)).List(ctx, ">") {
+		got = append(got, must.Get(row, err).Key+string(row.Value))
 	}
 	if diff := cmp.Diff([]string{"b1", "a2"}, got); diff != "" {
 		t.Error(diff)
 	}
-}
-
-// The writes go through a relay on another server, which drops the first acknowledgement for each key.
-func TestLostAcknowledgement(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits for timeouts")
-	}
-	r, ctx := newRig(t), t.Context()
-	other := natstest.Start(t)
-	relay, seen := other.Connect(t, other.User(t, jwt.Permissions{})), map[string]bool{}
-	must(relay.Subscribe("$KV.b.cred.*", func(m *nats.Msg) {
-		ack := must(r.writer.RequestMsg(&nats.Msg{Subject: m.Subject, Header: m.Header, Data: m.Data}, time.Minute))
-		if m.Subject == "$KV.b.cred.overtaken" {
-			must(r.js.Publish(ctx, m.Subject, row("", "revoked").Value))
-		}
-		if seen[m.Subject] && m.Subject != "$KV.b.cred.silent" {
-			_ = m.Respond(ack.Data)
-		}
-		seen[m.Subject] = true
-	}))
-	s := r.open(ledger.Patience(2 * time.Second)).Writer(relay)
-	if got := must(s.Put(ctx, row("cred.a", "active"))); got.Revision != 1 || r.writes() != 1 {
-		t.Errorf("got revision %d after %d writes, want one write", got.Revision, r.writes())
-	}
-	want(t, errOf(s.Put(ctx, row("cred.overtaken", "active"))), ledger.ErrUnknown)
-	want(t, errOf(s.Put(ctx, row("cred.silent", "active"))), ledger.ErrUnknown)
 }

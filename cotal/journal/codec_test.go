@@ -3,12 +3,14 @@ package journal_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/cotalctl/cotalctl/cotal/journal"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 const anActivation = `{"v":1,"kind":"activation","run":"r","n":0,"holder":"h","fencingToken":1,"epoch":1,"replayedTo":0,"at":1}`
@@ -43,3 +45,13 @@ func FuzzParseRecord(f *testing.F) {
 		}
 	})
 }
+
+func stepOf(run string, n int) string {
+	return fmt.Sprintf(`{"v":1,"kind":"step","run":%q,"n":%d,"at":1,"entry":{}}`, run, n)
+}
+
+var ok = natstest.OK
+
+type raw = json.RawMessage
+
+func errOf[T any](_ T, err error) error { return err }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package journal_test
 
 import (
@@ -83,9 +85,6 @@ func (w world) eachEffectIsRecorded(entries []string, effects <-chan string) {
 }
 
 func TestKilledAndFrozenDrivers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes over 44 runs, half of them on a cluster")
-	}
 	t.Parallel()
 	for _, servers := range []int{1, 3} {
 		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) {

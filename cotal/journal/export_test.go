@@ -1,3 +1,5 @@
+//go:build integration
+
 package journal
 
 // StartAs starts a run under a chosen id, which no caller can.

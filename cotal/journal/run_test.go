@@ -1,3 +1,5 @@
+//go:build integration
+
 package journal_test
 
 import (
@@ -63,10 +65,6 @@ func TestRunRecord(t *testing.T) {
 		w.is(r.Replay(w.ctx, nc, lease.TakeoverID, nil), journal.ErrTruncated)
 		w.equal(w.journal(other), []string{"A"})
 	})
-}
-
-func stepOf(run string, n int) string {
-	return fmt.Sprintf(`{"v":1,"kind":"step","run":%q,"n":%d,"at":1,"entry":{}}`, run, n)
 }
 
 func TestReplay(t *testing.T) {

@@ -1,8 +1,9 @@
+//go:build integration
+
 package journal_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"testing"
 	"time"
@@ -18,12 +19,7 @@ import (
 
 const endpoint = "com.acme.flow"
 
-var (
-	ok   = cotaltest.OK
-	pins = journal.Pins{Seed: "s", StartedAt: 1, YieldEvery: 2, StepBudget: 3, EffectCeiling: 4, LanguageVersion: "1"}
-)
-
-type raw = json.RawMessage
+var pins = journal.Pins{Seed: "s", StartedAt: 1, YieldEvery: 2, StepBudget: 3, EffectCeiling: 4, LanguageVersion: "1"}
 
 // world is a space with a connection of the profile run-records.
 type world struct {
@@ -120,5 +116,3 @@ func (w world) equal(got, want any) {
 		w.Fatalf("-want +got:\n%s", diff)
 	}
 }
-
-func errOf[T any](_ T, err error) error { return err }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package rail_test
 
 import (
@@ -16,6 +18,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -208,7 +211,7 @@ func (r *rig) handle(_ context.Context, req *rail.Request) (any, error) {
 func (r *rig) flood(t *testing.T) {
 	const places = 1024
 	calls := 10_000
-	if testing.Short() {
+	if !tier.Long {
 		calls = 1500
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
@@ -268,18 +271,4 @@ func (r *rig) end(t *testing.T) {
 	}
 	close(r.released)
 	draining.Wait()
-}
-
-func TestBackoff(t *testing.T) {
-	for attempt, bound := range map[int]time.Duration{0: 250 * time.Millisecond, 1: 500 * time.Millisecond, 5: 8 * time.Second, 6: 15 * time.Second,
-		99: 15 * time.Second} {
-		least, most := bound, time.Duration(0)
-		for range 1000 {
-			pause := rail.Backoff(attempt)
-			least, most = min(least, pause), max(most, pause)
-		}
-		if least < 0 || least > bound/10 || most < bound*9/10 || most > bound {
-			t.Errorf("attempt %d: got %v to %v, want 0 to %v", attempt, least, most, bound)
-		}
-	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package session_test
 
 import (
@@ -173,9 +175,6 @@ func TestEndFrameIsAdvice(t *testing.T) {
 }
 
 func TestEveryEndHasItsReason(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for an expiry and for the plane's sweep")
-	}
 	s := newSpace(t)
 	for name, c := range map[string]struct {
 		seconds int

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
@@ -54,23 +55,16 @@ profiles:
 
 var (
 	now   = time.Unix(1800000000, 5e8)
-	shop  = sync.OnceValue(func() *contract.Contract { return must(matrix.ParsePolicy("shop.yaml", []byte(policy))) })
-	cotal = sync.OnceValue(func() *contract.Contract { return must(matrix.Embedded("cotal-v0.5")) })
+	shop  = sync.OnceValue(func() *contract.Contract { return must.Get(matrix.ParsePolicy("shop.yaml", []byte(policy))) })
+	cotal = sync.OnceValue(func() *contract.Contract { return must.Get(matrix.Embedded("cotal-v0.5")) })
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 func load(c *contract.Contract, rules string) *login.Rules {
 	const head = `
 issuers: {sso: {oidc: "https://127.0.0.1", audience: nats}}
 connection: {connId: "{connect.user}"}
 rules:`
-	return must(loader.Parse("logins.yaml", []byte("logins: "+c.Name+head+rules), loader.Options{Loaded: c, Space: "main"}))
+	return must.Get(loader.Parse("logins.yaml", []byte("logins: "+c.Name+head+rules), loader.Options{Loaded: c, Space: "main"}))
 }
 
 // who returns an identity whose claims are the given JSON members. If a name repeats, the last value wins.
@@ -78,7 +72,7 @@ func who(members string) *identity.Identity {
 	id := &identity.Identity{Issuer: "sso"}
 	d := json.NewDecoder(strings.NewReader("{" + members + "}"))
 	d.UseNumber()
-	return must(id, d.Decode(&id.Claims))
+	return must.Get(id, d.Decode(&id.Claims))
 }
 
 func many(n int) string {
@@ -86,7 +80,7 @@ func many(n int) string {
 	for i := range items {
 		items[i] = fmt.Sprint("item", i)
 	}
-	return string(must(json.Marshal(items)))
+	return string(must.Get(json.Marshal(items)))
 }
 
 // outcome is the name of an admitted login, or the reason of its refusal.
@@ -94,7 +88,7 @@ func outcome(g *login.Grant, err error) string {
 	if refusal, ok := errors.AsType[*identity.Refusal](err); ok {
 		return refusal.Reason
 	}
-	return must(g, err).Name
+	return must.Get(g, err).Name
 }
 
 func TestHostileClaimsDoNotFallThrough(t *testing.T) {
@@ -106,7 +100,7 @@ func TestHostileClaimsDoNotFallThrough(t *testing.T) {
 		`null`, `["a"]`, `{}`, `"` + strings.Repeat("a", 1<<16) + `"`} {
 		hostile = append(hostile, `"name": `+v, `"example.com/topics": ["news", `+v+`]`)
 	}
-	must(rules.Decide(who(writer), login.Connection{}, now))
+	must.Get(rules.Decide(who(writer), login.Connection{}, now))
 	for _, claim := range hostile {
 		g, err := rules.Decide(who(writer+", "+claim), login.Connection{}, now)
 		if got := outcome(g, err); got != login.BadClaim || len(err.Error()) > 300 {
@@ -149,7 +143,7 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-var userKey = must(mint.UserPublic(make([]byte, 32)))
+var userKey = must.Get(mint.UserPublic(make([]byte, 32)))
 
 func TestRulesOfAnotherIssuerDoNotMatch(t *testing.T) {
 	id := who(writer)
@@ -161,9 +155,9 @@ func TestRulesOfAnotherIssuerDoNotMatch(t *testing.T) {
 
 func TestOneNameOfACertificateFillsAParameter(t *testing.T) {
 	ca := filepath.Join(t.TempDir(), "ca.pem")
-	must(0, os.WriteFile(ca, must(local.NewCA("devices", now)).PEM, 0o600))
+	must.Get(0, os.WriteFile(ca, must.Get(local.NewCA("devices", now)).PEM, 0o600))
 	text := fmt.Appendf(nil, "logins: shop\nissuers: {sso: {certificate: %q}}\nrules:%s", ca, shopRules)
-	rules, bad := must(loader.Parse("logins.yaml", text, loader.Options{Loaded: shop()})), login.BadClaim
+	rules, bad := must.Get(loader.Parse("logins.yaml", text, loader.Options{Loaded: shop()})), login.BadClaim
 	for names, want := range map[string]string{`["a"]`: "writer.a", `["a", "b"]`: bad, `["*"]`: bad, `[]`: bad, `[null]`: bad} {
 		if got := outcome(rules.Decide(who(writer+`, "name": `+names), login.Connection{}, now)); got != want {
 			t.Errorf("%s: got %s, want %s", names, got, want)
@@ -207,7 +201,7 @@ func BenchmarkDecide(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			for i := 0; b.Loop(); i++ {
 				id.Claims["name"] = fmt.Sprint("user", i%users)
-				must(rules.Decide(id, login.Connection{User: nonce}, now))
+				must.Get(rules.Decide(id, login.Connection{User: nonce}, now))
 			}
 		})
 	}

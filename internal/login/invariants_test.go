@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -21,7 +22,7 @@ func TestRememberedFormsAgreeWithTheJudge(t *testing.T) {
 	pick := func(words ...string) string { return words[random.IntN(len(words))] }
 	name := func() string { return pick("zora", "zeno", "zita", "zack", "main") }
 	rounds, refused := 5000, 0
-	if testing.Short() {
+	if !tier.Long {
 		rounds = 300
 	}
 	for range rounds {

@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 	"github.com/cotalctl/cotalctl/internal/login/service"
@@ -56,7 +57,7 @@ func drawRules(r *rand.Rand, c *contract.Contract, profiles []string) (model []d
 			}
 		}
 		text += fmt.Sprintf("\n- id: R%d\n  issuer: sso\n  when: {realm_access.roles: {has: '%[1]d'}}\n  profile: %s\n  params: %s",
-			i, name, must(json.Marshal(params)))
+			i, name, must.Get(json.Marshal(params)))
 		if name == "agent" {
 			text += "\n  wildcards: [allowSubscribe]"
 		}
@@ -82,28 +83,28 @@ func (d drawnRule) compiled(c *contract.Contract, claims map[string]any, id stri
 		}
 	}
 	topology, _ := c.Topology("")
-	scope := must(compile.NewScope(c, topology, d.profile, compile.Input{Values: values}))
-	set := must(compile.Compile(scope, "")).JWT()
-	tags := must(scope.Tags())
+	scope := must.Get(compile.NewScope(c, topology, d.profile, compile.Input{Values: values}))
+	set := must.Get(compile.Compile(scope, "")).JWT()
+	tags := must.Get(scope.Tags())
 	if !c.Policy {
 		tags = append(tags, "contract:"+c.Name)
 	}
-	return minted{must(json.Marshal(set.Pub)), must(json.Marshal(set.Sub)), tags}
+	return minted{must.Get(json.Marshal(set.Pub)), must.Get(json.Marshal(set.Sub)), tags}
 }
 
 func serve(t *testing.T, rules *login.Rules) *service.Service {
-	signer := calloutkeys.Signer{Account: must(must(nkeys.CreateAccount()).PublicKey()), Seed: string(must(must(nkeys.CreateAccount()).Seed()))}
+	signer := calloutkeys.Signer{Account: must.Get(must.Get(nkeys.CreateAccount()).PublicKey()), Seed: string(must.Get(must.Get(nkeys.CreateAccount()).Seed()))}
 	k := &calloutkeys.Keys{Space: rules.Space, Topology: rules.Topology.Name, UserJWT: "operator mode", Accounts: map[string]calloutkeys.Signer{}}
 	for _, account := range rules.Accounts() {
 		k.Accounts[account] = signer
 	}
-	s := must(service.New(service.Config{Keys: k, Load: func() (*login.Rules, error) { return rules, nil }}))
+	s := must.Get(service.New(service.Config{Keys: k, Load: func() (*login.Rules, error) { return rules, nil }}))
 	t.Cleanup(func() { s.Drain() })
 	return s
 }
 
 func TestServiceMintsWhatCompileGives(t *testing.T) {
-	sso := must(local.Start())
+	sso := must.Get(local.Start())
 	defer sso.Close()
 	for seed := range uint64(20) {
 		r, c, profiles := rand.New(rand.NewPCG(seed, 0)), shop(), []string{"writer", "writer", "guest"}
@@ -119,18 +120,18 @@ func TestServiceMintsWhatCompileGives(t *testing.T) {
 			a, b, values, id := r.IntN(3), r.IntN(3), drawValues(r), fmt.Sprintf("id%030d", r.Int64())
 			claims := sso.Keycloak("alice", []string{strconv.Itoa(a), strconv.Itoa(b)}, time.Now(), time.Hour)
 			claims["act"] = values
-			answer := must(handle(t.Context(), &jwt.AuthorizationRequest{UserNkey: userKey, Server: jwt.ServerID{Version: "2.15.3"},
+			answer := must.Get(handle(t.Context(), &jwt.AuthorizationRequest{UserNkey: userKey, Server: jwt.ServerID{Version: "2.15.3"},
 				ClientInformation: jwt.ClientInformation{Kind: "Client", Type: "nats", Host: "127.0.0.1"},
-				ConnectOptions:    jwt.ConnectOptions{Token: must(sso.Sign(claims)), Username: id}}))
+				ConnectOptions:    jwt.ConnectOptions{Token: must.Get(sso.Sign(claims)), Username: id}}))
 			var got struct {
 				Name string
 				Nats minted
 			}
-			must(0, json.Unmarshal(must(base64.RawURLEncoding.DecodeString(strings.Split(answer.JWT, ".")[1])), &got))
+			must.Get(0, json.Unmarshal(must.Get(base64.RawURLEncoding.DecodeString(strings.Split(answer.JWT, ".")[1])), &got))
 			if diff := cmp.Diff(model[min(a, b)].compiled(c, values, id), got.Nats); diff != "" {
 				t.Fatalf("seed %d, rules %s\n%s", seed, text, diff)
 			}
-			dry := must(rules.Apply(rules.List[min(a, b)], claims, login.Connection{User: id}))
+			dry := must.Get(rules.Apply(rules.List[min(a, b)], claims, login.Connection{User: id}))
 			if dry.JWTBytes != len(answer.JWT) || dry.Name != got.Name {
 				t.Fatalf("seed %d: minted %s in %d bytes, the dry run says %s in %d", seed, got.Name, len(answer.JWT), dry.Name, dry.JWTBytes)
 			}

@@ -6,14 +6,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
 func TestClaimsInRows(t *testing.T) {
-	policy := must(matrix.ParsePolicy("p.yaml", []byte(`{policy: p, buckets: {b: {history: 1}}, profiles: {web: {publish: a}, r: {kv: b}}}`)))
-	rules := must(loader.Parse("l.yaml", []byte(`{logins: p, reader: r, issuers: {i: {oidc: "https://127.0.0.1", audience: nats}},
+	policy := must.Get(matrix.ParsePolicy("p.yaml", []byte(`{policy: p, buckets: {b: {history: 1}}, profiles: {web: {publish: a}, r: {kv: b}}}`)))
+	rules := must.Get(loader.Parse("l.yaml", []byte(`{logins: p, reader: r, issuers: {i: {oidc: "https://127.0.0.1", audience: nats}},
 rules: [{id: A, issuer: i, profile: web, must: [{resource: b, key: "k.{a}-{b}", where: {f: "{c}"}}]}]}`), loader.Options{Loaded: policy}))
 	apply := func(name string, v any) (login.Grant, error) {
 		claims := map[string]any{"a": "x", "b": "y", "c": "z"}
@@ -37,7 +38,7 @@ rules: [{id: A, issuer: i, profile: web, must: [{resource: b, key: "k.{a}-{b}", 
 		{"c", "a.b@c", `A [k.x-y of b] [f is "a.b@c"]`},
 		{"c", json.Number("7"), `A [k.x-y of b] [f is the number 7]`},
 	} {
-		g := must(apply(tt[0].(string), tt[1]))
+		g := must.Get(apply(tt[0].(string), tt[1]))
 		if rule, refs := login.ParseTags(g.Tags); fmt.Sprint(rule, " ", refs, g.Needs[0].Where) != tt[2] {
 			t.Errorf("got %v and %v, want %s", g.Tags, g.Needs[0].Where, tt[2])
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
@@ -40,14 +41,14 @@ type shape struct {
 }
 
 var (
-	portal = sync.OnceValue(func() *contract.Contract { return must(matrix.ParsePolicy("portal.yaml", []byte(portalPolicy))) })
+	portal = sync.OnceValue(func() *contract.Contract { return must.Get(matrix.ParsePolicy("portal.yaml", []byte(portalPolicy))) })
 	shapes = sync.OnceValue(func() (all map[string]shape) {
-		err := json.Unmarshal(must(os.ReadFile("testdata/providers/tokens.json")), &all)
-		return must(all, err)
+		err := json.Unmarshal(must.Get(os.ReadFile("testdata/providers/tokens.json")), &all)
+		return must.Get(all, err)
 	})
 	signer = sync.OnceValue(func() *local.Issuer {
 		i := new(local.Issuer)
-		return must(i, i.Rotate())
+		return must.Get(i, i.Rotate())
 	})
 )
 
@@ -59,7 +60,7 @@ func present(t *testing.T, c *contract.Contract, name, change string, rules ...s
 	if s.Source == "" {
 		t.Fatalf("shape %s names no source", name)
 	}
-	text := "logins: " + c.Name + "\n" + string(must(os.ReadFile("testdata/providers/issuers.yaml")))
+	text := "logins: " + c.Name + "\n" + string(must.Get(os.ReadFile("testdata/providers/issuers.yaml")))
 	if strings.Contains(strings.Join(rules, ""), "must:") {
 		text += "reader: reader\n"
 	}
@@ -68,17 +69,17 @@ func present(t *testing.T, c *contract.Contract, name, change string, rules ...s
 		text += fmt.Sprintf("- {id: R%d, issuer: %s, %s}\n", i, s.Issuer, rule)
 	}
 	path := filepath.Join(dir, "logins.yaml")
-	must(0, errors.Join(os.WriteFile(path, []byte(text), 0o600), os.WriteFile(filepath.Join(dir, "jwks.json"), signer().KeySet(), 0o600)))
+	must.Get(0, errors.Join(os.WriteFile(path, []byte(text), 0o600), os.WriteFile(filepath.Join(dir, "jwks.json"), signer().KeySet(), 0o600)))
 	loaded, err := loader.Load(path, loader.Options{Loaded: c, Space: "main"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	verifier := must(identity.NewVerifier(loaded.Issuers, identity.Options{}))
+	verifier := must.Get(identity.NewVerifier(loaded.Issuers, identity.Options{}))
 	defer verifier.Close()
 	verifier.Wait(t.Context())
 	claims := identity.DecodeObject(s.Claims)
 	maps.Copy(claims, who(change).Claims)
-	id, err := verifier.Verify(t.Context(), identity.Presented{Token: must(signer().Sign(claims))}, at)
+	id, err := verifier.Verify(t.Context(), identity.Presented{Token: must.Get(signer().Sign(claims))}, at)
 	if err != nil {
 		return nil, err
 	}

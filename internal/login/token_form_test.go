@@ -10,13 +10,16 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 )
 
-var subToken = must(login.ParseTemplate("{sub|token}")).Claims[0]
+var subToken = must.Get(login.ParseTemplate("{sub|token}")).Claims[0]
 
-func encoded(text string) string { return must(subToken.Lookup(map[string]any{"sub": text})).(string) }
+func encoded(text string) string {
+	return must.Get(subToken.Lookup(map[string]any{"sub": text})).(string)
+}
 
 // Users store rows under these values, so they must never change. A hash is from: printf %s TEXT | sha256sum | cut -c1-45
 func TestKnownTokens(t *testing.T) {
@@ -109,8 +112,8 @@ func TestRowOfAnEncodedName(t *testing.T) {
 		{"{sub|token}", "user.{sub|token}.{sub}", "a-b", "web.a_2db", ""},
 		{"{sub|token}", "org.{org.id|token}", "a-b", "web.a_2db", ""},
 	} {
-		rules := must(portalRules(webAs(tt.user) + mustRow(tt.key)))
-		rule, g := rules.List[0], must(rules.Decide(who(`"org": {"id": "x-y"}, "sub": "`+tt.sub+`"`), login.Connection{}, now))
+		rules := must.Get(portalRules(webAs(tt.user) + mustRow(tt.key)))
+		rule, g := rules.List[0], must.Get(rules.Decide(who(`"org": {"id": "x-y"}, "sub": "`+tt.sub+`"`), login.Connection{}, now))
 		got := found{Name: g.Name, CanName: rule.CanName(g.Name)}
 		if ref, own := rule.OwnRow(g.Name); own {
 			if got.Row = ref.Key; ref != g.Needs[0].Ref || !rule.Must[0].Covers(ref) {
@@ -121,7 +124,7 @@ func TestRowOfAnEncodedName(t *testing.T) {
 			t.Error(tt, diff)
 		}
 	}
-	rule := must(portalRules(webAs("ci-{sub|token}") + mustRow("user.{sub|token}"))).List[0]
+	rule := must.Get(portalRules(webAs("ci-{sub|token}") + mustRow("user.{sub|token}"))).List[0]
 	for name, want := range map[string]bool{"web.ci-a": true, "web.a": false, "web.ci-": false, "guest.ci-a": false} {
 		if _, own := rule.OwnRow(name); own != want || rule.CanName(name) != want {
 			t.Errorf("%s: OwnRow is %t and CanName is %t, want %t", name, own, rule.CanName(name), want)

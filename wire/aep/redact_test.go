@@ -3,7 +3,6 @@ package aep_test
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -85,20 +84,6 @@ func TestRedactorJSON(t *testing.T) {
 	for _, text := range []string{``, `{"a":1,"a":2}`, "\"\xff\"", `1 2`, strings.Repeat("[", 200) + strings.Repeat("]", 200)} {
 		if _, err := (aep.Redactor{}).JSON([]byte(text)); err == nil {
 			t.Errorf("it accepts %.20q", text)
-		}
-	}
-}
-
-// A quadratic search would take minutes for these.
-func TestLongRedactionIsLinear(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it redacts megabytes")
-	}
-	for _, unit := range []string{"-----BEGIN A-----", "eyJAKIAIOSFODNN7EXAMPLE", "token ", "a@b.", "a@b.cd ", "+1 ", "://a:", "/home/a ", "Bearer "} {
-		start := time.Now()
-		aep.Redactor{}.Text(strings.Repeat(unit, 1<<20/len(unit)))
-		if t.Logf("%q: %v", unit, time.Since(start)); time.Since(start) > 30*time.Second {
-			t.Errorf("1 MiB of %q is too slow", unit)
 		}
 	}
 }

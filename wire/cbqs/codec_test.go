@@ -12,6 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -123,9 +124,9 @@ func decode(like any, b []byte) (any, error) {
 func TestLayout(t *testing.T) {
 	for i, s := range samples() {
 		name := fmt.Sprintf("sample %d, %T", i, s.value)
-		same(t, name, s.bytes, must(encode(s.value)))
+		same(t, name, s.bytes, must.Get(encode(s.value)))
 		input := slices.Clone(s.bytes)
-		got := must(decode(s.value, input))
+		got := must.Get(decode(s.value, input))
 		clear(input) // the decoded value must not alias the input
 		same(t, name, s.value, got)
 		for n := range len(s.bytes) {
@@ -191,7 +192,7 @@ func TestRoundTrip(t *testing.T) {
 			new(rapid.Make[cbqs.Account]().Draw(r, "account")),
 			new(rapid.Make[cbqs.StreamSettings]().Draw(r, "settings")),
 		} {
-			if got := must(decode(v, must(encode(v)))); !reflect.DeepEqual(v, got) {
+			if got := must.Get(decode(v, must.Get(encode(v)))); !reflect.DeepEqual(v, got) {
 				r.Fatalf("got %+v, want %+v", got, v)
 			}
 		}
@@ -299,6 +300,6 @@ func TestRefuse(t *testing.T) {
 	floor, ok := cbqs.TooOld(9).Floor()
 	same(t, "floor", []any{u64(9), true}, []any{floor, ok})
 	long := cbqs.Refuse(nil, cbqs.Errorf(cbqs.Backpressure, "%s", strings.Repeat("€", 1000)))
-	same(t, "a long message ends at a character", 13+2046, len(must(cbqs.EncodeServer(long))))
+	same(t, "a long message ends at a character", 13+2046, len(must.Get(cbqs.EncodeServer(long))))
 	same(t, "control characters", `Backpressure (3914): \x1b[2J`, cbqs.Errorf(cbqs.Backpressure, "\x1b[2J").Error())
 }

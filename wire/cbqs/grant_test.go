@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -93,7 +94,7 @@ func TestGrantBounds(t *testing.T) {
 	hasCode(t, "a good set", 0, check(func(a *attempt) { a.Lanes = cbqs.ScopeOf(2, 1, 2) }))
 	for _, lanes := range []cbqs.Scope{set(), set(1), set(2, 1), set(1, 1)} {
 		var read cbqs.Grant
-		hasCode(t, "decode", 0, cbqs.Decode(must(cbqs.Encode(grant(func(g *cbqs.Grant) { g.Lanes = lanes }))), &read))
+		hasCode(t, "decode", 0, cbqs.Decode(must.Get(cbqs.Encode(grant(func(g *cbqs.Grant) { g.Lanes = lanes }))), &read))
 		hasCode(t, fmt.Sprint(lanes), cbqs.InvalidGrant, read.Verify(snapshot(), now))
 	}
 	g := grant()
@@ -169,14 +170,14 @@ func TestScopes(t *testing.T) {
 }
 
 func handshake(g *cbqs.Grant) (*cbqs.Handshake, cbqs.Proof) {
-	h := must(cbqs.NewHandshake(&cbqs.OpenSession{Grant: *g}, snapshot(), now, id(1), id(2)))
-	return h, must(g.Prove(holder, &h.Challenge))
+	h := must.Get(cbqs.NewHandshake(&cbqs.OpenSession{Grant: *g}, snapshot(), now, id(1), id(2)))
+	return h, must.Get(g.Prove(holder, &h.Challenge))
 }
 
 func TestProof(t *testing.T) {
 	g, s := grant(), snapshot()
 	h, good := handshake(g)
-	same(t, "session", id(1), must(h.Complete(&good, s, now+9_999)).ID)
+	same(t, "session", id(1), must.Get(h.Complete(&good, s, now+9_999)).ID)
 	refused := func(name string, h *cbqs.Handshake, p cbqs.Proof, at u64) {
 		_, err := h.Complete(&p, s, at)
 		hasCode(t, name, cbqs.InvalidProofOfPossession, err)
@@ -204,7 +205,7 @@ func TestProof(t *testing.T) {
 func TestSessionEnds(t *testing.T) {
 	g := grant()
 	h, p := handshake(g)
-	session := must(h.Complete(&p, snapshot(), now))
+	session := must.Get(h.Complete(&p, snapshot(), now))
 	hasCode(t, "at the expiry", 0, session.Check(snapshot(), g.ExpiresAtMS))
 	hasCode(t, "after it, with no refresh", cbqs.GrantExpired, session.Check(snapshot(), g.ExpiresAtMS+1))
 	for want, edit := range map[cbqs.Code]func(*cbqs.Snapshot){

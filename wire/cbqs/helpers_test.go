@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -21,16 +22,9 @@ func key(b byte) ed25519.PrivateKey { return ed25519.NewKeyFromSeed(bytes.Repeat
 func id(b byte) cbqs.ID             { return cbqs.ID(bytes.Repeat([]byte{b}, 32)) }
 func address(b byte) cbqs.Address   { return cbqs.Address(bytes.Repeat([]byte{b}, 20)) }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 func load(t testing.TB, name string, into any) {
 	t.Helper()
-	if err := json.Unmarshal(must(os.ReadFile("testdata/"+name)), into); err != nil {
+	if err := json.Unmarshal(must.Get(os.ReadFile("testdata/"+name)), into); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -59,7 +53,7 @@ func lay(fields ...any) (b []byte) {
 		case string:
 			b = append(b, f...)
 		default:
-			b = must(binary.Append(b, binary.BigEndian, f))
+			b = must.Get(binary.Append(b, binary.BigEndian, f))
 		}
 	}
 	return b

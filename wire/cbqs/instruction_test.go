@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -25,8 +26,8 @@ func TestInstructionBytes(t *testing.T) {
 		"0207" + o + p:                              &cbqs.SettleAccount{owner, provider},
 		"0208" + p + "010000000000000000" + seven:   &cbqs.WithdrawAccount{provider, &cbqs.Amount{Lo: 7}},
 	} {
-		payload := must(cbqs.EncodeInstruction(in))
+		payload := must.Get(cbqs.EncodeInstruction(in))
 		same(t, "bytes", want, hex.EncodeToString(payload))
-		same(t, "round trip", in, must(cbqs.DecodeInstruction(payload)))
+		same(t, "round trip", in, must.Get(cbqs.DecodeInstruction(payload)))
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"filippo.io/edwards25519"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -24,9 +25,9 @@ func TestWeakKeys(t *testing.T) {
 		"f0" + ones + "7f", // y = p + 3: of large order, but not canonical
 	} {
 		for _, sign := range []byte{0, 0x80} {
-			k := cbqs.Key(must(hex.DecodeString(text)))
+			k := cbqs.Key(must.Get(hex.DecodeString(text)))
 			k[31] ^= sign
-			must(new(edwards25519.Point).SetBytes(k[:])) // confirm that the point is on the curve
+			must.Get(new(edwards25519.Point).SetBytes(k[:])) // confirm that the point is on the curve
 			same(t, k.String(), false, k.Valid())
 		}
 	}
@@ -39,8 +40,8 @@ func TestStrictSignatures(t *testing.T) {
 
 	// With R the identity, S = h·a satisfies the equation.
 	seed, h := sha512.Sum512(holder.Seed()), sha512.Sum512(lay(identity, k, digest))
-	s := must(edwards25519.NewScalar().SetUniformBytes(h[:]))
-	s.Multiply(s, must(edwards25519.NewScalar().SetBytesWithClamping(seed[:32])))
+	s := must.Get(edwards25519.NewScalar().SetUniformBytes(h[:]))
+	s.Multiply(s, must.Get(edwards25519.NewScalar().SetBytesWithClamping(seed[:32])))
 
 	// S + L is a non-canonical encoding of the same scalar.
 	order, _ := new(big.Int).SetString("1000000000000000000000000000000014def9dea2f79cd65812631a5cf5d3ed", 16)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -19,12 +20,12 @@ func TestSnapshotExample(t *testing.T) {
 	for _, k := range []cbqs.Key{want.Stream.AdminKey, want.Provider.SigningKey} {
 		text = strings.Replace(text, "0x01<32-byte ed25519 key>", k.String(), 1)
 	}
-	same(t, "example", want, must(cbqs.ParseSnapshot([]byte(text))))
+	same(t, "example", want, must.Get(cbqs.ParseSnapshot([]byte(text))))
 }
 
 func TestSnapshotJSON(t *testing.T) {
-	good := string(must(json.Marshal(snapshot())))
-	same(t, "round trip", snapshot(), must(cbqs.ParseSnapshot([]byte(good))))
+	good := string(must.Get(json.Marshal(snapshot())))
+	same(t, "round trip", snapshot(), must.Get(cbqs.ParseSnapshot([]byte(good))))
 	for _, c := range []struct {
 		old, new string
 		ok       bool
@@ -59,10 +60,10 @@ func TestSnapshotJSON(t *testing.T) {
 }
 
 func FuzzSnapshot(f *testing.F) {
-	f.Add(must(json.Marshal(snapshot())))
+	f.Add(must.Get(json.Marshal(snapshot())))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if s, err := cbqs.ParseSnapshot(b); err == nil {
-			same(t, "round trip", s, must(cbqs.ParseSnapshot(must(json.Marshal(s)))))
+			same(t, "round trip", s, must.Get(cbqs.ParseSnapshot(must.Get(json.Marshal(s)))))
 		}
 	})
 }

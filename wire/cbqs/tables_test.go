@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -21,9 +22,9 @@ func TestSizes(t *testing.T) {
 	load(t, "frame-sizes.json", &file)
 	size := func(v any) int {
 		if in, ok := v.(cbqs.Instruction); ok {
-			return len(must(cbqs.EncodeInstruction(in)))
+			return len(must.Get(cbqs.EncodeInstruction(in)))
 		}
-		return len(must(encode(v)))
+		return len(must.Get(encode(v)))
 	}
 	big := cbqs.Provider{Endpoints: slices.Repeat([]string{strings.Repeat("a", 2048)}, 4)}
 	values := map[string][]any{
@@ -68,13 +69,13 @@ func TestSigningRegistry(t *testing.T) {
 	load(t, "signing-registry.json", &file)
 	g, p, r := grant(), &cbqs.Proof{Challenge: id(1)}, &cbqs.Receipt{LastSequence: 1}
 	file.Sizes["StreamGrantV2"] = file.Sizes["StreamGrantV2 Any/Any"]
-	preimages := [][]byte{must(g.SigningBytes()), p.SigningBytes(), r.SigningBytes()}
+	preimages := [][]byte{must.Get(g.SigningBytes()), p.SigningBytes(), r.SigningBytes()}
 	for i, v := range []cbqs.Structure{g, p, r} {
-		o, b := file.Objects[i], must(cbqs.Encode(v))
+		o, b := file.Objects[i], must.Get(cbqs.Encode(v))
 		same(t, o.Object, file.Sizes[o.Object], len(b)-64)
 		same(t, o.Object, lay(o.Domain, b[:len(b)-64]), preimages[i])
 	}
-	same(t, "grant id", cbqs.Hash(preimages[0]), must(g.ID()))
+	same(t, "grant id", cbqs.Hash(preimages[0]), must.Get(g.ID()))
 	same(t, "checkpoint id", cbqs.Hash(preimages[2]), r.ID())
 
 	same(t, "Keccak-256 of nothing", "0xc5d2460186f7233c927e7db2dcc703c0e500b653ca82273b7bfad8045d85a470", cbqs.Hash().String())
@@ -174,7 +175,7 @@ func TestParams(t *testing.T) {
 			if !ok {
 				value = row.Default
 			}
-			if err := json.Unmarshal(must(json.Marshal(p)), &texts); err != nil || p.Check() != nil {
+			if err := json.Unmarshal(must.Get(json.Marshal(p)), &texts); err != nil || p.Check() != nil {
 				t.Fatal(err, p.Check())
 			}
 			same(t, row.Name, fmt.Sprint(value), texts[row.Name])

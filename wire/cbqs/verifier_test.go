@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -76,10 +77,10 @@ func TestVerdicts(t *testing.T) {
 func TestWholeChain(t *testing.T) {
 	c := chain(99, 100, 500, 500)
 	end := cbqs.Anchor{Checkpoint: c[3].ID(), LastSequence: 8, CommittedAtMS: now, SnapshotHeight: 500}
-	same(t, "from genesis", cbqs.Report{Verdict: cbqs.Unverifiable, Receipts: 4, Unverifiable: 1, Records: 8, End: end}, must(verify(nil, c)))
+	same(t, "from genesis", cbqs.Report{Verdict: cbqs.Unverifiable, Receipts: 4, Unverifiable: 1, Records: 8, End: end}, must.Get(verify(nil, c)))
 	c[1].records = nil
 	same(t, "from an anchor", cbqs.Report{Verdict: cbqs.Valid, Receipts: 3, Records: 4, Unchecked: 2, End: end},
-		must(verify(&cbqs.Anchor{Checkpoint: c[0].ID(), LastSequence: 2}, c[1:])))
+		must.Get(verify(&cbqs.Anchor{Checkpoint: c[0].ID(), LastSequence: 2}, c[1:])))
 }
 
 func TestBlame(t *testing.T) {
@@ -131,8 +132,8 @@ func TestBlame(t *testing.T) {
 // FuzzVerifier: without the provider's key, no change to a receipt passes as valid or puts the blame on the provider.
 func FuzzVerifier(f *testing.F) {
 	good := chain(100, 500, 500)
-	f.Add(uint8(1), must(cbqs.Encode(&good[2].Receipt)))
-	f.Add(uint8(0), must(cbqs.Encode(&chain(99)[0].Receipt)))
+	f.Add(uint8(1), must.Get(cbqs.Encode(&good[2].Receipt)))
+	f.Add(uint8(0), must.Get(cbqs.Encode(&chain(99)[0].Receipt)))
 	f.Fuzz(func(t *testing.T, at uint8, b []byte) {
 		c := append([]batch(nil), good...)
 		if at %= 3; cbqs.Decode(b, &c[at].Receipt) != nil || c[at].Receipt == good[at].Receipt {

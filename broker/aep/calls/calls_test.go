@@ -1,3 +1,5 @@
+//go:build integration
+
 package calls_test
 
 import (
@@ -18,24 +20,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
-
-func TestParsePeople(t *testing.T) {
-	for text, want := range map[string]string{
-		"# first\non-call slack https://h/secret\r\n\ndb-owner ntfy http://h/secret coder": "",
-		"":                            "f: got 0 people, want 1 to 100",
-		"https://h/secret":            "f:1: want NAME KIND URL [PARTY…]",
-		"a https://h/secret slack":    "f:1: the kind must be slack or ntfy",
-		"a slack ftp://h/secret":      "f:1: the URL must begin with https:// or http://",
-		"a slack https://h/%secret":   "f:1: the URL must begin with https:// or http://",
-		"a slack https://h/ h/secret": "f:1: a name or a party is 1 to 48 of a-z 0-9 _ -",
-		"a ntfy http://h/secret\na ntfy http://h/secret": "f:2: an earlier line has this name",
-	} {
-		people, err := calls.ParsePeople("f", []byte(text))
-		if got := fmt.Sprint(err); want == "" && (err != nil || fmt.Sprint(people) != "[on-call db-owner]") || want != "" && got != want {
-			t.Errorf("%q: got %v and %v, want %q", text, people, err, want)
-		}
-	}
-}
 
 // call is a request that the mock webhook received.
 type call struct {
@@ -147,9 +131,6 @@ func TestCalls(t *testing.T) {
 		})
 	}
 	run("the first person after a while, the second at half time, each once", func(t *testing.T) {
-		if testing.Short() {
-			t.Skip("waits for half of a request's time")
-		}
 		const left = 8 * time.Second
 		asked := r.ask(t, "coder", "ls word", left)
 		first, second := r.next(t, "first"), r.next(t, "second")

@@ -1,3 +1,5 @@
+//go:build integration
+
 package control_test
 
 import (
@@ -186,9 +188,6 @@ func (r rig) deadInstance(t *testing.T) {
 }
 
 func (r rig) manySessions(t *testing.T) {
-	if testing.Short() {
-		t.Skip("claims thousands of sessions")
-	}
 	l := link(t, r.a, "deployer", "many-busy", "many-idle")
 	for i := range control.MaxSessions {
 		l.Claim(fmt.Sprint("many-", i))

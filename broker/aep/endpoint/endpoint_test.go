@@ -1,3 +1,5 @@
+//go:build integration
+
 package endpoint_test
 
 import (
@@ -81,9 +83,6 @@ func testBrowsers(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 // TestStoreAway stops the only server.
 func TestStoreAway(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("restarts a server")
-	}
 	s := aeptest.New(t, aeptest.Options{})
 	i := s.Serve()
 	all := as(t, s, i, "all")

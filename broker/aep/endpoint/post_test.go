@@ -1,3 +1,5 @@
+//go:build integration
+
 package endpoint_test
 
 import (

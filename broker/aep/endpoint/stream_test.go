@@ -1,3 +1,5 @@
+//go:build integration
+
 package endpoint_test
 
 import (
@@ -147,9 +149,6 @@ func testStreamLimits(t *testing.T, s *aeptest.Space, _ *aeptest.Instance) {
 // TestSleepers stores more than the socket buffers and the log's cache hold, so that writes block and slow readers catch up from JetStream.
 func TestSleepers(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("stores 48 MiB")
-	}
 	s := aeptest.New(t, aeptest.Options{})
 	i := s.Serve(func(c *aeptest.Config) { c.HTTPLimits.PartyStreams = 1 })
 	hasty := s.Serve(func(c *aeptest.Config) {
@@ -188,9 +187,6 @@ func sleepThrough(t *testing.T, s *aeptest.Space, i *aeptest.Instance) {
 }
 
 func TestLongReplayAfterAccepted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("asks for 2,000 replays")
-	}
 	for _, servers := range []int{1, 3} {
 		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) {
 			s := aeptest.New(t, aeptest.Options{Servers: servers})

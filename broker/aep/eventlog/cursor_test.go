@@ -1,3 +1,5 @@
+//go:build integration && long
+
 package eventlog_test
 
 import (
@@ -11,9 +13,6 @@ import (
 )
 
 func TestLongManyCursorsBehindKeepTheConnection(t *testing.T) {
-	if testing.Short() {
-		t.Skip("reads 600 MiB")
-	}
 	s := aeptest.New(t, aeptest.Options{})
 	early := s.Serve()
 	for seq := range 40 {

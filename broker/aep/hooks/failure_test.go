@@ -1,3 +1,5 @@
+//go:build integration
+
 package hooks_test
 
 import (
@@ -110,9 +112,6 @@ func stop(t *testing.T, r rig) {
 
 // lostHolder stores a request whose holder has no claim, as if that instance had been killed.
 func lostHolder(t *testing.T, r rig) {
-	if testing.Short() {
-		t.Skip("a claim has 2 s to arrive")
-	}
 	s := r.session(t, "claude-code")
 	alive := s.ask(r.a, bash("PermissionRequest", "make"))
 	lost := *alive.Event
@@ -144,9 +143,7 @@ func TestOutage(t *testing.T) {
 	s = r.session(t, "claude-code")
 	p = s.ask(at, bash("PermissionRequest", "make"))
 	r.StopServer(0)
-	if !testing.Short() {
-		aeptest.Equal(t, "without a broker", 503, (<-s.start(at, bash("PermissionRequest", "make")).done).Status)
-	}
+	aeptest.Equal(t, "without a broker", 503, (<-s.start(at, bash("PermissionRequest", "make")).done).Status)
 	r.StartServer(0)
 	r.AwaitReady()
 	command, l := s.respond("on-call", p, object{"option": "allow"}), at.Login("on-call")

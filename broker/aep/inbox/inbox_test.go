@@ -1,3 +1,5 @@
+//go:build integration
+
 package inbox_test
 
 import (
@@ -11,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/inbox"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 	"github.com/cotalctl/cotalctl/wire/aep"
@@ -305,20 +306,4 @@ func revoked(t rig) {
 	for range lines {
 	}
 	aeptest.Equal(t, "the feed has ended by itself", true, time.Since(began) < patience/2)
-}
-
-func TestLongAnOrderWithoutAnAnswer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits 10 s")
-	}
-	space := aeptest.New(t, aeptest.Options{})
-	r := rig{T: t, space: space, a: space.Serve()}
-	link := r.a.Router.Link(r.a.Login("deployer"), control.Declared{Agent: "tool", Control: []byte(`{"accepts":["control.cancel"]}`)})
-	defer link.Close()
-	link.Claim("silent")
-	r.as("deployer", r.a).emit("", aep.Event{Type: "run.started", Session: "silent", Run: "r1"}, object{})
-	onCall := r.as("on-call", r.a)
-	session := get[inbox.Now](onCall, "now").Sessions.List[0]
-	aeptest.Equal(t, "offered, because it is no hook", true, session.May.Stop)
-	aeptest.Equal(t, "ack", inbox.Ack{State: "sent"}, onCall.stop(session.Key))
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package inbox_test
 
 import (
@@ -12,9 +14,6 @@ import (
 )
 
 func TestALateInstanceFindsWhatLiesBehindManyEvents(t *testing.T) {
-	if testing.Short() {
-		t.Skip("stores 21,000 events")
-	}
 	space := aeptest.New(t, aeptest.Options{})
 	r := rig{T: t, space: space, a: space.Serve(configure)}
 	coder, onCall := r.as("coder", r.a), r.as("on-call", r.a)

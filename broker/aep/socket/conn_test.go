@@ -1,3 +1,5 @@
+//go:build integration
+
 package socket_test
 
 import (
@@ -77,9 +79,6 @@ func (r rig) limits(t *testing.T) {
 }
 
 func (r rig) liveness(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for timeouts")
-	}
 	at := r.serve(socket.Limits{Hello: time.Second, Ping: 300 * time.Millisecond})
 	mute, silent := dial(t, at, r.Token("viewer")), open(t, at, r.Token("viewer"), "consumer", "")
 	lively := open(t, at, r.Token("viewer"), "consumer", "")
@@ -97,9 +96,6 @@ func (r rig) liveness(t *testing.T) {
 
 // stall tests a client that stops reading but keeps sending, so the ping timeout never fires.
 func (r rig) stall(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for timeouts")
-	}
 	at := r.serve(socket.Limits{Ping: time.Second, Stall: 2 * time.Second})
 	c, watcher := open(t, at, r.Token("all"), "both", ""), open(t, at, r.Token("viewer"), "consumer", "")
 	c.sync(event("stall-claim", 0))
@@ -123,9 +119,6 @@ func (r rig) stall(t *testing.T) {
 }
 
 func TestBrokerAway(t *testing.T) {
-	if testing.Short() {
-		t.Skip("restarts a server")
-	}
 	r := rig{Space: aeptest.New(t, aeptest.Options{})}
 	r.a, r.b = r.Serve(), r.serve(socket.Limits{Patience: time.Millisecond})
 	patient, hasty := open(t, r.a, r.Token("coder"), "emitter", cancels), open(t, r.b, r.Token("all"), "both", "")

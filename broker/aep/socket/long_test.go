@@ -1,3 +1,5 @@
+//go:build integration && long
+
 package socket_test
 
 import (
@@ -25,9 +27,6 @@ const crowd = 10_000
 // TestLongManySockets runs the clients in a second process, so that only the instance's memory is measured and there are enough file
 // descriptors.
 func TestLongManySockets(t *testing.T) {
-	if testing.Short() {
-		t.Skip("opens 10,000 sockets")
-	}
 	if url := os.Getenv("CROWD_URL"); url != "" {
 		openCrowd(t, url, os.Getenv("CROWD_TOKEN"))
 		return
@@ -97,9 +96,6 @@ func memory() uint64 {
 }
 
 func TestLongSleepingSubscriber(t *testing.T) {
-	if testing.Short() {
-		t.Skip("stores 100,000 events")
-	}
 	const n = 100_000
 	r := rig{Space: aeptest.New(t, aeptest.Options{})}
 	r.a, r.b = r.Serve(), r.Serve()

@@ -1,3 +1,5 @@
+//go:build integration
+
 package socket_test
 
 import (

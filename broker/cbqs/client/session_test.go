@@ -6,7 +6,6 @@ import (
 	"errors"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/coder/websocket"
 	"github.com/google/go-cmp/cmp"
@@ -157,30 +156,6 @@ func TestEndOfASessionAnswersWhatWasStored(t *testing.T) {
 	}
 	if _, err := s.Append(t.Context(), 2, nil); !errors.Is(err, cbqs.GrantExpired) || s.Conn().Err() != nil {
 		t.Errorf("got %v, and the connection has %v", err, s.Conn().Err())
-	}
-}
-
-func TestFrozenBrokerIsNoticed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits for pings")
-	}
-	t.Parallel()
-	server := clienttest.Serve(t, clienttest.Script(func(*peer, *cbqs.Request) { <-t.Context().Done() }))
-	for { // retry: on a busy machine the dial itself may time out
-		conn, err := client.Dial(t.Context(), server.Endpoint, client.Options{Policy: server.Policy, Timeout: 300 * time.Millisecond})
-		if errors.Is(err, context.DeadlineExceeded) {
-			continue
-		} else if err != nil {
-			t.Fatal(err)
-		}
-		s, err := conn.Open(t.Context(), server.Grant, server.Holder)
-		if err == nil {
-			_, err = s.Append(t.Context(), 0, nil)
-		}
-		if !errors.Is(err, client.ErrLost) {
-			t.Errorf("got %v, want a lost connection", err)
-		}
-		return
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -21,13 +22,6 @@ var (
 	key   = ed25519.NewKeyFromSeed(bytes.Repeat([]byte{7}, 32))
 	grant = &cbqs.Grant{HolderKey: cbqs.KeyOf(key), Lanes: cbqs.ScopeOf(1, 2), Groups: cbqs.AnyScope()}
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 func written(t *testing.T) (keyFile, grantFile string) {
 	dir := t.TempDir()
@@ -39,7 +33,7 @@ func written(t *testing.T) (keyFile, grantFile string) {
 }
 
 func edit(t *testing.T, file string, change func(string) string) {
-	if err := os.WriteFile(file, []byte(change(string(must(os.ReadFile(file))))), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(change(string(must.Get(os.ReadFile(file))))), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -49,7 +43,7 @@ func TestFilesFromWindows(t *testing.T) {
 	for _, file := range []string{keyFile, grantFile} {
 		edit(t, file, func(text string) string { return "\uFEFF" + strings.ReplaceAll(text, "\n", "\r\n") })
 	}
-	if diff := cmp.Diff([]any{key, grant}, []any{must(ReadKey(keyFile)), must(ReadGrant(grantFile))}); diff != "" {
+	if diff := cmp.Diff([]any{key, grant}, []any{must.Get(ReadKey(keyFile)), must.Get(ReadGrant(grantFile))}); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -63,13 +57,13 @@ func TestOnlyAGrantIsReplaced(t *testing.T) {
 	}
 	next := *grant
 	next.Verbs = cbqs.VerbAppend
-	if err := WriteGrant(grantFile, &next); err != nil || must(ReadGrant(grantFile)).Verbs != next.Verbs || !key.Equal(must(ReadKey(keyFile))) {
+	if err := WriteGrant(grantFile, &next); err != nil || must.Get(ReadGrant(grantFile)).Verbs != next.Verbs || !key.Equal(must.Get(ReadKey(keyFile))) {
 		t.Errorf("want the new grant and the old key; error %v", err)
 	}
-	if files := must(os.ReadDir(filepath.Dir(keyFile))); len(files) != 2 {
+	if files := must.Get(os.ReadDir(filepath.Dir(keyFile))); len(files) != 2 {
 		t.Errorf("got the files %v, want two", files)
 	}
-	if mode := must(os.Stat(keyFile)).Mode(); mode != 0o600 && runtime.GOOS != "windows" {
+	if mode := must.Get(os.Stat(keyFile)).Mode(); mode != 0o600 && runtime.GOOS != "windows" {
 		t.Errorf("got the mode %v, want 0600", mode)
 	}
 }
@@ -79,7 +73,7 @@ func TestDamageIsRefusedAndNotQuoted(t *testing.T) {
 		"empty":           func(string) string { return "" },
 		"cut":             func(text string) string { return text[:len(text)-3] },
 		"twice":           func(text string) string { return text + text },
-		"an account seed": func(string) string { return string(must(nkeys.EncodeSeed(nkeys.PrefixByteAccount, key.Seed()))) },
+		"an account seed": func(string) string { return string(must.Get(nkeys.EncodeSeed(nkeys.PrefixByteAccount, key.Seed()))) },
 	} {
 		keyFile, grantFile := written(t)
 		edit(t, keyFile, change)
@@ -94,8 +88,8 @@ func TestDamageIsRefusedAndNotQuoted(t *testing.T) {
 
 func TestTheKeyIsANATSUser(t *testing.T) {
 	keyFile, _ := written(t)
-	user := must(must(nkeys.FromSeed(bytes.TrimSpace(must(os.ReadFile(keyFile))))).PublicKey())
-	if public := cbqs.KeyOf(key); UserKey(public) != user || must(ParseKey(user)) != public || must(ParseKey(public.String())) != public {
+	user := must.Get(must.Get(nkeys.FromSeed(bytes.TrimSpace(must.Get(os.ReadFile(keyFile))))).PublicKey())
+	if public := cbqs.KeyOf(key); UserKey(public) != user || must.Get(ParseKey(user)) != public || must.Get(ParseKey(public.String())) != public {
 		t.Errorf("%s and %s are not one key", user, public)
 	}
 }
@@ -103,7 +97,7 @@ func TestTheKeyIsANATSUser(t *testing.T) {
 func FuzzParseKey(f *testing.F) {
 	f.Add(UserKey(cbqs.KeyOf(key)))
 	f.Add(cbqs.KeyOf(key).String())
-	f.Add(string(must(nkeys.EncodeSeed(nkeys.PrefixByteUser, key.Seed()))))
+	f.Add(string(must.Get(nkeys.EncodeSeed(nkeys.PrefixByteUser, key.Seed()))))
 	f.Fuzz(func(t *testing.T, text string) {
 		if k, err := ParseKey(text); err == nil && text != UserKey(k) && !strings.EqualFold(text, k.String()) {
 			t.Errorf("%q was read as %s", text, k)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package store
 
 import (
@@ -10,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
@@ -26,11 +29,11 @@ type model struct {
 func (m *model) retained() (records []Record, receipts []*cbqs.Receipt, size uint64) {
 	records = m.records[m.floor-1:]
 	for _, r := range records {
-		size += uint64(len(must(cbqs.Encode(&cbqs.RecordHeader{}))) + len(r.Payload))
+		size += uint64(len(must.Get(cbqs.Encode(&cbqs.RecordHeader{}))) + len(r.Payload))
 	}
 	for _, r := range m.receipts {
 		if r.LastSequence >= m.floor {
-			receipts, size = append(receipts, r), size+uint64(len(must(cbqs.Encode(r))))
+			receipts, size = append(receipts, r), size+uint64(len(must.Get(cbqs.Encode(r))))
 		}
 	}
 	return records, receipts, size
@@ -45,9 +48,6 @@ func (m *model) trim(s cbqs.StreamSettings, nowMS uint64) {
 }
 
 func TestLogAgainstModel(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
 	r, random := newRig(t), rand.New(rand.NewPCG(39, 2))
 	s, m, durable, split := r.acquire(), &model{floor: 1}, uint64(0), 0
 	l := r.log(s, 0)
@@ -69,7 +69,7 @@ func TestLogAgainstModel(t *testing.T) {
 			settings := cbqs.StreamSettings{RetentionMS: 1 + random.Uint64N(40_000), RetainedBytesLimit: []uint64{size, size - 1, size * 3 / 4}[action-6]}
 			m.trim(settings, uint64(r.clockMS.Load()))
 			earlier := l.Floor()
-			if got := must(l.Trim(t.Context(), settings)); got != m.floor {
+			if got := must.Get(l.Trim(t.Context(), settings)); got != m.floor {
 				t.Fatalf("got floor %d, want %d", got, m.floor)
 			}
 			durable = m.floor
@@ -102,15 +102,12 @@ func TestLogAgainstModel(t *testing.T) {
 			t.Fatalf("below the floor: %v", err)
 		}
 	}
-	if err := l.Purge(t.Context(), must(l.Trim(t.Context(), cbqs.StreamSettings{}))); err != nil || r.state().Msgs != 2 || split == 0 {
+	if err := l.Purge(t.Context(), must.Get(l.Trim(t.Context(), cbqs.StreamSettings{}))); err != nil || r.state().Msgs != 2 || split == 0 {
 		t.Errorf("%v; %d messages are left, want the claim and the last receipt; the floor was inside a batch %d times", err, r.state().Msgs, split)
 	}
 }
 
 func TestBatchCloses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for windows")
-	}
 	for name, c := range map[string]struct {
 		records, lanes, size int
 		want                 []uint64 // the last sequence of each batch
@@ -135,41 +132,5 @@ func TestBatchCloses(t *testing.T) {
 				t.Error(diff)
 			}
 		})
-	}
-}
-
-func TestTornBatchGetsAReceipt(t *testing.T) {
-	r := newRig(t)
-	s := r.acquire()
-	l := r.log(s, 0)
-	natstest.OK(t, add(l, Record{Payload: []byte("whole")}))
-	s.Close()
-	must(r.js.Publish(t.Context(), l.prefix+"l.7", appendItem(appendItem(l.tail.mark.encode(0), []byte("torn")), []byte("too"))))
-	l = r.log(r.acquire(), 0)
-	natstest.OK(t, add(l, Record{Payload: []byte("later")}))
-	if got := r.verify(l); got.Verdict != cbqs.Valid || got.Receipts != 3 || got.Records != 4 {
-		t.Errorf("got %+v, want 3 valid receipts of 4 records", got)
-	}
-}
-
-func TestNoReceiptThatWouldBlameTheProvider(t *testing.T) {
-	r := newRig(t)
-	l, good := r.log(r.acquire(), 0), *r.snapshot
-	for name, edit := range map[string]func(*cbqs.Snapshot){
-		"a lower height that does not verify the last receipt": func(s *cbqs.Snapshot) { s.Height--; s.Provider.Provider[0]++ },
-		"another key": func(s *cbqs.Snapshot) { s.Provider.SigningKey[0]++ },
-	} {
-		r.clockMS.Add(-5000)
-		if r.snapshot = new(good); add(l, Record{}) != nil {
-			t.Fatal("refused with a good snapshot, after the clock went back")
-		}
-		bad := good
-		edit(&bad)
-		if r.snapshot = &bad; add(l, Record{}) == nil {
-			t.Errorf("signed with %s", name)
-		}
-	}
-	if r.snapshot = &good; r.verify(l).Records != 2 {
-		t.Error("a refused record was stored")
 	}
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"fmt"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
@@ -23,6 +25,7 @@ type rig struct {
 	stream   jetstream.Stream
 	key      ed25519.PrivateKey
 	snapshot *cbqs.Snapshot
+	later    atomic.Pointer[cbqs.Snapshot] // replaces snapshot while a log runs
 	clockMS  atomic.Int64
 }
 
@@ -30,11 +33,11 @@ func newRig(t *testing.T) *rig {
 	t.Parallel()
 	server := natstest.Start(t)
 	r := &rig{T: t, conn: server.Connect(t, server.User(t, jwt.Permissions{})), key: ed25519.NewKeyFromSeed(make([]byte, 32))}
-	r.js = must(jetstream.New(r.conn))
-	r.stream = must(r.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "LOG_main", AllowAtomicPublish: true, AllowDirect: true,
+	r.js = must.Get(jetstream.New(r.conn))
+	r.stream = must.Get(r.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "LOG_main", AllowAtomicPublish: true, AllowDirect: true,
 		Discard: jetstream.DiscardNew, Subjects: []string{"cbqs.main.log.>", "cbqs.main.state.>", "cbqs.main.writer"}}))
-	meta := must(r.js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "meta_main"}))
-	must(meta.PutString(t.Context(), "cbqs/store-format", "2"))
+	meta := must.Get(r.js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "meta_main"}))
+	must.Get(meta.PutString(t.Context(), "cbqs/store-format", "2"))
 	r.snapshot = &cbqs.Snapshot{Height: 5, Params: cbqs.DefaultParams(), Stream: cbqs.Stream{StreamID: cbqs.ID{1}},
 		Provider: cbqs.Provider{SigningKey: cbqs.KeyOf(r.key)}}
 	r.snapshot.Params.CommitBatchMaxMS = 1
@@ -42,30 +45,25 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 func (r *rig) acquire() *Store {
-	s := must(Acquire(r.Context(), Config{Conn: r.conn, Space: "main", Takeover: 40 * time.Millisecond}))
+	s := must.Get(Acquire(r.Context(), Config{Conn: r.conn, Space: "main", Takeover: 40 * time.Millisecond}))
 	r.Cleanup(s.Close)
 	return s
 }
 
 func (r *rig) log(s *Store, floor uint64) *Log {
-	return must(s.Log(r.Context(), LogConfig{Stream: r.snapshot.Stream.StreamID, Floor: floor, Keys: []ed25519.PrivateKey{r.key},
-		Snapshot: func() *cbqs.Snapshot { return r.snapshot }, Now: func() time.Time { return time.UnixMilli(r.clockMS.Load()) }}))
+	return must.Get(s.Log(r.Context(), LogConfig{Stream: r.snapshot.Stream.StreamID, Floor: floor, Keys: []ed25519.PrivateKey{r.key},
+		Snapshot: r.current, Now: func() time.Time { return time.UnixMilli(r.clockMS.Load()) }}))
 }
 
-func (r *rig) state() jetstream.StreamState { return must(r.stream.Info(r.Context())).State }
+func (r *rig) current() *cbqs.Snapshot { return cmp.Or(r.later.Load(), r.snapshot) }
+
+func (r *rig) state() jetstream.StreamState { return must.Get(r.stream.Info(r.Context())).State }
 
 func (r *rig) limit(bytes int64) {
 	config := r.stream.CachedInfo().Config
 	config.MaxBytes = bytes
-	must(r.js.UpdateStream(r.Context(), config))
+	must.Get(r.js.UpdateStream(r.Context(), config))
 }
 
 // add appends records without waiting between them, and returns the first failure.
@@ -112,7 +110,7 @@ func (r *rig) receipts(l *Log) (all []*cbqs.Receipt) {
 		if cbqs.CodeOf(err) == cbqs.CheckpointNotFound {
 			return all
 		}
-		all = append([]*cbqs.Receipt{must(receipt, err)}, all...)
+		all = append([]*cbqs.Receipt{must.Get(receipt, err)}, all...)
 	}
 }
 
@@ -125,5 +123,5 @@ func (r *rig) verify(l *Log) cbqs.Report {
 			_ = v.Record(record.Sequence, cbqs.RecordHeader{StreamID: receipt.StreamID, LaneID: record.Lane}, record.Payload)
 		}
 	}
-	return must(v.Close())
+	return must.Get(v.Close())
 }

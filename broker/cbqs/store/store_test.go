@@ -7,20 +7,21 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
 func (r *rig) journal(s *Store) (*Journal, [][]byte) {
 	j, entries, err := s.Journal(r.Context(), r.snapshot.Stream.StreamID)
-	return must(j, err), entries
+	return must.Get(j, err), entries
 }
 
 func TestStandbyWaitsForTheWriter(t *testing.T) {
 	r := newRig(t)
 	first, standing, second := r.acquire(), make(chan struct{}), make(chan *Store, 1)
 	go func() {
-		second <- must(Acquire(t.Context(), Config{Conn: r.conn, Space: "main", Takeover: 5e8, Standby: func() { close(standing) }}))
+		second <- must.Get(Acquire(t.Context(), Config{Conn: r.conn, Space: "main", Takeover: 5e8, Standby: func() { close(standing) }}))
 	}()
 	<-standing
 	if err := add(r.log(first, 0), Record{}); err != nil || len(second) > 0 {
@@ -39,7 +40,7 @@ func TestReplacedWriterWritesNothing(t *testing.T) {
 		"a record": func(l *Log, _ *Journal) error { return add(l, Record{}) },
 		"an entry": func(_ *Log, j *Journal) error { j.Add(nil); return flush(j) },
 		"a purge": func(l *Log, _ *Journal) error {
-			return l.Purge(l.store.life, must(l.Trim(l.store.life, cbqs.StreamSettings{})))
+			return l.Purge(l.store.life, must.Get(l.Trim(l.store.life, cbqs.StreamSettings{})))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -48,8 +49,8 @@ func TestReplacedWriterWritesNothing(t *testing.T) {
 			l := r.log(s, 0)
 			j, _ := r.journal(s)
 			natstest.OK(t, errors.Join(add(l, Record{}), try(l, j), add(l, Record{})))
-			must(l.Trim(t.Context(), cbqs.StreamSettings{}))
-			must(r.js.Publish(t.Context(), "cbqs.main.writer", []byte{version}))
+			must.Get(l.Trim(t.Context(), cbqs.StreamSettings{}))
+			must.Get(r.js.Publish(t.Context(), "cbqs.main.writer", []byte{version}))
 			before := r.state()
 			if err := try(l, j); !errors.Is(err, ErrFenced) || !cmp.Equal(before, r.state()) {
 				t.Errorf("got %v; %s", err, cmp.Diff(before, r.state()))
@@ -62,14 +63,14 @@ func TestReplacedWriterWritesNothing(t *testing.T) {
 // TestCommitSentTwice resends a commit, as happens when its acknowledgement is lost.
 func TestCommitSentTwice(t *testing.T) {
 	r := newRig(t)
-	s := r.acquire()
-	s.Close()
-	s.life = t.Context()
+	old := r.acquire()
+	old.Close()
+	s := &Store{conn: old.conn, log: old.log, name: old.name, prefix: old.prefix, last: old.last, life: t.Context(), reads: old.reads}
 	messages := []message{{subject: "cbqs.main.state.a"}, {subject: "cbqs.main.state.b"}}
 	if first, again := s.send(messages, "mine"), s.send(messages, "mine"); first != nil || again == nil || r.state().LastSeq != 3 {
 		t.Errorf("got %v, then %v, and %d messages", first, again, r.state().LastSeq)
 	}
-	if _, err := s.isStored(2, "another"); !must(s.isStored(2, "mine")) || !errors.Is(err, ErrFenced) {
+	if _, err := s.isStored(2, "another"); !must.Get(s.isStored(2, "mine")) || !errors.Is(err, ErrFenced) {
 		t.Errorf("a commit is not told from another writer's: %v", err)
 	}
 }
@@ -97,17 +98,17 @@ func TestJournal(t *testing.T) {
 	j.Replace([][]byte{large, large, b})
 	j.Add(a)
 	want("replaced", large, large, b, a)
-	if diff := cmp.Diff([]cbqs.ID{r.snapshot.Stream.StreamID}, must(s.Streams(t.Context()))); diff != "" {
+	if diff := cmp.Diff([]cbqs.ID{r.snapshot.Stream.StreamID}, must.Get(s.Streams(t.Context()))); diff != "" {
 		t.Error(diff)
 	}
-	must(s.write(message{subject: j.subject, body: appendItem([]byte{version, replaces | firstPart}, a)}))
+	must.Get(s.write(message{subject: j.subject, body: appendItem([]byte{version, replaces | firstPart}, a)}))
 	j.Add(b)
 	want("after a part of a Replace", large, large, b, a, b)
 	j.Replace([][]byte{a})
 	want("replaced again", a)
 	natstest.Await(t, func() string { return cmp.Diff(uint64(2), r.state().Msgs) })
 
-	must(s.write(message{subject: j.subject, body: []byte{1, 0}}))
+	must.Get(s.write(message{subject: j.subject, body: []byte{1, 0}}))
 	if _, _, err := s.Journal(t.Context(), r.snapshot.Stream.StreamID); !errors.Is(err, ErrDamaged) {
 		t.Errorf("a message of version 1: %v", err)
 	}
@@ -133,7 +134,7 @@ func TestFullStore(t *testing.T) {
 	if got := r.verify(l); got.Records != 2 {
 		t.Errorf("a full store gives %d records", got.Records)
 	}
-	natstest.OK(t, l.Purge(t.Context(), must(l.Trim(t.Context(), cbqs.StreamSettings{}))))
+	natstest.OK(t, l.Purge(t.Context(), must.Get(l.Trim(t.Context(), cbqs.StreamSettings{}))))
 	if err := errors.Join(add(l, record), s.Ready()); err != nil {
 		t.Errorf("with room again: %v", err)
 	}

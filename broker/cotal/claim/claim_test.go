@@ -1,3 +1,5 @@
+//go:build integration
+
 package claim_test
 
 import (
@@ -17,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 )
@@ -25,12 +28,12 @@ func TestRowNamesOnlyTheScanners(t *testing.T) {
 	r := single(t)
 	p := r.holder()
 	var fields map[string]any
-	r.want(json.Unmarshal(must(r.auth.Get(t.Context(), "plane")).Value, &fields), nil)
+	r.want(json.Unmarshal(must.Get(r.auth.Get(t.Context(), "plane")).Value, &fields), nil)
 	if diff := cmp.Diff(strings.Fields("claimId generation ledger openedAt records state v"), slices.Sorted(maps.Keys(fields))); diff != "" {
 		t.Error(diff)
 	}
 	for profile, got := range map[string]rows.Connection{"auth-scanner": r.stored().Ledger, "records-scanner": r.stored().Records} {
-		if nc := p.conns[profile]; got.CID != must(nc.GetClientID()) || got.ServerID != nc.ConnectedServerId() {
+		if nc := p.conns[profile]; got.CID != must.Get(nc.GetClientID()) || got.ServerID != nc.ConnectedServerId() {
 			t.Errorf("%s: got %v", profile, got)
 		}
 	}
@@ -69,8 +72,8 @@ func (r *rig) race(servers ...int) (winner *plane) {
 	if winner == nil {
 		r.Fatal("no plane won")
 	}
-	must(winner.ScanLedger(r.Context(), "cred.>"))
-	must(winner.ScanRecords(r.Context(), "oblig.>"))
+	must.Get(winner.ScanLedger(r.Context(), "cred.>"))
+	must.Get(winner.ScanRecords(r.Context(), "oblig.>"))
 	return winner
 }
 
@@ -139,7 +142,7 @@ func TestLostScannerIsFatal(t *testing.T) {
 	r := single(t)
 	for lost, sibling := range map[string]string{"auth-scanner": "records-scanner", "records-scanner": "auth-scanner"} {
 		p := r.successor(0)
-		r.want(r.space.Servers[0].DisconnectClientByID(must(p.conns[lost].GetClientID())), nil)
+		r.want(r.space.Servers[0].DisconnectClientByID(must.Get(p.conns[lost].GetClientID())), nil)
 		p.awaitFence(lost)
 		natstest.Await(t, func() string {
 			return strings.TrimPrefix(p.conns[lost].Status().String()+p.conns[sibling].Status().String(), "CLOSEDCLOSED")
@@ -208,11 +211,11 @@ func TestDamagedClaim(t *testing.T) {
 		} else {
 			r.put("plane", value)
 		}
-		before := must(r.js.GetLastMsg(authStream, authPrefix+"plane"))
+		before := must.Get(r.js.GetLastMsg(authStream, authPrefix+"plane"))
 		r.want(p.Check(t.Context()), claim.ErrFenced, "damaged")
 		r.want(p.Release(t.Context()), nil)
 		r.want(r.candidate(0).take(), claim.ErrDamaged, "left as it is")
-		if diff := cmp.Diff(before, must(r.js.GetLastMsg(authStream, authPrefix+"plane"))); diff != "" {
+		if diff := cmp.Diff(before, must.Get(r.js.GetLastMsg(authStream, authPrefix+"plane"))); diff != "" {
 			t.Errorf("%q: %s", value, diff)
 		}
 	}
@@ -241,9 +244,9 @@ func TestBadCandidate(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	config := must(r.js.StreamInfo(authStream)).Config
+	config := must.Get(r.js.StreamInfo(authStream)).Config
 	config.AllowDirect = true
-	must(r.js.UpdateStream(&config))
+	must.Get(r.js.UpdateStream(&config))
 	r.want(r.candidate(0).take(), ledger.ErrShape)
 	_, err := r.js.GetLastMsg(authStream, authPrefix+"plane")
 	r.want(err, nats.ErrMsgNotFound)

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package claim_test
 
@@ -21,13 +21,11 @@ import (
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
 // cluster returns three stock servers, and the third of them.
 func cluster(t *testing.T) (*rig, *natstest.Process) {
-	if testing.Short() {
-		t.Skip("it runs three stock servers")
-	}
 	r := newRig(t, spacetest.NewStock(t, cotalContract(), "split", "ping_interval: 3s\n"), 2*time.Second)
 	return r, r.space.Fleet.Server(t, "n3")
 }
@@ -49,7 +47,11 @@ func (r *rig) wantSilence() {
 
 func TestLongTwoAtOnceThenFrozenHolder(t *testing.T) {
 	r, _ := cluster(t)
-	for range 10 {
+	rounds := 3
+	if tier.Long {
+		rounds = 10
+	}
+	for range rounds {
 		r.want(r.race(0, 1, 2).Release(t.Context()), nil)
 	}
 	first := r.race(0, 1, 2)
@@ -127,7 +129,11 @@ func TestLongScansUnderWrites(t *testing.T) {
 			r.put(fmt.Sprintf("cred.a.%05d", i%n), revoked)
 		}
 	})
-	for i := 0; i < 100 && !t.Failed(); i++ {
+	scans := 10
+	if tier.Long {
+		scans = 100
+	}
+	for i := 0; i < scans && !t.Failed(); i++ {
 		r.put(fmt.Sprintf("cred.b.%d", i), active)
 		r.wantRows(p.ScanLedger, "cred.>", n+i+1)
 	}

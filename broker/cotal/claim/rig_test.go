@@ -1,3 +1,5 @@
+//go:build integration
+
 package claim_test
 
 import (
@@ -23,6 +25,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -38,14 +41,7 @@ const (
 	scanName   = "cotal-ledger-scan"
 )
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
-var cotalContract = sync.OnceValue(func() *contract.Contract { return must(matrix.Embedded("cotal-v0.5")) })
+var cotalContract = sync.OnceValue(func() *contract.Contract { return must.Get(matrix.Embedded("cotal-v0.5")) })
 
 // rig is a provisioned space with its evictor on the first server.
 type rig struct {
@@ -66,20 +62,20 @@ func single(t *testing.T) *rig {
 func newRig(t *testing.T, s *spacetest.Space, silence time.Duration) *rig {
 	r := &rig{T: t, space: s}
 	authority, home, caller := s.Account(t, s.Home(t, "auth")), s.Home(t, "evictor"), map[string]any{"uid": uid}
-	scan := must(evict.New(evict.Config{Observer: r.connect(s.Options(t, contract.SystemAccount, "membership-observer", nil)...),
+	scan := must.Get(evict.New(evict.Config{Observer: r.connect(s.Options(t, contract.SystemAccount, "membership-observer", nil)...),
 		Accounts: []string{authority.PublicKey()}, Timeout: silence}))
-	r.evictor = must(evictor.Serve(r.connect(s.Options(t, home, "evictor", map[string]any{"instance": uid, "epoch": "1"})...),
+	r.evictor = must.Get(evictor.Serve(r.connect(s.Options(t, home, "evictor", map[string]any{"instance": uid, "epoch": "1"})...),
 		evictor.Config{Space: s.Name, Instance: uid, Epoch: 1, Evictor: scan}))
 	r.oracle = evictor.NewClient(r.connect(s.Options(t, home, "auth", caller)...), s.Name, wire.Principal{Owner: "local", Actor: "auth"}, uid)
-	r.auth = must(ledger.Open(t.Context(), r.connect(s.Options(t, s.Home(t, "auth"), "auth", caller)...), "cotal_auth_"+s.Name,
+	r.auth = must.Get(ledger.Open(t.Context(), r.connect(s.Options(t, s.Home(t, "auth"), "auth", caller)...), "cotal_auth_"+s.Name,
 		ledger.Table{ledger.Intents(rows.Intents)}, ledger.Patience(spacetest.Patience)))
 	r.admin = r.connect(authority.User(t, jwt.Permissions{}).Option())
-	r.js = must(r.admin.JetStream(nats.MaxWait(spacetest.Patience)))
+	r.js = must.Get(r.admin.JetStream(nats.MaxWait(spacetest.Patience)))
 	return r
 }
 
 func (r *rig) connect(options ...nats.Option) *nats.Conn {
-	nc := must(nats.Connect(r.space.URL(0), append(options, connect.Quiet(), nats.Timeout(spacetest.Patience))...))
+	nc := must.Get(nats.Connect(r.space.URL(0), append(options, connect.Quiet(), nats.Timeout(spacetest.Patience))...))
 	r.Cleanup(nc.Close)
 	return nc
 }
@@ -104,14 +100,14 @@ func (r *rig) want(err, kind error, words ...string) (text string) {
 	return text
 }
 
-func (r *rig) put(key, value string) { must(r.js.Publish(authPrefix+key, []byte(value))) }
+func (r *rig) put(key, value string) { must.Get(r.js.Publish(authPrefix+key, []byte(value))) }
 
 func (r *rig) mark(key, operation string) {
-	must(r.js.PublishMsg(&nats.Msg{Subject: authPrefix + key, Header: nats.Header{"KV-Operation": {operation}}}))
+	must.Get(r.js.PublishMsg(&nats.Msg{Subject: authPrefix + key, Header: nats.Header{"KV-Operation": {operation}}}))
 }
 
 func (r *rig) stored() rows.Plane {
-	return must(rows.Parse[rows.Plane](must(r.auth.Get(r.Context(), "plane"))))
+	return must.Get(rows.Parse[rows.Plane](must.Get(r.auth.Get(r.Context(), "plane"))))
 }
 
 func (r *rig) intend(p *plane, id string) error {

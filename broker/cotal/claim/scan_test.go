@@ -1,3 +1,5 @@
+//go:build integration
+
 package claim_test
 
 import (
@@ -15,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 )
 
@@ -23,7 +26,7 @@ const active, revoked = `{"state":"active"}`, `{"state":"revoked"}`
 // fill stores n rows below a subject.
 func (r *rig) fill(subject string, n int, value string) {
 	for i := range n {
-		must(r.js.PublishAsync(fmt.Sprintf("%s.%05d", subject, i), []byte(value), nats.StallWait(spacetest.Patience)))
+		must.Get(r.js.PublishAsync(fmt.Sprintf("%s.%05d", subject, i), []byte(value), nats.StallWait(spacetest.Patience)))
 	}
 	<-r.js.PublishAsyncComplete()
 }
@@ -53,9 +56,9 @@ func TestForcedConsumer(t *testing.T) {
 		stream, prefix := "KV_"+c.bucket, "$KV."+c.bucket+"."+c.family
 		r.fill(prefix+".a", 3, active)
 		r.fill(prefix+".b", 1, active)
-		must(r.js.AddConsumer(stream, &nats.ConsumerConfig{Durable: c.name, DeliverSubject: "left.over"}))
+		must.Get(r.js.AddConsumer(stream, &nats.ConsumerConfig{Durable: c.name, DeliverSubject: "left.over"}))
 		var seen atomic.Pointer[nats.ConsumerInfo]
-		p.before(1, "MSG.NEXT", func() { seen.Store(must(r.js.ConsumerInfo(stream, c.name))) })
+		p.before(1, "MSG.NEXT", func() { seen.Store(must.Get(r.js.ConsumerInfo(stream, c.name))) })
 		r.wantRows(c.scan, c.family+".a.>", 3)
 		got := seen.Load().Config
 		want := nats.ConsumerConfig{Name: c.name, FilterSubject: prefix + ".a.>", DeliverPolicy: nats.DeliverLastPerSubjectPolicy,
@@ -72,20 +75,20 @@ func TestTamperedConsumer(t *testing.T) {
 	r := single(t)
 	p := r.holder()
 	r.fill(authPrefix+"cred.a", 5, active)
-	remove := func() { must(0, r.js.DeleteConsumer(authStream, scanName)) }
+	remove := func() { must.Get(0, r.js.DeleteConsumer(authStream, scanName)) }
 	replace := func(change func(*nats.ConsumerConfig)) func() {
 		return func() {
-			config := must(r.js.ConsumerInfo(authStream, scanName)).Config
+			config := must.Get(r.js.ConsumerInfo(authStream, scanName)).Config
 			change(&config)
 			remove()
-			must(r.js.AddConsumer(authStream, &config))
+			must.Get(r.js.AddConsumer(authStream, &config))
 		}
 	}
 	narrow := replace(func(c *nats.ConsumerConfig) { c.FilterSubject = authPrefix + "cred.a.00004" })
 	pull := func(n int) func() {
 		return func() {
 			for range n {
-				must(r.admin.Request("$JS.API.CONSUMER.MSG.NEXT."+authStream+"."+scanName, nil, spacetest.Patience))
+				must.Get(r.admin.Request("$JS.API.CONSUMER.MSG.NEXT."+authStream+"."+scanName, nil, spacetest.Patience))
 			}
 		}
 	}
@@ -93,7 +96,7 @@ func TestTamperedConsumer(t *testing.T) {
 		before, want string
 		tamper       func()
 	}{
-		{"CREATE", "already exists", func() { must(r.js.AddConsumer(authStream, &nats.ConsumerConfig{Name: scanName})) }},
+		{"CREATE", "already exists", func() { must.Get(r.js.AddConsumer(authStream, &nats.ConsumerConfig{Name: scanName})) }},
 		{"INFO", "changed", replace(func(c *nats.ConsumerConfig) { c.Durable = scanName })},
 		{"INFO", "changed", replace(func(c *nats.ConsumerConfig) { c.DeliverSubject, c.MaxWaiting = "elsewhere", 0 })},
 		{"INFO", "changed", replace(func(c *nats.ConsumerConfig) { c.DeliverPolicy = nats.DeliverNewPolicy })},
@@ -198,18 +201,4 @@ func TestScannerIsBonded(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "the claim is for space main") {
 		t.Errorf("got %v", err)
 	}
-}
-
-func TestLongScan(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it stores 20,000 rows")
-	}
-	r := single(t)
-	p := r.holder()
-	r.fill(authPrefix+"cred.a", 20_000, active)
-	start := time.Now()
-	r.wantRows(p.ScanLedger, "cred.>", 20_000)
-	t.Logf("20,000 rows in %s", time.Since(start))
-	r.fill(authPrefix+"stage.a", 1100, strings.Repeat("x", 60_000)) // more than a connection may have pending
-	r.wantRows(p.ScanLedger, "stage.>", 1100)
 }

@@ -1,17 +1,18 @@
+//go:build integration
+
 package evictor
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/santhosh-tekuri/jsonschema/v6"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -22,14 +23,14 @@ func TestSilenceIsUnknown(t *testing.T) {
 	if v, err := r.client.PrincipalLiveness(t.Context(), alice); v != Unknown || !errors.Is(err, nats.ErrNoResponders) {
 		t.Errorf("without an evictor: got %s, %v", v, err)
 	}
-	silent := must(r.serving.QueueSubscribeSync(classRail(holderCommand), "delivery"))
-	must(0, r.serving.Flush())
+	silent := must.Get(r.serving.QueueSubscribeSync(classRail(holderCommand), "delivery"))
+	must.Get(0, r.serving.Flush())
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if v, err := r.client.PrincipalLiveness(ctx, alice); v != Unknown || !errors.Is(err, ErrUnavailable) {
 		t.Errorf("with a silent evictor: got %s, %v", v, err)
 	}
-	must(0, silent.Unsubscribe())
+	must.Get(0, silent.Unsubscribe())
 	r.serve()
 	r.want("gone <nil>")(r.client.PrincipalLiveness(t.Context(), alice))
 }
@@ -38,16 +39,16 @@ func TestClientRefusesAnswers(t *testing.T) {
 	r := newRig(t, "split")
 	answers := make(chan string, 1)
 	for _, command := range []string{evictCommand, holderCommand, claimCommand} {
-		must(r.serving.QueueSubscribe(classRail(command), "delivery", func(msg *nats.Msg) {
+		must.Get(r.serving.QueueSubscribe(classRail(command), "delivery", func(msg *nats.Msg) {
 			var request ep.Request
-			must(0, ep.Unmarshal(msg.Data, &request))
+			must.Get(0, ep.Unmarshal(msg.Data, &request))
 			reply := `{"v":1,"id":"` + request.ID + `","ok":true,"data":` + <-answers + `}`
-			must(0, r.serving.Publish(must(ep.ParseAddress(msg.Subject)).Reply(ep.Incarnation{Instance: uid, Epoch: 3}), []byte(reply)))
+			must.Get(0, r.serving.Publish(must.Get(ep.ParseAddress(msg.Subject)).Reply(ep.Incarnation{Instance: uid, Epoch: 3}), []byte(reply)))
 		}))
 	}
-	must(0, r.serving.Flush())
+	must.Get(0, r.serving.Flush())
 	query := claim{absent(), absent()}
-	good := string(must(json.Marshal(claimState{query, Gone, Gone, scan{Complete: true}})))
+	good := string(must.Get(json.Marshal(claimState{query, Gone, Gone, scan{Complete: true}})))
 	for _, edit := range [][2]string{
 		{`"complete":true`, `"complete":false`}, {`"complete":true`, `"complete":false,"complete":true`}, {`"complete"`, `"Complete"`},
 		{`"gone"`, `"unknown"`}, {`"gone"`, `"dead"`}, {`"gone"`, `null`}, {`,"reason":""`, ``},
@@ -64,26 +65,4 @@ func TestClientRefusesAnswers(t *testing.T) {
 	r.want("unknown " + errForeign.Error())(r.client.PrincipalLiveness(t.Context(), alice))
 	answers <- `{"query":{"principal":"local.alice","only":["uid:x"]},"evicted":0}`
 	r.want("0 " + errForeign.Error())(r.client.Evict(t.Context(), alice))
-}
-
-// The schemas are canonical, describe the Go types, and have the documented digests.
-func TestSchemas(t *testing.T) {
-	page := string(must(os.ReadFile("../../../docs/plane/eviction.md")))
-	h, c := holder{alice, []string{"uid:x"}}, claim{absent(), absent()}
-	for schema, value := range map[string]any{holderSchema: h, claimSchema: c, evictedSchema: evicted{h, 1},
-		holderStateSchema: holderState{h, Live, scan{}}, claimStateSchema: claimState{c, Gone, Unknown, scan{}},
-		channelsQuerySchema: channelsQuery{}, channelsSchema: pageOf(map[string][]string{alice: {"team.>"}}, 1)} {
-		doc, compiler := must(jsonschema.UnmarshalJSON(strings.NewReader(schema))), jsonschema.NewCompiler()
-		if string(must(json.Marshal(doc))) != schema {
-			t.Errorf("%T: the schema is not canonical", value)
-		}
-		must(0, compiler.AddResource("schema.json", doc))
-		sample := must(jsonschema.UnmarshalJSON(strings.NewReader(string(must(json.Marshal(value))))))
-		if err := must(compiler.Compile("schema.json")).Validate(sample); err != nil {
-			t.Errorf("%T: %v", value, err)
-		}
-		if digest := must(ep.Artifacts{}.Close([]byte(schema))); !strings.Contains(page, digest) {
-			t.Errorf("%T: the page lacks %s", value, digest)
-		}
-	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package evictor
 
 import (
@@ -13,24 +15,13 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/broker/evict"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spacetest"
 	"github.com/cotalctl/cotalctl/matrix"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
-
-const (
-	uid   = "aaaaaaaaaaaaaaaaaaaaaaaaaa"
-	alice = "local.alice"
-)
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
 
 type rig struct {
 	*spacetest.Space
@@ -43,7 +34,7 @@ type rig struct {
 
 func newRig(t *testing.T, topology string) *rig {
 	t.Parallel()
-	r := &rig{Space: spacetest.New(t, must(matrix.Embedded("cotal-v0.5")), topology, 1), t: t, outcomes: make(chan Outcome, 100)}
+	r := &rig{Space: spacetest.New(t, must.Get(matrix.Embedded("cotal-v0.5")), topology, 1), t: t, outcomes: make(chan Outcome, 100)}
 	r.system = evict.Config{Observer: r.Open(t, "membership-observer", nil).Conn, Kicker: r.Open(t, "connection-evictor", nil).Conn,
 		Accounts: []string{r.Account(t, "space").PublicKey(), r.Account(t, r.Home(t, "auth")).PublicKey()},
 		Wait:     time.Millisecond, Timeout: spacetest.Patience}
@@ -60,10 +51,10 @@ func (r *rig) clientOf(profile, actor string) *Client {
 }
 
 func (r *rig) config() Config {
-	return Config{Space: "main", Instance: uid, Epoch: 3, Evictor: must(evict.New(r.system)), Observe: func(o Outcome) { r.outcomes <- o }}
+	return Config{Space: "main", Instance: uid, Epoch: 3, Evictor: must.Get(evict.New(r.system)), Observe: func(o Outcome) { r.outcomes <- o }}
 }
 
-func (r *rig) serve() *Service { return must(Serve(r.serving, r.config())) }
+func (r *rig) serve() *Service { return must.Get(Serve(r.serving, r.config())) }
 
 func (r *rig) alice() *nats.Conn {
 	tags := func(u *jwt.UserClaims) { u.Tags.Add("principal:"+alice, "uid:"+uid) }
@@ -73,11 +64,7 @@ func (r *rig) alice() *nats.Conn {
 func (r *rig) scanner(profile string) (*nats.Conn, Connection) {
 	creds := r.Credential(r.t, profile, nil)
 	nc := r.Servers[0].Connect(r.t, creds, nats.NoReconnect())
-	return nc, Connection{nc.ConnectedServerId(), must(nc.GetClientID()), must(jwt.DecodeUserClaims(creds.JWT)).Subject}
-}
-
-func absent() Connection {
-	return Connection{must(must(nkeys.CreateServer()).PublicKey()), 7, must(must(nkeys.CreateUser()).PublicKey())}
+	return nc, Connection{nc.ConnectedServerId(), must.Get(nc.GetClientID()), must.Get(jwt.DecodeUserClaims(creds.JWT)).Subject}
 }
 
 // want returns a check that its arguments, when printed, start with prefix.
@@ -134,7 +121,7 @@ func TestPlaneLiveness(t *testing.T) {
 
 func TestIncompleteScanIsUnknown(t *testing.T) {
 	r := newRig(t, "split")
-	r.system.Accounts = append(r.system.Accounts, must(must(nkeys.CreateAccount()).PublicKey()))
+	r.system.Accounts = append(r.system.Accounts, must.Get(must.Get(nkeys.CreateAccount()).PublicKey()))
 	r.serve()
 	r.want("unknown the evictor cannot tell: the scan is incomplete")(r.client.PrincipalLiveness(t.Context(), alice))
 	r.want("unknown unknown the evictor cannot tell")(r.client.PlaneLiveness(t.Context(), absent(), absent()))
@@ -164,7 +151,7 @@ func TestDrain(t *testing.T) {
 const tail = "local.auth." + uid + "." + uid
 
 func request() string {
-	return `{"v":1,"id":"r1","op":` + string(must(json.Marshal(commands()[evictCommand].Op(ep.Delivery)))) + `,"class":"ephemeral","replyExpected":true,` +
+	return `{"v":1,"id":"r1","op":` + string(must.Get(json.Marshal(commands()[evictCommand].Op(ep.Delivery)))) + `,"class":"ephemeral","replyExpected":true,` +
 		`"from":{"id":"local.auth","name":"auth"},"deadlineMs":60000,"args":{"principal":"local.alice"}}`
 }
 
@@ -197,15 +184,15 @@ func TestEnvelope(t *testing.T) {
 	r.serve()
 	r.alice()
 	nc, subject := r.client.conn, "cotal.main.ep.one.delivery.evict-principal."+tail
-	replies := must(nc.SubscribeSync("cotal.main.ep.reply.delivery." + uid + ".3." + tail))
+	replies := must.Get(nc.SubscribeSync("cotal.main.ep.reply.delivery." + uid + ".3." + tail))
 	send := func(subject string, header nats.Header, edits ...string) string {
-		must(0, nc.PublishMsg(&nats.Msg{Subject: subject, Header: header, Data: []byte(strings.NewReplacer(edits...).Replace(request()))}))
+		must.Get(0, nc.PublishMsg(&nats.Msg{Subject: subject, Header: header, Data: []byte(strings.NewReplacer(edits...).Replace(request()))}))
 		return (<-r.outcomes).Result
 	}
 	for _, tt := range badRequests {
 		send(subject, nil, tt.old, tt.new)
 		var got struct{ Error ep.Error }
-		must(0, json.Unmarshal(must(replies.NextMsg(spacetest.Patience)).Data, &got))
+		must.Get(0, json.Unmarshal(must.Get(replies.NextMsg(spacetest.Patience)).Data, &got))
 		if string(got.Error.Code) != tt.code || got.Error.Outcome != ep.NotExecuted {
 			t.Errorf("%s: got %+v, want %s, not executed", tt.new, got.Error, tt.code)
 		}
@@ -215,6 +202,6 @@ func TestEnvelope(t *testing.T) {
 	r.want("ignored")(send(subject[:len(subject)-5], nil))
 	r.want("gone")(send(subject, nil, "true", "false", alice, "local.bob"))
 	send(subject, nil, `"args"`, `"bind":{"instanceId":"`+uid+`","epoch":3},"args"`)
-	got := string(must(replies.NextMsg(spacetest.Patience)).Data)
+	got := string(must.Get(replies.NextMsg(spacetest.Patience)).Data)
 	r.want(`{"v":1,"id":"r1","ok":true,"data":{"query":{"principal":"local.alice"},"evicted":1}}`)(got)
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package canonicalizer_test
 
 import (
@@ -60,9 +62,6 @@ func tripped(t *testing.T, b *cotaltest.Breaker) {
 func TestStoppedBeforeEachWrite(t *testing.T) {
 	for _, servers := range []int{1, 3} {
 		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) {
-			if testing.Short() {
-				t.Skip("it starts the services about 60 times")
-			}
 			w := newWorld(t, servers, 1000)
 			for command := range writes {
 				t.Run(command, func(t *testing.T) { w.stopBeforeEachWrite(t, command) })
@@ -120,9 +119,6 @@ func (w world) interrupt(t *testing.T, s *submission, n int, freeze bool, decide
 
 // TestReconciliation checks what a redelivered submission does to the pool.
 func TestReconciliation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it needs a space of its own")
-	}
 	w, ctx := newWorld(t, 1, 10), t.Context()
 	var decided atomic.Int32
 

@@ -1,3 +1,5 @@
+//go:build integration
+
 package canonicalizer_test
 
 import (
@@ -313,9 +315,6 @@ func (w world) testFullPool(t *testing.T) {
 
 // testNewContract submits a new command before the canonicalizer can have noticed it.
 func (w world) testNewContract(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits for evictions")
-	}
 	next := *w.Journal
 	next.Definition.Commands = append(slices.Clone(w.Definition.Commands),
 		ep.CommandDefinition{Declaration: declaration{Name: "gone", Class: "journal"}})
@@ -326,9 +325,6 @@ func (w world) testNewContract(t *testing.T) {
 }
 
 func (w world) testRetiredCaller(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits for an eviction")
-	}
 	carol := w.space.Submitter("carol", w.Definition)
 	s := w.Submission(carol, "effect", "late")
 	seq := s.Send(t)

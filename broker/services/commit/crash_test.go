@@ -1,3 +1,5 @@
+//go:build integration
+
 package commit_test
 
 import (
@@ -240,30 +242,11 @@ func together(t *testing.T, test func(*testing.T, int, string, bool), servers in
 }
 
 func TestServicesKilled(t *testing.T) {
-	skipShort(t)
 	t.Parallel()
 	together(t, breakServices, 1, false, "effect", "pool", "goal")
 }
 
 func TestInstanceKilled(t *testing.T) {
-	skipShort(t)
 	t.Parallel()
 	together(t, breakInstance, 1, false, "effect", "pool", "expiry")
-}
-
-func TestLongServicesStopped(t *testing.T) {
-	skipShort(t)
-	for _, servers := range []int{1, 3} {
-		for _, freeze := range []bool{false, true} {
-			together(t, breakServices, servers, freeze, "effect", "pool", "expiry", "resume", "cancel")
-		}
-	}
-}
-
-func TestLongInstanceStopped(t *testing.T) {
-	skipShort(t)
-	for _, servers := range []int{1, 3} {
-		together(t, breakInstance, servers, false, "effect", "pool", "expiry", "resume", "cancel")
-		together(t, breakInstance, servers, true, "effect", "pool", "expiry")
-	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package commit_test
 
 import (
@@ -129,7 +131,6 @@ func testRetiredTarget(t *testing.T, w *world) {
 }
 
 func TestServicesAway(t *testing.T) {
-	skipShort(t)
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
 	stop := s.Services()

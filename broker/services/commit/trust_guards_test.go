@@ -1,3 +1,5 @@
+//go:build integration
+
 package commit_test
 
 import (
@@ -14,7 +16,6 @@ import (
 )
 
 func TestGuards(t *testing.T) {
-	skipShort(t)
 	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){"hold": testHold,
 		"obligations": testObligations, "a worker gets only what is allowed": testGuardedPool})
 }

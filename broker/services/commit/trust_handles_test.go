@@ -1,3 +1,5 @@
+//go:build integration
+
 package commit_test
 
 import (
@@ -13,7 +15,6 @@ import (
 )
 
 func TestHandlesInTheClient(t *testing.T) {
-	skipShort(t)
 	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){
 		"a signed target must be the request's": testHandleTargets, "redemption confers": testConferral,
 		"revocation": testRevokedHandle, "an accepted goal goes on unless it is reauthorized": testReauthorization})

@@ -1,3 +1,5 @@
+//go:build integration
+
 package commit_test
 
 import (
@@ -22,7 +24,6 @@ import (
 )
 
 func TestReceipts(t *testing.T) {
-	skipShort(t)
 	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){
 		"each route has them": testReceiptRoutes, "a forged one fails": testForgedReceipts,
 		"the commit service stores only what it derives": testReceiptHandIn, "they outlast the key": testOldReceipts})
@@ -203,7 +204,6 @@ func testOldReceipts(t *testing.T, s *cotaltest.Space) {
 // After a handler returns, the instance sends the result and the receipt, and acknowledges. The commit service writes a record, the
 // terminal fact and the receipt. The test kills each process between these steps.
 func TestReceiptsSurviveKills(t *testing.T) {
-	skipShort(t)
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
 	stop := s.Services()

@@ -1,3 +1,5 @@
+//go:build integration
+
 package commit_test
 
 import (
@@ -14,7 +16,6 @@ import (
 )
 
 func TestAttachments(t *testing.T) {
-	skipShort(t)
 	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){"an instance verifies them": testAttachmentsAreVerified,
 		"a registration strips none": testNoStrip})
 }
@@ -118,7 +119,6 @@ func testNoStrip(t *testing.T, s *cotaltest.Space) {
 }
 
 func TestRevokedTraitAuthority(t *testing.T) {
-	skipShort(t)
 	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){"refuses until the next registration": func(t *testing.T, s *cotaltest.Space) {
 		w, effects := newWorld(t, s, priced("build")), new(counter)
 		w.sell(w.creds, effects.all())

@@ -1,3 +1,5 @@
+//go:build integration
+
 package commit_test
 
 import (
@@ -5,8 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -236,17 +236,8 @@ func (g *gate) handle(ctx context.Context, r *cotal.Request) (any, error) {
 	}
 }
 
-// quick lists the cases that also run with -short.
-var quick = []string{"ids", "outcomes", "commit"}
-
 // shared runs cases in one space, each with an endpoint of its own.
 func shared(t *testing.T, tests map[string]func(*testing.T, *world)) {
-	if testing.Short() {
-		maps.DeleteFunc(tests, func(name string, _ func(*testing.T, *world)) bool { return !slices.Contains(quick, name) })
-	}
-	if len(tests) == 0 {
-		t.Skip("registers an endpoint for each case")
-	}
 	cases := map[string]func(*testing.T, *cotaltest.Space){}
 	for name, test := range tests {
 		cases[name] = func(t *testing.T, s *cotaltest.Space) { test(t, newWorld(t, s)) }
@@ -266,10 +257,4 @@ func inOneSpace(t *testing.T, tests map[string]func(*testing.T, *cotaltest.Space
 		all.Go(func() { t.Run(name, func(t *testing.T) { test(t, s) }) })
 	}
 	all.Wait()
-}
-
-func skipShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for servers, restarts or timeouts")
-	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package delivery_test
 
 import (
@@ -14,20 +16,24 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/delivery"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-func TestKilled(t *testing.T)            { testBroken(t, 1, false, 1) }
-func TestKilledOnThree(t *testing.T)     { testBroken(t, 3, false, 1) }
-func TestFrozen(t *testing.T)            { testBroken(t, 1, true, 8) }
-func TestLongFrozen(t *testing.T)        { testBroken(t, 1, true, 1) }
-func TestLongFrozenOnThree(t *testing.T) { testBroken(t, 3, true, 1) }
+func TestKilled(t *testing.T)        { testBroken(t, 1, false, 1) }
+func TestKilledOnThree(t *testing.T) { testBroken(t, 3, false, 1) }
+func TestFrozen(t *testing.T)        { testBroken(t, 1, true, 8) }
+
+func TestLongFrozenOnThree(t *testing.T) {
+	step := 12
+	if tier.Long {
+		step = 1
+	}
+	testBroken(t, 3, true, step)
+}
 
 // testBroken stops the service before every step-th write of a scenario, and lets a successor finish it.
 func testBroken(t *testing.T, servers int, freeze bool, step int) {
-	if testing.Short() {
-		t.Skip("it starts the service twice for each write")
-	}
 	t.Parallel()
 	w := newWorld(t, servers)
 	bob, carol := w.member("bob", "team.>"), w.member("carol", "team.>")

@@ -1,3 +1,5 @@
+//go:build integration
+
 package delivery_test
 
 import (
@@ -15,9 +17,6 @@ import (
 
 // TestCrowd fans out to 1,000 members, which exist only as rows.
 func TestCrowd(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it makes 5,000 copies")
-	}
 	t.Parallel()
 	const members, messages = 1000, 5
 	w, crowd := newWorld(t, 1), make([]ep.Caller, members)

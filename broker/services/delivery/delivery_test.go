@@ -1,3 +1,5 @@
+//go:build integration
+
 package delivery_test
 
 import (
@@ -167,20 +169,16 @@ func TestDelivery(t *testing.T) {
 		t.Errorf("the lease that an agent sees: %q", lease.Data)
 	}
 
-	if !testing.Short() { // slow: waits for the periodic sweep
-		rows := duty.Members(w.authority, cotaltest.Name)
-		cotaltest.Must(acls.Append(ctx, bob.Self.Dash(), nil, nats.Header{"KV-Operation": {"DEL"}}))(t)
-		cotaltest.Await(t, "only the row of the ended lifecycle to go", func() bool {
-			left := cotaltest.Must(rows.Rows(ctx))(t)
-			return len(left) == 2 && left[bob.Self.Dash()].Revision == 0
-		})
-	}
+	// This waits for the periodic sweep.
+	rows := duty.Members(w.authority, cotaltest.Name)
+	cotaltest.Must(acls.Append(ctx, bob.Self.Dash(), nil, nats.Header{"KV-Operation": {"DEL"}}))(t)
+	cotaltest.Await(t, "only the row of the ended lifecycle to go", func() bool {
+		left := cotaltest.Must(rows.Rows(ctx))(t)
+		return len(left) == 2 && left[bob.Self.Dash()].Revision == 0
+	})
 }
 
 func TestEditedDurable(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it needs a space of its own")
-	}
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
 	edit := &nats.Msg{Subject: "$JS.API.CONSUMER.CREATE.CHAT_main.fanout.cotal.main.chat.>", Data: []byte(`{"stream_name":"CHAT_main","config":` +

@@ -1,3 +1,5 @@
+//go:build integration
+
 package drain_test
 
 import (
@@ -326,9 +328,6 @@ func (w world) testDamage(t *testing.T) {
 
 // The drain must finish although the cleaner cannot reach the target's item, and the owner must get all earlier items.
 func (w world) testFarBehind(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it fills a pool")
-	}
 	for i := range 600 {
 		cotaltest.Must(w.Items.Create(t.Context(), w.work(ep.Caller{UID: "other"}, fmt.Sprint(i)).Item("main"), nil))(t)
 	}
@@ -360,9 +359,6 @@ func (w world) testNoDurable(t *testing.T) {
 }
 
 func TestKilledBeforeEachWrite(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it drains about 100 times")
-	}
 	for _, servers := range []int{1, 3} {
 		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) {
 			w := newWorld(t, servers)

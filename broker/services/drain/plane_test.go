@@ -1,3 +1,5 @@
+//go:build integration
+
 package drain_test
 
 import (
@@ -21,19 +23,7 @@ import (
 )
 
 func TestRetirementUnderLoad(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits for three rounds of eviction")
-	}
 	retireUnderLoad(t, 1, 60)
-}
-
-func TestLongRetirementUnderLoad(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes long")
-	}
-	for _, servers := range []int{1, 3} {
-		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) { retireUnderLoad(t, servers, 1000) })
-	}
 }
 
 var targeted = []string{"on-job", "on-effect", "on-job", "on-action"}
@@ -129,9 +119,6 @@ func (w world) checkSuccessor(t *testing.T, old ep.Caller) {
 }
 
 func TestWithThePlane(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits for six rounds of eviction")
-	}
 	w := newWorld(t, 1)
 	t.Run("fence", w.testFence)
 	t.Run("new policy", w.testNewPolicy)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package reads_test
 
 import (
@@ -242,9 +244,6 @@ func testRow(t *testing.T, w *world) {
 
 // TestNoRawReads sends each JetStream read of facts and records with each user of an endpoint's file.
 func TestNoRawReads(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it needs a space of its own")
-	}
 	t.Parallel()
 	for _, topology := range []string{"split", "single"} {
 		s, answered := cotaltest.New(t, cotaltest.Options{Topology: topology}), 0
@@ -275,9 +274,6 @@ func TestNoRawReads(t *testing.T) {
 }
 
 func TestLogins(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it needs a space of its own")
-	}
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
 	env, opened := s.Env(), atomic.Int64{}

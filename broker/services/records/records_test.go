@@ -1,3 +1,5 @@
+//go:build integration
+
 package records_test
 
 import (
@@ -128,9 +130,6 @@ func TestWriters(t *testing.T) {
 var tomorrow = time.Now().Add(24 * time.Hour).UnixMilli()
 
 func TestRunRegistersFirst(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a space")
-	}
 	s := newSpace(t)
 	s.Services(reads.Start)
 	c := s.Connect(s.creds)
@@ -170,9 +169,6 @@ func TestRunRegistersFirst(t *testing.T) {
 
 // A watcher that has fallen behind gets the current spec and status, and never a status that is newer than its spec.
 func TestWatchRecord(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a space")
-	}
 	s := newSpace(t)
 	s.Services(reads.Start)
 	bucket, key := s.bucket("cp"), ep.Join("cp", token, "t")

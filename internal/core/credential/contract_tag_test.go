@@ -12,15 +12,9 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/matrix"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 func TestWithContractTag(t *testing.T) {
 	t.Parallel()
@@ -43,18 +37,18 @@ func TestWithContractTag(t *testing.T) {
 
 // agentJWT mints an agent whose id is its key.
 func agentJWT(gate int) string {
-	c := must(matrix.Embedded("cotal-v0.3"))
-	issuer := must(IssuerFrom(must(nkeys.CreateAccount()), must(must(nkeys.CreateAccount()).PublicKey())))
+	c := must.Get(matrix.Embedded("cotal-v0.3"))
+	issuer := must.Get(IssuerFrom(must.Get(nkeys.CreateAccount()), must.Get(must.Get(nkeys.CreateAccount()).PublicKey())))
 	o := Order{Contract: c, Topology: c.Topologies[0], Profile: c.Profiles["agent"], Gate: gate,
 		Input: compile.Input{Values: map[string]any{"space": "main"}}}
-	return must(Minter{Now: time.Now, Rand: rand.Reader}.Issue(o, issuer)).JWT
+	return must.Get(Minter{Now: time.Now, Rand: rand.Reader}.Issue(o, issuer)).JWT
 }
 
 func TestTagGivesWayToGate(t *testing.T) {
 	t.Parallel()
 	size := len(agentJWT(0))
 	for gate, want := range map[int]bool{size: true, size - 1: false} {
-		if tags := must(jwt.DecodeUserClaims(agentJWT(gate))).Tags; contract.EndsInTag(tags) != want {
+		if tags := must.Get(jwt.DecodeUserClaims(agentJWT(gate))).Tags; contract.EndsInTag(tags) != want {
 			t.Errorf("gate %d for %d bytes: got tags %v", gate, size, tags)
 		}
 	}
@@ -62,11 +56,11 @@ func TestTagGivesWayToGate(t *testing.T) {
 
 func TestAuditFindsForeignID(t *testing.T) {
 	t.Parallel()
-	claims := must(jwt.DecodeUserClaims(agentJWT(0)))
-	cfg := audit.Config{Contract: must(matrix.Embedded("cotal-v0.3"))}
-	for key, want := range map[string]bool{claims.Subject: false, must(must(nkeys.CreateUser()).PublicKey()): true} {
+	claims := must.Get(jwt.DecodeUserClaims(agentJWT(0)))
+	cfg := audit.Config{Contract: must.Get(matrix.Embedded("cotal-v0.3"))}
+	for key, want := range map[string]bool{claims.Subject: false, must.Get(must.Get(nkeys.CreateUser()).PublicKey()): true} {
 		claims.Subject = key
-		report := must(audit.Bytes(cfg, "agent.jwt", []byte(must(claims.Encode(must(nkeys.CreateAccount()))))))
+		report := must.Get(audit.Bytes(cfg, "agent.jwt", []byte(must.Get(claims.Encode(must.Get(nkeys.CreateAccount()))))))
 		if n := report.Failing("error"); (n > 0) != want {
 			t.Errorf("foreign key %t: got %d errors", want, n)
 		}

@@ -43,9 +43,8 @@ func TestSameBytesAsUpstream(t *testing.T) {
 				checkCreds(rt, got)
 				cases++
 			})
-			// rapid runs a fifth of its cases under -short.
-			if want := 20; cases < want || !testing.Short() && cases < 5*want {
-				t.Errorf("compared %d credentials, want at least %d, and five times that in a full run", cases, want)
+			if want := 100; cases < want {
+				t.Errorf("compared %d credentials, want at least %d", cases, want)
 			}
 		})
 	}

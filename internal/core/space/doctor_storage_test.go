@@ -1,3 +1,5 @@
+//go:build integration
+
 package space
 
 import (
@@ -9,30 +11,27 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // syncingSpace provisions a space whose contract asks for sync and a large payload.
 func syncingSpace(t *testing.T) (*Env, Request, *keydir.Dir) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts servers")
-	}
 	env := &Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
 	req := Request{Dir: filepath.Join(t.TempDir(), "dir"), Name: "main", Timeout: 30 * time.Second, Choice: Choice{Contract: "cbqs-v2"}}
 	provisionSpace(t, env, req)
 	dir, err := keydir.Open(req.Dir)
-	must(t, err)
+	natstest.OK(t, err)
 	return env, req, dir
 }
 
 func checkStorageOf(t *testing.T, env *Env, req Request) error {
 	t.Helper()
 	r, err := Reside(env, req)
-	must(t, err)
+	natstest.OK(t, err)
 	return r.CheckStorage(t.Context())
 }
 
@@ -50,14 +49,14 @@ func TestCheckStorage(t *testing.T) {
 	} {
 		c.config.Port = -1
 		server, err := embedded.Start(t.Context(), embedded.Options{Dir: dir, Config: c.config})
-		must(t, err)
+		natstest.OK(t, err)
 		req.Server = server.ClientURL()
 		err = checkStorageOf(t, env, req)
-		must(t, server.Shutdown())
+		natstest.OK(t, server.Shutdown())
 		var refusal *exit.Error
 		switch {
 		case c.want == "":
-			must(t, err)
+			natstest.OK(t, err)
 		case !errors.As(err, &refusal) || refusal.Code != exit.CodeFindings || !strings.Contains(err.Error(), c.want) ||
 			!strings.Contains(refusal.Hint, c.hint):
 			t.Errorf("%s: got %v, want a refusal with %q and the hint %q", c.name, err, c.want, c.hint)
@@ -69,26 +68,13 @@ func TestCheckStorageOnThreeReplicas(t *testing.T) {
 	t.Parallel()
 	env, req, dir := syncingSpace(t)
 	cluster, err := embedded.StartCluster(t.Context(), dir, t.TempDir(), 3)
-	must(t, err)
+	natstest.OK(t, err)
 	defer cluster.Shutdown()
 	req.Server, req.Replicas, req.Fit = strings.Join(cluster.URLs(), ","), 3, &FitRequest{Servers: 3, Wait: req.Timeout}
 	provisionSpace(t, env, req)
-	must(t, checkStorageOf(t, env, req))
+	natstest.OK(t, checkStorageOf(t, env, req))
 
 	cluster.Stop(2)
 	req.Timeout = 2 * time.Second // the check may wait this long for the stopped server
-	must(t, checkStorageOf(t, env, req))
-}
-
-func TestJudgeStorageNeedsAnAnswer(t *testing.T) {
-	t.Parallel()
-	one, two := "n1", "n2"
-	floors := doctor.Floors{Sync: true}
-	silent := doctor.Result{ID: syncCheck, Status: doctor.Skip, Server: &one}
-	if code := codeOf(t, judgeStorage([]doctor.Result{silent}, floors, "c")); code != exit.CodeFailed {
-		t.Errorf("no server answers: got exit code %d, want %d", code, exit.CodeFailed)
-	}
-	if err := judgeStorage([]doctor.Result{silent, {ID: syncCheck, Status: doctor.Pass, Server: &two}}, floors, "c"); err != nil {
-		t.Errorf("one of two servers answers: %v", err)
-	}
+	natstest.OK(t, checkStorageOf(t, env, req))
 }

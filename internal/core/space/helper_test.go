@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // codeOf returns the exit code of err.
@@ -17,19 +18,12 @@ func codeOf(t *testing.T, err error) int {
 	return coded.Code
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func provisionSpace(t *testing.T, env *Env, req Request) {
 	t.Helper()
 	prepared, err := Prepare(env, req)
-	must(t, err)
+	natstest.OK(t, err)
 	defer prepared.Close()
 	change, err := prepared.Provision()
-	must(t, err)
-	must(t, change.Apply())
+	natstest.OK(t, err)
+	natstest.OK(t, change.Apply())
 }

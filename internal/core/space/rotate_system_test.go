@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // A rotation renews the system credentials that another space needs, and deletes those that no contract declares.
@@ -22,23 +23,23 @@ func TestRotateSystemKeepsOtherSpacesCredentials(t *testing.T) {
 		req.Name, req.Contract = space[0], space[1]
 		provisionSpace(t, env, req)
 	}
-	must(t, os.WriteFile(filepath.Join(req.Dir, "creds", "undeclared.creds"), nil, 0o600))
+	natstest.OK(t, os.WriteFile(filepath.Join(req.Dir, "creds", "undeclared.creds"), nil, 0o600))
 	s, err := OpenTrust(env, req, 0)
-	must(t, err)
+	natstest.OK(t, err)
 	defer s.Close()
 	change, err := s.RotateSystem()
-	must(t, err)
-	must(t, change.Apply())
+	natstest.OK(t, err)
+	natstest.OK(t, change.Apply())
 
 	got, err := s.dir.ListCreds("")
-	must(t, err)
+	natstest.OK(t, err)
 	want := []string{"claims-pusher", "connection-evictor", "cotalctl-doctor", "cotalctl-pusher", "doctor", "membership-observer"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
 	for _, name := range got {
 		cred, err := credential.Credential(filepath.Join(req.Dir, "creds", name+".creds"))
-		must(t, err)
+		natstest.OK(t, err)
 		if cred.Issuer != s.dir.SystemSigners()[0] {
 			t.Errorf("%s is not signed by the new key", name)
 		}

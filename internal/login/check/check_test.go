@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -31,25 +32,18 @@ issuers:
 rules:
 `
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 // load takes rules that are separated by "; " and start with their issuer.
 func load(c *contract.Contract, rules string) *login.Rules {
 	text := "logins: " + c.Name + issuers
 	for i, rule := range strings.Split(rules, "; ") {
 		text += fmt.Sprintf("- {id: R%d, issuer: %s}\n", i, rule)
 	}
-	return must(loader.Parse("logins.yaml", []byte(text), loader.Options{Loaded: c, Space: "main"}))
+	return must.Get(loader.Parse("logins.yaml", []byte(text), loader.Options{Loaded: c, Space: "main"}))
 }
 
 func expect(t *testing.T, c *contract.Contract, rules, want string) {
 	t.Helper()
-	report := must(Run(load(c, rules)))
+	report := must.Get(Run(load(c, rules)))
 	var got []string
 	for _, f := range report.Findings {
 		got = append(got, f.Rule+" "+f.Severity+" "+f.Code)
@@ -60,7 +54,7 @@ func expect(t *testing.T, c *contract.Contract, rules, want string) {
 }
 
 func TestPolicyFindings(t *testing.T) {
-	c := must(matrix.ParsePolicy("shop.yaml", []byte(policy)))
+	c := must.Get(matrix.ParsePolicy("shop.yaml", []byte(policy)))
 	web := func(user string) string { return `, profile: web, params: {user: "` + user + `"}` }
 	const guest, writer = ", profile: guest", `, profile: writer, params: {user: "{sub}", topics: "{t}"}`
 	for _, tt := range []struct{ rules, want string }{
@@ -84,7 +78,7 @@ func TestPolicyFindings(t *testing.T) {
 }
 
 func TestCotalFindings(t *testing.T) {
-	c := must(matrix.Embedded("cotal-v0.5"))
+	c := must.Get(matrix.Embedded("cotal-v0.5"))
 	const agent = `a, profile: agent, params: {connId: "{jti}", owner: "u_{o}", actor: "{a}", uid: "{u}"`
 	for _, tt := range []struct{ rules, want string }{
 		{agent + `, reads: "{r}", allowPublish: ["team.{t}.>", "user.{a}"]}`, ""},
@@ -96,21 +90,21 @@ func TestCotalFindings(t *testing.T) {
 }
 
 func TestAuditErrorIsReported(t *testing.T) {
-	c := must(matrix.ParsePolicy("shop.yaml", []byte(policy)))
+	c := must.Get(matrix.ParsePolicy("shop.yaml", []byte(policy)))
 	c.Rows = append(c.Rows, &contract.Row{ID: "ALL", Profiles: []string{"guest"},
 		Op: contract.Op{Kind: contract.OpPublish, Subject: contract.Lit("$JS.API.>")}})
-	if report := must(Run(load(c, "a, profile: guest"))); report.Errors == 0 || report.Rules[0].Admitted == 0 {
+	if report := must.Get(Run(load(c, "a, profile: guest"))); report.Errors == 0 || report.Rules[0].Admitted == 0 {
 		t.Errorf("got %+v, want an admitted set with an error", report)
 	}
 }
 
 // The hint must name the exact max_items that fits, and the reported JWT size must equal that of a hand-written largest token.
 func TestLargestToken(t *testing.T) {
-	c := must(matrix.ParsePolicy("shop.yaml", []byte(policy)))
+	c := must.Get(matrix.ParsePolicy("shop.yaml", []byte(policy)))
 	c.Profiles["writer"].Gate = 3000
 	const rule = `a, profile: writer, params: {user: "{sub}", topics: "{t}"}, max_items: `
 	var most int
-	must(fmt.Sscanf(must(Run(load(c, rule+"32"))).Findings[0].Hint, "write max_items: %d", &most))
+	must.Get(fmt.Sscanf(must.Get(Run(load(c, rule+"32"))).Findings[0].Hint, "write max_items: %d", &most))
 	expect(t, c, fmt.Sprint(rule, most), "")
 	expect(t, c, fmt.Sprint(rule, most+1), "R0 error too_large")
 	var topics []any
@@ -118,19 +112,19 @@ func TestLargestToken(t *testing.T) {
 		topics = append(topics, fmt.Sprintf("%064d", i))
 	}
 	rules := load(c, fmt.Sprint(rule, most))
-	g := must(rules.Apply(rules.List[0], map[string]any{"sub": topics[0], "t": topics}, login.Connection{}))
-	if got := must(Run(rules)).Rules[0].JWTBytes; got != g.JWTBytes {
+	g := must.Get(rules.Apply(rules.List[0], map[string]any{"sub": topics[0], "t": topics}, login.Connection{}))
+	if got := must.Get(Run(rules)).Rules[0].JWTBytes; got != g.JWTBytes {
 		t.Errorf("got %d bytes, want %d", got, g.JWTBytes)
 	}
 }
 
 func TestDocumentedFilesPass(t *testing.T) {
-	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(must(os.ReadFile("../../../docs/callout/logins.md")), -1)
+	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(must.Get(os.ReadFile("../../../docs/callout/logins.md")), -1)
 	if len(blocks) == 0 {
 		t.Fatal("no examples")
 	}
 	for _, block := range blocks {
-		report := must(Run(must(loader.Parse("../../../examples/logins.yaml", block[1], loader.Options{}))))
+		report := must.Get(Run(must.Get(loader.Parse("../../../examples/logins.yaml", block[1], loader.Options{}))))
 		if r := report.Rules[0]; len(report.Findings) > 0 || r.Admitted != r.Tokens {
 			t.Errorf("%+v", report)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 )
 
@@ -29,13 +30,6 @@ const (
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 type object = map[string]any
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 func equal[T any](t testing.TB, what string, got, want T) {
 	t.Helper()
@@ -63,7 +57,7 @@ func keySet(keys ...jose.JSONWebKey) []byte {
 	for _, k := range keys {
 		public = append(public, k.Public())
 	}
-	return must(json.Marshal(object{"keys": public}))
+	return must.Get(json.Marshal(object{"keys": public}))
 }
 
 // claims returns valid claims with changes. Nil removes a claim.
@@ -71,14 +65,14 @@ func claims(changes object) []byte {
 	all := object{"iss": issuerURL, "aud": "nats", "sub": "alice", "exp": now.Unix() + 60}
 	maps.Copy(all, changes)
 	maps.DeleteFunc(all, func(_ string, v any) bool { return v == nil })
-	return must(json.Marshal(all))
+	return must.Get(json.Marshal(all))
 }
 
 func sign(k jose.JSONWebKey, payload []byte) string { return signWith(k, payload, nil) }
 
 func signWith(k jose.JSONWebKey, payload []byte, options *jose.SignerOptions) string {
-	signer := must(jose.NewSigner(jose.SigningKey{Algorithm: jose.SignatureAlgorithm(k.Algorithm), Key: k}, options))
-	return must(must(signer.Sign(payload)).CompactSerialize())
+	signer := must.Get(jose.NewSigner(jose.SigningKey{Algorithm: jose.SignatureAlgorithm(k.Algorithm), Key: k}, options))
+	return must.Get(must.Get(signer.Sign(payload)).CompactSerialize())
 }
 
 func fileIssuer(keys ...jose.JSONWebKey) identity.Issuer {
@@ -86,7 +80,7 @@ func fileIssuer(keys ...jose.JSONWebKey) identity.Issuer {
 }
 
 func start(t testing.TB, options identity.Options, issuers ...identity.Issuer) *identity.Verifier {
-	v := must(identity.NewVerifier(issuers, options))
+	v := must.Get(identity.NewVerifier(issuers, options))
 	t.Cleanup(v.Close)
 	return v
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 )
 
@@ -105,7 +106,7 @@ func TestReload(t *testing.T) {
 	first.Wait(t.Context())
 	_, err := first.Reload([]identity.Issuer{issuer, {Name: "broken"}})
 	failsWith(t, err, "issuer broken")
-	second := must(first.Reload([]identity.Issuer{bearers("secret"), issuer}))
+	second := must.Get(first.Reload([]identity.Issuer{bearers("secret"), issuer}))
 	defer second.Close()
 	first.Close()
 	first.Close()
@@ -116,7 +117,7 @@ func TestReload(t *testing.T) {
 	equal(t, "rotation after the reload", outcome(t, second, p.token("c")), admitted)
 
 	issuer.KeysURL = moved.URL
-	third := must(second.Reload([]identity.Issuer{issuer}))
+	third := must.Get(second.Reload([]identity.Issuer{issuer}))
 	defer third.Close()
 	equal(t, "key of the old source", outcome(t, third, p.token("c")), identity.UnknownKey)
 	equal(t, "key of the new source", outcome(t, third, p.token("b")), admitted)
@@ -129,13 +130,13 @@ func TestCloseLeavesNoGoroutine(t *testing.T) {
 		stacks := make([]byte, 1<<20)
 		return ours.Match(stacks[:runtime.Stack(stacks, true)])
 	}
-	stuck, healthy, silent := newProvider(t, hangs), newProvider(t, serves("a")), must(net.Listen("tcp", "127.0.0.1:0"))
+	stuck, healthy, silent := newProvider(t, hangs), newProvider(t, serves("a")), must.Get(net.Listen("tcp", "127.0.0.1:0"))
 	defer silent.Close()
 	issuers := []identity.Issuer{issuerAt(stuck.URL), issuerAt(healthy.URL), issuerAt("https://" + silent.Addr().String())}
 	v := start(t, patient, issuers...)
-	defer must(silent.Accept()).Close() // a TLS handshake that never ends
+	defer must.Get(silent.Accept()).Close() // a TLS handshake that never ends
 	eventually(t, "fetches", func() bool { return stuck.fetches.Load() == 1 && v.Status()[1].Keys == 1 })
-	must(v.Reload(issuers)).Close()
+	must.Get(v.Reload(issuers)).Close()
 	equal(t, "running before Close", running(), true)
 	v.Close()
 	eventually(t, "no goroutine", func() bool { return !running() })

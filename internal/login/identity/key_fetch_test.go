@@ -15,6 +15,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 )
@@ -29,7 +30,7 @@ func firstFetch(t *testing.T, issuer identity.Issuer) error {
 func TestKeySets(t *testing.T) {
 	good, encryption := key("a"), key("a")
 	encryption.Use = "enc"
-	set := func(keys ...any) []byte { return must(json.Marshal(object{"keys": keys})) }
+	set := func(keys ...any) []byte { return must.Get(json.Marshal(object{"keys": keys})) }
 	for name, tt := range map[string]struct {
 		set  []byte
 		want string
@@ -40,7 +41,7 @@ func TestKeySets(t *testing.T) {
 		"for encryption":                 {keySet(encryption), "no public signing key"},
 		"private":                        {set(good), "no public signing key"},
 		"symmetric":                      {set(jose.JSONWebKey{Key: make([]byte, 32)}), "no public signing key"},
-		"short":                          {keySet(jose.JSONWebKey{Key: must(rsa.GenerateKey(rand.Reader, 1024))}), "no public signing key"},
+		"short":                          {keySet(jose.JSONWebKey{Key: must.Get(rsa.GenerateKey(rand.Reader, 1024))}), "no public signing key"},
 	} {
 		t.Run(name, func(t *testing.T) { failsWith(t, firstFetch(t, issuerAt(newProvider(t, body(tt.set)).URL)), tt.want) })
 	}
@@ -82,7 +83,7 @@ func TestKubernetesAPIServer(t *testing.T) {
 	}))
 	defer api.Close()
 	issuer := issuerAt(api.URL)
-	issuer.Kind, issuer.CA = identity.Kubernetes, must(local.NewCA("other", now)).PEM
+	issuer.Kind, issuer.CA = identity.Kubernetes, must.Get(local.NewCA("other", now)).PEM
 	failsWith(t, firstFetch(t, issuer), "unknown authority")
 	issuer.CA = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: api.Certificate().Raw})
 	issuer.TokenFile = filepath.Join(t.TempDir(), "token")
@@ -129,7 +130,7 @@ func TestBadIssuers(t *testing.T) {
 }
 
 func TestReasonsAreDocumented(t *testing.T) {
-	page := string(must(os.ReadFile("../../../docs/callout/issuers.md")))
+	page := string(must.Get(os.ReadFile("../../../docs/callout/issuers.md")))
 	for _, name := range identity.Reasons() {
 		equal(t, "row for "+name, strings.Contains(page, "| `"+name+"` |"), true)
 	}

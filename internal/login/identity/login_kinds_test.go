@@ -15,6 +15,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 )
@@ -50,7 +51,7 @@ func TestClaims(t *testing.T) {
 }
 
 func TestSignatures(t *testing.T) {
-	private, curve := must(rsa.GenerateKey(rand.Reader, 2048)), must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	private, curve := must.Get(rsa.GenerateKey(rand.Reader, 2048)), must.Get(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	as := func(k any, id, alg string) jose.JSONWebKey { return jose.JSONWebKey{Key: k, KeyID: id, Algorithm: alg} }
 	issuer := fileIssuer(key("a"), as(private, "rsa", "RS256"), as(private, "any", ""), as(curve, "ec", ""))
 	issuer.Algorithms = []string{"EdDSA", "RS256", "PS256", "ES256"}
@@ -70,7 +71,7 @@ func TestSignatures(t *testing.T) {
 		{"unsigned", part[0] + "." + part[1] + ".", identity.Unsigned},
 		{"alg none", encode(`{"alg":"none"}`) + "." + part[1] + ".", identity.AlgNone},
 		{"alg nOnE with signature", encode(`{"alg":"nOnE"}`) + "." + part[1] + "." + part[2], identity.AlgNone},
-		{"public key for HMAC", sign(as(must(x509.MarshalPKIXPublicKey(private.Public())), "any", "HS256"), good), identity.WrongAlgorithm},
+		{"public key for HMAC", sign(as(must.Get(x509.MarshalPKIXPublicKey(private.Public())), "any", "HS256"), good), identity.WrongAlgorithm},
 		{"algorithm not listed", sign(as(private, "any", "RS512"), good), identity.WrongAlgorithm},
 		{"algorithm not the key's", sign(as(private, "rsa", "PS256"), good), identity.WrongAlgorithm},
 		{"key of another type", sign(as(curve, "any", "ES256"), good), identity.WrongAlgorithm},
@@ -88,24 +89,24 @@ func TestAudienceSelectsIssuer(t *testing.T) {
 	other.Name, other.Audience = "other", "second"
 	v, payload := start(t, identity.Options{}, fileIssuer(key("a")), other), claims(object{"aud": "second"})
 	equal(t, "key of the first issuer", outcome(t, v, sign(key("a"), payload)), identity.UnknownKey)
-	equal(t, "identity", must(v.Verify(t.Context(), identity.Presented{Token: sign(key("b"), payload)}, now)), identity.Identity{
+	equal(t, "identity", must.Get(v.Verify(t.Context(), identity.Presented{Token: sign(key("b"), payload)}, now)), identity.Identity{
 		Issuer: "other", Subject: "alice", Expires: now.Add(time.Minute),
 		Claims: object{"iss": issuerURL, "aud": "second", "sub": "alice", "exp": json.Number("1772366460")},
 	})
 }
 
 func TestServiceAccount(t *testing.T) {
-	cluster := must(local.Start())
+	cluster := must.Get(local.Start())
 	defer cluster.Close()
 	issuer := cluster.Issuer("cluster")
 	issuer.Kind = identity.Kubernetes
 	v, c := start(t, patient, issuer), cluster.Kubernetes("shop", "billing", now, time.Hour)
 	c["namespace"] = "kube-system"
-	got := must(v.Verify(t.Context(), identity.Presented{Token: must(cluster.Sign(c))}, now)).Claims
+	got := must.Get(v.Verify(t.Context(), identity.Presented{Token: must.Get(cluster.Sign(c))}, now)).Claims
 	equal(t, "claims", []any{got["namespace"], got["serviceaccount"], got["pod"]}, []any{"shop", "billing", "billing-0"})
 	c["sub"] = "system:serviceaccount:shop:admin"
-	equal(t, "another subject", outcome(t, v, must(cluster.Sign(c))), identity.WrongTokenType)
-	equal(t, "a person", outcome(t, v, must(cluster.Sign(cluster.Keycloak("alice", nil, now, time.Hour)))), identity.WrongTokenType)
+	equal(t, "another subject", outcome(t, v, must.Get(cluster.Sign(c))), identity.WrongTokenType)
+	equal(t, "a person", outcome(t, v, must.Get(cluster.Sign(cluster.Keycloak("alice", nil, now, time.Hour)))), identity.WrongTokenType)
 }
 
 func bearers(secret string) identity.Issuer {
@@ -115,7 +116,7 @@ func bearers(secret string) identity.Issuer {
 
 func TestBearer(t *testing.T) {
 	v := start(t, identity.Options{}, bearers("with.two.dots"), fileIssuer(key("a")))
-	equal(t, "identity", must(v.Verify(t.Context(), identity.Presented{Token: "with.two.dots"}, now)),
+	equal(t, "identity", must.Get(v.Verify(t.Context(), identity.Presented{Token: "with.two.dots"}, now)),
 		identity.Identity{Issuer: "site", Subject: "kiosk", Claims: object{"floor": "2", "sub": "kiosk"}})
 	equal(t, "another secret", outcome(t, v, strings.Repeat("secret", 20)), identity.UnknownBearer)
 	equal(t, "a JWT", outcome(t, v, sign(key("a"), claims(nil))), admitted)
@@ -129,7 +130,7 @@ func FuzzVerify(f *testing.F) {
 	f.Add(string(claims(object{"aud": []any{1, "nats"}, "nbf": 1.5})))
 	f.Fuzz(func(t *testing.T, input string) {
 		if outcome(t, v, input) == admitted {
-			equal(t, "admitted claims", must(base64.RawURLEncoding.DecodeString(strings.Split(input, ".")[1])), good)
+			equal(t, "admitted claims", must.Get(base64.RawURLEncoding.DecodeString(strings.Split(input, ".")[1])), good)
 		}
 		id, err := v.Verify(t.Context(), identity.Presented{Chains: [][]string{{input}}}, now)
 		if reason(t, id, err) == admitted {

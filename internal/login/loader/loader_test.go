@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -110,16 +111,9 @@ var mistakes = []struct {
 	{"auth-reader", "agent", 27, "needs parameters", false},
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 func TestMistakes(t *testing.T) {
-	o := Options{Loaded: must(matrix.Embedded("cotal-v0.5"))}
-	must(Parse("logins.yaml", []byte(valid), o))
+	o := Options{Loaded: must.Get(matrix.Embedded("cotal-v0.5"))}
+	must.Get(Parse("logins.yaml", []byte(valid), o))
 	for _, tt := range mistakes {
 		_, err := Parse("logins.yaml", []byte(strings.Replace(valid, tt.old, tt.new, 1)), o)
 		problems, _ := errors.AsType[problem.Problems](err)
@@ -132,7 +126,7 @@ func TestMistakes(t *testing.T) {
 
 func TestReservedProfiles(t *testing.T) {
 	head, _, _ := strings.Cut(valid, "- id: A")
-	for _, c := range []*contract.Contract{must(matrix.Embedded("cotal-v0.5")), must(matrix.LoadFile("../../../examples/shop.yaml"))} {
+	for _, c := range []*contract.Contract{must.Get(matrix.Embedded("cotal-v0.5")), must.Get(matrix.LoadFile("../../../examples/shop.yaml"))} {
 		for name, p := range c.Profiles {
 			if !p.Builtin && p.Trust != contract.TrustSealed && p.Home != contract.SystemAccount && name != c.Roles[contract.RoleProvision] {
 				continue
@@ -146,10 +140,10 @@ func TestReservedProfiles(t *testing.T) {
 }
 
 func TestSchemaAgreesWithLoader(t *testing.T) {
-	schema := must(jsonschema.NewCompiler().Compile("logins.schema.json"))
+	schema := must.Get(jsonschema.NewCompiler().Compile("logins.schema.json"))
 	validate := func(text string) error {
 		var doc any
-		must(0, yaml.Unmarshal([]byte(text), &doc))
+		must.Get(0, yaml.Unmarshal([]byte(text), &doc))
 		return schema.Validate(doc)
 	}
 	if err := validate(valid); err != nil {
@@ -166,7 +160,7 @@ func TestSchemaAgreesWithLoader(t *testing.T) {
 			Algorithms struct{ Items struct{ Enum []string } }
 		} `json:"$defs"`
 	}
-	must(0, json.Unmarshal(must(os.ReadFile("logins.schema.json")), &doc))
+	must.Get(0, json.Unmarshal(must.Get(os.ReadFile("logins.schema.json")), &doc))
 	want := slices.Concat(ruleKeys, identity.Algorithms())
 	got := slices.Concat(sorted.Keys(doc.Defs.Rule.Properties), doc.Defs.Algorithms.Items.Enum)
 	if diff := cmp.Diff(slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(got))); diff != "" {

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package rows
 
@@ -13,16 +13,10 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/login"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 // verdict checks the row with the timeout of a real login, and returns the refusal reason or "".
 func verdict(r *Reader) string {
@@ -42,19 +36,16 @@ func awaitVerdict(t *testing.T, r *Reader, want string) {
 }
 
 func TestLongLeaderStallsAndThaws(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it freezes stock servers")
-	}
 	fleet, ctx := natstest.StartProcesses(t, 3), t.Context()
 	user := fleet.Account.User(t, jwt.Permissions{})
-	js := must(fleet.All()[0].Connect(t, user).JetStream(nats.MaxWait(time.Minute)))
-	must(js.CreateKeyValue(&nats.KeyValueConfig{Bucket: "b", Replicas: 3}))
-	leader := fleet.Server(t, must(js.StreamInfo("KV_b")).Cluster.Leader)
+	js := must.Get(fleet.All()[0].Connect(t, user).JetStream(nats.MaxWait(time.Minute)))
+	must.Get(js.CreateKeyValue(&nats.KeyValueConfig{Bucket: "b", Replicas: 3}))
+	leader := fleet.Server(t, must.Get(js.StreamInfo("KV_b")).Cluster.Leader)
 	near, far := New(leader.Connect(t, user)), New(fleet.All()[(slices.Index(fleet.All(), leader)+1)%3].Connect(t, user))
 	table := ledger.Table{{Pattern: "*", Born: []string{"active"}, Moves: map[string][]string{"active": {"active", "revoked"}}}}
-	nearStore := must(ledger.Open(ctx, near.nc, "b", table))
-	farStore := must(ledger.Open(ctx, far.nc, "b", table, ledger.Patience(time.Minute)))
-	active := must(farStore.Put(ctx, ledger.Row{Key: "alice", Value: []byte(`{"state":"active"}`)}))
+	nearStore := must.Get(ledger.Open(ctx, near.nc, "b", table))
+	farStore := must.Get(ledger.Open(ctx, far.nc, "b", table, ledger.Patience(time.Minute)))
+	active := must.Get(farStore.Put(ctx, ledger.Row{Key: "alice", Value: []byte(`{"state":"active"}`)}))
 	awaitVerdict(t, near, "")
 	awaitVerdict(t, far, "")
 
@@ -63,7 +54,7 @@ func TestLongLeaderStallsAndThaws(t *testing.T) {
 		t.Errorf("without a leader: got %q, want no follower to answer", got)
 	}
 	awaitVerdict(t, far, "")
-	must(farStore.Put(ctx, active.With(map[string]string{"state": "revoked"})))
+	must.Get(farStore.Put(ctx, active.With(map[string]string{"state": "revoked"})))
 	if got := verdict(far); got != Mismatch {
 		t.Errorf("after the revocation: got %q", got)
 	}

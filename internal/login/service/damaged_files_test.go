@@ -13,12 +13,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 )
 
 var damages = map[string]func(path string) error{
 	"empty":     func(path string) error { return os.Truncate(path, 0) },
-	"cut short": func(path string) error { return os.Truncate(path, must(os.Stat(path)).Size()/2) },
+	"cut short": func(path string) error { return os.Truncate(path, must.Get(os.Stat(path)).Size()/2) },
 	"removed":   os.Remove,
 }
 
@@ -40,14 +41,14 @@ func (r *rig) admitsToken(token string) bool {
 func TestDamagedFilesLeaveTheLastGoodOnesInForce(t *testing.T) {
 	type outcome struct{ Said, Member, Stranger bool }
 	bothModes(t, rowsPolicy, rowsLogins, func(t *testing.T, r *rig) {
-		ca := string(must(local.NewLastingCA("test", time.Now(), time.Hour)).PEM)
+		ca := string(must.Get(local.NewLastingCA("test", time.Now(), time.Hour)).PEM)
 		r.save("jwks.json", string(r.issuer.KeySet()))
 		r.save("ca.pem", ca)
 		r.save("clients.pem", ca)
 		issuers := `audience: nats, jwks_file: jwks.json}, devices: {certificate: clients.pem},` +
 			` other: {oidc: "%[1]s/other", audience: nats, ca_file: ca.pem}}`
 		r.save("logins.yaml", fmt.Sprintf(strings.Replace(rowsLogins, "audience: nats}}", issuers, 1), r.issuer.URL))
-		must(0, r.rules.Reload())
+		must.Get(0, r.rules.Reload())
 		member, stranger := r.token("Alice"), r.token("bob")
 		reader := func() error { return r.refreshReader(t.Context()) }
 		for _, c := range []struct {
@@ -62,9 +63,9 @@ func TestDamagedFilesLeaveTheLastGoodOnesInForce(t *testing.T) {
 			{"reader", "reader failed", reader},
 		} {
 			path := filepath.Join(r.dir, c.file)
-			good := string(must(os.ReadFile(path)))
+			good := string(must.Get(os.ReadFile(path)))
 			for name, damage := range damages {
-				must(0, damage(path))
+				must.Get(0, damage(path))
 				_ = c.read() // the log has the error
 				got := outcome{strings.Contains(r.logged(), c.says), r.admitsToken(member), r.admitsToken(stranger)}
 				if diff := cmp.Diff(outcome{Said: true, Member: true}, got); diff != "" {
@@ -82,17 +83,17 @@ func TestDamagedFilesLeaveTheLastGoodOnesInForce(t *testing.T) {
 
 func TestDamagedReaderFailsTheStart(t *testing.T) {
 	bothModes(t, rowsPolicy, rowsLogins, func(t *testing.T, r *rig) {
-		must(0, r.stop())
+		must.Get(0, r.stop())
 		for name, damage := range damages {
 			r.save("reader", string(r.readers[0]))
-			must(0, damage(filepath.Join(r.dir, "reader")))
-			s := must(New(r.config))
+			must.Get(0, damage(filepath.Join(r.dir, "reader")))
+			s := must.Get(New(r.config))
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			if err := s.Run(ctx, r.server.ClientURL(), nil); !strings.Contains(fmt.Sprint(err), "the reader's credential") {
 				t.Errorf("%s: got %v, want an error about the reader's credential", name, err)
 			}
 			cancel()
-			must(0, s.Drain())
+			must.Get(0, s.Drain())
 		}
 	})
 }
@@ -102,7 +103,7 @@ func TestDamagedTokenFileLeavesTheFetchedKeys(t *testing.T) {
 	const secret = "the-token-of-the-service"
 	const text = "logins: shop\ncontract: shop.yaml\nissuers: {%[1]s: {kubernetes: %[2]q, audience: nats, jwks_url: %[3]q, token_file: token}}\n" +
 		"rules: [{id: WEB, issuer: %[1]s, profile: web, params: {user: pod}}]\n"
-	r, rotated := newRig(t, false, policy, logins), must(local.Start())
+	r, rotated := newRig(t, false, policy, logins), must.Get(local.Start())
 	rotated.Close()
 	keys := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		if request.Header.Get("Authorization") != "Bearer "+secret {
@@ -113,13 +114,13 @@ func TestDamagedTokenFileLeavesTheFetchedKeys(t *testing.T) {
 	}))
 	defer keys.Close()
 	claims := r.issuer.Kubernetes("shop", "web", time.Now(), time.Hour)
-	known, unknown := must(r.issuer.Sign(claims)), must(rotated.Sign(claims))
+	known, unknown := must.Get(r.issuer.Sign(claims)), must.Get(rotated.Sign(claims))
 	for name, damage := range damages {
 		issuer := strings.ReplaceAll(name, " ", "-") // a new issuer, because a token causes a fetch only once in a while
 		r.save("token", secret)
 		r.save("logins.yaml", fmt.Sprintf(text, issuer, r.issuer.URL, keys.URL))
-		must(0, r.rules.Reload())
-		must(0, damage(filepath.Join(r.dir, "token")))
+		must.Get(0, r.rules.Reload())
+		must.Get(0, damage(filepath.Join(r.dir, "token")))
 		if r.admitsToken(unknown) {
 			t.Errorf("%s: a token of an unknown key was admitted", name)
 		}
@@ -165,7 +166,7 @@ func TestLoginsFileCutInsideARule(t *testing.T) {
 	if log := saved(cut); !strings.Contains(log, "seems cut short inside rule WEB") || r.admitsToken(stranger) {
 		t.Errorf("cut short: got the log %s, want a failed reload and the stranger refused", log)
 	}
-	if must(0, r.rules.Reload()); !r.admitsToken(stranger) {
+	if must.Get(0, r.rules.Reload()); !r.admitsToken(stranger) {
 		t.Error("the confirmed change is not in force")
 	}
 }

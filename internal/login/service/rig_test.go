@@ -17,6 +17,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/dev/test/calloutserver"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
@@ -45,13 +46,6 @@ rules:
 - {id: AWAY, issuer: away, when: {realm_access.roles: {has: small}}, profile: small}
 `
 
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
-
 // rig is a running service with its server, issuer and files.
 type rig struct {
 	*Service
@@ -79,27 +73,27 @@ func bothModes(t *testing.T, policy, logins string, test func(*testing.T, *rig))
 }
 
 func newRig(t *testing.T, operatorMode bool, policy, logins string) *rig {
-	r := &rig{t: t, dir: t.TempDir(), issuer: must(local.Start()), lines: make(chan string, 1<<16)}
+	r := &rig{t: t, dir: t.TempDir(), issuer: must.Get(local.Start()), lines: make(chan string, 1<<16)}
 	t.Cleanup(r.issuer.Close)
 	r.save("shop.yaml", policy)
 	r.save("logins.yaml", fmt.Sprintf(logins, r.issuer.URL))
 	load := func() (*login.Rules, error) {
 		return loader.Load(filepath.Join(r.dir, "logins.yaml"), loader.Options{Dir: filepath.Join(r.dir, "none")})
 	}
-	rules := must(load())
+	rules := must.Get(load())
 	r.site = calloutserver.New(operatorMode, rules.Space, rules.Topology.Name, rules.List[0].Account)
 	r.site.Config += "max_control_line: 2MB\n"
 	var admin nats.Option
 	if rules.Reader != nil {
 		r.readers, admin = r.site.AddRows(rules, t.TempDir())
 	}
-	r.server = must(r.site.Start())
+	r.server = must.Get(r.site.Start())
 	t.Cleanup(func() { r.server.Shutdown() })
 	if admin != nil {
 		r.makeBucket(admin)
 	}
 	reader := func() ([]byte, error) { return os.ReadFile(filepath.Join(r.dir, "reader")) }
-	r.Service = must(New(Config{Reader: reader, Keys: r.site.Keys, Load: load, Log: slog.New(slog.NewJSONHandler(r, nil))}))
+	r.Service = must.Get(New(Config{Reader: reader, Keys: r.site.Keys, Load: load, Log: slog.New(slog.NewJSONHandler(r, nil))}))
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- r.Run(ctx, r.server.ClientURL(), nil); close(ended) }()
@@ -143,7 +137,7 @@ func (r *rig) save(name, text string) {
 }
 
 func (r *rig) token(user string, roles ...string) string {
-	return must(r.issuer.Sign(r.issuer.Keycloak(user, roles, time.Now(), time.Hour)))
+	return must.Get(r.issuer.Sign(r.issuer.Keycloak(user, roles, time.Now(), time.Hour)))
 }
 
 func (r *rig) login(token string) *nats.Conn {
@@ -171,6 +165,6 @@ func publish(conn *nats.Conn, subject string) error {
 	if err := conn.Publish(subject, nil); err != nil {
 		return err
 	}
-	must(conn.RTT())
+	must.Get(conn.RTT())
 	return conn.LastError()
 }

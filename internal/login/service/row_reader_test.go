@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
@@ -38,14 +39,14 @@ rules:
 
 func (r *rig) makeBucket(admin nats.Option) {
 	r.save("reader", string(r.readers[0]))
-	r.admin = must(nats.Connect(r.server.ClientURL(), admin, nats.NoReconnect()))
-	r.kv = must(must(r.admin.JetStream()).CreateKeyValue(&nats.KeyValueConfig{Bucket: "logins"}))
-	must(r.kv.PutString("shop", `{"open":true}`))
+	r.admin = must.Get(nats.Connect(r.server.ClientURL(), admin, nats.NoReconnect()))
+	r.kv = must.Get(must.Get(r.admin.JetStream()).CreateKeyValue(&nats.KeyValueConfig{Bucket: "logins"}))
+	must.Get(r.kv.PutString("shop", `{"open":true}`))
 	r.enrol("Alice", "Alice", time.Minute)
 }
 
 func (r *rig) enrol(user, name string, lasts time.Duration) {
-	must(r.kv.Put("user."+user, fmt.Appendf(nil, `{"state":"active","name":%q,"exp":%d}`, name, time.Now().Add(lasts).Unix())))
+	must.Get(r.kv.Put("user."+user, fmt.Appendf(nil, `{"state":"active","name":%q,"exp":%d}`, name, time.Now().Add(lasts).Unix())))
 }
 
 func (r *rig) wantDenied(user, reason string) {
@@ -62,17 +63,17 @@ func (r *rig) wantDenied(user, reason string) {
 func TestRevocationDeniesTheNextLogin(t *testing.T) {
 	bothModes(t, rowsPolicy, rowsLogins, func(t *testing.T, r *rig) {
 		ctx, rules := t.Context(), r.Service.rules.Current()
-		cid := must(r.login(r.token("Alice")).GetClientID())
+		cid := must.Get(r.login(r.token("Alice")).GetClientID())
 		if left := time.Until(r.await("admitted").Expires); left <= 0 || left > time.Minute {
 			t.Errorf("the login lasts %s, want what is left of its row's minute", left)
 		}
-		rule, refs := login.ParseTags(must(r.server.Connz(&server.ConnzOptions{CID: cid, Username: true})).Conns[0].Tags)
+		rule, refs := login.ParseTags(must.Get(r.server.Connz(&server.ConnzOptions{CID: cid, Username: true})).Conns[0].Tags)
 		if diff := cmp.Diff(append(rules.RowsOf("web.Alice"), login.Ref{Resource: "logins", Key: "shop"}), refs); diff != "" {
 			t.Fatal(diff)
 		}
 		for _, first := range []bool{true, false} {
 			standing := rows.New(r.admin).Standing(ctx, rules, rule, refs[0], time.Now())
-			if changed := must(rows.Revoke(ctx, r.admin, r.admin, rules, refs[0])); changed != first || (standing == nil) != first {
+			if changed := must.Get(rows.Revoke(ctx, r.admin, r.admin, rules, refs[0])); changed != first || (standing == nil) != first {
 				t.Errorf("first = %v: got changed = %v, and before it %v", first, changed, standing)
 			}
 			r.wantDenied("Alice", rows.Mismatch)
@@ -96,33 +97,33 @@ func TestRowsThatDeny(t *testing.T) {
 		r.wantDenied("bob", rows.Mismatch)
 		r.enrol("bob", "bob", -time.Second)
 		r.wantDenied("bob", rows.Expired)
-		must(r.kv.PutString("user.bob", "active"))
+		must.Get(r.kv.PutString("user.bob", "active"))
 		r.wantDenied("bob", rows.Corrupt)
-		must(0, r.kv.Purge("user.bob"))
+		must.Get(0, r.kv.Purge("user.bob"))
 		r.wantDenied("bob", rows.Marked)
 		r.login(r.token("Alice"))
-		must(0, r.kv.Delete("shop"))
+		must.Get(0, r.kv.Delete("shop"))
 		r.wantDenied("Alice", rows.Marked)
 	})
 }
 
 func TestStoreThatDenies(t *testing.T) {
 	bothModes(t, rowsPolicy, rowsLogins, func(t *testing.T, r *rig) {
-		js := must(r.admin.JetStream())
+		js := must.Get(r.admin.JetStream())
 		age := func(d time.Duration) {
-			config := must(js.StreamInfo("KV_logins")).Config
+			config := must.Get(js.StreamInfo("KV_logins")).Config
 			config.MaxAge = d
-			must(js.UpdateStream(&config))
+			must.Get(js.UpdateStream(&config))
 			_ = r.refreshReader(t.Context())
 		}
 		age(time.Hour)
 		r.await("reader failed")
 		r.wantDenied("Alice", rows.Shape)
 		r.wantLine("/metrics", 200, "cotalctl_callout_rows_unreadable 1")
-		if err := must(New(r.config)).Run(t.Context(), r.server.ClientURL(), nil); !strings.Contains(fmt.Sprint(err), "max_age") {
+		if err := must.Get(New(r.config)).Run(t.Context(), r.server.ClientURL(), nil); !strings.Contains(fmt.Sprint(err), "max_age") {
 			t.Errorf("a new instance: got %v, want the shape refused", err)
 		}
-		must(0, r.rules.Reload())
+		must.Get(0, r.rules.Reload())
 		age(0)
 		r.await("reader recovered")
 		r.login(r.token("Alice"))
@@ -144,8 +145,8 @@ func TestReaderIsRenewedAndReloaded(t *testing.T) {
 			t.Error("rules that need a missing bucket were loaded")
 		}
 		r.login(r.token("Alice"))
-		must(must(r.admin.JetStream()).CreateKeyValue(&nats.KeyValueConfig{Bucket: "later"}))
-		must(0, r.rules.Reload())
+		must.Get(must.Get(r.admin.JetStream()).CreateKeyValue(&nats.KeyValueConfig{Bucket: "later"}))
+		must.Get(0, r.rules.Reload())
 		r.wantDenied("Alice", rows.Absent)
 	})
 }

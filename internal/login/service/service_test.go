@@ -20,6 +20,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 )
@@ -29,7 +30,7 @@ func (r *rig) badTokens() map[string][]string {
 	with := func(claim string, value any) string {
 		claims := r.issuer.Keycloak("alice", []string{"web"}, time.Now(), time.Hour)
 		claims[claim] = value
-		return must(r.issuer.Sign(claims))
+		return must.Get(r.issuer.Sign(claims))
 	}
 	header := func(alg string) string { return base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"` + alg + `"}`)) }
 	alice, bob := strings.Split(r.token("alice", "web"), "."), strings.Split(r.token("bob", "web"), ".")
@@ -117,11 +118,11 @@ func TestReloadUnderLoad(t *testing.T) {
 
 func TestReloadWaitsForTheKeysOfAChangedIssuer(t *testing.T) {
 	t.Parallel()
-	r, other := newRig(t, false, policy, logins), must(local.Start())
+	r, other := newRig(t, false, policy, logins), must.Get(local.Start())
 	defer other.Close()
 	for keys, url := range []string{other.URL + "/missing", other.URL} {
 		r.save("logins.yaml", fmt.Sprintf(logins, url))
-		must(0, r.rules.Reload())
+		must.Get(0, r.rules.Reload())
 		r.wantLine("/metrics", 200, fmt.Sprint(`cotalctl_callout_issuer_keys{issuer="staff"} `, keys))
 	}
 }
@@ -150,7 +151,7 @@ func TestReconnect(t *testing.T) {
 	r.await("disconnected")
 	r.wantLine("/readyz", 503, "unavailable")
 	r.wantLine("/healthz", 200, "ok")
-	r.server = must(r.site.Start(func(o *server.Options) { o.Port = port }))
+	r.server = must.Get(r.site.Start(func(o *server.Options) { o.Port = port }))
 	r.await("reconnected")
 	r.wantLine("/readyz", 200, "ok")
 	r.login(r.token("alice", "web"))
@@ -165,7 +166,7 @@ func TestServerAppliesLimits(t *testing.T) {
 	bothModes(t, policy, logins, func(t *testing.T, r *rig) {
 		conn := r.login(r.token("alice", "small"))
 		for _, want := range []error{nil, nats.ErrMaxSubscriptionsExceeded} {
-			must(conn.SubscribeSync("news.a"))
+			must.Get(conn.SubscribeSync("news.a"))
 			if err := publish(conn, "news.b"); !errors.Is(err, want) {
 				t.Errorf("got %v, want %v", err, want)
 			}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 // listening starts a server in operator mode with all listeners, and a profile with these connection types.
@@ -27,30 +29,30 @@ func listening(t *testing.T, types string) (*rig, *instance) {
 
 // mqtt reports whether an MQTT 3.1.1 client is admitted.
 func (r *rig) mqtt(password string) bool {
-	conn := must(net.Dial("tcp", fmt.Sprint("127.0.0.1:", must(r.server.Varz(nil)).MQTT.Port)))
+	conn := must.Get(net.Dial("tcp", fmt.Sprint("127.0.0.1:", must.Get(r.server.Varz(nil)).MQTT.Port)))
 	defer conn.Close()
-	check(conn.SetDeadline(time.Now().Add(patience)))
+	must.OK(conn.SetDeadline(time.Now().Add(patience)))
 	body := []byte("\x00\x04MQTT\x04\xc2\x00\x00") // CONNECT header with the flags for user, password and clean session
 	for _, field := range []string{"device", connID, password} {
 		body = append(binary.BigEndian.AppendUint16(body, uint16(len(field))), field...)
 	}
-	must(conn.Write(append(binary.AppendUvarint([]byte{0x10}, uint64(len(body))), body...)))
+	must.Get(conn.Write(append(binary.AppendUvarint([]byte{0x10}, uint64(len(body))), body...)))
 	ack := make([]byte, 4)
-	must(io.ReadFull(conn, ack))
+	must.Get(io.ReadFull(conn, ack))
 	return ack[3] == 0
 }
 
 func (r *rig) leaf() {
-	creds := r.file(must(jwt.FormatUserConfig(r.Sentinel, []byte(r.sentinelKey.seed))))
+	creds := r.file(must.Get(jwt.FormatUserConfig(r.Sentinel, []byte(r.sentinelKey.seed))))
 	r.run("leaf", fmt.Sprintf(`leafnodes {reconnect: 60, remotes: [{url: "nats://%s:%s@127.0.0.1:%d", credentials: %q}]}`,
-		connID, token, must(r.server.Varz(nil)).LeafNode.Port, creds))
+		connID, token, must.Get(r.server.Varz(nil)).LeafNode.Port, creds))
 }
 
 func TestClientTypesOfACallout(t *testing.T) {
 	t.Parallel()
 	r, service := listening(t, "standard, websocket")
 	equal(t, "TCP", "", r.login(token))
-	must(r.dial(r.server.WebsocketURL(), r.client(token)...))
+	must.Get(r.dial(r.server.WebsocketURL(), r.client(token)...))
 	equal(t, "MQTT outside the profile", false, r.mqtt(token))
 	service.refused("connection_type")
 

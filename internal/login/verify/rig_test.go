@@ -19,6 +19,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
@@ -36,17 +37,6 @@ const (
 	patience = 30 * time.Second
 )
 
-func must[T any](v T, err error) T {
-	check(err)
-	return v
-}
-
-func check(err error) {
-	if err != nil {
-		panic(err)
-	}
-}
-
 func equal[T any](t *testing.T, what string, want, got T) {
 	t.Helper()
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -60,8 +50,8 @@ type key struct {
 }
 
 func newKey(create func() (nkeys.KeyPair, error)) key {
-	pair := must(create())
-	return key{pair, must(pair.PublicKey()), string(must(pair.Seed()))}
+	pair := must.Get(create())
+	return key{pair, must.Get(pair.PublicKey()), string(must.Get(pair.Seed()))}
 }
 
 type account struct {
@@ -82,7 +72,7 @@ func (a account) user(bearer bool) nats.Option {
 	k := newKey(nkeys.CreateUser)
 	u := jwt.NewUserClaims(k.public)
 	u.Name, u.IssuerAccount, u.BearerToken, u.Tags = "static", a.Subject, bearer, jwt.TagList{"profile:web", "space:shop"}
-	return nats.UserJWTAndSeed(must(u.Encode(a.signer)), k.seed)
+	return nats.UserJWTAndSeed(must.Get(u.Encode(a.signer)), k.seed)
 }
 
 // rig is a real server with the real service. A test changes its fields before start to add a fault.
@@ -120,7 +110,7 @@ rules: [{id: WEB, issuer: local, profile: web, params: {user: "{sub}"}, lifetime
 	}
 	r.conf, r.system = "authorization {timeout: 30}\n", r.sys.user(false)
 	r.Keys.Callout = calloutkeys.Signer{Account: r.auth.Subject, Seed: r.auth.signer.seed}
-	r.Keys.UserJWT = must(jwt.NewUserClaims(user.public).Encode(r.auth.key))
+	r.Keys.UserJWT = must.Get(jwt.NewUserClaims(user.public).Encode(r.auth.key))
 	r.auth.Authorization = jwt.ExternalAuthorization{AuthUsers: []string{user.public}, AllowedAccounts: []string{r.app.Subject},
 		XKey: curve.public}
 	r.root, r.sentinelKey = newKey(nkeys.CreateOperator), newKey(nkeys.CreateUser)
@@ -140,21 +130,21 @@ func (r *rig) edit(old, text string) {
 func (r *rig) defaultSentinel(expires int64) {
 	u := *r.sentinel
 	u.BearerToken, u.Expires = true, expires
-	r.conf += fmt.Sprintf("default_sentinel: %q\n", must(u.Encode(r.auth.key)))
+	r.conf += fmt.Sprintf("default_sentinel: %q\n", must.Get(u.Encode(r.auth.key)))
 }
 
 func (r *rig) start() *rig {
-	contract := must(matrix.ParsePolicy("shop.yaml", []byte(r.policy)))
-	r.Rules = must(loader.Parse("logins.yaml", []byte(r.logins), loader.Options{Loaded: contract, Space: "shop"}))
+	contract := must.Get(matrix.ParsePolicy("shop.yaml", []byte(r.policy)))
+	r.Rules = must.Get(loader.Parse("logins.yaml", []byte(r.logins), loader.Options{Loaded: contract, Space: "shop"}))
 	signer := calloutkeys.Signer{Account: "APP", Seed: r.auth.signer.seed}
 	if r.Keys.OperatorMode() {
 		signer = calloutkeys.Signer{Account: r.app.Subject, Seed: r.app.signer.seed}
-		r.Sentinel = must(r.sentinel.Encode(r.auth.key))
+		r.Sentinel = must.Get(r.sentinel.Encode(r.auth.key))
 		r.Client = []nats.Option{nats.UserJWTAndSeed(r.Sentinel, r.sentinelKey.seed)}
 		r.conf += fmt.Sprintf("\noperator: %q\nsystem_account: %s\nresolver: MEMORY\nresolver_preload {\n",
-			must(jwt.NewOperatorClaims(r.root.public).Encode(r.root)), r.sys.Subject)
+			must.Get(jwt.NewOperatorClaims(r.root.public).Encode(r.root)), r.sys.Subject)
 		for _, a := range []account{r.auth, r.app, r.sys} {
-			r.conf += fmt.Sprintf("%s: %q\n", a.Subject, must(a.Encode(r.root)))
+			r.conf += fmt.Sprintf("%s: %q\n", a.Subject, must.Get(a.Encode(r.root)))
 		}
 		r.conf += "}\n"
 	}
@@ -165,14 +155,14 @@ func (r *rig) start() *rig {
 
 func (r *rig) file(data []byte) string {
 	path := filepath.Join(r.t.TempDir(), "file")
-	check(os.WriteFile(path, data, 0o600))
+	must.OK(os.WriteFile(path, data, 0o600))
 	return path
 }
 
 func (r *rig) run(name, conf string) *server.Server {
 	data := []byte("listen: \"127.0.0.1:-1\"\nserver_name: " + name + "\n" + conf)
 	path := r.file(data)
-	r.Configs = append(r.Configs, must(natsconf.Load(natsconf.Options{Read: natsconf.ReadFile, Env: os.LookupEnv}, path, data)))
+	r.Configs = append(r.Configs, must.Get(natsconf.Load(natsconf.Options{Read: natsconf.ReadFile, Env: os.LookupEnv}, path, data)))
 	return natstest.StartConfigured(r.t, path)
 }
 
@@ -207,7 +197,7 @@ func (r *rig) dial(url string, opts ...nats.Option) (*nats.Conn, error) {
 }
 
 func (r *rig) connect(opts ...nats.Option) *nats.Conn {
-	return must(r.dial(r.server.ClientURL(), opts...))
+	return must.Get(r.dial(r.server.ClientURL(), opts...))
 }
 
 // client returns the options of a client that reconnects at once.
@@ -227,8 +217,8 @@ func (r *rig) login(token string) string {
 // listen subscribes to the requests as the service's user, and never answers.
 func (r *rig) listen(subject, queue string) (*nats.Conn, *nats.Subscription) {
 	nc := r.connect(r.Keys.Login())
-	sub := must(nc.QueueSubscribeSync(subject, queue))
-	check(nc.Flush())
+	sub := must.Get(nc.QueueSubscribeSync(subject, queue))
+	must.OK(nc.Flush())
 	return nc, sub
 }
 
@@ -242,9 +232,9 @@ func (r *rig) serve() *instance { return r.serveOn(r.server) }
 
 func (r *rig) serveOn(s *server.Server) *instance {
 	i := &instance{rig: r}
-	i.Service = must(service.New(service.Config{Keys: r.Keys, Load: func() (*login.Rules, error) { return r.Rules, nil },
+	i.Service = must.Get(service.New(service.Config{Keys: r.Keys, Load: func() (*login.Rules, error) { return r.Rules, nil },
 		Log: slog.New(slog.NewJSONHandler(&i.log, nil)), Timeout: patience}))
-	check(i.Start(must(r.dial(s.ClientURL(), r.Keys.Login()))))
+	must.OK(i.Start(must.Get(r.dial(s.ClientURL(), r.Keys.Login()))))
 	r.t.Cleanup(func() { _ = i.Drain() })
 	return i
 }

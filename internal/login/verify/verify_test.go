@@ -12,6 +12,8 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/internal/login/verify"
 )
 
@@ -25,7 +27,7 @@ type fixture struct {
 	name, mode    string     // an empty mode runs in both modes
 	before, after func(*rig) // run before and after server and service start
 	noService     bool
-	slow          bool   // the case waits for a timeout, so -short skips it
+	slow          bool   // the case waits for a timeout, so only the tag long runs it
 	want, says    string // want lists the failing checks ("?" marks unknown); says is a substring of the report
 }
 
@@ -99,7 +101,7 @@ var fixtures = []fixture{
 			r.auth.RevokeAt(r.sentinelKey.public, time.Unix(year2100, 0))
 			r.Skip = []string{"service"}
 		}},
-	{name: "foreign sentinel", mode: operator, after: func(r *rig) { r.Sentinel = must(r.sentinel.Encode(r.app.key)) }, want: "sentinel"},
+	{name: "foreign sentinel", mode: operator, after: func(r *rig) { r.Sentinel = must.Get(r.sentinel.Encode(r.app.key)) }, want: "sentinel"},
 	{name: "account expires", mode: operator, before: func(r *rig) { r.auth.Expires = year2100 }, want: "sentinel", says: "AUTH expires"},
 	{name: "no sentinel", mode: operator, after: func(r *rig) { r.Sentinel = "" }, want: "sentinel? control-line? service?"},
 	{name: "default sentinel", mode: operator, before: func(r *rig) { r.defaultSentinel(0) }, says: "default-sentinel: it denies"},
@@ -135,7 +137,7 @@ func TestChecks(t *testing.T) {
 	t.Parallel()
 	for _, f := range fixtures {
 		for _, mode := range []string{operator, configured} {
-			if (f.mode == "" || f.mode == mode) && !(f.slow && testing.Short()) {
+			if (f.mode == "" || f.mode == mode) && (!f.slow || tier.Long) {
 				t.Run(f.name+"/"+mode, func(t *testing.T) {
 					t.Parallel()
 					f.compare(t, f.run(newRig(t, mode)))
@@ -159,7 +161,7 @@ func (f fixture) run(r *rig) *verify.Report {
 	if f.slow {
 		timeout = 2 * time.Second
 	}
-	return must(verify.Run(r.t.Context(), r.connect(r.system, nats.Timeout(timeout)), r.Request))
+	return must.Get(verify.Run(r.t.Context(), r.connect(r.system, nats.Timeout(timeout)), r.Request))
 }
 
 func (f fixture) compare(t *testing.T, report *verify.Report) {

@@ -1,7 +1,6 @@
 package subject_test
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -11,10 +10,9 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
-
-var long = flag.Bool("long", false, "run the long form of the differential against the broker")
 
 // jwtPerms writes permissions as a user JWT holds them.
 func jwtPerms(pub, sub subject.Texts) jwt.Permissions {
@@ -61,8 +59,8 @@ type tally struct{ allowed, denied, delivered, withheld, ignored, ops int }
 // subscribes; another with only the subscribe list publishes to itself to test deliveries.
 func TestDecisionsAgainstBroker(t *testing.T) {
 	t.Parallel()
-	sets := 1000
-	if *long {
+	sets := 200
+	if tier.Long {
 		sets = 50000
 	}
 	s := natstest.Start(t)

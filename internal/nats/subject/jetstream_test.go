@@ -210,25 +210,6 @@ func TestJ5(t *testing.T) {
 	}
 }
 
-func TestJ6(t *testing.T) {
-	t.Parallel()
-	s := natstest.StartCluster(t, 3)[0]
-	js, err := jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{})))
-	if err != nil {
-		t.Fatal(err)
-	}
-	made, err := js.CreateStream(t.Context(), jetstream.StreamConfig{
-		Name: "S", Subjects: []string{"s.>"}, Replicas: 3, AllowMsgSchedules: true, AllowMsgTTL: true,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	info := made.CachedInfo()
-	if !info.Config.AllowMsgSchedules || info.Config.Replicas != 3 || len(info.Cluster.Replicas) != 2 {
-		t.Errorf("stream: got schedules %v on %d replicas, want them on 3", info.Config.AllowMsgSchedules, info.Config.Replicas)
-	}
-}
-
 // TestDenyFilterReachesPulledMessages: a message pulled from JetStream is withheld from the inbox by its original subject, but only
 // after a wildcard or queue subscription has loaded the connection's deny filter.
 func TestDenyFilterReachesPulledMessages(t *testing.T) {

@@ -17,18 +17,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/probe/sandbox"
 )
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
-func shipped() *Cut { return must(Load(space.Choice{Default: "cotal-v0.5"}, space.Record{})) }
+func shipped() *Cut { return must.Get(Load(space.Choice{Default: "cotal-v0.5"}, space.Record{})) }
 
 // widest returns the subjects of all rows of a profile, widened to all identities by replacing everything from the first parameter on with
 // ">". A row without its own subject gets all of the server's subjects.
@@ -42,7 +36,7 @@ func widest(c *contract.Contract, t *contract.Topology, p *contract.Profile) map
 			rows[row.ID] = []subject.Pattern{"$JS.>", "$KV.>", "$SYS.>"}
 			continue
 		}
-		for _, form := range must(eval.Forms(compile.Site{Profile: p, Space: "main", Each: row.Each, When: row.When}, row.Op.Subject)) {
+		for _, form := range must.Get(eval.Forms(compile.Site{Profile: p, Space: "main", Each: row.Each, When: row.When}, row.Op.Subject)) {
 			text := ""
 			for _, seg := range form {
 				if text += seg.Text; seg.Name != "" && strings.HasPrefix(text, "_INBOX_") {
@@ -63,7 +57,7 @@ func TestWholeMatricesAreDisjoint(t *testing.T) {
 	c := shipped()
 	others := []subject.Pattern{"cotal.main.chat.>", "cotal.main.inst.>", "cotal.main.svc.>", "cotal.main.doctor.>"}
 	for _, topology := range c.New.Topologies {
-		s := c.surface(must(grantee.NewContract(c.New, topology.Name, "main")), "space")
+		s := c.surface(must.Get(grantee.NewContract(c.New, topology.Name, "main")), "space")
 		var all []subject.Pattern
 		for _, p := range c.New.Profiles {
 			all = append(all, slices.Concat(sorted.Values(widest(c.New, topology, p))...)...)
@@ -98,9 +92,9 @@ func TestWholeMatricesAreDisjoint(t *testing.T) {
 func TestClassifyWithoutContractTag(t *testing.T) {
 	t.Parallel()
 	c := shipped()
-	old, next := must(newMatcher(c.Old)), must(newMatcher(c.New))
+	old, next := must.Get(newMatcher(c.Old)), must.Get(newMatcher(c.New))
 	for class, of := range map[string]*contract.Contract{Old: c.Old, New: c.New} {
-		placed := must(grantee.NewContract(of, "", "main"))
+		placed := must.Get(grantee.NewContract(of, "", "main"))
 		for _, p := range of.Profiles {
 			want := class
 			if slices.Contains([]string{"observer", "doctor", "claims-pusher"}, p.Name) {
@@ -138,7 +132,7 @@ func TestOtherCredentials(t *testing.T) {
 	} {
 		may := jwt.Permissions{Pub: jwt.Permission{Allow: strings.Split(tt.pub, ",")}, Sub: jwt.Permission{Allow: []string{tt.sub}}}
 		u := &inventory.User{May: inventory.NewPowers(may), Tags: map[string]string{contract.Tag: tt.tag}}
-		r := must(c.Check(&inventory.Estate{Users: []*inventory.User{u}}, Site{Space: "main"}))
+		r := must.Get(c.Check(&inventory.Estate{Users: []*inventory.User{u}}, Site{Space: "main"}))
 		err := r.Show(t.Context(), sandbox.Options{Wait: time.Minute, Now: time.Now, Rand: rand.Reader})
 		got := r.Credentials[0].Class
 		for _, o := range slices.Concat(r.Credentials[0].Errors, r.Credentials[0].Notes) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -88,7 +89,10 @@ func (c Change) names(text string) bool {
 // every gain seen on the broker must be reported.
 func TestSubjectsAgainstBroker(t *testing.T) {
 	t.Parallel()
-	const pairs = 1000
+	pairs := 300
+	if tier.Long {
+		pairs = 1000
+	}
 	random, universe := rand.New(rand.NewPCG(4, 2)), words(4, "a", "b", "z")
 	sets, changes := make([]jwt.Permissions, pairs+1), make([][]Change, pairs+2)
 	model := func(i int) []*subject.Permissions {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
 
@@ -48,7 +49,7 @@ func randomUsers(r *rand.Rand, prefix string, n int) string {
 func TestAgreesWithWhoCan(t *testing.T) {
 	t.Parallel()
 	rounds, seen := uint64(60), map[access]int{}
-	if testing.Short() {
+	if !tier.Long {
 		rounds = 4
 	}
 	for seed := range rounds {

@@ -1,11 +1,15 @@
+//go:build clients
+
 package report
 
 import (
 	"cmp"
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/audittest"
@@ -62,4 +66,34 @@ func sizes(t testing.TB) (inputs map[string]*estate, before map[string]*Report) 
 	return map[string]*estate{"5": small, "500": company(t, 500, "SHOP"), "10000": company(t, timing.Size(10_000, 50), "US", "ASIA", "EU"),
 			"2500-different": different(t, timing.Size(2_500, 50)), "10000-different": different(t, timing.Size(10_000, 50))},
 		map[string]*Report{"5": earlier}
+}
+
+// company has some services in each account. All other users are customers.
+func company(t testing.TB, users int, accounts ...string) *estate {
+	services := strings.Fields("billing catalog coupons fraud ledger mail orders pricing returns reviews search sensors shipping stock")
+	e := newEstate(t, policyOf("company", services))
+	for _, account := range accounts {
+		e.inAccount(account)
+		add := func(name string, days int, pub, sub string) {
+			e.user(strings.ToLower(account)+"-"+name, days, pub, sub)
+			users--
+		}
+		add("admin", 0, "", "")
+		add("laptop", 0, "", "")
+		add("ci", -2, "", "")
+		add("stream-admin", 9, "$JS.API.STREAM.UPDATE.*", "_INBOX_streams.>")
+		add("cleanup", 1, "$JS.API.STREAM.PURGE.ORDERS $JS.API.STREAM.DELETE.MAIL", "_INBOX_cleanup.>")
+		add("archive", 0, "$JS.API.STREAM.MSG.GET.*", "_INBOX_archive.>")
+		for i, name := range services {
+			from := services[(i*5+3)%len(services)]
+			reads := consume(strings.ToUpper(from), from+".events.>") + consume("ORDERS", "orders.events.created")
+			for n := range i%3 + 1 {
+				add(fmt.Sprint(name, ".", n+1), 15+i, name+".events.>"+reads, "_INBOX_"+name+".>")
+			}
+		}
+	}
+	for i := range users {
+		e.customer(fmt.Sprint("u", i), 10+i%20)
+	}
+	return e
 }

@@ -100,36 +100,6 @@ func policyOf(name string, streams []string) string {
 	return "policy: " + name + "\nbuckets: {sessions: {}}\nprofiles: {idle: {subscribe: idle}}\nstreams:\n" + strings.Join(lines, "")
 }
 
-// company has some services in each account. All other users are customers.
-func company(t testing.TB, users int, accounts ...string) *estate {
-	services := strings.Fields("billing catalog coupons fraud ledger mail orders pricing returns reviews search sensors shipping stock")
-	e := newEstate(t, policyOf("company", services))
-	for _, account := range accounts {
-		e.inAccount(account)
-		add := func(name string, days int, pub, sub string) {
-			e.user(strings.ToLower(account)+"-"+name, days, pub, sub)
-			users--
-		}
-		add("admin", 0, "", "")
-		add("laptop", 0, "", "")
-		add("ci", -2, "", "")
-		add("stream-admin", 9, "$JS.API.STREAM.UPDATE.*", "_INBOX_streams.>")
-		add("cleanup", 1, "$JS.API.STREAM.PURGE.ORDERS $JS.API.STREAM.DELETE.MAIL", "_INBOX_cleanup.>")
-		add("archive", 0, "$JS.API.STREAM.MSG.GET.*", "_INBOX_archive.>")
-		for i, name := range services {
-			from := services[(i*5+3)%len(services)]
-			reads := consume(strings.ToUpper(from), from+".events.>") + consume("ORDERS", "orders.events.created")
-			for n := range i%3 + 1 {
-				add(fmt.Sprint(name, ".", n+1), 15+i, name+".events.>"+reads, "_INBOX_"+name+".>")
-			}
-		}
-	}
-	for i := range users {
-		e.customer(fmt.Sprint("u", i), 10+i%20)
-	}
-	return e
-}
-
 // different has a stream for every five users, and no two users with the same rights. Every tenth can read all streams.
 func different(t testing.TB, users int) *estate {
 	streams := make([]string, users/5)

@@ -23,18 +23,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/wire/cbqs/dial"
 )
 
 // Addresses that the policy admits. No test here opens a socket or looks up a name: they only reach the fakes.
 const public4, public6 = "11.0.0.1", "2a00::1"
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 func lastOf(p netip.Prefix) netip.Addr {
 	b := p.Addr().AsSlice()
@@ -51,7 +45,7 @@ func TestRanges(t *testing.T) {
 		IPv4 []string `json:"ipv4_reject"`
 		IPv6 string
 	}
-	if err := json.Unmarshal(must(os.ReadFile("testdata/dial-policy.json")), &file); err != nil {
+	if err := json.Unmarshal(must.Get(os.ReadFile("testdata/dial-policy.json")), &file); err != nil {
 		t.Fatal(err)
 	}
 	var ranges []netip.Prefix
@@ -90,7 +84,7 @@ func TestParse(t *testing.T) {
 		"wss://cbqs.example/~a!b":         {Host: "cbqs.example", Port: 443, Target: "/~a!b"},
 		"wss://cbqs.example.?a=b":         {Host: "cbqs.example.", Port: 443, Target: "/?a=b"},
 	} {
-		if diff := cmp.Diff(want, must(dial.Parse(uri))); diff != "" {
+		if diff := cmp.Diff(want, must.Get(dial.Parse(uri))); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", uri, diff)
 		}
 	}
@@ -166,10 +160,10 @@ func TestConnect(t *testing.T) {
 func serve(p *dial.Policy, status int) {
 	public, private, _ := ed25519.GenerateKey(nil)
 	template := &x509.Certificate{DNSNames: []string{"a.example"}, NotAfter: time.Now().Add(time.Hour)}
-	der := must(x509.CreateCertificate(rand.Reader, template, template, public, private))
+	der := must.Get(x509.CreateCertificate(rand.Reader, template, template, public, private))
 	config := &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}, SessionTicketsDisabled: true}
 	p.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
-	p.TLS.RootCAs.AddCert(must(x509.ParseCertificate(der)))
+	p.TLS.RootCAs.AddCert(must.Get(x509.ParseCertificate(der)))
 	note := p.Dial
 	p.Dial = func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 		_, _ = note(ctx, to)

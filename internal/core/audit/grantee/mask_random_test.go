@@ -14,12 +14,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	. "github.com/cotalctl/cotalctl/internal/dev/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
 // Masks change no report, for random holders of the shipped profiles with awkward names and damaged entries.
 func TestJudgedAlike(t *testing.T) {
 	rounds, every, least := 8, 1, 4000
-	if testing.Short() {
+	if !tier.Long {
 		rounds, every, least = 1, 3, 150
 	}
 	drawn := 0

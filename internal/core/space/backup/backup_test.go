@@ -18,19 +18,13 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 var (
 	noon   = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 	secret = strings.Repeat("a seed ", 20_000) // more than one chunk of age
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 func ok(t testing.TB, err error) {
 	t.Helper()
@@ -53,15 +47,15 @@ type site struct {
 }
 
 func newSite(t testing.TB) site {
-	return site{folder(t.TempDir()), must(nkeys.CreateOperator()), must(age.GenerateX25519Identity())}
+	return site{folder(t.TempDir()), must.Get(nkeys.CreateOperator()), must.Get(age.GenerateX25519Identity())}
 }
 
 // begin stores parts for the space main without committing a manifest.
 func (s site) begin(t testing.TB, at time.Time, text string, names ...string) *Writer {
-	w := must(Create(t.Context(), s.store, "main", at, []age.Recipient{s.identity.Recipient()}))
+	w := must.Get(Create(t.Context(), s.store, "main", at, []age.Recipient{s.identity.Recipient()}))
 	for _, name := range names {
-		part := must(w.Part(name))
-		must(io.WriteString(part, text))
+		part := must.Get(w.Part(name))
+		must.Get(io.WriteString(part, text))
 		ok(t, part.Close())
 	}
 	return w
@@ -86,7 +80,7 @@ func (s site) open(t *testing.T) (*Reader, error) {
 }
 
 func rewrite(path string, change func([]byte) []byte) error {
-	return os.WriteFile(path, change(must(os.ReadFile(path))), 0o600)
+	return os.WriteFile(path, change(must.Get(os.ReadFile(path))), 0o600)
 }
 
 func TestNewestWholeBackupComesBack(t *testing.T) {
@@ -96,13 +90,13 @@ func TestNewestWholeBackupComesBack(t *testing.T) {
 	s.begin(t, noon.Add(time.Minute), "killed", "keys")
 	r, err := s.open(t)
 	ok(t, err)
-	part := must(r.Part(t.Context(), "streams/A"))
+	part := must.Get(r.Part(t.Context(), "streams/A"))
 	defer part.Close()
-	if r.Manifest.ID != id || r.Manifest.Operator != must(s.operator.PublicKey()) || string(must(io.ReadAll(part))) != secret {
+	if r.Manifest.ID != id || r.Manifest.Operator != must.Get(s.operator.PublicKey()) || string(must.Get(io.ReadAll(part))) != secret {
 		t.Errorf("got another backup than %s: %+v", id, r.Manifest)
 	}
-	for _, path := range must(filepath.Glob(s.store.path("main/" + id + "/*"))) {
-		if bytes.Contains(must(os.ReadFile(path)), []byte("a seed")) {
+	for _, path := range must.Get(filepath.Glob(s.store.path("main/" + id + "/*"))) {
+		if bytes.Contains(must.Get(os.ReadFile(path)), []byte("a seed")) {
 			t.Errorf("%s is not encrypted", path)
 		}
 	}
@@ -129,7 +123,7 @@ func TestDamageIsRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
 			path := s.store.path("main/" + s.backUp(t, noon, "text") + "/" + c.file)
-			must(s.open(t))
+			must.Get(s.open(t))
 			if c.change == nil {
 				ok(t, os.Remove(path))
 			} else {
@@ -144,8 +138,8 @@ func TestDamageIsRefused(t *testing.T) {
 func TestOtherIdentityOrPlaceIsRefused(t *testing.T) {
 	s := newSite(t)
 	id := s.backUp(t, noon, "text")
-	r := must(s.open(t))
-	wantError(t, r.Unlock(t.Context(), []age.Identity{must(age.GenerateX25519Identity())}), exit.CodeFindings, "not encrypted for this identity")
+	r := must.Get(s.open(t))
+	wantError(t, r.Unlock(t.Context(), []age.Identity{must.Get(age.GenerateX25519Identity())}), exit.CodeFindings, "not encrypted for this identity")
 
 	ok(t, os.Rename(s.store.path("main/"+id), s.store.path("main/3"+id[1:]))) // an old backup posing as the newest
 	_, err := s.open(t)
@@ -159,17 +153,17 @@ func TestOtherIdentityOrPlaceIsRefused(t *testing.T) {
 func TestPartReplacedAfterVerifyYieldsNothing(t *testing.T) {
 	s := newSite(t)
 	forged, real := s.backUp(t, noon, "evil"), s.backUp(t, noon.Add(time.Second), "good")
-	r := must(s.open(t))
+	r := must.Get(s.open(t))
 	ok(t, os.Rename(s.store.path("main/"+forged+"/000002.age"), s.store.path("main/"+real+"/000002.age")))
 	_, err := r.Part(t.Context(), "streams/A")
 	wantError(t, err, exit.CodeFindings, "was changed")
 }
 
 func TestSignedManifestWithBadNames(t *testing.T) {
-	operator := must(nkeys.CreateOperator())
+	operator := must.Get(nkeys.CreateOperator())
 	for name, good := range map[string]bool{"streams/A": true, "../x": false, "/etc/x": false, `..\x`: false, "a/../../x": false, "": false} {
-		m := Manifest{Operator: must(operator.PublicKey()), Parts: []Part{{Name: name, Size: 2, HeaderSize: 1}}}
-		if _, err := decode(must(m.encode(operator))); (err == nil) != good {
+		m := Manifest{Operator: must.Get(operator.PublicKey()), Parts: []Part{{Name: name, Size: 2, HeaderSize: 1}}}
+		if _, err := decode(must.Get(m.encode(operator))); (err == nil) != good {
 			t.Errorf("%q: got %v", name, err)
 		}
 	}
@@ -178,12 +172,12 @@ func TestSignedManifestWithBadNames(t *testing.T) {
 func TestFailedBackupLeavesNothing(t *testing.T) {
 	s := newSite(t)
 	w := s.begin(t, noon, "text", "keys")
-	must(io.WriteString(must(w.Part("open")), secret))
+	must.Get(io.WriteString(must.Get(w.Part("open")), secret))
 	if err := w.Commit(Manifest{}, s.operator); err == nil {
 		t.Error("a backup with an open part was committed")
 	}
 	w.Abort()
-	if left := must(filepath.Glob(s.store.path("main/*"))); len(left) > 0 || len(must(Spaces(t.Context(), s.store))) > 0 {
+	if left := must.Get(filepath.Glob(s.store.path("main/*"))); len(left) > 0 || len(must.Get(Spaces(t.Context(), s.store))) > 0 {
 		t.Errorf("left %q", left)
 	}
 }
@@ -191,12 +185,12 @@ func TestFailedBackupLeavesNothing(t *testing.T) {
 func TestPrune(t *testing.T) {
 	s := newSite(t)
 	stranger := s
-	stranger.operator = must(nkeys.CreateOperator())
+	stranger.operator = must.Get(nkeys.CreateOperator())
 	ago := func(hours time.Duration) time.Time { return noon.Add(-hours * time.Hour) }
 	abandoned, oldest, kept := s.begin(t, ago(25), "", "keys").ID, s.backUp(t, ago(4), ""), s.backUp(t, ago(3), "")
 	foreign, running, newest := stranger.backUp(t, ago(2), ""), s.begin(t, ago(1), "", "keys").ID, s.backUp(t, noon, "")
-	dropped := must(Prune(t.Context(), s.store, must(s.open(t)).Manifest, 2))
-	left := must(s.store.list(t.Context(), "main"))
+	dropped := must.Get(Prune(t.Context(), s.store, must.Get(s.open(t)).Manifest, 2))
+	left := must.Get(s.store.list(t.Context(), "main"))
 	if diff := cmp.Diff([][]string{{oldest, abandoned}, {kept, foreign, running, newest}}, [][]string{dropped, left}); diff != "" {
 		t.Error(diff)
 	}
@@ -204,22 +198,22 @@ func TestPrune(t *testing.T) {
 
 func TestKeys(t *testing.T) {
 	t.Chdir(t.TempDir())
-	recipient := must(NewIdentity("age.key"))
+	recipient := must.Get(NewIdentity("age.key"))
 	_, err := NewIdentity("age.key")
 	wantError(t, err, exit.CodeFindings, "exists")
 	public, private, err := ed25519.GenerateKey(nil)
 	ok(t, err)
-	ok(t, os.WriteFile("ssh.pub", append([]byte("# on-call\n"), ssh.MarshalAuthorizedKey(must(ssh.NewPublicKey(public)))...), 0o600))
-	ok(t, os.WriteFile("ssh.key", pem.EncodeToMemory(must(ssh.MarshalPrivateKey(private, ""))), 0o600))
+	ok(t, os.WriteFile("ssh.pub", append([]byte("# on-call\n"), ssh.MarshalAuthorizedKey(must.Get(ssh.NewPublicKey(public)))...), 0o600))
+	ok(t, os.WriteFile("ssh.key", pem.EncodeToMemory(must.Get(ssh.MarshalPrivateKey(private, ""))), 0o600))
 
 	var file bytes.Buffer
-	ok(t, must(age.Encrypt(&file, must(Recipients([]string{recipient, "ssh.pub"}, os.ReadFile))...)).Close())
+	ok(t, must.Get(age.Encrypt(&file, must.Get(Recipients([]string{recipient, "ssh.pub"}, os.ReadFile))...)).Close())
 	for _, path := range []string{"age.key", "ssh.key"} {
-		must(age.Decrypt(bytes.NewReader(file.Bytes()), must(Identities(path, os.ReadFile))...))
-		pasted := bytes.ReplaceAll(append([]byte("\n"), must(os.ReadFile(path))...), []byte("\n"), []byte(" \r\n  "))
-		must(Identities(path, func(string) ([]byte, error) { return pasted, nil }))
+		must.Get(age.Decrypt(bytes.NewReader(file.Bytes()), must.Get(Identities(path, os.ReadFile))...))
+		pasted := bytes.ReplaceAll(append([]byte("\n"), must.Get(os.ReadFile(path))...), []byte("\n"), []byte(" \r\n  "))
+		must.Get(Identities(path, func(string) ([]byte, error) { return pasted, nil }))
 	}
-	key := strings.Fields(string(must(os.ReadFile("age.key"))))[4]
+	key := strings.Fields(string(must.Get(os.ReadFile("age.key"))))[4]
 	for _, arg := range []string{key, "age.key", "ssh.key", recipient[:20], os.DevNull} {
 		_, err := Recipients([]string{arg}, os.ReadFile)
 		if wantError(t, err, exit.CodeUsage, "public key"); strings.Contains(err.Error(), key[16:]) {
@@ -233,8 +227,8 @@ func TestKeys(t *testing.T) {
 }
 
 func FuzzManifest(f *testing.F) {
-	operator := must(nkeys.FromRawSeed(nkeys.PrefixByteOperator, make([]byte, 32)))
-	good := must(Manifest{Operator: must(operator.PublicKey()), Parts: []Part{{Name: "keys", Size: 2, HeaderSize: 1}}}.encode(operator))
+	operator := must.Get(nkeys.FromRawSeed(nkeys.PrefixByteOperator, make([]byte, 32)))
+	good := must.Get(Manifest{Operator: must.Get(operator.PublicKey()), Parts: []Part{{Name: "keys", Size: 2, HeaderSize: 1}}}.encode(operator))
 	f.Add(good)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if _, err := decode(data); (err == nil) != bytes.Equal(data, good) {

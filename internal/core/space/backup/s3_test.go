@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 // These tests use a mock to produce faults on demand. TestSpaceLostBroker uses a real store.
@@ -41,7 +41,7 @@ func TestS3Configuration(t *testing.T) {
 	configure(t, nil)
 	want := os.Getenv("AWS_ENDPOINT_URL")
 	t.Setenv("AWS_ENDPOINT_URL", "")
-	if b := must(openBucket("bucket/a/b/", stallTime)); b.core.EndpointURL().String() != want || b.String() != "s3://bucket/a/b" {
+	if b := must.Get(openBucket("bucket/a/b/", stallTime)); b.core.EndpointURL().String() != want || b.String() != "s3://bucket/a/b" {
 		t.Errorf("got %s at %s", b, b.core.EndpointURL())
 	}
 	for _, location := range []string{"", "s3://", "s3://ID:SECRET@bucket", "s3://bucket/../other", "https://bucket"} {
@@ -74,18 +74,9 @@ func TestS3DownloadOutlastsFaults(t *testing.T) {
 			http.ServeContent(w, r, "", noon, strings.NewReader(secret))
 		}
 	})
-	file := must(must(Open("s3://bucket")).get(t.Context(), "key"))
+	file := must.Get(must.Get(Open("s3://bucket")).get(t.Context(), "key"))
 	defer file.Close()
-	if got := string(must(io.ReadAll(file))); got != secret || requests.Load() != 3 {
+	if got := string(must.Get(io.ReadAll(file))); got != secret || requests.Load() != 3 {
 		t.Errorf("got %d bytes in %d requests, want %d in 3", len(got), requests.Load(), len(secret))
 	}
-}
-
-func TestS3ThatIsSilent(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for every try")
-	}
-	configure(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	_, err := Spaces(t.Context(), must(openBucket("bucket", 20*time.Millisecond)))
-	wantError(t, err, exit.CodeFailed, "does not answer")
 }

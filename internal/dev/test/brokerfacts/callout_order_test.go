@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
@@ -45,7 +44,7 @@ func TestCalloutReasonsAreInTheServerLog(t *testing.T) {
 // usersOf returns the names and tags that CONNZ shows for the account APP.
 func usersOf(t *testing.T, s *natstest.Server) (users []string) {
 	t.Helper()
-	for _, c := range must(s.Connz(&server.ConnzOptions{Username: true, Account: s.Account.PublicKey()}))(t).Conns {
+	for _, c := range natstest.Must(s.Connz(&server.ConnzOptions{Username: true, Account: s.Account.PublicKey()}))(t).Conns {
 		users = append(users, fmt.Sprint(c.AuthorizedUser, c.Tags))
 	}
 	return users
@@ -76,23 +75,11 @@ func TestCalloutInFlightIsNotListed(t *testing.T) {
 	equal(t, "connections afterwards", 1, len(usersOf(t, s)))
 }
 
-func TestCalloutLateResponseAdmitsNobody(t *testing.T) {
-	t.Parallel()
-	s := natstest.Start(t, func(o *server.Options) { o.AuthTimeout = time.Second.Seconds() })
-	service, release := intoApp(s), make(chan struct{})
-	service.asked = func(*jwt.AuthorizationRequestClaims) { <-release }
-	sentinel := service.serve(t, s)
-	equal(t, "the login that waited", violation, loginError(t, s, sentinel))
-	close(release)
-	s.Connect(t, sentinel, nats.UserInfo("next", "")) // answered after the late one
-	equal(t, "connections", []string{"next[]"}, usersOf(t, s))
-}
-
 func TestCalloutCertificates(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	equal(t, "certificate", nil, natstest.WriteCertificate(dir, "127.0.0.1"))
-	own := []tls.Certificate{must(tls.LoadX509KeyPair(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")))(t)}
+	own := []tls.Certificate{natstest.Must(tls.LoadX509KeyPair(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")))(t)}
 	roots := x509.NewCertPool()
 	roots.AddCert(own[0].Leaf)
 	for auth, want := range map[tls.ClientAuthType][2]int{tls.RequireAndVerifyClientCert: {1, 0}, tls.RequireAnyClientCert: {0, 1}} {
@@ -119,7 +106,7 @@ func TestCalloutScopedInbox(t *testing.T) {
 		key <- c.Subject
 	}
 	sentinel := service.serve(t, s)
-	client, known := s.Raw(t, sentinel), must(jwt.DecodeUserClaims(sentinel.JWT))(t).Subject
+	client, known := s.Raw(t, sentinel), natstest.Must(jwt.DecodeUserClaims(sentinel.JWT))(t).Subject
 	equal(t, "inbox of the client's key", false, admitted(client, natstest.SubOp("_INBOX."+known+".x", "", "1")))
 	equal(t, "inbox of the server's key", true, admitted(client, natstest.SubOp("_INBOX."+<-key+".x", "", "2")))
 }
@@ -133,7 +120,7 @@ func TestCalloutAudienceInConfigurationMode(t *testing.T) {
 		authorization {timeout: 30, auth_callout {issuer: %s, account: AUTH, auth_users: [auth]}}`, issuer), 0o600))
 	for audience, want := range map[string]bool{"APP": true, "": false} {
 		s := natstest.StartConfigured(t, file)
-		nc := must(nats.Connect(s.ClientURL(), nats.UserInfo("auth", "p")))(t)
+		nc := natstest.Must(nats.Connect(s.ClientURL(), nats.UserInfo("auth", "p")))(t)
 		t.Cleanup(nc.Close)
 		callout{userSigner: key, responseSigner: key, user: func(c *jwt.UserClaims) { c.Audience = audience }}.listen(t, nc)
 		client, err := nats.Connect(s.ClientURL())

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
@@ -33,10 +32,10 @@ func (c callout) serve(t *testing.T, s *natstest.Server) natstest.Creds {
 	account := s.NewAccount(t, "AUTH")
 	service := account.User(t, jwt.Permissions{})
 	s.UpdateAccount(t, account, func(a *jwt.AccountClaims) {
-		a.Authorization.AuthUsers.Add(must(jwt.DecodeUserClaims(service.JWT))(t).Subject)
+		a.Authorization.AuthUsers.Add(natstest.Must(jwt.DecodeUserClaims(service.JWT))(t).Subject)
 		a.Authorization.AllowedAccounts = c.allowedAccounts
 		if c.curve != nil {
-			a.Authorization.XKey = must(c.curve.PublicKey())(t)
+			a.Authorization.XKey = natstest.Must(c.curve.PublicKey())(t)
 		}
 	})
 	c.userSigner, c.responseSigner = cmp.Or(c.userSigner, account.Key), cmp.Or(c.responseSigner, account.Key)
@@ -46,7 +45,7 @@ func (c callout) serve(t *testing.T, s *natstest.Server) natstest.Creds {
 
 func (c callout) listen(t *testing.T, nc *nats.Conn) {
 	t.Helper()
-	must(nc.Subscribe(server.AuthCalloutSubject, func(m *nats.Msg) {
+	natstest.Must(nc.Subscribe(server.AuthCalloutSubject, func(m *nats.Msg) {
 		data, err := c.respond(m)
 		for _, response := range []string{c.before, string(data), c.after} {
 			if response != "" {
@@ -126,18 +125,4 @@ func TestCalloutUserLimits(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t, patientAuth)
 	checkLimits(t, s.Raw(t, callout{user: limited}.serve(t, s)))
-}
-
-func TestCalloutWithoutAnswer(t *testing.T) {
-	t.Parallel()
-	equal(t, "default timeout in seconds", 2, must(natstest.Start(t).Varz(nil))(t).AuthTimeout)
-	const timeout = time.Second
-	s := natstest.Start(t, func(o *server.Options) { o.AuthTimeout = timeout.Seconds() })
-	user := s.User(t, jwt.Permissions{})
-	equal(t, "without a callout", "", loginError(t, s, user))
-	_, absent := newKey(t, nkeys.CreateUser)
-	s.UpdateAccount(t, s.Account, func(c *jwt.AccountClaims) { c.Authorization.AuthUsers.Add(absent) })
-	began := time.Now()
-	equal(t, "with a callout", violation, loginError(t, s, user))
-	equal(t, "waited for the timeout", true, time.Since(began) >= timeout)
 }

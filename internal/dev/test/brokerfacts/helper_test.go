@@ -21,16 +21,6 @@ const (
 	patience = 30 * time.Second // reached only by a failing test
 )
 
-func must[T any](v T, err error) func(*testing.T) T {
-	return func(t *testing.T) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v
-	}
-}
-
 func equal[T any](t *testing.T, what string, want, got T) {
 	t.Helper()
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -47,8 +37,8 @@ func contains(t *testing.T, what, want, got string) {
 
 func newKey(t *testing.T, create func() (nkeys.KeyPair, error)) (key nkeys.KeyPair, public string) {
 	t.Helper()
-	key = must(create())(t)
-	return key, must(key.PublicKey())(t)
+	key = natstest.Must(create())(t)
+	return key, natstest.Must(key.PublicKey())(t)
 }
 
 // publishes returns permissions that allow these subjects and every subscription.
@@ -74,20 +64,20 @@ func start(t *testing.T) *broker {
 
 func inAccount(t *testing.T, s *natstest.Server, a *natstest.Account) *broker {
 	t.Helper()
-	return &broker{s, t, must(jetstream.New(s.Connect(t, a.User(t, jwt.Permissions{}))))(t)}
+	return &broker{s, t, natstest.Must(jetstream.New(s.Connect(t, a.User(t, jwt.Permissions{}))))(t)}
 }
 
 // stream creates a memory stream that captures the subjects below its own name.
 func (b *broker) stream(cfg jetstream.StreamConfig) jetstream.Stream {
 	b.t.Helper()
 	cfg.Subjects, cfg.Storage = []string{cfg.Name + ".>"}, jetstream.MemoryStorage
-	return must(b.js.CreateStream(b.t.Context(), cfg))(b.t)
+	return natstest.Must(b.js.CreateStream(b.t.Context(), cfg))(b.t)
 }
 
 // put stores the payload "data of SUBJECT".
 func (b *broker) put(subject string, headers ...string) {
 	b.t.Helper()
-	must(b.js.PublishMsg(b.t.Context(), message(subject, "data of "+subject, headers)))(b.t)
+	natstest.Must(b.js.PublishMsg(b.t.Context(), message(subject, "data of "+subject, headers)))(b.t)
 }
 
 // stored waits for a message on the subject and returns the last one.
@@ -106,7 +96,7 @@ func (b *broker) stored(s jetstream.Stream, subject string) (m *jetstream.RawStr
 // subjects returns the number of stored messages by subject.
 func (b *broker) subjects(s jetstream.Stream) map[string]uint64 {
 	b.t.Helper()
-	return must(s.Info(b.t.Context(), jetstream.WithSubjectFilter(">")))(b.t).State.Subjects
+	return natstest.Must(s.Info(b.t.Context(), jetstream.WithSubjectFilter(">")))(b.t).State.Subjects
 }
 
 // answer is a JetStream reply, as text and decoded.
@@ -120,7 +110,7 @@ type answer struct {
 func (b *broker) ask(subject, body string, headers ...string) answer {
 	b.t.Helper()
 	nc := b.Connect(b.t, b.User(b.t, publishes(subject)))
-	m := must(nc.RequestMsg(message(subject, body, headers), patience))(b.t)
+	m := natstest.Must(nc.RequestMsg(message(subject, body, headers), patience))(b.t)
 	a := answer{Text: string(m.Data)}
 	if err := json.Unmarshal(m.Data, &a); err != nil && a.Text != "" {
 		b.t.Fatalf("%s: got %q, want JSON: %v", subject, a.Text, err)

@@ -19,7 +19,7 @@ func TestStreamCreateReachesOtherSubjects(t *testing.T) {
 	b.do(api+"STREAM.CREATE.S",
 		`{"name":"S","storage":"memory","subjects":["core"],"sources":[{"name":"other"}],"republish":{"src":"core","dest":"copy.core"}}`)
 	b.put("core")
-	s := must(b.js.Stream(t.Context(), "S"))(t)
+	s := natstest.Must(b.js.Stream(t.Context(), "S"))(t)
 	equal(t, "captured", "data of core", string(b.stored(s, "core").Data))
 	equal(t, "sourced", "data of other.a", string(b.stored(s, "other.a").Data))
 	equal(t, "republished", "data of core", listener.Await().Msgs[0].Data)
@@ -29,14 +29,14 @@ func TestConsumersHaveNoOwner(t *testing.T) {
 	t.Parallel()
 	b := start(t)
 	s := b.stream(jetstream.StreamConfig{Name: "S"})
-	c := must(s.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "theirs", FilterSubject: "S.private"}))(t)
+	c := natstest.Must(s.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "theirs", FilterSubject: "S.private"}))(t)
 	contains(t, "LIST", "S.private", b.do(api+"CONSUMER.LIST.S", "").Text)
 	contains(t, "NAMES", `"consumers":["theirs"]`, b.do(api+"CONSUMER.NAMES.S", "").Text)
 	b.do(api+"CONSUMER.RESET.S.theirs", "")
 	b.do(api+"CONSUMER.PAUSE.S.theirs", `{"pause_until":"2200-01-01T00:00:00Z"}`)
-	equal(t, "paused", true, must(c.Info(t.Context()))(t).Paused)
+	equal(t, "paused", true, natstest.Must(c.Info(t.Context()))(t).Paused)
 	b.do(api+"CONSUMER.DELETE.S.theirs", "")
-	equal(t, "consumers left", 0, must(s.Info(t.Context()))(t).State.Consumers)
+	equal(t, "consumers left", 0, natstest.Must(s.Info(t.Context()))(t).State.Consumers)
 }
 
 // redirect publishes with a reply subject, as a user who may publish the subject but not the reply subject.
@@ -52,11 +52,11 @@ func TestRedirectedAckReplacesValue(t *testing.T) {
 	b := start(t)
 	b.stream(jetstream.StreamConfig{Name: "in"})
 	cfg := jetstream.KeyValueConfig{Bucket: "b", Storage: jetstream.MemoryStorage}
-	same := must(b.js.CreateKeyValue(t.Context(), cfg))(t)
-	apart := must(inAccount(t, b.Server, b.NewAccount(t, "OTHER")).js.CreateKeyValue(t.Context(), cfg))(t)
-	must(same.PutString(t.Context(), "k", "value"))(t)
-	must(apart.PutString(t.Context(), "k", "value"))(t)
-	value := func(kv jetstream.KeyValue) string { return string(must(kv.Get(t.Context(), "k"))(t).Value()) }
+	same := natstest.Must(b.js.CreateKeyValue(t.Context(), cfg))(t)
+	apart := natstest.Must(inAccount(t, b.Server, b.NewAccount(t, "OTHER")).js.CreateKeyValue(t.Context(), cfg))(t)
+	natstest.Must(same.PutString(t.Context(), "k", "value"))(t)
+	natstest.Must(apart.PutString(t.Context(), "k", "value"))(t)
+	value := func(kv jetstream.KeyValue) string { return string(natstest.Must(kv.Get(t.Context(), "k"))(t).Value()) }
 
 	b.redirect("in.a", "$KV.b.k", "")
 	natstest.Await(t, func() string {
@@ -74,7 +74,7 @@ func TestRedirectedAPIRepliesAreStored(t *testing.T) {
 	b := start(t)
 	in, out := b.stream(jetstream.StreamConfig{Name: "in", AllowDirect: true}), b.stream(jetstream.StreamConfig{Name: "out"})
 	b.put("in.a", "Own-Header: kept")
-	must(in.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "c"}))(t)
+	natstest.Must(in.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "c"}))(t)
 	for _, tt := range []struct{ request, body, reply, storedAs, data, header string }{
 		{"STREAM.INFO.in", "", "out.info", "out.info", "stream_info_response", ""},
 		{"STREAM.MSG.GET.in", `{"seq":1}`, "out.get", "out.get", "stream_msg_get_response", ""},

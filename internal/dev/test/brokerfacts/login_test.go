@@ -47,7 +47,7 @@ func TestRevocationOfAllUsers(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
 	user := s.User(t, jwt.Permissions{})
-	issued := must(jwt.DecodeUserClaims(user.JWT))(t).IssuedAt
+	issued := natstest.Must(jwt.DecodeUserClaims(user.JWT))(t).IssuedAt
 	for offset, want := range map[int64]string{-1: "", 0: violation} {
 		s.UpdateAccount(t, s.Account, func(c *jwt.AccountClaims) { c.Revocations = jwt.RevocationList{jwt.All: issued + offset} })
 		equal(t, fmt.Sprintf("revoked at iat%+d", offset), want, loginError(t, s, user))
@@ -123,18 +123,9 @@ func large(c *jwt.UserClaims) { c.Name = strings.Repeat("n", 4096) }
 func TestDefaultControlLineRefusesLargeJWT(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t, defaultControlLine)
-	equal(t, "default", 4096, must(s.Varz(nil))(t).MaxControlLine)
+	equal(t, "default", 4096, natstest.Must(s.Varz(nil))(t).MaxControlLine)
 	user := s.User(t, jwt.Permissions{}, large)
 	equal(t, "default limit", "maximum control line exceeded", loginError(t, s, user))
 	s.SetControlLine(t, 65536)
 	equal(t, "raised limit", "", loginError(t, s, user))
-}
-
-func TestAccountExpiryDisconnects(t *testing.T) {
-	t.Parallel()
-	s := natstest.Start(t)
-	r := s.Raw(t, s.User(t, jwt.Permissions{}))
-	// Expiry has whole seconds, and the server sets its timer only for a second that has not begun.
-	s.UpdateAccount(t, s.Account, func(c *jwt.AccountClaims) { c.Expires = time.Now().Unix() + 2 })
-	equal(t, "error before the close", []string{"Account Authentication Expired"}, r.Await().Errs)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/docs"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/tool/manual"
 )
 
@@ -35,7 +36,7 @@ var (
 
 func page(t *testing.T) string {
 	t.Helper()
-	return string(must(docs.Files.ReadFile("broker-facts.md"))(t))
+	return string(natstest.Must(docs.Files.ReadFile("broker-facts.md"))(t))
 }
 
 // captures returns the first group of every match.
@@ -91,7 +92,7 @@ func eachSource(t *testing.T, visit func(path, text string)) {
 		case d.IsDir() && (d.Name() == "testdata" || strings.HasPrefix(d.Name(), ".")):
 			return fs.SkipDir
 		case d.Type().IsRegular() && sourceFile.MatchString(path):
-			visit(path, string(must(fs.ReadFile(root, path))(t)))
+			visit(path, string(natstest.Must(fs.ReadFile(root, path))(t)))
 		}
 		return nil
 	})
@@ -167,7 +168,7 @@ func TestFactAnchors(t *testing.T) {
 
 func TestFactsInTheManual(t *testing.T) {
 	t.Parallel()
-	pages := must(manual.Read(docs.Files))(t)
+	pages := natstest.Must(manual.Read(docs.Files))(t)
 	p := pages.Find("broker-facts")
 	if p == nil {
 		t.Fatal("the manual has no page broker-facts")

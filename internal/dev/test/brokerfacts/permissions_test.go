@@ -83,5 +83,5 @@ func TestSystemRequestsOfOrdinaryUsers(t *testing.T) {
 	_, err := b.js.Conn().Request(varz, nil, patience)
 	equal(t, "VARZ has no responder in an ordinary account", true, errors.Is(err, nats.ErrNoResponders))
 	system := b.Connect(t, b.System.User(t, publishes(varz)))
-	contains(t, "VARZ in the system account", `"max_control_line"`, string(must(system.Request(varz, nil, patience))(t).Data))
+	contains(t, "VARZ in the system account", `"max_control_line"`, string(natstest.Must(system.Request(varz, nil, patience))(t).Data))
 }

@@ -1,3 +1,5 @@
+//go:build clients
+
 package clientcalls
 
 import (
@@ -12,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 var natsProgram = flag.String("nats", "", "absolute path of the nats `program`")
@@ -95,12 +99,12 @@ var commandCalls = actions{
 	"object info":      cli("object info files report", object),
 	"object del":       cli("object del files report --force", ""),
 	"object put": func(e *env) {
-		check(os.WriteFile(filepath.Join(e.dir, object), []byte("new"), 0o600))
+		must.OK(os.WriteFile(filepath.Join(e.dir, object), []byte("new"), 0o600))
 		cli("object put files report --no-progress --force", "")(e)
 	},
 	"object get": func(e *env) {
 		cli("object get files report --no-progress --force", "")(e)
-		same(string(must(os.ReadFile(filepath.Join(e.dir, object)))), "old")
+		same(string(must.Get(os.ReadFile(filepath.Join(e.dir, object)))), "old")
 	},
 }
 
@@ -111,11 +115,11 @@ func TestBackupAndRestore(t *testing.T) {
 	c.Publish = []string{"$JS.API.STREAM.SNAPSHOT.{stream}", "$JS.API.STREAM.RESTORE.{stream}", "$JS.SNAPSHOT.RESTORE.{stream}.>"}
 	c.Needed = c.Publish
 	testCall(t, c, func(e *env) {
-		check(e.adminJS.DeleteStream(e.ctx, stream)) // a backup needs file storage
-		must(e.adminJS.CreateStream(e.ctx, jetstream.StreamConfig{Name: stream, Subjects: []string{subj}}))
-		must(e.adminJS.Publish(e.ctx, subj, nil))
+		must.OK(e.adminJS.DeleteStream(e.ctx, stream)) // a backup needs file storage
+		must.Get(e.adminJS.CreateStream(e.ctx, jetstream.StreamConfig{Name: stream, Subjects: []string{subj}}))
+		must.Get(e.adminJS.Publish(e.ctx, subj, nil))
 		cli("stream backup ORDERS saved --no-progress", "")(e)
-		check(e.adminJS.DeleteStream(e.ctx, stream))
+		must.OK(e.adminJS.DeleteStream(e.ctx, stream))
 		cli("stream restore saved --no-progress", "")(e)
 		same(e.info(stream).State.Msgs, 1)
 	})
@@ -132,8 +136,8 @@ func cli(args, want string) func(*env) {
 
 // follow runs a command that does not end by itself, until it prints a line that ends with a text.
 func follow(cmd *exec.Cmd, want string) {
-	lines := bufio.NewScanner(must(cmd.StdoutPipe()))
-	check(cmd.Start())
+	lines := bufio.NewScanner(must.Get(cmd.StdoutPipe()))
+	must.OK(cmd.Start())
 	defer func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }()
 	for lines.Scan() {
 		if strings.HasSuffix(lines.Text(), want) {

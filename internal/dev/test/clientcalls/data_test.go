@@ -13,6 +13,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -54,7 +55,7 @@ func (c *call) grants() (out []grant) {
 		"{bucket}", b, "{key}", key, "{object64}", b64([]byte(object)), "{link64}", b64([]byte(link)), "{service}", service,
 		"{inbox}", inbox, "{reply}", askerInbox+".>")
 	for i, text := range slices.Concat(c.Publish, c.Subscribe) {
-		out = append(out, grant{must(subject.ParseEntry(names.Replace(text))), i >= len(c.Publish), slices.Contains(c.Needed, text)})
+		out = append(out, grant{must.Get(subject.ParseEntry(names.Replace(text))), i >= len(c.Publish), slices.Contains(c.Needed, text)})
 	}
 	return out
 }
@@ -70,20 +71,20 @@ func (g grant) side(p *jwt.Permissions) *jwt.Permission {
 // in reports whether an allow entry of p covers the grant.
 func (g grant) in(p jwt.Permissions) bool {
 	return slices.ContainsFunc(g.side(&p).Allow, func(text string) bool {
-		return subject.Covers(must(subject.ParseEntry(text)).Pattern, g.Pattern)
+		return subject.Covers(must.Get(subject.ParseEntry(text)).Pattern, g.Pattern)
 	})
 }
 
 // loadCalls reads the measured calls. It fails unless the page lists each of them exactly once, and no other.
 func loadCalls(t *testing.T) (calls []*call) {
 	t.Helper()
-	check(yaml.Unmarshal(must(os.ReadFile("../../../tool/calls/client-calls.yaml")), &calls))
+	must.OK(yaml.Unmarshal(must.Get(os.ReadFile("../../../tool/calls/client-calls.yaml")), &calls))
 	unlisted := map[[2]string]*call{}
 	for _, c := range calls {
 		unlisted[[2]string{c.Client, c.Name}] = c
 	}
 	var heading, first string
-	for line := range strings.Lines(string(must(os.ReadFile(page)))) {
+	for line := range strings.Lines(string(must.Get(os.ReadFile(page)))) {
 		if strings.HasPrefix(line, "#") {
 			heading = strings.Trim(line, "# \r\n")
 		}
@@ -148,12 +149,12 @@ func operation(line string) string {
 func compiled(t *testing.T, lines ...string) jwt.Permissions {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "policy.yaml")
-	check(os.WriteFile(file, []byte(policy(lines)), 0o600))
+	must.OK(os.WriteFile(file, []byte(policy(lines)), 0o600))
 	c, err := matrix.LoadFile(file)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, policy(lines))
 	}
 	topology, profile := c.Topologies[0], c.Profiles["app"]
-	scope := must(compile.NewScope(c, topology, profile, compile.Input{Values: map[string]any{compile.SpaceParam: "calls"}}))
-	return must(compile.Compile(scope, compile.Accounts(c, topology, profile)[0])).JWT()
+	scope := must.Get(compile.NewScope(c, topology, profile, compile.Input{Values: map[string]any{compile.SpaceParam: "calls"}}))
+	return must.Get(compile.Compile(scope, compile.Accounts(c, topology, profile)[0])).JWT()
 }

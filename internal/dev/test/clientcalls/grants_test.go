@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -56,7 +57,7 @@ func TestUnrestrictedLines(t *testing.T) {
 	} {
 		p := compiled(t, wide)
 		for _, text := range compiled(t, narrow).Pub.Allow {
-			if g := (grant{Entry: must(subject.ParseEntry(text))}); !g.in(p) {
+			if g := (grant{Entry: must.Get(subject.ParseEntry(text))}); !g.in(p) {
 				t.Errorf("%q grants %s, and %q does not", narrow, text, wide)
 			}
 		}
@@ -72,7 +73,7 @@ func unused(calls []*call, line string, p jwt.Permissions) (out []string) {
 		}
 	}
 	for i, text := range slices.Concat(p.Pub.Allow, p.Sub.Allow) {
-		g := grant{Entry: must(subject.ParseEntry(text)), sub: i >= len(p.Pub.Allow)}
+		g := grant{Entry: must.Get(subject.ParseEntry(text)), sub: i >= len(p.Pub.Allow)}
 		g.Pattern = asMeasured(g.Pattern)
 		if !slices.Contains(added, g.Pattern) && !slices.ContainsFunc(used, g.covers) {
 			out = append(out, text)

@@ -13,7 +13,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -23,8 +25,8 @@ const patience = 30 * time.Second
 // actions are the calls of one client, by name. An action panics when it fails: see must.
 type actions map[string]func(*env)
 
-// shortCalls are the calls that run under -short, at least one for each operation.
-var shortCalls = []string{"publish", "subscribe", "request", "respond", "ack", "get message", "kv watch one key", "kv put",
+// sampleCalls are the Go calls that run without the tag long, at least one for each operation.
+var sampleCalls = []string{"publish", "subscribe", "request", "respond", "ack", "get message", "kv watch one key", "kv put",
 	"object put, new", "object get", "list consumers", "purge stream"}
 
 func TestGoCalls(t *testing.T) {
@@ -40,7 +42,7 @@ func TestGoCalls(t *testing.T) {
 func TestLongReplySubjects(t *testing.T) {
 	t.Parallel()
 	for _, c := range loadCalls(t) {
-		if c.Client == "nats.go nc.JetStream" && (c.Name == "ack" || !testing.Short() && strings.HasSuffix(c.Name, "8 MB")) {
+		if c.Client == "nats.go nc.JetStream" && (c.Name == "ack" || tier.Long && strings.HasSuffix(c.Name, "8 MB")) {
 			t.Run(c.Name, func(t *testing.T) {
 				long := func(o *server.Options) { o.FeatureFlags = map[string]bool{"js_ack_fc_v2": true} }
 				succeeds(t, c, legacyCalls[c.Name], compiled(t, c.lines...), long)
@@ -53,7 +55,7 @@ func TestLongReplySubjects(t *testing.T) {
 func testClient(t *testing.T, client string, do actions) {
 	var total, covered, removals int
 	for _, c := range loadCalls(t) {
-		if c.Client != client || testing.Short() && !slices.Contains(shortCalls, c.Name) {
+		if c.Client != client || !tier.Long && strings.HasPrefix(client, "nats.go") && !slices.Contains(sampleCalls, c.Name) {
 			continue
 		}
 		if total++; c.leftOut {
@@ -132,7 +134,7 @@ func newEnv(t *testing.T, p jwt.Permissions, ends func(refused grant) bool, edit
 	}), false, false)
 	e := &env{ctx: ctx, url: s.URL(), creds: s.User(t, p).File(t), dir: t.TempDir(), heard: make(chan *nats.Msg, 16)}
 	e.admin = s.Connect(t, s.User(t, jwt.Permissions{}), nats.CustomInboxPrefix(askerInbox), nats.NoReconnect())
-	e.adminJS = must(jetstream.New(e.admin))
+	e.adminJS = must.Get(jetstream.New(e.admin))
 	return e
 }
 
@@ -140,7 +142,7 @@ func newEnv(t *testing.T, p jwt.Permissions, ends func(refused grant) bool, edit
 func (e *env) run(name string, do func(*env)) error {
 	return caught(func() {
 		before.apply(e, name)
-		check(e.admin.Flush())
+		must.OK(e.admin.Flush())
 		do(e)
 		after.apply(e, name)
 	})
@@ -151,7 +153,7 @@ func abandonable(do func(*env)) func(*env) {
 	return func(e *env) {
 		done := make(chan error, 1)
 		go func() { done <- caught(func() { do(e) }) }()
-		check(take(e, done, 1))
+		must.OK(take(e, done, 1))
 	}
 }
 
@@ -184,18 +186,6 @@ func (violationLog) Warnf(string, ...any)   {}
 func (violationLog) Fatalf(string, ...any)  {}
 func (violationLog) Debugf(string, ...any)  {}
 func (violationLog) Tracef(string, ...any)  {}
-
-// must, check and same panic on failure, so that a call fits on one line. env.run turns the panic into an error.
-func must[T any](v T, err error) T {
-	check(err)
-	return v
-}
-
-func check(err error) {
-	if err != nil {
-		panic(err)
-	}
-}
 
 func same[T comparable](got, want T) {
 	if got != want {

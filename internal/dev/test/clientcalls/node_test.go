@@ -1,3 +1,5 @@
+//go:build clients
+
 package clientcalls
 
 import (
@@ -9,6 +11,8 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 var nodeProgram = flag.String("node", "", "the Node.js `program`; testdata/js must have its packages installed")
@@ -21,7 +25,7 @@ func TestJavaScriptCalls(t *testing.T) {
 	t.Parallel()
 	cmd := exec.CommandContext(t.Context(), *nodeProgram, "testdata/js/calls.mjs")
 	cmd.Stderr = os.Stderr
-	in, out := must(cmd.StdinPipe()), bufio.NewScanner(must(cmd.StdoutPipe()))
+	in, out := must.Get(cmd.StdinPipe()), bufio.NewScanner(must.Get(cmd.StdoutPipe()))
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -29,14 +33,14 @@ func TestJavaScriptCalls(t *testing.T) {
 	do := actions{}
 	for _, c := range loadCalls(t) {
 		do[c.Name] = func(e *env) {
-			check(json.NewEncoder(in).Encode(map[string]string{"url": e.url, "creds": e.creds, "call": c.Name}))
+			must.OK(json.NewEncoder(in).Encode(map[string]string{"url": e.url, "creds": e.creds, "call": c.Name}))
 			result := make(chan string, 1)
 			go func() { out.Scan(); result <- out.Text() }()
 			select {
 			case text := <-result:
 				same(text, "ok")
 			case <-e.ctx.Done():
-				must(fmt.Fprintln(in))
+				must.Get(fmt.Fprintln(in))
 				defer time.AfterFunc(patience, func() { _ = cmd.Process.Kill() }).Stop()
 				same(<-result, "ok")
 			}

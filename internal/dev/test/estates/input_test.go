@@ -18,6 +18,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 	"gopkg.in/yaml.v3"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -44,14 +45,6 @@ type estate struct {
 	startErr     error
 }
 
-// must is for steps that fail only if the test data or the machine is broken.
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 func (e *estate) check(err error) {
 	e.t.Helper()
 	if err != nil {
@@ -60,8 +53,8 @@ func (e *estate) check(err error) {
 }
 
 func readRows() (rows []row) {
-	for _, path := range must(filepath.Glob("testdata/*.txtar")) {
-		for _, f := range must(txtar.ParseFile(path)).Files {
+	for _, path := range must.Get(filepath.Glob("testdata/*.txtar")) {
+		for _, f := range must.Get(txtar.ParseFile(path)).Files {
 			dir, file, _ := strings.Cut(f.Name, "/")
 			name := strings.TrimSuffix(filepath.Base(path), ".txtar") + "/" + dir
 			if len(rows) == 0 || rows[len(rows)-1].name != name {
@@ -134,7 +127,7 @@ func (e *estate) macro(name, arg string) string {
 		return filepath.ToSlash(e.scratch)
 	case "subjects":
 		var list []string
-		for i := range must(strconv.Atoi(arg)) {
+		for i := range must.Get(strconv.Atoi(arg)) {
 			list = append(list, fmt.Sprintf("plant.line%03d.state", i))
 		}
 		return strings.Join(list, ", ")
@@ -146,15 +139,15 @@ func fromNow(duration string) int64 {
 	if duration == "" || duration == "never" {
 		return 0
 	}
-	return time.Now().Add(must(time.ParseDuration(duration))).Unix()
+	return time.Now().Add(must.Get(time.ParseDuration(duration))).Unix()
 }
 
 // publicKey creates the named key on first use.
 func (e *estate) publicKey(name string, kind nkeys.PrefixByte) string {
 	if e.keys[name] == nil {
-		e.keys[name] = must(nkeys.CreatePair(kind))
+		e.keys[name] = must.Get(nkeys.CreatePair(kind))
 	}
-	return must(e.keys[name].PublicKey())
+	return must.Get(e.keys[name].PublicKey())
 }
 
 func (e *estate) accountKey(name string) string { return e.publicKey(name, nkeys.PrefixByteAccount) }
@@ -169,7 +162,7 @@ type claims struct {
 
 func (e *estate) fill(name string, c claims, data *jwt.ClaimsData, nats any) {
 	data.Name, data.NotBefore, data.Expires = name, fromNow(c.Starts), fromNow(c.Expires)
-	decoder := json.NewDecoder(strings.NewReader(string(must(json.Marshal(c.Nats)))))
+	decoder := json.NewDecoder(strings.NewReader(string(must.Get(json.Marshal(c.Nats)))))
 	decoder.DisallowUnknownFields()
 	e.check(decoder.Decode(nats))
 }
@@ -180,19 +173,19 @@ func (e *estate) mint(text string) {
 	e.check(yaml.Unmarshal([]byte(text), &doc))
 	operator := jwt.NewOperatorClaims(e.publicKey("operator", nkeys.PrefixByteOperator))
 	operator.Name, operator.SystemAccount = "operator", e.accountKey("SYS")
-	e.jwts["operator"] = must(operator.Encode(e.keys["operator"]))
+	e.jwts["operator"] = must.Get(operator.Encode(e.keys["operator"]))
 	e.write("operator.jwt", e.jwts["operator"])
 	doc.Accounts["SYS"] = claims{}
 	for name, c := range doc.Accounts {
 		account := jwt.NewAccountClaims(e.accountKey(name))
 		e.fill(name, c, &account.ClaimsData, &account.Account)
-		e.jwts[name] = must(account.Encode(e.keys["operator"]))
+		e.jwts[name] = must.Get(account.Encode(e.keys["operator"]))
 		e.preload += fmt.Sprintf("  %s: %q\n", account.Subject, e.jwts[name])
 		e.write(name+".jwt", e.jwts[name])
 	}
 	for name, c := range doc.Users {
 		e.mintUser(name, c)
-		e.write(name+".creds", string(must(jwt.FormatUserConfig(e.jwts[name], must(e.keys[name].Seed())))))
+		e.write(name+".creds", string(must.Get(jwt.FormatUserConfig(e.jwts[name], must.Get(e.keys[name].Seed())))))
 	}
 }
 
@@ -209,5 +202,5 @@ func (e *estate) mintUser(name string, c claims) {
 	if account := e.accountKey(c.Account); e.accountKey(signer) != account {
 		user.IssuerAccount = account
 	}
-	e.jwts[name] = must(user.Encode(e.keys[signer]))
+	e.jwts[name] = must.Get(user.Encode(e.keys[signer]))
 }

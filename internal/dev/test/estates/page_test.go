@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/internal/tool/report"
 )
@@ -16,10 +17,10 @@ func (c *comparison) checkPage() {
 		return
 	}
 	file, _ := c.setting("audit")
-	s := must(input.Open(audit.Config{Now: time.Now()}, filepath.Join(c.dir, filepath.Join(file...))))
+	s := must.Get(input.Open(audit.Config{Now: time.Now()}, filepath.Join(c.dir, filepath.Join(file...))))
 	first := report.New(report.Config{Site: s, Findings: c.findings})
-	second := report.New(report.Config{Site: s, Findings: c.findings, Since: must(report.Read(must(first.HTML())))})
-	page := string(must(second.HTML()))
+	second := report.New(report.Config{Site: s, Findings: c.findings, Since: must.Get(report.Read(must.Get(first.HTML())))})
+	page := string(must.Get(second.HTML()))
 	if strings.Contains(page, password) || strings.Contains(page, "eyJ0") {
 		c.t.Error("the page contains a password or a JWT")
 	}

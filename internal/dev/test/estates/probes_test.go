@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -66,7 +67,7 @@ func (e *estate) call(c *client, verb, subject, arg string) error {
 	case "deliver": // the peer receives the message on arg
 		return e.peerHears(arg, func() error { return c.settle(c.Publish(subject, nil)) })
 	case "request": // the peer answers
-		peer := must(e.connect("peer"))
+		peer := must.Get(e.connect("peer"))
 		_, err := peer.Subscribe(subject, func(m *nats.Msg) { _ = m.Respond(nil) })
 		e.check(peer.settle(err))
 		return c.ask(subject, e.wait)
@@ -134,7 +135,7 @@ func (e *estate) credentials(user string) nats.Option {
 	case e.jwts[user] != "":
 		return e.userJWT(user, key.Sign)
 	case key != nil:
-		return nats.Nkey(must(key.PublicKey()), key.Sign)
+		return nats.Nkey(must.Get(key.PublicKey()), key.Sign)
 	case user == "token=":
 		return nats.Token(password)
 	}
@@ -170,7 +171,7 @@ func (c *client) ask(subject string, wait time.Duration) error {
 }
 
 func (c *client) useBucket(verb string) error {
-	bucket, err := must(jetstream.New(c.Conn)).KeyValue(c.ctx, "flags")
+	bucket, err := must.Get(jetstream.New(c.Conn)).KeyValue(c.ctx, "flags")
 	if err == nil && verb == "get" {
 		_, err = bucket.Get(c.ctx, "color")
 	}
@@ -181,7 +182,7 @@ func (c *client) useBucket(verb string) error {
 }
 
 func (c *client) consume(verb string) error {
-	consumer, err := must(jetstream.New(c.Conn)).Consumer(c.ctx, "ORDERS", "worker")
+	consumer, err := must.Get(jetstream.New(c.Conn)).Consumer(c.ctx, "ORDERS", "worker")
 	if err != nil {
 		return err
 	}
@@ -194,7 +195,7 @@ func (c *client) consume(verb string) error {
 
 // peerHears checks that the peer gets a message on the subject. send must return only after the server has read the message.
 func (e *estate) peerHears(subject string, send func() error) error {
-	peer := must(e.connect("peer"))
+	peer := must.Get(e.connect("peer"))
 	sub, err := peer.SubscribeSync(subject)
 	e.check(peer.settle(err))
 	if err := send(); err != nil {
@@ -209,14 +210,14 @@ func (e *estate) peerHears(subject string, send func() error) error {
 
 // publishFromHub checks that a client of the remote server reaches the peer.
 func (e *estate) publishFromHub(subject string) error {
-	sub := must(must(e.connect("peer")).SubscribeSync(subject))
+	sub := must.Get(must.Get(e.connect("peer")).SubscribeSync(subject))
 	natstest.Await(e.t, func() string {
 		if e.hub.GlobalAccount().SubscriptionInterest(subject) {
 			return ""
 		}
 		return "the peer's subscription on the hub"
 	})
-	e.check(must(e.dial(e.hub.ClientURL())).Publish(subject, nil))
+	e.check(must.Get(e.dial(e.hub.ClientURL())).Publish(subject, nil))
 	_, err := sub.NextMsg(patience)
 	return err
 }

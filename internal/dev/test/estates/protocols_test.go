@@ -14,13 +14,15 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 func (e *estate) socket(port int) net.Conn {
 	if port <= 0 {
 		e.t.Fatal("the configuration has no listener for this probe")
 	}
-	conn := must(net.Dial("tcp", address(port)))
+	conn := must.Get(net.Dial("tcp", address(port)))
 	e.check(conn.SetDeadline(time.Now().Add(patience)))
 	return conn
 }
@@ -31,14 +33,14 @@ func (e *estate) link(port int, user string, connect map[string]any, ops string)
 	defer conn.Close()
 	in := bufio.NewReader(conn)
 	var info server.Info
-	e.check(json.Unmarshal([]byte(strings.TrimPrefix(must(in.ReadString('\n')), "INFO ")), &info))
+	e.check(json.Unmarshal([]byte(strings.TrimPrefix(must.Get(in.ReadString('\n')), "INFO ")), &info))
 	connect["name"] = conn.LocalAddr().String()
 	if token := e.jwts[user]; token != "" {
-		connect["jwt"], connect["sig"] = token, base64.RawURLEncoding.EncodeToString(must(e.keys[user].Sign([]byte(info.Nonce))))
+		connect["jwt"], connect["sig"] = token, base64.RawURLEncoding.EncodeToString(must.Get(e.keys[user].Sign([]byte(info.Nonce))))
 	} else {
 		connect["user"], connect["pass"] = e.login(user)
 	}
-	must(fmt.Fprintf(conn, "CONNECT %s\r\n%sPING\r\n", must(json.Marshal(connect)), ops))
+	must.Get(fmt.Fprintf(conn, "CONNECT %s\r\n%sPING\r\n", must.Get(json.Marshal(connect)), ops))
 	for {
 		line, err := in.ReadString('\n')
 		if err != nil || line == "PONG\r\n" {
@@ -85,7 +87,7 @@ func mqttString(s string) string {
 }
 
 func mqttSend(conn net.Conn, kind byte, body string) {
-	must(conn.Write(append(binary.AppendUvarint([]byte{kind}, uint64(len(body))), body...)))
+	must.Get(conn.Write(append(binary.AppendUvarint([]byte{kind}, uint64(len(body))), body...)))
 }
 
 // mqttExchange sends a packet and reads its acknowledgement, whose last byte is the return code.

@@ -11,6 +11,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 	"gopkg.in/yaml.v3"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
 const (
@@ -74,7 +76,7 @@ func (e *estate) confine() {
 	}
 	for _, remote := range o.LeafNode.Remotes {
 		hub := &server.Options{LeafNode: server.LeafNodeOpts{Host: loopback, Port: -1, Username: "shop", Password: password}}
-		e.hub = must(e.run(hub))
+		e.hub = must.Get(e.run(hub))
 		for _, u := range remote.URLs {
 			u.Host = address(hub.LeafNode.Port)
 		}
@@ -127,14 +129,14 @@ func (e *estate) addPeer(account string) {
 }
 
 func (e *estate) addStreams() {
-	c := must(e.connect("peer"))
-	js := must(jetstream.New(c.Conn))
+	c := must.Get(e.connect("peer"))
+	js := must.Get(jetstream.New(c.Conn))
 	memory := jetstream.MemoryStorage
-	stream := must(js.CreateStream(c.ctx, jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}, Storage: memory}))
-	must(stream.CreateConsumer(c.ctx, jetstream.ConsumerConfig{Durable: "worker"}))
+	stream := must.Get(js.CreateStream(c.ctx, jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}, Storage: memory}))
+	must.Get(stream.CreateConsumer(c.ctx, jetstream.ConsumerConfig{Durable: "worker"}))
 	for range 3 {
-		must(js.Publish(c.ctx, "orders.new", []byte("order")))
+		must.Get(js.Publish(c.ctx, "orders.new", []byte("order")))
 	}
-	bucket := must(js.CreateKeyValue(c.ctx, jetstream.KeyValueConfig{Bucket: "flags", Storage: memory}))
-	must(bucket.PutString(c.ctx, "color", "red"))
+	bucket := must.Get(js.CreateKeyValue(c.ctx, jetstream.KeyValueConfig{Bucket: "flags", Storage: memory}))
+	must.Get(bucket.PutString(c.ctx, "color", "red"))
 }

@@ -1,7 +1,10 @@
+//go:build integration
+
 package imports_test
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"golang.org/x/tools/go/packages"
@@ -10,17 +13,15 @@ import (
 // TestPlatforms type-checks every package and its tests for each release platform. It works from source, because go vet would first compile
 // all dependencies for each platform, which takes minutes.
 func TestPlatforms(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make platforms runs it")
-	}
 	for _, system := range []string{"windows", "darwin"} {
 		t.Run(system, func(t *testing.T) {
 			pkgs, err := packages.Load(&packages.Config{
 				Mode: packages.NeedName | packages.NeedFiles | packages.NeedCompiledGoFiles | packages.NeedImports | packages.NeedDeps |
 					packages.NeedTypes | packages.NeedSyntax | packages.NeedTypesInfo | packages.NeedTypesSizes,
-				Dir:   root(t),
-				Env:   append(os.Environ(), "GOOS="+system, "CGO_ENABLED=0"),
-				Tests: true,
+				Dir:        root(t),
+				Env:        append(os.Environ(), "GOOS="+system, "CGO_ENABLED=0"),
+				Tests:      true,
+				BuildFlags: []string{"-tags=" + strings.Join(tierTags, ",")},
 			}, "./...")
 			if err != nil {
 				t.Fatal(err)

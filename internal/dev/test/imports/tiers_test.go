@@ -72,7 +72,8 @@ func TestOutOfTier(t *testing.T) {
 // outOfTier returns what a Go file uses although its tier may not.
 func outOfTier(t *testing.T, path, text string) (names []string) {
 	t.Helper()
-	if strings.HasPrefix(text, "//go:build bench") || strings.HasPrefix(path, "internal/dev/test/timing/") {
+	const released = "cmd/cotalctl/cbqstest/cbqstest.go" // other modules rely on its skip
+	if strings.HasPrefix(text, "//go:build bench") || strings.HasPrefix(path, "internal/dev/test/timing/") || path == released {
 		return nil
 	}
 	file, err := parser.ParseFile(token.NewFileSet(), path, text, parser.SkipObjectResolution)

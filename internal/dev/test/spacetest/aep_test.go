@@ -1,3 +1,5 @@
+//go:build integration
+
 package spacetest_test
 
 import (
@@ -63,9 +65,6 @@ func TestAEPNative(t *testing.T) {
 }
 
 func TestAEPNativeOnCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a cluster")
-	}
 	t.Parallel()
 	s := newAEP(t, 3)
 	s.ceilings(t)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package spacetest_test
 
 // controlSurface tests the profiles that serve, decide, record or read for an endpoint.

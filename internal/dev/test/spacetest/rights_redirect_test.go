@@ -1,3 +1,5 @@
+//go:build integration
+
 package spacetest_test
 
 import (
@@ -95,9 +97,6 @@ func doctorAsks(t *testing.T, s *spacetest.Space) []string {
 // stores are in another account, and the server ignores a request without a reply subject.
 func TestDoctorRedirects(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs a cluster")
-	}
 	s := spacetest.NewResolved(t, load(t), "split", 3)
 	v, h := newVault(t, s), s.Open(t, "doctor", nil)
 	for store := range rows {
@@ -142,9 +141,6 @@ func TestDoctorRedirects(t *testing.T) {
 // server has an older JWT, a doctor can roll the others back, undoing revocations.
 func TestDoctorSpreadsClaims(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs a cluster")
-	}
 	s := spacetest.NewResolved(t, load(t), "split", 3)
 	account := s.Account(t, "space")
 	stale := account.JWT(t)
@@ -191,9 +187,6 @@ func TestDoctorSpreadsClaims(t *testing.T) {
 // a stream on that server until its next real statistics arrive.
 func TestDoctorForgesEvents(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs a cluster")
-	}
 	s := spacetest.NewResolved(t, load(t), "split", 3)
 	js, h := s.Admin(t, "CHAT"), s.Open(t, "doctor", nil)
 	place := func() error {

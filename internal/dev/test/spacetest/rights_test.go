@@ -1,3 +1,5 @@
+//go:build integration
+
 package spacetest_test
 
 import (
@@ -78,9 +80,6 @@ func TestDoctorChangesNothing(t *testing.T) {
 // TestDoctorMovesNothing does the same for a cluster's leaders and peers.
 func TestDoctorMovesNothing(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs a cluster")
-	}
 	s := spacetest.NewResolved(t, load(t), "split", 3)
 	v := newVault(t, s)
 	v.loosen()

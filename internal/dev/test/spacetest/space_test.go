@@ -1,3 +1,5 @@
+//go:build integration
+
 package spacetest_test
 
 import (
@@ -32,12 +34,9 @@ func topologies(t *testing.T, test func(t *testing.T, s *spacetest.Space)) {
 	topologiesOn(t, 1, test)
 }
 
-// topologiesOnCluster is the same on three servers with three replicas of every stream; not under -short.
+// topologiesOnCluster is the same on three servers with three replicas of every stream.
 func topologiesOnCluster(t *testing.T, test func(t *testing.T, s *spacetest.Space)) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs a cluster for each topology")
-	}
 	topologiesOn(t, 3, test)
 }
 

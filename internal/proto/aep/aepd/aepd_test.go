@@ -1,3 +1,5 @@
+//go:build integration
+
 package aepd_test
 
 import (

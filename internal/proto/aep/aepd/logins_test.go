@@ -1,3 +1,5 @@
+//go:build integration
+
 package aepd_test
 
 import (
@@ -60,9 +62,6 @@ func wantPrompt(t *testing.T, what string, took time.Duration) {
 func TestRevokedLoginEnds(t *testing.T) { testRevocation(t, 1) }
 
 func TestLongRevokedLoginEndsWithinOneSecond(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it measures")
-	}
 	for _, servers := range []int{1, 3} {
 		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) { testRevocation(t, servers) })
 	}
@@ -96,9 +95,6 @@ func testRevocation(t *testing.T, servers int) {
 		})
 	})
 	t.Run("row", func(t *testing.T) {
-		if testing.Short() {
-			t.Skip("login revoke waits a second for logins in flight")
-		}
 		token := s.Add("guest", "controller", both, mustRow)
 		wantPost(t, instances[0], token, http.StatusUnauthorized)
 		putRow(t, s, "guest", "active")
@@ -157,9 +153,6 @@ func TestReloadEndsOnlyWhatChanged(t *testing.T) {
 }
 
 func TestEndOfToken(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits for tokens to end")
-	}
 	sso, err := local.Start()
 	natstest.OK(t, err)
 	defer sso.Close()
@@ -215,9 +208,6 @@ func TestRestartOfBrokerRefusesNobody(t *testing.T) {
 		open.delivers(t, i, token)
 	}
 
-	if testing.Short() {
-		return
-	}
 	// Editing a row directly drops no connection, but takes effect at the next reconnect.
 	putRow(t, s, "known", "revoked")
 	s.RestartServer(0)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package cbqsd_test
 
 // The conform_*_test.go files check the broker against CIP-39 from outside, as a third-party client would: they see frames, probes and the

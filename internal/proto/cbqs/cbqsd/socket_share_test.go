@@ -1,3 +1,5 @@
+//go:build integration
+
 package cbqsd_test
 
 import (
@@ -76,9 +78,6 @@ func TestSocketRefusesAnUpgradeWithABody(t *testing.T) {
 }
 
 func TestLongSocketServesBesideIdlePeers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it opens 2,000 connections")
-	}
 	t.Parallel()
 	const idle = 1000
 	for name, c := range map[string]struct{ connections, left int }{ // left includes two sessions

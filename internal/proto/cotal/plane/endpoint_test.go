@@ -1,3 +1,5 @@
+//go:build integration
+
 package plane_test
 
 import (
@@ -116,14 +118,7 @@ func TestRegister(t *testing.T) {
 	}
 }
 
-func slow(t *testing.T) {
-	if testing.Short() {
-		t.Skip("each barrier takes seconds")
-	}
-}
-
 func TestInstanceLife(t *testing.T) {
-	slow(t)
 	s, ctx, name := newSite(t, 1), t.Context(), api.InstanceName{Endpoint: "com.acme.dice", Instance: "main"}
 	one := Must(s.add(name.Endpoint, roll, api.Registration{Creds: true}))(t)
 	two := Must(s.add(name.Endpoint, roll, api.Registration{Instance: "two", Creds: true}))(t)
@@ -160,7 +155,6 @@ func TestInstanceLife(t *testing.T) {
 
 // TestStaleRegistrationLoses delays the write that takes the slot until another registration has taken it.
 func TestStaleRegistrationLoses(t *testing.T) {
-	slow(t)
 	s, b := newSite(t, 1), NewBreaker()
 	s.RestartPlane(b.Option())
 	Must(s.add("com.acme.first", roll, api.Registration{}))(t)
@@ -232,24 +226,7 @@ func killRegistration(t *testing.T, servers int, change bool, choose func(writes
 }
 
 func TestRegistrationKilledWithAStagedPolicy(t *testing.T) {
-	slow(t)
 	killRegistration(t, 1, true, func(writes []string) []int {
 		return []int{1 + slices.IndexFunc(writes, func(subject string) bool { return strings.HasSuffix(subject, ".spec") })}
 	})
-}
-
-func TestLongRegistrationKilled(t *testing.T) {
-	slow(t)
-	for _, servers := range []int{1, 3} {
-		for _, change := range []bool{false, true} {
-			t.Run(fmt.Sprintf("servers=%d/change=%t", servers, change), func(t *testing.T) {
-				killRegistration(t, servers, change, func(writes []string) (all []int) {
-					for n := range writes {
-						all = append(all, n+1)
-					}
-					return all
-				})
-			})
-		}
-	}
 }

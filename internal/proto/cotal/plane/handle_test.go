@@ -1,3 +1,5 @@
+//go:build integration
+
 package plane
 
 import (
@@ -50,7 +52,6 @@ func publishes(t *testing.T, nc *nats.Conn, subject string) bool {
 
 // TestRedeemedBearerLogsIn goes through the exchange, the callout and the evictor.
 func TestRedeemedBearerLogsIn(t *testing.T) {
-	long(t)
 	r, ctx := newRig(t, "split"), t.Context()
 	config := r.config
 	config.Commands = wire.Registry{"com.acme.ci": {"stop": {Class: "ephemeral", Rails: []string{"one"}, Targets: []string{"self", "owner"}}}}
@@ -111,7 +112,6 @@ func (m misdirected) Authorize(route string, body []byte) (string, error) {
 }
 
 func TestSessionOverTheExchange(t *testing.T) {
-	long(t)
 	r, ctx, id := newRig(t, "single"), t.Context(), "A-session_0123456789abcdef"
 	ann, rail := natstest.Must(r.exchanged(r.agent("ann").Secret, api.Login{}))(t), "cotal.main.eps.com_acme_ci."+id+".1"
 	instance, user := r.instance()
@@ -155,7 +155,6 @@ func TestSessionOverTheExchange(t *testing.T) {
 }
 
 func TestFileProvesItsHolder(t *testing.T) {
-	long(t)
 	r, ctx := newRig(t, "single"), t.Context()
 	ann := api.Operation{Who: api.Who{Name: "ann"}, Creds: true}
 	user := natstest.Must(creds.Parse([]byte(natstest.Must(api.Activate.Call(ctx, r.admin, api.Activation{Operation: ann}))(t).Creds)))(t).Users[0]

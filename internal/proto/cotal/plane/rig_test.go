@@ -1,3 +1,5 @@
+//go:build integration
+
 package plane
 
 import (
@@ -40,12 +42,6 @@ func await(t *testing.T, what string, done func() bool) {
 		}
 		return what
 	})
-}
-
-func long(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it waits for evictions or expiries")
-	}
 }
 
 func newRig(t *testing.T, topology string) *rig {

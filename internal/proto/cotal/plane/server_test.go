@@ -1,3 +1,5 @@
+//go:build integration
+
 package plane
 
 import (
@@ -17,7 +19,6 @@ import (
 )
 
 func TestLongBarriersEndFilesAndBearers(t *testing.T) {
-	long(t)
 	for _, topology := range []string{"single", "split"} {
 		t.Run(topology, func(t *testing.T) {
 			r := newRig(t, topology)
@@ -41,7 +42,6 @@ func TestLongBarriersEndFilesAndBearers(t *testing.T) {
 }
 
 func TestLongAskingAtOnceIsOneOperation(t *testing.T) {
-	long(t)
 	r := newRig(t, "split")
 	together := func(epoch uint64, ask func() (api.Outcome, error)) {
 		var group sync.WaitGroup
@@ -70,7 +70,6 @@ func (r *rig) probe(path string) *httptest.ResponseRecorder {
 }
 
 func TestLongRestartAndFence(t *testing.T) {
-	long(t)
 	r := newRig(t, "split")
 	ann := r.agent("ann")
 	if _, err := Start(r.config); !errors.Is(err, claim.ErrHeld) {
@@ -92,7 +91,6 @@ func TestLongRestartAndFence(t *testing.T) {
 }
 
 func TestLongCredentialsAreRenewed(t *testing.T) {
-	long(t)
 	r := newRig(t, "split")
 	nc := natstest.Must(r.keep(t.Context(), space.Duty{Profile: readerProfile, TTL: 2 * time.Second}))(t)
 	await(t, "a read after three expiries", func() bool {

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package programs
 
@@ -32,7 +32,7 @@ func (r *rig) takeFirstEpoch(ctx context.Context, plane duty.Plane, endpoint str
 }
 
 func TestEndpointIsAddedBeforeTheManagerTakesIt(t *testing.T) {
-	long(t)
+	t.Parallel()
 	r := newRig(t, 1)
 	plane := r.env().Plane
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package programs
 
@@ -128,7 +128,7 @@ func TestAgentFromSpawnToDespawn(t *testing.T) {
 }
 
 func TestAgents(t *testing.T) {
-	long(t)
+	t.Parallel()
 	r := newRig(t, 1)
 	one, missing := r.program("one", "agent"), r.program("missing", "agent")
 	one.Max, missing.Command = 1, []string{filepath.Join(r.dir, "nothing")}
@@ -216,7 +216,7 @@ func TestAgents(t *testing.T) {
 
 // TestSuccessorGoesOn stops one copy cleanly, and takes the next one over while it runs.
 func TestSuccessorGoesOn(t *testing.T) {
-	long(t)
+	t.Parallel()
 	r, ctx := newRig(t, 1), t.Context()
 	worker, idle := r.program("worker", "agent"), r.program("idle", "agent")
 	stop := r.start(worker, idle)

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package programs
 
@@ -49,7 +49,7 @@ func (f failingRetirement) Retire(ctx context.Context, who ep.Caller) error {
 }
 
 func TestInstanceIsRestartedAndEscalates(t *testing.T) {
-	long(t)
+	t.Parallel()
 	r, ctx := newRig(t, 1), t.Context()
 	p, def := r.instance("dice", "instance", ep.Policy{MaxRestarts: 1}, "")
 	key, env, retirements := r.statusKey(def.Endpoint), r.env(), new(atomic.Int32)
@@ -91,7 +91,7 @@ func TestInstanceIsRestartedAndEscalates(t *testing.T) {
 }
 
 func TestFirstStartIsNoRestart(t *testing.T) {
-	long(t)
+	t.Parallel()
 	r, ctx := newRig(t, 1), t.Context()
 	p, def := r.instance("dice", "instance", ep.Policy{}, "")
 	key, env := r.statusKey(def.Endpoint), r.env()
@@ -105,7 +105,7 @@ func TestFirstStartIsNoRestart(t *testing.T) {
 }
 
 func TestVirtualEndpoint(t *testing.T) {
-	long(t)
+	t.Parallel()
 	r, ctx := newRig(t, 1), t.Context()
 	p, def := r.instance("lazy", "instance", ep.Policy{Mode: ep.OnDemand}, "jobs")
 	p.Idle = 200 * time.Millisecond
@@ -143,16 +143,10 @@ const writesToEscalation = 11
 // TestKilledWhileNoting kills the manager before the obligation, before its commit, and before RetiredAt.
 func TestKilledWhileNoting(t *testing.T) { killBefore(t, 1, 2, 4, writesToEscalation) }
 
-func TestLongKilledBeforeEachWrite(t *testing.T) {
-	for _, servers := range []int{1, 3} {
-		t.Run(fmt.Sprint(servers), func(t *testing.T) { killBefore(t, servers, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, writesToEscalation+1) })
-	}
-}
-
 // killBefore kills a manager before each of the writes, each time on a new endpoint. A number past the last write kills nothing, and checks
 // the count.
 func killBefore(t *testing.T, servers int, writes ...int) {
-	long(t)
+	t.Parallel()
 	r := newRig(t, servers)
 	var all sync.WaitGroup
 	defer all.Wait()

@@ -1,3 +1,5 @@
+//go:build integration
+
 package programs
 
 import (
@@ -62,13 +64,6 @@ func newRig(t *testing.T, servers int) *rig {
 		}
 	})
 	return r
-}
-
-func long(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a space and many processes")
-	}
-	t.Parallel() // most of the time is the wait of takeovers
 }
 
 func (r *rig) program(name, role string) Program {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package servicesd_test
 
 import (
@@ -52,9 +54,6 @@ func TestCleanStopKeepsTheEpoch(t *testing.T) {
 }
 
 func TestLogins(t *testing.T) {
-	if testing.Short() {
-		t.Skip("each barrier takes seconds")
-	}
 	t.Parallel()
 	s, ctx := New(t, Options{}), t.Context()
 	old := s.PlaneEnv()
@@ -110,9 +109,6 @@ func TestLogins(t *testing.T) {
 }
 
 func TestDamagedStoreIsNamed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("each case needs a space")
-	}
 	edit := func(t *testing.T, reader, writer *nats.Conn, get, put string, change func(config map[string]any) any) {
 		var info struct{ Config map[string]any }
 		OK(t, store.Request(t.Context(), reader, &nats.Msg{Subject: "$JS.API." + get}, &info))

@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/crossaccount"
 )
 
@@ -40,7 +41,7 @@ func TestPrintedLinesOnServers(t *testing.T) {
 				})
 			}
 			run("whole", lines, true)
-			if testing.Short() {
+			if !tier.Long {
 				continue
 			}
 			for i, line := range lines {
