@@ -111,7 +111,7 @@ func Contract(cfg Config) (*Report, error) {
 	}
 	r.report.whole = true
 	r.addHits(noOwner, r.declared())
-	var samples []*grantee.Holder
+	var samples []*grantee.Grantee
 	for _, profile := range sorted.Values(cfg.Contract.Profiles) {
 		if profile.Builtin && cfg.Contract.Policy { // the author of a policy cannot change a built-in profile
 			continue

@@ -17,8 +17,8 @@ import (
 // owner is the user, account, operator or server that findings are about.
 type owner struct {
 	inventory.Origin
-	holder         *grantee.Holder // nil unless the owner is a user
-	label, account string          // a user's bare name, and the name of its account
+	holder         *grantee.Grantee // nil unless the owner is a user
+	label, account string           // a user's bare name, and the name of its account
 	places         map[subject.Grant]problem.Pos
 	profile        string
 	identity       string // identifies the owner in baselines, even after a key change
@@ -31,7 +31,7 @@ type owner struct {
 	abridged           bool   // the report omits consequences of the owner's findings
 }
 
-func (r *run) ownerOf(u *inventory.User, h *grantee.Holder) *owner {
+func (r *run) ownerOf(u *inventory.User, h *grantee.Grantee) *owner {
 	o := &owner{Origin: u.Origin, holder: h, places: u.Places, profile: h.ProfileName(), system: h.System, sample: h.Source == grantee.Sample}
 	o.Name = r.Contract.NameOf(u)
 	if u.Account != nil && u.Account.Label != "$G" {
@@ -47,7 +47,7 @@ func (r *run) ownerOf(u *inventory.User, h *grantee.Holder) *owner {
 func (o *owner) show(text string) string { return problem.Redact(o.Server.Hide(text)) }
 
 // newFinding converts a hit to a finding. h is the holder of the hit's grant, or nil.
-func newFinding(h *grantee.Holder, hit checks.Hit) Finding {
+func newFinding(h *grantee.Grantee, hit checks.Hit) Finding {
 	f := Finding{Code: hit.Code, Cause: hit.Code, Severity: hit.Severity, Subject: hit.Subject, Entry: hit.Grant.String(), Dir: hit.Grant.Dir.String(),
 		Rows: hit.Rows, Cite: hit.Cite, Message: hit.Says, Witness: hit.Witness, File: hit.At.File, Line: hit.At.Line, Hint: hit.Fix,
 		grant: hit.Grant, was: hit.Was, headline: hit.Headline, brief: hit.Brief,

@@ -59,7 +59,7 @@ func SetDeputies(cfg Config, set *compile.PermissionSet) ([]Deputy, error) {
 }
 
 // deputiesOf returns one Deputy for each account and class of a holder.
-func deputiesOf(h *grantee.Holder) []Deputy {
+func deputiesOf(h *grantee.Grantee) []Deputy {
 	table, seen := deputyTable{}, map[*deputy.Reach]Deputy{}
 	for _, space := range h.DeputySpaces() {
 		for _, p := range h.DeputyPowers(space) {

@@ -130,7 +130,7 @@ func stableIdentity(u *inventory.User, profile *contract.Profile) string {
 }
 
 // limitingDenies returns the denies that overlap a grant. If the grant has both directions, each deny is prefixed with its direction.
-func limitingDenies(h *grantee.Holder, g subject.Grant) (denies []subject.Pattern) {
+func limitingDenies(h *grantee.Grantee, g subject.Grant) (denies []subject.Pattern) {
 	if g.Dir != 0 {
 		return h.Denied(g)
 	}

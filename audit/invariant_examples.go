@@ -50,7 +50,7 @@ func Studies(cfg Config) ([]Study, error) {
 		if err != nil {
 			return nil, err
 		}
-		var samples []*grantee.Holder
+		var samples []*grantee.Grantee
 		for _, profile := range sorted.Values(cfg.Contract.Profiles) {
 			for _, h := range r.Contract.Samples(profile, 0) {
 				samples = append(samples, h)
@@ -76,7 +76,7 @@ func Studies(cfg Config) ([]Study, error) {
 }
 
 // addReachingRows adds, by profile, the rows whose entries reach the subjects of a rule.
-func addReachingRows(rows map[string][]string, rule *invariants.Rule, samples []*grantee.Holder) {
+func addReachingRows(rows map[string][]string, rule *invariants.Rule, samples []*grantee.Grantee) {
 	for _, h := range samples {
 		if !rule.Binds(h) && !slices.Contains(rule.By, h.Profile.Name) {
 			continue
@@ -92,7 +92,7 @@ func addReachingRows(rows map[string][]string, rule *invariants.Rule, samples []
 }
 
 // example builds a violation of the only rule in rules. It grants the rule's subjects to one profile after another until the rule fires.
-func (r *run) example(rules *invariants.Rules, samples []*grantee.Holder) *Example {
+func (r *run) example(rules *invariants.Rules, samples []*grantee.Grantee) *Example {
 	rule := rules.All[0]
 	if rule.Kind == KindDisjoint {
 		return nil
@@ -114,15 +114,15 @@ func (r *run) example(rules *invariants.Rules, samples []*grantee.Holder) *Examp
 
 // exampleHolders returns one sample of each profile that a rule applies to. Profiles that have all of the rule's parameters come first,
 // because a wrong value makes a better example than a missing one. Within that order the least trusted come first.
-func exampleHolders(rule *invariants.Rule, samples []*grantee.Holder) []*grantee.Holder {
-	list := slices.CompactFunc(slices.Clone(samples), func(a, b *grantee.Holder) bool { return a.Profile == b.Profile })
-	list = slices.DeleteFunc(list, func(h *grantee.Holder) bool { return !rule.Binds(h) || slices.Contains(rule.By, h.Profile.Name) })
+func exampleHolders(rule *invariants.Rule, samples []*grantee.Grantee) []*grantee.Grantee {
+	list := slices.CompactFunc(slices.Clone(samples), func(a, b *grantee.Grantee) bool { return a.Profile == b.Profile })
+	list = slices.DeleteFunc(list, func(h *grantee.Grantee) bool { return !rule.Binds(h) || slices.Contains(rule.By, h.Profile.Name) })
 	trust := []string{contract.TrustUntrusted, contract.TrustSinglePurpose, contract.TrustProvisioning, contract.TrustSystem, contract.TrustSealed}
-	order := func(h *grantee.Holder) int {
+	order := func(h *grantee.Grantee) int {
 		lacks := slices.ContainsFunc(slices.Collect(maps.Values(rule.Tokens)), func(param string) bool { return h.Identity[param] == "" })
 		return oneIf(lacks)*len(trust) + slices.Index(trust, h.Trust())
 	}
-	slices.SortStableFunc(list, func(a, b *grantee.Holder) int { return order(a) - order(b) })
+	slices.SortStableFunc(list, func(a, b *grantee.Grantee) int { return order(a) - order(b) })
 	return list
 }
 

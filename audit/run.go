@@ -115,7 +115,7 @@ type verdict struct {
 }
 
 // judge runs the checks and invariants on one permission set.
-func (r *run) judge(h *grantee.Holder) *verdict {
+func (r *run) judge(h *grantee.Grantee) *verdict {
 	r.report.sets++
 	h.Join()
 	v := &verdict{}
@@ -136,7 +136,7 @@ func (r *run) judge(h *grantee.Holder) *verdict {
 	return v
 }
 
-func (r *run) violations(h *grantee.Holder) (hits []checks.Hit) {
+func (r *run) violations(h *grantee.Grantee) (hits []checks.Hit) {
 	for _, space := range h.Spaces {
 		if h.InDataPath() {
 			hits = append(hits, r.rulesOf(space).Run(h)...)

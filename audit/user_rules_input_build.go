@@ -114,7 +114,7 @@ func (r *ruleRun) describe(o *owner, u *inventory.User) {
 	r.input.Principals = append(r.input.Principals, p)
 }
 
-func describeDirection(h *grantee.Holder, dir subject.Dir) InputDirection {
+func describeDirection(h *grantee.Grantee, dir subject.Dir) InputDirection {
 	out := InputDirection{h.List(dir).Open(), []InputEntry{}, []InputEntry{}}
 	for g := range h.Written() {
 		if e := (InputEntry{string(g.Pattern), g.Queue, g.String(), nonNil(h.Rows[g])}); g.Dir == dir && g.Deny {

@@ -72,7 +72,7 @@ func (g *gathering) run(ctx context.Context, idle time.Duration) error {
 	}
 	defer end()
 	for _, r := range g.snap.rounds() {
-		if err := g.ask(r); err != nil {
+		if err := g.broadcast(r); err != nil {
 			return g.lost(err)
 		}
 	}
@@ -103,8 +103,8 @@ func (g *gathering) listen() (sub *nats.Subscription, end func(), err error) {
 	}, err
 }
 
-// ask sends a round's request and starts waiting for every server's answer.
-func (g *gathering) ask(r round) error {
+// broadcast sends a round's request and starts waiting for every server's answer.
+func (g *gathering) broadcast(r round) error {
 	g.rounds = append(g.rounds, r)
 	return g.nc.PublishRequest(r.subject(), g.inbox+"."+strconv.Itoa(len(g.rounds)-1), r.body())
 }
@@ -235,7 +235,7 @@ func (g *gathering) take(ctx context.Context, m *nats.Msg) {
 func (g *gathering) follow(r round) {
 	for i := range g.snap.Accounts {
 		for _, next := range g.snap.Accounts[i].more(r) {
-			if err := g.ask(next); err != nil {
+			if err := g.broadcast(next); err != nil {
 				next.refuse(Explain(err))
 			}
 		}

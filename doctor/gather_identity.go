@@ -57,7 +57,7 @@ func (g *gathering) dialServer(ctx context.Context) {
 		g.dialed[key] = true
 		g.background(ctx, func(ctx context.Context) func() {
 			id := Identity{Of: a.Server.ID, Address: address, Stated: stated}
-			if err := id.ask(ctx, g.way()); err != nil {
+			if err := id.connect(ctx, g.way()); err != nil {
 				id.Error = Explain(err)
 			}
 			return func() { g.snap.Identities = append(g.snap.Identities, id) }
@@ -106,8 +106,8 @@ func hostPort(address string) string {
 	return address
 }
 
-// ask reads the INFO at the address and disconnects. If the server requires TLS, ask also verifies its certificate.
-func (id *Identity) ask(ctx context.Context, way greeting.Way) error {
+// connect reads the INFO at the address and disconnects. If the server requires TLS, ask also verifies its certificate.
+func (id *Identity) connect(ctx context.Context, way greeting.Way) error {
 	conn, err := way.Open(ctx, id.Address)
 	if err != nil {
 		return err
@@ -158,7 +158,7 @@ func (g *gathering) dialNamed(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, g.o.Timeout/4)
 			defer cancel()
 			id := Identity{Address: address, Stated: true}
-			if err := id.ask(ctx, g.way()); err != nil {
+			if err := id.connect(ctx, g.way()); err != nil {
 				id.Error = Explain(err)
 			}
 			return func() { g.snap.Named = append(g.snap.Named, id) }

@@ -115,7 +115,7 @@ func (p *inspector) run(ctx context.Context) error {
 	}
 	defer sub.Unsubscribe() //nolint:errcheck // the connection is closed next
 	for i, s := range p.out.Streams {
-		if err := p.ask(asked{"$JS.API.STREAM.INFO." + s.Stream, i, false}, nil); err != nil {
+		if err := p.request(asked{"$JS.API.STREAM.INFO." + s.Stream, i, false}, nil); err != nil {
 			return err
 		}
 		if err := p.page(i, 0); err != nil {
@@ -125,8 +125,8 @@ func (p *inspector) run(ctx context.Context) error {
 	return p.collect(ctx)
 }
 
-// ask sends a request and keeps it in p.waiting until it is answered or refused.
-func (p *inspector) ask(a asked, body []byte) error {
+// request sends a request and keeps it in p.waiting until it is answered or refused.
+func (p *inspector) request(a asked, body []byte) error {
 	token := strconv.Itoa(p.sent)
 	p.sent++
 	p.waiting[token] = a
@@ -136,7 +136,7 @@ func (p *inspector) ask(a asked, body []byte) error {
 // page asks for the consumers of a stream from an offset on.
 func (p *inspector) page(stream, offset int) error {
 	a := asked{"$JS.API.CONSUMER.LIST." + p.out.Streams[stream].Stream, stream, true}
-	return p.ask(a, fmt.Appendf(nil, `{"offset":%d}`, offset))
+	return p.request(a, fmt.Appendf(nil, `{"offset":%d}`, offset))
 }
 
 func (p *inspector) collect(ctx context.Context) error {

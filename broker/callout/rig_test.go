@@ -28,14 +28,14 @@ func next[T any](t *testing.T, c <-chan T) (value T) {
 }
 
 type rig struct {
-	*calloutserver.Site
+	*calloutserver.Setup
 	t       *testing.T
 	server  *server.Server
 	reasons chan string // the refusal reason of each login; "" if admitted
 }
 
 func newRig(t *testing.T, operatorMode bool, edits ...func(*server.Options)) *rig {
-	r := &rig{Site: calloutserver.New(operatorMode, "shop", "one", "app"), t: t, reasons: make(chan string, 100)}
+	r := &rig{Setup: calloutserver.New(operatorMode, "shop", "one", "app"), t: t, reasons: make(chan string, 100)}
 	r.server = must.Get(r.Start(edits...))
 	t.Cleanup(r.server.Shutdown)
 	return r

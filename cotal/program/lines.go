@@ -111,8 +111,8 @@ func (p *process) finish() {
 	}
 }
 
-// ask writes a request and waits for the line with its id.
-func (r *Runner) ask(ctx context.Context, in request, progress func(json.RawMessage)) (json.RawMessage, *ep.Error) {
+// request writes a request and waits for the line with its id.
+func (r *Runner) request(ctx context.Context, in request, progress func(json.RawMessage)) (json.RawMessage, *ep.Error) {
 	p, err := r.process(ctx)
 	if err != nil {
 		return nil, r.notStarted(err)

@@ -140,7 +140,7 @@ func (r *Runner) handle(ctx context.Context, req *cotal.Request) (json.RawMessag
 	}
 	defer func() { <-r.places }()
 	if r.config.Lines {
-		return r.ask(ctx, in, func(report json.RawMessage) { _ = req.Progress(ctx, report) }) // only actions report progress
+		return r.request(ctx, in, func(report json.RawMessage) { _ = req.Progress(ctx, report) }) // only actions report progress
 	}
 	return r.run(ctx, in)
 }

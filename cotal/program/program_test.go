@@ -186,7 +186,7 @@ func TestLinesNameTheFault(t *testing.T) {
 		`{"id": 1, "error": {"code": "jam"}}`: `its code "jam" is neither`,
 	} {
 		r := start(t, Config{Lines: true, Env: []string{"LINE=" + line}}, `read -r _; echo "$LINE"; read -r _`)
-		result, failure := r.ask(t.Context(), request{Args: json.RawMessage("null")}, nil)
+		result, failure := r.request(t.Context(), request{Args: json.RawMessage("null")}, nil)
 		if failure == nil && string(result) != text || failure != nil && (len(text) < 5 || !strings.Contains(failure.Message, text)) {
 			t.Errorf("%s: got %s and %v, want %s", line, result, failure, text)
 		}

@@ -110,11 +110,11 @@ func (r *Router) watch() {
 func (r *Router) askAll() {
 	settled := time.Now().Add(r.cfg.Grace)
 	r.settled.Store(&settled)
-	r.ask(aep.AskAll)
+	r.callRoll(aep.AskAll)
 }
 
-// ask requests a group's claims. It needs no retry: while claims are missing, each heartbeat of the group triggers another ask.
-func (r *Router) ask(group string) { _ = r.cfg.Conn.Publish(r.cfg.Space.Who(), []byte(group)) }
+// callRoll requests a group's claims. It needs no retry: while claims are missing, each heartbeat of the group triggers another ask.
+func (r *Router) callRoll(group string) { _ = r.cfg.Conn.Publish(r.cfg.Space.Who(), []byte(group)) }
 
 func (r *Router) onClaim(m *nats.Msg) {
 	party, link, ok := r.cfg.Space.Claimant(m.Subject)
@@ -123,7 +123,7 @@ func (r *Router) onClaim(m *nats.Msg) {
 		return
 	}
 	if incomplete := r.claims.applyMessage(party, link, c, time.Now()); incomplete {
-		r.ask(c.Group)
+		r.callRoll(c.Group)
 	}
 }
 

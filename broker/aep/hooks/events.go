@@ -202,8 +202,8 @@ func (w *writer) notify(h *hook) {
 	w.raise(e, object{"kind": kind, "prompt": w.at(e.Type).prompt(h.Message, h.agent, kind, subtype), "respond_via": []string{"oob"}})
 }
 
-// ask stores a permission request. If waiter is nil, the request can only be answered at the terminal.
-func (w *writer) ask(h *hook, s shown, waiter *waiter, o Options) {
+// prompt stores a permission request. If waiter is nil, the request can only be answered at the terminal.
+func (w *writer) prompt(h *hook, s shown, waiter *waiter, o Options) {
 	if w.run == nil {
 		w.startRun(h, object{})
 	}

@@ -159,7 +159,7 @@ func (a adapter) raiseRequest(ctx context.Context, s *session, h *hook, o Option
 	shown := a.capture(s.name, "attention.requested").show(h)
 	// These tools of Claude Code ask for more than yes or no, in a dialog of their own.
 	if a.login.Anonymous || h.Tool == "AskUserQuestion" || h.Tool == "ExitPlanMode" {
-		return nil, nil, a.update(ctx, s, func(w *writer) { w.ask(h, shown, nil, o) })
+		return nil, nil, a.update(ctx, s, func(w *writer) { w.prompt(h, shown, nil, o) })
 	}
 	giveBack, ok := a.waiting.Hold(s.party, 1)
 	if !ok {
@@ -179,7 +179,7 @@ func (a adapter) raiseRequest(ctx context.Context, s *session, h *hook, o Option
 		}
 	}
 	// Storing the request wakes the watcher, which applies the rule.
-	if err := a.update(ctx, s, func(w *writer) { w.ask(h, shown, waiter, o) }); err != nil {
+	if err := a.update(ctx, s, func(w *writer) { w.prompt(h, shown, waiter, o) }); err != nil {
 		done()
 		return nil, nil, err
 	}

@@ -64,7 +64,7 @@ func (m *member) leave() {
 
 func (m *member) next(ctx context.Context, credit uint64) ([]cbqs.Delivery, uint32, error) {
 	for len(m.held) == 0 {
-		p, err := m.ask(ctx, credit)
+		p, err := m.requestLeases(ctx, credit)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -91,8 +91,8 @@ func (m *member) next(ctx context.Context, credit uint64) ([]cbqs.Delivery, uint
 	return deliveries, 0, nil
 }
 
-// ask waits for the member's turn. If ctx ends after the feed has leased records, the next call gets them.
-func (m *member) ask(ctx context.Context, credit uint64) (*pull, error) {
+// requestLeases waits for the member's turn. If ctx ends after the feed has leased records, the next call gets them.
+func (m *member) requestLeases(ctx context.Context, credit uint64) (*pull, error) {
 	f := m.feed
 	if !m.asked {
 		f.q.mu.Lock()

@@ -42,7 +42,7 @@ func NewClient(nc *nats.Conn, space string, caller wire.Principal, uid string) *
 
 // Evict is [evict.Evictor.Evict], with its errors. Only a nil error means that the connections are gone. It is safe to repeat.
 func (c *Client) Evict(ctx context.Context, principal string, only ...string) (int, error) {
-	query, result := holder{principal, only}, evicted{}
+	query, result := target{principal, only}, evicted{}
 	if err := c.call(ctx, evictCommand, evictBudget, query, &result); err != nil {
 		return 0, err
 	}
@@ -54,7 +54,7 @@ func (c *Client) Evict(ctx context.Context, principal string, only ...string) (i
 
 // PrincipalLiveness reports whether Evict would find a connection now. The verdict is Unknown if and only if there is an error.
 func (c *Client) PrincipalLiveness(ctx context.Context, principal string, only ...string) (Verdict, error) {
-	query, state := holder{principal, only}, holderState{}
+	query, state := target{principal, only}, holderState{}
 	if err := c.call(ctx, holderCommand, livenessBudget, query, &state); err != nil {
 		return Unknown, err
 	}
@@ -82,7 +82,7 @@ func (c *Client) PlaneLiveness(ctx context.Context, ledger, records Connection) 
 	return state.Ledger, state.Records, nil
 }
 
-func (h holder) equal(other holder) bool {
+func (h target) equal(other target) bool {
 	return h.Principal == other.Principal && slices.Equal(h.Only, other.Only)
 }
 

@@ -28,7 +28,7 @@ func withArgs[A interface{ validate() error }](run func(context.Context, A, *Out
 	}
 }
 
-func (s *Service) evictPrincipal(ctx context.Context, h holder, o *Outcome) (any, *ep.Error) {
+func (s *Service) evictPrincipal(ctx context.Context, h target, o *Outcome) (any, *ep.Error) {
 	n, err := s.config.Evictor.Evict(ctx, h.Principal, h.Only...)
 	o.Principal, o.Evicted = h.Principal, n
 	if err == nil {
@@ -47,7 +47,7 @@ func (s *Service) evictPrincipal(ctx context.Context, h holder, o *Outcome) (any
 	return nil, failure
 }
 
-func (s *Service) principalLiveness(ctx context.Context, h holder, o *Outcome) (any, *ep.Error) {
+func (s *Service) principalLiveness(ctx context.Context, h target, o *Outcome) (any, *ep.Error) {
 	found, err := s.config.Evictor.Find(ctx, h.Principal, h.Only...)
 	state := holderState{h, verdict(len(found) > 0, err), scanOf(err)}
 	o.Principal, o.Result, o.Err = h.Principal, string(state.Verdict), err

@@ -68,12 +68,12 @@ var commands = sync.OnceValue(func() map[string]*ep.Command {
 	return c.Commands
 })
 
-type holder struct {
+type target struct {
 	Principal string   `json:"principal"`
 	Only      []string `json:"only,omitzero"`
 }
 
-func (h holder) validate() error {
+func (h target) validate() error {
 	if p, err := wire.ParsePrincipal(h.Principal); err != nil || !wire.ValidOpenOwner(p.Owner) {
 		return fmt.Errorf("principal, got %.140q, want owner.actor with the owner local or u_…", h.Principal)
 	}
@@ -100,7 +100,7 @@ func (c claim) validate() error {
 }
 
 type evicted struct {
-	Query   holder `json:"query"`
+	Query   target `json:"query"`
 	Evicted uint32 `json:"evicted"`
 }
 
@@ -111,7 +111,7 @@ type scan struct {
 }
 
 type holderState struct {
-	Query   holder  `json:"query"`
+	Query   target  `json:"query"`
 	Verdict Verdict `json:"verdict"`
 	scan
 }

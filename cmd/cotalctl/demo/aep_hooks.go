@@ -69,8 +69,8 @@ func (a madeUpAgent) hook(ctx context.Context, c *client.Client, event string, m
 	return reply.HookSpecificOutput.Decision, err
 }
 
-// ask waits for the answer to a command, which is call n of the session.
-func (a madeUpAgent) ask(ctx context.Context, c *client.Client, n int, command string) (decision, error) {
+// requestApproval waits for the answer to a command, which is call n of the session.
+func (a madeUpAgent) requestApproval(ctx context.Context, c *client.Client, n int, command string) (decision, error) {
 	tool := map[string]any{"tool_name": "Bash", "tool_use_id": fmt.Sprint("call-", n), "tool_input": map[string]string{"command": command}}
 	if _, err := a.hook(ctx, c, "PreToolUse", tool); err != nil {
 		return decision{}, err
@@ -89,7 +89,7 @@ func (d *aepDemo) approve(ctx context.Context) error {
 	var got decision
 	var hook errgroup.Group
 	hook.Go(func() (err error) {
-		if got, err = agent.ask(ctx, d.as("deployer", d.a), 0, "API_KEY="+secret+" make deploy"); err == nil {
+		if got, err = agent.requestApproval(ctx, d.as("deployer", d.a), 0, "API_KEY="+secret+" make deploy"); err == nil {
 			_, err = agent.hook(ctx, d.as("deployer", d.a), "SessionEnd", nil)
 		}
 		return err
@@ -192,7 +192,7 @@ func (a madeUpAgent) work(ctx context.Context, c *client.Client, answered func(s
 			}
 		}
 		command := a.commands[n%len(a.commands)]
-		got, err := a.ask(ctx, c, n, command)
+		got, err := a.requestApproval(ctx, c, n, command)
 		if err != nil {
 			return err
 		}

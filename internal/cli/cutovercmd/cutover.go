@@ -58,19 +58,19 @@ func (c *cutoverCheckCmd) Run(a *app.App) error {
 	if flag := a.FirstGiven("server", "tlsca", "tlscert", "tlskey", "tlsfirst"); flag != "" && !c.Live {
 		return exit.Usage(fmt.Errorf("--%s needs --live", flag), "without --live the check uses a broker of its own")
 	}
-	site, jwts, err := c.site(a)
+	newSpace, jwts, err := c.newSpace(a)
 	if err != nil {
 		return err
 	}
-	report, err := c.check(a, site, jwts)
+	report, err := c.check(a, newSpace, jwts)
 	if err != nil {
 		return err
 	}
-	if !report.Assumed && !slices.ContainsFunc(site.Accounts, func(acc *keydir.Account) bool { return acc.Space == report.Space }) {
+	if !report.Assumed && !slices.ContainsFunc(newSpace.Accounts, func(acc *keydir.Account) bool { return acc.Space == report.Space }) {
 		fmt.Fprintf(a.Stderr, "cotalctl: warning: the directory has no space %s: this result does not hold for a cut in place\n", report.Space)
 	}
 	if c.Live {
-		err = c.ask(a, report, site)
+		err = c.checkLive(a, report, newSpace)
 	} else {
 		err = report.Show(a.Ctx, sandbox.Options{Wait: c.Timeout.Duration(), Now: a.Now, Rand: a.Rand})
 	}
@@ -80,36 +80,36 @@ func (c *cutoverCheckCmd) Run(a *app.App) error {
 	return cmp.Or(a.Print(c.JSON(), report, func() { report.Write(a.Stdout, c.Verbose) }), app.FindingsIf(report.Failed()))
 }
 
-// site reads the space directory, if there is one, and returns its JWTs too.
-func (c *cutoverCheckCmd) site(a *app.App) (cutover.Site, []string, error) {
-	site := cutover.Site{Space: c.Space, Now: a.Now()}
+// newSpace reads the space directory, if there is one, and returns its JWTs too.
+func (c *cutoverCheckCmd) newSpace(a *app.App) (cutover.NewSpace, []string, error) {
+	newSpace := cutover.NewSpace{Space: c.Space, Now: a.Now()}
 	d, err := space.OpenIfMade(c.Dir)
 	if d == nil {
 		if err == nil && a.Given["dir"] {
 			err = space.NoDir(c.Dir, keydir.ErrNotMade)
 		}
-		return site, nil, err
+		return newSpace, nil, err
 	}
-	if site.Space == "" {
+	if newSpace.Space == "" {
 		_, only, err := space.OpenRecorded(c.Dir, "")
 		if err != nil {
-			return site, nil, err
+			return newSpace, nil, err
 		}
-		site.Space = only.Space
+		newSpace.Space = only.Space
 	}
-	if site.Accounts, err = d.Accounts(); err != nil {
-		return site, nil, err
+	if newSpace.Accounts, err = d.Accounts(); err != nil {
+		return newSpace, nil, err
 	}
 	jwts, err := d.JWTs()
-	return site, jwts, err
+	return newSpace, jwts, err
 }
 
-func (c *cutoverCheckCmd) check(a *app.App, site cutover.Site, jwts []string) (*cutover.Report, error) {
-	rec, err := space.Recorded(c.Dir, site.Space)
+func (c *cutoverCheckCmd) check(a *app.App, newSpace cutover.NewSpace, jwts []string) (*cutover.Report, error) {
+	rec, err := space.Recorded(c.Dir, newSpace.Space)
 	if err != nil {
 		return nil, err
 	}
-	if site.Topology = cmp.Or(c.Topology, rec.Topology); rec.Topology != "" && site.Topology != rec.Topology {
+	if newSpace.Topology = cmp.Or(c.Topology, rec.Topology); rec.Topology != "" && newSpace.Topology != rec.Topology {
 		return nil, exit.Usage(fmt.Errorf("--topology, got %q, want %q as provisioned", c.Topology, rec.Topology), "a space keeps its topology")
 	}
 	cut, err := cutover.Load(c.choice(""), rec)
@@ -125,15 +125,15 @@ func (c *cutoverCheckCmd) check(a *app.App, site cutover.Site, jwts []string) (*
 	case len(estate.Users) == 0:
 		return nil, exit.Failed(errors.New("the paths contain no user"), "name .creds files, user JWTs, or directories of them")
 	}
-	return cut.Check(estate, site)
+	return cut.Check(estate, newSpace)
 }
 
-func (c *cutoverCheckCmd) ask(a *app.App, report *cutover.Report, site cutover.Site) error {
+func (c *cutoverCheckCmd) checkLive(a *app.App, report *cutover.Report, newSpace cutover.NewSpace) error {
 	var servers []string
 	if c.Server != "" {
 		servers = strings.Split(c.Server, ",")
-	} else if len(site.Accounts) > 0 && !a.Given["server"] {
-		minter, err := space.NewBriefMinter(a.Env(), c.Dir, site.Accounts[0].Space)
+	} else if len(newSpace.Accounts) > 0 && !a.Given["server"] {
+		minter, err := space.NewBriefMinter(a.Env(), c.Dir, newSpace.Accounts[0].Space)
 		if err == nil {
 			servers, err = minter.Servers()
 		}
@@ -149,5 +149,5 @@ func (c *cutoverCheckCmd) ask(a *app.App, report *cutover.Report, site cutover.S
 		return err
 	}
 	fmt.Fprintln(a.Stderr, "cotalctl: note: the servers log a permissions violation for nearly every operation")
-	return probecmd.LiveError(report.Ask(a.Ctx, live.Dialer{Options: opts, Wait: c.Timeout.Duration(), Rand: a.Rand}, servers))
+	return probecmd.LiveError(report.CheckLive(a.Ctx, live.Dialer{Options: opts, Wait: c.Timeout.Duration(), Rand: a.Rand}, servers))
 }

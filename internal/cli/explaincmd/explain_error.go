@@ -87,13 +87,13 @@ func (c *ExplainCmd) settle(a *app.App, answers []errortext.Answer, flags calls.
 	if c.namesUser() {
 		named, err = c.asked(a)
 	} else {
-		named.Site, err = c.Open(a, c.In...)
+		named.Input, err = c.Open(a, c.In...)
 	}
 	if err != nil {
 		return false, err
 	}
 	for i, p := range answers {
-		u := explain.Logged(named.Site, p.User)
+		u := explain.Logged(named.Input, p.User)
 		if c.namesUser() && (p.User == "" || named.LoggedAs(p.User)) {
 			u, p.Call.Client, p.Call.Inbox = named, cmp.Or(flags.Client, p.Call.Client), cmp.Or(p.Call.Inbox, flags.Inbox)
 		}

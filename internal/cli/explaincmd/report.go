@@ -118,7 +118,7 @@ func (c *ReportCmd) build(a *app.App, since *report.Data) (*report.Report, error
 	if err != nil {
 		return nil, err
 	}
-	return report.New(report.Config{Site: s, Findings: findings, Title: c.Title, Since: since}), nil
+	return report.New(report.Config{Input: s, Findings: findings, Title: c.Title, Since: since}), nil
 }
 
 func (c *ReportCmd) write(a *app.App, r *report.Report) error {

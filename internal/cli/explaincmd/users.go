@@ -71,7 +71,7 @@ func (c *UsersCmd) list(a *app.App) (*whocan.Users, error) {
 }
 
 // findingsOf audits the site's input. If the audit is incomplete, it marks the site as partial.
-func findingsOf(s *input.Site, cfg audit.Config, paths []string) (_ []audit.Finding, err error) {
+func findingsOf(s *input.Input, cfg audit.Config, paths []string) (_ []audit.Finding, err error) {
 	var report *audit.Report
 	if cfg.NoDeputies = true; len(paths) > 0 {
 		report, err = audit.Paths(cfg, paths)

@@ -28,14 +28,14 @@ type SiteFlags struct {
 var ErrNothingNamed = exit.Usage(errors.New("--contract none needs a path to check"), "name credentials, or a directory of them")
 
 // Open reads the paths, or the contract if there are none. A policy file among the paths is the contract.
-func (c SiteFlags) Open(a *app.App, paths ...string) (*input.Site, error) {
+func (c SiteFlags) Open(a *app.App, paths ...string) (*input.Input, error) {
 	s, _, _, err := c.Load(a, ReadOnce(a.Files.Read), paths)
 	return s, err
 }
 
 // Load is like open, and also returns the results of resolve. If no contract is named and the paths contain exactly one policy, it uses
 // that policy.
-func (c SiteFlags) Load(a *app.App, read func(string, int64) ([]byte, error), paths []string) (*input.Site, audit.Config, []string, error) {
+func (c SiteFlags) Load(a *app.App, read func(string, int64) ([]byte, error), paths []string) (*input.Input, audit.Config, []string, error) {
 	cfg, rest, err := c.resolve(a, paths)
 	if err != nil {
 		return nil, cfg, nil, err
@@ -64,7 +64,7 @@ func (c SiteFlags) Load(a *app.App, read func(string, int64) ([]byte, error), pa
 }
 
 // unusedPolicies lists the policy files found in the paths, except other versions of the policy in use.
-func unusedPolicies(s *input.Site) (paths []string) {
+func unusedPolicies(s *input.Input) (paths []string) {
 	for _, f := range s.Estate.Skipped {
 		if !IsPolicyFile(f.File) {
 			continue

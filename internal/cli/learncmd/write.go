@@ -28,7 +28,7 @@ import (
 type lesson struct {
 	*LearnCmd
 	repeat  string // the arguments that name what was watched, for hints
-	holder  learn.Holder
+	holder  learn.Role
 	policy  *learn.Policy
 	judge   *learn.Judge
 	answers *bufio.Reader // nil if no questions are asked
@@ -48,7 +48,7 @@ func (c *LearnCmd) openLesson(program, repeat string) (*lesson, error) {
 	case c.Check && len(c.Grant) > 0:
 		return nil, exit.Usage(errors.New("--check writes nothing, so --grant has no effect"), "remove one of them")
 	}
-	l := &lesson{LearnCmd: c, repeat: repeat, holder: learn.Holder{Profile: cmp.Or(c.Profile, learn.Name(program)), Values: values}}
+	l := &lesson{LearnCmd: c, repeat: repeat, holder: learn.Role{Profile: cmp.Or(c.Profile, learn.Name(program)), Values: values}}
 	if err := l.load(); err != nil {
 		return nil, err
 	}
@@ -131,7 +131,7 @@ func (l *lesson) finish(a *app.App, seen record.Seen) error {
 		name = l.holder.Profile
 	}
 	r, err := l.judge.Learn(a.Ctx, seen, learn.Options{Name: name, AskRefused: l.askRefused,
-		Ask: func(q learn.Question) learn.Answer { return l.ask(a, q) }})
+		Ask: func(q learn.Question) learn.Answer { return l.decide(a, q) }})
 	if err != nil {
 		return err
 	}
@@ -169,7 +169,7 @@ func (l *lesson) write(a *app.App, r *learn.Result) error {
 	return nil
 }
 
-func (l *lesson) ask(a *app.App, q learn.Question) learn.Answer {
+func (l *lesson) decide(a *app.App, q learn.Question) learn.Answer {
 	switch {
 	case slices.Contains(l.Grant, q.Topic):
 		return learn.Yes

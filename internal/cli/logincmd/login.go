@@ -26,7 +26,7 @@ func (loginListCmd) Help() string {
 }
 
 func (c *loginListCmd) Run(a *app.App) error {
-	return c.answer(a, access.Config{}, func(s *access.Site) (accessAnswer, error) { return s.List(a.Ctx, c.Name, c.All), a.Ctx.Err() })
+	return c.answer(a, access.Config{}, func(s *access.Session) (accessAnswer, error) { return s.List(a.Ctx, c.Name, c.All), a.Ctx.Err() })
 }
 
 type loginAuditCmd struct {
@@ -40,7 +40,7 @@ func (loginAuditCmd) Help() string {
 }
 
 func (c *loginAuditCmd) Run(a *app.App) error {
-	return c.answer(a, access.Config{Reader: c.Reader}, func(s *access.Site) (accessAnswer, error) { return s.Audit(a.Ctx, c.Allow) })
+	return c.answer(a, access.Config{Reader: c.Reader}, func(s *access.Session) (accessAnswer, error) { return s.Audit(a.Ctx, c.Allow) })
 }
 
 type rowReaderFlag struct {
@@ -71,5 +71,5 @@ func (c *loginRevokeCmd) Validate() error {
 
 func (c *loginRevokeCmd) Run(a *app.App) error {
 	config := access.Config{Reader: c.Reader, Writer: c.Writer, Kicker: c.Kicker, AuthTimeout: c.AuthTimeout.Duration()}
-	return c.answer(a, config, func(s *access.Site) (accessAnswer, error) { return s.Revoke(a.Ctx, c.Name, c.Row) })
+	return c.answer(a, config, func(s *access.Session) (accessAnswer, error) { return s.Revoke(a.Ctx, c.Name, c.Row) })
 }

@@ -36,7 +36,7 @@ type accessAnswer interface {
 }
 
 // answer connects to the servers, calls ask and prints its result.
-func (f accessFlags) answer(a *app.App, c access.Config, ask func(*access.Site) (accessAnswer, error)) (err error) {
+func (f accessFlags) answer(a *app.App, c access.Config, ask func(*access.Session) (accessAnswer, error)) (err error) {
 	c.Dir, c.Env, c.Now, c.Observer, c.Timeout = f.Dir, a.Env(), a.Now, f.Creds, f.Timeout.Duration()
 	if err := f.readFiles(a, &c); err != nil {
 		return err
@@ -49,12 +49,12 @@ func (f accessFlags) answer(a *app.App, c access.Config, ask func(*access.Site) 
 		return err
 	}
 	c.Options = append(c.Options, servers.Patience(c.Server)...)
-	site, err := access.Open(a.Ctx, c)
+	session, err := access.Open(a.Ctx, c)
 	if err != nil {
 		return err
 	}
-	defer site.Close()
-	result, err := ask(site)
+	defer session.Close()
+	result, err := ask(session)
 	if err != nil {
 		return err
 	}

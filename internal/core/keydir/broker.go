@@ -162,7 +162,7 @@ func (d *Dir) Serving(ctx context.Context) *Running {
 func askServer(ctx context.Context, address string) (greeting.Info, error) {
 	ctx, cancel := context.WithTimeout(ctx, infoTimeout)
 	defer cancel()
-	return greeting.Way{}.Ask(ctx, address)
+	return greeting.Way{}.Read(ctx, address)
 }
 
 // RunningBroker returns the broker that runs on the directory, or nil if none does. It fails like [Dir.AcquireBroker], and keeps no lock.

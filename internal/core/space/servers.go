@@ -112,7 +112,7 @@ func (s *Space) missedServers() ([]string, error) {
 			continue
 		}
 		wait.Go(func() {
-			found, err := way.Ask(ctx, at)
+			found, err := way.Read(ctx, at)
 			lock.Lock()
 			defer lock.Unlock()
 			if err == nil && !slices.Contains(told, found.ID) {

@@ -23,8 +23,8 @@ const (
 	kindStatic = "static" // has a credential of its own
 )
 
-// Holder is a connection or an issued credential, as its signed tags describe it.
-type Holder struct {
+// Identity is a connection or an issued credential, as its signed tags describe it.
+type Identity struct {
 	Name    string      `json:"name"`
 	Kind    string      `json:"kind"`
 	Account string      `json:"account"`
@@ -43,10 +43,10 @@ type Holder struct {
 
 // Problem is a finding, or something that a command could not check.
 type Problem struct {
-	Reason string  `json:"reason"`
-	Detail string  `json:"detail"`
-	Hint   string  `json:"hint"`
-	Holder *Holder `json:"holder,omitempty"`
+	Reason string    `json:"reason"`
+	Detail string    `json:"detail"`
+	Hint   string    `json:"hint"`
+	Holder *Identity `json:"holder,omitempty"`
 }
 
 // Coverage says whether every server answered and every row could be read.
@@ -80,10 +80,10 @@ func (c Coverage) exitCode(findings []Problem) int {
 const seeDocs = "see cotalctl explain plane/logins"
 
 // connections lists the live connections, except this command's own and those whose tags the server does not report.
-func (s *Site) connections(ctx context.Context, coverage *Coverage) []Holder {
+func (s *Session) connections(ctx context.Context, coverage *Coverage) []Identity {
 	conns, err := s.evictor.Sweep(ctx, func(c evict.Conn) bool { return !s.owns(c) })
 	coverage.missServers(err)
-	holders, old := []Holder{}, map[string]bool{}
+	holders, old := []Identity{}, map[string]bool{}
 	for _, c := range conns {
 		if !c.TagsUnknown {
 			holders = append(holders, s.holderOf(c))
@@ -93,14 +93,14 @@ func (s *Site) connections(ctx context.Context, coverage *Coverage) []Holder {
 				Hint: "upgrade it to 2.14.11, 2.15.3 or newer"})
 		}
 	}
-	slices.SortFunc(holders, func(a, b Holder) int {
+	slices.SortFunc(holders, func(a, b Identity) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Server, b.Server), cmp.Compare(a.CID, b.CID))
 	})
 	return holders
 }
 
-func (s *Site) holderOf(c evict.Conn) Holder {
-	h := Holder{Kind: kindStatic, Account: s.accounts[c.Account], Profile: c.Tag("profile"), UserKey: c.UserKey,
+func (s *Session) holderOf(c evict.Conn) Identity {
+	h := Identity{Kind: kindStatic, Account: s.accounts[c.Account], Profile: c.Tag("profile"), UserKey: c.UserKey,
 		Server: c.ServerName, ServerID: c.ServerID, CID: c.CID, IP: c.IP, Since: c.Start.UTC().Truncate(time.Second)}
 	if p := s.Rules.Contract.Profiles[h.Profile]; p != nil {
 		h.Name = login.UserName(p, c.Tags)
@@ -120,7 +120,7 @@ func (s *Site) holderOf(c evict.Conn) Holder {
 
 // isService reports whether a holder is a static user of a service, and so needs no row. Its profile is one that no login rule grants, or
 // one of the plane's service profiles.
-func (s *Site) isService(h Holder) bool {
+func (s *Session) isService(h Identity) bool {
 	if h.Kind != kindStatic || s.Rules.Contract.Profiles[h.Profile] == nil {
 		return false
 	}
@@ -129,7 +129,7 @@ func (s *Site) isService(h Holder) bool {
 }
 
 // issued returns the recorded static credentials that can still connect to an account used by logins.
-func (s *Site) issued() (holders []Holder, err error) {
+func (s *Session) issued() (holders []Identity, err error) {
 	if s.dir == nil {
 		return nil, nil
 	}

@@ -49,7 +49,7 @@ func TestRowsOfAName(t *testing.T) {
 		{"red", "open", "web.red.alice", shared},
 		{"red", "u.{name}", "web.red.*", shared},
 	} {
-		s := Site{Config: Config{Rules: load(t, c.team, c.key)}}
+		s := Session{Config: Config{Rules: load(t, c.team, c.key)}}
 		if refs, err := s.rowsOf(&Revocation{Name: c.name}, nil); !strings.Contains(fmt.Sprint(refs, err), c.want) {
 			t.Errorf("%+v: got %v, %v", c, refs, err)
 		}

@@ -18,7 +18,7 @@ type Counts struct {
 	Allowed  int `json:"allowed"`
 }
 
-// Audit is the answer of [Site.Audit].
+// Audit is the answer of [Session.Audit].
 type Audit struct {
 	Schema string `json:"schema"`
 	Coverage
@@ -32,7 +32,7 @@ func (a *Audit) ExitCode() int { return a.exitCode(a.Findings) }
 
 // auditor is the state of one audit.
 type auditor struct {
-	*Site
+	*Session
 	result     *Audit
 	allow      []string
 	rows       *rows.Reader
@@ -41,9 +41,9 @@ type auditor struct {
 }
 
 // Audit resolves each connection and issued credential to its rows. allow lists the names, user keys and profile:NAME that need none.
-func (s *Site) Audit(ctx context.Context, allow []string) (*Audit, error) {
+func (s *Session) Audit(ctx context.Context, allow []string) (*Audit, error) {
 	result := &Audit{Schema: "cotalctl/login-audit/v1", Findings: []Problem{}}
-	run := auditor{Site: s, result: result, allow: allow}
+	run := auditor{Session: s, result: result, allow: allow}
 	if s.Rules.Reader != nil {
 		nc, err := s.connectReader(ctx)
 		if err != nil {
@@ -68,7 +68,7 @@ func (s *Site) Audit(ctx context.Context, allow []string) (*Audit, error) {
 	return result, errors.Join(err, ctx.Err())
 }
 
-func (a *auditor) count(ctx context.Context, holders []Holder) Counts {
+func (a *auditor) count(ctx context.Context, holders []Identity) Counts {
 	c := Counts{Total: len(holders)}
 	for _, h := range holders {
 		switch {
@@ -81,7 +81,7 @@ func (a *auditor) count(ctx context.Context, holders []Holder) Counts {
 	return c
 }
 
-func (a *auditor) judge(ctx context.Context, h Holder, c *Counts) {
+func (a *auditor) judge(ctx context.Context, h Identity, c *Counts) {
 	switch p := a.resolve(ctx, h); {
 	case p == nil:
 		c.Resolved++
@@ -95,12 +95,12 @@ func (a *auditor) judge(ctx context.Context, h Holder, c *Counts) {
 	}
 }
 
-func (h Holder) answersTo(name string) bool {
+func (h Identity) answersTo(name string) bool {
 	return name == h.Name || h.UserKey != "" && name == h.UserKey || h.Profile != "" && name == "profile:"+h.Profile
 }
 
 // resolve returns nil if the holder has rows and all of them are still valid.
-func (a *auditor) resolve(ctx context.Context, h Holder) *Problem {
+func (a *auditor) resolve(ctx context.Context, h Identity) *Problem {
 	if len(h.Rows) == 0 {
 		return new(withoutRow(h))
 	}
@@ -123,7 +123,7 @@ func (a *auditor) resolve(ctx context.Context, h Holder) *Problem {
 }
 
 // checkRow checks a row against the rule ruleID. If ruleID is "", it uses the first rule that requires the row.
-func (s *Site) checkRow(ctx context.Context, reader *rows.Reader, ruleID string, ref login.Ref) *identity.Refusal {
+func (s *Session) checkRow(ctx context.Context, reader *rows.Reader, ruleID string, ref login.Ref) *identity.Refusal {
 	if rule := s.requiring(ref); ruleID == "" && rule != nil {
 		ruleID = rule.ID
 	}
@@ -136,7 +136,7 @@ func (s *Site) checkRow(ctx context.Context, reader *rows.Reader, ruleID string,
 	return &identity.Refusal{Reason: rows.Unavailable, Detail: err.Error(), Hint: seeDocs}
 }
 
-func (s *Site) requiring(ref login.Ref) *login.Rule {
+func (s *Session) requiring(ref login.Ref) *login.Rule {
 	for _, rule := range s.Rules.List {
 		for _, m := range rule.Must {
 			if m.Covers(ref) {
@@ -149,7 +149,7 @@ func (s *Site) requiring(ref login.Ref) *login.Rule {
 
 const reasonNoRow = "no_row"
 
-func withoutRow(h Holder) Problem {
+func withoutRow(h Identity) Problem {
 	switch {
 	case h.Kind == kindLogin:
 		return Problem{reasonNoRow, "was admitted without a row", "give its rule a must, and check that every callout serve has reloaded", &h}

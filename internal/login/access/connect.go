@@ -32,7 +32,7 @@ type duty struct {
 	subjects            []string // the request subjects that it must be allowed to publish
 }
 
-func (s *Site) connectReader(ctx context.Context) (*nats.Conn, error) {
+func (s *Session) connectReader(ctx context.Context) (*nats.Conn, error) {
 	var subjects []string
 	for _, bucket := range s.Rules.Buckets() {
 		subjects = append(subjects, "$JS.API.STREAM.INFO.KV_"+bucket, "$JS.API.STREAM.MSG.GET.KV_"+bucket)
@@ -40,7 +40,7 @@ func (s *Site) connectReader(ctx context.Context) (*nats.Conn, error) {
 	return s.connect(ctx, duty{"read the rows", "--reader-creds", s.Reader, s.Rules.Reader.Account, subjects})
 }
 
-func (s *Site) connect(ctx context.Context, d duty) (*nats.Conn, error) {
+func (s *Session) connect(ctx context.Context, d duty) (*nats.Conn, error) {
 	url, options := s.Server, slices.Concat(s.Options, []nats.Option{nats.Name("cotalctl login"), connect.Quiet(), nats.NoReconnect()})
 	if d.account != contract.SystemAccount || d.file != "" || !strings.Contains(url, "@") {
 		user, err := s.credential(d)
@@ -58,7 +58,7 @@ func (s *Site) connect(ctx context.Context, d duty) (*nats.Conn, error) {
 }
 
 // credential reads a .creds file, or an nkey seed for a server without JWTs.
-func (s *Site) credential(d duty) ([]nats.Option, error) {
+func (s *Session) credential(d duty) ([]nats.Option, error) {
 	text, err := s.credentialText(d)
 	if err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func (s *Site) credential(d duty) ([]nats.Option, error) {
 // exampleProfiles maps a credential flag to the profile that the manual suggests for it. System account flags are not listed.
 var exampleProfiles = map[string]string{"--reader-creds": "login-reader", "--writer-creds": "login-writer"}
 
-func (s *Site) credentialText(d duty) ([]byte, error) {
+func (s *Session) credentialText(d duty) ([]byte, error) {
 	switch {
 	case d.file != "":
 		return source.ReadFile(d.file)
@@ -105,7 +105,7 @@ func (s *Site) credentialText(d duty) ([]byte, error) {
 
 // findProfile returns the grant of the first parameterless profile that has the permissions for d, or the zero grant. It tries the reader profile
 // first. If user is not nil, only the profile in the user's tags is considered.
-func (s *Site) findProfile(d duty, userKey string, user *jwt.UserClaims) login.Grant {
+func (s *Session) findProfile(d duty, userKey string, user *jwt.UserClaims) login.Grant {
 	profiles := sorted.Values(s.Rules.Contract.Profiles)
 	if s.Rules.Reader != nil {
 		profiles = slices.Insert(profiles, 0, s.Rules.Reader.Profile)
@@ -124,7 +124,7 @@ func (s *Site) findProfile(d duty, userKey string, user *jwt.UserClaims) login.G
 }
 
 // mint makes a short-lived credential that stays in memory.
-func (s *Site) mint(profile, account string) ([]byte, error) {
+func (s *Session) mint(profile, account string) ([]byte, error) {
 	minter, err := space.NewBriefMinter(s.Env, s.Dir, s.Rules.Space)
 	if err != nil {
 		return nil, err

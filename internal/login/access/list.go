@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// Listing is the answer of [Site.List].
+// Listing is the answer of [Session.List].
 type Listing struct {
 	Schema string `json:"schema"`
 	Coverage
-	Connections []Holder `json:"connections"`
+	Connections []Identity `json:"connections"`
 }
 
 // ExitCode is 1 for a partial list.
@@ -18,9 +18,9 @@ func (l *Listing) ExitCode() int { return l.exitCode(nil) }
 
 // List returns the connections whose name is name or ends in "."+name. An empty name lists all connections, but services only if all is
 // set.
-func (s *Site) List(ctx context.Context, name string, all bool) *Listing {
+func (s *Session) List(ctx context.Context, name string, all bool) *Listing {
 	l := &Listing{Schema: "cotalctl/login-list/v1"}
-	l.Connections = slices.DeleteFunc(s.connections(ctx, &l.Coverage), func(h Holder) bool {
+	l.Connections = slices.DeleteFunc(s.connections(ctx, &l.Coverage), func(h Identity) bool {
 		if name != "" {
 			return h.Name != name && !strings.HasSuffix(h.Name, "."+name)
 		}

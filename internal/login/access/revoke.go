@@ -21,7 +21,7 @@ type Row struct {
 	Changed bool `json:"changed"`
 }
 
-// Revocation is the answer of [Site.Revoke].
+// Revocation is the answer of [Session.Revoke].
 type Revocation struct {
 	Schema string `json:"schema"`
 	Name   string `json:"name,omitempty"`
@@ -41,11 +41,11 @@ func (r *Revocation) revoked(ref login.Ref) bool {
 	return slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Ref == ref })
 }
 
-func (r *Revocation) denies(h Holder) bool   { return slices.ContainsFunc(h.Rows, r.revoked) }
-func (r *Revocation) concerns(h Holder) bool { return h.Name == r.Name || r.denies(h) }
+func (r *Revocation) denies(h Identity) bool   { return slices.ContainsFunc(h.Rows, r.revoked) }
+func (r *Revocation) concerns(h Identity) bool { return h.Name == r.Name || r.denies(h) }
 
 // Revoke revokes the rows of a name, or the rows with the given keys, and disconnects their logins. It is idempotent.
-func (s *Site) Revoke(ctx context.Context, name string, keys []string) (*Revocation, error) {
+func (s *Session) Revoke(ctx context.Context, name string, keys []string) (*Revocation, error) {
 	refs, err := s.findRows(keys)
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (s *Site) Revoke(ctx context.Context, name string, keys []string) (*Revocat
 }
 
 // reportOtherAccess reports a holder that the revoked rows do not keep out, once for each credential.
-func (r *Revocation) reportOtherAccess(h Holder) {
+func (r *Revocation) reportOtherAccess(h Identity) {
 	p := withoutRow(h)
 	if h.Kind == kindLogin && len(h.Rows) > 0 {
 		p = Problem{"other_row", "was admitted by the row " + h.Rows[0].String(), "revoke it with --row " + h.Rows[0].Key, &h}
@@ -84,27 +84,27 @@ func (r *Revocation) reportOtherAccess(h Holder) {
 	}
 }
 
-func (s *Site) revokeByPlane(ctx context.Context, r *Revocation, refs []login.Ref, before []Holder) error {
+func (s *Session) revokeByPlane(ctx context.Context, r *Revocation, refs []login.Ref, before []Identity) error {
 	name, revoked, err := s.Plane.Revoke(ctx, r.Name, refs)
 	if err != nil {
 		return err
 	}
 	r.Name, r.Rows = name, append(r.Rows, revoked...)
-	after := slices.DeleteFunc(s.connections(ctx, &r.Coverage), func(h Holder) bool { return !r.concerns(h) })
+	after := slices.DeleteFunc(s.connections(ctx, &r.Coverage), func(h Identity) bool { return !r.concerns(h) })
 	for _, h := range after {
 		r.reportOtherAccess(h)
 	}
 	for _, h := range before {
 		if r.concerns(h) && !r.denies(h) {
 			r.reportOtherAccess(h)
-		} else if r.denies(h) && !slices.ContainsFunc(after, func(a Holder) bool { return a.ServerID == h.ServerID && a.CID == h.CID }) {
+		} else if r.denies(h) && !slices.ContainsFunc(after, func(a Identity) bool { return a.ServerID == h.ServerID && a.CID == h.CID }) {
 			r.Dropped++
 		}
 	}
 	return nil
 }
 
-func (s *Site) revokeHere(ctx context.Context, r *Revocation, refs []login.Ref, before []Holder) (err error) {
+func (s *Session) revokeHere(ctx context.Context, r *Revocation, refs []login.Ref, before []Identity) (err error) {
 	if r.Name != "" {
 		if refs, err = s.rowsOf(r, before); err != nil {
 			return err
@@ -133,7 +133,7 @@ func (s *Site) revokeHere(ctx context.Context, r *Revocation, refs []login.Ref, 
 }
 
 // prepare checks the rows and opens all connections before the first write, so that a revocation does not stop halfway.
-func (s *Site) prepare(ctx context.Context, refs []login.Ref) (reader, writer *nats.Conn, err error) {
+func (s *Session) prepare(ctx context.Context, refs []login.Ref) (reader, writer *nats.Conn, err error) {
 	write := duty{"write the rows", "--writer-creds", s.Writer, s.Rules.Reader.Account, nil}
 	for _, ref := range refs {
 		bucket, err := rows.Revocable(s.Rules, ref)
@@ -156,7 +156,7 @@ func (s *Site) prepare(ctx context.Context, refs []login.Ref) (reader, writer *n
 }
 
 // drop disconnects the revoked logins. It skips static users of the same name, which would reconnect at once.
-func (s *Site) drop(ctx context.Context, r *Revocation) {
+func (s *Session) drop(ctx context.Context, r *Revocation) {
 	dropped, err := s.evictor.EvictFunc(ctx, func(c evict.Conn) bool {
 		h := s.holderOf(c)
 		if c.TagsUnknown || !r.concerns(h) || s.owns(c) {
@@ -172,11 +172,11 @@ func (s *Site) drop(ctx context.Context, r *Revocation) {
 }
 
 // checkKnown fails for a name or key that matches no row and no connection, so that a typo is not reported as "done".
-func (s *Site) checkKnown(ctx context.Context, reader *rows.Reader, name string, refs []login.Ref, connected []Holder) error {
+func (s *Session) checkKnown(ctx context.Context, reader *rows.Reader, name string, refs []login.Ref, connected []Identity) error {
 	unknown := slices.DeleteFunc(slices.Clone(refs), func(ref login.Ref) bool {
 		refusal := s.checkRow(ctx, reader, "", ref)
 		return refusal == nil || refusal.Reason != rows.Absent ||
-			slices.ContainsFunc(connected, func(h Holder) bool { return h.Name == name || slices.Contains(h.Rows, ref) })
+			slices.ContainsFunc(connected, func(h Identity) bool { return h.Name == name || slices.Contains(h.Rows, ref) })
 	})
 	if len(unknown) == len(refs) || name == "" && len(unknown) > 0 {
 		return exit.Refused(fmt.Errorf("there is no row %s, and no connection was seen with it; nothing was changed", unknown[0]), checkName)

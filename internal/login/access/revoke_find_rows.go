@@ -13,7 +13,7 @@ import (
 const checkName = "cotalctl login list shows names and rows"
 
 // findRows parses arguments of the form KEY or RESOURCE:KEY.
-func (s *Site) findRows(keys []string) (refs []login.Ref, err error) {
+func (s *Session) findRows(keys []string) (refs []login.Ref, err error) {
 	for _, text := range keys {
 		var found []login.Ref
 		for _, resource := range sorted.Keys(s.Rules.Contract.Resources) {
@@ -35,7 +35,7 @@ func (s *Site) findRows(keys []string) (refs []login.Ref, err error) {
 }
 
 // rowsOf returns the rows that belong to r.Name alone. It adds a finding for each rule that can admit the name without such a row.
-func (s *Site) rowsOf(r *Revocation, connected []Holder) (refs []login.Ref, err error) {
+func (s *Session) rowsOf(r *Revocation, connected []Identity) (refs []login.Ref, err error) {
 	for _, rule := range s.Rules.Granting() {
 		if _, own := rule.OwnRow(r.Name); !own && rule.CanName(r.Name) {
 			r.Findings = append(r.Findings, openRule(rule, r.Name, connected))
@@ -57,7 +57,7 @@ func (s *Site) rowsOf(r *Revocation, connected []Holder) (refs []login.Ref, err 
 	return nil, exit.Refused(fmt.Errorf("no rule gives the name %.200q", r.Name), hint)
 }
 
-func openRule(rule *login.Rule, name string, connected []Holder) Problem {
+func openRule(rule *login.Rule, name string, connected []Identity) Problem {
 	p := Problem{Reason: "open_rule", Detail: fmt.Sprintf("%s: rule %s can admit %s", rule.Pos, rule.ID, name)}
 	if len(rule.Must) == 0 {
 		p.Detail += " and requires no row"
@@ -65,7 +65,7 @@ func openRule(rule *login.Rule, name string, connected []Holder) Problem {
 		return p
 	}
 	key := "KEY"
-	if i := slices.IndexFunc(connected, func(h Holder) bool { return h.Name == name && h.Rule == rule.ID && h.Rows != nil }); i >= 0 {
+	if i := slices.IndexFunc(connected, func(h Identity) bool { return h.Name == name && h.Rule == rule.ID && h.Rows != nil }); i >= 0 {
 		key = connected[i].Rows[0].Key
 	}
 	p.Detail += " by a row that is shared, or that does not follow from the name"

@@ -51,7 +51,7 @@ type rig struct {
 	*Service
 	t      *testing.T
 	dir    string
-	site   *calloutserver.Site
+	site   *calloutserver.Setup
 	server *server.Server
 	issuer *local.Issuer
 	lines  chan string

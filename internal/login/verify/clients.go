@@ -20,14 +20,14 @@ const requestSubject jwt.Subject = "$SYS.REQ.USER.AUTH"
 
 // minted reports whether the callout admitted a connection. Only such a connection has an issuer but shows neither a JWT nor a user key.
 // Tags cannot be used to tell, because older servers drop them.
-func (s *site) minted(c provision.Connection) bool {
+func (s *facts) minted(c provision.Connection) bool {
 	if c.Issuer == "" || c.JWT != "" || nkeys.IsValidPublicUserKey(c.User) {
 		return false
 	}
 	return !s.Keys.OperatorMode() || s.issuers[c.Issuer]
 }
 
-func (s *site) checkBypass(_ context.Context, r *Result) string {
+func (s *facts) checkBypass(_ context.Context, r *Result) string {
 	logins, accepted := 0, 0
 	for _, account := range s.targets() {
 		static := map[string]int{}
@@ -54,7 +54,7 @@ func (s *site) checkBypass(_ context.Context, r *Result) string {
 }
 
 // isReader reports whether a connection has a JWT of the profile with which the service reads required rows.
-func (s *site) isReader(c provision.Connection) bool {
+func (s *facts) isReader(c provision.Connection) bool {
 	return s.Rules != nil && s.Rules.Reader != nil && slices.Contains(c.Tags, "profile:"+s.Rules.Reader.Profile.Name)
 }
 
@@ -67,7 +67,7 @@ func namesOf(c provision.Connection) []string {
 }
 
 // exemptUsers finds the settings that let a client in without the callout, connected or not.
-func (s *site) exemptUsers(r *Result, set settings) {
+func (s *facts) exemptUsers(r *Result, set settings) {
 	const hint = "remove the setting, or accept the user with --allow NAME"
 	for _, user := range set.AuthUsers {
 		if user != calloutkeys.Public(s.Keys.UserSeed) && !s.allowed(user) && !s.unrelated(set, user) {
@@ -90,7 +90,7 @@ func (s *site) exemptUsers(r *Result, set settings) {
 
 // unrelated reports whether a configured user is in an account that the callout is not meant for.
 // Users of the global account and leaf nodes keep their logins only through auth_users.
-func (s *site) unrelated(set settings, user string) bool {
+func (s *facts) unrelated(set settings, user string) bool {
 	if set.config == nil || len(set.AllowedAccounts) == 0 {
 		return false
 	}
@@ -111,7 +111,7 @@ func (s *site) unrelated(set settings, user string) bool {
 }
 
 // listeners counts the subscriptions that match the servers' requests, by queue group; "" is none.
-func (s *site) listeners(r *Result) (groups map[string]int, total int) {
+func (s *facts) listeners(r *Result) (groups map[string]int, total int) {
 	groups = map[string]int{}
 	for _, c := range s.connections[s.Keys.Callout.Account].read(r) {
 		for _, sub := range c.Subscriptions {
@@ -124,7 +124,7 @@ func (s *site) listeners(r *Result) (groups map[string]int, total int) {
 	return groups, total
 }
 
-func (s *site) checkQueueGroup(_ context.Context, r *Result) string {
+func (s *facts) checkQueueGroup(_ context.Context, r *Result) string {
 	const hint = "stop the other service: each gets every request, and the first answer decides"
 	groups, total := s.listeners(r)
 	if total == 0 && r.Status == Pass {

@@ -26,8 +26,8 @@ const (
 	hintSetup = "run cotalctl callout provision, or name the keys of these servers with --keys FILE"
 )
 
-// site holds the data gathered from the servers.
-type site struct {
+// facts holds the data gathered from the servers.
+type facts struct {
 	Request
 	url       string   // URL of the connected server, without the system user
 	servers   []server // sorted by name
@@ -61,8 +61,8 @@ func (s *seen[T]) gap(status Status, hint, message string) {
 	s.gaps = append(slices.Clip(s.gaps), Problem{status, message, hint})
 }
 
-func gather(ctx context.Context, nc *nats.Conn, req Request) (*site, error) {
-	s := &site{Request: req, accounts: map[string]seen[*jwt.AccountClaims]{}, connections: map[string]seen[provision.Connection]{}}
+func gather(ctx context.Context, nc *nats.Conn, req Request) (*facts, error) {
+	s := &facts{Request: req, accounts: map[string]seen[*jwt.AccountClaims]{}, connections: map[string]seen[provision.Connection]{}}
 	s.url, s.issuers = connect.Redacted(nc.ConnectedUrl()), map[string]bool{}
 	for _, signer := range s.Keys.Accounts {
 		s.issuers[calloutkeys.Public(signer.Seed)] = true
@@ -92,7 +92,7 @@ func gather(ctx context.Context, nc *nats.Conn, req Request) (*site, error) {
 	return s, s.matchConfigs()
 }
 
-func (s *site) findServers(ctx context.Context, nc *nats.Conn) error {
+func (s *facts) findServers(ctx context.Context, nc *nats.Conn) error {
 	census, err := provision.Count(ctx, nc)
 	if errors.Is(err, provision.ErrNobody) {
 		return errors.New("the user is not in the system account")
@@ -122,7 +122,7 @@ func (s *site) findServers(ctx context.Context, nc *nats.Conn) error {
 	return nil
 }
 
-func (s *site) findAccount(ctx context.Context, nc *nats.Conn, account string) seen[*jwt.AccountClaims] {
+func (s *facts) findAccount(ctx context.Context, nc *nats.Conn, account string) seen[*jwt.AccountClaims] {
 	found := seen[*jwt.AccountClaims]{gaps: s.absent}
 	held, err := provision.AccountByServer(ctx, nc, account, len(s.servers))
 	if err != nil {
@@ -144,7 +144,7 @@ func (s *site) findAccount(ctx context.Context, nc *nats.Conn, account string) s
 }
 
 // matchConfigs keeps the configuration files whose digest matches a running server, and ignores the others.
-func (s *site) matchConfigs() error {
+func (s *facts) matchConfigs() error {
 	s.configs.gaps = s.absent
 	if len(s.Configs) == 0 {
 		s.configs.gap(Unknown, "name it with --conf FILE", "this needs the server's configuration file")
@@ -168,13 +168,13 @@ func (s *site) matchConfigs() error {
 	return nil
 }
 
-func (s *site) checkServers(_ context.Context, r *Result) string {
+func (s *facts) checkServers(_ context.Context, r *Result) string {
 	r.add(s.absent...)
 	return fmt.Sprintf("%d answered, in %s mode", len(s.servers), mode(s.Keys.OperatorMode()))
 }
 
 // targets are the accounts that the service places logins in, sorted.
-func (s *site) targets() (accounts []string) {
+func (s *facts) targets() (accounts []string) {
 	for _, signer := range s.Keys.Accounts {
 		accounts = append(accounts, signer.Account)
 	}
@@ -183,7 +183,7 @@ func (s *site) targets() (accounts []string) {
 }
 
 // label returns an account's name for messages.
-func (s *site) label(account string) string {
+func (s *facts) label(account string) string {
 	for _, name := range sorted.Keys(s.Keys.Accounts) {
 		if s.Keys.OperatorMode() && s.Keys.Accounts[name].Account == account {
 			return name

@@ -21,7 +21,7 @@ const (
 )
 
 // lacksSentinel records that a check needs the sentinel and does not have it.
-func (s *site) lacksSentinel(r *Result) bool {
+func (s *facts) lacksSentinel(r *Result) bool {
 	lacks := s.Keys.OperatorMode() && s.Sentinel == ""
 	if lacks {
 		r.unknown(hintSentinelFile, "this needs the sentinel, which is not beside the keys")
@@ -29,7 +29,7 @@ func (s *site) lacksSentinel(r *Result) bool {
 	return lacks
 }
 
-func (s *site) checkSentinel(_ context.Context, r *Result) string {
+func (s *facts) checkSentinel(_ context.Context, r *Result) string {
 	if !s.Keys.OperatorMode() {
 		return r.skip(noSentinels)
 	}
@@ -39,7 +39,7 @@ func (s *site) checkSentinel(_ context.Context, r *Result) string {
 	return "it denies everything and does not expire"
 }
 
-func (s *site) checkDefaultSentinel(_ context.Context, r *Result) string {
+func (s *facts) checkDefaultSentinel(_ context.Context, r *Result) string {
 	if !s.Keys.OperatorMode() {
 		return r.skip(noSentinels)
 	}
@@ -56,7 +56,7 @@ func (s *site) checkDefaultSentinel(_ context.Context, r *Result) string {
 	return summary
 }
 
-func (s *site) judgeSentinel(r *Result, what, token string) {
+func (s *facts) judgeSentinel(r *Result, what, token string) {
 	u, err := jwt.DecodeUserClaims(token)
 	if err != nil {
 		r.fail(hintSentinel, "%s is not a user JWT", what)
@@ -90,7 +90,7 @@ func (s *site) judgeSentinel(r *Result, what, token string) {
 
 func date(unix int64) string { return time.Unix(unix, 0).UTC().Format(time.RFC3339) }
 
-func (s *site) checkControlLine(_ context.Context, r *Result) string {
+func (s *facts) checkControlLine(_ context.Context, r *Result) string {
 	r.add(s.absent...)
 	s.lacksSentinel(r)
 	token := max(s.TokenBytes, len(s.Token))

@@ -20,7 +20,7 @@ type settings struct {
 	block  *natsconf.Node   // the auth_callout block of config
 }
 
-func (s *site) settings(r *Result) (out []settings) {
+func (s *facts) settings(r *Result) (out []settings) {
 	if s.Keys.OperatorMode() {
 		for _, a := range s.accounts[s.Keys.Callout.Account].read(r) {
 			if !a.HasExternalAuthorization() {
@@ -50,7 +50,7 @@ func texts(list *natsconf.Node) (out []string) {
 	return out
 }
 
-func (s *site) checkKeys(_ context.Context, r *Result) string {
+func (s *facts) checkKeys(_ context.Context, r *Result) string {
 	if s.Keys.Space != s.Rules.Space {
 		r.fail(hintSetup, "the keys are for space %s, but the rules are for %s", s.Keys.Space, s.Rules.Space)
 	}
@@ -82,7 +82,7 @@ func (s *site) checkKeys(_ context.Context, r *Result) string {
 	return "the servers trust the service's user and signing keys"
 }
 
-func (s *site) configuredKeys(r *Result, set settings) {
+func (s *facts) configuredKeys(r *Result, set settings) {
 	if got, want := set.block.Get("issuer").Text(), calloutkeys.Public(s.Keys.Callout.Seed); got != want {
 		r.fail(hintSetup, "%s: issuer is %s, but the service signs with %s", set.where, got, want)
 	}
@@ -97,7 +97,7 @@ func (s *site) configuredKeys(r *Result, set settings) {
 	}
 }
 
-func (s *site) signingKey(r *Result, signer calloutkeys.Signer) {
+func (s *facts) signingKey(r *Result, signer calloutkeys.Signer) {
 	key := calloutkeys.Public(signer.Seed)
 	for _, a := range s.accounts[signer.Account].read(r) {
 		if scope, listed := a.SigningKeys.GetScope(key); key != a.Subject && (!listed || scope != nil) {
@@ -106,7 +106,7 @@ func (s *site) signingKey(r *Result, signer calloutkeys.Signer) {
 	}
 }
 
-func (s *site) checkXKey(_ context.Context, r *Result) string {
+func (s *facts) checkXKey(_ context.Context, r *Result) string {
 	want := calloutkeys.Public(s.Keys.Curve)
 	for _, set := range s.settings(r) {
 		if set.XKey == "" {
@@ -118,7 +118,7 @@ func (s *site) checkXKey(_ context.Context, r *Result) string {
 	return "requests are encrypted to the service's key"
 }
 
-func (s *site) checkDelegation(_ context.Context, r *Result) string {
+func (s *facts) checkDelegation(_ context.Context, r *Result) string {
 	if !s.Keys.OperatorMode() {
 		for _, set := range s.settings(r) {
 			s.configuredDelegation(r, set)
@@ -147,7 +147,7 @@ func (s *site) checkDelegation(_ context.Context, r *Result) string {
 }
 
 // configuredDelegation reads allowed_accounts as a configuration means it: the accounts whose users are sent to the callout.
-func (s *site) configuredDelegation(r *Result, set settings) {
+func (s *facts) configuredDelegation(r *Result, set settings) {
 	hint := "set allowed_accounts: [" + s.Keys.Callout.Account + "]"
 	if len(set.AllowedAccounts) == 0 {
 		r.fail(hint, "%s: without allowed_accounts every account is delegated, the system account too", set.where)

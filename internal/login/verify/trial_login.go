@@ -26,7 +26,7 @@ const (
 )
 
 // login makes a trial login. Its timeout is longer than the server's, so that the server's verdict arrives first.
-func (s *site) login(ctx context.Context, token string) error {
+func (s *facts) login(ctx context.Context, token string) error {
 	wait := s.connected.AuthTimeout + time.Second
 	opts := append(slices.Clip(s.Client), nats.Name(ClientName), nats.UserInfo(trialUser, ""), nats.Token(token),
 		nats.Timeout(wait), connect.Reach(wait), nats.NoReconnect(), connect.Quiet())
@@ -38,7 +38,7 @@ func (s *site) login(ctx context.Context, token string) error {
 }
 
 // checkService tries a login. A client gets the same error for a refusal and for silence, so the time tells them apart.
-func (s *site) checkService(ctx context.Context, r *Result) string {
+func (s *facts) checkService(ctx context.Context, r *Result) string {
 	if _, total := s.listeners(r); total == 0 && r.Status == Pass {
 		r.fail("start cotalctl callout serve", "no service is subscribed to %s, so every login is refused after %s",
 			requestSubject, s.connected.AuthTimeout)
@@ -66,7 +66,7 @@ func (s *site) checkService(ctx context.Context, r *Result) string {
 }
 
 // checkHerd assumes that all servers are reloaded together, and that all logins return at once.
-func (s *site) checkHerd(ctx context.Context, r *Result) string {
+func (s *facts) checkHerd(ctx context.Context, r *Result) string {
 	logins, timeout := 0, s.connected.AuthTimeout
 	for _, account := range s.targets() {
 		for _, c := range s.connections[account].read(r) {
@@ -97,7 +97,7 @@ func (s *site) checkHerd(ctx context.Context, r *Result) string {
 }
 
 // measure returns logins per second, or 0 after recording why it cannot.
-func (s *site) measure(ctx context.Context, r *Result) float64 {
+func (s *facts) measure(ctx context.Context, r *Result) float64 {
 	if s.Token == "" {
 		r.unknown("measure it with --token-file FILE, or state it with --rate N", "logins are connected, but the login rate is not known")
 		return 0

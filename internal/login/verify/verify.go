@@ -40,21 +40,21 @@ type Request struct {
 type check struct {
 	name string
 	// run records problems in the result. It returns the summary to show if there are none.
-	run func(*site, context.Context, *Result) string
+	run func(*facts, context.Context, *Result) string
 }
 
 var checks = []check{
-	{"servers", (*site).checkServers},
-	{"keys", (*site).checkKeys},
-	{"xkey", (*site).checkXKey},
-	{"delegation", (*site).checkDelegation},
-	{"sentinel", (*site).checkSentinel},
-	{"default-sentinel", (*site).checkDefaultSentinel},
-	{"control-line", (*site).checkControlLine},
-	{"bypass", (*site).checkBypass},
-	{"queue-group", (*site).checkQueueGroup},
-	{"service", (*site).checkService},
-	{"herd", (*site).checkHerd},
+	{"servers", (*facts).checkServers},
+	{"keys", (*facts).checkKeys},
+	{"xkey", (*facts).checkXKey},
+	{"delegation", (*facts).checkDelegation},
+	{"sentinel", (*facts).checkSentinel},
+	{"default-sentinel", (*facts).checkDefaultSentinel},
+	{"control-line", (*facts).checkControlLine},
+	{"bypass", (*facts).checkBypass},
+	{"queue-group", (*facts).checkQueueGroup},
+	{"service", (*facts).checkService},
+	{"herd", (*facts).checkHerd},
 }
 
 // Names lists the checks in the order of a report.

@@ -68,8 +68,8 @@ func (w Way) Open(ctx context.Context, address string) (net.Conn, error) {
 	}
 }
 
-// Ask reads the INFO at an address and disconnects. It does not verify a TLS certificate, because an INFO line is not trusted anyway.
-func (w Way) Ask(ctx context.Context, address string) (Info, error) {
+// Read reads the INFO at an address and disconnects. It does not verify a TLS certificate, because an INFO line is not trusted anyway.
+func (w Way) Read(ctx context.Context, address string) (Info, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if w.TLS != nil {
 		config = w.TLS.Clone()

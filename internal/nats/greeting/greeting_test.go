@@ -73,7 +73,7 @@ func TestOpen(t *testing.T) {
 			if err != nil || got.ID != s.ID() {
 				t.Errorf("got %q, %v, want server %s", got.ID, err, s.ID())
 			}
-			if asked, err := (greeting.Way{}).Ask(ctx, s.Addr().String()); err != nil || asked.ID != s.ID() {
+			if asked, err := (greeting.Way{}).Read(ctx, s.Addr().String()); err != nil || asked.ID != s.ID() {
 				t.Errorf("asked without its authority: got %q, %v, want server %s", asked.ID, err, s.ID())
 			}
 			first := "INFO"

@@ -16,16 +16,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// Site describes the new space. Only Now is required.
-type Site struct {
+// NewSpace describes the new space. Only Now is required.
+type NewSpace struct {
 	Space, Topology string
 	Accounts        []*keydir.Account // accounts of all spaces in the directory
 	Now             time.Time
 }
 
 // Check classifies the users of an inventory, and finds what the old and unknown ones can reach in the new space.
-func (c *Cut) Check(estate *inventory.Estate, site Site) (*Report, error) {
-	r := &Report{Schema: "cotalctl/cutover-check/v1", From: c.From, To: c.New.Name, Cite: c.Cite, Assumed: len(site.Accounts) == 0,
+func (c *Cut) Check(estate *inventory.Estate, target NewSpace) (*Report, error) {
+	r := &Report{Schema: "cotalctl/cutover-check/v1", From: c.From, To: c.New.Name, Cite: c.Cite, Assumed: len(target.Accounts) == 0,
 		Mixed: []string{}, Disagreements: []string{}, NotTried: []string{},
 		Skipped: append([]string{}, inventory.SkippedFiles(estate.Skipped)...)}
 	old, err := newMatcher(c.Old)
@@ -36,23 +36,23 @@ func (c *Cut) Check(estate *inventory.Estate, site Site) (*Report, error) {
 	for _, u := range estate.Users {
 		r.Credentials = append(r.Credentials, c.classify(u, old, next))
 	}
-	if r.Space, err = r.newSpace(site.Space); err != nil {
+	if r.Space, err = r.newSpace(target.Space); err != nil {
 		return nil, err
 	}
 	if err := space.CheckName(c.New, r.Space); err != nil {
 		return nil, err
 	}
-	r.locate(site)
+	r.locate(target)
 	was, _ := c.Old.Topology("")
 	if _, declared := c.New.Topology(was.Name); declared && r.Cut != Beside { // a space keeps its topology
-		site.Topology = cmp.Or(site.Topology, was.Name)
+		target.Topology = cmp.Or(target.Topology, was.Name)
 	}
-	placed, err := grantee.NewContract(c.New, site.Topology, r.Space)
+	placed, err := grantee.NewContract(c.New, target.Topology, r.Space)
 	if err != nil {
 		return nil, exit.Usage(err, "")
 	}
 	r.Topology = placed.Placed.Name
-	return r, c.judge(r, placed, site)
+	return r, c.judge(r, placed, target)
 }
 
 // newSpace is the given space, else the only one that the credentials name.
@@ -72,19 +72,19 @@ func (r *Report) newSpace(given string) (string, error) {
 	return names[0], nil
 }
 
-func (s Site) account(key string) *keydir.Account {
+func (s NewSpace) account(key string) *keydir.Account {
 	return slice.Find(s.Accounts, func(a *keydir.Account) bool { return a.Public == key })
 }
 
 // locate sets each credential's Place. Without a directory, an account belongs to the new space if any of its users names that space.
-func (r *Report) locate(site Site) {
+func (r *Report) locate(target NewSpace) {
 	named, renewed := map[string]bool{}, map[string]bool{}
 	for _, c := range r.Credentials {
 		named[c.Account] = named[c.Account] || c.Space == r.Space
 		renewed[c.Account] = renewed[c.Account] || c.Class == New
 	}
 	for _, c := range r.Credentials {
-		switch account := site.account(c.Account); {
+		switch account := target.account(c.Account); {
 		case c.user.May != nil && c.user.May.System:
 			c.Place = System
 		case c.Account == "", r.Assumed && (named[c.Account] || c.Space == ""), account != nil && account.Space == r.Space:
@@ -94,7 +94,7 @@ func (r *Report) locate(site Site) {
 		default:
 			c.Place = Foreign
 		}
-		c.Ended = ended(c.user, site.Now)
+		c.Ended = ended(c.user, target.Now)
 		if c.mayBeOld() && (c.Place == InPlace || c.Place == Beside && r.Cut == "") {
 			r.Cut = c.Place
 		}
@@ -116,7 +116,7 @@ func ended(u *inventory.User, now time.Time) string {
 }
 
 // judge finds the overlaps of every credential, and says what to do with it.
-func (c *Cut) judge(r *Report, placed *grantee.Contract, site Site) error {
+func (c *Cut) judge(r *Report, placed *grantee.Contract, target NewSpace) error {
 	if placed.Space(r.Space); len(placed.Problems) > 0 {
 		return placed.Problems.Err()
 	}
@@ -126,7 +126,7 @@ func (c *Cut) judge(r *Report, placed *grantee.Contract, site Site) error {
 			continue
 		}
 		account := placed.Placed.Accounts[0]
-		if known := site.account(cred.Account); known != nil && cred.Place == InPlace {
+		if known := target.account(cred.Account); known != nil && cred.Place == InPlace {
 			account = cmp.Or(known.Account, account)
 		}
 		if surfaces[account] == nil {

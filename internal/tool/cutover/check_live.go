@@ -16,8 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/probe/live"
 )
 
-// Ask logs in to each server with each credential that was judged, and compares the verdicts. It changes nothing there.
-func (r *Report) Ask(ctx context.Context, dialer live.Dialer, servers []string) error {
+// CheckLive logs in to each server with each credential that was judged, and compares the verdicts. It changes nothing there.
+func (r *Report) CheckLive(ctx context.Context, dialer live.Dialer, servers []string) error {
 	r.Live = true
 	for _, c := range r.Credentials {
 		if c.ops == nil {
@@ -29,7 +29,7 @@ func (r *Report) Ask(ctx context.Context, dialer live.Dialer, servers []string) 
 			continue
 		}
 		for _, server := range servers {
-			if err := r.ask(ctx, as, server, c); err != nil {
+			if err := r.checkOn(ctx, as, server, c); err != nil {
 				return fmt.Errorf("%s on %s: %w", c.File, connect.Redacted(server), err)
 			}
 		}
@@ -52,7 +52,7 @@ func (c *Credential) login(d live.Dialer) (live.Dialer, bool) {
 	return d, false
 }
 
-func (r *Report) ask(ctx context.Context, dialer live.Dialer, server string, c *Credential) error {
+func (r *Report) checkOn(ctx context.Context, dialer live.Dialer, server string, c *Credential) error {
 	who := c.File + " on " + connect.Redacted(server)
 	conn, err := dialer.Dial(ctx, server)
 	if err != nil && !strings.Contains(err.Error(), "Authorization Violation") {
@@ -67,7 +67,7 @@ func (r *Report) ask(ctx context.Context, dialer live.Dialer, server string, c *
 	for g := range c.user.May.Allows(subject.Sub) { // Ask needs an allowed subscription in order to test the others
 		ops = append(ops, probe.Sub(string(g.Pattern), g.Queue))
 	}
-	verdicts, err := conn.Ask(ops)
+	verdicts, err := conn.Try(ops)
 	r.compareAll(who, c, verdicts)
 	return err
 }

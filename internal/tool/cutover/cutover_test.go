@@ -132,7 +132,7 @@ func TestOtherCredentials(t *testing.T) {
 	} {
 		may := jwt.Permissions{Pub: jwt.Permission{Allow: strings.Split(tt.pub, ",")}, Sub: jwt.Permission{Allow: []string{tt.sub}}}
 		u := &inventory.User{May: inventory.NewPowers(may), Tags: map[string]string{contract.Tag: tt.tag}}
-		r := must.Get(c.Check(&inventory.Estate{Users: []*inventory.User{u}}, Site{Space: "main"}))
+		r := must.Get(c.Check(&inventory.Estate{Users: []*inventory.User{u}}, NewSpace{Space: "main"}))
 		err := r.Show(t.Context(), sandbox.Options{Wait: time.Minute, Now: time.Now, Rand: rand.Reader})
 		got := r.Credentials[0].Class
 		for _, o := range slices.Concat(r.Credentials[0].Errors, r.Credentials[0].Notes) {

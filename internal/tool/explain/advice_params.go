@@ -12,14 +12,14 @@ import (
 
 // paramMend gives advice if the one missing subject differs from the user's nearest entries in a parameter. Otherwise it returns "".
 func (u *User) paramMend(c change) string {
-	if len(c.add) != 1 || !u.Known() || u.Site.Contract == nil || u.Site.Contract.Profiles[u.Profile] == nil {
+	if len(c.add) != 1 || !u.Known() || u.Input.Contract == nil || u.Input.Contract.Profiles[u.Profile] == nil {
 		return ""
 	}
 	near, at := u.nearest(c.add[0])
 	if near == nil {
 		return ""
 	}
-	for _, p := range u.Site.Contract.Profiles[u.Profile].Params {
+	for _, p := range u.Input.Contract.Profiles[u.Profile].Params {
 		notOwn := func(g subject.Grant) bool {
 			tokens := strings.Split(string(g.Pattern), ".")
 			return at == len(tokens) || tokens[at] != u.Tags[p.Name]
@@ -57,7 +57,7 @@ func (u *User) nearest(n decision.Need) (near []subject.Grant, at int) {
 // repeatsFor reports whether an entry comes from a row that is repeated for each element of a list parameter.
 func (u *User) repeatsFor(g subject.Grant, param string) bool {
 	over := func(e contract.Each) bool { return slices.Equal(e.Path, []string{param}) }
-	return slices.ContainsFunc(u.Site.Contract.Rows, func(r *contract.Row) bool {
+	return slices.ContainsFunc(u.Input.Contract.Rows, func(r *contract.Row) bool {
 		return slices.Contains(u.Rows(g), r.ID) && slices.ContainsFunc(r.Each, over)
 	})
 }

@@ -24,7 +24,7 @@ const notCompared = "It may grant more than the call needs: cotalctl diff OLD NE
 // policyMend suggests the policy lines of a call. Where the policy is known, it first loads a copy that has them.
 func (u *User) policyMend(call calls.Call, c change) string {
 	added := call.Policy()
-	if c.add == nil || added == nil || u.Site.Contract != nil && !u.Site.Contract.IsPolicy() {
+	if c.add == nil || added == nil || u.Input.Contract != nil && !u.Input.Contract.IsPolicy() {
 		return cmp.Or(u.paramMend(c),
 			pasteable("Give profile "+u.Profile+" rows that grant this (cotalctl explain contract-format):", texts(c.add)))
 	}
@@ -51,11 +51,11 @@ var lineOfCopy = regexp.MustCompile(` \(line \d+\)`)
 
 // policyWith returns the policy text with lines added to the user's profile, or nil if the file cannot be read.
 func (u *User) policyWith(added []string) []byte {
-	if u.Site.Contract == nil || u.Site.Contract.Profiles[u.Profile] == nil {
+	if u.Input.Contract == nil || u.Input.Contract.Profiles[u.Profile] == nil {
 		return nil
 	}
 	var doc, more yaml.Node
-	data, err := source.ReadFile(u.Site.Contract.Profiles[u.Profile].Pos.File)
+	data, err := source.ReadFile(u.Input.Contract.Profiles[u.Profile].Pos.File)
 	if err != nil || yaml.Unmarshal(data, &doc) != nil || doc.IsZero() || yaml.Unmarshal([]byte(lines(added...)), &more) != nil {
 		return nil
 	}
@@ -94,7 +94,7 @@ func items(n yaml.Node) []*yaml.Node {
 
 // surplus describes what the amended policy grants beyond the user's current permissions and the call's needs.
 func (u *User) surplus(amended *contract.Contract, call calls.Call) string {
-	s, err := input.Open(audit.Config{Contract: amended, Now: u.Site.Now})
+	s, err := input.Open(audit.Config{Contract: amended, Now: u.Input.Now})
 	if err != nil || !u.Known() {
 		return notCompared
 	}

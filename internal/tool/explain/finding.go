@@ -174,11 +174,11 @@ func (f *finding) tryReply(may *inventory.Powers) {
 // tryAskers checks replies to custom inboxes: the call's prefix, and the prefixes of the users who may send the request.
 func (u *User) tryAskers(f *finding, call calls.Call) {
 	prefixes := []string{call.Inbox}
-	for _, other := range u.Site.Users {
+	for _, other := range u.Input.Users {
 		if other == u.User || other.AccountID != u.AccountID || !other.Known() || !other.May.CanPublish(call.Subject).Allowed {
 			continue
 		}
-		inbox := (&User{User: other, Site: u.Site}).inbox()
+		inbox := (&User{User: other, Input: u.Input}).inbox()
 		for _, entry := range texts(other.May.Sub.Allow) {
 			if prefix, ok := strings.CutSuffix(entry, ".>"); ok && (inbox == "" || strings.HasPrefix(inbox+".", prefix+".")) {
 				prefixes = append(prefixes, prefix)

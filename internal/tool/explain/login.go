@@ -52,7 +52,7 @@ func (u *User) obstacles() (refusals []decision.Other, limits []string) {
 	if u.JWT == nil {
 		return u.closedAccount(), limits
 	}
-	ctx := checks.Context{Estate: u.Site.Estate, Now: u.Site.Now}
+	ctx := checks.Context{Estate: u.Input.Estate, Now: u.Input.Now}
 	hits := ctx.Run(u.User.User)
 	if u.Account != nil {
 		hits = append(hits, slices.DeleteFunc(ctx.Run(u.Account), func(h checks.Hit) bool { return !h.LocksOut })...)
@@ -68,7 +68,7 @@ func (u *User) obstacles() (refusals []decision.Other, limits []string) {
 			limits = slice.AppendNew(limits, says)
 		}
 	}
-	if len(u.Servers) == 0 && len(u.Site.Estate.Servers) > 0 {
+	if len(u.Servers) == 0 && len(u.Input.Estate.Servers) > 0 {
 		refusals = append(refusals, decision.Other{Cause: "none of the given server configurations trusts the operator of its account",
 			Mend: "Use a credential that was issued for this server."})
 	}
@@ -78,7 +78,7 @@ func (u *User) obstacles() (refusals []decision.Other, limits []string) {
 // login decides whether a server would accept the user now. For Allow, Cause contains only remarks.
 func (u *User) login() decision.Decision {
 	refusals, limits := u.obstacles()
-	d := decision.Decision{Verdict: decision.Allow, Cause: lines(limits...), Partial: slices.Concat(u.Site.Partial, u.notLookedAt())}
+	d := decision.Decision{Verdict: decision.Allow, Cause: lines(limits...), Partial: slices.Concat(u.Input.Partial, u.notLookedAt())}
 	if u.live != nil {
 		refusals, d.Cause = u.live.correct(refusals, d.Cause)
 	}
@@ -118,7 +118,7 @@ func (u *User) notLookedAt() (notes []string) {
 
 // Incomplete reports whether a file or a server that was named could not be read.
 func (u *User) Incomplete() bool {
-	return len(u.Site.Partial) > 0 || u.live != nil && u.live.unreported != ""
+	return len(u.Input.Partial) > 0 || u.live != nil && u.live.unreported != ""
 }
 
 func (u *User) needsProxy() bool {

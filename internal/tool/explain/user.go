@@ -27,16 +27,16 @@ import (
 // User is the user that a question is about.
 type User struct {
 	*input.User
-	Site *input.Site
-	live *serverView // nil unless a server was asked
+	Input *input.Input
+	live  *serverView // nil unless a server was asked
 }
 
 // OfFile returns the user whose JWT is in a file that the site has read.
-func OfFile(s *input.Site, path string) (*User, error) {
+func OfFile(s *input.Input, path string) (*User, error) {
 	same := func(file string) bool { return filepath.Clean(file) == filepath.Clean(path) }
 	for _, u := range s.Users {
 		if u.JWT != nil && (same(u.At.File) || slices.ContainsFunc(u.Copies, same)) {
-			return &User{User: u, Site: s}, nil
+			return &User{User: u, Input: s}, nil
 		}
 	}
 	if s.Estate != nil && len(s.Estate.Unread) > 0 {
@@ -46,7 +46,7 @@ func OfFile(s *input.Site, path string) (*User, error) {
 }
 
 // Named returns the user NAME or ACCOUNT/NAME. In a contract the name may be that of a profile, whose parameters are in values.
-func Named(s *input.Site, name string, values map[string]string) (*User, error) {
+func Named(s *input.Input, name string, values map[string]string) (*User, error) {
 	users, err := candidates(s, name, values)
 	if err != nil {
 		return nil, err
@@ -71,10 +71,10 @@ func Named(s *input.Site, name string, values map[string]string) (*User, error) 
 	case found == nil:
 		return nil, exit.Usage(fmt.Errorf("there is no user %q", name), cmp.Or(source.Suggest(name, names), "cotalctl users PATH lists them"))
 	}
-	return &User{User: found, Site: s}, nil
+	return &User{User: found, Input: s}, nil
 }
 
-func candidates(s *input.Site, name string, values map[string]string) ([]*input.User, error) {
+func candidates(s *input.Input, name string, values map[string]string) ([]*input.User, error) {
 	for _, p := range s.Profiles() {
 		if p.Name == name[strings.LastIndex(name, "/")+1:] {
 			users, err := s.Bind(p, values)
@@ -153,9 +153,9 @@ func (u *User) LoggedAs(logged string) bool {
 var loggedName = regexp.MustCompile(`^(?:(.*?)/)?(?:user|nkey|jwt):(.*)`)
 
 // Logged returns the user that a name in a server's log refers to. It returns nil unless exactly one user matches.
-func Logged(s *input.Site, logged string) (found *User) {
+func Logged(s *input.Input, logged string) (found *User) {
 	for _, of := range s.Users {
-		if u := (&User{User: of, Site: s}); logged != "" && u.LoggedAs(logged) {
+		if u := (&User{User: of, Input: s}); logged != "" && u.LoggedAs(logged) {
 			if found != nil {
 				return nil
 			}

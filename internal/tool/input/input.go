@@ -1,5 +1,5 @@
 // Package input loads the input of a question: the users of some files, or the users and profiles of a contract, with their accounts,
-// streams and buckets. It joins the inventory and the contract and adds no rules of its own. Start at Open in site.go.
+// streams and buckets. It joins the inventory and the contract and adds no rules of its own. Start at Open in input.go.
 package input
 
 import (
@@ -15,23 +15,23 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// Site is the users, accounts and stores that a question is about. It is not safe for concurrent use.
-type Site struct {
+// Input is the users, accounts and stores that a question is about. It is not safe for concurrent use.
+type Input struct {
 	Estate   *inventory.Estate // nil if only a contract was given
 	Contract *grantee.Contract // nil if no contract describes the files
 	Now      time.Time
 	// Users has one entry for each different JWT and each user of a configuration. For a contract alone it has the users that a policy
-	// lists; see [Site.Profiles] for the rest.
+	// lists; see [Input.Profiles] for the rest.
 	Users   []*User
 	Stores  *deputy.Stores // the streams and buckets of the contract; never nil
 	Partial []string       // the parts that could not be read
-	// AnySpace is set if only a contract was given, without a space name. A sample name is used until [Site.UseSpace].
+	// AnySpace is set if only a contract was given, without a space name. A sample name is used until [Input.UseSpace].
 	AnySpace bool
 }
 
 // Open reads the paths, or takes the contract of cfg if there are none. It fails if nothing could be read.
-func Open(cfg audit.Config, paths ...string) (s *Site, err error) {
-	s = &Site{Now: cfg.Now, Stores: &deputy.Stores{}}
+func Open(cfg audit.Config, paths ...string) (s *Input, err error) {
+	s = &Input{Now: cfg.Now, Stores: &deputy.Stores{}}
 	if c := cfg.Contract; c != nil {
 		if c.Policy {
 			cfg.Space = cmp.Or(cfg.Space, c.Name)
@@ -56,11 +56,11 @@ func Open(cfg audit.Config, paths ...string) (s *Site, err error) {
 }
 
 // UseSpace chooses the space in which profiles are compiled and stores are named.
-func (s *Site) UseSpace(name string) {
+func (s *Input) UseSpace(name string) {
 	s.Contract.SampleSpace, s.Stores = name, cmp.Or(s.Contract.Space(name).Stores, s.Stores)
 }
 
-func (s *Site) read(cfg audit.Config, paths []string) (err error) {
+func (s *Input) read(cfg audit.Config, paths []string) (err error) {
 	options := inventory.Options{Stdin: cfg.Stdin, Stream: cfg.Stream, Provisioned: cfg.Provisioned, NoUnknownFields: true}
 	s.Estate, err = inventory.Read(options, paths...)
 	if err != nil {
@@ -96,7 +96,7 @@ func (s *Site) read(cfg audit.Config, paths []string) (err error) {
 
 // chooseContract replaces the default contract with the embedded one that the credentials name. It drops the default if nothing in the
 // files matches it.
-func (s *Site) chooseContract() error {
+func (s *Input) chooseContract() error {
 	if name := grantee.StatedContract(s.Estate); name != s.Contract.Name && slices.Contains(matrix.EmbeddedNames(), name) {
 		c, err := matrix.Embedded(name)
 		if err == nil {
@@ -111,7 +111,7 @@ func (s *Site) chooseContract() error {
 }
 
 // adoptSpace replaces the sample space name with the first one found in a credential.
-func (s *Site) adoptSpace() {
+func (s *Input) adoptSpace() {
 	for _, u := range s.Users {
 		if space := u.Space(); u.Profile != "" && s.Contract.IsSpace(space) {
 			s.Contract.SampleSpace = space
@@ -121,7 +121,7 @@ func (s *Site) adoptSpace() {
 }
 
 // Store finds a stream by its name, else a bucket or object store. It returns nil where no file declares one.
-func (s *Site) Store(name string) *deputy.Store {
+func (s *Input) Store(name string) *deputy.Store {
 	for _, prefix := range []string{"", "KV_", "OBJ_"} {
 		for _, store := range s.Stores.All {
 			if store.Stream == prefix+name {

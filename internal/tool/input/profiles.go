@@ -12,7 +12,7 @@ import (
 )
 
 // listUsers compiles the users that a policy lists.
-func (s *Site) listUsers() error {
+func (s *Input) listUsers() error {
 	if s.Contract == nil {
 		return &problem.Problem{What: "nothing to read", Want: "a policy, a contract, credentials or a server configuration"}
 	}
@@ -30,7 +30,7 @@ func (s *Site) listUsers() error {
 }
 
 // Profiles lists the contract's profiles, except those built into every policy. It returns nil if files were read.
-func (s *Site) Profiles() []*contract.Profile {
+func (s *Input) Profiles() []*contract.Profile {
 	if s.Estate != nil {
 		return nil
 	}
@@ -38,7 +38,7 @@ func (s *Site) Profiles() []*contract.Profile {
 }
 
 // Bind is like Compile, but takes the parameters as --set strings.
-func (s *Site) Bind(p *contract.Profile, values map[string]string) ([]*User, error) {
+func (s *Input) Bind(p *contract.Profile, values map[string]string) ([]*User, error) {
 	in, err := apply.Input(s.Contract.Contract, p, values)
 	if err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func (s *Site) Bind(p *contract.Profile, values map[string]string) ([]*User, err
 }
 
 // Compile returns one user of the profile for each account in which the profile has rows.
-func (s *Site) Compile(p *contract.Profile, in compile.Input) (users []*User, err error) {
+func (s *Input) Compile(p *contract.Profile, in compile.Input) (users []*User, err error) {
 	scope, err := compile.NewScope(s.Contract.Contract, s.Contract.Placed, p, in)
 	if err != nil {
 		return nil, err

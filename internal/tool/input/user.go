@@ -21,13 +21,13 @@ type User struct {
 	AccountName string // the account's public key where no file names it
 	AccountID   string // distinguishes accounts with the same name
 
-	site   *Site
+	given  *Input
 	scope  *compile.Scope
-	holder *grantee.Holder
+	holder *grantee.Grantee
 }
 
-func (s *Site) newUser(of *inventory.User) *User {
-	u := &User{User: of, Called: s.Contract.NameOf(of), Profile: grantee.ClaimedProfile(of), site: s}
+func (s *Input) newUser(of *inventory.User) *User {
+	u := &User{User: of, Called: s.Contract.NameOf(of), Profile: grantee.ClaimedProfile(of), given: s}
 	switch {
 	case of.Account != nil:
 		u.AccountName, u.AccountID = of.Account.Label, of.Account.ID()
@@ -47,7 +47,7 @@ func (s *Site) newUser(of *inventory.User) *User {
 // appliedName finds the user's name in the comment that "apply --conf" writes after an entry.
 var appliedName = regexp.MustCompile(`\},? # (\S+) [a-z-]+(?: until \S+)?\s*$`)
 
-func (s *Site) configured(of *inventory.User, lines fileLines) *User {
+func (s *Input) configured(of *inventory.User, lines fileLines) *User {
 	u := s.newUser(of)
 	u.Called = of.Label
 	if m := appliedName.FindStringSubmatch(lines.applied(of.At)); m != nil {
@@ -89,8 +89,8 @@ func (u *User) Space() string {
 }
 
 // Holder returns the user as the contract sees it. For a credential, the first call compiles its profile.
-func (u *User) Holder() *grantee.Holder {
-	switch c := u.site.Contract; {
+func (u *User) Holder() *grantee.Grantee {
+	switch c := u.given.Contract; {
 	case u.holder != nil:
 	case u.scope != nil:
 		u.holder = c.OfScope(grantee.Compiled, u.User, u.scope, grantee.IdentityOf(u.scope, c.Profiles[u.Profile]))
@@ -110,7 +110,7 @@ func (u *User) Refused() string {
 		return ""
 	}
 	// Skip the per-server checks: one server may refuse a long CONNECT line that the others accept.
-	alone, ctx, why := *u.User, checks.Context{Estate: u.site.Estate, Now: u.site.Now}, ""
+	alone, ctx, why := *u.User, checks.Context{Estate: u.given.Estate, Now: u.given.Now}, ""
 	alone.Servers = nil
 	for _, hit := range ctx.Run(&alone) {
 		// A revocation is checked last and overrides other reasons. A user outside its login hours still has access.

@@ -17,7 +17,7 @@ const maxJudgeBytes = 32 << 20
 // and a policy may allow only one of them.
 type Judge struct {
 	policy *Policy
-	holder Holder
+	holder Role
 
 	mu      sync.Mutex
 	perms   map[record.Client]*subject.Permissions // nil for a profile that does not compile
@@ -32,7 +32,7 @@ type operationKey struct {
 }
 
 // NewJudge returns a judge. It fails if the holder names a profile that does not compile with its values.
-func NewJudge(p *Policy, h Holder) (*Judge, error) {
+func NewJudge(p *Policy, h Role) (*Judge, error) {
 	_, err := p.permissions(h)
 	return &Judge{policy: p, holder: h, perms: map[record.Client]*subject.Permissions{}, refused: map[operationKey]string{}}, err
 }
@@ -69,8 +69,8 @@ func (j *Judge) programs(seen record.Seen) (all []*program, err error) {
 		if len(s.Operations) == 0 {
 			continue
 		}
-		p := &program{Holder: j.policy.holderOf(s.Client, j.holder), blocked: map[string]*problem.Problem{}}
-		if p.perms, err = j.policy.permissions(p.Holder); err != nil {
+		p := &program{Role: j.policy.holderOf(s.Client, j.holder), blocked: map[string]*problem.Problem{}}
+		if p.perms, err = j.policy.permissions(p.Role); err != nil {
 			return nil, err
 		}
 		for _, op := range s.Operations {

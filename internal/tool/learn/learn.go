@@ -111,7 +111,7 @@ func (l *learner) prepare(p *program) {
 
 // refresh compiles the program's profile again, since the lines of other profiles can change it.
 func (l *learner) refresh(p *program) error {
-	perms, err := l.policy.permissions(p.Holder)
+	perms, err := l.policy.permissions(p.Role)
 	if err == nil {
 		p.perms = perms
 	}
@@ -151,7 +151,7 @@ func (l *learner) try(p *program, pr proposal) (d draft, err error) {
 	if d.policy, err = l.changed(l.policy.Data, d.changes...); err != nil {
 		return d, err
 	}
-	if d.perms, err = d.policy.permissions(p.Holder); err != nil {
+	if d.perms, err = d.policy.permissions(p.Role); err != nil {
 		return d, err
 	}
 	for _, f := range failures(d.policy.Contract) {

@@ -32,7 +32,7 @@ type run struct {
 func (r run) record(t *testing.T) (*Judge, record.Seen) {
 	t.Helper()
 	p := must.Get(Open("p.yaml", []byte(r.policy)))
-	j, _ := NewJudge(p, Holder{Values: r.values})
+	j, _ := NewJudge(p, Role{Values: r.values})
 	rec := record.New(record.Options{Observe: j.Observe})
 	c := rec.Connect(record.Client{})
 	for step := range strings.SplitSeq(r.steps, ";") {

@@ -16,7 +16,7 @@ import (
 
 // program is a recorded program with the permissions that its profile has so far.
 type program struct {
-	Holder
+	Role
 	needs   []*need
 	perms   *subject.Permissions
 	blocked map[string]*problem.Problem // why the policy rejected a line, keyed by store

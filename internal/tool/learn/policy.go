@@ -52,14 +52,14 @@ func (p *Policy) profile(name string) *contract.Profile {
 	return p.Contract.Profiles[name]
 }
 
-// Holder is a profile with the values of its placeholders. If Profile is empty, each program's name chooses it.
-type Holder struct {
+// Role is a profile with the values of its placeholders. If Profile is empty, each program's name chooses it.
+type Role struct {
 	Profile string
 	Values  Values
 }
 
 // holderOf chooses the profile of a client: the given one, that of a listed user, or one named after the user or the connection.
-func (p *Policy) holderOf(c record.Client, given Holder) Holder {
+func (p *Policy) holderOf(c record.Client, given Role) Role {
 	if given.Profile != "" {
 		return given
 	}
@@ -69,7 +69,7 @@ func (p *Policy) holderOf(c record.Client, given Holder) Holder {
 				values := Values{}
 				maps.Copy(values, given.Values)
 				maps.Copy(values, u.Values)
-				return Holder{u.Profile, values}
+				return Role{u.Profile, values}
 			}
 		}
 	}
@@ -94,7 +94,7 @@ func Name(text string) string {
 }
 
 // permissions compiles the holder's profile. An unknown profile gets no permissions.
-func (p *Policy) permissions(h Holder) (*subject.Permissions, error) {
+func (p *Policy) permissions(h Role) (*subject.Permissions, error) {
 	profile := p.profile(h.Profile)
 	if profile == nil {
 		none := subject.Texts{Deny: []string{">"}}

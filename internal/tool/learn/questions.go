@@ -36,8 +36,8 @@ const (
 // fewWords is how many different values of one token get their own lines before learn asks about a wildcard.
 const fewWords = 8
 
-// ask asks each question once, and reports whether the answer is yes.
-func (l *learner) ask(p *program, topic, format string, args ...any) bool {
+// confirm asks each question once, and reports whether the answer is yes.
+func (l *learner) confirm(p *program, topic, format string, args ...any) bool {
 	q := Question{topic, p.Profile, fmt.Sprintf(format, args...)}
 	answer, asked := l.answers[q]
 	if !asked && len(l.answers) < maxQuestions {
@@ -55,12 +55,12 @@ func (l *learner) askGrants(p *program) {
 		switch st := n.store(); {
 		case n.isAck() && n.call.Consumer == "*":
 			n.comment = "reaches every consumer of the stream; needless with a durable name"
-			if !l.ask(p, Acks, "acknowledges on a consumer without a durable name. Grant that for every consumer of %s?", st.name) {
+			if !l.confirm(p, Acks, "acknowledges on a consumer without a durable name. Grant that for every consumer of %s?", st.name) {
 				n.leave("the grant would reach every consumer of "+st.name, "give the consumer a durable name, or add --grant acks")
 			}
 		case n.configuresStore():
 			n.comment = "can also copy any other stream of the account into it"
-			if !l.ask(p, Create, "creates or updates %s, which apply can do. Allow it, although it could then copy any stream?", st.name) {
+			if !l.confirm(p, Create, "creates or updates %s, which apply can do. Allow it, although it could then copy any stream?", st.name) {
 				n.leave("creating and updating "+st.name+" is left to apply", "remove the call from the program, or add --grant create")
 				l.propose(p, proposal{store: st, needs: []*need{n}, declareOnly: true})
 			}
@@ -125,7 +125,7 @@ func (l *learner) askPlace(p *program, place string, needs []*need, i int) {
 	} else if len(words) <= fewWords {
 		return
 	}
-	wide := l.ask(p, Words, "uses many words in %s.* (%s). Grant any word there?", place, some)
+	wide := l.confirm(p, Words, "uses many words in %s.* (%s). Grant any word there?", place, some)
 	for _, n := range needs {
 		if wide {
 			p.widen(n, i, "* was one of many words: "+some)
@@ -148,7 +148,7 @@ func (l *learner) compareRuns(p *program) {
 				continue
 			}
 			if looksRandom(old[i]) && looksRandom(tokens[i]) ||
-				l.ask(p, Words, "uses a word other than %s in %s %s. Grant any word there?", old[i], n.dir.Verb(), withStar(n.Subject, i)) {
+				l.confirm(p, Words, "uses a word other than %s in %s %s. Grant any word there?", old[i], n.dir.Verb(), withStar(n.Subject, i)) {
 				p.widen(n, i, fmt.Sprintf("* differed between two runs: %s, %s", old[i], tokens[i]))
 			}
 			break
@@ -196,7 +196,7 @@ func (l *learner) askRefused(p *program) {
 		}
 	}
 	for _, n := range p.open() {
-		if refused[words(n)+" "+n.Queue] && !l.ask(p, Refused, "tried to %s, which the server refused. Grant it?", words(n)) {
+		if refused[words(n)+" "+n.Queue] && !l.confirm(p, Refused, "tried to %s, which the server refused. Grant it?", words(n)) {
 			n.leave("the server refused it, perhaps rightly", "if the program should do this, add --grant refused")
 		}
 	}

@@ -83,7 +83,7 @@ func (m *Move) greeters() (ids []string, failure error) {
 				return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(address, port))
 			}
 			ctx, cancel := context.WithTimeout(m.env.Context, m.To.Timeout)
-			info, err := way.Ask(ctx, net.JoinHostPort(u.Hostname(), port))
+			info, err := way.Read(ctx, net.JoinHostPort(u.Hostname(), port))
 			if cancel(); err == nil {
 				ids = append(ids, info.ID)
 			}

@@ -92,14 +92,14 @@ func agree(t *testing.T, r *Report, seen map[access]int) {
 	}
 }
 
-func askWhoCan(r *Report, thing *Thing, dir direction) map[string][]whocan.Way {
+func askWhoCan(r *Report, thing *Resource, dir direction) map[string][]whocan.Way {
 	op, prefix := []string{"write", "read"}[dir], map[string]string{whocan.Stream: "stream:", whocan.Bucket: "kv:", whocan.ObjectStore: "object:"}
 	if thing.Kind == whocan.Subject {
 		op = []string{"publish", "subscribe"}[dir]
 	}
 	q, ways := must.Get(whocan.Parse(op, prefix[thing.Kind]+thing.Name)), map[string][]whocan.Way{}
 	q.Account, q.NoRows = r.Accounts[thing.Account], true
-	for _, h := range must.Get(whocan.Can(r.cfg.Site, q)).Holders {
+	for _, h := range must.Get(whocan.Can(r.cfg.Input, q)).Holders {
 		ways[h.User] = h.Ways
 	}
 	return ways

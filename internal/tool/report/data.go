@@ -27,20 +27,20 @@ const MaxBytes = 1 << 30
 
 // Data is embedded in a page, for its script and for comparison by the next report. page/data.js has the same types.
 type Data struct {
-	Schema   string    `json:"schema"`
-	Title    string    `json:"title"`
-	Time     time.Time `json:"time"`
-	Partial  bool      `json:"partial,omitempty"`
-	Unsure   bool      `json:"unsure,omitempty"` // there may be users that the files do not show
-	Accounts []string  `json:"accounts"`
-	Things   []*Thing  `json:"things"` // sorted by account, kind and name
-	Groups   []*Group  `json:"groups"` // sorted by account and name
+	Schema   string      `json:"schema"`
+	Title    string      `json:"title"`
+	Time     time.Time   `json:"time"`
+	Partial  bool        `json:"partial,omitempty"`
+	Unsure   bool        `json:"unsure,omitempty"` // there may be users that the files do not show
+	Accounts []string    `json:"accounts"`
+	Things   []*Resource `json:"things"` // sorted by account, kind and name
+	Groups   []*Group    `json:"groups"` // sorted by account and name
 }
 
-// Thing is a stream, bucket, object store or subject. A Thing without a name represents a whole account.
-type Thing struct {
+// Resource is a stream, bucket, object store or subject. A Resource without a name represents a whole account.
+type Resource struct {
 	Account   int      `json:"account"`
-	Kind      string   `json:"kind"` // one of the kinds of whocan.Thing
+	Kind      string   `json:"kind"` // one of the kinds of whocan.Resource
 	Name      string   `json:"name"`
 	Subjects  []string `json:"subjects,omitempty"`
 	WriteNote string   `json:"writeNote,omitempty"` // shown after the writers
@@ -154,7 +154,7 @@ func (d *Data) valid() bool {
 	badLine := func(l *Line) bool {
 		return l == nil || outside(l.Thing, len(d.Things)) || slices.ContainsFunc(l.Parts, func(p whocan.Part) bool { return len(p) == 0 })
 	}
-	badThing := func(t *Thing) bool { return t == nil || outside(t.Account, len(d.Accounts)) }
+	badThing := func(t *Resource) bool { return t == nil || outside(t.Account, len(d.Accounts)) }
 	badGroup := func(g *Group) bool {
 		return g == nil || outside(g.Account, len(d.Accounts)) || slices.Contains(g.Members, nil) ||
 			slices.ContainsFunc(g.Writes, badLine) || slices.ContainsFunc(g.Reads, badLine)

@@ -88,7 +88,7 @@ func (r *Report) concerns() (list []concern) {
 
 // finder returns a function that looks up the users of a finding. A credential that was replaced by a working one belongs to no user.
 func (r *Report) finder() func(*audit.Finding) (users []*user, ofUser bool) {
-	s, index := r.cfg.Site, map[[2]string][]*user{}
+	s, index := r.cfg.Input, map[[2]string][]*user{}
 	for _, login := range s.Users {
 		index[[2]string{r.clean(s.Contract.NameOf(login.User)), login.At.File}] = nil
 	}

@@ -63,7 +63,7 @@ func (e *estate) user(name string, days int, pub, sub string, edit ...func(*jwt.
 }
 
 func (e *estate) report(since *Report) *Report {
-	cfg := Config{Site: must.Get(input.Open(e.cfg, e.dir)), Findings: must.Get(audit.Paths(e.cfg, []string{e.dir})).Findings}
+	cfg := Config{Input: must.Get(input.Open(e.cfg, e.dir)), Findings: must.Get(audit.Paths(e.cfg, []string{e.dir})).Findings}
 	if since != nil {
 		cfg.Since = must.Get(Read(must.Get(since.HTML())))
 		cfg.Since.Time = cfg.Since.Time.Add(-7 * day)

@@ -53,7 +53,7 @@ func (r reach) of(id thingID) *Line {
 }
 
 // to is like of, but a stream with unknown subjects also gets the Parts of the account-wide line, whose denies may apply to it.
-func (r reach) to(id thingID, t *Thing) *Line {
+func (r reach) to(id thingID, t *Resource) *Line {
 	l := r.of(id)
 	if r[id] == nil && t.Subjects == nil {
 		l.Parts = r.of(id.every()).Parts
@@ -131,7 +131,7 @@ func labelOf(means whocan.Means, parts []whocan.Part, wide, excepted bool) strin
 }
 
 // note returns the text that a cell shows after its names, or instead of them.
-func (d *Data) note(t *Thing, dir direction, shown, reached bool) string {
+func (d *Data) note(t *Resource, dir direction, shown, reached bool) string {
 	system := func(prefix string) bool { return t.Kind == whocan.Subject && strings.HasPrefix(t.Name, prefix) }
 	switch {
 	case t.Kind == whocan.CopyTarget && dir == reading:

@@ -21,7 +21,7 @@ import (
 
 // Config is the input of a report.
 type Config struct {
-	Site     *input.Site
+	Input    *input.Input
 	Findings []audit.Finding // the result of an audit of the same input
 	Title    string          // "" takes the name of the policy or operator
 	Since    *Data           // the data of an earlier report, or nil
@@ -43,11 +43,11 @@ type Report struct {
 
 // New makes the report of a site.
 func New(cfg Config) *Report {
-	r := &Report{cfg: cfg, survey: whocan.NewSurvey(cfg.Site)}
+	r := &Report{cfg: cfg, survey: whocan.NewSurvey(cfg.Input)}
 	r.Missing = slice.Map(r.survey.Partial, r.clean)
-	r.Data = &Data{Schema: Schema, Title: r.clean(cmp.Or(cfg.Title, titleOf(cfg.Site))), Time: cfg.Site.Now.UTC().Truncate(time.Second),
+	r.Data = &Data{Schema: Schema, Title: r.clean(cmp.Or(cfg.Title, titleOf(cfg.Input))), Time: cfg.Input.Now.UTC().Truncate(time.Second),
 		Partial: len(r.Missing) > 0, Unsure: len(r.Missing)+len(r.survey.OtherLogins) > 0,
-		Accounts: []string{}, Things: []*Thing{}, Groups: []*Group{}}
+		Accounts: []string{}, Things: []*Resource{}, Groups: []*Group{}}
 	r.findUsers()
 	r.findThings()
 	r.group()
@@ -59,7 +59,7 @@ func New(cfg Config) *Report {
 	return r
 }
 
-func titleOf(s *input.Site) string {
+func titleOf(s *input.Input) string {
 	switch {
 	case s.Contract != nil:
 		return s.Contract.Name
@@ -71,7 +71,7 @@ func titleOf(s *input.Site) string {
 
 // clean removes secrets and escapes invisible characters. Every text from the input passes through it.
 func (r *Report) clean(text string) string {
-	if e := r.cfg.Site.Estate; e != nil {
+	if e := r.cfg.Input.Estate; e != nil {
 		for _, server := range e.Servers {
 			text = server.Hide(text)
 		}
@@ -101,7 +101,7 @@ func (r *Report) findThings() {
 	})
 	r.position = make([]int, len(found))
 	for at, i := range order {
-		t := &Thing{Account: r.accounts[found[i].Account], Kind: found[i].Kind, Name: r.clean(found[i].Name)}
+		t := &Resource{Account: r.accounts[found[i].Account], Kind: found[i].Kind, Name: r.clean(found[i].Name)}
 		for _, p := range found[i].Subjects {
 			t.Subjects = append(t.Subjects, r.clean(string(p)))
 		}

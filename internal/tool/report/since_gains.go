@@ -117,7 +117,7 @@ func (c *comparison) gainedMeans(a, b version, had, has reach, id thingID) whoca
 }
 
 // sets writes the subjects that a line reaches as permissions, so that package diff can compare them.
-func (v version) sets(l *Line, t *Thing) []Rights {
+func (v version) sets(l *Line, t *Resource) []Rights {
 	switch {
 	case l.Means&whocan.Direct == 0:
 		return nil

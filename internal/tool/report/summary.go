@@ -14,7 +14,7 @@ import (
 // headline returns the sentence at the top of the page, which states the worst result.
 func (r *Report) headline() string {
 	says := cmp.Or(r.openDoor(), r.everything())
-	if e := r.cfg.Site.Estate; e != nil && len(e.Unread) > 0 {
+	if e := r.cfg.Input.Estate; e != nil && len(e.Unread) > 0 {
 		unread, all := map[string]bool{}, len(e.Files)
 		for _, p := range e.Unread {
 			if !unread[p.Pos.File] && !e.Files[p.Pos.File] {
@@ -32,7 +32,7 @@ func (r *Report) headline() string {
 // openDoor describes how a client can connect without a secret, or returns "".
 func (r *Report) openDoor() (says string) {
 	const anybody = "Anybody who reaches the server may do everything."
-	s := r.cfg.Site
+	s := r.cfg.Input
 	if s.Estate == nil {
 		return ""
 	}
@@ -81,10 +81,10 @@ func people(groups []*Group) (counts []string) {
 	return counts
 }
 
-func totals(groups []*Group, things []*Thing) string {
+func totals(groups []*Group, things []*Resource) string {
 	counts := people(groups)
 	for _, kind := range []string{whocan.Stream, whocan.Bucket, whocan.ObjectStore, whocan.Subject} {
-		if n := len(slice.Filter(things, func(t *Thing) bool { return t.Kind == kind })); n > 0 {
+		if n := len(slice.Filter(things, func(t *Resource) bool { return t.Kind == kind })); n > 0 {
 			counts = append(counts, count(n, kind))
 		}
 	}
@@ -134,7 +134,7 @@ func (d *Data) ends() (says []phrase) {
 }
 
 func (r *Report) source() string {
-	s := r.cfg.Site
+	s := r.cfg.Input
 	var read []string
 	if s.Estate != nil {
 		read = append(read, count(len(s.Estate.Files), "file"))

@@ -72,7 +72,7 @@ func (l *layout) tables(of func(account, room int) table) (tables []table) {
 	for account, name := range l.Accounts {
 		t := of(account, max(0, min(rowsInTable, rowsInPart-drawn)))
 		if t.Account, t.Open = account, drawn < rowsInTable; len(l.Accounts) > 1 {
-			t.Name, t.Totals = name, totals(l.groups[account], slice.Map(l.things[account], func(i int) *Thing { return l.Things[i] }))
+			t.Name, t.Totals = name, totals(l.groups[account], slice.Map(l.things[account], func(i int) *Resource { return l.Things[i] }))
 			if n := len(membersOf(slice.Filter(l.groups[account], mayDoEverything))); n > 0 {
 				t.Totals += "; " + number(n) + " may do everything"
 			}

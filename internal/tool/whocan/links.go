@@ -25,7 +25,7 @@ type link struct {
 }
 
 // accounts returns the accounts in force: the newest JWT of each key, and those of configurations.
-func accounts(s *input.Site) []*inventory.Account {
+func accounts(s *input.Input) []*inventory.Account {
 	if s.Estate == nil {
 		return nil
 	}
@@ -37,7 +37,7 @@ func accounts(s *input.Site) []*inventory.Account {
 }
 
 // linksOf lists the links by the account of the users who can use them.
-func linksOf(s *input.Site) map[string][]link {
+func linksOf(s *input.Input) map[string][]link {
 	links := map[string][]link{}
 	share := func(exporter, importer string, there, here subject.Pattern, written string, service bool) {
 		in := link{viaImport, subject.Sub, exporter, here, there, references(written, there)}

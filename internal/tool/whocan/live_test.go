@@ -138,17 +138,17 @@ func await(got chan *nats.Msg, refused chan error) string {
 	}
 }
 
-func (c *company) open() *input.Site {
+func (c *company) open() *input.Input {
 	return must.Get(input.Open(audit.Config{Now: time.Now()}, filepath.Join(c.dir, "stores")))
 }
 
-func ask(s *input.Site, account string) *whocan.Holders {
+func ask(s *input.Input, account string) *whocan.Holders {
 	q := must.Get(whocan.Parse("read", "INVOICES"))
 	q.Account = account
 	return must.Get(whocan.Can(s, q))
 }
 
-func names(list []*whocan.Holder) (out []string) {
+func names(list []*whocan.Grantee) (out []string) {
 	for _, h := range list {
 		out = append(out, h.Account+"/"+h.User)
 	}

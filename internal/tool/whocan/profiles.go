@@ -18,10 +18,10 @@ import (
 
 // ofProfile finds parameters that give a profile the access asked about, in each of its accounts. It compiles samples, derives the values
 // that would make an entry match the question, and compiles again with those. Only a compiled result is reported.
-func (x *search) ofProfile(p *contract.Profile) ([]*Holder, error) {
-	best := map[string]*Holder{}
+func (x *search) ofProfile(p *contract.Profile) ([]*Grantee, error) {
+	best := map[string]*Grantee{}
 	for _, in := range x.samples(p) {
-		users, err := x.site.Compile(p, in)
+		users, err := x.given.Compile(p, in)
 		if err != nil {
 			return nil, err
 		}
@@ -47,7 +47,7 @@ type guess struct {
 }
 
 // try compiles a guess, leaving the kept parameters unchanged. It returns the holders and the parameters that it changed.
-func (x *search) try(g guess, kept map[string]bool) (holders []*Holder, params map[string]string) {
+func (x *search) try(g guess, kept map[string]bool) (holders []*Grantee, params map[string]string) {
 	params = map[string]string{}
 	changed := rewrite(g.sample.Values, "", func(path, text string) string {
 		name := listIndex.ReplaceAllString(path, "")
@@ -64,7 +64,7 @@ func (x *search) try(g guess, kept map[string]bool) (holders []*Holder, params m
 		}
 		return strings.Join(tokens, ".")
 	})
-	users, _ := x.site.Compile(g.profile, compile.Input{Values: changed.(map[string]any)}) // an invalid value just gives no users
+	users, _ := x.given.Compile(g.profile, compile.Input{Values: changed.(map[string]any)}) // an invalid value just gives no users
 	for _, u := range users {
 		if h := x.holder(u); h != nil {
 			holders = append(holders, h)
@@ -74,7 +74,7 @@ func (x *search) try(g guess, kept map[string]bool) (holders []*Holder, params m
 }
 
 // needed drops the parameters that changed only because a sample gives several of them the same value.
-func (x *search) needed(g guess, h *Holder, params map[string]string) map[string]string {
+func (x *search) needed(g guess, h *Grantee, params map[string]string) map[string]string {
 	kept, left := map[string]bool{}, maps.Clone(params)
 	names := sorted.Keys(params)
 	for i, a := range names {
@@ -84,7 +84,7 @@ func (x *search) needed(g guess, h *Holder, params map[string]string) map[string
 			}
 			more := maps.Clone(kept)
 			more[a], more[b] = true, true
-			if holders, _ := x.try(g, more); slices.ContainsFunc(holders, func(other *Holder) bool { return other.Ways[0] == h.Ways[0] }) {
+			if holders, _ := x.try(g, more); slices.ContainsFunc(holders, func(other *Grantee) bool { return other.Ways[0] == h.Ways[0] }) {
 				kept = more
 			}
 		}
@@ -94,7 +94,7 @@ func (x *search) needed(g guess, h *Holder, params map[string]string) map[string
 }
 
 // findSpace selects the space that the question names in a store's name or a subject prefix, if any.
-func (q Question) findSpace(s *input.Site) {
+func (q Question) findSpace(s *input.Input) {
 	words := strings.FieldsFunc(q.thing, func(r rune) bool { return strings.ContainsRune("./:", r) })
 	for _, rest, ok := strings.Cut(q.name, "_"); ok; _, rest, ok = strings.Cut(rest, "_") {
 		words = append(words, rest)
@@ -110,7 +110,7 @@ func (q Question) findSpace(s *input.Site) {
 	s.UseSpace(madeUp)
 }
 
-func (q Question) inSpace(s *input.Site) bool {
+func (q Question) inSpace(s *input.Input) bool {
 	if q.name != "" {
 		return s.Store(q.name) != nil
 	}
@@ -135,7 +135,7 @@ func (x *search) samples(p *contract.Profile) (inputs []compile.Input) {
 			stated[param.Name] = compile.SampleText(param.Type.Grammar, firstMarker+1000*(i+1))
 		}
 	}
-	for _, sample := range compile.SamplesOf(x.site.Contract.Contract, p, x.site.Contract.SampleSpace, firstMarker, stated) {
+	for _, sample := range compile.SamplesOf(x.given.Contract.Contract, p, x.given.Contract.SampleSpace, firstMarker, stated) {
 		for name, text := range stated {
 			if _, given := sample.Input.Values[name]; given || sample.Name == "full" {
 				sample.Input.Values[name] = text
@@ -195,7 +195,7 @@ func markersOf(p *contract.Profile, in compile.Input) (m markers) {
 }
 
 // explain replaces the remaining sample values in h with {name}.
-func (m markers) explain(h *Holder) *Holder {
+func (m markers) explain(h *Grantee) *Grantee {
 	var pairs []string
 	for _, k := range m {
 		pairs = append(pairs, k.text, "{"+k.name+"}")

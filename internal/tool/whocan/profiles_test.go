@@ -28,7 +28,7 @@ func TestParametersAreFound(t *testing.T) {
 				tried[users[0].Rows(g)[0]] = true
 				q := must.Get(Parse(g.Dir.Verb(), witness))
 				x := must.Get(newSearch(s, q))
-				if found, err := x.ofProfile(p); !slices.ContainsFunc(found, func(h *Holder) bool { return !h.Indirect }) {
+				if found, err := x.ofProfile(p); !slices.ContainsFunc(found, func(h *Grantee) bool { return !h.Indirect }) {
 					t.Errorf("%s can %s %s, but no parameters were found (error %v)", p.Name, q.op, witness, err)
 				}
 			}

@@ -1,4 +1,4 @@
-// Package whocan answers who can publish, subscribe, read or write something (start in question.go and holders.go), and lists the users of a
+// Package whocan answers who can publish, subscribe, read or write something (start in question.go and grantees.go), and lists the users of a
 // site (users.go). survey.go asks the same about everything at once, for the HTML report.
 package whocan
 
@@ -80,7 +80,7 @@ type target struct {
 	readers  map[string]deputy.Reader
 }
 
-func (q Question) target(s *input.Site) (*target, error) {
+func (q Question) target(s *input.Input) (*target, error) {
 	if q.name == "" {
 		return &target{words: q.thing, parts: []subject.Pattern{q.part}, captures: true}, nil
 	}
@@ -115,7 +115,7 @@ func (q Question) target(s *input.Site) (*target, error) {
 }
 
 // storeKind decides what a name without a kind is: what the contract declares, else what the grants name, else a stream.
-func (q Question) storeKind(s *input.Site) (kind, name string) {
+func (q Question) storeKind(s *input.Input) (kind, name string) {
 	stream := kinds[q.kind].stream + q.name
 	switch store := s.Store(q.name); {
 	case q.kind != "":
@@ -140,7 +140,7 @@ func kindOf(stream string) (kind, name string) {
 }
 
 // mentioned reports whether any publish grant with this prefix contains the token. The filter of a bucket's consumer does not count.
-func mentioned(s *input.Site, prefix, token string) bool {
+func mentioned(s *input.Input, prefix, token string) bool {
 	return slices.ContainsFunc(s.Users, func(u *input.User) bool {
 		return u.Known() && slices.ContainsFunc(u.May.Pub.Allow, func(e subject.Entry) bool {
 			if !strings.HasPrefix(string(e.Pattern), prefix) || !strings.Contains(string(e.Pattern), token) {
@@ -152,13 +152,13 @@ func mentioned(s *input.Site, prefix, token string) bool {
 	})
 }
 
-func declared(s *input.Site) string {
+func declared(s *input.Input) string {
 	names := slice.Map(s.Stores.All, func(store *deputy.Store) string { return store.Stream })
 	return textfmt.Some(names, 8)
 }
 
 // storedIn returns the subjects of a store and of the streams that it copies.
-func storedIn(s *input.Site, store *deputy.Store) (stored []subject.Pattern) {
+func storedIn(s *input.Input, store *deputy.Store) (stored []subject.Pattern) {
 	origins := s.Contract.Origins(store.Resource)
 	for _, other := range s.Stores.All {
 		if slices.Contains(origins, other.Resource) {
@@ -169,7 +169,7 @@ func storedIn(s *input.Site, store *deputy.Store) (stored []subject.Pattern) {
 }
 
 // copies returns the declared stores, other than the target, that hold some of its messages.
-func (t *target) copies(s *input.Site) (out []*target) {
+func (t *target) copies(s *input.Input) (out []*target) {
 	for _, store := range s.Stores.All {
 		var parts []subject.Pattern
 		switch {

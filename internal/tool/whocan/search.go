@@ -16,7 +16,7 @@ import (
 // search evaluates one question on one site. Its maps are keyed by account id.
 type search struct {
 	Question
-	site   *input.Site
+	given  *input.Input
 	target *target
 	copies []*target
 	links  map[string][]link
@@ -29,7 +29,7 @@ type search struct {
 	noDeputies bool // ignore messages that a user can make the server publish
 }
 
-func newSearch(s *input.Site, q Question) (*search, error) {
+func newSearch(s *input.Input, q Question) (*search, error) {
 	if s.AnySpace {
 		q.findSpace(s)
 	}
@@ -46,8 +46,8 @@ func newSearch(s *input.Site, q Question) (*search, error) {
 }
 
 // searchOf returns a search with the state that all questions share.
-func searchOf(s *input.Site) *search {
-	x := &search{site: s, links: linksOf(s), names: accountNames(s), roles: map[string]string{}, filled: map[string]bool{},
+func searchOf(s *input.Input) *search {
+	x := &search{given: s, links: linksOf(s), names: accountNames(s), roles: map[string]string{}, filled: map[string]bool{},
 		plain: map[string]bool{}, remote: remoteStreams(s)}
 	for _, a := range accounts(s) {
 		x.plain[a.ID()] = a.System || a.NoJetStream
@@ -57,7 +57,7 @@ func searchOf(s *input.Site) *search {
 }
 
 // remoteStreams marks the accounts that no configuration gives JetStream, although a server that was not read may.
-func remoteStreams(s *input.Site) map[string]bool {
+func remoteStreams(s *input.Input) map[string]bool {
 	remote := map[string]bool{}
 	for _, a := range accounts(s) {
 		id := a.ID()
@@ -69,7 +69,7 @@ func remoteStreams(s *input.Site) map[string]bool {
 }
 
 // accountNames returns the name of each account id. Accounts that share a name get the start of their key too.
-func accountNames(s *input.Site) map[string]string {
+func accountNames(s *input.Input) map[string]string {
 	names, count := map[string]string{}, map[string]int{}
 	for _, a := range accounts(s) {
 		names[a.ID()] = a.Label
@@ -89,17 +89,17 @@ func accountNames(s *input.Site) map[string]string {
 }
 
 func (x *search) findRoles() {
-	c := x.site.Contract
+	c := x.given.Contract
 	if c == nil {
 		return
 	}
-	if x.site.Estate == nil {
+	if x.given.Estate == nil {
 		for _, name := range append([]string{contract.SystemAccount}, c.Placed.Accounts...) {
 			x.names[name], x.roles[name], x.filled[name] = name, name, true
 		}
 		x.plain[contract.SystemAccount] = true
 	}
-	for _, u := range x.site.Users {
+	for _, u := range x.given.Users {
 		if p := c.Profiles[u.Profile]; p != nil && cmp.Or(u.Space(), c.SampleSpace) == c.SampleSpace && len(c.AccountsOf(p)) == 1 {
 			role := c.AccountsOf(p)[0]
 			x.roles[u.AccountID], x.filled[role] = role, true
@@ -201,7 +201,7 @@ func (x *search) writing(p *wayFinder) {
 	}
 	if p.via == "" && !x.noDeputies && !slices.ContainsFunc(p.ways, func(w Way) bool { return w.Only == "" }) {
 		role := x.roles[p.account]
-		p.deputies(t, x.site.Stores, role, func(in string) bool {
+		p.deputies(t, x.given.Stores, role, func(in string) bool {
 			return in == role && here || in != role && (t.store == nil && x.asked(in) || t.store != nil && t.store.Account == in)
 		})
 	}

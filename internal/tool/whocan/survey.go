@@ -14,9 +14,9 @@ import (
 // name, and only those are checked. One answer per account covers all other things.
 type Survey struct {
 	People      []*Person
-	Things      []*Thing // set by FindThings
-	Partial     []string // see Holders.Partial
-	OtherLogins []string // ways to log in that are not among the people
+	Things      []*Resource // set by FindThings
+	Partial     []string    // see Holders.Partial
+	OtherLogins []string    // ways to log in that are not among the people
 
 	search *search
 	areas  map[string]*area // keyed by account id
@@ -33,7 +33,7 @@ type Person struct {
 }
 
 // NewSurvey finds the people of a site.
-func NewSurvey(s *input.Site) *Survey {
+func NewSurvey(s *input.Input) *Survey {
 	v := &Survey{Partial: partial(s), OtherLogins: otherLogins(s), search: searchOf(s), areas: map[string]*area{}}
 	v.search.noDeputies = true
 	v.indexVerbs()
@@ -63,7 +63,7 @@ func NewSurvey(s *input.Site) *Survey {
 func (v *Survey) addProfile(p *contract.Profile) {
 	byAccount, samples := map[string]*Person{}, map[string]string{}
 	for _, in := range v.search.samples(p) {
-		users, err := v.search.site.Compile(p, in)
+		users, err := v.search.given.Compile(p, in)
 		if err != nil {
 			v.Partial = append(v.Partial, fmt.Sprintf("profile %s does not compile: %v", p.Name, err))
 			return

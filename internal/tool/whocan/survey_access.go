@@ -68,14 +68,14 @@ func (v *Survey) AccessOf(p *Person) (writes, reads []Access) {
 // accessIn returns the access to the whole account, and to each named thing whose access differs from that.
 func (v *Survey) accessIn(a *area, op string, here []presence, named []int) []Access {
 	v.search.op = op
-	streams, subjects := v.ask(a.streams, here), v.ask(a.subjects, here)
+	streams, subjects := v.accessTo(a.streams, here), v.accessTo(a.subjects, here)
 	list := slices.DeleteFunc([]Access{streams, subjects}, func(all Access) bool { return all.Means == 0 })
 	for _, i := range named {
 		usual := streams
 		if v.Things[i].Kind == Subject {
 			usual = subjects
 		}
-		if got := v.ask(i, here); got.Means != usual.Means || got.Parts != nil || usual.Parts != nil && v.Things[i].Subjects == nil {
+		if got := v.accessTo(i, here); got.Means != usual.Means || got.Parts != nil || usual.Parts != nil && v.Things[i].Subjects == nil {
 			list = append(list, got)
 		}
 	}
@@ -112,8 +112,8 @@ func (v *Survey) candidates(a *area, may *subject.Permissions) (found []int) {
 	return found
 }
 
-// ask summarizes the ways in which the logins reach thing i.
-func (v *Survey) ask(i int, here []presence) Access {
+// accessTo summarizes the ways in which the logins reach thing i.
+func (v *Survey) accessTo(i int, here []presence) Access {
 	x, t, got, whole := v.search, v.Things[i], Access{Thing: i}, false
 	x.target, x.copies = t.target, t.copies
 	for _, in := range here {

@@ -52,7 +52,7 @@ type Finding struct {
 }
 
 // List returns the inventory of users. findings must come from an audit of the same input.
-func List(s *input.Site, findings []audit.Finding) *Users {
+func List(s *input.Input, findings []audit.Finding) *Users {
 	l := &Users{Schema: "cotalctl/users/v1", Users: []*Row{}, Partial: partial(s), now: s.Now, total: len(s.Users)}
 	l.Notes = append([]string{}, slices.Concat(otherLogins(s), duplicateJWTs(s))...)
 	names, gravest, anyStream := accountNames(s), gravestFindings(s, findings), &target{stream: "*"}
@@ -97,7 +97,7 @@ func byRisk(a, b *Row) int {
 // findingIndex has the most severe finding for each subject and file.
 type findingIndex map[[2]string]*audit.Finding
 
-func gravestFindings(s *input.Site, findings []audit.Finding) findingIndex {
+func gravestFindings(s *input.Input, findings []audit.Finding) findingIndex {
 	index := findingIndex{}
 	for i := range findings {
 		f := &findings[i]
@@ -125,7 +125,7 @@ func graver(a, b *audit.Finding) *audit.Finding {
 	return b
 }
 
-func (index findingIndex) of(s *input.Site, u *input.User) *audit.Finding {
+func (index findingIndex) of(s *input.Input, u *input.User) *audit.Finding {
 	if s.Estate == nil {
 		return index[[2]string{u.Profile, ""}]
 	}

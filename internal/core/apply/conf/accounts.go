@@ -13,7 +13,7 @@ import (
 )
 
 // candidates returns the configuration's accounts that can take the users of a policy.
-func (s *site) candidates() (names []string) {
+func (s *config) candidates() (names []string) {
 	for _, n := range s.Accounts() {
 		if name := natsconf.AccountName(n); name != s.SystemAccount() && (name != calloutAccount || !s.hasCalloutAccount()) {
 			names = append(names, name)
@@ -29,7 +29,7 @@ func (s *site) candidates() (names []string) {
 // would disable JetStream for all users outside it at the next restart.
 func (r *rollout) chooseAccounts() error {
 	r.accounts = map[string]string{}
-	free := r.site.candidates()
+	free := r.conf.candidates()
 	for i, name := range r.topology.Accounts {
 		was := r.appliedAccount(name)
 		chosen := cmp.Or(was, name)
@@ -46,7 +46,7 @@ func (r *rollout) chooseAccounts() error {
 			return r.noAccount(chosen)
 		}
 		if was != "" && was != free[at] {
-			return refusal(r.site.block(was).At, "policy "+r.Policy.Name+" is in account "+was+", and its streams cannot move",
+			return refusal(r.conf.block(was).At, "policy "+r.Policy.Name+" is in account "+was+", and its streams cannot move",
 				"leave out --account, or give the policy for the other account another name")
 		}
 		r.accounts[name] = free[at]
@@ -66,11 +66,11 @@ func (r *rollout) planMoves() error {
 
 // appliedAccount returns the configuration's account that an earlier run used for a policy account, if it still exists.
 func (r *rollout) appliedAccount(name string) string {
-	if was := r.rec.Accounts[name]; was != "" && r.site.block(was) != nil {
+	if was := r.rec.Accounts[name]; was != "" && r.conf.block(was) != nil {
 		return was
 	}
-	if len(r.topology.Accounts) == 1 && len(r.site.sections) == 1 {
-		for p := range r.site.sections {
+	if len(r.topology.Accounts) == 1 && len(r.conf.sections) == 1 {
+		for p := range r.conf.sections {
 			return p.account
 		}
 	}
@@ -78,7 +78,7 @@ func (r *rollout) appliedAccount(name string) string {
 }
 
 func (r *rollout) noAccount(name string) error {
-	at, known := cmp.Or(r.site.Root.Get("accounts"), r.site.Root).At, strings.Join(r.site.candidates(), ", ")
+	at, known := cmp.Or(r.conf.Root.Get("accounts"), r.conf.Root).At, strings.Join(r.conf.candidates(), ", ")
 	switch {
 	case name == r.Account:
 		return exit.Usage(fmt.Errorf("--account, got %q, want one of %s", name, known), "")
@@ -91,7 +91,7 @@ func (r *rollout) noAccount(name string) error {
 
 // checkAccounts refuses accounts in which the policy would not be in force, and a change that locks out anonymous clients.
 func (r *rollout) checkAccounts() error {
-	callout := r.site.callout()
+	callout := r.conf.callout()
 	delegated := callout.Get("allowed_accounts").Items()
 	for _, name := range r.topology.Accounts {
 		account := r.accounts[name]
@@ -105,14 +105,14 @@ func (r *rollout) checkAccounts() error {
 	if callout != nil && slices.ContainsFunc(apply.Profiles(r.Policy), (*contract.Profile).Leaf) {
 		r.warn(apply.Note, "the callout decides on every leaf node that its auth_users does not list: run callout provision after adding one")
 	}
-	if r.site.open() {
+	if r.conf.open() {
 		const what = "clients connect without a login now, and the first user locks them out"
 		if !r.Force {
-			return refusal(r.site.Root.At, what, "add --force if that is meant; to keep them, list {user: anonymous} and set no_auth_user: anonymous")
+			return refusal(r.conf.Root.At, what, "add --force if that is meant; to keep them, list {user: anonymous} and set no_auth_user: anonymous")
 		}
 		r.warn(apply.Change, what)
 	}
-	for _, n := range r.site.anonymous() {
+	for _, n := range r.conf.anonymous() {
 		r.warn(apply.Note, fmt.Sprintf("%s: clients without a login act as %s, which the policy does not limit", n.At.File, n.Text()))
 	}
 	return nil

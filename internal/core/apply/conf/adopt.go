@@ -47,7 +47,7 @@ func (r *rollout) adopt(u contract.User, id string) error {
 	e := r.adoptable(id)
 	switch p := r.Policy.Profiles[u.Profile]; {
 	case e.Node == nil:
-		return refusal(r.site.Root.At, "there is no login "+id+" to adopt outside the marks",
+		return refusal(r.conf.Root.At, "there is no login "+id+" to adopt outside the marks",
 			cmp.Or(source.Suggest(id, sorted.Keys(r.outside)), "name the user or nkey of an entry in a list of users"))
 	case u.Key != "" && u.Key != id:
 		return refusal(u.Pos, "user "+u.Name+" has a key of its own and cannot take the login "+id, "leave out key")
@@ -98,11 +98,11 @@ func (r *rollout) adoptedIdentity(l *login) (string, error) {
 	switch name := "login " + l.ID; {
 	case e.place.account != l.Account:
 		return "", refusal(e.At, name+" is in account "+e.place.account+", and "+l.User+" belongs in "+l.Account, "apply moves no adopted login")
-	case !moved && slices.ContainsFunc(r.site.marked, func(c *section) bool { return c.holds(e.span) }):
+	case !moved && slices.ContainsFunc(r.conf.marked, func(c *section) bool { return c.holds(e.span) }):
 		return "", refusal(e.At, name+" belongs to another policy", "move its line outside that policy's marks, and take it out of that policy")
 	case len(e.span.Children) == 0:
 		return "", refusal(e.At, name+" is listed through a variable", "write its entry directly in the list")
-	case slices.ContainsFunc(r.site.anonymous(), func(n *natsconf.Node) bool { return n.Text() == l.ID }):
+	case slices.ContainsFunc(r.conf.anonymous(), func(n *natsconf.Node) bool { return n.Text() == l.ID }):
 		return "", refusal(e.At, name+" is the no_auth_user: clients without a login would get its profile", "give those a user of their own")
 	case l.Protected && e.Get("password").Text() == "":
 		return "", refusal(e.At, name+" has lost its password, and apply keeps no copy", "put it back, or give "+l.User+" to --renew")
@@ -111,7 +111,7 @@ func (r *rollout) adoptedIdentity(l *login) (string, error) {
 	var fields []string
 	for _, field := range e.span.Children {
 		if slices.Contains(identityKeys, strings.ToLower(field.Key)) {
-			fields = append(fields, r.site.text(field))
+			fields = append(fields, r.conf.text(field))
 		}
 	}
 	return strings.Join(fields, ", "), nil

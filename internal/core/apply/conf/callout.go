@@ -46,30 +46,30 @@ func (t Target) PlanCallout(req calloutsetup.Request) (calloutsetup.Rollout, err
 func (r *calloutRollout) Plan() *calloutsetup.Plan { return r.result }
 
 // hasCalloutAccount reports whether the configuration has the callout's account exactly as callout provision writes it.
-func (s *site) hasCalloutAccount() bool {
+func (s *config) hasCalloutAccount() bool {
 	block := s.block(calloutAccount)
 	users := block.Get(usersKey).Items()
 	return len(block.Fields()) == 1 && len(users) == 1 && users[0].Get("permissions", "subscribe").Text() == calloutsetup.Requests
 }
 
 func (r *calloutRollout) checkSite() error {
-	if n := r.site.callout(); n != nil && n.Get("account").Text() != calloutAccount {
+	if n := r.conf.callout(); n != nil && n.Get("account").Text() != calloutAccount {
 		return refusal(n.At, "a server has one auth_callout, and this one belongs to another service", "remove it first")
 	}
-	if n := r.site.block(calloutAccount); n != nil && !r.site.hasCalloutAccount() {
+	if n := r.conf.block(calloutAccount); n != nil && !r.conf.hasCalloutAccount() {
 		return refusal(n.At, "account "+calloutAccount+" must hold only the user of the callout service", "rename or remove it")
 	}
 	if err := r.chooseAccounts(); err != nil {
 		return err
 	}
 	if slices.Contains(sorted.Values(r.accounts), natsconf.GlobalAccount) {
-		return refusal(r.site.Root.At, "a callout needs named accounts: it takes over all logins to the global account, also that of apply",
+		return refusal(r.conf.Root.At, "a callout needs named accounts: it takes over all logins to the global account, also that of apply",
 			"add accounts { APP { jetstream: enabled } } and use --account APP; streams of the global account do not move there")
 	}
-	if r.site.open() {
+	if r.conf.open() {
 		r.result.Note("clients connect without a login now, and the callout locks them out")
 	}
-	for _, n := range r.site.anonymous() {
+	for _, n := range r.conf.anonymous() {
 		r.result.Note(n.At.String() + ": no_auth_user admits clients without a token, and the callout is not asked; remove it to require one")
 	}
 	return nil
@@ -78,21 +78,21 @@ func (r *calloutRollout) checkSite() error {
 // findExempt lists the logins that allowed_accounts does not protect: those of the global account, and leaf nodes.
 func (r *calloutRollout) findExempt() error {
 	var ids []*natsconf.Node
-	leaves := r.site.takesLeaves()
-	for _, u := range r.site.Users() {
+	leaves := r.conf.takesLeaves()
+	for _, u := range r.conf.Users() {
 		leaf := len(u.Types()) == 0 || strings.Contains(strings.Join(u.Types(), " "), "LEAFNODE")
 		if u.ID != nil && (u.Account == "" || leaves && leaf) {
 			ids = append(ids, u.ID)
 		}
 	}
 	for _, listener := range []string{"websocket", "mqtt"} {
-		auth := r.site.Root.Get(listener, "authorization")
+		auth := r.conf.Root.Get(listener, "authorization")
 		if n := auth.Get("token"); n != nil {
 			return refusal(n.At, "the callout would take over the clients of this token", "give them a user and a password first")
 		}
 		ids = append(ids, auth.Get("user").Items()...)
 	}
-	if list := r.site.list(place{natsconf.GlobalAccount, usersKey}); list.Unknown() {
+	if list := r.conf.list(place{natsconf.GlobalAccount, usersKey}); list.Unknown() {
 		ids = append(ids, list)
 	}
 	for _, id := range ids {
@@ -108,7 +108,7 @@ func (r *calloutRollout) findExempt() error {
 }
 
 func (r *calloutRollout) planKeys() (err error) {
-	had := r.site.callout()
+	had := r.conf.callout()
 	if r.secrets, err = calloutsetup.ForConfig(r.want, r.result, calloutAccount, had != nil, r.accounts); err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (r *calloutRollout) Apply() error {
 	}
 	r.edits = nil
 	return r.withStaged(func(files []staged) error {
-		if err := target.InTurn(r.site.unchanged, r.secrets.Write); err != nil {
+		if err := target.InTurn(r.conf.unchanged, r.secrets.Write); err != nil {
 			return err
 		}
 		return r.rename(files, func() error { return nil })
@@ -175,7 +175,7 @@ func (r *calloutRollout) try(url string) (server, error) {
 		return server{}, errors.New("it was started before these edits")
 	}
 	size := calloutsetup.ControlLine - 1024 // leaves room for the rest of CONNECT
-	if r.site.Root.Get("max_control_line").Unknown() {
+	if r.conf.Root.Get("max_control_line").Unknown() {
 		size = 32
 	}
 	return server{url: url, id: nc.ConnectedServerId(), name: nc.ConnectedServerName()}, r.secrets.Try(nc, size, dial)

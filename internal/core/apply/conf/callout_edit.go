@@ -27,7 +27,7 @@ func hasValues(n *natsconf.Node, want ...string) bool {
 }
 
 // missing returns the callout settings that s lacks. The account comes before the block that refers to it.
-func (r *calloutRollout) missing(s *site) (out []calloutSetting) {
+func (r *calloutRollout) missing(s *config) (out []calloutSetting) {
 	user, account := r.secrets.User(), s.block(calloutAccount)
 	if !s.hasCalloutAccount() || !hasValues(account.Get(usersKey).Items()[0].Get("nkey"), user) {
 		out = append(out, calloutSetting{"accounts", calloutAccount, account, enclose(calloutAccount+": {", enclose("users: [{", []string{
@@ -62,8 +62,8 @@ func tooShort(n *natsconf.Node) bool {
 func (r *calloutRollout) planEdits() error {
 	r.change = &change{}
 	var splices []splice
-	for _, set := range r.missing(r.site) {
-		x, edit, err := r.site.put(set)
+	for _, set := range r.missing(r.conf) {
+		x, edit, err := r.conf.put(set)
 		if err != nil {
 			return err
 		}
@@ -75,19 +75,19 @@ func (r *calloutRollout) planEdits() error {
 			r.result.Note("edit by hand, or add --write: " + edit.Where)
 		}
 	}
-	r.change.texts = r.site.spliced(splices)
-	next, err := r.site.with(r.change.texts)
-	if err != nil || len(r.missing(next)) > 0 || !slices.Equal(otherLogins(next), otherLogins(r.site)) {
-		return refusal(r.site.Root.At, "the callout cannot be added without changing something else",
+	r.change.texts = r.conf.spliced(splices)
+	next, err := r.conf.with(r.change.texts)
+	if err != nil || len(r.missing(next)) > 0 || !slices.Equal(otherLogins(next), otherLogins(r.conf)) {
+		return refusal(r.conf.Root.At, "the callout cannot be added without changing something else",
 			"write accounts and authorization as plain blocks, without variables")
 	}
 	if refused := next.Refusals(); len(refused) > 0 {
-		return refusal(r.site.Root.At, "the server would not start: "+refused[0].Reason, "cotalctl audit "+r.Path+" says more")
+		return refusal(r.conf.Root.At, "the server would not start: "+refused[0].Reason, "cotalctl audit "+r.Path+" says more")
 	}
 	return nil
 }
 
-func otherLogins(s *site) (out []string) {
+func otherLogins(s *config) (out []string) {
 	for _, u := range s.Users() {
 		if u.Account != calloutAccount {
 			out = append(out, u.Account+" "+u.ID.Text())
@@ -98,7 +98,7 @@ func otherLogins(s *site) (out []string) {
 }
 
 // put replaces a setting, or adds it to the existing block. A second block would silently override the first.
-func (s *site) put(set calloutSetting) (splice, calloutsetup.Setting, error) {
+func (s *config) put(set calloutSetting) (splice, calloutsetup.Setting, error) {
 	say := func(span *natsconf.Span, what string) calloutsetup.Setting {
 		line := natsconf.Position(span.File, s.texts[span.File], span.From).Line
 		return calloutsetup.Setting{Where: fmt.Sprintf("%s:%d: %s", span.File, line, what), Lines: set.lines}
@@ -122,7 +122,7 @@ func (s *site) put(set calloutSetting) (splice, calloutsetup.Setting, error) {
 }
 
 // spanOf returns the text range of a node, or nil. It also finds a scalar value that is on the same line as its key.
-func (s *site) spanOf(n *natsconf.Node) *natsconf.Span {
+func (s *config) spanOf(n *natsconf.Node) *natsconf.Span {
 	if n == nil || s.spans[n] != nil {
 		return s.spans[n]
 	}

@@ -16,13 +16,13 @@ type change struct {
 	draft
 	digest string
 	texts  map[string]string // new contents of the changed files, by path
-	after  *site
+	after  *config
 	order  []string
 }
 
 func (r *rollout) changeTo(revision int, kept map[place][]string) (c change, err error) {
 	if c.draft, c.digest, err = r.withOwnLogins(revision, kept); err == nil {
-		c.texts, err = r.site.edit(c.draft)
+		c.texts, err = r.conf.edit(c.draft)
 	}
 	return c, err
 }
@@ -37,18 +37,18 @@ func (r *rollout) planChange() error {
 	r.rec.Deletes = r.DeleteConsumers
 	var c change
 	var err error
-	for again := true; again; again = r.keep(kept, unused(r.site, c.after, c.draft)) {
+	for again := true; again; again = r.keep(kept, unused(r.conf, c.after, c.draft)) {
 		if c, err = r.changeTo(r.rec.Revision+1, kept); err != nil {
 			return err
 		}
-		if c.after, err = r.site.with(c.texts); err != nil {
+		if c.after, err = r.conf.with(c.texts); err != nil {
 			return err
 		}
 	}
-	if err := prove(r.site, c.after, c.draft); err != nil {
+	if err := prove(r.conf, c.after, c.draft); err != nil {
 		return err
 	}
-	known, err := accepted(r.site, c.after)
+	known, err := accepted(r.conf, c.after)
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (r *rollout) planChange() error {
 		r.warn(apply.Note, fmt.Sprintf("%s: your server may refuse to reload: %s", k.At, k.Reason))
 	}
 	r.change = &c
-	c.order, err = writeOrder(r.site, c.texts)
+	c.order, err = writeOrder(r.conf, c.texts)
 	return err
 }
 
@@ -64,11 +64,11 @@ func (r *rollout) planChange() error {
 // section.
 func (r *rollout) keptVariables() map[place][]string {
 	kept := map[place][]string{}
-	for p, c := range r.site.sections {
-		entries := r.site.entries(p)
+	for p, c := range r.conf.sections {
+		entries := r.conf.entries(p)
 		if i := slices.IndexFunc(entries, func(e entry) bool { return c.holds(e.span) }); i >= 0 {
 			for _, field := range entries[i].span.Children {
-				if name, ok := strings.CutPrefix(r.site.text(field), "nkey: $"); ok && r.site.defines(name) {
+				if name, ok := strings.CutPrefix(r.conf.text(field), "nkey: $"); ok && r.conf.defines(name) {
 					kept[p] = append(kept[p], "$"+name)
 				}
 			}
@@ -77,7 +77,7 @@ func (r *rollout) keptVariables() map[place][]string {
 	return kept
 }
 
-func (s *site) defines(variable string) bool {
+func (s *config) defines(variable string) bool {
 	for n := range s.Root.All() {
 		if n.Used && n.Key == variable {
 			return true
@@ -90,7 +90,7 @@ func (s *site) defines(variable string) bool {
 func (r *rollout) keep(kept map[place][]string, names []string) (added bool) {
 	for _, name := range names {
 		for _, e := range slices.Concat(r.draft.cuts, sorted.Values(r.inside)) {
-			if variable := "$" + name; r.site.refers(e.span, variable) && !slices.Contains(kept[e.place], variable) {
+			if variable := "$" + name; r.conf.refers(e.span, variable) && !slices.Contains(kept[e.place], variable) {
 				kept[e.place], added = append(kept[e.place], variable), true
 			}
 		}
@@ -98,7 +98,7 @@ func (r *rollout) keep(kept map[place][]string, names []string) (added bool) {
 	return added
 }
 
-func (s *site) refers(span *natsconf.Span, variable string) bool {
+func (s *config) refers(span *natsconf.Span, variable string) bool {
 	return s.texts[span.File][span.Start:span.End] == variable ||
 		slices.ContainsFunc(span.Children, func(c *natsconf.Span) bool { return s.refers(c, variable) })
 }

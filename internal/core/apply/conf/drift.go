@@ -14,7 +14,7 @@ import (
 
 // review compares the sections with the record, and notes the logins that were edited or deleted by hand.
 func (r *rollout) review() error {
-	r.inside, r.outside = r.site.logins()
+	r.inside, r.outside = r.conf.logins()
 	r.strays = map[string]entry{}
 	r.restoreLeaving()
 	known := map[string]bool{}
@@ -24,8 +24,8 @@ func (r *rollout) review() error {
 		}
 		r.reviewLogin(l)
 	}
-	for _, p := range r.site.places() {
-		switch c, sum := r.site.sections[p], r.rec.Sections[p.String()]; {
+	for _, p := range r.conf.places() {
+		switch c, sum := r.conf.sections[p], r.rec.Sections[p.String()]; {
 		case r.rec.Sections == nil, c == nil && sum == "", c != nil && checksum(c.text) == sum:
 			continue
 		case c == nil || c.revision < r.rec.Revision:
@@ -33,8 +33,8 @@ func (r *rollout) review() error {
 		default:
 			r.warn(apply.Repair, "the lines between the marks in "+c.file+" were edited by hand: written again")
 		}
-		for _, e := range r.site.entries(p) {
-			if r.site.sections[p].holds(e.span) && e.id() != "" && !known[e.id()] && e.id() != r.toolKey(p.account).public {
+		for _, e := range r.conf.entries(p) {
+			if r.conf.sections[p].holds(e.span) && e.id() != "" && !known[e.id()] && e.id() != r.toolKey(p.account).public {
 				r.strays[e.id()] = e
 			}
 		}
@@ -44,7 +44,7 @@ func (r *rollout) review() error {
 }
 
 func (r *rollout) reviewLogin(l *login) {
-	c := r.site.sections[place{l.Account, usersKey}]
+	c := r.conf.sections[place{l.Account, usersKey}]
 	written := c != nil && c.revision >= l.Since
 	e, present := r.inside[l.ID]
 	_, outside := r.outside[l.ID]
@@ -57,7 +57,7 @@ func (r *rollout) reviewLogin(l *login) {
 		r.rec.Logins[l.User] = &login{User: l.User, Kind: removed, ID: l.ID, Account: l.Account}
 	case present && !written && l.Kind == madePassword && e.Get("password").Text() != l.Hash:
 		r.say(apply.Look, apply.Repair, l.User, "the password between the marks was replaced earlier, and ends")
-	case !written || c.revision != r.rec.Revision || l.Sum == "" || l.Sum == checksum(r.site.text(e.span)):
+	case !written || c.revision != r.rec.Revision || l.Sum == "" || l.Sum == checksum(r.conf.text(e.span)):
 	case l.Kind == adopted:
 		r.say(apply.Look, apply.Repair, l.User, "edited by hand: its grants are set back, its password stays as it is now")
 		r.reportEdits(l, e)
@@ -76,7 +76,7 @@ func (r *rollout) reviewLogin(l *login) {
 // restoreLeaving puts logins back on record if a killed run removed them from the record but not from the configuration.
 func (r *rollout) restoreLeaving() {
 	for _, l := range r.rec.Leaving {
-		if e, ok := r.inside[l.ID]; ok && r.site.sections[e.place].revision < r.rec.Revision {
+		if e, ok := r.inside[l.ID]; ok && r.conf.sections[e.place].revision < r.rec.Revision {
 			r.rec.Logins[l.User] = &l
 			r.rec.Ended = slices.DeleteFunc(r.rec.Ended, func(ended *login) bool { return ended.ID == l.ID && ended.Hash == l.Hash })
 		}
@@ -92,8 +92,8 @@ func (r *rollout) reportStrays() error {
 		}
 	}
 	for _, e := range sorted.Values(r.strays) {
-		c := r.site.sections[e.place]
-		m := entryComment.FindStringSubmatch(r.site.texts[c.file][e.span.End:])
+		c := r.conf.sections[e.place]
+		m := entryComment.FindStringSubmatch(r.conf.texts[c.file][e.span.End:])
 		if m == nil || c.revision == r.rec.Revision {
 			r.say(apply.Look, apply.Repair, e.id(), "added by hand between the marks: removed; to keep it, move it outside them")
 			continue

@@ -26,7 +26,7 @@ type splice struct {
 }
 
 // edit returns the new texts of the files that a draft changes.
-func (s *site) edit(d draft) (map[string]string, error) {
+func (s *config) edit(d draft) (map[string]string, error) {
 	var splices []splice
 	for _, p := range s.places() {
 		var lines []string
@@ -50,7 +50,7 @@ func (s *site) edit(d draft) (map[string]string, error) {
 }
 
 // spliced returns the new texts of the files that change.
-func (s *site) spliced(splices []splice) map[string]string {
+func (s *config) spliced(splices []splice) map[string]string {
 	slices.SortStableFunc(splices, func(a, b splice) int { return cmp.Or(a.start-b.start, a.end-b.end) })
 	texts := maps.Clone(s.texts)
 	for _, x := range slices.Backward(splices) {
@@ -61,7 +61,7 @@ func (s *site) spliced(splices []splice) map[string]string {
 }
 
 // insert puts a new section at the top of its list. A missing list is made outside the marks, so that other policies can share it.
-func (s *site) insert(p place, lines []string) (splice, error) {
+func (s *config) insert(p place, lines []string) (splice, error) {
 	block, list := s.block(p.account), s.list(p)
 	switch {
 	case list != nil && list.List && s.spans[list] != nil:
@@ -75,7 +75,7 @@ func (s *site) insert(p place, lines []string) (splice, error) {
 }
 
 // atEnd appends lines to the main file.
-func (s *site) atEnd(lines []string) splice {
+func (s *config) atEnd(lines []string) splice {
 	text := s.texts[s.path]
 	return splice{s.path, len(text), len(text), lineEnd(text) + joinLines(lines, "", lineEnd(text))}
 }
@@ -86,7 +86,7 @@ var (
 )
 
 // atTop inserts lines after the opening bracket of a list or block.
-func (s *site) atTop(span *natsconf.Span, lines []string) splice {
+func (s *config) atTop(span *natsconf.Span, lines []string) splice {
 	text, at := s.texts[span.File], span.Start+1
 	line := text[lineStart(text, at):at]
 	indent := line[:len(line)-len(strings.TrimLeft(line, " \t"))] + "  "
@@ -97,7 +97,7 @@ func (s *site) atTop(span *natsconf.Span, lines []string) splice {
 }
 
 // cut removes an entry with its comma, and its line if that is then empty.
-func (s *site) cut(span *natsconf.Span) splice {
+func (s *config) cut(span *natsconf.Span) splice {
 	text := s.texts[span.File]
 	start, after := lineStart(text, span.From), afterEntry.FindStringSubmatch(text[span.End:])
 	if after[2] != "" && strings.TrimSpace(text[start:span.From]) == "" {

@@ -22,23 +22,23 @@ type staleLeaf struct {
 	Before  time.Time `json:"before"` // connections opened before this time have the old grants
 }
 
-func (s *site) takesLeaves() bool {
+func (s *config) takesLeaves() bool {
 	return cmp.Or(s.Root.Get("leafnodes", "port"), s.Root.Get("leafnodes", "listen")) != nil
 }
 
 // planLeaves drops the stale logins that no leaf node uses any more, and adds those of this change.
 func (r *rollout) planLeaves() error {
 	r.lingering = r.checkLeaves()
-	if r.change == nil || !r.site.takesLeaves() {
+	if r.change == nil || !r.conf.takesLeaves() {
 		return nil
 	}
 	after, _ := r.change.after.logins()
 	for _, e := range slices.Concat(r.draft.cuts, sorted.Values(r.inside)) {
 		p := contract.Profile{ConnTypes: natsconf.User{Node: e.Node}.Types()}
 		if next, stays := after[e.id()]; (p.ConnTypes == nil || p.Leaf()) &&
-			(!stays || next.place != e.place || r.change.after.text(next.span) != r.site.text(e.span)) {
+			(!stays || next.place != e.place || r.change.after.text(next.span) != r.conf.text(e.span)) {
 			name := e.id()
-			if m := entryComment.FindStringSubmatch(r.site.texts[e.span.File][e.span.End:]); m != nil {
+			if m := entryComment.FindStringSubmatch(r.conf.texts[e.span.File][e.span.End:]); m != nil {
 				name = m[1]
 			}
 			r.markStale(e.id(), name, e.place.account)
@@ -72,7 +72,7 @@ func (r *rollout) checkLeaves() (found []string) {
 	if len(r.servers) == 0 || len(r.lacking()) > 0 {
 		return nil
 	}
-	visible := r.site.takesLeaves() && !r.site.Root.Get("no_system_account").True()
+	visible := r.conf.takesLeaves() && !r.conf.Root.Get("no_system_account").True()
 	for _, id := range sorted.Keys(r.rec.Stale) {
 		stale, before := r.rec.Stale[id], len(found)
 		for _, s := range r.servers {

@@ -69,7 +69,7 @@ func (r *rollout) checkLimits() error {
 }
 
 // checkListeners refuses a login that its listener would not look up in the list.
-func (s *site) checkListeners(l *login, p *contract.Profile) error {
+func (s *config) checkListeners(l *login, p *contract.Profile) error {
 	own := s.Root.Get("leafnodes", "authorization")
 	if n := cmp.Or(own.Get("user"), own.Get("nkey"), own.Get(usersKey)); n != nil && p.Leaf() {
 		return refusal(n.At, "leaf nodes have logins of their own here, so "+l.User+" could not connect",

@@ -22,7 +22,7 @@ type setting struct {
 
 // otherSettings flattens the configuration into a list of values. It omits the policy's sections, the logins that it adopts, and lists that
 // contain nothing else. nodes[i] is the source of settings[i].
-func (s *site) otherSettings(d draft) (settings []setting, nodes []*natsconf.Node) {
+func (s *config) otherSettings(d draft) (settings []setting, nodes []*natsconf.Node) {
 	ours, lists := map[*natsconf.Span]bool{}, map[*natsconf.Node]bool{}
 	for _, e := range d.cuts {
 		ours[e.span] = true
@@ -53,7 +53,7 @@ func (s *site) otherSettings(d draft) (settings []setting, nodes []*natsconf.Nod
 func byKey(a, b *natsconf.Node) int { return cmp.Compare(a.Key, b.Key) }
 
 // unused returns the variables that only the replaced text referred to. The server rejects an unused variable as an unknown key.
-func unused(before, after *site, d draft) (names []string) {
+func unused(before, after *config, d draft) (names []string) {
 	was, _ := before.otherSettings(d)
 	is, _ := after.otherSettings(d)
 	for i := range min(len(was), len(is)) {
@@ -65,7 +65,7 @@ func unused(before, after *site, d draft) (names []string) {
 }
 
 // prove fails unless the server would read the draft from the edited configuration, and everything else as before.
-func prove(before, after *site, d draft) error {
+func prove(before, after *config, d draft) error {
 	const hint = "write the list directly in its block, and use it nowhere else"
 	was, nodes := before.otherSettings(d)
 	if is, _ := after.otherSettings(d); !slices.Equal(was, is) {
@@ -93,7 +93,7 @@ func prove(before, after *site, d draft) error {
 
 // accepted fails if the server would reject the edited configuration for a new reason. It returns the reasons that existed before the edit,
 // such as a key that only a newer server knows.
-func accepted(before, after *site) ([]natsconf.Refusal, error) {
+func accepted(before, after *config) ([]natsconf.Refusal, error) {
 	found := after.Refusals()
 	if len(found) == 0 {
 		return nil, nil
@@ -109,7 +109,7 @@ func accepted(before, after *site) ([]natsconf.Refusal, error) {
 }
 
 // writeOrder sorts changed files so that a server can start after each rename: an import needs its export.
-func writeOrder(s *site, changed map[string]string) (order []string, err error) {
+func writeOrder(s *config, changed map[string]string) (order []string, err error) {
 	left, done := sorted.Keys(changed), map[string]string{}
 	for len(left) > 1 {
 		i := slices.IndexFunc(left, func(file string) bool {

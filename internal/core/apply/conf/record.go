@@ -125,11 +125,11 @@ func (r *rollout) readRecord() (err error) {
 func (r *rollout) checkSameSite() error {
 	for _, name := range r.rec.Files {
 		path := filepath.Join(filepath.Dir(r.Path), name)
-		if slices.ContainsFunc(sorted.Keys(r.site.texts), func(file string) bool { return sameFile(file, path) }) {
+		if slices.ContainsFunc(sorted.Keys(r.conf.texts), func(file string) bool { return sameFile(file, path) }) {
 			continue
 		}
 		if text, _ := natsconf.ReadFile(path); bytes.Contains(text, fmt.Appendf(nil, endMark, r.Policy.Name)) {
-			return refusal(r.site.Root.At, "policy "+r.Policy.Name+" was applied to "+path+", which this configuration does not include",
+			return refusal(r.conf.Root.At, "policy "+r.Policy.Name+" was applied to "+path+", which this configuration does not include",
 				"let the servers of a cluster include one file of users; give another deployment a folder of its own")
 		}
 	}
@@ -151,19 +151,19 @@ var (
 // catchUp rebuilds the record from the comments in the sections, if those are newer. That happens when the record was lost or another
 // machine ran apply.
 func (r *rollout) catchUp() error {
-	if r.site.revision() <= r.rec.Revision {
+	if r.conf.revision() <= r.rec.Revision {
 		return nil
 	}
 	r.warn(apply.Change, recordFile+" is missing or older than the configuration: the logins between the marks are kept")
 	rec := r.rec
-	rec.Revision, rec.Digest, rec.Sections, rec.Logins = r.site.revision(), "", nil, map[string]*login{}
-	for _, p := range r.site.places() {
-		c := r.site.sections[p]
+	rec.Revision, rec.Digest, rec.Sections, rec.Logins = r.conf.revision(), "", nil, map[string]*login{}
+	for _, p := range r.conf.places() {
+		c := r.conf.sections[p]
 		if c == nil {
 			continue
 		}
-		for _, e := range r.site.entries(p) {
-			if m := entryComment.FindStringSubmatch(r.site.texts[c.file][e.span.End:]); m != nil && c.holds(e.span) {
+		for _, e := range r.conf.entries(p) {
+			if m := entryComment.FindStringSubmatch(r.conf.texts[c.file][e.span.End:]); m != nil && c.holds(e.span) {
 				rec.recall(e, m[1], m[2], m[3])
 			}
 		}

@@ -24,7 +24,7 @@ const reloadCommand = "nats-server --signal reload"
 
 // signal sends a signal to the server named by the configuration's pid_file, and reports success. Signal 0 only tests that it runs.
 func (r *rollout) signal(signal syscall.Signal) bool {
-	name := cmp.Or(r.site.Root.Get("pid_file"), r.site.Root.Get("pidfile")).Text()
+	name := cmp.Or(r.conf.Root.Get("pid_file"), r.conf.Root.Get("pidfile")).Text()
 	for _, path := range []string{name, filepath.Join(filepath.Dir(r.Path), name)} {
 		text, _ := source.ReadFileUpTo(path, 64)
 		if pid, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && pid > 0 && signalServer(pid, r.Path, signal) {

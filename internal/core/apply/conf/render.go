@@ -122,7 +122,7 @@ func (r *rollout) draftLogin(l *login, p *contract.Profile) error {
 	if l.Old != nil {
 		r.addLine(account, usersKey, userEntry(keyIdentity(l.Old.ID), p, perms)+comment(l.User, replaced, l.Old.Expires))
 	}
-	return r.site.checkListeners(l, p)
+	return r.conf.checkListeners(l, p)
 }
 
 // identity returns the fields of an entry that identify the user: nkey, or user and password.
@@ -172,8 +172,8 @@ func (r *rollout) checkExport(row *contract.Row) error {
 		}
 	}
 	p := place{r.accounts[op.From], exportsKey}
-	for _, e := range r.site.entries(p) { // the server merges equal exports, and picks one of two that overlap
-		if other := e.Get(op.Type).Text(); other != "" && !r.site.sections[p].holds(e.span) {
+	for _, e := range r.conf.entries(p) { // the server merges equal exports, and picks one of two that overlap
+		if other := e.Get(op.Type).Text(); other != "" && !r.conf.sections[p].holds(e.span) {
 			if _, overlap := subject.Intersect(subject.Pattern(other), subject.Pattern(op.Subject.Source)); overlap {
 				return refusal(e.At, "this export overlaps "+op.Subject.Source+" of the policy", "keep only one of the two")
 			}
@@ -210,7 +210,7 @@ func (r *rollout) withOwnLogins(revision int, kept map[place][]string) (d draft,
 		if r.rec.Deletes {
 			perms.Pub.Allow.Add("$JS.API.CONSUMER.DELETE.*.*")
 		}
-		if r.site.takesLeaves() {
+		if r.conf.takesLeaves() {
 			perms.Pub.Allow.Add(connections)
 		}
 		perms.Sub.Allow.Add(r.proofSubject(digest))

@@ -1,6 +1,6 @@
 // Package conf applies a policy to a nats-server configuration without JWTs. It keeps the policy's users, exports and imports between
 // marker comments ("marks"), proves that nothing else changes, and asks each server whether it has reloaded. Plan and Apply in rollout.go
-// list the steps. A "site" is a parsed configuration with its includes. See docs/apply-conf.md and ADR 49.
+// list the steps. See docs/apply-conf.md and ADR 49.
 package conf
 
 import (
@@ -39,7 +39,7 @@ type rollout struct {
 	stores   *target.Stores
 	items    []apply.Item // added to the plan in one call, because every Plan.Add sorts
 
-	site            *site
+	conf            *config
 	inside, outside map[string]entry   // logins inside and outside the marks, by id
 	accounts        map[string]string  // the configuration's name for each account of the policy
 	old             *contract.Contract // the policy as last applied, or nil
@@ -83,7 +83,7 @@ func (r *rollout) open() error {
 		r.unlock = unlock
 	}
 	var err error
-	if r.site, err = readSite(r.Path, r.Policy.Name, natsconf.ReadFile); err == nil {
+	if r.conf, err = readSite(r.Path, r.Policy.Name, natsconf.ReadFile); err == nil {
 		r.old, err = r.state.Applied()
 	}
 	return err
@@ -116,7 +116,7 @@ func (r *rollout) finishPlan() error {
 	case len(diff) > 0 || len(r.rec.Ended) > 0 || r.old == nil || len(r.old.Users) != len(r.Policy.Users):
 		r.warn(apply.Change, "only the records in "+r.state.Path("")+" change")
 	}
-	if r.site.callout() != nil {
+	if r.conf.callout() != nil {
 		r.plan.NoteCallout()
 		if r.change != nil || len(r.lacking()) > 0 {
 			r.warn(apply.Note, "the reload disconnects the logins through the callout, and their clients must log in again")

@@ -64,7 +64,7 @@ func readMarks(file, text string) (out []*section, err error) {
 }
 
 // findSections matches each of the policy's sections to the list that contains it.
-func (s *site) findSections() error {
+func (s *config) findSections() error {
 	for _, file := range sorted.Keys(s.texts) {
 		found, err := readMarks(file, s.texts[file])
 		if err != nil {
@@ -91,7 +91,7 @@ func (s *site) findSections() error {
 }
 
 // revision returns the highest revision of the policy's sections.
-func (s *site) revision() (n int) {
+func (s *config) revision() (n int) {
 	for _, c := range s.sections {
 		n = max(n, c.revision)
 	}

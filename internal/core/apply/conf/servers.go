@@ -44,7 +44,7 @@ func (s server) String() string {
 }
 
 // listener returns the URL of the configuration's client port, or "" if the file does not determine it.
-func (s *site) listener() string {
+func (s *config) listener() string {
 	host, port, listen := s.Root.Get("host"), s.Root.Get("port"), s.Root.Get("listen")
 	name, number := host.Text(), strconv.FormatInt(cmp.Or(listen.Int(), port.Int(), nats.DefaultPort), 10)
 	if listen.Text() != "" {
@@ -62,7 +62,7 @@ func (s *site) listener() string {
 // urls returns the URLs of --server, or else that of the configuration's client port. It strips user and password, which would override
 // apply's own login.
 func (r *rollout) urls() []string {
-	return strings.Fields(strings.ReplaceAll(connect.Redacted(cmp.Or(r.Server, r.site.listener())), ",", " "))
+	return strings.Fields(strings.ReplaceAll(connect.Redacted(cmp.Or(r.Server, r.conf.listener())), ",", " "))
 }
 
 const noAnswer = "no server answers, so the policy is not known to be in force"
@@ -74,7 +74,7 @@ func (r *rollout) findServers() error {
 		return err
 	case len(r.servers) > 0:
 		r.firstReach, r.rec.Reached = !r.rec.Reached, true
-	case r.rec.Reached || r.Servers > 0 || cmp.Or(r.site.Root.Get("cluster"), r.site.Root.Get("gateway")) != nil || r.signal(0):
+	case r.rec.Reached || r.Servers > 0 || cmp.Or(r.conf.Root.Get("cluster"), r.conf.Root.Get("gateway")) != nil || r.signal(0):
 		r.unreached = true
 		r.warn(apply.Repair, noAnswer+": name one with --server, or add --offline")
 	}
@@ -130,15 +130,15 @@ func (r *rollout) askAll(addresses []string) []server {
 		if at := slices.IndexFunc(r.servers, func(s server) bool { return s.url == address && s.holds }); at >= 0 {
 			out[i] = r.servers[at]
 		} else {
-			group.Go(func() { out[i] = r.ask(address) })
+			group.Go(func() { out[i] = r.surveyServer(address) })
 		}
 	}
 	group.Wait()
 	return out
 }
 
-// ask queries one server. It logs in to each account, because the accounts may be in different files.
-func (r *rollout) ask(address string) server {
+// surveyServer queries one server. It logs in to each account, because the accounts may be in different files.
+func (r *rollout) surveyServer(address string) server {
 	s, accounts, holds := server{url: address}, r.rec.Accounts, true
 	if len(accounts) == 0 {
 		accounts = r.accounts
@@ -165,7 +165,7 @@ func (r *rollout) readName(s server) server {
 	ctx, cancel := context.WithTimeout(r.Context, r.Timeout)
 	defer cancel()
 	if !strings.Contains(s.url, "ws://") && !strings.Contains(s.url, "wss://") {
-		info, _ := greeting.Way{}.Ask(ctx, hostPort(s.url))
+		info, _ := greeting.Way{}.Read(ctx, hostPort(s.url))
 		s.id, s.name = info.ID, info.Name
 	}
 	return s
@@ -221,7 +221,7 @@ func (r *rollout) hostName(address string) nats.Option {
 
 // granted reports whether the server lets this login subscribe to the proof subject by name.
 func (r *rollout) granted(nc *nats.Conn, proof string) bool {
-	if r.site.Root.Get("no_system_account").True() { // without a system account, userInfo gets no answer
+	if r.conf.Root.Get("no_system_account").True() { // without a system account, userInfo gets no answer
 		allowed := func(name string) bool {
 			_, err := nc.SubscribeSync(name)
 			return cmp.Or(err, nc.FlushTimeout(r.Timeout), nc.LastError()) == nil
@@ -270,7 +270,7 @@ func (r *rollout) lacking() (names []string) {
 
 // counted reports whether the servers that were found are known to be all.
 func (r *rollout) counted() bool {
-	cluster := r.site.Root.Get("cluster")
+	cluster := r.conf.Root.Get("cluster")
 	return r.Servers > 0 ||
-		r.site.Root.Get("gateway") == nil && !cluster.Get("no_advertise").True() && len(cluster.Get("routes").Items()) <= len(r.servers)
+		r.conf.Root.Get("gateway") == nil && !cluster.Get("no_advertise").True() && len(cluster.Get("routes").Items()) <= len(r.servers)
 }

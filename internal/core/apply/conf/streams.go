@@ -43,9 +43,9 @@ func (r *rollout) compareStores(url string) error {
 func (r *rollout) checkJetStream() error {
 	for _, name := range r.topology.Accounts {
 		account := r.accounts[name]
-		js := r.site.block(account).Get("jetstream")
+		js := r.conf.block(account).Get("jetstream")
 		if account != natsconf.GlobalAccount && target.HasStores(r.Policy, name) && !js.Enabled() && !js.Unknown() {
-			return refusal(r.site.block(account).At, "account "+account+" has no JetStream for the policy's streams and buckets",
+			return refusal(r.conf.block(account).At, "account "+account+" has no JetStream for the policy's streams and buckets",
 				"add jetstream: enabled to it")
 		}
 	}

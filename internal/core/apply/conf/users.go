@@ -80,7 +80,7 @@ func (r *rollout) removeUnlisted() {
 	r.plan.NoteRemoved(gone, before)
 	if r.Policy.Users == nil && before > gone {
 		r.plan.NoteUnlisted(before - gone)
-	} else if r.Policy.Users == nil && r.site.callout() == nil {
+	} else if r.Policy.Users == nil && r.conf.callout() == nil {
 		r.warn(apply.Note, "lists no users, so no login is created: add users: {PROFILE: [alice, bob]}")
 	}
 }

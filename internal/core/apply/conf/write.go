@@ -57,7 +57,7 @@ func (r *rollout) replace(files []staged) error {
 	if err := target.InTurn(r.step("staged"), begin, r.recordChange); err != nil {
 		return err
 	}
-	if err := r.site.unchanged(); err != nil {
+	if err := r.conf.unchanged(); err != nil {
 		return errors.Join(err, restore())
 	}
 	if err := r.rename(files, restore); err != nil {
@@ -89,7 +89,7 @@ func notWritten(path string, err error) error {
 
 // stage writes the new text beside the file that a path leads to, with the same owner, mode and attributes.
 func (r *rollout) stage(path string) (file staged, err error) {
-	for _, other := range sorted.Keys(r.site.texts) {
+	for _, other := range sorted.Keys(r.conf.texts) {
 		if other != path && sameFile(other, path) {
 			return file, fmt.Errorf("it is also included as %s", other)
 		}
@@ -112,7 +112,7 @@ func (r *rollout) stage(path string) (file staged, err error) {
 }
 
 // unchanged fails if a file is not as it was read. Editors do not take the lock.
-func (s *site) unchanged() error {
+func (s *config) unchanged() error {
 	for _, path := range sorted.Keys(s.texts) {
 		if data, err := natsconf.ReadFile(path); err != nil || string(data) != s.texts[path] {
 			return exit.Refused(fmt.Errorf("%s was edited while apply ran; nothing was changed", path), "run it again")

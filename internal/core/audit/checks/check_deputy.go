@@ -117,7 +117,7 @@ func (s *Set) rowGives(space, row, class string) bool {
 	})
 }
 
-func staleClasses(ctx *Context, samples []*grantee.Holder) (hits []Hit) {
+func staleClasses(ctx *Context, samples []*grantee.Grantee) (hits []Hit) {
 	given := classesByRow(samples)
 	for _, row := range ctx.Contract.Rows {
 		classes, sampled := given[row.ID]
@@ -134,7 +134,7 @@ func staleClasses(ctx *Context, samples []*grantee.Holder) (hits []Hit) {
 }
 
 // classesByRow returns the deputy classes of each row that gives some sample a publish entry.
-func classesByRow(samples []*grantee.Holder) map[string][]string {
+func classesByRow(samples []*grantee.Grantee) map[string][]string {
 	given := map[string][]string{}
 	add := func(rows []string, classes ...string) {
 		for _, row := range rows {

@@ -101,7 +101,7 @@ func changesNothing(a *inventory.Account, m inventory.Mapping) bool {
 	from, to := string(m.From), string(m.Lands())
 	used := false
 	for _, u := range a.Users {
-		if s := (&Set{Holder: &grantee.Holder{Powers: *u.May}}); s.publishes(from, to) {
+		if s := (&Set{Grantee: &grantee.Grantee{Powers: *u.May}}); s.publishes(from, to) {
 			if used = s.publishesAll(from) && s.publishesAll(to); !used {
 				break
 			}
@@ -156,7 +156,7 @@ func (ctx *Context) unshared(a *inventory.Account, p subject.Pattern, kind jwt.E
 
 // rawExport returns the message that A004 or A034 would give for a grant of the exported subject, or "".
 func rawExport(p subject.Pattern, kind jwt.ExportType) string {
-	h := &grantee.Holder{}
+	h := &grantee.Grantee{}
 	h.Pub.Allow, h.Sub.AllowNone = []subject.Entry{{Pattern: p}}, true
 	s := newSet(h)
 	if len(s.raw) > 0 {

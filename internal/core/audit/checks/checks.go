@@ -49,7 +49,7 @@ type Check struct {
 	Operator func(*Context, *inventory.Operator) []Hit
 	Server   func(*Context, *inventory.Server) []Hit
 	Estate   func(*Context) []Hit
-	Samples  func(*Context, []*grantee.Holder) []Hit // runs in the audit of a contract itself
+	Samples  func(*Context, []*grantee.Grantee) []Hit // runs in the audit of a contract itself
 }
 
 // Hit is one result of a check. It becomes one finding.

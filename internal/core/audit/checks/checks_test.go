@@ -19,7 +19,7 @@ var ownInbox = []string{"_INBOX_u.>"}
 
 // setHits runs the checks of permission sets without a contract.
 func setHits(p jwt.Permissions) []checks.Hit {
-	return checks.RunSet(&grantee.Holder{Powers: *inventory.NewPowers(p)})
+	return checks.RunSet(&grantee.Grantee{Powers: *inventory.NewPowers(p)})
 }
 
 func setCodes(p jwt.Permissions) (codes []string) {

@@ -11,7 +11,7 @@ import (
 
 // Set is the permission set being checked, with its allow entries classified.
 type Set struct {
-	*grantee.Holder
+	*grantee.Grantee
 	raw      []Hit           // grants that cover a whole tree of server subjects; only A004 reports them
 	narrow   []subject.Grant // all other grants
 	server   []subject.Grant // the narrow grants that may reach a server subject or an inbox
@@ -19,7 +19,7 @@ type Set struct {
 }
 
 // RunSet runs all checks that have a Set function on the permissions of a holder.
-func RunSet(h *grantee.Holder) (hits []Hit) {
+func RunSet(h *grantee.Grantee) (hits []Hit) {
 	s := newSet(h)
 	for _, c := range All {
 		if c.Set == nil || h.Unknown {
@@ -38,8 +38,8 @@ func RunSet(h *grantee.Holder) (hits []Hit) {
 	return hits
 }
 
-func newSet(h *grantee.Holder) *Set {
-	s := &Set{Holder: h}
+func newSet(h *grantee.Grantee) *Set {
+	s := &Set{Grantee: h}
 	for g := range h.Allows(subject.Pub, subject.Sub) {
 		if strings.IndexByte("$*>_", g.Pattern[0]) >= 0 && !s.inOwnDomain(g) {
 			if witness, what := s.rawAuthority(g); what != "" {

@@ -88,7 +88,7 @@ func (s *Set) policyLine(g subject.Grant) problem.Pos {
 }
 
 // policyWarnings reports the warnings of the policy loader, such as a request that no profile serves.
-func policyWarnings(ctx *Context, _ []*grantee.Holder) (hits []Hit) {
+func policyWarnings(ctx *Context, _ []*grantee.Grantee) (hits []Hit) {
 	for _, w := range ctx.Contract.Warnings {
 		who, says := w.About, strings.TrimPrefix(w.What, "profile "+w.About+": ")
 		hits = append(hits, Hit{Subject: cmp.Or(who, ctx.Contract.Name), Says: says, At: w.Pos, Fix: w.Hint})

@@ -99,7 +99,7 @@ const MaxSpaces = 16
 
 // findSpaces finds the space that a holder states and the spaces that its entries name. A holder that names none is judged in the sample
 // space, since its wildcards reach every space equally.
-func (h *Holder) findSpaces() {
+func (h *Grantee) findSpaces() {
 	c, named := h.Contract, map[string]bool{}
 	for _, prefix := range c.spacePrefixes {
 		for g := range h.Allows(subject.Pub, subject.Sub) {
@@ -121,7 +121,7 @@ func (h *Holder) findSpaces() {
 
 // Concerns reports whether the contract applies to a grant. It does if the holder names a profile, space or subject of the contract, or if
 // the grant reaches one of the contract's stores. So omitting a tag exempts no credential.
-func (h *Holder) Concerns(g subject.Grant) bool {
+func (h *Grantee) Concerns(g subject.Grant) bool {
 	if h.Contract == nil || h.System && h.Profile == nil {
 		return false
 	}

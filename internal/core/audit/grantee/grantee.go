@@ -37,8 +37,8 @@ const (
 	Defaults // the default permissions of an account
 )
 
-// Holder is a permission set with the profile and parameters of its user. It has no name or position, so many users can share one Holder.
-type Holder struct {
+// Grantee is a permission set with the profile and parameters of its user. It has no name or position, so many users can share one Holder.
+type Grantee struct {
 	inventory.Powers
 	Source  Source
 	Callout bool // the user is an auth callout service
@@ -86,8 +86,8 @@ func (c *Contract) NameOf(u *inventory.User) string {
 }
 
 // New returns the holder for a user. c may be nil.
-func New(c *Contract, u *inventory.User) *Holder {
-	h := &Holder{Powers: *cmp.Or(u.May, &inventory.Powers{Unknown: true}), Contract: c, Profile: c.ProfileOf(u), Callout: u.AnswersCallout()}
+func New(c *Contract, u *inventory.User) *Grantee {
+	h := &Grantee{Powers: *cmp.Or(u.May, &inventory.Powers{Unknown: true}), Contract: c, Profile: c.ProfileOf(u), Callout: u.AnswersCallout()}
 	if u.JWT != nil {
 		h.Source = JWT
 	}
@@ -120,7 +120,7 @@ func New(c *Contract, u *inventory.User) *Holder {
 }
 
 // ProfileName is the name of the profile, or "".
-func (h *Holder) ProfileName() string {
+func (h *Grantee) ProfileName() string {
 	if h.Profile == nil {
 		return ""
 	}
@@ -128,7 +128,7 @@ func (h *Holder) ProfileName() string {
 }
 
 // Trust returns the trust class of the profile. A holder without a profile is untrusted.
-func (h *Holder) Trust() string {
+func (h *Grantee) Trust() string {
 	if h.Profile == nil {
 		return contract.TrustUntrusted
 	}
@@ -136,7 +136,7 @@ func (h *Holder) Trust() string {
 }
 
 // AdminRow returns a row that "admin: true" of a policy gives the holder's profile, or nil.
-func (h *Holder) AdminRow() *contract.Row {
+func (h *Grantee) AdminRow() *contract.Row {
 	if h.Profile == nil || !h.Contract.IsPolicy() {
 		return nil
 	}
@@ -145,7 +145,7 @@ func (h *Holder) AdminRow() *contract.Row {
 
 // InDataPath reports whether the holder is a user with known permissions that can reach stored data. A system user without a profile
 // cannot, because the system account stores nothing.
-func (h *Holder) InDataPath() bool {
+func (h *Grantee) InDataPath() bool {
 	return !h.Unknown && h.Source != Defaults && (!h.System || h.Profile != nil)
 }
 
@@ -164,7 +164,7 @@ func InboxParam(p *contract.Profile) string {
 
 // Nonce returns the text after [OwnInbox] in the holder's own inbox. If no parameter states it, it is taken from the subscribe entries. It
 // is "" if they have no such inbox, or several.
-func (h *Holder) Nonce() (nonce string) {
+func (h *Grantee) Nonce() (nonce string) {
 	if param := InboxParam(h.Profile); param != "" && h.Identity[param] != "" {
 		return h.Identity[param]
 	}
@@ -185,7 +185,7 @@ func (h *Holder) Nonce() (nonce string) {
 const freshWord = "another"
 
 // Fresh returns a token that no entry names, so that only a wildcard admits it.
-func (h *Holder) Fresh() string {
+func (h *Grantee) Fresh() string {
 	if h.fresh == "" {
 		text := h.AppendKey(nil)
 		h.fresh = freshWord
@@ -197,7 +197,7 @@ func (h *Holder) Fresh() string {
 }
 
 // DeputyPowers returns what the holder can make the server publish in a space.
-func (h *Holder) DeputyPowers(space string) []deputy.Power {
+func (h *Grantee) DeputyPowers(space string) []deputy.Power {
 	powers, known := h.powers[space]
 	if known {
 		return powers
@@ -216,7 +216,7 @@ func (h *Holder) DeputyPowers(space string) []deputy.Power {
 }
 
 // DeputySpaces returns the spaces in which the contract covers the holder's deputy powers.
-func (h *Holder) DeputySpaces() []string {
+func (h *Grantee) DeputySpaces() []string {
 	for g := range h.Allows(subject.Pub) {
 		if h.InDataPath() && h.Concerns(g) {
 			return h.Spaces
@@ -227,7 +227,7 @@ func (h *Holder) DeputySpaces() []string {
 
 // possibleAccounts returns the holder's account if it is known, and otherwise the accounts whose stores the holder touches. A user JWT does
 // not say which account of the topology its issuer is.
-func (h *Holder) possibleAccounts(stores *deputy.Stores) (accounts []string) {
+func (h *Grantee) possibleAccounts(stores *deputy.Stores) (accounts []string) {
 	if h.Account != "" {
 		return []string{h.Account}
 	}

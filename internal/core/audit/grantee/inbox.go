@@ -10,7 +10,7 @@ import (
 
 // Inbox returns the inbox that the holder's profile declares, such as _INBOX_web.alice.>, or "" if it declares none. A parameter that the
 // holder does not state is taken from the first subscribe entry with a literal at that position.
-func (h *Holder) Inbox() subject.Pattern {
+func (h *Grantee) Inbox() subject.Pattern {
 	if h.Profile == nil || h.Profile.Inbox.IsZero() || h.Profile.Builtin {
 		return ""
 	}
@@ -25,7 +25,7 @@ func (h *Holder) Inbox() subject.Pattern {
 }
 
 // inboxToken returns the value of a parameter in the holder's declared inbox, or "".
-func (h *Holder) inboxToken(param string) string {
+func (h *Grantee) inboxToken(param string) string {
 	at, tokens := slices.Index(strings.Split(h.Profile.Inbox.Source, "."), "{"+param+"}"), h.Inbox().Tokens()
 	if at < 0 || at >= len(tokens) || tokens[at] == "*" {
 		return ""

@@ -32,7 +32,7 @@ var standInLetters = "qxjzvkwpm"
 var natsWord = lazy.Regexp(`^([A-Z]{1,16}|(any|rest)\d*|msgs|rmsgs|sess|out|qos2|sub|deliver)$`)
 
 // Mask returns the mask for a user's names and the class of the masked holder.
-func (h *Holder) Mask(u *inventory.User) (Mask, Class) {
+func (h *Grantee) Mask(u *inventory.User) (Mask, Class) {
 	key := fmt.Appendf(h.AppendKey(make([]byte, 0, 100*h.Len())), "%d %q %q %q %v", h.Source, h.ProfileName(), h.Space, h.Account, h.Rows)
 	for _, name := range sorted.Keys(h.tags) {
 		key = fmt.Appendf(key, " %q %q %q", name, h.tags[name], h.Identity[name])
@@ -47,7 +47,7 @@ func (h *Holder) Mask(u *inventory.User) (Mask, Class) {
 	return m, sha256.Sum256(masked)
 }
 
-func (h *Holder) maskNames(u *inventory.User) (m Mask) {
+func (h *Grantee) maskNames(u *inventory.User) (m Mask) {
 	if h.Source == SetFile || len(h.Ignored) > 0 || h.NamedSpaces > 1 {
 		return m
 	}
@@ -79,7 +79,7 @@ func (h *Holder) maskNames(u *inventory.User) (m Mask) {
 
 // with adds the words of one name to the mask. It tries three styles of placeholder until the masked name fits the grammar: fixed length,
 // the word's length, and the word's length with its first letter.
-func (m Mask) with(h *Holder, name string, g *contract.Grammar) Mask {
+func (m Mask) with(h *Grantee, name string, g *contract.Grammar) Mask {
 	for try := range 3 {
 		wider := m
 		for word := range strings.FieldsFuncSeq(name, notLetter) {
@@ -105,7 +105,7 @@ func (m Mask) with(h *Holder, name string, g *contract.Grammar) Mask {
 }
 
 // meaningful reports whether a word may have a meaning in NATS or the contract, and so must not be masked.
-func (h *Holder) meaningful(word string) bool {
+func (h *Grantee) meaningful(word string) bool {
 	if ofNATS(word) {
 		return true
 	}
@@ -144,7 +144,7 @@ func (m Mask) hide(text []byte) []byte {
 func (m Mask) hidden(text string) string { return string(m.hide([]byte(text))) }
 
 // Apply returns the masked holder.
-func (m Mask) Apply(h *Holder) *Holder {
+func (m Mask) Apply(h *Grantee) *Grantee {
 	masked := *h
 	masked.Domain = m.hidden(h.Domain)
 	for _, list := range []*[]subject.Entry{&masked.Pub.Allow, &masked.Pub.Deny, &masked.Sub.Allow, &masked.Sub.Deny} {

@@ -27,12 +27,12 @@ func rowsOf(set *compile.PermissionSet) map[subject.Grant][]string {
 func Dir(d subject.Dir) compile.Dir { return compile.Dir(d.String()) }
 
 // WasRead reports whether the holder comes from a file and claims a profile, so that its entries are compared with that profile's rows.
-func (h *Holder) WasRead() bool {
+func (h *Grantee) WasRead() bool {
 	return h.Profile != nil && !h.Unknown && (h.Source == JWT || h.Source == SetFile)
 }
 
 // Join sets h.Rows for a holder read from a file, by comparing its entries with its profile. Row names in the file are not trusted.
-func (h *Holder) Join() {
+func (h *Grantee) Join() {
 	if h.Contract != nil && h.Source == SetFile {
 		h.Rows = nil
 	}
@@ -48,7 +48,7 @@ func (h *Holder) Join() {
 }
 
 // Expected returns what the holder's profile compiles to, as far as its parameters are known.
-func (h *Holder) Expected() (_ *compile.OpenSet, err error) {
+func (h *Grantee) Expected() (_ *compile.OpenSet, err error) {
 	switch {
 	case h.open != nil:
 	case h.Scope != nil:
@@ -64,7 +64,7 @@ func (h *Holder) Expected() (_ *compile.OpenSet, err error) {
 }
 
 // stated returns the parameters from the holder's tags, and the nonce from its inbox.
-func (h *Holder) stated() map[string]string {
+func (h *Grantee) stated() map[string]string {
 	values := map[string]string{}
 	for _, param := range h.Profile.Params {
 		switch value, ok := h.tags[param.Name]; {
@@ -79,7 +79,7 @@ func (h *Holder) stated() map[string]string {
 }
 
 // UntrustedRows lists the rows of all untrusted profiles that give a grant to some holder.
-func (h *Holder) UntrustedRows(g subject.Grant) (rows []string) {
+func (h *Grantee) UntrustedRows(g subject.Grant) (rows []string) {
 	for _, name := range h.Contract.Untrusted {
 		if set, err := h.Contract.Eval.Open(h.Contract.Profiles[name], cmp.Or(h.Space, h.Contract.SampleSpace), nil); err == nil {
 			rows = deputy.Union(rows, set.Rows(Dir(g.Dir), false, g.Entry)...)

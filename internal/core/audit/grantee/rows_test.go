@@ -23,7 +23,7 @@ import (
 
 func TestShippedCredentials(t *testing.T) {
 	app := AppContract(t)
-	readShipped(t, func(set *compile.PermissionSet, h *grantee.Holder) []byte {
+	readShipped(t, func(set *compile.PermissionSet, h *grantee.Grantee) []byte {
 		tags, err := h.Scope.Tags()
 		Must(t, err)
 		return Signed(t, User(t, app, "writer", map[string]any{}, func(uc *jwt.UserClaims) {
@@ -43,11 +43,11 @@ func TestShippedCredentials(t *testing.T) {
 }
 
 func TestShippedSets(t *testing.T) {
-	readShipped(t, func(set *compile.PermissionSet, _ *grantee.Holder) []byte { return SetJSON(t, set) })
+	readShipped(t, func(set *compile.PermissionSet, _ *grantee.Grantee) []byte { return SetJSON(t, set) })
 }
 
 // readShipped encodes every sample of every shipped profile, reads it back, and expects it to be clean.
-func readShipped(t *testing.T, encode func(*compile.PermissionSet, *grantee.Holder) []byte) {
+func readShipped(t *testing.T, encode func(*compile.PermissionSet, *grantee.Grantee) []byte) {
 	judged := 0
 	for _, c := range Shipped(t) {
 		for _, topology := range c.Topologies {
@@ -69,7 +69,7 @@ func readShipped(t *testing.T, encode func(*compile.PermissionSet, *grantee.Hold
 }
 
 // wantClean expects no error, no A013, and a row for every allow entry.
-func wantClean(t *testing.T, rules *invariants.Rules, u *inventory.User, h *grantee.Holder) {
+func wantClean(t *testing.T, rules *invariants.Rules, u *inventory.User, h *grantee.Grantee) {
 	t.Helper()
 	h.Join()
 	name := h.Contract.Name + " " + h.Contract.Placed.Name + " " + h.ProfileName()

@@ -10,7 +10,7 @@ import (
 )
 
 // OfScope returns the holder of a set that was compiled in this process. identity comes from [IdentityOf].
-func (c *Contract) OfScope(source Source, u *inventory.User, scope *compile.Scope, identity map[string]string) *Holder {
+func (c *Contract) OfScope(source Source, u *inventory.User, scope *compile.Scope, identity map[string]string) *Grantee {
 	h := New(c, u)
 	h.Source, h.Scope, h.Identity = source, scope, identity
 	return h
@@ -38,8 +38,8 @@ func IdentityOf(scope *compile.Scope, profile *contract.Profile) map[string]stri
 }
 
 // Samples compiles a profile for each sample of its parameters and each of its accounts. n selects the sample identity.
-func (c *Contract) Samples(profile *contract.Profile, n int) iter.Seq2[*inventory.User, *Holder] {
-	return func(yield func(*inventory.User, *Holder) bool) {
+func (c *Contract) Samples(profile *contract.Profile, n int) iter.Seq2[*inventory.User, *Grantee] {
+	return func(yield func(*inventory.User, *Grantee) bool) {
 		for _, sample := range compile.Samples(c.Contract, profile, c.SampleSpace, n) {
 			scope, err := compile.NewScope(c.Contract, c.Placed, profile, sample.Input)
 			if err != nil {

@@ -19,7 +19,7 @@ var exclusiveRead = &Kind{
 	title:       func(inv *contract.Invariant) string { return may("subscribe", inv.By) + " on " + familiesText(inv) },
 	alsoHolders: func(r *Rule) bool { return r.Queued },
 	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) {
-		if r.heldBy(j.Holder) {
+		if r.heldBy(j.Grantee) {
 			return wrongQueue(j, r, g, f)
 		}
 		return j.ifReached(g, f, "subscribes on subjects that are for "+only(r.By))

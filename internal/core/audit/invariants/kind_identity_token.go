@@ -79,14 +79,14 @@ func foreign(verb, witness string, tokens map[int]string, identity map[string]st
 
 func (j *run) self() map[string]string {
 	if j.identity == nil {
-		j.identity = j.rules.Identity(j.Holder)
+		j.identity = j.rules.Identity(j.Grantee)
 	}
 	return j.identity
 }
 
 // Identity returns the parameters of a holder. A parameter that the credential does not state is inferred from its entries, if they all
 // have the same literal at that position.
-func (rules *Rules) Identity(h *grantee.Holder) map[string]string {
+func (rules *Rules) Identity(h *grantee.Grantee) map[string]string {
 	if h.Source == grantee.Sample {
 		return h.Identity
 	}

@@ -26,7 +26,7 @@ func livesTooLong(j *run, r *Rule, u *inventory.User) string {
 	}
 	forever, lives := u.JWT.Expires == 0, u.JWT.Expires-u.JWT.IssuedAt
 	switch {
-	case forever && r.Class == contract.LifetimeNone && (len(r.By) > 0 && !r.heldBy(j.Holder) || r.Trust != "" && j.Trust() != r.Trust):
+	case forever && r.Class == contract.LifetimeNone && (len(r.By) > 0 && !r.heldBy(j.Grantee) || r.Trust != "" && j.Trust() != r.Trust):
 		if len(r.By) == 0 {
 			return "never expires, which is for profiles of trust " + r.Trust
 		}

@@ -20,7 +20,7 @@ var verbHolders = &Kind{
 	resolve:     func(space *grantee.Space, r *Rule) error { return r.addVerbs(space, 0, r.AllVerbs(), r.On) },
 	alsoHolders: func(r *Rule) bool { return len(r.Why) > 0 },
 	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) {
-		if !r.heldBy(j.Holder) {
+		if !r.heldBy(j.Grantee) {
 			return j.ifReached(g, f, "holds "+f.verb+", which is for "+only(r.By))
 		}
 		for _, id := range j.Rows[g] {

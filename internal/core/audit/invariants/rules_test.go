@@ -29,7 +29,7 @@ func TestIndex(t *testing.T) {
 		rules := invariants.Resolve(c, "main", list...)
 		for _, e := range RandomList(r, alphabet) {
 			for _, dir := range subject.Dirs {
-				g, h := subject.Allow(dir, subject.Pattern(e)), &grantee.Holder{}
+				g, h := subject.Allow(dir, subject.Pattern(e)), &grantee.Grantee{}
 				h.Pub.AllowNone, h.Sub.AllowNone = true, true
 				*h.List(dir) = subject.List{Allow: []subject.Entry{g.Entry}}
 				want := slices.DeleteFunc(slices.Clone(families), func(f string) bool { return !subject.Overlaps(g.Wide(), subject.Pattern(f)) })
@@ -50,7 +50,7 @@ func TestIndex(t *testing.T) {
 }
 
 // violator returns a holder that breaks the rule. It is granted a whole family in both directions.
-func violator(c *grantee.Contract, r *invariants.Rule, family subject.Pattern) *grantee.Holder {
+func violator(c *grantee.Contract, r *invariants.Rule, family subject.Pattern) *grantee.Grantee {
 	tags, list := map[string]string{}, []string{string(family)}
 	if len(r.Profiles) > 0 {
 		tags["profile"] = r.Profiles[0]

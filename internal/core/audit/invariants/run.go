@@ -13,7 +13,7 @@ import (
 
 // run is the state of checking one holder against the rules of one space.
 type run struct {
-	*grantee.Holder
+	*grantee.Grantee
 	rules    *Rules
 	identity map[string]string // filled on first use
 	bounds   map[boundsKey][]compile.Boundary
@@ -21,8 +21,8 @@ type run struct {
 }
 
 // Run checks a holder's permissions against the rules. Each entry is reported at most once per rule.
-func (rules *Rules) Run(h *grantee.Holder) (hits []checks.Hit) {
-	j := &run{Holder: h, rules: rules, bounds: rules.bounds, sides: map[*Rule][2]checks.Hit{}}
+func (rules *Rules) Run(h *grantee.Grantee) (hits []checks.Hit) {
+	j := &run{Grantee: h, rules: rules, bounds: rules.bounds, sides: map[*Rule][2]checks.Hit{}}
 	if h.Scope == nil {
 		j.bounds = map[boundsKey][]compile.Boundary{}
 	}
@@ -56,10 +56,10 @@ func (rules *Rules) Run(h *grantee.Holder) (hits []checks.Hit) {
 }
 
 // RunJWT checks a credential's lifetime and size against the rules.
-func (rules *Rules) RunJWT(h *grantee.Holder, u *inventory.User) (hits []checks.Hit) {
+func (rules *Rules) RunJWT(h *grantee.Grantee, u *inventory.User) (hits []checks.Hit) {
 	for _, r := range rules.All {
 		if r.kind.jwt != nil && r.Binds(h) {
-			if says := r.kind.jwt(&run{Holder: h, rules: rules}, r, u); says != "" {
+			if says := r.kind.jwt(&run{Grantee: h, rules: rules}, r, u); says != "" {
 				hits = append(hits, r.hit(checks.Hit{Says: says}))
 			}
 		}
@@ -81,7 +81,7 @@ func (rules *Rules) RunDeclared(c *grantee.Contract) (hits []checks.Hit) {
 
 // Binds reports whether a rule applies to a holder. The result depends only on the profile. For a holder without a profile, a rule applies
 // if it names any untrusted profile. A confined rule must name all of them, because the holder could be any.
-func (r *Rule) Binds(h *grantee.Holder) bool {
+func (r *Rule) Binds(h *grantee.Grantee) bool {
 	if h.Profile != nil {
 		return (len(r.Profiles) == 0 || slices.Contains(r.Profiles, h.Profile.Name)) &&
 			(!r.heldBy(h) || r.kind.alsoHolders != nil && r.kind.alsoHolders(r))
@@ -91,7 +91,7 @@ func (r *Rule) Binds(h *grantee.Holder) bool {
 		(r.Kind != contract.Confined || !slices.ContainsFunc(h.Contract.Untrusted, func(p string) bool { return !named(p) }))
 }
 
-func (r *Rule) heldBy(h *grantee.Holder) bool {
+func (r *Rule) heldBy(h *grantee.Grantee) bool {
 	return h.Profile != nil && slices.Contains(r.By, h.Profile.Name)
 }
 

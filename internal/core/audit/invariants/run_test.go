@@ -117,7 +117,7 @@ func drawnPublisher(c *grantee.Contract, r *rand.Rand, tokens []string) ([]check
 }
 
 // publisher is the holder of a JWT with these publish lists and no subscriptions.
-func publisher(c *grantee.Contract, tags map[string]string, allow, deny []string) *grantee.Holder {
+func publisher(c *grantee.Contract, tags map[string]string, allow, deny []string) *grantee.Grantee {
 	tags["space"] = "main"
 	may := jwt.Permissions{Pub: jwt.Permission{Allow: allow, Deny: deny}, Sub: jwt.Permission{Deny: []string{">"}}}
 	return grantee.New(c, &inventory.User{JWT: &jwt.UserClaims{}, Tags: tags, May: inventory.NewPowers(may)})
@@ -127,7 +127,7 @@ func workerTags(owner, actor string) map[string]string {
 	return map[string]string{"profile": "worker", "owner": owner, "actor": actor}
 }
 
-func violations(h *grantee.Holder) []checks.Hit {
+func violations(h *grantee.Grantee) []checks.Hit {
 	return invariants.Resolve(h.Contract, "main", h.Contract.Invariants...).Run(h)
 }
 

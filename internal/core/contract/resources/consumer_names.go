@@ -110,17 +110,17 @@ func (s *Space) lastOnly(d *contract.Consumer) bool {
 // if there are none, from the rows that use it. If nothing refers to it, no name matches.
 func (s *Space) named(d *contract.Consumer) error {
 	n := &namedConsumer{id: d.ID, pos: d.Pos, decl: d, lastOnly: s.lastOnly(d)}
-	var creators, users []site
+	var creators, users []mention
 	var filters [2][]*contract.Template
 	for _, l := range sorted.Values(s.c.Lifecycles) {
 		for _, ld := range l.Durables {
 			if ld.Consumer == d.ID {
-				creators = append(creators, site{s: s, profile: s.c.Profiles[l.Profile], each: ld.Each, when: ld.When})
+				creators = append(creators, mention{s: s, profile: s.c.Profiles[l.Profile], each: ld.Each, when: ld.When})
 				filters[0] = append(filters[0], cmp.Or(d.Filter, ld.Filter))
 			}
 		}
 	}
-	s.each(func(row *contract.Row, at site) {
+	s.each(func(row *contract.Row, at mention) {
 		switch {
 		case row.Op.Kind != contract.OpConsume || row.Op.Consumer != d.ID:
 		case slices.Contains(row.Op.Verbs, "create"):
@@ -145,7 +145,7 @@ func (s *Space) named(d *contract.Consumer) error {
 func (s *Space) rows() error {
 	var problems problem.Problems
 	byRow := map[string]*namedConsumer{}
-	s.each(func(row *contract.Row, at site) {
+	s.each(func(row *contract.Row, at mention) {
 		if row.Op.Name.IsZero() || row.Op.Consumer != "" {
 			return
 		}
@@ -171,7 +171,7 @@ func (s *Space) rows() error {
 }
 
 // each calls do for every allow row of the topology, once for each profile that has the row.
-func (s *Space) each(do func(*contract.Row, site)) {
+func (s *Space) each(do func(*contract.Row, mention)) {
 	profiles := sorted.Values(s.c.Profiles)
 	for _, row := range s.c.Rows {
 		if row.Deny || !row.In(s.t.Name) {
@@ -179,14 +179,14 @@ func (s *Space) each(do func(*contract.Row, site)) {
 		}
 		for _, p := range profiles {
 			if row.Holds(p.Name) {
-				do(row, site{s: s, profile: p, each: row.Each, when: row.When, unbound: row.Unbound})
+				do(row, mention{s: s, profile: p, each: row.Each, when: row.When, unbound: row.Unbound})
 			}
 		}
 	}
 }
 
-// add adds the forms of a name and its filter at one site. A nil filter allows any.
-func (n *namedConsumer) add(at *site, name contract.Template, text *contract.Template) error {
+// add adds the forms of a name and its filter at one mention. A nil filter allows any.
+func (n *namedConsumer) add(at *mention, name contract.Template, text *contract.Template) error {
 	names, err := at.forms(name)
 	if err != nil {
 		return err
@@ -227,8 +227,8 @@ func (s *Space) place(n *namedConsumer, resource string) error {
 	return err
 }
 
-// site is one place of a contract that names a consumer: a row for one of its profiles, or a durable of a lifecycle.
-type site struct {
+// mention is one place of a contract that names a consumer: a row for one of its profiles, or a durable of a lifecycle.
+type mention struct {
 	s       *Space
 	profile *contract.Profile
 	each    []contract.Each
@@ -236,8 +236,8 @@ type site struct {
 	unbound string // the row's text for an absent optional value
 }
 
-// forms expands a template at the site.
-func (at *site) forms(t contract.Template) ([]form, error) {
+// forms expands a template at the mention.
+func (at *mention) forms(t contract.Template) ([]form, error) {
 	space, _ := at.s.scope.Param(compile.SpaceParam)
 	all, err := compile.NewEvaluator(at.s.c, at.s.t).Forms(compile.Site{Profile: at.profile, Space: space, Each: at.each, When: at.when}, t)
 	out := make([]form, len(all))

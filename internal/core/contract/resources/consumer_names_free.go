@@ -11,7 +11,7 @@ import (
 // match a declared name.
 func (s *Space) Open() []string {
 	var out []string
-	s.each(func(row *contract.Row, at site) {
+	s.each(func(row *contract.Row, at mention) {
 		if row.Op.Unnamed && (slices.Contains(row.Op.Verbs, "create") || slices.Contains(row.Op.Verbs, "create-any")) {
 			if name, err := s.scope.StreamName(row.Op.Resource); err == nil {
 				out = append(out, name)

@@ -132,7 +132,7 @@ func settledGoroutines() int {
 
 // loginRig is a server in operator mode on which one handler at a time answers.
 type loginRig struct {
-	*calloutserver.Site
+	*calloutserver.Setup
 	url            string
 	conn           *nats.Conn // the callout's connection
 	issuer         *local.Issuer
@@ -152,7 +152,7 @@ func newLoginRig(b *testing.B, c loginCase, withRows bool) *loginRig {
 		text = fmt.Appendf(text, "connection: {%s: \"{connect.user}\"}\n", id.Name)
 	}
 	rules := must.Get(loader.Parse("logins.yaml", text, loader.Options{Loaded: c.contract, Space: c.space}))
-	r.Site = calloutserver.New(true, rules.Space, rules.Topology.Name, rules.List[0].Account)
+	r.Setup = calloutserver.New(true, rules.Space, rules.Topology.Name, rules.List[0].Account)
 	var readers [2][]byte
 	var admin nats.Option
 	if withRows {
@@ -238,7 +238,7 @@ type loginJob struct {
 func (j loginJob) run() timing.Figures {
 	var clients errgroup.Group
 	clients.SetLimit(j.Clients)
-	site, took, began := calloutserver.Site{Sentinel: nats.UserCredentialBytes(j.Sentinel)}, make([]float64, len(j.Tokens)), time.Now()
+	site, took, began := calloutserver.Setup{Sentinel: nats.UserCredentialBytes(j.Sentinel)}, make([]float64, len(j.Tokens)), time.Now()
 	for i, token := range j.Tokens {
 		clients.Go(func() error {
 			began := time.Now()

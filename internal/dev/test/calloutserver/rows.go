@@ -15,7 +15,7 @@ import (
 
 // AddRows gives the site JetStream in dir, and an account for the rows that the rules require. Call it before Start.
 // It returns two credentials of the rules' reader, and a login that may do everything in that account.
-func (s *Site) AddRows(rules *login.Rules, dir string) (readers [2][]byte, admin nats.Option) {
+func (s *Setup) AddRows(rules *login.Rules, dir string) (readers [2][]byte, admin nats.Option) {
 	s.Config += fmt.Sprintf("jetstream {store_dir: %q}\n", dir)
 	owner := newKey(nkeys.PrefixByteUser)
 	users := fmt.Sprintf("{nkey: %s}", owner.public)

@@ -15,8 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 )
 
-// Site is the keys and the configuration of a server with one account for logins.
-type Site struct {
+// Setup is the keys and the configuration of a server with one account for logins.
+type Setup struct {
 	Keys     *calloutkeys.Keys
 	Config   string
 	Sentinel nats.Option // the option that a client needs besides its token; nil in configuration mode
@@ -45,9 +45,9 @@ func newKey(prefix nkeys.PrefixByte) key {
 }
 
 // New makes a site in operator mode or in configuration mode. The names are those of the contract.
-func New(operatorMode bool, space, topology, account string) *Site {
+func New(operatorMode bool, space, topology, account string) *Setup {
 	user, curve, signer := newKey(nkeys.PrefixByteUser), newKey(nkeys.PrefixByteCurve), newKey(nkeys.PrefixByteAccount)
-	s := &Site{Config: "listen: 127.0.0.1:-1\n", Keys: &calloutkeys.Keys{Schema: calloutkeys.Schema, Space: space, Topology: topology, UserSeed: user.seed,
+	s := &Setup{Config: "listen: 127.0.0.1:-1\n", Keys: &calloutkeys.Keys{Schema: calloutkeys.Schema, Space: space, Topology: topology, UserSeed: user.seed,
 		Curve: curve.seed, Accounts: map[string]calloutkeys.Signer{}}}
 	if operatorMode {
 		s.addOperator(account, user, curve, signer)
@@ -67,7 +67,7 @@ authorization {auth_callout {account: AUTH, auth_users: [%[1]s, %[2]s], issuer: 
 	return s
 }
 
-func (s *Site) addOperator(account string, user, curve, signer key) {
+func (s *Setup) addOperator(account string, user, curve, signer key) {
 	operator, appSigner := newKey(nkeys.PrefixByteOperator), newKey(nkeys.PrefixByteAccount)
 	auth, app, system := newKey(nkeys.PrefixByteAccount), newKey(nkeys.PrefixByteAccount), newKey(nkeys.PrefixByteAccount)
 	authClaims, appClaims := jwt.NewAccountClaims(auth.public), jwt.NewAccountClaims(app.public)
@@ -99,7 +99,7 @@ func (s *Site) addOperator(account string, user, curve, signer key) {
 }
 
 // Start runs a server on the configuration. The caller shuts it down.
-func (s *Site) Start(edits ...func(*server.Options)) (*server.Server, error) {
+func (s *Setup) Start(edits ...func(*server.Options)) (*server.Server, error) {
 	options := &server.Options{NoLog: true, NoSigs: true, MaxClosedClients: 1} // records of closed clients would look like a memory leak
 	if err := options.ProcessConfigString(s.Config); err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func (s *Site) Start(edits ...func(*server.Options)) (*server.Server, error) {
 }
 
 // Login connects a client through the callout.
-func (s *Site) Login(url, token string, options ...nats.Option) (*nats.Conn, error) {
+func (s *Setup) Login(url, token string, options ...nats.Option) (*nats.Conn, error) {
 	usual := []nats.Option{s.Sentinel, nats.Token(token), nats.NoReconnect(), nats.Timeout(time.Minute)}
 	return nats.Connect(url, append(usual, options...)...)
 }

@@ -18,8 +18,8 @@ func (c *comparison) checkPage() {
 	}
 	file, _ := c.setting("audit")
 	s := must.Get(input.Open(audit.Config{Now: time.Now()}, filepath.Join(c.dir, filepath.Join(file...))))
-	first := report.New(report.Config{Site: s, Findings: c.findings})
-	second := report.New(report.Config{Site: s, Findings: c.findings, Since: must.Get(report.Read(must.Get(first.HTML())))})
+	first := report.New(report.Config{Input: s, Findings: c.findings})
+	second := report.New(report.Config{Input: s, Findings: c.findings, Since: must.Get(report.Read(must.Get(first.HTML())))})
 	page := string(must.Get(second.HTML()))
 	if strings.Contains(page, password) || strings.Contains(page, "eyJ0") {
 		c.t.Error("the page contains a password or a JWT")

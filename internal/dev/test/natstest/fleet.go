@@ -115,10 +115,10 @@ func (p *Process) Connect(t testing.TB, c Creds, opts ...nats.Option) *nats.Conn
 func (f *Fleet) launch(t testing.TB) error {
 	t.Helper()
 	f.Clusters, f.Leaf = make([][]*Process, len(f.layout.Clusters)), nil
-	sites := make([]site, len(f.layout.Clusters))
+	sites := make([]clusterPorts, len(f.layout.Clusters))
 	for i, c := range f.layout.Clusters {
 		ports := FreePorts(t, 2*c.Size)
-		sites[i] = site{c, ports[:c.Size], ports[c.Size:]}
+		sites[i] = clusterPorts{c, ports[:c.Size], ports[c.Size:]}
 	}
 	leafPort := FreePorts(t, 1)[0]
 	for i, s := range sites {
@@ -185,14 +185,14 @@ func (f *Fleet) kill() {
 	}
 }
 
-// site is a cluster with the ports of its routes and gateways.
-type site struct {
+// clusterPorts is a cluster with the ports of its routes and gateways.
+type clusterPorts struct {
 	Cluster
 	routePorts, gatewayPorts []int
 }
 
 // member returns the name of the site's i-th server and the configuration that joins it to the others.
-func (s site) member(i int, all []site) (name, text string) {
+func (s clusterPorts) member(i int, all []clusterPorts) (name, text string) {
 	if len(all) > 1 { // JetStream with a gateway requires routes, even if only to itself
 		return s.Name + strconv.Itoa(i+1), s.routes(i) + s.gateway(i, all)
 	}
@@ -202,11 +202,11 @@ func (s site) member(i int, all []site) (name, text string) {
 	return fmt.Sprintf("n%d", i+1), text
 }
 
-func (s site) routes(i int) string {
+func (s clusterPorts) routes(i int) string {
 	return fmt.Sprintf("cluster: { name: %q, listen: \"127.0.0.1:%d\", routes: [%s] }\n", s.Name, s.routePorts[i], quoted("nats-route", s.routePorts))
 }
 
-func (s site) gateway(i int, all []site) string {
+func (s clusterPorts) gateway(i int, all []clusterPorts) string {
 	var remotes []string
 	for _, r := range all {
 		remotes = append(remotes, fmt.Sprintf("{ name: %q, urls: [%s] }", r.Name, quoted("nats", r.gatewayPorts)))

@@ -48,7 +48,7 @@ func (h host) program(name string) Program {
 }
 
 func (h host) Agents(ctx context.Context) (agents []manager.Holder, err error) {
-	all, err := api.SpawnedAgents.Ask(ctx, h.plane.Client, api.Done{})
+	all, err := api.SpawnedAgents.CallForService(ctx, h.plane.Client, api.Done{})
 	for _, p := range all {
 		agents = append(agents, manager.Holder{Caller: ep.Caller{ID: p.Principal, UID: p.UID}, Program: p.Program})
 	}
@@ -57,27 +57,27 @@ func (h host) Agents(ctx context.Context) (agents []manager.Holder, err error) {
 
 func (h host) Spawn(ctx context.Context, principal, program string) (duty.Issued, error) {
 	p := h.program(program)
-	out, err := api.SpawnAgent.Ask(ctx, h.plane.Client, api.Spawning{By: h.plane.By, Activation: api.Activation{Calls: p.Calls,
+	out, err := api.SpawnAgent.CallForService(ctx, h.plane.Client, api.Spawning{By: h.plane.By, Activation: api.Activation{Calls: p.Calls,
 		Operation: api.Operation{Who: api.Who{Name: principal}, Creds: true}, Grants: api.Grants{Params: p.Params, Program: program}}})
 	return out.Issued(), err
 }
 
 func (h host) Offer(ctx context.Context, holder ep.Mapping, target ep.Target) (session.Grant, error) {
-	return api.OfferAttach.Ask(ctx, h.plane.Client, api.Attachment{By: h.plane.By, Holder: holder, Target: target})
+	return api.OfferAttach.CallForService(ctx, h.plane.Client, api.Attachment{By: h.plane.By, Holder: holder, Target: target})
 }
 
 func (h host) Redeem(ctx context.Context, id string) (exchange.Bearer, error) {
-	return api.AcceptAttach.Ask(ctx, h.plane.Client, api.ManagerSession{By: h.plane.By, ID: id})
+	return api.AcceptAttach.CallForService(ctx, h.plane.Client, api.ManagerSession{By: h.plane.By, ID: id})
 }
 
 func (h host) Dial(b exchange.Bearer) (*nats.Conn, error) { return h.dial(b) }
 
 func (h host) Close(ctx context.Context, b exchange.Bearer, id string) error {
-	_, err := api.CloseAttach.Ask(ctx, h.plane.Client, api.ManagerSession{By: h.plane.By, ID: id, CredentialID: b.CredentialID})
+	_, err := api.CloseAttach.CallForService(ctx, h.plane.Client, api.ManagerSession{By: h.plane.By, ID: id, CredentialID: b.CredentialID})
 	return err
 }
 
 func (h host) Reason(ctx context.Context, b exchange.Bearer, id string) (string, error) {
-	ending, err := api.AttachEnd.Ask(ctx, h.plane.Client, api.ManagerSession{By: h.plane.By, ID: id, CredentialID: b.CredentialID})
+	ending, err := api.AttachEnd.CallForService(ctx, h.plane.Client, api.ManagerSession{By: h.plane.By, ID: id, CredentialID: b.CredentialID})
 	return ending.Reason, err
 }

@@ -57,7 +57,7 @@ type connzAnswer struct {
 }
 
 // readClusters finds the minimum number of servers, and whether their routes may hide subjects.
-func (w *Watcher) readClusters(s *input.Site) {
+func (w *Watcher) readClusters(s *input.Input) {
 	c := &w.census
 	if c.cluster = w.nc.ConnectedClusterName(); c.cluster != "" {
 		c.expected = 2
@@ -94,13 +94,13 @@ func (w *Watcher) poll() {
 	}
 	c.polls++
 	for offset := 0; offset == 0 || offset < c.total; offset += pageSize {
-		w.ask(fmt.Appendf(nil, askOpen, pageSize, offset))
+		w.broadcast(fmt.Appendf(nil, askOpen, pageSize, offset))
 	}
-	w.ask(fmt.Appendf(nil, askClosed, pageSize))
+	w.broadcast(fmt.Appendf(nil, askClosed, pageSize))
 }
 
-// ask sends a request to all servers, and waits for those that answered the one before.
-func (w *Watcher) ask(body []byte) {
+// broadcast sends a request to all servers, and waits for those that answered the one before.
+func (w *Watcher) broadcast(body []byte) {
 	c := &w.census
 	c.request, c.total = c.request+1, 0
 	if w.nc.PublishRequest(connz, w.inbox+"."+strconv.Itoa(c.request), body) != nil {

@@ -64,7 +64,7 @@ type grants struct {
 }
 
 // newGrants lists the grants of a site, and indexes those of the users for which inAccount is true.
-func newGrants(s *input.Site, inAccount func(*input.User) bool) *grants {
+func newGrants(s *input.Input, inAccount func(*input.User) bool) *grants {
 	g := &grants{byLogin: map[string][]*entry{}}
 	for _, of := range s.Users {
 		u := &user{User: of}

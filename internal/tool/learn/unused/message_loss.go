@@ -26,7 +26,7 @@ const gatewayTime = 2 * time.Second
 func (w *Watcher) findGateways() {
 	c := &w.census
 	if c.answers != nil {
-		w.ask(fmt.Appendf(nil, askOpen, pageSize, 0))
+		w.broadcast(fmt.Appendf(nil, askOpen, pageSize, 0))
 	}
 	if c.cluster == "" || w.opts.AcceptLoss {
 		return
@@ -61,7 +61,7 @@ func (w *Watcher) stopTaps(why string) {
 }
 
 // findInboxes collects the inboxes that the contract declares or the permissions imply.
-func (w *Watcher) findInboxes(s *input.Site) {
+func (w *Watcher) findInboxes(s *input.Input) {
 	if s.Contract != nil {
 		for _, p := range s.Contract.Profiles {
 			if !p.Inbox.IsZero() && !strings.Contains(p.Inbox.Source, subject.Inbox) {

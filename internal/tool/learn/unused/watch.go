@@ -57,7 +57,7 @@ const (
 )
 
 // Start connects and subscribes. Every publish after it returns is watched. The caller must call Run.
-func Start(ctx context.Context, s *input.Site, opts Options) (_ *Watcher, err error) {
+func Start(ctx context.Context, s *input.Input, opts Options) (_ *Watcher, err error) {
 	w := &Watcher{opts: opts, msgs: make(chan *nats.Msg, backlog), closed: make(chan struct{}), taps: map[*nats.Subscription]*tap{},
 		partial: slices.Clone(s.Partial)}
 	w.nc, err = opts.Dial(nats.Name("cotalctl learn --unused "+uniqueToken()), nats.NoEcho(), nats.MaxReconnects(-1),
@@ -75,7 +75,7 @@ func Start(ctx context.Context, s *input.Site, opts Options) (_ *Watcher, err er
 
 func uniqueToken() string { return nats.NewInbox()[len(nats.InboxPrefix):] }
 
-func (w *Watcher) start(ctx context.Context, s *input.Site) (err error) {
+func (w *Watcher) start(ctx context.Context, s *input.Input) (err error) {
 	if w.self, err = w.identify(ctx); err != nil {
 		return exit.Failed(fmt.Errorf("cannot find out the watcher's account and permissions: %w", cmp.Or(w.nc.LastError(), err)),
 			`watch as a user that may subscribe to ">" and publish `+userInfo+" and "+connz)
@@ -110,7 +110,7 @@ func (w *Watcher) inAccount(u *input.User) bool {
 	return u.AccountName == w.self.Account || u.AccountName == w.self.AccountName
 }
 
-func (w *Watcher) wrongAccount(s *input.Site) error {
+func (w *Watcher) wrongAccount(s *input.Input) error {
 	hint := "watch with a credential of their account"
 	if i := slices.IndexFunc(s.Users, func(u *input.User) bool { return u.Set != nil }); i >= 0 {
 		hint = "if the policy is in force in this account, add --account " + s.Users[i].AccountName

@@ -63,7 +63,7 @@ func TestChangesNothing(t *testing.T) {
 	for _, s := range servers {
 		c := dial(t, s, jwt.Permissions{})
 		for ops := range slices.Chunk(dangerous(), 20) { // a subscription that the probe made would still exist after Ask
-			if got := slices.Compact(must.Get(c.Ask(ops))); !slices.Equal(got, []probe.Verdict{probe.Allowed}) {
+			if got := slices.Compact(must.Get(c.Try(ops))); !slices.Equal(got, []probe.Verdict{probe.Allowed}) {
 				t.Fatalf("got %q, want all allowed", got)
 			}
 			work(t, nc, receivers)

@@ -56,7 +56,7 @@ func TestSameVerdicts(t *testing.T) {
 				want[i] = probe.NotAsked
 			}
 		}
-		if d := cmp.Diff(want, must.Get(dial(t, s, may).Ask(ops))); d != "" {
+		if d := cmp.Diff(want, must.Get(dial(t, s, may).Try(ops))); d != "" {
 			t.Errorf("%s: %s", name, d)
 		}
 	}
@@ -74,10 +74,10 @@ func TestReloadEndsTheAsking(t *testing.T) {
 	c := must.Get(Dialer{Wait: time.Minute, Rand: rand.Reader}.Dial(t.Context(), "u:p@"+s.Addr().String()))
 	defer c.Close()
 	ops := []probe.Op{probe.Sub("a.*", "")}
-	must.Get(c.Ask(ops))
+	must.Get(c.Try(ops))
 	write("b")
 	must.OK(s.Reload())
-	if _, err := c.Ask(ops); err == nil || !strings.Contains(err.Error(), "a reload") {
+	if _, err := c.Try(ops); err == nil || !strings.Contains(err.Error(), "a reload") {
 		t.Errorf("got %v, want an error about the reload", err)
 	}
 }

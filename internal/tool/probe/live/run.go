@@ -69,7 +69,7 @@ func (r Run) on(ctx context.Context, server string, u *probe.User, ops []probe.O
 	if server = connect.Redacted(server); len(r.Servers) == 1 {
 		server = ""
 	}
-	verdicts, err := c.Ask(ops)
+	verdicts, err := c.Try(ops)
 	for i, verdict := range verdicts {
 		r.Report.Add(u, ops[i], verdict, server)
 	}

@@ -15,7 +15,7 @@ func verbChecks() map[string]func(*scene) {
 	then := func(verb string, done func(answer) bool) func(*scene) {
 		return func(s *scene) {
 			s.do()
-			s.expect(done(s.ask(verb)), "nothing changed")
+			s.expect(done(s.callAPI(verb)), "nothing changed")
 		}
 	}
 	gone := func(a answer) bool { return a.Error != nil && strings.Contains(a.Error.Description, "found") }
@@ -43,15 +43,15 @@ func verbChecks() map[string]func(*scene) {
 
 func (s *scene) createConsumer() {
 	s.call.Consumer = s.do().Name
-	s.ok(s.ask("CONSUMER.INFO"))
+	s.ok(s.callAPI("CONSUMER.INFO"))
 }
 
 // clearPending checks that the request settles a message that waits for its acknowledgement.
 func (s *scene) clearPending() {
-	s.ask("CONSUMER.MSG.NEXT")
-	s.eventually("no message is pending", func() bool { return s.ok(s.ask("CONSUMER.INFO")).Pending == 1 })
+	s.callAPI("CONSUMER.MSG.NEXT")
+	s.eventually("no message is pending", func() bool { return s.ok(s.callAPI("CONSUMER.INFO")).Pending == 1 })
 	s.do()
-	s.eventually("the message is still pending", func() bool { return s.ok(s.ask("CONSUMER.INFO")).Pending == 0 })
+	s.eventually("the message is still pending", func() bool { return s.ok(s.callAPI("CONSUMER.INFO")).Pending == 0 })
 }
 
 func (s *scene) serverState() {
@@ -66,7 +66,7 @@ func (s *scene) storeMessage() {
 // write has the user publish, and reads the message back.
 func (s *scene) write(headers ...string) {
 	s.call.Seq = s.ok(s.request(s.conn, s.subject, payload, headers...)).Seq
-	s.expect(string(s.ask("STREAM.MSG.GET").Message.Data) == payload, "not stored")
+	s.expect(string(s.callAPI("STREAM.MSG.GET").Message.Data) == payload, "not stored")
 }
 
 // overwrite replaces a key that the admin wrote, without its revision, and then marks it deleted.

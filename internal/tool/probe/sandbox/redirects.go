@@ -46,7 +46,7 @@ func (s *scene) redirectAck() {
 // redirectStatus pulls from a consumer that has no message left.
 func (s *scene) redirectStatus() {
 	s.prepare()
-	s.ask("CONSUMER.MSG.NEXT")
+	s.callAPI("CONSUMER.MSG.NEXT")
 	s.replyTo(`{"batch":1,"no_wait":true}`)
 }
 
@@ -55,7 +55,7 @@ func (s *scene) redirectDelivery() {
 	if s.call.Verb == "STREAM.SNAPSHOT" { // only a stream on disk has snapshots
 		s.created = append(s.created, s.store.name)
 		s.call.Config = s.store.configJSON(s.stored, resources.Config{"storage": "file"})
-		s.ok(s.ask("STREAM.CREATE"))
+		s.ok(s.callAPI("STREAM.CREATE"))
 		s.stock()
 	} else {
 		s.prepare()

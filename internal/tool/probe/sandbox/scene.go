@@ -140,8 +140,8 @@ func (s *scene) do() answer { return s.ok(s.request(s.conn, s.subject, s.call.Bo
 // asAdmin makes a request on the admin's connection.
 func (s *scene) asAdmin(c probe.Call) answer { return s.request(s.admin, c.Subject(), c.Body()) }
 
-// ask makes an admin request with another verb on the stream and consumer of the user's request.
-func (s *scene) ask(verb string) answer {
+// callAPI makes an admin request with another verb on the stream and consumer of the user's request.
+func (s *scene) callAPI(verb string) answer {
 	c := s.call
 	c.Verb = verb
 	return s.asAdmin(c)
@@ -167,7 +167,7 @@ func (s *scene) prepare() {
 	s.create(s.store, s.stored)
 	s.stock()
 	if s.call.OnConsumer() && !strings.HasSuffix(s.call.Verb, ".CREATE") {
-		s.ok(s.ask("CONSUMER.CREATE"))
+		s.ok(s.callAPI("CONSUMER.CREATE"))
 	}
 }
 

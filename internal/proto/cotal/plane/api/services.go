@@ -74,7 +74,7 @@ type Manager struct {
 
 func (m Manager) call(ctx context.Context, in Management) (duty.Issued, error) {
 	in.By = m.By
-	out, err := Manage.Ask(ctx, m.Client, in)
+	out, err := Manage.CallForService(ctx, m.Client, in)
 	return out.Issued(), err
 }
 
@@ -89,8 +89,8 @@ func (m Manager) Retire(ctx context.Context, who ep.Caller) error {
 	return err
 }
 
-// Ask is [Route.Call] for the services: it returns the plane's refusals as [*ep.Error].
-func (route Route[In, Out]) Ask(ctx context.Context, c *Client, in In) (Out, error) {
+// CallForService is [Route.Call] for the services: it returns the plane's refusals as [*ep.Error].
+func (route Route[In, Out]) CallForService(ctx context.Context, c *Client, in In) (Out, error) {
 	out, err := route.Call(ctx, c, in)
 	if failure, ok := errors.AsType[*Error](err); ok && failure.Status() < 500 {
 		err = ep.Refuse(ep.Code(failure.Code), "%s", failure.Message)

@@ -14,7 +14,7 @@ import (
 // folded is how many names or lines of a secondary list are shown.
 const folded = 6
 
-func (h *Holder) name() string {
+func (h *Grantee) name() string {
 	if h.User != "" {
 		return h.User
 	}
@@ -27,7 +27,7 @@ func (h *Holder) name() string {
 
 // Write prints the answer. With all, nothing is folded.
 func (a *Holders) Write(s textfmt.Screen, all bool) {
-	direct := slices.DeleteFunc(slices.Clone(a.Holders), func(h *Holder) bool { return h.Indirect })
+	direct := slices.DeleteFunc(slices.Clone(a.Holders), func(h *Grantee) bool { return h.Indirect })
 	s.Line(textfmt.Bold, a.headline(distinct(direct)))
 	most := folded
 	if all {
@@ -65,7 +65,7 @@ func (t tally) phrase(users, profiles string) string {
 }
 
 // distinct counts a profile once, in however many accounts it has rows.
-func distinct(holders []*Holder) tally {
+func distinct(holders []*Grantee) tally {
 	users, profiles := 0, map[string]bool{}
 	for _, h := range holders {
 		if h.User == "" {
@@ -95,7 +95,7 @@ func (a *Holders) headline(direct tally) string {
 	return line
 }
 
-func writeGrants(s textfmt.Screen, direct []*Holder, all bool) {
+func writeGrants(s textfmt.Screen, direct []*Grantee, all bool) {
 	width := 0
 	for _, h := range direct {
 		width = max(width, min(32, textfmt.Columns(textfmt.Clean(h.name()))))
@@ -124,7 +124,7 @@ func writeGrants(s textfmt.Screen, direct []*Holder, all bool) {
 func (a *Holders) writeIndirect(s textfmt.Screen, most int) {
 	groups, width := map[Way][]string{}, 0
 	var order []Way
-	several := slices.ContainsFunc(a.Holders, func(h *Holder) bool { return h.Account != a.Holders[0].Account })
+	several := slices.ContainsFunc(a.Holders, func(h *Grantee) bool { return h.Account != a.Holders[0].Account })
 	for _, h := range a.Holders {
 		i := slices.IndexFunc(h.Ways, func(w Way) bool { return w.Kind != viaGrant && (h.Indirect || w.Kind == viaImport) })
 		if i < 0 {

@@ -25,8 +25,8 @@ type place struct{ account, key string }
 // String names the list in messages and in the record.
 func (p place) String() string { return p.key + " of account " + p.account }
 
-// site is a configuration as the server reads it, with the sections of one policy.
-type site struct {
+// config is a configuration as the server reads it, with the sections of one policy.
+type config struct {
 	*natsconf.Config
 	path, policy string
 	texts        map[string]string // file contents, by path
@@ -42,8 +42,8 @@ func refusal(at problem.Pos, what, hint string) error {
 
 // readSite parses a configuration. It leaves environment variables unresolved, because the server's environment differs from this
 // process's.
-func readSite(path, policy string, read func(string) ([]byte, error)) (*site, error) {
-	s := &site{path: path, policy: policy, texts: map[string]string{}, sections: map[place]*section{}}
+func readSite(path, policy string, read func(string) ([]byte, error)) (*config, error) {
+	s := &config{path: path, policy: policy, texts: map[string]string{}, sections: map[place]*section{}}
 	keep := func(path string) ([]byte, error) {
 		data, err := read(path)
 		if err == nil {
@@ -63,12 +63,12 @@ func readSite(path, policy string, read func(string) ([]byte, error)) (*site, er
 }
 
 // with parses the configuration again, with the contents of some files replaced.
-func (s *site) with(changed map[string]string) (*site, error) {
+func (s *config) with(changed map[string]string) (*config, error) {
 	return readSite(s.path, s.policy, func(path string) ([]byte, error) { return []byte(cmp.Or(changed[path], s.texts[path])), nil })
 }
 
 // checkMode refuses a configuration in which the server would not use a list of users.
-func (s *site) checkMode() error {
+func (s *config) checkMode() error {
 	auth := s.Root.Get("authorization")
 	if n := cmp.Or(s.Root.Get("operator"), s.Root.Get("trusted")); n != nil {
 		return refusal(n.At, "this server trusts an operator and reads no list of users", "use --nsc ACCOUNT or --dir D in place of --conf")
@@ -98,7 +98,7 @@ func notExtensible(n *natsconf.Node) error {
 }
 
 // checkRepeats refuses a block or user list that a later one overrides, because the server silently drops the logins in it.
-func (s *site) checkRepeats() error {
+func (s *config) checkRepeats() error {
 	repeated := slices.Clone(s.Overwritten)
 	for n := range s.Root.All() {
 		if n.Shadowed {
@@ -114,17 +114,17 @@ func (s *site) checkRepeats() error {
 }
 
 // block is the block of an account, or nil.
-func (s *site) block(account string) *natsconf.Node {
+func (s *config) block(account string) *natsconf.Node {
 	if account == natsconf.GlobalAccount {
 		return s.Root.Get("authorization")
 	}
 	return slice.Find(s.Accounts(), func(n *natsconf.Node) bool { return natsconf.AccountName(n) == account })
 }
 
-func (s *site) list(p place) *natsconf.Node { return s.block(p.account).Get(p.key) }
+func (s *config) list(p place) *natsconf.Node { return s.block(p.account).Get(p.key) }
 
 // places returns every user, export and import list that the configuration has or could have.
-func (s *site) places() []place {
+func (s *config) places() []place {
 	out := []place{{natsconf.GlobalAccount, usersKey}}
 	for _, n := range s.Accounts() {
 		for _, key := range []string{usersKey, exportsKey, importsKey} {
@@ -135,7 +135,7 @@ func (s *site) places() []place {
 }
 
 // open reports whether clients can connect without credentials, because the configuration lists no users.
-func (s *site) open() bool {
+func (s *config) open() bool {
 	accounts := s.Accounts()
 	if len(accounts) == 1 && natsconf.AccountName(accounts[0]) == s.SystemAccount() &&
 		s.Root.Get("authorization") == nil && s.Root.Get("no_auth_user") == nil {
@@ -154,7 +154,7 @@ type entry struct {
 // id is the nkey or the user name.
 func (e entry) id() string { return cmp.Or(e.Get("nkey").Text(), e.Get("user").Text()) }
 
-func (s *site) entries(p place) (out []entry) {
+func (s *config) entries(p place) (out []entry) {
 	if list := s.list(p); s.spans[list] != nil && list.List {
 		for i, span := range s.spans[list].Children {
 			out = append(out, entry{list.Children[i], span, p})
@@ -164,7 +164,7 @@ func (s *site) entries(p place) (out []entry) {
 }
 
 // logins returns the users between the policy's marks and all others, by id.
-func (s *site) logins() (inside, outside map[string]entry) {
+func (s *config) logins() (inside, outside map[string]entry) {
 	inside, outside = map[string]entry{}, map[string]entry{}
 	for _, p := range s.places() {
 		for _, e := range s.entries(p) {
@@ -181,12 +181,12 @@ func (s *site) logins() (inside, outside map[string]entry) {
 }
 
 // text returns the source text of a value, including its key.
-func (s *site) text(span *natsconf.Span) string { return s.texts[span.File][span.From:span.End] }
+func (s *config) text(span *natsconf.Span) string { return s.texts[span.File][span.From:span.End] }
 
 // anonymous returns the no_auth_user settings.
-func (s *site) anonymous() []*natsconf.Node {
+func (s *config) anonymous() []*natsconf.Node {
 	const key = "no_auth_user"
 	return slices.Concat(s.Root.Get(key).Items(), s.Root.Get("websocket", key).Items(), s.Root.Get("mqtt", key).Items())
 }
 
-func (s *site) callout() *natsconf.Node { return s.Root.Get("authorization", "auth_callout") }
+func (s *config) callout() *natsconf.Node { return s.Root.Get("authorization", "auth_callout") }

@@ -14,22 +14,22 @@ import (
 
 // Holders is the answer to a question.
 type Holders struct {
-	Schema  string    `json:"schema"`
-	Op      string    `json:"op"`
-	Subject string    `json:"subject"` // the subject as written in the question
-	Stream  string    `json:"stream"`  // the stream that Subject was resolved to, or ""
-	Holders []*Holder `json:"holders"` // holders with a grant come first, then sorted by account and name
-	Refused []*Holder `json:"refused"` // users who have the permission but cannot log in
-	Notes   []string  `json:"notes"`
-	Partial []string  `json:"partial"`
+	Schema  string     `json:"schema"`
+	Op      string     `json:"op"`
+	Subject string     `json:"subject"` // the subject as written in the question
+	Stream  string     `json:"stream"`  // the stream that Subject was resolved to, or ""
+	Holders []*Grantee `json:"holders"` // holders with a grant come first, then sorted by account and name
+	Refused []*Grantee `json:"refused"` // users who have the permission but cannot log in
+	Notes   []string   `json:"notes"`
+	Partial []string   `json:"partial"`
 
 	words, of string
 	among     tally
 	unsure    bool // an empty answer means "not known"
 }
 
-// Holder is a user, or a profile with some parameters.
-type Holder struct {
+// Grantee is a user, or a profile with some parameters.
+type Grantee struct {
 	Profile  string            `json:"profile"`
 	User     string            `json:"user"` // "" for a profile
 	Account  string            `json:"account"`
@@ -42,13 +42,13 @@ type Holder struct {
 }
 
 // Can answers a question. It fails only if the question names a store, subject or account that the site cannot have.
-func Can(s *input.Site, q Question) (*Holders, error) {
+func Can(s *input.Input, q Question) (*Holders, error) {
 	x, err := newSearch(s, q)
 	if err != nil {
 		return nil, err
 	}
 	a := &Holders{Schema: "cotalctl/holders/v1", Op: q.op, Subject: problem.Redact(q.thing), Stream: problem.Redact(x.target.stream),
-		Holders: []*Holder{}, Refused: []*Holder{}, Partial: partial(s), words: x.target.words}
+		Holders: []*Grantee{}, Refused: []*Grantee{}, Partial: partial(s), words: x.target.words}
 	a.among = tally{a.addUsers(x), len(s.Profiles())}
 	for _, p := range s.Profiles() {
 		found, err := x.ofProfile(p)
@@ -60,7 +60,7 @@ func Can(s *input.Site, q Question) (*Holders, error) {
 	if s.Estate == nil {
 		a.of = " of " + s.Contract.Name
 	}
-	slices.SortStableFunc(a.Holders, func(a, b *Holder) int {
+	slices.SortStableFunc(a.Holders, func(a, b *Grantee) int {
 		return cmp.Or(before(b.Indirect, a.Indirect), cmp.Compare(a.Account, b.Account), cmp.Compare(a.name(), b.name()))
 	})
 	others := otherLogins(s)
@@ -83,8 +83,8 @@ func before(a, b bool) int {
 // addUsers adds the users who have access. It merges the JWTs of one user, since the server accepts each. It returns the number of users
 // checked.
 func (a *Holders) addUsers(x *search) int {
-	seen := map[string]*Holder{}
-	for _, u := range x.site.Users {
+	seen := map[string]*Grantee{}
+	for _, u := range x.given.Users {
 		h, first := x.holder(u), seen[identity(u)]
 		switch {
 		case h == nil:
@@ -116,7 +116,7 @@ func identity(u *input.User) string {
 func filesOf(u *input.User) []string { return deputy.Union([]string{u.At.File}, u.Copies...) }
 
 // holder returns the ways in which u has access, or nil if there are none.
-func (x *search) holder(u *input.User) *Holder {
+func (x *search) holder(u *input.User) *Grantee {
 	if !u.Known() {
 		return nil
 	}
@@ -124,7 +124,7 @@ func (x *search) holder(u *input.User) *Holder {
 	if len(ways) == 0 {
 		return nil
 	}
-	h := &Holder{Profile: problem.Redact(u.Profile), User: u.Called, Account: x.names[u.AccountID], Rows: []string{},
+	h := &Grantee{Profile: problem.Redact(u.Profile), User: u.Called, Account: x.names[u.AccountID], Rows: []string{},
 		Indirect: ways[0].Kind != viaGrant, Params: map[string]string{}, Ways: ways, Files: filesOf(u), Refused: u.Refused()}
 	for i, w := range ways {
 		ways[i].Grant, ways[i].Only = hide(u, w.Grant), hide(u, w.Only)
@@ -140,10 +140,10 @@ func hide(u *input.User, text string) string { return problem.Redact(u.Server.Hi
 // notes returns caveats about what the files do not show.
 func (x *search) notes(a *Holders) (notes []string) {
 	t := x.target
-	if x.site.AnySpace {
-		notes = append(notes, "No space was given; this is the answer for one named "+x.site.Contract.SampleSpace+".")
+	if x.given.AnySpace {
+		notes = append(notes, "No space was given; this is the answer for one named "+x.given.Contract.SampleSpace+".")
 	}
-	if x.site.Estate == nil && !x.site.Contract.Policy {
+	if x.given.Estate == nil && !x.given.Contract.Policy {
 		notes = append(notes, "Parameters that are subtrees or records were tried with samples only. Name credentials for an exact answer.")
 	}
 	var in []string
@@ -162,10 +162,10 @@ func (x *search) notes(a *Holders) (notes []string) {
 	case !t.captures:
 		notes = append(notes, "The subjects of "+t.stream+" are not known, so access through them was not checked. "+
 			"Give --subjects or the policy file.")
-	case t.stream == "" && !x.writes() && x.site.Contract == nil:
+	case t.stream == "" && !x.writes() && x.given.Contract == nil:
 		notes = append(notes, "Whether a stream stores it is not known. If one does, also ask who can read that stream.")
 	}
-	for _, account := range accounts(x.site) {
+	for _, account := range accounts(x.given) {
 		for _, m := range account.Mappings {
 			if t.captures && x.asked(account.ID()) && within(t.parts, m.From) != nil && subject.Pattern(m.To) != m.From {
 				notes = append(notes, fmt.Sprintf("Account %s maps %s to %s. For a mapped message only the grants on the destination count.",
@@ -177,7 +177,7 @@ func (x *search) notes(a *Holders) (notes []string) {
 }
 
 // partial lists the unreadable files, and the users whose permissions are in no file.
-func partial(s *input.Site) []string {
+func partial(s *input.Input) []string {
 	lines := append([]string{}, s.Partial...)
 	for _, u := range s.Users {
 		switch {
@@ -191,7 +191,7 @@ func partial(s *input.Site) []string {
 }
 
 // otherLogins describes logins that the user list does not show, such as those of an auth callout.
-func otherLogins(s *input.Site) (notes []string) {
+func otherLogins(s *input.Input) (notes []string) {
 	if s.Estate == nil {
 		return nil
 	}
@@ -215,7 +215,7 @@ func otherLogins(s *input.Site) (notes []string) {
 }
 
 // duplicateJWTs returns a note for each user that has more than one JWT.
-func duplicateJWTs(s *input.Site) (notes []string) {
+func duplicateJWTs(s *input.Input) (notes []string) {
 	first := map[string]*input.User{}
 	for _, u := range s.Users {
 		if other := first[identity(u)]; other == nil {

@@ -43,8 +43,8 @@ type Config struct {
 	Now                              func() time.Time
 }
 
-// Site is an open session with the broker that a logins file applies to.
-type Site struct {
+// Session is an open session with the broker that a logins file applies to.
+type Session struct {
 	Config
 	dir      *keydir.Dir       // nil if no directory has the accounts
 	accounts map[string]string // maps the server's account id to the contract's account name
@@ -54,8 +54,8 @@ type Site struct {
 }
 
 // Open connects to the system account.
-func Open(ctx context.Context, c Config) (_ *Site, err error) {
-	s := &Site{Config: c, accounts: map[string]string{}}
+func Open(ctx context.Context, c Config) (_ *Session, err error) {
+	s := &Session{Config: c, accounts: map[string]string{}}
 	if err := s.findAccounts(); err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func Open(ctx context.Context, c Config) (_ *Site, err error) {
 	return s, nil
 }
 
-func (s *Site) findAccounts() (err error) {
+func (s *Session) findAccounts() (err error) {
 	if s.Keys != nil && s.Keys.Space != s.Rules.Space {
 		return exit.Usage(fmt.Errorf("the keys are for space %s, and the logins for %s", s.Keys.Space, s.Rules.Space), "check --keys")
 	}
@@ -106,18 +106,18 @@ func (s *Site) findAccounts() (err error) {
 	return nil
 }
 
-func (s *Site) storedAccount(name string) (*keydir.Account, error) {
+func (s *Session) storedAccount(name string) (*keydir.Account, error) {
 	return s.dir.Account(s.Rules.Space, keydir.AccountID(s.Rules.Topology.Accounts, name))
 }
 
 // Close closes the connections.
-func (s *Site) Close() {
+func (s *Session) Close() {
 	for _, nc := range s.conns {
 		nc.Close()
 	}
 }
 
-func (s *Site) owns(c evict.Conn) bool {
+func (s *Session) owns(c evict.Conn) bool {
 	return slices.ContainsFunc(s.conns, func(nc *nats.Conn) bool {
 		cid, _ := nc.GetClientID() // 0 for a closed connection
 		return cid == c.CID && nc.ConnectedServerId() == c.ServerID

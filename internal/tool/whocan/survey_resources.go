@@ -22,8 +22,8 @@ const (
 	Subject      = "subject"
 )
 
-// Thing is something in one account that can be written and read.
-type Thing struct {
+// Resource is something in one account that can be written and read.
+type Resource struct {
 	Account, Kind, Name string
 	Subjects            []subject.Pattern // nil if no file gives the stream's subjects
 
@@ -73,15 +73,15 @@ func (v *Survey) FindThings(general func(*Person, subject.Pattern) subject.Patte
 func (v *Survey) area(id string) *area {
 	if v.areas[id] == nil {
 		a, all := &area{id: id, byStream: map[string]int{}, patterns: map[string]bool{}}, []subject.Pattern{">"}
-		a.copyTarget = v.add(a, &Thing{Kind: CopyTarget})
-		a.streams = v.add(a, &Thing{Kind: EveryStream, target: &target{stream: unnamedStream, parts: all, whole: true}})
-		a.subjects = v.add(a, &Thing{Kind: EverySubject, target: &target{parts: all, captures: true}})
+		a.copyTarget = v.add(a, &Resource{Kind: CopyTarget})
+		a.streams = v.add(a, &Resource{Kind: EveryStream, target: &target{stream: unnamedStream, parts: all, whole: true}})
+		a.subjects = v.add(a, &Resource{Kind: EverySubject, target: &target{parts: all, captures: true}})
 		v.areas[id] = a
 	}
 	return v.areas[id]
 }
 
-func (v *Survey) add(a *area, t *Thing) int {
+func (v *Survey) add(a *area, t *Resource) int {
 	t.Account = cmp.Or(v.search.names[a.id], a.id)
 	for _, p := range t.Subjects {
 		a.bySubject.Add(p, len(v.Things))
@@ -93,13 +93,13 @@ func (v *Survey) add(a *area, t *Thing) int {
 // addDeclared adds each store of the contract to the accounts that may have it, and returns the set of stream names.
 func (v *Survey) addDeclared() map[string]bool {
 	x, declared, captures := v.search, map[string]bool{}, map[*contract.Resource][]subject.Pattern{}
-	for _, store := range x.site.Stores.All {
+	for _, store := range x.given.Stores.All {
 		declared[store.Stream], captures[store.Resource] = true, store.Captures
 	}
 	homes := map[string][]string{}
-	for _, store := range x.site.Stores.All {
+	for _, store := range x.given.Stores.All {
 		var stored []subject.Pattern
-		for _, origin := range x.site.Contract.Origins(store.Resource) {
+		for _, origin := range x.given.Contract.Origins(store.Resource) {
 			stored = append(stored, captures[origin]...)
 		}
 		if homes[store.Account] == nil {
@@ -132,7 +132,7 @@ func (v *Survey) addStream(a *area, stream string, store *deputy.Store, stored [
 		stored = []subject.Pattern{subject.Pattern(prefix + name + ".>")}
 	}
 	t := &target{stream: stream, store: store, parts: stored, whole: true, captures: len(stored) > 0}
-	i := v.add(a, &Thing{Kind: kinds[kind].words, Name: name, Subjects: stored, target: t})
+	i := v.add(a, &Resource{Kind: kinds[kind].words, Name: name, Subjects: stored, target: t})
 	a.byStream[stream], a.named = i, append(a.named, i)
 	if !t.captures {
 		t.parts, a.withoutSubjects = []subject.Pattern{">"}, append(a.withoutSubjects, i)
@@ -147,7 +147,7 @@ func (v *Survey) linkMirrors(a *area) {
 		byResource[v.Things[i].target.store.Resource] = i
 	}
 	for _, i := range stores {
-		for _, r := range v.search.site.Contract.Origins(v.Things[i].target.store.Resource)[1:] {
+		for _, r := range v.search.given.Contract.Origins(v.Things[i].target.store.Resource)[1:] {
 			if origin, ok := byResource[r]; ok {
 				v.linkCopy(a, origin, v.Things[i], v.Things[origin].target.parts)
 			}
@@ -155,7 +155,7 @@ func (v *Survey) linkMirrors(a *area) {
 	}
 }
 
-func (v *Survey) linkCopy(a *area, origin int, in *Thing, parts []subject.Pattern) {
+func (v *Survey) linkCopy(a *area, origin int, in *Resource, parts []subject.Pattern) {
 	t := v.Things[origin]
 	if t.copies == nil {
 		a.copied = append(a.copied, origin)
@@ -183,7 +183,7 @@ func (v *Survey) addSubjects(a *area) {
 			continue
 		}
 		parts := []subject.Pattern{p}
-		added := v.add(a, &Thing{Kind: Subject, Name: name, Subjects: parts, target: &target{parts: parts, captures: true}})
+		added := v.add(a, &Resource{Kind: Subject, Name: name, Subjects: parts, target: &target{parts: parts, captures: true}})
 		for _, j := range stores {
 			if store := v.Things[j]; store.target.store != nil {
 				v.linkCopy(a, added, store, within(store.Subjects, p))

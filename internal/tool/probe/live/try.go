@@ -43,9 +43,9 @@ func (c *Conn) Close() {
 	c.raw.Close()
 }
 
-// Ask returns one verdict for each operation, also after an error. It is [probe.NotAsked] for an invalid operation, for a publish with a
+// Try returns one verdict for each operation, also after an error. It is [probe.NotAsked] for an invalid operation, for a publish with a
 // reply, and for all subscriptions if the user may make no harmless one.
-func (c *Conn) Ask(ops []probe.Op) ([]probe.Verdict, error) {
+func (c *Conn) Try(ops []probe.Op) ([]probe.Verdict, error) {
 	verdicts := make([]probe.Verdict, len(ops))
 	if err := c.subscribe(ops); err != nil {
 		return verdicts, err
@@ -165,7 +165,7 @@ func (c *Conn) Permissions(ops []probe.Op) (*jwt.Permissions, error) {
 	if inbox := c.anchor.Subject; err != nil || !strings.HasPrefix(inbox, subject.Inbox) || !strings.Contains(inbox, c.token) {
 		return nil, err
 	}
-	if got, err := c.Ask([]probe.Op{probe.Pub(probe.UserInfo)}); got[0] != probe.Allowed {
+	if got, err := c.Try([]probe.Op{probe.Pub(probe.UserInfo)}); got[0] != probe.Allowed {
 		return nil, err
 	}
 	return probe.PermissionsOf(c.raw, c.anchor.Subject)
