@@ -10,7 +10,8 @@ import (
 const maxDetail = 256
 
 // codeGrammar is an error code (§13.3): "one token of at most 64 bytes", of the catalog or under reverse-DNS.
-var codeGrammar = tokenGrammar{"an error code", lazy.Regexp(`^[a-z0-9]([a-z0-9._-]*[a-z0-9])?$`), 64, "one token of a-z 0-9 - and, of an extension, '.'; at most 64 bytes"}
+var codeGrammar = tokenGrammar{"an error code", lazy.Regexp(`^[a-z0-9]([a-z0-9._-]*[a-z0-9])?$`), 64,
+	"one token of a-z 0-9 - and, of an extension, '.'; at most 64 bytes"}
 
 // CheckRejectionFact validates a RejectionFact strictly (§13.4). "Every field is bounded or fixed-size", so a rejection always fits in a
 // message. The error is [Faults].

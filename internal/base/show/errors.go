@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
+// ErrorLines returns a line for each problem that err holds, or one for any other error.
 func ErrorLines(err error) []ErrorLine {
 	if problems, ok := errors.AsType[problem.Problems](err); ok {
 		out := make([]ErrorLine, 0, min(len(problems), MostLines+1))
@@ -26,6 +27,7 @@ func ErrorLines(err error) []ErrorLine {
 	return []ErrorLine{{strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "; "), HintOf(err)}}
 }
 
+// ErrorLine is one line of an error message, with its hint.
 type ErrorLine struct{ Text, Hint string }
 
 // HintOf returns the hint attached to err, else a standard hint for its kind.

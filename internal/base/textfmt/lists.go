@@ -22,4 +22,5 @@ func Count[N int | uint64](n N, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
+// Stamp formats a time for a log.
 func Stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -36,6 +36,7 @@ func (a *App) Report(err error) int {
 	return code
 }
 
+// CodeOf returns the exit code for an error.
 func CodeOf(err error) int {
 	var (
 		coded  *exit.Error

@@ -36,6 +36,7 @@ func Examples(lines ...string) string {
 	return "Example:\n\n" + Indented(lines)
 }
 
+// InSpaceHeading stands above the examples of [ExamplesInSpace].
 const InSpaceHeading = "Example, in the space that \"cotalctl help help\" sets up:"
 
 // ExamplesInSpace are examples that run after exampleStart.
@@ -43,6 +44,7 @@ func ExamplesInSpace(lines ...string) string {
 	return InSpaceHeading + "\n\n" + Indented(lines)
 }
 
+// Indented joins lines so that kong does not wrap them.
 func Indented(lines []string) string {
 	return "    " + strings.ReplaceAll(strings.Join(lines, "\n"), "\n", "\n    ")
 }

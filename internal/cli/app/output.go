@@ -119,6 +119,7 @@ func ResultText(data json.RawMessage) string {
 	return text.String()
 }
 
+// JSONLine returns a value as one line of JSON that is safe for a terminal.
 func JSONLine(value any) string {
 	data, _ := json.Marshal(value) // cannot fail for strings, numbers and validated parts
 	return ResultText(data)

@@ -35,6 +35,7 @@ func Steers(w io.Writer, env func(string) string) bool { return IsTerminal(w) &&
 
 func obeys(env func(string) string) bool { return env("TERM") != "" && env("TERM") != "dumb" }
 
+// IsTerminal reports whether w is a character device.
 func IsTerminal(w io.Writer) bool {
 	f := FileOf(w)
 	if f == nil {

@@ -7,12 +7,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/nsc"
 )
 
+// NSCFlags name an account of an nsc store.
 type NSCFlags struct {
 	Nsc      string `group:"Other targets:" help:"Apply to this account of an nsc store." placeholder:"[OPERATOR/]ACCOUNT"`
 	NscStore string `group:"Other targets:" type:"path" help:"With --nsc: directory of the operators. Default: the one that nsc uses." placeholder:"DIR"`
 	NscKeys  string `group:"Other targets:" type:"path" help:"With --nsc: key store. Default: the one that nsc uses." placeholder:"DIR"`
 }
 
+// StoreTarget finds that account.
 func (c NSCFlags) StoreTarget(a *app.App) (nsc.Target, error) {
 	if err := CheckTargetFlags(a, "nsc"); err != nil {
 		return nsc.Target{}, err

@@ -53,7 +53,7 @@ func (c *AuditCmd) Run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	cfg, err := flags.SiteFlags{Space: c.Space, DirFlag: c.DirFlag, ContractFlags: c.ContractFlags}.Config(a, c.Paths)
+	cfg, err := flags.InputFlags{Space: c.Space, DirFlag: c.DirFlag, ContractFlags: c.ContractFlags}.Config(a, c.Paths)
 	if err != nil {
 		return err
 	}

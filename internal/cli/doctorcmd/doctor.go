@@ -206,6 +206,7 @@ func (c *DoctorCmd) Patience(urls string) []nats.Option {
 	return []nats.Option{nats.Timeout(wait), connect.Reach(wait)}
 }
 
+// Credential returns the path of the credential with which the doctor connects.
 func (c *DoctorCmd) Credential(ct *contract.Contract) (string, error) {
 	if c.Creds != "" {
 		return c.Creds, nil

@@ -32,7 +32,7 @@ type ExplainCmd struct {
 	Server string `group:"Connection:" help:"Server URLs for --live." placeholder:"URL[,URL…]"`
 	flags.TimeoutFlag
 	flags.TLSFlags
-	flags.SiteFlags
+	flags.InputFlags
 	flags.OutputFlag
 }
 

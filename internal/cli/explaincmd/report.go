@@ -24,7 +24,7 @@ type ReportCmd struct {
 	Since string     `help:"An earlier report: show what has changed since. It may be the file of --out." placeholder:"FILE"`
 	Title string     `help:"Name at the top of the page. Default: that of the policy or operator." placeholder:"TEXT"`
 	Now   *time.Time `help:"Use this as the current time, such as 2026-12-24T09:00:00Z." format:"2006-01-02T15:04:05Z07:00" placeholder:"TIME"`
-	flags.SiteFlags
+	flags.InputFlags
 }
 
 func (ReportCmd) Help() string {

@@ -17,7 +17,7 @@ type UsersCmd struct {
 	Paths         []string           `arg:"" optional:"" help:"A policy file, credentials, nsc stores, server configurations. Default: the users of the space's policy." placeholder:"PATH"`
 	ExpiresWithin flags.LifetimeFlag `help:"List only users that expire within this time, such as 14d, or have expired. Exit 3 if there are any." placeholder:"DURATION"`
 	Output        string             `short:"o" enum:"text,json,csv" default:"text" help:"Output format: text, json or csv."`
-	flags.SiteFlags
+	flags.InputFlags
 }
 
 func (UsersCmd) Help() string {

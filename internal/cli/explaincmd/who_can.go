@@ -16,7 +16,7 @@ type WhoCanCmd struct {
 	Account  string   `help:"Account that has the subject, stream or bucket. Default: each one." placeholder:"NAME"`
 	Subjects []string `help:"Subjects of the stream, where no policy declares them." placeholder:"SUBJECT"`
 	Verbose  bool     `short:"v" help:"Print every permission, and shorten no list of names."`
-	flags.SiteFlags
+	flags.InputFlags
 	flags.OutputFlag
 }
 

@@ -47,6 +47,7 @@ type OutputFlag struct {
 	Output string `short:"o" enum:"text,json" default:"text" help:"Output format: text or json."`
 }
 
+// JSON reports whether the result is wanted as JSON.
 func (o OutputFlag) JSON() bool { return o.Output == "json" }
 
 // DirFlag names the space directory. The default directory need not exist.
@@ -63,6 +64,7 @@ type ContractFlags struct {
 	Topology string `help:"Topology of the contract. Default: the space's, else the contract's." placeholder:"NAME"`
 }
 
+// Choice returns what the flags choose.
 func (f ContractFlags) Choice() space.Choice {
 	return space.Choice{Contract: f.Contract, Topology: f.Topology, Default: DefaultContract}
 }
@@ -99,6 +101,7 @@ func (f *WaitFlag) UnmarshalText(text []byte) error {
 	return nil
 }
 
+// Duration returns the value.
 func (f WaitFlag) Duration() time.Duration { return time.Duration(f) }
 
 // LifetimeFlag is a duration that may also be written in days, as in contracts.

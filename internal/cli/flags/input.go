@@ -18,24 +18,25 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// SiteFlags say which contract and space directory describe the files that a command reads.
-type SiteFlags struct {
+// InputFlags say which contract and space directory describe the files that a command reads.
+type InputFlags struct {
 	Space string `help:"Space whose contract to use. Default: the directory's only one." placeholder:"NAME"`
 	DirFlag
 	ContractFlags
 }
 
+// ErrNothingNamed is the error for a command line that names neither a contract nor a path.
 var ErrNothingNamed = exit.Usage(errors.New("--contract none needs a path to check"), "name credentials, or a directory of them")
 
 // Open reads the paths, or the contract if there are none. A policy file among the paths is the contract.
-func (c SiteFlags) Open(a *app.App, paths ...string) (*input.Input, error) {
+func (c InputFlags) Open(a *app.App, paths ...string) (*input.Input, error) {
 	s, _, _, err := c.Load(a, ReadOnce(a.Files.Read), paths)
 	return s, err
 }
 
 // Load is like open, and also returns the results of resolve. If no contract is named and the paths contain exactly one policy, it uses
 // that policy.
-func (c SiteFlags) Load(a *app.App, read func(string, int64) ([]byte, error), paths []string) (*input.Input, audit.Config, []string, error) {
+func (c InputFlags) Load(a *app.App, read func(string, int64) ([]byte, error), paths []string) (*input.Input, audit.Config, []string, error) {
 	cfg, rest, err := c.resolve(a, paths)
 	if err != nil {
 		return nil, cfg, nil, err
@@ -43,7 +44,7 @@ func (c SiteFlags) Load(a *app.App, read func(string, int64) ([]byte, error), pa
 	if cfg.Contract != nil && cfg.Contract.Policy && cfg.Space != "" && len(rest) > 0 {
 		// The policy is applied in the directory, whose accounts hold the permissions of its users.
 		cfg.Provisioned = nil
-		if err := (SiteFlags{DirFlag: c.DirFlag}).provisioned(a, &cfg, rest); err != nil {
+		if err := (InputFlags{DirFlag: c.DirFlag}).provisioned(a, &cfg, rest); err != nil {
 			return nil, cfg, nil, err
 		}
 	}
@@ -77,7 +78,7 @@ func unusedPolicies(s *input.Input) (paths []string) {
 }
 
 // resolve returns the configuration, and the paths without the policy file.
-func (c SiteFlags) resolve(a *app.App, paths []string) (audit.Config, []string, error) {
+func (c InputFlags) resolve(a *app.App, paths []string) (audit.Config, []string, error) {
 	if i := slices.IndexFunc(paths, IsPolicyFile); i >= 0 && c.Contract == "" {
 		c.Contract, paths = paths[i], slices.Concat(paths[:i], paths[i+1:])
 	}
@@ -88,7 +89,8 @@ func (c SiteFlags) resolve(a *app.App, paths []string) (audit.Config, []string, 
 	return cfg, paths, err
 }
 
-func (c SiteFlags) Config(a *app.App, paths []string) (audit.Config, error) {
+// Config returns how the paths are to be read.
+func (c InputFlags) Config(a *app.App, paths []string) (audit.Config, error) {
 	cfg := audit.Config{Now: a.Now(), Stream: a.Files.Read}
 	if err := c.contract(a, &cfg); err != nil {
 		return cfg, err
@@ -117,7 +119,7 @@ const noContract = "none"
 
 // contract loads the contract into cfg. If nothing names one, it sets cfg.Unnamed: the default then applies only to input that refers to
 // it.
-func (c SiteFlags) contract(a *app.App, cfg *audit.Config) error {
+func (c InputFlags) contract(a *app.App, cfg *audit.Config) error {
 	if c.Contract == noContract {
 		if c.Topology != "" || c.Space != "" || a.Given["dir"] {
 			return exit.Usage(errors.New("--contract none does not go with --topology, --space or --dir, which need a contract"), "leave them out")
@@ -139,7 +141,7 @@ func (c SiteFlags) contract(a *app.App, cfg *audit.Config) error {
 
 // provisioned adds to cfg the operator and account JWTs of each space directory among the paths. It includes --dir, unless only --contract
 // was given.
-func (c SiteFlags) provisioned(a *app.App, cfg *audit.Config, paths []string) error {
+func (c InputFlags) provisioned(a *app.App, cfg *audit.Config, paths []string) error {
 	dirs := paths
 	if c.Contract == "" || a.Given["dir"] {
 		dirs = append([]string{c.Dir}, dirs...)
@@ -192,6 +194,7 @@ func (f *ContractFlags) ImplyContract(a *app.App, dir, name string) {
 	app.PrintLines(a.Stderr, "cotalctl: note: using "+what)
 }
 
+// SameStatements reports whether two contracts state the same.
 func SameStatements(a, b *contract.Contract) bool {
 	return a.Name == b.Name && slices.Equal(a.Statements, b.Statements)
 }

@@ -16,6 +16,7 @@ type LimitFlags struct {
 	MaxAge   ageFlag  `help:"How long events are kept, such as 30d. Default: the space's, else the contract's." placeholder:"AGE"`
 }
 
+// Limits returns the limits that were given; the others are zero.
 func (f LimitFlags) Limits() keydir.Limits {
 	return keydir.Limits{MaxBytes: int64(f.MaxBytes), MaxAge: time.Duration(f.MaxAge)}
 }

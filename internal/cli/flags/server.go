@@ -25,10 +25,12 @@ type TLSFlags struct {
 	TLSFirst bool   `group:"Connection:" name:"tlsfirst" help:"Start with the TLS handshake, for a server with handshake_first. Default: detected."`
 }
 
+// TLS returns the settings.
 func (f TLSFlags) TLS() connect.TLS {
 	return connect.TLS{CA: f.TLSCA, Cert: f.TLSCert, Key: f.TLSKey, First: f.TLSFirst}
 }
 
+// Options reads the files, and returns the options of a connection.
 func (f TLSFlags) Options() ([]nats.Option, error) { return f.TLS().Options() }
 
 // ReadCAs reads the PEM file that a flag names. Without a file it returns nil, which means the system's CAs.

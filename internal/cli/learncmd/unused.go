@@ -22,7 +22,7 @@ type unusedFlags struct {
 	Servers    uint16         `help:"Number of servers that must answer. Default: what the server and the files imply." placeholder:"N"`
 	Timeout    flags.WaitFlag `default:"5s" help:"Longest wait for a server. Default: 5s." placeholder:"DURATION"`
 	AcceptLoss bool           `help:"Also watch where a consumer may deliver to the watcher, which can lose that message."`
-	flags.SiteFlags
+	flags.InputFlags
 }
 
 // refuseOtherModes rejects flags that belong to another mode of learn.

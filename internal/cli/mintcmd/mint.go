@@ -78,6 +78,7 @@ func (c *MintCmd) Run(a *app.App) error {
 	return nil
 }
 
+// Request returns what the flags ask for. gated says whether --gate was given.
 func (c *MintCmd) Request(params space.Params, fit space.FitRequest, gated bool) (space.MintRequest, error) {
 	opts, err := c.TLSFlags.Options()
 	r := space.MintRequest{Dir: c.Dir, Space: c.Space, Profile: c.Profile, Account: c.Account, Scoped: c.Scoped, KeyFile: c.Key,

@@ -37,6 +37,7 @@ func (f TrustFlags) open(a *app.App, restart bool) (*space.Space, error) {
 	return space.OpenTrust(a.Env(), req, f.Servers)
 }
 
+// Request returns the space and the servers that the flags name.
 func (f TrustFlags) Request() (space.Request, error) {
 	if f.Servers < 0 {
 		return space.Request{}, exit.Usage(fmt.Errorf("--servers, got %d, want a number of servers", f.Servers), "")

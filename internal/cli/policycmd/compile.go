@@ -114,6 +114,7 @@ func documents(c *contract.Contract, t *contract.Topology, scope *compile.Scope,
 	return out, nil
 }
 
+// PrintSet prints a compiled permission set.
 func PrintSet(w io.Writer, d *compile.Document) {
 	fmt.Fprintf(w, "%s of %s, space %s, account %s (%s): jwt %d bytes, connect %d bytes\n", d.Profile, d.Contract, d.Space, d.Account, d.Topology,
 		d.JWTBytes, d.ConnectBytes)

@@ -196,6 +196,7 @@ func (c *ProbeCmd) contextLogin(*app.App) (login probeLogin, _ error) {
 	return login, nil
 }
 
+// LiveError adds the exit code and a hint to the error of a live probe.
 func LiveError(err error) error {
 	switch {
 	case err == nil, errors.Is(err, context.Canceled):

@@ -126,6 +126,7 @@ func BrokerAddress(broker, listen string) string {
 	return usual
 }
 
+// AddressFree reports whether a process could listen on an address now.
 func AddressFree(address string) bool {
 	listener, err := net.Listen("tcp", address)
 	if err == nil {

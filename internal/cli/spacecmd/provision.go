@@ -55,6 +55,7 @@ func (c *ProvisionSpaceCmd) Run(a *app.App) error {
 	return nil
 }
 
+// SpaceRequest returns what the flags ask for.
 func (c *ProvisionSpaceCmd) SpaceRequest(a *app.App) (req space.Request, err error) {
 	settings := map[string]string{}
 	if c.Deployment != "" {

@@ -72,6 +72,7 @@ func (c HolderFlags) open(a *app.App, fit *space.FitRequest) (*space.Space, erro
 	return space.Open(a.Env(), req)
 }
 
+// HolderRequest returns the space and the servers that the flags name.
 func (c HolderFlags) HolderRequest(a *app.App, fit *space.FitRequest) (space.Request, error) {
 	req, err := c.Request(c.Dir, c.Space)
 	req.Fit, req.PlanOnly = fit, c.Plan

@@ -45,6 +45,7 @@ func (SpaceMoveCmd) Help() string {
 
 func (c *SpaceMoveCmd) Run(a *app.App) error { return c.RunIn(a, a.Env()) }
 
+// RunIn is Run in a given environment, in which a test can stop it after any write.
 func (c *SpaceMoveCmd) RunIn(a *app.App, env *space.Env) error {
 	req, err := c.request(a)
 	if err != nil {

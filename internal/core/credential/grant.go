@@ -122,7 +122,8 @@ func NewScope(c *contract.Contract, t *contract.Topology, p *contract.Profile, i
 
 // BadInput turns problems without a file position, which came from flags, into a usage error. It returns other errors unchanged.
 func BadInput(err error) error {
-	if problems, ok := errors.AsType[problem.Problems](err); ok && !slices.ContainsFunc(problems, func(p *problem.Problem) bool { return p.Pos != (problem.Pos{}) }) {
+	problems, ok := errors.AsType[problem.Problems](err)
+	if ok && !slices.ContainsFunc(problems, func(p *problem.Problem) bool { return p.Pos != (problem.Pos{}) }) {
 		return exit.Usage(err, "")
 	}
 	return err

@@ -96,7 +96,7 @@ func (w *View) why() string {
 	return problem.Redact(l.Text)
 }
 
-// clock formats a time for the screen; stamp formats one for a log.
+// clock formats a time for the screen.
 func clock(t time.Time) string { return t.Format(time.TimeOnly) }
 
 // JSON writes each report as one line. It reports a lost connection once, on standard error.
@@ -105,6 +105,7 @@ type JSON struct {
 	told     string
 }
 
+// Show writes one round.
 func (v *JSON) Show(w *View) error {
 	if w.lost == nil {
 		v.told = ""
@@ -123,6 +124,7 @@ type Lines struct {
 	told string
 }
 
+// Show writes one round.
 func (v *Lines) Show(w *View) error {
 	var line string
 	if w.lost != nil {
@@ -173,6 +175,7 @@ type Screen struct {
 // redraw moves the cursor home and clears the screen. Writing it together with the text avoids flicker.
 const redraw = "\x1b[H\x1b[2J"
 
+// Show writes one round.
 func (v *Screen) Show(w *View) error {
 	columns, rows := v.Size()
 	var b bytes.Buffer

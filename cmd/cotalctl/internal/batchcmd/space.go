@@ -59,7 +59,8 @@ func (r *batchRun) holders(lines []*batchLine) {
 	name := lines[0].result.Space
 	var opened *space.Space
 	open := sync.OnceValue(func() error {
-		req, err := spacecmd.HolderFlags{Space: name, DirFlag: r.DirFlag, ServerFlags: r.ServerFlags, PlanFlags: flags.PlanFlags{Plan: r.Plan}}.HolderRequest(r.app, r.fit())
+		req, err := spacecmd.HolderFlags{Space: name, DirFlag: r.DirFlag, ServerFlags: r.ServerFlags,
+			PlanFlags: flags.PlanFlags{Plan: r.Plan}}.HolderRequest(r.app, r.fit())
 		if err == nil {
 			opened, err = r.shared.Holders(req)
 		}
@@ -205,7 +206,8 @@ func (r *batchRun) revoke(lines []*batchLine, account string) {
 	for i, l := range lines {
 		all[i] = &space.Revocation{User: l.cmd.(*mintcmd.RevokeCmd).User}
 	}
-	flags := mintcmd.TrustFlags{Space: lines[0].result.Space, Creds: r.Creds, DirFlag: r.DirFlag, ServerFlags: r.ServerFlags, PlanFlags: flags.PlanFlags{Plan: r.Plan}}
+	flags := mintcmd.TrustFlags{Space: lines[0].result.Space, Creds: r.Creds, DirFlag: r.DirFlag, ServerFlags: r.ServerFlags,
+		PlanFlags: flags.PlanFlags{Plan: r.Plan}}
 	var servers []string
 	behind := false // the directory was up to date, but a server was not
 	err := r.shared.Edit(func(env *space.Env) (*space.Space, error) {

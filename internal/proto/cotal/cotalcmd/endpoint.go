@@ -84,6 +84,7 @@ func (c *EndpointAddCmd) definition(a *app.App) (def ep.Definition, err error) {
 	return def, nil
 }
 
+// Registration returns what the flags ask the plane to register.
 func (c *EndpointAddCmd) Registration(a *app.App) (in api.Registration, err error) {
 	in = api.Registration{Instance: c.Instance, Owner: c.Owner, Params: map[string]any{}, Creds: c.Out != "", TTL: time.Duration(c.TTL)}
 	in.Revise = c.ReviseTraits

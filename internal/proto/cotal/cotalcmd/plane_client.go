@@ -16,6 +16,7 @@ type PlaneFlags struct {
 	flags.DirFlag
 }
 
+// Client returns a client of the operator's socket.
 func (f PlaneFlags) Client(a *app.App) (*api.Client, error) {
 	dir, record, err := space.OpenRecorded(f.Dir, f.Space)
 	if err != nil {
@@ -42,6 +43,7 @@ func (f PlaneFlags) Await(a *app.App) {
 	})
 }
 
+// NotFound reports whether the plane does not know what it was asked for.
 func NotFound(err error) bool {
 	failure, ok := errors.AsType[*api.Error](err)
 	return ok && failure.Code == api.NotFound

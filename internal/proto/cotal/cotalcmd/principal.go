@@ -29,6 +29,7 @@ type PrincipalFlags struct {
 	PlaneFlags
 }
 
+// Who returns the principal that the flags name.
 func (f PrincipalFlags) Who() api.Who { return api.Who{Name: f.Name, Subject: f.Subject} }
 
 type PrincipalActivateCmd struct {
@@ -71,6 +72,7 @@ func (c *PrincipalActivateCmd) Run(a *app.App) error {
 	return c.storeAgent(a, out, c.Subject)
 }
 
+// Activation returns what the flags ask the plane to activate.
 func (c *PrincipalActivateCmd) Activation(o api.Operation, ct *contract.Contract, name string, p space.Params) (none api.Activation, err error) {
 	agent, err := space.FindProfile(ct, "agent")
 	if err != nil {

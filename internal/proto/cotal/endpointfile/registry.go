@@ -31,6 +31,7 @@ func ReadRegistry(from *source.Files, files []string) (wire.Registry, error) {
 	return reg, r.Err()
 }
 
+// RegistryFile adds the endpoints of a parsed file to reg.
 func RegistryFile(reg wire.Registry, root source.Node) {
 	switch {
 	case !root.Given(): // the parse error is already reported

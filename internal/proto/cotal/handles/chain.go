@@ -42,6 +42,7 @@ func (w *widening) subject() string {
 	return strings.TrimPrefix(w.Path+": "+w.Rule, ": ")
 }
 
+// CheckChain compares each handle with the one before it. files names where each was read.
 func CheckChain(files []string, handles []*wire.Handle) *Chain {
 	doc := &Chain{Schema: "cotalctl/handle-chain/v1", Links: []link{}, Widenings: []widening{}}
 	for i, h := range handles {
@@ -62,6 +63,7 @@ func CheckChain(files []string, handles []*wire.Handle) *Chain {
 	return doc
 }
 
+// PrintChain prints the widenings, or that there are none.
 func PrintChain(w io.Writer, doc *Chain) {
 	for _, f := range doc.Widenings {
 		fmt.Fprintf(w, "%s:%d:%d: %s: %s\n", f.File, f.Line, f.Col, f.subject(), f.What)
