@@ -14,7 +14,6 @@ import (
 
 // For a subject that some holder of a profile may use, the search finds parameters. Each row is tried once.
 func TestParametersAreFound(t *testing.T) {
-	t.Chdir("..") // Shipped looks two folders up
 	for _, c := range audittest.Shipped(t) {
 		s := must.Get(input.Open(audit.Config{Contract: c, Space: "main"}))
 		tried := map[string]bool{}

@@ -19,9 +19,11 @@ import (
 // Shipped returns the contracts of this repository.
 func Shipped(t *testing.T) []*contract.Contract {
 	t.Helper()
-	dir := "../testdata/tiny"
-	if _, err := os.Stat(dir); err != nil {
-		dir = "../../../" + dir // the test runs in a package below internal/core/audit
+	dir := "testdata/tiny"
+	for range 5 { // the test runs in its package's folder
+		if _, err := os.Stat(dir); err != nil {
+			dir = "../" + dir
+		}
 	}
 	tiny, err := matrix.LoadDir(dir)
 	Must(t, err)
