@@ -1,14 +1,13 @@
 // Package jsapi calls the JetStream API with no more grants than a call needs. The jetstream package of nats.go would also ask for
 // STREAM.INFO, read from followers, and retry out of sight.
 //
-// client.go sends and retries, errors.go says which errors are retried, and message.go reads and writes the messages of a stream.
+// client.go sends, retry.go says what is sent again, and message.go reads and writes the messages of a stream.
 package jsapi
 
 import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"time"
@@ -16,15 +15,10 @@ import (
 	jsonv2 "github.com/go-json-experiment/json"
 	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/nats-io/nats.go"
-
-	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 // Forever is the Patience of a client that gives up only when its context ends.
 const Forever = time.Duration(math.MaxInt64)
-
-// The pause between two attempts doubles from firstPause to lastPause.
-const firstPause, lastPause = time.Millisecond, 100 * time.Millisecond
 
 // Client says how requests are sent, and for how long.
 type Client struct {
@@ -47,36 +41,6 @@ type Client struct {
 // Once returns a client that makes one attempt.
 func Once(nc *nats.Conn, wait time.Duration) Client {
 	return Client{Send: nc.RequestMsgWithContext, Wait: wait}
-}
-
-// Request sends m and returns the answer. If it gives up, the error is that of the last attempt. A refusal is an [*Error].
-func (c Client) Request(ctx context.Context, m *nats.Msg) ([]byte, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	began, silent := time.Now(), false
-	for pause := retry.NewBackoff(firstPause, lastPause); ; {
-		if c.Resend {
-			c.Wait = max(min(c.Wait, c.Patience-time.Since(began)), time.Millisecond)
-		}
-		data, err := c.attempt(ctx, m)
-		if err == nil {
-			return data, nil
-		}
-		nobody := errors.Is(err, nats.ErrNoResponders)
-		silent = silent || CodeOf(err) == 0 && !nobody
-		again := Transient(err) && !(nobody && c.MayBeOff) || c.NewAccount && CodeOf(err) == CodeNotForAccount
-		if c.Resend && errors.Is(err, context.DeadlineExceeded) {
-			again, c.Wait = true, max(c.Wait, min(2*c.Wait, c.MaxWait))
-		}
-		if again && time.Since(began) < c.Patience && pause.Sleep(ctx) == nil {
-			continue
-		}
-		if silent {
-			return nil, unanswered{err}
-		}
-		return nil, err
-	}
 }
 
 func (c Client) attempt(ctx context.Context, m *nats.Msg) ([]byte, error) {

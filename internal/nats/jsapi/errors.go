@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
@@ -53,16 +52,6 @@ func CodeOf(err error) int {
 		return int(e.ErrorCode)
 	}
 	return 0
-}
-
-// Transient reports whether the same request may succeed a moment later, because there is no connection, no leader, or no decision yet.
-// It is the one table of the errors that are retried.
-func Transient(err error) bool {
-	switch CodeOf(err) {
-	case CodeUnavailable, CodeNotLeader, CodeStreamOffline, CodeConsumerOffline, CodeNotReady, CodeInFlight:
-		return true
-	}
-	return errors.Is(err, nats.ErrNoResponders) || errors.Is(err, nats.ErrReconnectBufExceeded) || errors.Is(err, nats.ErrConnectionReconnecting)
 }
 
 // unanswered marks the error of a request of which an attempt got no answer.

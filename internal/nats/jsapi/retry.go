@@ -1,0 +1,54 @@
+package jsapi
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+)
+
+// The pause between two attempts doubles from firstPause to lastPause.
+const firstPause, lastPause = time.Millisecond, 100 * time.Millisecond
+
+// Transient reports whether the same request may succeed a moment later, because there is no connection, no leader, or no decision yet.
+// It is the one table of the errors that are retried.
+func Transient(err error) bool {
+	switch CodeOf(err) {
+	case CodeUnavailable, CodeNotLeader, CodeStreamOffline, CodeConsumerOffline, CodeNotReady, CodeInFlight:
+		return true
+	}
+	return errors.Is(err, nats.ErrNoResponders) || errors.Is(err, nats.ErrReconnectBufExceeded) || errors.Is(err, nats.ErrConnectionReconnecting)
+}
+
+// Request sends m and returns the answer. If it gives up, the error is that of the last attempt. A refusal is an [*Error].
+func (c Client) Request(ctx context.Context, m *nats.Msg) ([]byte, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	began, silent := time.Now(), false
+	for pause := retry.NewBackoff(firstPause, lastPause); ; {
+		if c.Resend {
+			c.Wait = max(min(c.Wait, c.Patience-time.Since(began)), time.Millisecond)
+		}
+		data, err := c.attempt(ctx, m)
+		if err == nil {
+			return data, nil
+		}
+		nobody := errors.Is(err, nats.ErrNoResponders)
+		silent = silent || CodeOf(err) == 0 && !nobody
+		again := Transient(err) && !(nobody && c.MayBeOff) || c.NewAccount && CodeOf(err) == CodeNotForAccount
+		if c.Resend && errors.Is(err, context.DeadlineExceeded) {
+			again, c.Wait = true, max(c.Wait, min(2*c.Wait, c.MaxWait))
+		}
+		if again && time.Since(began) < c.Patience && pause.Sleep(ctx) == nil {
+			continue
+		}
+		if silent {
+			return nil, unanswered{err}
+		}
+		return nil, err
+	}
+}
