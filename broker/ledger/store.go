@@ -77,13 +77,12 @@ func (b *bucket) client(nc *nats.Conn) jsapi.Client {
 	return jsapi.Client{Send: nc.RequestMsgWithContext, Wait: b.patience / 5, Resend: true, Patience: b.patience}
 }
 
-// gaveUp explains the last error of a request to subject, if a timeout or the context ended its retries.
+// gaveUp explains the last error of a request to subject, if that is a timeout.
 func gaveUp(ctx context.Context, subject string, err error) error {
-	if errors.Is(err, context.DeadlineExceeded) && jsapi.Unanswered(err) {
-		err = fmt.Errorf("no answer on %s: the stream has no reachable leader, or the credential may not publish there", subject)
-	} else if !jsapi.Transient(err) {
+	if jsapi.Transient(err) || !jsapi.Unanswered(err) || !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
+	err = fmt.Errorf("no answer on %s: the stream has no reachable leader, or the credential may not publish there", subject)
 	if ctx.Err() != nil {
 		return fmt.Errorf("%w (%w)", err, ctx.Err())
 	}

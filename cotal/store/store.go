@@ -62,11 +62,10 @@ func client(nc *nats.Conn) jsapi.Client {
 
 // public turns the error of a request into an [*APIError], or into that of the context if it ended the retries.
 func public(ctx context.Context, subject string, err error) error {
-	ended := ctx.Err()
-	if ended != nil && errors.Is(err, ended) {
+	if cut, ok := errors.AsType[*jsapi.Interrupted](err); ok {
+		return fmt.Errorf("no answer to %.120s (%v): %w", subject, cut.Last, cut.Ended)
+	} else if ended := ctx.Err(); ended != nil && errors.Is(err, ended) {
 		return fmt.Errorf("no answer to %.120s: %w", subject, ended)
-	} else if ended != nil && (jsapi.Transient(err) || errors.Is(err, context.DeadlineExceeded)) {
-		return fmt.Errorf("no answer to %.120s (%v): %w", subject, err, ended)
 	} else if refusal, ok := errors.AsType[*jsapi.Error](err); ok {
 		return (*APIError)(refusal)
 	}

@@ -26,7 +26,8 @@ type ProbeListener struct {
 
 // Serve switches to a new handler. The first call opens the listener, if there is an address.
 func (p *ProbeListener) Serve(handler http.Handler) error {
-	if p.handler.Swap(&handler) != nil || p.Address == "" {
+	p.handler.Store(&handler)
+	if p.web != nil || p.Address == "" {
 		return nil
 	}
 	listener, err := net.Listen("tcp", p.Address)
@@ -49,9 +50,10 @@ func (p *ProbeListener) Away() error {
 	return p.Serve(Probes(prometheus.Gatherers{}, func() bool { return true }, func() bool { return false }))
 }
 
-// Close stops listening.
+// Close stops listening, until the next Serve.
 func (p *ProbeListener) Close() {
 	if p.web != nil {
 		p.web.Close()
 	}
+	p.web = nil
 }

@@ -26,11 +26,11 @@ func TryLock(path string) (unlock func(), err error) {
 
 // Lock is [TryLock] that waits for another process until ctx ends. Its error is then both ErrLocked and that of ctx.
 func Lock(ctx context.Context, path string) (unlock func(), err error) {
-	for ctx.Err() == nil {
+	for pause := retry.NewBackoff(5*time.Millisecond, 100*time.Millisecond); ctx.Err() == nil; {
 		if unlock, err := TryLock(path); !errors.Is(err, ErrLocked) {
 			return unlock, err
 		}
-		_ = retry.Sleep(ctx, 20*time.Millisecond)
+		_ = pause.Sleep(ctx)
 	}
 	return nil, fmt.Errorf("%w: %w", ErrLocked, ctx.Err())
 }

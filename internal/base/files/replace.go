@@ -170,7 +170,8 @@ func SyncDir(path string) error {
 	return nil
 }
 
-// Write is [Replace] for a file of any mode, whose content may be large. Its errors are those of the system.
+// Write is [Replace] for a file of any mode, whose content may be large. Its errors are those of the system. A path must have
+// one writer at a time.
 func Write(path string, mode fs.FileMode, content io.Reader) error {
 	tmp := tempOf(path)
 	_ = os.Remove(tmp) // left by a killed run; if this fails, OpenFile reports it

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
@@ -41,9 +42,10 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("%s (%d)", e.Description, e.Code) }
 
-// Unwrap returns the refusal as nats.go has it, for the callers of our public packages.
-func (e *Error) Unwrap() error {
-	return &jetstream.APIError{Code: e.Status, ErrorCode: jetstream.ErrorCode(e.Code), Description: e.Description}
+// Unwrap returns the refusal in both forms that nats.go has, for the callers of our public packages.
+func (e *Error) Unwrap() []error {
+	return []error{&jetstream.APIError{Code: e.Status, ErrorCode: jetstream.ErrorCode(e.Code), Description: e.Description},
+		&nats.APIError{Code: e.Status, ErrorCode: nats.ErrorCode(e.Code), Description: e.Description}}
 }
 
 // CodeOf returns the code of a refusal, also of one that nats.go reports, or 0.

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/internal/nats/tempserver"
@@ -108,6 +109,36 @@ func TestPatienceEndsTheWait(t *testing.T) {
 			t.Errorf("got %v after %d attempts and %s, want a timeout after 1 s, 2 s and the rest of 5 s", err, attempts, took)
 		}
 	})
+}
+
+// A server that answers every attempt must never look silent, however the last attempt falls.
+func TestSlowRefusalsStayRefusals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		refuse := func(ctx context.Context, m *nats.Msg) (*nats.Msg, error) {
+			if err := retry.Sleep(ctx, 5*time.Millisecond); err != nil {
+				return nil, err
+			}
+			return script(new(int), []any{jsapi.CodeUnavailable})(ctx, m)
+		}
+		for patience := 10 * time.Millisecond; patience < time.Second; patience += time.Millisecond {
+			err := jsapi.Client{Send: refuse, Wait: time.Second, Resend: true, Patience: patience}.Call(t.Context(), "INFO", nil, nil)
+			if jsapi.Unanswered(err) || jsapi.CodeOf(err) != jsapi.CodeUnavailable {
+				t.Fatalf("patience %s: got %v, want the refusal", patience, err)
+			}
+		}
+	})
+}
+
+func TestCancelBetweenAttempts(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	refuse := func(ctx context.Context, m *nats.Msg) (*nats.Msg, error) {
+		cancel()
+		return script(new(int), []any{jsapi.CodeUnavailable})(ctx, m)
+	}
+	err := jsapi.Client{Send: refuse, Patience: jsapi.Forever}.Call(ctx, "INFO", nil, nil)
+	if !errors.Is(err, context.Canceled) || jsapi.CodeOf(err) != jsapi.CodeUnavailable || !errors.As(err, new(*nats.APIError)) {
+		t.Errorf("got %v, want both the cancellation and the refusal", err)
+	}
 }
 
 // TestBucket reads and writes a bucket that nats.go keeps, on a real server.

@@ -3,6 +3,7 @@ package jsapi
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -29,10 +30,12 @@ func (c Client) Request(ctx context.Context, m *nats.Msg) ([]byte, error) {
 		return nil, err
 	}
 	began, silent := time.Now(), false
-	for pause := retry.NewBackoff(firstPause, lastPause); ; {
+	left := func() time.Duration { return c.Patience - time.Since(began) }
+	for backoff := retry.NewBackoff(firstPause, lastPause); ; {
 		if c.Resend {
-			c.Wait = max(min(c.Wait, c.Patience-time.Since(began)), time.Millisecond)
+			c.Wait = max(min(c.Wait, left()), time.Millisecond)
 		}
+		sent := time.Now()
 		data, err := c.attempt(ctx, m)
 		if err == nil {
 			return data, nil
@@ -40,11 +43,17 @@ func (c Client) Request(ctx context.Context, m *nats.Msg) ([]byte, error) {
 		nobody := errors.Is(err, nats.ErrNoResponders)
 		silent = silent || CodeOf(err) == 0 && !nobody
 		again := Transient(err) && !(nobody && c.MayBeOff) || c.NewAccount && CodeOf(err) == CodeNotForAccount
+		room := 2 * time.Since(sent) // an attempt without time for its answer would turn a clear refusal into an unknown outcome
 		if c.Resend && errors.Is(err, context.DeadlineExceeded) {
-			again, c.Wait = true, max(c.Wait, min(2*c.Wait, c.MaxWait))
+			again, room, c.Wait = true, 0, max(c.Wait, min(2*c.Wait, c.MaxWait))
 		}
-		if again && time.Since(began) < c.Patience && pause.Sleep(ctx) == nil {
-			continue
+		if pause := backoff.Next(); again && pause+room < left() {
+			ended := retry.Sleep(ctx, pause)
+			if ended == nil {
+				continue
+			} else if !errors.Is(err, ended) {
+				err = &Interrupted{err, ended}
+			}
 		}
 		if silent {
 			return nil, unanswered{err}
@@ -52,3 +61,10 @@ func (c Client) Request(ctx context.Context, m *nats.Msg) ([]byte, error) {
 		return nil, err
 	}
 }
+
+// Interrupted is the error of a request whose context ended between two attempts.
+type Interrupted struct{ Last, Ended error }
+
+func (e *Interrupted) Error() string { return fmt.Sprintf("%v (%v)", e.Last, e.Ended) }
+
+func (e *Interrupted) Unwrap() []error { return []error{e.Last, e.Ended} }

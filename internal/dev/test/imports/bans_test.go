@@ -54,7 +54,7 @@ var bans = []ban{
 	{packages: "internal/nats/subject internal/core/contract internal/core/contract/codec internal/core/contract/describe", links: []string{jwt},
 		why: "they hold no credential, and jwt.Subject.IsContainedIn says that foo.> lies in foo.*"},
 	{packages: "internal/nats/subject", links: []string{"regexp"}, why: "patterns are tokens, not expressions; decisions must be exact"},
-	{packages: "matrix profiles internal/base/source internal/tool/learn", names: network, why: "they read files, and nothing else"},
+	{packages: "matrix profiles internal/base/source internal/core/mint/fixtures internal/tool/learn", names: network, why: "they read files, and nothing else"},
 	{packages: offline, except: "internal/tool/explain", links: []string{natsGo}, names: network,
 		why: "they judge files: they connect to nothing and start nothing"},
 	{packages: pureCore + " audit/rego matrix profiles internal/base/... internal/core/keydir internal/core/mint/fixtures " +
@@ -72,7 +72,8 @@ var bans = []ban{
 	{packages: "internal/core/keydir", names: []string{"net/http"}, why: "it only asks whether the recorded broker still listens"},
 	{packages: authPath + " broker/services internal/login/identity", links: []string{yaml},
 		why: "a broker-side service takes compiled values; at run time no file may change authority"},
-	{packages: authPath, links: []string{"os/exec"}, why: "the authentication path starts nothing"},
+	{packages: authPath + " doctor internal/core/keydir internal/core/connect internal/core/provision", links: []string{"os/exec"},
+		why: "they handle credentials, and start nothing"},
 	{packages: "wire/...", links: []string{natsGo, jwt, yaml}, why: "reading a message needs no connection and no credential"},
 	{packages: "cotal", links: []string{jwt, yaml}, why: "the programs of agents link it, and need only a client"},
 	{packages: "...", except: "audit/rego internal/cli/auditcmd cmd/cotalctl cmd/cotalctl/internal/root", links: []string{opa},

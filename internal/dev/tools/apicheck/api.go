@@ -41,8 +41,9 @@ func compare(old, current api) (breaks []string, internalTypes int) {
 	return breaks, count
 }
 
-// changedName is the name with which a message of apidiff begins: "T.Field: removed", "(*T).Method: removed".
-var changedName = regexp.MustCompile(`^\(?\*?(\w+)`)
+// changedName finds the types that a message of apidiff is about: "T.Field: removed", "(*T).Method: removed", and for a promoted method
+// "embedded.Method, method set of *T: removed".
+var changedName = regexp.MustCompile(`^\(?\*?(\w+)(?:[^:]*, method set of \*?(\w+))?`)
 
 // compareInternal returns the changes to one internal type. The rest of its package is free to change.
 func compareInternal(before *types.TypeName, places []*types.TypeName) (breaks []string) {
@@ -51,7 +52,7 @@ func compareInternal(before *types.TypeName, places []*types.TypeName) (breaks [
 		return []string{fmt.Sprintf("%s%s: split into %d types, so a value of one no longer fits another", prefix, before.Name(), len(places))}
 	}
 	for _, message := range incompatible(before.Pkg(), places[0].Pkg()) {
-		if m := changedName.FindStringSubmatch(message); m == nil || m[1] == before.Name() {
+		if m := changedName.FindStringSubmatch(message); m == nil || slices.Contains(m[1:], before.Name()) {
 			breaks = append(breaks, prefix+message)
 		}
 	}

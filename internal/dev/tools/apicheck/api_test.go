@@ -54,7 +54,8 @@ type (
 	Inner    interface{ Do() Done }
 	Kind     int
 	Method   struct{ InMethod int }
-	Param    struct{}
+	Param    struct{ mixin }
+	mixin    struct{}
 	Promoted struct{ InPromoted int }
 	Result   struct{ InResult int }
 	Value    struct{ InValue int }
@@ -65,6 +66,7 @@ const First Kind = 1
 
 func Made() *Value              { return nil }
 func Unused()                   {}
+func (*mixin) Mixed()           {}
 func (*Param) Exported() Method { return Method{} }
 `
 
@@ -116,6 +118,8 @@ func TestCompare(t *testing.T) {
 			[]string{"example.org/m/pub: First: value changed from 1 to 2"}},
 		"a moved method is removed": {[]string{"internal/in", "internal/core/in", "Exported()", "unexported()"},
 			[]string{"internal package in: (*Param).Exported: removed"}},
+		"a promoted method is lost": {[]string{"struct{ mixin }", "struct{}"},
+			[]string{"internal package in: (*mixin).Mixed, method set of *Param: removed"}},
 		"every moved type loses a field": {[]string{"internal/in", "internal/core/in", "{ In", "{ Now"}, []string{
 			"internal package in: Done.InDone: removed", "internal package in: Method.InMethod: removed",
 			"internal package in: Promoted.InPromoted: removed", "internal package in: Result.InResult: removed",
