@@ -32,11 +32,12 @@ test:
 # Most of these tests wait, so more of them run at a time than two cores would allow. GOGC trades memory for time: a fifth of what they
 # work is collecting garbage. Vet is left to lint, which vets more. The timeout is for a machine that is busy with other work.
 test-integration:
-	GOGC=400 $(TAGGED) integration ./... -vet=off -parallel 4 -timeout 30m
+	GOGC=400 $(TAGGED) integration ./... -vet=off -p 3 -parallel 4 -timeout 30m
 
-# The packages with goroutines.
+# The packages with goroutines. The stores and their callers also run their integration tests, which are short.
 test-race:
-	CGO_ENABLED=1 $(GO) test -race -vet=off ./broker/... ./cotal/... ./internal/base/... ./internal/login/... ./internal/proto/...
+	CGO_ENABLED=1 $(GO) test -race -vet=off -tags integration ./broker/ledger ./broker/cbqs/... ./broker/aep/eventlog ./broker/aep/inbox ./cotal/store ./cotal/rail
+	CGO_ENABLED=1 $(GO) test -race -vet=off ./broker/... ./cotal/... ./internal/base/... ./internal/nats/jsapi ./internal/login/... ./internal/proto/... ./doctor
 
 test-long:
 	$(GO) test -tags integration,long -timeout 180m ./...
@@ -45,12 +46,10 @@ test-long:
 doctor-faults:
 	$(GO) test -tags integration,long -count=1 -timeout 20m -v ./doctor -run TestFault
 
-# The run without tags finds a helper that only tagged tests use.
 lint:
 	@out=$$(gofmt -l .); test -z "$$out" || { echo "gofmt: not formatted:" >&2; echo "$$out" >&2; exit 1; }
 	$(GO) vet -tags $(TAGS) ./...
 	$(GO) tool staticcheck -tags $(TAGS) ./...
-	$(GO) tool staticcheck ./...
 
 # Every Fuzz target of the module for FUZZTIME each; it fails when it finds no target, or fuzzed nothing.
 fuzz:

@@ -4,6 +4,7 @@ package evict
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -68,14 +69,17 @@ func TestLongRemovedServer(t *testing.T) {
 	awaitEviction(t, e)
 	admin := s.Connect(t, tagged(t, s.System))
 	natstest.Await(t, func() string {
-		if servers[2].JetStreamEnabled() {
-			// A cluster that has no leader just now does not answer, so ask until it has worked.
-			_, err := admin.Request("$JS.API.SERVER.REMOVE", []byte(`{"peer":"n3"}`), 2*time.Second)
-			return fmt.Sprint("n3 still runs JetStream; the last request: ", err)
+		for _, left := range servers[:2] {
+			if peers := left.JetStreamClusterPeers(); left.JetStreamIsLeader() && len(peers) == 2 && !slices.Contains(peers, "n3") {
+				return ""
+			}
 		}
-		return ""
+		// A cluster that has no leader just now does not answer, so ask until it has worked.
+		_, err := admin.Request("$JS.API.SERVER.REMOVE", []byte(`{"peer":"n3"}`), 2*time.Second)
+		return fmt.Sprint("n3 is still a peer; the last request: ", err)
 	})
-	wantRefused(t, e, ErrTopology, "n3") // the server still accepts clients
+	natstest.OK(t, servers[2].DisableJetStream()) // as n3 does itself, but only if it hears of its removal
+	wantRefused(t, e, ErrTopology, "n3")          // the server still accepts clients
 	servers[2].Shutdown()
 	awaitEviction(t, e)
 }

@@ -4,5 +4,5 @@ package files
 
 import "io/fs"
 
-// checkPrivate does nothing where files carry no owner and mode bits.
-func checkPrivate(string, fs.FileInfo) error { return nil }
+// CheckPrivate does nothing where files carry no owner and mode bits.
+func CheckPrivate(string, fs.FileInfo) error { return nil }

@@ -3,10 +3,14 @@
 package imports_test
 
 import (
+	"go/parser"
+	"go/token"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/open-policy-agent/opa/v1/ast"
 	"golang.org/x/tools/go/packages"
 )
 
@@ -35,5 +39,20 @@ func TestPlatforms(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// parseOurs drops the bodies of functions outside dir, whose checking would take most of the time.
+func parseOurs(dir string) func(*token.FileSet, string, []byte) (*ast.File, error) {
+	return func(fset *token.FileSet, name string, src []byte) (*ast.File, error) {
+		f, err := parser.ParseFile(fset, name, src, parser.SkipObjectResolution)
+		if err == nil && !strings.HasPrefix(name, dir+string(filepath.Separator)) {
+			for _, d := range f.Decls {
+				if fn, ok := d.(*ast.FuncDecl); ok {
+					fn.Body = nil
+				}
+			}
+		}
+		return f, err
 	}
 }
