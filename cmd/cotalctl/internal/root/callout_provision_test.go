@@ -136,9 +136,14 @@ func TestCalloutProvisionRotates(t *testing.T) {
 		s.serve(url)
 		s.login(url)
 		wantServed(s.T, bob)
-		if _, err := old.Opts.Connect(); !errors.Is(err, nats.ErrAuthorization) {
-			s.Errorf("the old service user: got %v, want a refusal", err)
-		}
+		natstest.Await(s, func() string { // the server's first PING can overtake its refusal
+			if _, err := old.Opts.Connect(); err == nil {
+				s.Fatal("the old service user is admitted")
+			} else if !errors.Is(err, nats.ErrAuthorization) {
+				return fmt.Sprintf("the old service user: got %v, want a refusal", err)
+			}
+			return ""
+		})
 	})
 }
 

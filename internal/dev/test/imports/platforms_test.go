@@ -3,6 +3,7 @@
 package imports_test
 
 import (
+	"go/ast"
 	"go/parser"
 	"go/token"
 	"os"
@@ -10,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/open-policy-agent/opa/v1/ast"
 	"golang.org/x/tools/go/packages"
 )
 
@@ -25,6 +25,7 @@ func TestPlatforms(t *testing.T) {
 				Dir:        root(t),
 				Env:        append(os.Environ(), "GOOS="+system, "CGO_ENABLED=0"),
 				Tests:      true,
+				ParseFile:  parseOurs(root(t)),
 				BuildFlags: []string{"-tags=" + strings.Join(tierTags, ",")},
 			}, "./...")
 			if err != nil {
