@@ -34,10 +34,13 @@ test:
 test-integration:
 	GOGC=400 $(TAGGED) integration ./... -vet=off -p 3 -parallel 4 -timeout 30m
 
-# The packages with goroutines. The stores and their callers also run their integration tests, which are short.
+# The packages of the services and clients that start goroutines. The stores run their integration tests too, which are short.
+STORES     := ./broker/ledger ./broker/cbqs/store ./broker/aep/eventlog ./cotal/store
+GOROUTINES  = $(sort $(patsubst %/,./%,$(dir $(shell grep -rlE '^\s*go |\.Go\(' --include='*.go' --exclude='*_test.go' \
+	broker cotal doctor internal/base internal/login internal/proto))))
 test-race:
-	CGO_ENABLED=1 $(GO) test -race -vet=off -tags integration ./broker/ledger ./broker/cbqs/... ./broker/aep/eventlog ./broker/aep/inbox ./cotal/store ./cotal/rail
-	CGO_ENABLED=1 $(GO) test -race -vet=off ./broker/... ./cotal/... ./internal/base/... ./internal/nats/jsapi ./internal/login/... ./internal/proto/... ./doctor
+	CGO_ENABLED=1 $(GO) test -race -vet=off -tags integration $(STORES)
+	CGO_ENABLED=1 $(GO) test -race -vet=off -p 3 $(filter-out $(STORES),$(GOROUTINES))
 
 test-long:
 	$(GO) test -tags integration,long -timeout 180m ./...

@@ -62,7 +62,7 @@ func connectAs(t *testing.T, url string, login nats.Option) *nats.Conn {
 }
 
 // mintLimits admits every client with the limit that its token names.
-func mintLimits(t *testing.T, site *calloutserver.Site, url string) {
+func mintLimits(t *testing.T, site *calloutserver.Setup, url string) {
 	k, app := site.Keys, site.Keys.Accounts["app"]
 	signer, err := nkeys.FromSeed([]byte(app.Seed))
 	if err != nil {
@@ -84,7 +84,7 @@ func mintLimits(t *testing.T, site *calloutserver.Site, url string) {
 	}
 }
 
-func exceedLimits(t *testing.T, site *calloutserver.Site, url, limit string) error {
+func exceedLimits(t *testing.T, site *calloutserver.Setup, url, limit string) error {
 	conn, err := site.Login(url, limit, nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 	if err != nil {
 		return err
