@@ -36,7 +36,7 @@ test-integration:
 
 # The packages of the services and clients that start goroutines. The stores run their integration tests too, which are short.
 STORES     := ./broker/ledger ./broker/cbqs/store ./broker/aep/eventlog ./cotal/store
-GOROUTINES  = $(sort $(patsubst %/,./%,$(dir $(shell grep -rlE '^\s*go |\.Go\(' --include='*.go' --exclude='*_test.go' \
+GOROUTINES  = $(sort $(patsubst %/,./%,$(dir $(shell grep -rlE '^\s*go |\.Go\b' --include='*.go' --exclude='*_test.go' \
 	broker cotal doctor internal/base internal/login internal/proto))))
 test-race:
 	CGO_ENABLED=1 $(GO) test -race -vet=off -tags integration $(STORES)

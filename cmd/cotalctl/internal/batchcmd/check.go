@@ -221,7 +221,16 @@ func (f *fileCheck) parameters(l *batchLine, s checkedSpace) error {
 // principalID identifies a principal exactly as the line spells it.
 func principalID(f cotalcmd.PrincipalFlags) string { return f.Subject + "\n" + f.Name }
 
-// principalActor is the part of the name that every spelling of a principal shares.
-func principalActor(f cotalcmd.PrincipalFlags) string {
-	return f.Name[strings.LastIndex(f.Name, ".")+1:]
+// actorOf returns the part of the name that every spelling of a principal shares. It returns false if cmd names no principal.
+func actorOf(cmd any) (string, bool) {
+	var name string
+	switch c := cmd.(type) {
+	case *cotalcmd.PrincipalActivateCmd:
+		name = c.Name
+	case *cotalcmd.PrincipalRetireCmd:
+		name = c.Name
+	default:
+		return "", false
+	}
+	return name[strings.LastIndex(name, ".")+1:], true
 }

@@ -44,8 +44,8 @@ func (r *batchRun) askPlane(lines []*batchLine) {
 	running := map[string]bool{}
 	for _, l := range lines {
 		actor := "" // endpoints may refer to each other, so they run in order
-		if c, ok := l.cmd.(interface{ actor() string }); ok && !r.StopOnError {
-			actor = c.actor()
+		if name, ok := actorOf(l.cmd); ok && !r.StopOnError {
+			actor = name
 		}
 		if running[actor] {
 			_ = calls.Wait()
