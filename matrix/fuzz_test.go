@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
 // FuzzLoad replaces one file of a contract with arbitrary bytes. Load must not panic, and must return either a contract or errors with
@@ -52,7 +53,10 @@ func FuzzLoadOverlay(f *testing.F) {
 		f.Add(uint8(i), fsys[name].Data)
 	}
 	_, cases := errorCases(f, overlayErrorsFile)
-	for _, c := range cases {
+	for i, c := range cases {
+		if i%5 != 0 && !tier.Long { // TestOverlayErrors loads them all
+			continue
+		}
 		name := path.Join("c", c.file)
 		f.Add(uint8(slices.Index(files, name)), c.apply(f, overlayBase(f))[name].Data)
 	}

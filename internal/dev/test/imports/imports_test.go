@@ -53,9 +53,14 @@ func root(t *testing.T) string {
 	return filepath.Dir(strings.TrimSpace(string(out)))
 }
 
+var listed map[string]pkg // the tests run one after the other
+
 // list loads the module's packages and everything that they link, by import path.
 func list(t *testing.T) map[string]pkg {
 	t.Helper()
+	if listed != nil {
+		return listed
+	}
 	readTree(t, root(t))
 	cmd := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,EmbedFiles,Imports,Deps,Standard", "./...")
 	cmd.Dir = root(t)
@@ -69,6 +74,7 @@ func list(t *testing.T) map[string]pkg {
 	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p pkg
 		if err := dec.Decode(&p); errors.Is(err, io.EOF) {
+			listed = pkgs
 			return pkgs
 		} else if err != nil {
 			t.Fatalf("go list: %v", err)
