@@ -43,11 +43,12 @@ func TestPlatforms(t *testing.T) {
 	}
 }
 
-// parseOurs drops the bodies of functions outside dir, whose checking would take most of the time.
+// parseOurs drops the bodies of functions outside dir, whose checking would take most of the time. The generated main of a test
+// is no .go file, and stays whole.
 func parseOurs(dir string) func(*token.FileSet, string, []byte) (*ast.File, error) {
 	return func(fset *token.FileSet, name string, src []byte) (*ast.File, error) {
 		f, err := parser.ParseFile(fset, name, src, parser.SkipObjectResolution)
-		if err == nil && !strings.HasPrefix(name, dir+string(filepath.Separator)) {
+		if err == nil && filepath.Ext(name) == ".go" && !strings.HasPrefix(name, dir+string(filepath.Separator)) {
 			for _, d := range f.Decls {
 				if fn, ok := d.(*ast.FuncDecl); ok {
 					fn.Body = nil
