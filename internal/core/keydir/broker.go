@@ -30,7 +30,7 @@ type Running struct {
 // BrokerLock is the right to run the broker of a directory.
 type BrokerLock struct {
 	dir    *Dir
-	unlock func() // nil after Release
+	unlock *func() // nil after Release; a pointer keeps this released type comparable
 }
 
 // AcquireBroker locks the broker's stores, because two brokers on one store would both start and lose acknowledged messages. It returns the
@@ -77,7 +77,7 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 		unlock()
 		return nil, running, err
 	}
-	held := &BrokerLock{dir: d, unlock: unlock}
+	held := &BrokerLock{dir: d, unlock: &unlock}
 	if err := files.Remove(d.join(brokerFile)); err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("broker record: %w", err), held.Release())
 	}
@@ -118,7 +118,7 @@ func (l *BrokerLock) Release() error {
 	if l.unlock == nil {
 		return nil
 	}
-	defer l.unlock()
+	defer (*l.unlock)()
 	l.unlock = nil
 	err := os.Remove(l.dir.join(brokerFile))
 	if errors.Is(err, fs.ErrNotExist) {
