@@ -20,8 +20,6 @@ type Policy struct {
 
 	// Revokes is set if the run ended before it applied anything, and would have ended credentials.
 	Revokes bool
-
-	force bool
 }
 
 // Check returns why a policy must not be applied: it must compile, and pass its tests and its audit. It adds to the request the streams
@@ -47,7 +45,6 @@ func Check(req *target.Request, adopt []string) (err error) {
 
 // Run puts a checked policy into force. The plan is nil if none could be made.
 func (p *Policy) Run(req target.Request) (*apply.Plan, error) {
-	p.force = req.Force
 	return run(p.Options, func(planOnly bool, confirmed *apply.Plan) (*apply.Plan, error) {
 		req.PlanOnly = planOnly
 		return p.attempt(req, confirmed)
@@ -63,7 +60,7 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 	}
 	defer rollout.Close()
 	plan := rollout.Plan()
-	if p.Yes && !p.force && !p.Plan {
+	if p.Yes && !req.Force && !p.Plan {
 		plan.LeaveStores(apply.Refused, apply.Deletes, apply.Widens, apply.Revokes)
 	} else if !p.Plan {
 		plan.LeaveStores(apply.Refused)
@@ -71,7 +68,7 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 	if confirmed == nil {
 		p.Print(plan.Lines()...)
 	}
-	if err := p.refusal(plan, confirmed); err != nil || plan.Pending() && req.PlanOnly {
+	if err := p.refusal(plan, confirmed, req.Force); err != nil || plan.Pending() && req.PlanOnly {
 		p.Revokes = plan.Revokes()
 		return plan, err
 	}
@@ -96,7 +93,7 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 }
 
 // refusal returns the reason why the plan must not be applied (exit code 3), or nil.
-func (p *Policy) refusal(plan, confirmed *apply.Plan) error {
+func (p *Policy) refusal(plan, confirmed *apply.Plan, forced bool) error {
 	const force = "add --force if that is meant"
 	refused, repairs, deletes, widens := plan.With(apply.Refused), plan.With(apply.Repair), plan.With(apply.Deletes), plan.With(apply.Widens)
 	switch {
@@ -107,7 +104,7 @@ func (p *Policy) refusal(plan, confirmed *apply.Plan) error {
 		return exit.Refused(fmt.Errorf("%s cannot be applied; nothing was changed", apply.Names(refused)), "the lines with ! say why")
 	case p.Plan && len(repairs) > 0:
 		return exit.Refused(fmt.Errorf("not as last applied: %s", apply.Names(repairs)), "run it without --plan to repair that")
-	case p.Plan || !p.Yes || p.force:
+	case p.Plan || !p.Yes || forced:
 	case slices.ContainsFunc(plan.Items, func(i apply.Item) bool { return i.Effect == apply.Revokes && i.Kind == apply.KindUser }):
 		return exit.Refused(errors.New("an adopted login would be deleted with its password; nothing was changed"),
 			"move its line outside the marks to keep it, or add --force")
