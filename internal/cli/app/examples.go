@@ -2,7 +2,7 @@ package app
 
 import "strings"
 
-// Parts of a command line that examples share: the principal of exampleStart, an endpoint, and a handle.
+// Parts of a command line that examples share: the principal of ExampleStart, an endpoint, and a handle.
 const (
 	ExampleAgent = "--set owner=local --set actor=alice \\\n  --set uid=aaaaaaaaaaaaaaaaaaaaaaaaaa"
 	ExampleServe = "echo '{name: com.acme.deploy, instance: a1a1a1a1a1a1a1a1a1a1a1a1a1,\n" +
@@ -24,7 +24,7 @@ var PolicyStart = []string{
 	"cotalctl broker run",
 }
 
-// ExampleStart sets up the space that examplesInSpace need.
+// ExampleStart sets up the space that ExamplesInSpace need.
 var ExampleStart = []string{
 	"cotalctl provision space main",
 	"cotalctl mint agent " + ExampleAgent + " -o alice.creds",
@@ -39,7 +39,7 @@ func Examples(lines ...string) string {
 // InSpaceHeading stands above the examples of [ExamplesInSpace].
 const InSpaceHeading = "Example, in the space that \"cotalctl help help\" sets up:"
 
-// ExamplesInSpace are examples that run after exampleStart.
+// ExamplesInSpace are examples that run after ExampleStart.
 func ExamplesInSpace(lines ...string) string {
 	return InSpaceHeading + "\n\n" + Indented(lines)
 }

@@ -27,7 +27,7 @@ func TextAsGiven(ctx *kong.DecodeContext, target reflect.Value) error {
 	return err
 }
 
-// PathAsGiven is textAsGiven for a path, which becomes absolute.
+// PathAsGiven is TextAsGiven for a path, which becomes absolute.
 func PathAsGiven(ctx *kong.DecodeContext, target reflect.Value) error {
 	t, err := ctx.Scan.PopValue("file")
 	switch path := fmt.Sprint(t.Value); {

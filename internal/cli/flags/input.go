@@ -34,8 +34,8 @@ func (c InputFlags) Open(a *app.App, paths ...string) (*input.Input, error) {
 	return s, err
 }
 
-// Load is like open, and also returns the results of resolve. If no contract is named and the paths contain exactly one policy, it uses
-// that policy.
+// Load is Open that also returns the configuration and the paths that it read. If no contract is named and the paths contain exactly
+// one policy, it uses that policy.
 func (c InputFlags) Load(a *app.App, read func(string, int64) ([]byte, error), paths []string) (*input.Input, audit.Config, []string, error) {
 	cfg, rest, err := c.resolve(a, paths)
 	if err != nil {

@@ -28,7 +28,7 @@ type planDocument struct {
 	Servers []string `json:"servers"` // servers that got the change; empty if only the directory changed
 }
 
-// Finish is carryOut for a change that repairs drift from the contract. With --plan, drift gives exit code 3.
+// Finish is CarryOut for a change that repairs drift from the contract. With --plan, drift gives exit code 3.
 func (f PlanFlags) Finish(a *app.App, change *space.Change, err error) error {
 	if err := f.CarryOut(a, change, err); err != nil || !f.Plan {
 		return err

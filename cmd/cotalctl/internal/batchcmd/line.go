@@ -18,7 +18,7 @@ import (
 
 // batchLine is a line, parsed into the command that it names.
 type batchLine struct {
-	cmd    any // such as *mintCmd
+	cmd    any // such as *mintcmd.MintCmd
 	params space.Params
 	pos    problem.Pos
 	at     map[string]problem.Pos // position of each value, by key
