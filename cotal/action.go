@@ -19,7 +19,7 @@ func (s *Service) Emit(ctx context.Context, event string, payload any) error {
 		}
 	}
 	if len(topics) != 1 {
-		return ep.Errorf(ep.NotFound, ep.Unknown, "%s declares %d events named %.80q, want one", s.Endpoint, len(topics), event)
+		return ep.Errorf(ep.NotFound, ep.Unknown, "%s declares %d events named %.80q; the name must match exactly one", s.Endpoint, len(topics), event)
 	}
 	return s.publish(ctx, "ev."+topics[0], payload, s.Contract.Events[topics[0]].Payload, rail.CorrelationOf(ctx))
 }
@@ -70,7 +70,7 @@ func (r *Request) Once(ctx context.Context) error {
 		return ep.Refuse(ep.Cancelled, "%v", ErrCancelled)
 	}
 	r.run.uncertain.Store(true)
-	return ep.Errorf(ep.Internal, ep.Unknown, "an earlier run has started the effect, and has not reported its end")
+	return ep.Errorf(ep.Internal, ep.Unknown, "an earlier run started the effect and did not report its outcome")
 }
 
 // ClaimName reserves a name for this submission, unique within the endpoint. The name stays reserved after the submission ends. If another

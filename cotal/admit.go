@@ -156,7 +156,7 @@ func (r *Request) reauthorize(ctx context.Context) error {
 	} else if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	narrowed := ep.Errorf(ep.PermissionDenied, ep.Executed, "%s may no longer ask for %s: %v", r.Caller.ID, r.Command.Name, err)
+	narrowed := ep.Errorf(ep.PermissionDenied, ep.Executed, "%s is no longer allowed to run %s: %v", r.Caller.ID, r.Command.Name, err)
 	if r.narrow != nil {
 		r.narrow(narrowed)
 	}

@@ -71,7 +71,7 @@ func (e *Endpoint) Cast(ctx context.Context, command string, args any, opts ...C
 func (e *Endpoint) prepareCall(command string, args any, opts []CallOption) (rail.Call, *ep.Command, error) {
 	call, c, err := e.prepare(command, args, opts)
 	if err == nil && c.Class != wire.ClassEphemeral {
-		err = declined(ep.ClassMismatch, "%s is a journal command: submit it", command)
+		err = declined(ep.ClassMismatch, "%s is a journal command: submit it instead of calling it", command)
 	}
 	return call, c, err
 }

@@ -148,7 +148,7 @@ func brokerError(err error, outcome ep.Outcome) error {
 	case err == nil || coded:
 		return ep.AsReceived(err)
 	case store.CodeOf(err) == store.CodeNoConsumer:
-		return declined(ep.FailedPrecondition, "the lifecycle is not provisioned, or has ended: %v", err)
+		return declined(ep.FailedPrecondition, "the lifecycle is not provisioned, or is retired: %v", err)
 	case store.CodeOf(err) != 0:
 		return declined(ep.Unavailable, "%v", err)
 	case errors.Is(err, context.Canceled):

@@ -110,7 +110,7 @@ func Connect(url string, opts ...Option) (*Conn, error) {
 	c.url, c.agent = cmp.Or(url, c.file.Server, nats.DefaultURL), c.file.Users[0]
 	c.space, c.self = ep.Space(c.agent.Tag("space")), ep.Caller{ID: c.agent.Tag("principal"), UID: c.agent.Tag("uid")}
 	if c.space == "" || !c.self.Valid() {
-		return nil, declined(ep.Unauthenticated, "the credential has the profile %.40q: want an agent's or an endpoint's", c.agent.Tag("profile"))
+		return nil, declined(ep.Unauthenticated, "the credential has the profile %.40q; use the credential of an agent or an endpoint", c.agent.Tag("profile"))
 	}
 	c.life, c.end = context.WithCancelCause(context.Background())
 	var err error

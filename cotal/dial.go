@@ -65,7 +65,7 @@ func (c *Conn) endWith(nc *nats.Conn, u creds.User) {
 		if errors.Is(err, nats.ErrNoServers) && nc.Stats().Reconnects >= admitted+connectAttempts {
 			err = io.EOF // servers were reachable, but each dropped the connection
 		}
-		if c.end(fmt.Errorf("the connection has ended: %w", explain(u, err))); closed != nil {
+		if c.end(fmt.Errorf("the connection is closed: %w", explain(u, err))); closed != nil {
 			closed(nc)
 		}
 	})
@@ -89,7 +89,7 @@ func explain(u creds.User, err error) error {
 	case !refused:
 		return err
 	case !u.Expires.IsZero() && time.Until(u.Expires) < time.Second:
-		return declined(ep.Unauthenticated, "the credential has expired at %s", u.Expires.UTC().Format(time.RFC3339))
+		return declined(ep.Unauthenticated, "the credential expired at %s", u.Expires.UTC().Format(time.RFC3339))
 	}
 	return declined(ep.Unauthenticated, "the broker refuses the credential: it is revoked, superseded, or for another space")
 }
@@ -105,9 +105,9 @@ func checkFloor(nc *nats.Conn) error {
 	switch {
 	case !nc.IsConnected(): // the next reconnect is checked
 	case slices.Compare([]int{major, minor}, []int{2, 12}) < 0:
-		return declined(ep.FailedPrecondition, "the broker's version, got %.32q, want at least 2.12", version)
+		return declined(ep.FailedPrecondition, "the broker's version must be at least 2.12, not %.32q", version)
 	case jetStream && level < schedulesLevel:
-		return declined(ep.FailedPrecondition, "the broker has no message schedules: JetStream API level, got %d, want %d", level, schedulesLevel)
+		return declined(ep.FailedPrecondition, "the broker has no message schedules: its JetStream API level is %d, but they need %d", level, schedulesLevel)
 	}
 	return nil
 }

@@ -118,7 +118,7 @@ func TestEndOfCredentials(t *testing.T) {
 			<-c.Done()
 			err = c.Err()
 		}
-		if ep.CodeOf(err) != ep.Unauthenticated || !strings.Contains(err.Error(), "has expired at") {
+		if ep.CodeOf(err) != ep.Unauthenticated || !strings.Contains(err.Error(), "credential expired at") {
 			t.Errorf("expired: got %v", err)
 		}
 	})

@@ -52,14 +52,14 @@ func (e *Endpoint) describe(ctx context.Context) error {
 func (e *Endpoint) resolve(ctx context.Context) (err error) {
 	v := e.Descriptor.Protocol.V
 	if v != 1 && v != 2 {
-		return declined(ep.UnsupportedVersion, "%s speaks discovery protocol %d, and this client 1 and 2", e.Name, v)
+		return declined(ep.UnsupportedVersion, "%s speaks discovery protocol %d, but this client supports only 1 and 2", e.Name, v)
 	}
 	if e.Contract, err = e.conn.resolve(ctx, e.Descriptor.ClusterDigests); err != nil {
 		return err
 	}
 	for _, name := range e.Contract.Names() {
 		if v == 2 && e.Contract.Commands[name].Effect == "" {
-			return declined(ep.ContractInvalid, "%s speaks discovery protocol 2, and %s declares no effect", e.Name, name)
+			return declined(ep.ContractInvalid, "%s speaks discovery protocol 2, but %s declares no effect", e.Name, name)
 		}
 	}
 	return nil

@@ -27,9 +27,9 @@ func (s *Submission) terminal() ep.Query {
 func (s *Submission) Wait(ctx context.Context) (ep.Result, error) {
 	page, err := s.endpoint.conn.awaitPage(ctx, s.terminal())
 	if ep.CodeOf(err) == ep.DeadlineExceeded { // the last read was still waiting, so do not blame the services
-		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s is accepted, and has no result within the timeout", s.ID)
+		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s was accepted, but had no result within the timeout", s.ID)
 	} else if err != nil {
-		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s is accepted, and has no result yet: %v", s.ID, err)
+		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s was accepted, but has no result yet: %v", s.ID, err)
 	}
 	s.Close()
 	return s.readEnd(ctx, page.Items[0].Data)

@@ -77,7 +77,7 @@ func (s *Service) askGuard(ctx context.Context, r *Request, q ep.GuardQuestion) 
 	} else if err != nil {
 		return answer, ep.Refuse(ep.PermissionDenied, "guard %s has not allowed it: %v", name, err)
 	} else if len(answer.Obligations) > maxObligations {
-		return answer, ep.Refuse(ep.PermissionDenied, "guard %s has set %d obligations, want at most %d", name, len(answer.Obligations), maxObligations)
+		return answer, ep.Refuse(ep.PermissionDenied, "guard %s has set %d obligations; the limit is %d", name, len(answer.Obligations), maxObligations)
 	}
 	trust := s.conn.trust(ctx)
 	for _, signed := range answer.Obligations {

@@ -113,7 +113,7 @@ type Redeemed struct {
 // minutes if 0, at most an hour), and never outlives the handle or c.
 func (c *Conn) Redeem(ctx context.Context, chain ep.Chain, ttl time.Duration) (*Redeemed, error) {
 	if ttl < 0 || ttl > time.Hour {
-		return nil, declined(ep.BadRequest, "ttl, got %s, want at most an hour", ttl)
+		return nil, declined(ep.BadRequest, "ttl must be at most 1h, not %s", ttl)
 	}
 	var b exchange.Bearer
 	if err := c.askPlane(ctx, "/v1/handle/redeem", chainBody{chain, uint32((ttl + time.Second - 1) / time.Second)}, &b); err != nil {

@@ -60,7 +60,7 @@ func (c *Conn) open(item ep.Stored) (*Message, error) {
 	if err != nil {
 		return nil, discarded(item, err)
 	} else if d.Subject.Space != string(c.space) || d.Message.ID == "" {
-		return nil, discarded(item, errors.New("it has no id, or is of another space"))
+		return nil, discarded(item, errors.New("it has no id, or belongs to another space"))
 	}
 	m := &Message{CotalMessage: d.Message, Kind: d.Kind}
 	if m.Channel, m.To, m.ToService = d.Subject.Channel, "", d.Subject.Role; d.Kind == wire.DeliveryDM {

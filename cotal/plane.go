@@ -43,7 +43,7 @@ func (c *Conn) dialBearer(b exchange.Bearer) (*nats.Conn, error) {
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats, login,
 		[]nats.Option{nats.ClosedHandler(nil)})...) // the user's ClosedHandler is meant for c, not for this connection
 	if err != nil {
-		return nil, ep.Errorf(ep.Unavailable, ep.Unknown, "login with the plane's bearer: %v", err)
+		return nil, ep.Errorf(ep.Unavailable, ep.Unknown, "connect with the plane's login token: %v", err)
 	}
 	return nc, nil
 }

@@ -38,7 +38,7 @@ func (j *journal) worksPool(pool string) (bool, error) {
 		}
 	}
 	if with != "" && without != "" {
-		return false, fmt.Errorf("%s has a handler and %s has none: want one for all commands of pool %s, or for none", with, without, pool)
+		return false, fmt.Errorf("%s has a handler and %s has none: either all commands of pool %s must have one, or none", with, without, pool)
 	}
 	return with != "", nil
 }
@@ -166,7 +166,7 @@ func (j *journal) commit(ctx context.Context, in *rail.Request) (any, error) {
 	if err := closedArgs(in, &args); err != nil {
 		return nil, err
 	} else if size, room := int64(len(in.Args)), j.conn.nc.MaxPayload()-ep.FactRoom; size > room {
-		return nil, ep.Refuse(ep.ResourceExhausted, "the commit has %d bytes, and a fact holds %d", size, room)
+		return nil, ep.Refuse(ep.ResourceExhausted, "the commit has %d bytes; the limit for a fact is %d", size, room)
 	}
 	worker := in.Address.Caller
 	l, err := j.settleLease(ctx, args.Lease, ep.Settle{Step: ep.StepCommit, Data: args.Data, Error: args.Error, Lease: ep.Lease{Worker: worker}})
@@ -183,7 +183,7 @@ func (j *journal) commit(ctx context.Context, in *rail.Request) (any, error) {
 
 func tooLate(end *ep.Settlement) error {
 	if end.Disposition == ep.WorkCommitted {
-		return ep.Refuse(ep.Conflict, "item %s has been committed", end.ID)
+		return ep.Refuse(ep.Conflict, "item %s is already committed", end.ID)
 	}
 	return ep.Refuse(ep.Expired, "item %s is %s", end.ID, end.Disposition)
 }

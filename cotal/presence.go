@@ -36,7 +36,7 @@ func (c *Conn) SetStatus(ctx context.Context, status wire.PresenceStatus, activi
 	}
 	body, _ := ep.Marshal(p) // on an error body is empty, and the next check fails
 	if _, ok := backlog.ParsePresence(c.self.ID, body); !ok || status == wire.StatusOffline {
-		return declined(ep.BadRequest, "want the status idle, waiting or working, and an activity of at most 15,000 bytes of UTF-8")
+		return declined(ep.BadRequest, "the status must be idle, waiting or working, and the activity at most 15,000 bytes of UTF-8")
 	}
 	ctx, cancel := rail.Bounded(ctx)
 	defer cancel()

@@ -53,7 +53,7 @@ func (r *receiver) pump(of string, limit int, answered <-chan struct{}) {
 		case of == ep.OfTasks && ep.CodeOf(err) == ep.PermissionDenied: // the principal has no role
 			return
 		case of == ep.OfDirect && failures == 1 && life.Err() == nil: // a single failure is normal during a takeover or a reconnect
-			r.notify(fmt.Errorf("direct messages and durable copies wait: %w", err))
+			r.notify(fmt.Errorf("direct messages and durable copies are delayed: %w", err))
 		}
 		failures, release = failures+1, release || of == ep.OfDirect // a lost answer may have contained items
 		_ = retry.Sleep(life, backoff(failures-1))

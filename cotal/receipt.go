@@ -28,7 +28,7 @@ func (s *Service) verifyPayment(ctx context.Context, r *Request, proof string) (
 	case !r.Command.Priced:
 		return "", ep.Refuse(ep.BadRequest, "%s is not priced, and takes no payment", name)
 	case proof == "":
-		return "", ep.Refuse(ep.PermissionDenied, "%s is priced, and the request has no proof of payment", name)
+		return "", ep.Refuse(ep.PermissionDenied, "%s is priced, but the request has no proof of payment", name)
 	}
 	switch payment, err = s.gate.payments(ctx, r, proof); {
 	case ep.CodeOf(err) == ep.Unavailable:
@@ -36,7 +36,7 @@ func (s *Service) verifyPayment(ctx context.Context, r *Request, proof string) (
 	case err != nil:
 		return "", ep.Refuse(ep.PermissionDenied, "the proof of payment: %v", err)
 	case payment == "":
-		return "", ep.Refuse(ep.Internal, "the verifier has named no payment")
+		return "", ep.Refuse(ep.Internal, "the payment verifier returned no payment id")
 	}
 	return payment, nil
 }
@@ -62,7 +62,7 @@ func (s *Service) signReceipt(ctx context.Context, receipt ep.Receipt) error {
 		_, err = s.settleOnce(ctx, ep.Settle{Step: ep.StepReceipt, Caller: receipt.Caller, ID: receipt.RequestID, Data: signed})
 	}
 	if err != nil {
-		return ep.Errorf(ep.CodeOf(err), ep.Executed, "%s has ended, and its receipt is not stored yet: %v", receipt.RequestID, err)
+		return ep.Errorf(ep.CodeOf(err), ep.Executed, "%s has ended, but its receipt is not stored yet: %v", receipt.RequestID, err)
 	}
 	return nil
 }

@@ -186,7 +186,7 @@ func (r *receiver) answer(state *seen, verdict string) error {
 	a := answer{state.of, state.receipt, verdict}
 	if state.answer == store.Ack && verdict != store.Ack {
 		r.mu.Unlock()
-		return declined(ep.FailedPrecondition, "the message has been acknowledged")
+		return declined(ep.FailedPrecondition, "the message is already acknowledged")
 	}
 	state.answer = verdict
 	r.mu.Unlock()

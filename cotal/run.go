@@ -18,7 +18,7 @@ import (
 // Causes of the end of a journal handler's context, by [context.Cause]. A service that stops ends it with [context.Canceled].
 var (
 	ErrCancelled = fmt.Errorf("the caller has cancelled the goal: %w", context.Canceled)
-	ErrEnded     = errors.New("the work has ended, or is another run's")
+	ErrEnded     = errors.New("the work has ended, or belongs to another run")
 )
 
 const (
@@ -256,7 +256,7 @@ func (r *run) finish(step ep.Settle) (ep.Settled, error) {
 	if plain {
 		step.Data = nil // an effect's terminal fact has no result
 	} else if body, _ := ep.Marshal(step); int64(len(body)) > r.conn.nc.MaxPayload()-ep.FactRoom {
-		step.Data, step.Error = nil, ep.Errorf(ep.ResourceExhausted, ep.Executed, "the result has %d bytes, more than a fact holds", len(body))
+		step.Data, step.Error = nil, ep.Errorf(ep.ResourceExhausted, ep.Executed, "the result has %d bytes, which is too large for a fact", len(body))
 	}
 	step.State = r.state(step.Error)
 	answer, err := r.settle(r.life, step)

@@ -44,7 +44,7 @@ func (e *Endpoint) Scatter(ctx context.Context, command string, args any, opts .
 	if err != nil {
 		return nil, err
 	} else if call.Instance != "" || call.Bind != nil {
-		return nil, declined(ep.BadRequest, "a scatter takes no instance and no bind")
+		return nil, declined(ep.BadRequest, "a scatter cannot have an instance or a bind")
 	}
 	ctx, cancel := rail.Bounded(ctx)
 	defer cancel()
@@ -160,7 +160,7 @@ func (s *scatter) result(now map[string]instance, unreadable error) (*Gathered, 
 		}
 	}
 	if unreadable != nil {
-		return &s.Gathered, ep.Errorf(ep.FailedPrecondition, ep.Unknown, "the registry cannot be read again, so churn may be hidden: %v", unreadable)
+		return &s.Gathered, ep.Errorf(ep.FailedPrecondition, ep.Unknown, "the registry cannot be read again, so a restart may go unnoticed: %v", unreadable)
 	}
 	return &s.Gathered, nil
 }

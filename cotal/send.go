@@ -70,7 +70,7 @@ func (c *Conn) Post(ctx context.Context, to Destination, text string, opts ...Se
 	subject, _ := m.Subject() // Validate has checked it
 	body, err := ep.Marshal(m)
 	if err != nil {
-		return "", declined(ep.BadRequest, "the message is no I-JSON: %v", err)
+		return "", declined(ep.BadRequest, "the message is not I-JSON: %v", err)
 	}
 	ctx, cancel := rail.Bounded(ctx)
 	defer cancel()
@@ -79,7 +79,7 @@ func (c *Conn) Post(ctx context.Context, to Destination, text string, opts ...Se
 		return err
 	})
 	if errors.Is(err, nats.ErrMaxPayload) {
-		err = declined(ep.ResourceExhausted, "the message has %d bytes and a header, and the broker takes %d", len(body), c.nc.MaxPayload())
+		err = declined(ep.ResourceExhausted, "the message has %d bytes plus a header; the broker's max_payload is %d", len(body), c.nc.MaxPayload())
 	}
 	return m.ID, brokerError(err, ep.Unknown)
 }

@@ -133,7 +133,7 @@ func (s *Service) connect() (err error) {
 		}
 	}
 	if s.nc == nil {
-		return ep.Refuse(ep.PermissionDenied, "the credential is an agent's: cotalctl endpoint add writes one that serves")
+		return ep.Refuse(ep.PermissionDenied, "an agent's credential cannot serve an endpoint; get one that can with cotalctl endpoint add")
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ func (s *Service) register(ctx context.Context) error {
 		case err != nil:
 			return err
 		case own.Epoch != s.Self.Epoch:
-			return ep.Refuse(ep.Expired, "%s is superseded: the epoch is %d", s.Self, own.Epoch)
+			return ep.Refuse(ep.Expired, "%s is superseded: the current epoch is %d", s.Self, own.Epoch)
 		case status.State == ep.Escalated:
 			return ep.Refuse(ep.FailedPrecondition, "instance %s of %s has restarted too often, and is escalated", s.Self.Instance, s.Endpoint)
 		case status.SourceSeq >= seq:

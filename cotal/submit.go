@@ -32,7 +32,7 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 	if err != nil {
 		return nil, err
 	} else if c.Class != wire.ClassJournal {
-		return nil, declined(ep.ClassMismatch, "%s is ephemeral: call it", command)
+		return nil, declined(ep.ClassMismatch, "%s is ephemeral: call it instead of submitting it", command)
 	}
 	if call.Rail, call.ID = ep.Journal, cmp.Or(call.ID, call.GoalID, rand.Text()); c.Action {
 		call.GoalID = cmp.Or(call.GoalID, call.ID)
@@ -63,11 +63,11 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 func admissible(a ep.Address, c *ep.Command, goalID string, body []byte) (string, error) {
 	switch size, err := ep.Measure(body); {
 	case err != nil:
-		return "", declined(ep.BadRequest, "args are no I-JSON: %v", err)
+		return "", declined(ep.BadRequest, "args are not I-JSON: %v", err)
 	case !size.Within(c.Ceiling):
-		return "", declined(ep.ResourceExhausted, "the submission has %s, and %s admits %s", size, c.Name, c.Ceiling)
+		return "", declined(ep.ResourceExhausted, "the submission has %s, but %s allows at most %s", size, c.Name, c.Ceiling)
 	case goalID != "" && !ep.ValidID(goalID):
-		return "", declined(ep.BadRequest, "want a goalId of 1 to 64 of A-Z a-z 0-9 _ -")
+		return "", declined(ep.BadRequest, "a goalId must be 1 to 64 characters from A-Z a-z 0-9 _ -")
 	}
 	return ep.Fingerprint(a, body)
 }
@@ -133,7 +133,7 @@ func (s *Submission) awaitDecision(ctx context.Context, fingerprint string) erro
 	e := s.endpoint
 	page, err := e.conn.awaitPage(ctx, ep.Query{Of: ep.OfDecisions, Name: e.conn.factName(e.own(s.ID).Fact("dec"))})
 	if err != nil {
-		return ep.Errorf(waitCode(ctx, err), ep.Unknown, "submission %s is stored, and has no decision yet: %v", s.ID, err)
+		return ep.Errorf(waitCode(ctx, err), ep.Unknown, "submission %s is stored, but has no decision yet: %v", s.ID, err)
 	}
 	s.Decision, err = e.accepted(s.ID, page.Items[0].Data, fingerprint)
 	return err
@@ -194,7 +194,7 @@ func (e *Endpoint) pickUp(ctx context.Context, id, fingerprint string) (*Submiss
 // ownFact reads a fact about the caller's work. Its errors say nothing about whether that work has run.
 func (e *Endpoint) ownFact(ctx context.Context, id, family string, more ...string) ([]byte, error) {
 	if !ep.ValidID(id) {
-		return nil, declined(ep.BadRequest, "want an id of 1 to 64 of A-Z a-z 0-9 _ -")
+		return nil, declined(ep.BadRequest, "an id must be 1 to 64 characters from A-Z a-z 0-9 _ -")
 	}
 	page, err := e.conn.Read(ctx, ep.Query{Of: ep.OfResults, Name: e.conn.factName(e.own(id).Fact(family, more...))})
 	if err != nil {

@@ -89,7 +89,7 @@ func (r *handleReader) anchorOwner(a *Anchor, m map[string]*jsonNode) {
 	case !ValidEndpoint(a.Owner) || !strings.Contains(a.Owner, "."):
 		r.fail(m["owner"], "is neither a principal nor a domain", quoted(a.Owner), "<owner>.<actor>, or reverse-DNS such as com.acme", "")
 	case m["ownerLifecycleUid"] != nil:
-		r.fail(m["ownerLifecycleUid"], "is set, but the owner is a domain", "", "none", "only a principal has a lifecycle")
+		r.fail(m["ownerLifecycleUid"], "is set, but the owner is a domain", "", "left out", "only a principal has a lifecycle")
 	}
 }
 
@@ -101,7 +101,7 @@ func (r *handleReader) anchorScope(a *Anchor, n *jsonNode) {
 	scope := r.object(n, keys...)
 	for _, role := range anchorRoles {
 		if scope[role] != nil && !slices.Contains(a.Roles, role) {
-			r.fail(scope[role], "is the scope of a role that the key lacks", "", "", "add "+role+" to roles, or remove this scope")
+			r.fail(scope[role], "is the scope of a role that the key does not have", "", "", "add "+role+" to roles, or remove this scope")
 		}
 		for _, entry := range r.list(scope[role], true) {
 			if role == roleHandles {

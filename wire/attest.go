@@ -23,7 +23,7 @@ func (v Verifier) Attested(artifact []byte, claim Attestation) (*Anchor, error) 
 	if err != nil {
 		return nil, deny(codeInvalid, "%w", err)
 	} else if root.kind != jsonObject {
-		return nil, deny(codeInvalid, "a signed artifact is an object")
+		return nil, deny(codeInvalid, "a signed artifact must be a JSON object")
 	}
 	a, r := v.signer(root, claim.Space, claim.KeyID, claim.Role, claim.At)
 	if r != nil {

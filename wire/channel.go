@@ -12,7 +12,7 @@ const maxSpace = 32
 // ValidateSpace checks a space name: one sanitized token of 1 to 32 bytes (§3).
 func ValidateSpace(space string) error {
 	if len(space) > maxSpace || !isRouting(space) {
-		return fmt.Errorf("space, got %q, want 1 to %d of letters, digits, _ and -", space, maxSpace)
+		return fmt.Errorf("space %q must be 1 to %d letters, digits, _ or -", space, maxSpace)
 	}
 	return nil
 }
@@ -20,7 +20,7 @@ func ValidateSpace(space string) error {
 // ValidateRole checks a role, the route of an anycast: one sanitized token of 1 to 64 bytes (§3).
 func ValidateRole(role string) error {
 	if len(role) > maxToken || !isRouting(role) {
-		return fmt.Errorf("role, got %q, want 1 to %d of letters, digits, _ and -", role, maxToken)
+		return fmt.Errorf("role %q must be 1 to %d letters, digits, _ or -", role, maxToken)
 	}
 	return nil
 }
@@ -30,7 +30,7 @@ func ValidateRole(role string) error {
 func ValidateChannel(channel string) error {
 	for seg := range strings.SplitSeq(channel, ".") {
 		if !isRouting(seg) {
-			return fmt.Errorf("channel %q: segment, got %q, want letters, digits, _ and - (a publish target is concrete)", channel, seg)
+			return fmt.Errorf("channel %q: segment %q must consist of letters, digits, _ and - (you cannot publish to a wildcard)", channel, seg)
 		}
 	}
 	return nil
@@ -45,9 +45,9 @@ func ValidateChannelPattern(pattern string) error {
 		case seg == "*" || isRouting(seg):
 		case seg == ">" && i == len(segs)-1:
 		case seg == ">":
-			return fmt.Errorf("channel pattern %q: got > in segment %d of %d, want it last", pattern, i+1, len(segs))
+			return fmt.Errorf("channel pattern %q: > must be the last segment, but is segment %d of %d", pattern, i+1, len(segs))
 		default:
-			return fmt.Errorf("channel pattern %q: segment, got %q, want letters, digits, _ and -, or a whole * or >", pattern, seg)
+			return fmt.Errorf("channel pattern %q: segment %q must be * or >, or consist of letters, digits, _ and -", pattern, seg)
 		}
 	}
 	return nil
@@ -133,10 +133,10 @@ func Resolve(c *ChannelConfig, d *ChannelDefaults) (Effective, error) {
 // Validate checks the enumerated values and the text limits of §7.
 func (c ChannelConfig) Validate() error {
 	if n := len([]rune(c.Description)); n > maxDescription {
-		return fmt.Errorf("description of %d characters, want at most %d", n, maxDescription)
+		return fmt.Errorf("description has %d characters; the limit is %d", n, maxDescription)
 	}
 	if n := len([]rune(c.Instructions)); n > maxInstructions {
-		return fmt.Errorf("instructions of %d characters, want at most %d", n, maxInstructions)
+		return fmt.Errorf("instructions have %d characters; the limit is %d", n, maxInstructions)
 	}
 	return ChannelDefaults{ReplayWindow: c.ReplayWindow, DeliveryClass: c.DeliveryClass}.Validate()
 }
@@ -144,10 +144,10 @@ func (c ChannelConfig) Validate() error {
 // Validate checks the enumerated values of §7.
 func (d ChannelDefaults) Validate() error {
 	if d.DeliveryClass != "" && !d.DeliveryClass.Valid() {
-		return fmt.Errorf("deliveryClass, got %q, want live or durable", d.DeliveryClass)
+		return fmt.Errorf("deliveryClass must be live or durable, not %q", d.DeliveryClass)
 	}
 	if d.ReplayWindow != "" && !isWindow(d.ReplayWindow) {
-		return fmt.Errorf("replayWindow, got %q, want digits and one of s, m, h, d", d.ReplayWindow)
+		return fmt.Errorf("replayWindow must be a number followed by s, m, h or d, not %q", d.ReplayWindow)
 	}
 	return nil
 }
@@ -163,5 +163,5 @@ func oneOf[T ~string](field string, got T, want ...T) error {
 	if slices.Contains(want, got) {
 		return nil
 	}
-	return fmt.Errorf("%s, got %q, want one of %q", field, got, want)
+	return fmt.Errorf("%s must be one of %q, not %q", field, want, got)
 }

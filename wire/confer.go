@@ -128,8 +128,8 @@ func (c *conferrer) command(g HandleGrant, hc HandleCommand, ec EndpointCommand,
 	out := map[string]any{"name": hc.Name, "class": ec.Class, "targets": []any{target}, "action": ec.Action}
 	if ec.Class == ClassJournal {
 		if g.Instance != "" {
-			c.fail(at+".instanceId", "pins the instance of a journaled command", quoted(hc.Name), "an ephemeral command",
-				"a submission is addressed to no instance: its subject cannot express the pin")
+			c.fail(at+".instanceId", "pins the instance of a journaled command", quoted(hc.Name), "used with ephemeral commands only",
+				"the subject of a submission cannot name an instance")
 			return nil, false
 		}
 		return out, true
@@ -170,13 +170,13 @@ func (c *conferrer) target(hc HandleCommand, ec EndpointCommand, path string) (a
 	case mode == ModeNone && admits("self"):
 		return map[string]any{"self": map[string]any{}}, true
 	case mode == ModeNone:
-		c.fail(path, "names no target, and the command has neither an untargeted nor a self form", quoted(hc.Name), ec.shapes(""), "")
+		c.fail(path, "names no target, but the command needs one", quoted(hc.Name), ec.shapes(""), "")
 		return nil, false
 	case !admits(string(mode)):
 		if hc.Authz != "" {
 			path += ".authz"
 		}
-		c.fail(path, "command does not admit the mode "+string(mode), quoted(hc.Name), ec.shapes(hc.Authz), "")
+		c.fail(path, "command does not support the mode "+string(mode), quoted(hc.Name), ec.shapes(hc.Authz), "")
 		return nil, false
 	}
 	fields := map[string]any{"tOwner": hc.TargetOwner}
@@ -200,13 +200,13 @@ func (ec EndpointCommand) shapes(authz string) string {
 	}
 	var out []string
 	if slices.Contains(ec.Targets, Untargeted) || slices.Contains(ec.Targets, "self") {
-		out = append(out, "no target")
+		out = append(out, "given without a target")
 	}
 	if len(modes) > 0 {
-		out = append(out, "targetOwner alone with authz "+strings.Join(modes, " or "))
+		out = append(out, "given with only targetOwner and authz "+strings.Join(modes, " or "))
 	}
 	if slices.Contains(ec.Targets, string(ModeHandle)) {
-		out = append(out, "the full triple without authz")
+		out = append(out, "given with targetOwner, targetActor and targetLifecycleUid but without authz")
 	}
 	return strings.Join(out, ", or ")
 }

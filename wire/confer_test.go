@@ -36,28 +36,28 @@ func TestConferRefuses(t *testing.T) {
 		edit           func(wire.Registry)
 		want           string
 	}{
-		{"unknown endpoint", `"endpoint": "manager"`, `"endpoint": "auth"`, nil, `6:18: grants[0].endpoint: endpoint is not registered, got "auth", want one of com.acme.deploy, manager`},
-		{"unknown command", `{"name": "list"}`, `{"name": "lost"}`, nil, `7:16: grants[0].commands[0].name: command is not registered by manager, got "lost", want one of list, spawn, stop`},
-		{"mode that it has not", `{"name": "list"}`, `{"name": "list", "targetOwner": "local"}`, nil, `grants[0].commands[0]: command does not admit the mode owner, got "list", want no target`},
+		{"unknown endpoint", `"endpoint": "manager"`, `"endpoint": "auth"`, nil, `6:18: grants[0].endpoint: endpoint is not registered (found "auth"); it must be one of com.acme.deploy, manager`},
+		{"unknown command", `{"name": "list"}`, `{"name": "lost"}`, nil, `7:16: grants[0].commands[0].name: command is not registered by manager (found "lost"); it must be one of list, spawn, stop`},
+		{"mode that it has not", `{"name": "list"}`, `{"name": "list", "targetOwner": "local"}`, nil, `grants[0].commands[0]: command does not support the mode owner (found "list"); it must be given without a target`},
 		{"authz that it has not", `{"name": "list"}`, `{"name": "spawn", "targetOwner": "local", "authz": "ledger"}`, nil,
-			`grants[0].commands[0].authz: command does not admit the mode ledger, got "spawn", want owner or child`},
+			`grants[0].commands[0].authz: command does not support the mode ledger (found "spawn"); it must be owner or child`},
 		{"authz of a command that has none", `{"name": "list"}`, `{"name": "list", "targetOwner": "local", "authz": "child"}`, nil,
-			`grants[0].commands[0].authz: command does not admit the mode child, got "list", want no target`},
+			`grants[0].commands[0].authz: command does not support the mode child (found "list"); it must be given without a target`},
 		{"triple that it has not", `{"name": "list"}`, `{"name": "spawn", "targetOwner": "local", "targetActor": "al", "targetLifecycleUid": "` + tUID + `"}`, nil,
-			`grants[0].commands[0]: command does not admit the mode handle, got "spawn", want targetOwner alone with authz owner or child`},
-		{"no form without target", `{"name": "list"}`, `{"name": "spawn"}`, nil, `grants[0].commands[0]: names no target, and the command has neither an untargeted nor a self form, got "spawn", want targetOwner alone with authz owner or child`},
+			`grants[0].commands[0]: command does not support the mode handle (found "spawn"); it must be given with only targetOwner and authz owner or child`},
+		{"no form without target", `{"name": "list"}`, `{"name": "spawn"}`, nil, `grants[0].commands[0]: names no target, but the command needs one (found "spawn"); it must be given with only targetOwner and authz owner or child`},
 		{"unknown targets", `{"name": "list"}`, `{"name": "list"}`, func(r wire.Registry) {
 			r["manager"]["list"] = wire.EndpointCommand{Class: wire.ClassEphemeral, Rails: []string{"one"}}
 		}, `grants[0].commands[0].name: the registry does not say which targets the command has`},
 		{"an instance of a journaled command", `{"name": "status"}`, `{"name": "status"}`, func(r wire.Registry) {
 			r["com.acme.deploy"]["status"] = wire.EndpointCommand{Class: wire.ClassJournal, Targets: []string{"self"}}
-		}, `grants[1].instanceId: pins the instance of a journaled command, got "status"`},
+		}, `grants[1].instanceId: pins the instance of a journaled command (found "status")`},
 		{"no instance rail", `{"name": "status"}`, `{"name": "status"}`, func(r wire.Registry) {
 			r["com.acme.deploy"]["status"] = wire.EndpointCommand{Class: wire.ClassEphemeral, Rails: []string{"one", "all"}, Targets: []string{"self"}}
-		}, `grants[1].commands[0].name: command has no rail for this entry, got "status" on one, all, want a command with the rail inst`},
+		}, `grants[1].commands[0].name: command has no rail for this entry (found "status" on one, all); it must be a command with the rail inst`},
 		{"no class rail", `{"name": "list"}`, `{"name": "list"}`, func(r wire.Registry) {
 			r["manager"]["list"] = wire.EndpointCommand{Class: wire.ClassEphemeral, Rails: []string{"inst"}, Targets: []string{wire.Untargeted}}
-		}, `grants[0].commands[0].name: command has no rail for this entry, got "list" on inst, want a command with the rail one or all`},
+		}, `grants[0].commands[0].name: command has no rail for this entry (found "list" on inst); it must be a command with the rail one or all`},
 	} {
 		reg := testRegistry()
 		if tt.edit != nil {

@@ -136,7 +136,7 @@ func (s subjects) reads(ceiling []HandleGrant, g HandleGrant, at string) []Widen
 					witness = "record " + key
 				}
 				out = append(out, Widening{Path: fmt.Sprintf("%s.reads[%d]", at, i), Rule: "reads", Witness: witness,
-					What: fmt.Sprintf("subtree %s lies in no subtree that the parent reads of %s", r, g.Endpoint)})
+					What: fmt.Sprintf("subtree %s is not within a subtree of %s that the parent may read", r, g.Endpoint)})
 				break
 			}
 		}
@@ -171,7 +171,7 @@ func diagnose(ceiling []HandleGrant, g HandleGrant, c HandleCommand, at string, 
 	entries = slices.DeleteFunc(entries, func(p HandleGrant) bool { return p.Instance != "" && p.Instance != g.Instance })
 	switch {
 	case len(entries) == 0 && g.Instance == "":
-		return Widening{Path: at, Rule: "instanceId", What: fmt.Sprintf("the instance of %s that the parent pins is widened to all", g.Endpoint)}
+		return Widening{Path: at, Rule: "instanceId", What: fmt.Sprintf("the parent grants only one instance of %s, but this grants all", g.Endpoint)}
 	case len(entries) == 0:
 		return Widening{Path: at + ".instanceId", Rule: "instanceId", What: fmt.Sprintf("instance %s of %s is not granted", g.Instance, g.Endpoint)}
 	}
@@ -187,18 +187,18 @@ func diagnose(ceiling []HandleGrant, g HandleGrant, c HandleCommand, at string, 
 		return Widening{Path: command + ".name", Rule: "command", What: fmt.Sprintf("command %s of %s is not granted", c.Name, g.Endpoint)}
 	}
 	if i := slices.IndexFunc(same, func(p HandleCommand) bool { return p.Mode() == c.Mode() }); i >= 0 {
-		return Widening{Path: command + ".targetOwner", Rule: "target", What: fmt.Sprintf("target %s of %s is not that of the parent, %s",
+		return Widening{Path: command + ".targetOwner", Rule: "target", What: fmt.Sprintf("target %s of %s differs from the parent's target %s",
 			target(c), c.Name, target(same[i]))}
 	}
 	if c.Mode() == ModeNone {
 		return Widening{Path: command, Rule: "target",
-			What: fmt.Sprintf("the target %s of %s that the parent pins is dropped", target(same[0]), c.Name)}
+			What: fmt.Sprintf("the parent grants only the target %s of %s, but this names no target", target(same[0]), c.Name)}
 	}
 	path := command
 	if c.Authz != "" {
 		path += ".authz"
 	}
-	return Widening{Path: path, Rule: "mode", What: fmt.Sprintf("mode %s of %s is not the parent's, %s", c.Mode(), c.Name, same[0].Mode())}
+	return Widening{Path: path, Rule: "mode", What: fmt.Sprintf("mode %s of %s differs from the parent's mode %s", c.Mode(), c.Name, same[0].Mode())}
 }
 
 // envelope compares all fields except the grants.
@@ -209,15 +209,15 @@ func envelope(parent, child *Handle) []Widening {
 	}
 	switch {
 	case child.ParentDigest == "":
-		add("", "link", "", "parentDigest is missing: want %s", parent.Digest)
+		add("", "link", "", "parentDigest is missing; it must be %s", parent.Digest)
 	case child.ParentDigest != parent.Digest:
-		add("parentDigest", "link", "", "parentDigest names another parent: got %s, want %s", child.ParentDigest, parent.Digest)
+		add("parentDigest", "link", "", "parentDigest names another parent: it is %s, but must be %s", child.ParentDigest, parent.Digest)
 	}
 	if child.Space != parent.Space {
-		add("space", "space", "", "is bound to %s, the parent to %s", child.Space, parent.Space)
+		add("space", "space", "", "is bound to %s, but the parent is bound to %s", child.Space, parent.Space)
 	}
 	if child.Holder.LifecycleUID == parent.Holder.LifecycleUID && child.Holder.Principal != parent.Holder.Principal {
-		add("holder.lifecycleUid", "holder", "", "lifecycle %s is that of %s: a UID names one incarnation of one principal",
+		add("holder.lifecycleUid", "holder", "", "lifecycle %s belongs to %s; two principals cannot share a lifecycle UID",
 			child.Holder.LifecycleUID, parent.Holder.Principal)
 	}
 	if child.Start() < parent.Start() {
@@ -225,14 +225,14 @@ func envelope(parent, child *Handle) []Widening {
 		if child.NotBefore > child.IssuedAt {
 			path = "nbf"
 		}
-		add(path, "window", "at "+decimal(child.Start())+" ms", "is valid from %d, the parent from %d", child.Start(), parent.Start())
+		add(path, "window", "at "+decimal(child.Start())+" ms", "is valid from %d, but the parent only from %d", child.Start(), parent.Start())
 	}
 	if child.Expires > parent.Expires {
-		add("exp", "window", "at "+decimal(max(child.Start(), parent.Expires))+" ms", "is valid until %d, the parent until %d",
+		add("exp", "window", "at "+decimal(max(child.Start(), parent.Expires))+" ms", "is valid until %d, but the parent only until %d",
 			child.Expires, parent.Expires)
 	}
 	if child.Sturdy && !parent.Sturdy {
-		add("sturdy", "sturdy", "", "is sturdy, and its parent dies on restart")
+		add("sturdy", "sturdy", "", "is sturdy, but its parent is live and does not survive a restart")
 	}
 	return out
 }

@@ -10,8 +10,8 @@ import (
 const maxDetail = 256
 
 // codeGrammar is an error code (§13.3): "one token of at most 64 bytes", of the catalog or under reverse-DNS.
-var codeGrammar = tokenGrammar{"an error code", lazy.Regexp(`^[a-z0-9]([a-z0-9._-]*[a-z0-9])?$`), 64,
-	"one token of a-z 0-9 - and, of an extension, '.'; at most 64 bytes"}
+var codeGrammar = tokenGrammar{"error code", lazy.Regexp(`^[a-z0-9]([a-z0-9._-]*[a-z0-9])?$`), 64,
+	"at most 64 characters from a-z 0-9 - (an extension's code also has dots)"}
 
 // CheckRejectionFact validates a RejectionFact strictly (§13.4). "Every field is bounded or fixed-size", so a rejection always fits in a
 // message. The error is [Faults].
@@ -52,17 +52,17 @@ func checkFact(data []byte, decision string, own func(*handleReader, *jsonNode) 
 	r := &handleReader{places: map[string]place{}, noun: "a fact"}
 	m := own(r, root)
 	if v, ok := r.integer(m["v"]); ok && v != 1 {
-		r.fail(m["v"], "unknown version", decimal(v), "1", "")
+		r.fail(m["v"], "is an unknown version", decimal(v), "1", "")
 	}
 	if d := m["decision"]; r.is(d, jsonString) && d.text != decision {
-		r.fail(d, "another decision", quoted(d.text), quoted(decision), "")
+		r.fail(d, "is the wrong decision", quoted(d.text), quoted(decision), "")
 	}
 	r.integer(m["sourceSeq"])
 	r.integer(m["ts"])
 	e := r.object(m["error"], "code", "detail?")
 	r.text(e["code"], codeGrammar)
 	if d := e["detail"]; d != nil && r.is(d, jsonString) && len(d.text) > maxDetail {
-		r.fail(d, "longer than its bound", decimal(int64(len(d.text)))+" bytes", "at most "+decimal(maxDetail), "")
+		r.fail(d, "is too long", decimal(int64(len(d.text)))+" bytes", "at most "+decimal(maxDetail), "")
 	}
 	return r.faults.err()
 }

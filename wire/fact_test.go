@@ -112,13 +112,13 @@ func TestFactsRefused(t *testing.T) {
 			{`"v":1`, `"v":1.0`, "is not a plain integer"},
 			{`"v":1,`, ``, `missing key "v"`},
 			{`"ts":1`, `"ts":"1"`, "has the wrong type"},
-			{`ed","`, `","`, "another decision"},
-			{`sha256:0`, `sha256:G`, "does not fit the grammar of digest"},
-			{`"code":"`, `"code":"-`, "does not fit the grammar of an error code"},
+			{`ed","`, `","`, "is the wrong decision"},
+			{`sha256:0`, `sha256:G`, "is not a valid digest"},
+			{`"code":"`, `"code":"-`, "is not a valid error code"},
 			{`"code"`, `"cod"`, `missing key "code"`},
 			{`{"v"`, `{"v":1,"v"`, "v"},
 			{`"local.dev"`, `"local"`, "principal"},
-			{`"aaaaaaaaaaaaaaaaaaaaaaaaaa"`, `"a"`, "does not fit the grammar of uid"},
+			{`"aaaaaaaaaaaaaaaaaaaaaaaaaa"`, `"a"`, "is not a valid uid"},
 		} {
 			bad := strings.Replace(text, c.old, c.new, 1)
 			if bad == text {

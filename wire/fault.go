@@ -19,7 +19,7 @@ type Fault struct {
 	Hint      string // what to do next, or ""
 }
 
-// Message returns the fault without its position: "path: what, got X, want Y".
+// Message returns the fault without its position: "path: what (found X); it must be Y".
 func (f Fault) Message() string {
 	var b strings.Builder
 	if f.Path != "" {
@@ -27,15 +27,15 @@ func (f Fault) Message() string {
 	}
 	b.WriteString(f.What)
 	if f.Got != "" {
-		b.WriteString(", got " + f.Got)
+		b.WriteString(" (found " + f.Got + ")")
 	}
 	if f.Want != "" {
-		b.WriteString(", want " + f.Want)
+		b.WriteString("; it must be " + f.Want)
 	}
 	return b.String()
 }
 
-// Error is "line:col: path: what, got X, want Y".
+// Error is "line:col: path: what (found X); it must be Y".
 func (f Fault) Error() string { return fmt.Sprintf("%d:%d: %s", f.Line, f.Col, f.Message()) }
 
 // Faults are all problems of one artifact, sorted by position.

@@ -106,7 +106,7 @@ func ParseHandle(data []byte) (*Handle, error) {
 // parseArtifact reads the JSON of a handle, a session grant or an anchor.
 func parseArtifact(data []byte) (*jsonNode, error) {
 	if len(data) > MaxHandleBytes {
-		return nil, Faults{{Line: 1, Col: 1, What: "too large", Got: decimal(len(data)) + " bytes", Want: "at most " + decimal(MaxHandleBytes)}}
+		return nil, Faults{{Line: 1, Col: 1, What: "is too large", Got: decimal(len(data)) + " bytes", Want: "at most " + decimal(MaxHandleBytes)}}
 	}
 	root, fault := parseJSON(data)
 	if fault != nil {

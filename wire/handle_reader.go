@@ -28,7 +28,7 @@ const maxCommands, maxReads = 512, 128
 func (r *handleReader) bounded(n *jsonNode, empty bool, sofar *int, most int, each string) []*jsonNode {
 	items := r.list(n, empty)
 	if *sofar += len(items); *sofar > most {
-		r.fail(n, "has too many elements for one handle", decimal(int64(*sofar)), "at most "+decimal(int64(most))+" in all entries", "a credential carries no more: issue several handles")
+		r.fail(n, "has too many elements for one handle", decimal(int64(*sofar)), "at most "+decimal(int64(most))+" in all entries", "more do not fit a credential; issue several handles")
 		return nil
 	}
 	r.once(items, each)
@@ -41,7 +41,7 @@ func (r *handleReader) once(items []*jsonNode, each string) {
 	for _, n := range items {
 		text := canonical(n)
 		if seen[text] {
-			r.fail(n, "stands twice in the list", "", each+" once", "")
+			r.fail(n, "appears twice in the list", "", "", "list "+each+" only once")
 		}
 		seen[text] = true
 	}
@@ -94,7 +94,7 @@ func (r *handleReader) list(n *jsonNode, empty bool) []*jsonNode {
 		return nil
 	}
 	if len(n.items) == 0 && !empty {
-		r.fail(n, "an empty list", "", "at least one element", "")
+		r.fail(n, "is empty", "", "a list with at least one element", "")
 	}
 	return n.items
 }
@@ -105,7 +105,7 @@ func (r *handleReader) text(n *jsonNode, g tokenGrammar) string {
 		return ""
 	}
 	if !g.fits(n.text) {
-		r.fail(n, "does not fit the grammar of "+g.name, quoted(n.text), g.want, "")
+		r.fail(n, "is not a valid "+g.name, quoted(n.text), g.want, "")
 		return ""
 	}
 	return n.text
@@ -130,7 +130,7 @@ const firstInstant = 100_000_000_000
 // instant reads a time in epoch milliseconds. It refuses seconds, which would make a handle that expired in January 1970.
 func (r *handleReader) instant(n *jsonNode) (v int64, ok bool) {
 	if v, ok = r.integer(n); ok && v < firstInstant {
-		r.fail(n, "is not a time in epoch milliseconds", decimal(v), "at least "+decimal(int64(firstInstant)), "seconds since 1970, times 1000")
+		r.fail(n, "is not a time in epoch milliseconds", decimal(v), "at least "+decimal(int64(firstInstant)), "multiply the seconds since 1970 by 1000")
 		return 0, false
 	}
 	return v, ok
@@ -167,7 +167,7 @@ func (r *handleReader) holder(m map[string]*jsonNode) (out Holder) {
 	if id := m["id"]; r.is(id, jsonString) {
 		p, err := ParsePrincipal(id.text)
 		if err != nil || !ValidOpenOwner(p.Owner) {
-			r.fail(id, "is no principal", quoted(id.text), "<owner>.<actor>, the dot-form", ownerGrammar.want)
+			r.fail(id, "is not a principal", quoted(id.text), "<owner>.<actor>", "an owner is "+ownerGrammar.want)
 		}
 		out.Principal = p
 	}
@@ -186,18 +186,18 @@ func (r *handleReader) window(h *Handle, m map[string]*jsonNode) {
 	case h.Expires <= h.IssuedAt:
 		r.fail(m["exp"], "is not after iat", decimal(h.Expires), "more than "+decimal(h.IssuedAt), "times are epoch milliseconds")
 	case h.Expires <= h.NotBefore:
-		r.fail(m["exp"], "is not after nbf", decimal(h.Expires), "more than "+decimal(h.NotBefore), "an empty window is garbled, not short")
+		r.fail(m["exp"], "is not after nbf", decimal(h.Expires), "more than "+decimal(h.NotBefore), "the handle would never be valid")
 	case m["sturdy"] != nil && !h.Sturdy && h.Expires-h.IssuedAt > liveTTL:
-		r.fail(m["exp"], "outlives a live handle", decimal(h.Expires-h.IssuedAt)+" ms after iat", "at most "+decimal(liveTTL),
-			"24 hours; a longer one is sturdy")
+		r.fail(m["exp"], "is too late for a live handle", decimal(h.Expires-h.IssuedAt)+" ms after iat", "at most "+decimal(liveTTL),
+			"a live handle lasts at most 24 hours; for longer, set sturdy: true")
 	}
 	switch {
 	case m["sturdy"] == nil || m["sturdy"].kind != jsonBool:
 	case h.Sturdy && m["epoch"] != nil:
-		r.fail(m["epoch"], "is not allowed in a sturdy handle", "", "none",
+		r.fail(m["epoch"], "is not allowed in a sturdy handle", "", "left out",
 			"a sturdy handle binds the lifecycle and survives a restart; a live one binds the process epoch")
 	case !h.Sturdy && m["epoch"] == nil:
-		r.fail(m["sturdy"], "a live handle without epoch", "", "the process epoch that it binds", "or sturdy: true")
+		r.fail(m["sturdy"], "a live handle needs an epoch", "", "", "set epoch to the holder's process epoch, or set sturdy: true")
 	}
 }
 
@@ -216,13 +216,13 @@ func (r *handleReader) grant(n *jsonNode) (out HandleGrant) {
 		out.Commands = append(out.Commands, r.command(c))
 	}
 	if m["reads"] != nil && m["instanceId"] != nil {
-		r.fail(m["reads"], "is not allowed in an entry with instanceId", "", "an entry of its own, without instanceId",
-			"an instance entry compiles to the exact ep.inst rails; no read is pinned to an instance, and none may be wider than what was signed")
+		r.fail(m["reads"], "is not allowed in an entry with instanceId", "", "in an entry of its own, without instanceId",
+			"a read cannot be limited to one instance, so it would grant more than was signed")
 	}
 	for _, n := range r.bounded(m["reads"], false, &r.reads, maxReads, "each subtree") {
 		text := r.text(n, subtreeGrammar)
 		if most, deep := tooDeep(text); text != "" && deep {
-			r.fail(n, "is too deep", quoted(text), "at most "+decimal(most)+" tokens, with the one below", "a subject has at most 16")
+			r.fail(n, "is too deep", quoted(text), "at most "+decimal(most)+" tokens, including one for what is below it", "a subject has at most 16 tokens")
 		}
 		out.Reads = append(out.Reads, text)
 	}
@@ -249,23 +249,23 @@ func (r *handleReader) command(n *jsonNode) (out HandleCommand) {
 	if authz != nil && r.is(authz, jsonString) {
 		out.Authz = authz.text
 	}
-	const shapes = "no target, targetOwner alone, or targetOwner, targetActor and targetLifecycleUid"
+	const shapes = "absent, targetOwner alone, or all of targetOwner, targetActor and targetLifecycleUid"
 	switch {
 	case len(given) == 2 || len(given) == 1 && given[0] != "targetOwner":
-		r.fail(n, "partial target", strings.Join(given, " and "), shapes, "a partial tuple never weakens into a broader grant")
+		r.fail(n, "the target is incomplete", strings.Join(given, " and "), shapes, "an incomplete target is never read as a broader grant")
 	case authz == nil:
 	case out.Authz == "any" && r.ceiling:
 		if len(given) > 0 {
-			r.fail(authz, "cannot be combined with a target", `"any"`, "no target", "any covers every owner")
+			r.fail(authz, "cannot be combined with a target", `"any"`, "", "the mode any covers every owner; remove the target")
 		}
 	case out.Authz == "any":
-		r.fail(authz, "is never conferred", `"any"`, "owner, child or ledger",
-			"the any rail is minted under an operator's anchor only; a handle has no case for it")
+		r.fail(authz, "cannot be granted by a handle", `"any"`, "owner, child or ledger",
+			"the mode any is minted only under an operator's anchor")
 	case len(given) == 0:
-		r.fail(authz, "needs a targetOwner", quoted(out.Authz), "none",
+		r.fail(authz, "needs a targetOwner", quoted(out.Authz), "left out if there is no target",
 			"without a target the command's contract says whether it is untargeted or self")
 	case len(given) == 3:
-		r.fail(authz, "cannot be combined with targetActor", quoted(out.Authz), "none", "targetOwner, targetActor and targetLifecycleUid together imply the mode handle")
+		r.fail(authz, "cannot be combined with targetActor", quoted(out.Authz), "left out", "targetOwner, targetActor and targetLifecycleUid together imply the mode handle")
 	case authz.kind == jsonString && !slices.Contains([]string{"owner", "child", "ledger"}, out.Authz):
 		r.fail(authz, "is not a mode that a handle can have", quoted(out.Authz), "owner, child or ledger", "")
 	}

@@ -39,21 +39,21 @@ func (m CotalMessage) Validate() error {
 // fieldErrors checks the fields that do not go into the subject.
 func (m CotalMessage) fieldErrors() (errs []error) {
 	if m.ID == "" {
-		errs = append(errs, errors.New("id, got none, want a unique one"))
+		errs = append(errs, errors.New("id is missing"))
 	}
 	if !(m.TS > 0) {
-		errs = append(errs, fmt.Errorf("ts, got %v, want epoch milliseconds", m.TS))
+		errs = append(errs, fmt.Errorf("ts must be a time in epoch milliseconds, not %v", m.TS))
 	}
 	if m.From.Name == "" {
-		errs = append(errs, errors.New("from.name, got none, want a display name"))
+		errs = append(errs, errors.New("from.name is missing"))
 	}
 	for _, name := range m.Mentions {
 		if name == "" || name != strings.ToLower(name) {
-			errs = append(errs, fmt.Errorf("mention, got %q, want a lower-case name", name))
+			errs = append(errs, fmt.Errorf("a mention must be a lower-case name, not %q", name))
 		}
 	}
 	if m.Parts == nil {
-		errs = append(errs, errors.New("parts, got none, want a list"))
+		errs = append(errs, errors.New("parts is missing"))
 	}
 	for i, p := range m.Parts {
 		if err := p.Validate(); err != nil {
@@ -94,5 +94,5 @@ func (m CotalMessage) Subject() (Subject, error) {
 }
 
 func routingFields(set int) error {
-	return fmt.Errorf("routing fields, got %d, want exactly one of channel, to, toService", set)
+	return fmt.Errorf("a message must have exactly one of channel, to and toService, but this one has %d", set)
 }

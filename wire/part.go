@@ -49,10 +49,10 @@ func (p Part) Validate() error {
 		return p.Artifact.validate()
 	}
 	if !isExtensionKind(p.Kind) {
-		return fmt.Errorf("part kind, got %q, want text, data, artifact, or a reverse-DNS name such as com.example.kind", p.Kind)
+		return fmt.Errorf("part kind must be text, data, artifact, or a reverse-DNS name such as com.example.kind, not %q", p.Kind)
 	}
 	if !json.Valid(p.Extension) {
-		return fmt.Errorf("part %s, got no JSON object, want one", p.Kind)
+		return fmt.Errorf("part %s must be a JSON object", p.Kind)
 	}
 	return nil
 }
@@ -60,10 +60,10 @@ func (p Part) Validate() error {
 func (a Artifact) validate() error {
 	digits, ok := strings.CutPrefix(a.Digest, "sha256:")
 	if !ok || len(digits) != 64 || strings.Trim(digits, "0123456789abcdef") != "" {
-		return fmt.Errorf("artifact digest, got %q, want sha256: and 64 lower-case hex digits", a.Digest)
+		return fmt.Errorf("artifact digest must be sha256: followed by 64 lower-case hex digits, not %q", a.Digest)
 	}
 	if a.Size < 0 {
-		return fmt.Errorf("artifact size, got %v, want at least 0", a.Size)
+		return fmt.Errorf("artifact size must be at least 0, not %v", a.Size)
 	}
 	return nil
 }

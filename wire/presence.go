@@ -89,20 +89,20 @@ type Presence struct {
 func (p Presence) Validate(key string) error {
 	var errs []error
 	if p.Card.ID != key {
-		errs = append(errs, fmt.Errorf("card.id, got %q, want the key %q", p.Card.ID, key))
+		errs = append(errs, fmt.Errorf("card.id %q differs from the entry's key %q", p.Card.ID, key))
 	}
 	errs = append(errs, p.Card.Validate(), oneOf("status", p.Status, StatusIdle, StatusWaiting, StatusWorking, StatusOffline))
 	if p.Attention != "" {
 		errs = append(errs, oneOf("attention", p.Attention, AttentionOpen, AttentionDND, AttentionFocus))
 	}
 	if !validUID(p.LifecycleUID) {
-		errs = append(errs, fmt.Errorf("lifecycleUid, got %q, want 26 to 32 of a-z and 0-9", p.LifecycleUID))
+		errs = append(errs, fmt.Errorf("lifecycleUid must be 26 to 32 characters from a-z and 0-9, not %q", p.LifecycleUID))
 	}
 	for _, channel := range sorted.Keys(p.ChannelModes) {
 		errs = append(errs, ValidateChannel(channel), oneOf("channelModes."+channel, p.ChannelModes[channel], ChannelQuiet, ChannelMuted))
 	}
 	if !(p.TS > 0) {
-		errs = append(errs, fmt.Errorf("ts, got %v, want epoch milliseconds", p.TS))
+		errs = append(errs, fmt.Errorf("ts must be a time in epoch milliseconds, not %v", p.TS))
 	}
 	return errors.Join(errs...)
 }
@@ -114,11 +114,11 @@ func (c AgentCard) Validate() error {
 		errs = append(errs, fmt.Errorf("card.id: %w", err))
 	}
 	if c.Name == "" {
-		errs = append(errs, errors.New("card.name, got none, want a display name"))
+		errs = append(errs, errors.New("card.name is missing"))
 	}
 	errs = append(errs, oneOf("card.kind", c.Kind, CardAgent, CardEndpoint))
 	if c.ProtocolVersion == "" {
-		errs = append(errs, errors.New("card.protocolVersion, got none, want the wire version (required from v0.4)"))
+		errs = append(errs, errors.New("card.protocolVersion is missing (it is required from v0.4)"))
 	}
 	return errors.Join(errs...)
 }

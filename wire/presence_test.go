@@ -30,17 +30,17 @@ func TestPresence(t *testing.T) {
 	}{
 		{"sample", func(*wire.Presence) {}, ""},
 		{"focus", func(p *wire.Presence) { p.Attention = wire.AttentionFocus }, ""},
-		{"another's key", func(p *wire.Presence) { p.Card.ID = bob.Dot() }, "want the key"},
+		{"another's key", func(p *wire.Presence) { p.Card.ID = bob.Dot() }, "differs from the entry's key"},
 		{"status", func(p *wire.Presence) { p.Status = "busy" }, "status"},
 		{"attention", func(p *wire.Presence) { p.Attention = "away" }, "attention"},
 		{"uid", func(p *wire.Presence) { p.LifecycleUID = "" }, "lifecycleUid"},
 		{"uid in capitals", func(p *wire.Presence) { p.LifecycleUID = strings.Repeat("A", 26) }, "lifecycleUid"},
 		{"channel mode", func(p *wire.Presence) { p.ChannelModes["team.backend"] = "loud" }, "channelModes.team.backend"},
-		{"channel pattern", func(p *wire.Presence) { p.ChannelModes["team.>"] = wire.ChannelMuted }, "concrete"},
+		{"channel pattern", func(p *wire.Presence) { p.ChannelModes["team.>"] = wire.ChannelMuted }, "cannot publish to a wildcard"},
 		{"name", func(p *wire.Presence) { p.Card.Name = "" }, "card.name"},
 		{"kind", func(p *wire.Presence) { p.Card.Kind = "node" }, "card.kind"},
 		{"version", func(p *wire.Presence) { p.Card.ProtocolVersion = "" }, "protocolVersion"},
-		{"ts", func(p *wire.Presence) { p.TS = 0 }, "ts, got 0"},
+		{"ts", func(p *wire.Presence) { p.TS = 0 }, "ts must be a time in epoch milliseconds, not 0"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

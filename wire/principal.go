@@ -48,7 +48,7 @@ func ParseDashPrincipal(s string) (Principal, error) { return parsePrincipal(s, 
 func parsePrincipal(s, sep string) (Principal, error) {
 	owner, actor, ok := strings.Cut(s, sep)
 	if !ok {
-		return Principal{}, fmt.Errorf("principal, got %q, want <owner>%s<actor>", s, sep)
+		return Principal{}, fmt.Errorf("a principal must be <owner>%s<actor>, not %q", sep, s)
 	}
 	p := Principal{Owner: owner, Actor: actor}
 	if err := p.Validate(); err != nil {
@@ -59,11 +59,11 @@ func parsePrincipal(s, sep string) (Principal, error) {
 
 func checkPrincipalToken(what, token string) error {
 	if token == "" || len(token) > maxToken {
-		return fmt.Errorf("%s of %d bytes, want 1 to %d", what, len(token), maxToken)
+		return fmt.Errorf("%s must have 1 to %d bytes, not %d", what, maxToken, len(token))
 	}
 	for i := range len(token) {
 		if !isWord(token[i]) {
-			return fmt.Errorf("%s, got %q, want only letters, digits and _", what, token)
+			return fmt.Errorf("%s %q may contain only letters, digits and _", what, token)
 		}
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 )
 
 // randomGrammar is long enough for 128 random bits in base64url.
-var randomGrammar = tokenGrammar{"a random token", lazy.Regexp(`^[A-Za-z0-9_-]{22,64}$`), 0, "22 to 64 of A-Z a-z 0-9 _ -"}
+var randomGrammar = tokenGrammar{"random token", lazy.Regexp(`^[A-Za-z0-9_-]{22,64}$`), 0, "22 to 64 characters from A-Z a-z 0-9 _ -"}
 
 // The reasons for which a session ends (§13.6).
 const (

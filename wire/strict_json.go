@@ -60,7 +60,7 @@ func parseJSON(data []byte) (*jsonNode, *Fault) {
 	}
 	root, fault := r.value("", 1)
 	if rest := r.skip(""); fault == nil && rest < len(data) {
-		fault = r.faultAt(rest, "not valid JSON", r.found(rest), "the end of the input")
+		fault = r.faultAt(rest, "not valid JSON", r.found(rest), "one value with nothing after it")
 	}
 	return root, fault
 }
@@ -129,7 +129,7 @@ func (r *jsonReader) value(path string, depth int) (*jsonNode, *Fault) {
 		return nil, fault
 	}
 	if depth > maxJSONDepth {
-		return nil, r.faultAt(r.at, "nested too deep", fmt.Sprintf("more than %d levels", maxJSONDepth), "the levels of a handle")
+		return nil, r.faultAt(r.at, "is nested too deeply", fmt.Sprintf("more than %d levels", maxJSONDepth), "")
 	}
 	n := &jsonNode{kind: jsonKinds[token.Kind()], path: path, line: r.line, col: r.col}
 	switch n.kind {
@@ -153,7 +153,7 @@ func (r *jsonReader) members(n *jsonNode, depth int) *Fault {
 		key := &jsonNode{kind: jsonString, path: joinPath(n.path, token.String()), line: r.line, col: r.col, text: token.String()}
 		if line, dup := seen[key.text]; dup {
 			return &Fault{Path: key.path, Line: key.line, Col: key.col, What: fmt.Sprintf("duplicate key, first given in line %d", line),
-				Hint: "leave one of them: two readers would take different ones"}
+				Hint: "remove one of them, because JSON parsers disagree about which one counts"}
 		}
 		seen[key.text] = key.line
 		value, fault := r.value(key.path, depth+1)

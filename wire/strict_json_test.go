@@ -15,10 +15,10 @@ func TestStrictJSON(t *testing.T) {
 		{"repeated deep", `{"x": [{"b": 1, "b": 1}]}`, "1:17: x[0].b: duplicate key, first given in line 1"},
 		{"lone surrogate", `"\ud800"`, "1:2: not valid JSON: invalid surrogate pair `\\ud800\"` in string"},
 		{"two high surrogates", `"\ud800\ud800"`, "1:2: not valid JSON: invalid surrogate pair `\\ud800\\ud800` in string"},
-		{"bad UTF-8", "\"\xff\"", "1:2: not plain UTF-8, want UTF-8 without a byte order mark"},
-		{"byte order mark", "\uFEFF{}", "1:1: not plain UTF-8, want UTF-8 without a byte order mark"},
-		{"too deep", strings.Repeat("[", 17) + strings.Repeat("]", 17), "1:17: nested too deep, got more than 16 levels, want the levels of a handle"},
-		{"much too deep", strings.Repeat("[", 60000), "1:17: nested too deep, got more than 16 levels, want the levels of a handle"},
+		{"bad UTF-8", "\"\xff\"", "1:2: not plain UTF-8; it must be UTF-8 without a byte order mark"},
+		{"byte order mark", "\uFEFF{}", "1:1: not plain UTF-8; it must be UTF-8 without a byte order mark"},
+		{"too deep", strings.Repeat("[", 17) + strings.Repeat("]", 17), "1:17: is nested too deeply (found more than 16 levels)"},
+		{"much too deep", strings.Repeat("[", 60000), "1:17: is nested too deeply (found more than 16 levels)"},
 		{"column after runes", "{\"é\": x}", "1:7: not valid JSON: invalid character 'x' at start of value"},
 	} {
 		_, fault := parseJSON([]byte(tt.in))

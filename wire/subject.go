@@ -110,30 +110,30 @@ func ParseSubject(subject string) (Subject, error) {
 func splitSubject(subject string) ([]string, error) {
 	tokens := strings.Split(subject, ".")
 	if len(tokens) < 3 || tokens[0] != root {
-		return nil, noSender(subject, "want cotal.<space>.<kind>.…")
+		return nil, noSender(subject, "must have the form cotal.<space>.<kind>.…")
 	}
 	if slices.Contains(tokens, "") {
-		return nil, noSender(subject, "want no empty token")
+		return nil, noSender(subject, "has an empty token")
 	}
 	return tokens, nil
 }
 
 func noSender(subject, want string) error {
-	return fmt.Errorf("%w, got %q, %s", ErrNoSender, subject, want)
+	return fmt.Errorf("%w: %q %s", ErrNoSender, subject, want)
 }
 
 func wantShape(k Kind) string {
 	switch k {
 	case KindChat:
-		return "want cotal.<space>.chat.<owner>.<actor>.<channel…>"
+		return "must have the form cotal.<space>.chat.<owner>.<actor>.<channel…>"
 	case KindInst:
-		return "want cotal.<space>.inst.<owner>.<actor>.<sender owner>.<sender actor>"
+		return "must have the form cotal.<space>.inst.<owner>.<actor>.<sender owner>.<sender actor>"
 	case KindSvc:
-		return "want cotal.<space>.svc.<role>.<owner>.<actor>"
+		return "must have the form cotal.<space>.svc.<role>.<owner>.<actor>"
 	case KindCtl:
-		return "the control rail is retired (§13.11)"
+		return "is on the control rail, which is retired (§13.11)"
 	}
-	return "want kind chat, inst or svc"
+	return "must have the kind chat, inst or svc"
 }
 
 // Validate checks what ParseSubject does not: every token is sanitized, both principals are well formed, and a channel is concrete (§2,
@@ -156,7 +156,7 @@ func (s Subject) Validate() error {
 	case KindSvc:
 		return ValidateRole(s.Role)
 	}
-	return fmt.Errorf("kind, got %q, want chat, inst or svc", s.Kind)
+	return fmt.Errorf("kind must be chat, inst or svc, not %q", s.Kind)
 }
 
 // Reserved reports whether an application message must not use the subject: it begins with a prefix that belongs to the

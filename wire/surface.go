@@ -102,7 +102,7 @@ func (b Boundary) owner(whose, token string) error {
 	if ValidOwner(token) || b.Open && ValidOpenOwner(token) {
 		return nil
 	}
-	return fmt.Errorf("%s owner, got %q, want u_ and 26 lower-case base32 digits", whose, token)
+	return fmt.Errorf("%s owner must be u_ followed by 26 lower-case base32 digits, not %q", whose, token)
 }
 
 // readMessage decodes a payload and checks that it names the sender of its subject.
@@ -121,7 +121,7 @@ func matchSender(sender, fromID string) error {
 		return nil
 	}
 	if fromID == "" {
-		return &Rejection{SenderMismatch, fmt.Errorf("from.id, got none, want %s", sender)}
+		return &Rejection{SenderMismatch, fmt.Errorf("from.id is missing; it must be the subject's sender %s", sender)}
 	}
-	return &Rejection{SenderMismatch, fmt.Errorf("from.id, got %q, want %s", fromID, sender)}
+	return &Rejection{SenderMismatch, fmt.Errorf("from.id %q differs from the subject's sender %s", fromID, sender)}
 }

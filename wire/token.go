@@ -23,21 +23,21 @@ const label = `[a-z0-9]([a-z0-9-]*[a-z0-9])?`
 
 // The grammars of a handle. Their contract declares the same ones: a test compares them.
 var (
-	ownerGrammar    = tokenGrammar{"owner", lazy.Regexp(`^(local|u_[a-z2-7]{26})$`), 0, "u_ and 26 of a-z 2-7, or local in open mode"}
-	actorGrammar    = tokenGrammar{"actor", lazy.Regexp(`^[A-Za-z0-9_]{1,64}$`), 0, "1 to 64 of A-Z a-z 0-9 _"}
-	uidGrammar      = tokenGrammar{"uid", lazy.Regexp(`^[a-z0-9]{26,32}$`), 0, "26 to 32 of a-z 0-9"}
-	instanceGrammar = tokenGrammar{"instance", lazy.Regexp(`^[a-z0-9]{26,32}$`), 0, "26 to 32 of a-z 0-9"}
+	ownerGrammar    = tokenGrammar{"owner", lazy.Regexp(`^(local|u_[a-z2-7]{26})$`), 0, "u_ and 26 characters from a-z 2-7, or local in open mode"}
+	actorGrammar    = tokenGrammar{"actor", lazy.Regexp(`^[A-Za-z0-9_]{1,64}$`), 0, "1 to 64 characters from A-Z a-z 0-9 _"}
+	uidGrammar      = tokenGrammar{"uid", lazy.Regexp(`^[a-z0-9]{26,32}$`), 0, "26 to 32 characters from a-z 0-9"}
+	instanceGrammar = tokenGrammar{"instance", lazy.Regexp(`^[a-z0-9]{26,32}$`), 0, "26 to 32 characters from a-z 0-9"}
 	endpointGrammar = tokenGrammar{"endpoint", lazy.Regexp(`^` + label + `(\.` + label + `)*$`), 64,
 		"a core name such as manager, or reverse-DNS such as com.acme.deploy: labels of a-z 0-9 and inner -, at most 64 bytes"}
-	commandGrammar = tokenGrammar{"command", lazy.Regexp(`^[a-z0-9-]{1,32}$`), 0, "1 to 32 of a-z 0-9 -"}
-	idGrammar      = tokenGrammar{"id", lazy.Regexp(`^[A-Za-z0-9_-]{1,64}$`), 0, "1 to 64 of A-Z a-z 0-9 _ -"}
-	keyIDGrammar   = tokenGrammar{"keyId", lazy.Regexp(`^[A-Za-z0-9_-]{1,64}$`), 0, "1 to 64 of A-Z a-z 0-9 _ -"}
-	spaceGrammar   = tokenGrammar{"space", lazy.Regexp(`^[A-Za-z0-9_-]{1,32}$`), 0, "1 to 32 of A-Z a-z 0-9 _ -"}
+	commandGrammar = tokenGrammar{"command", lazy.Regexp(`^[a-z0-9-]{1,32}$`), 0, "1 to 32 characters from a-z 0-9 -"}
+	idGrammar      = tokenGrammar{"id", lazy.Regexp(`^[A-Za-z0-9_-]{1,64}$`), 0, "1 to 64 characters from A-Z a-z 0-9 _ -"}
+	keyIDGrammar   = tokenGrammar{"keyId", lazy.Regexp(`^[A-Za-z0-9_-]{1,64}$`), 0, "1 to 64 characters from A-Z a-z 0-9 _ -"}
+	spaceGrammar   = tokenGrammar{"space", lazy.Regexp(`^[A-Za-z0-9_-]{1,32}$`), 0, "1 to 32 characters from A-Z a-z 0-9 _ -"}
 	digestGrammar  = tokenGrammar{"digest", lazy.Regexp(`^sha256:[0-9a-f]{64}$`), 0, "sha256: and 64 of 0-9 a-f"}
 	sigGrammar     = tokenGrammar{"signature", lazy.Regexp(`^[A-Za-z0-9_-]{1,128}$`), 0, "base64url without padding"}
 	// A subtree has no inner wildcards (§13.6 "exact"), so that subtrees can be compared by prefix.
 	subtreeGrammar = tokenGrammar{"subtree", lazy.Regexp(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*(\.>)?$`), maxSubtree,
-		"literal tokens of A-Z a-z 0-9 _ - joined by '.', and a final '>' for what is below alone; at most 512 bytes"}
+		"literal tokens of A-Z a-z 0-9 _ - joined by '.', with an optional final '>' that matches only what is below; at most 512 bytes"}
 )
 
 // Bounds on the depth of a read subtree. A subject has at most 16 tokens, including the prefix "cotal.<space>.epe.<endpoint>.*.*." or

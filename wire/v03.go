@@ -14,7 +14,7 @@ import (
 // KindCtl is the control rail of v0.3, cotal.<space>.ctl.<service>.<id>. It carries requests, not deliveries. v0.5 retired it.
 const KindCtl Kind = "ctl"
 
-var userKeyGrammar = tokenGrammar{"id", lazy.Regexp(`^U[A-Z2-7]{55}$`), 0, "a user's public key: U and 55 of A-Z 2-7"}
+var userKeyGrammar = tokenGrammar{"id", lazy.Regexp(`^U[A-Z2-7]{55}$`), 0, "a user's public key: U and 55 characters from A-Z 2-7"}
 
 // SubjectV03 is a subject of v0.3, split. Its sender is one token, the user key of the connection (§2).
 type SubjectV03 struct {
@@ -41,16 +41,16 @@ func ParseSubjectV03(subject string) (SubjectV03, error) {
 	switch kind {
 	case KindChat:
 		if len(tail) < 2 {
-			return SubjectV03{}, noSender(subject, "want cotal.<space>.chat.<id>.<channel…>")
+			return SubjectV03{}, noSender(subject, "must have the form cotal.<space>.chat.<id>.<channel…>")
 		}
 		return SubjectV03{space, kind, tail[0], strings.Join(tail[1:], ".")}, nil
 	case KindInst, KindSvc, KindCtl:
 		if len(tail) != 2 {
-			return SubjectV03{}, noSender(subject, "want cotal.<space>."+string(kind)+".<target>.<id>")
+			return SubjectV03{}, noSender(subject, "must have the form cotal.<space>."+string(kind)+".<target>.<id>")
 		}
 		return SubjectV03{space, kind, tail[1], tail[0]}, nil
 	}
-	return SubjectV03{}, noSender(subject, "want kind chat, inst, svc or ctl")
+	return SubjectV03{}, noSender(subject, "must have the kind chat, inst, svc or ctl")
 }
 
 // String is the inverse of [ParseSubjectV03]. It is "" for an unknown kind.
@@ -77,14 +77,14 @@ func (s SubjectV03) Validate() error {
 	case KindSvc, KindCtl:
 		rest = ValidateRole(s.Rest)
 	default:
-		rest = fmt.Errorf("kind, got %q, want chat, inst, svc or ctl", s.Kind)
+		rest = fmt.Errorf("kind must be chat, inst, svc or ctl, not %q", s.Kind)
 	}
 	return errors.Join(ValidateSpace(s.Space), checkUserKey("sender", s.Sender), rest)
 }
 
 func checkUserKey(whose, id string) error {
 	if !userKeyGrammar.fits(id) {
-		return fmt.Errorf("%s, got %q, want %s", whose, id, userKeyGrammar.want)
+		return fmt.Errorf("%s %q must be %s", whose, id, userKeyGrammar.want)
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func ReceiveV03(subject string, payload []byte) (DeliveryV03, error) {
 		err = s.Validate()
 	}
 	if err == nil && s.Kind == KindCtl {
-		err = errors.New("got a control request, want a delivery")
+		err = errors.New("the message is a control request, not a delivery")
 	}
 	if err != nil {
 		return DeliveryV03{}, &Rejection{MalformedSubject, err}

@@ -104,10 +104,10 @@ func TestSampleMessagesV03(t *testing.T) {
 			t.Fatalf("sample %d: got %+v, %v", i, s, err)
 		}
 		for want, edit := range map[string]func(*wire.CotalMessage){
-			"routing fields, got 2": func(m *wire.CotalMessage) { m.ToService = "reviewer" },
-			"routing fields, got 0": func(m *wire.CotalMessage) { m.To, m.Channel = "", "" },
-			"sender, got":           func(m *wire.CotalMessage) { m.From.ID = alice.Dot() },
-			"id, got none":          func(m *wire.CotalMessage) { m.ID = "" },
+			"toService, but this one has 2": func(m *wire.CotalMessage) { m.ToService = "reviewer" },
+			"toService, but this one has 0": func(m *wire.CotalMessage) { m.To, m.Channel = "", "" },
+			`sender "` + alice.Dot():        func(m *wire.CotalMessage) { m.From.ID = alice.Dot() },
+			"id is missing":                 func(m *wire.CotalMessage) { m.ID = "" },
 		} {
 			m := d.Message
 			edit(&m)

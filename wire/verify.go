@@ -77,7 +77,7 @@ func (v Verifier) Issued(artifacts [][]byte) ([]*Handle, error) {
 
 func (v Verifier) chain(artifacts [][]byte, last func(*Handle) *Denial) ([]*Handle, error) {
 	if len(artifacts) == 0 || len(artifacts) > MaxChain {
-		return nil, deny(codeInvalid, "chain, got %d handles, want 1 to %d", len(artifacts), MaxChain)
+		return nil, deny(codeInvalid, "a chain must have 1 to %d handles, not %d", MaxChain, len(artifacts))
 	}
 	var chain []*Handle
 	var parent *Handle
@@ -137,16 +137,16 @@ func exceeds(bound string, ws []Widening) *Denial {
 // signer looks up the key that signed an artifact. The key must be valid both now and at iat, because its holder can backdate iat.
 func (v Verifier) signer(artifact *jsonNode, space, keyID, role string, issued int64) (*Anchor, *Denial) {
 	if space != v.Space {
-		return nil, deny(codeDenied, "it is bound to space %s, and this is %s", space, v.Space)
+		return nil, deny(codeDenied, "it is bound to space %s, not %s", space, v.Space)
 	}
 	a, err := v.Records.Anchor(keyID)
 	switch now := v.Now.UnixMilli(); {
 	case err != nil:
 		return nil, deny(codeUnavailable, "key %s cannot be read: %w", keyID, err)
 	case a == nil || a.KeyID != keyID:
-		return nil, deny(codeDenied, "key %s is no trust anchor of this space", keyID)
+		return nil, deny(codeDenied, "key %s is not a trust anchor of this space", keyID)
 	case !signedBy(artifact, a.PublicKey):
-		return nil, deny(codeDenied, "the signature is not that of key %s", keyID)
+		return nil, deny(codeDenied, "the signature was not made by key %s", keyID)
 	case a.Revoked:
 		return nil, deny(codeDenied, "key %s is revoked", keyID)
 	case !slices.Contains(a.Roles, role):
@@ -188,9 +188,9 @@ func (v Verifier) during(from, to int64) *Denial {
 func presents(presenter, holder Holder) *Denial {
 	switch {
 	case presenter.Principal != holder.Principal:
-		return deny(codeDenied, "it is bound to %s, and %s presents it", holder.Principal, presenter.Principal)
+		return deny(codeDenied, "it is bound to %s, but %s presents it", holder.Principal, presenter.Principal)
 	case presenter.LifecycleUID != holder.LifecycleUID:
-		return deny(codeExpired, "it is bound to lifecycle %s, and %s presents it", holder.LifecycleUID, presenter.LifecycleUID)
+		return deny(codeExpired, "it is bound to lifecycle %s, but %s presents it", holder.LifecycleUID, presenter.LifecycleUID)
 	}
 	return nil
 }
@@ -213,7 +213,7 @@ func (v Verifier) current(part string, who Holder, epoch int64) *Denial {
 	case uid != who.LifecycleUID:
 		return deny(codeExpired, "lifecycle %s of its %s %s is not current", who.LifecycleUID, part, who.Principal)
 	case epoch != anyEpoch && epoch != now:
-		return deny(codeExpired, "it is bound to epoch %d of %s, who is at epoch %d", epoch, who.Principal, now)
+		return deny(codeExpired, "it is bound to epoch %d of %s, but the current epoch is %d", epoch, who.Principal, now)
 	}
 	return nil
 }

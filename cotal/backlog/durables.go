@@ -87,5 +87,5 @@ func (q *Queue) ackSubject(receipt string) (string, error) {
 			}
 		}
 	}
-	return "", ep.Refuse(ep.BadRequest, "%.200q is no receipt of this read", receipt)
+	return "", ep.Refuse(ep.BadRequest, "%.200q is not a receipt of this read", receipt)
 }

@@ -166,7 +166,7 @@ func (q *Queue) answer(ctx context.Context, receipts map[string][]string) error 
 			if err != nil {
 				return err
 			} else if len(answers) == maxAnswers {
-				return ep.Refuse(ep.BadRequest, "a query has at most %d answers", maxAnswers)
+				return ep.Refuse(ep.BadRequest, "a query may have at most %d answers", maxAnswers)
 			}
 			answers, answered[Entry(receipt)] = append(answers, &nats.Msg{Subject: subject, Data: []byte(answer)}), true
 		}

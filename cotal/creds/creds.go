@@ -72,7 +72,7 @@ var (
 func Parse(text []byte) (File, error) {
 	var f File
 	if len(text) > MaxBytes {
-		return f, fmt.Errorf("a credential file has at most %d bytes", MaxBytes)
+		return f, fmt.Errorf("a credential file may have at most %d bytes", MaxBytes)
 	}
 	text = bytes.TrimPrefix(text, []byte("\uFEFF"))
 	for _, line := range comments.FindAllSubmatch(text, -1) {
@@ -80,9 +80,9 @@ func Parse(text []byte) (File, error) {
 	}
 	found := blocks.FindAllSubmatch(text, -1)
 	if begun := len(begins.FindAllIndex(text, -1)); begun > len(found) || len(found)%2 != 0 { // a truncated file would connect with only some of its users
-		return f, errors.New("the file is cut off or damaged, want each user JWT followed by its seed")
+		return f, errors.New("the file is cut off or damaged: each user JWT must be followed by its seed")
 	} else if begun == 0 {
-		return f, errors.New("want a credential file: each user JWT followed by its seed")
+		return f, errors.New("this is not a credential file, which has each user JWT followed by its seed")
 	}
 	for pair := range slices.Chunk(found, 2) {
 		u, err := NewUser(string(pair[0][2]), string(pair[1][2]))

@@ -106,7 +106,7 @@ func (c Client) call(ctx context.Context, as Identity, route string, in, out any
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
 		return ep.Refuse(ep.Unavailable, "no plane answers at %s: %v", c.URL, op.Err)
 	} else if err != nil {
-		return ep.Errorf(ep.Unavailable, ep.Unknown, "the plane at %s gave no answer: %v", c.URL, err)
+		return ep.Errorf(ep.Unavailable, ep.Unknown, "the plane at %s did not answer: %v", c.URL, err)
 	}
 	defer response.Body.Close()
 	var failure struct{ Code, Message, Hint string }
@@ -117,7 +117,7 @@ func (c Client) call(ctx context.Context, as Identity, route string, in, out any
 	if err == nil && response.StatusCode == http.StatusOK {
 		return nil
 	} else if err != nil || !ep.Code(failure.Code).Valid() {
-		return ep.Errorf(ep.Unavailable, ep.Unknown, "%s is no plane: it answers %s with status %d", c.URL, route, response.StatusCode)
+		return ep.Errorf(ep.Unavailable, ep.Unknown, "%s is not a plane: it answers %s with status %d", c.URL, route, response.StatusCode)
 	}
 	outcome := ep.NotExecuted
 	if response.StatusCode >= http.StatusInternalServerError {

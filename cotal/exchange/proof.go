@@ -71,7 +71,7 @@ func Verify(encoded, space, route string, body []byte, now time.Time) (Proof, *e
 	case keyErr != nil || sigErr != nil || key.Verify(proofText(space, route, p.Time, body), sig) != nil:
 		return Proof{}, ep.Refuse(ep.Unauthenticated, "the proof is not signed by its user for this space, route and body")
 	case now.Sub(time.UnixMilli(p.Time)).Abs() > ProofAge:
-		return Proof{}, ep.Refuse(ep.Expired, "the proof is over %s off: check the clock", ProofAge)
+		return Proof{}, ep.Refuse(ep.Expired, "the time of the proof is wrong by more than %s: check the clock", ProofAge)
 	}
 	return p, nil
 }

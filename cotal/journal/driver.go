@@ -70,7 +70,7 @@ func (r *Run) Activate(ctx context.Context, nc *nats.Conn, lease Lease, each fun
 func (d *Driver) activate(ctx context.Context, p *replay) error {
 	l := d.lease
 	if !l.follows(p.held) {
-		return fmt.Errorf("%w: %.80q has activated with token %d in epoch %d", ErrLease, p.held.Holder, p.held.FencingToken, p.held.Epoch)
+		return fmt.Errorf("%w: %.80q has taken over with fencing token %d in epoch %d", ErrLease, p.held.Holder, p.held.FencingToken, p.held.Epoch)
 	}
 	d.next, d.head = p.count, p.head
 	data, err := encode(activation{1, Activation, d.run.ID(), d.next, l.Holder, l.FencingToken, l.Epoch, d.head, now()})

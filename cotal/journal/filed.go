@@ -62,7 +62,7 @@ func (s *Records) Answer(ctx context.Context, token, answerID string) (Answer, e
 
 func (a Answer) is(token, id string) error {
 	if derived, err := a.id(); err != nil || derived != id || a.ID != id || a.Token != token {
-		return fmt.Errorf("answer %s: %w: its content has another id", id, ErrCorrupt)
+		return fmt.Errorf("answer %s: %w: its content does not match its id", id, ErrCorrupt)
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func (r *Run) Notify(ctx context.Context, n Notification) error {
 	if size, err := ep.Measure(n.Fact); err != nil {
 		return fmt.Errorf("the fact: %w", err)
 	} else if !size.Within(n.Bound) {
-		return fmt.Errorf("the fact has %s, and its bound is %s", size, n.Bound)
+		return fmt.Errorf("the fact has %s; the limit is %s", size, n.Bound)
 	} else if n.RequestID == "" || slices.Contains(n.Addressees, "") {
 		return errors.New("a notice needs a request id and an addressee")
 	}

@@ -44,7 +44,7 @@ func (m Migration) id() (string, error) {
 
 func (m Migration) is(run, id string) error {
 	if derived, err := m.id(); err != nil || derived != id || m.Run != run {
-		return fmt.Errorf("migration %s: %w: its content has another id", id, ErrCorrupt)
+		return fmt.Errorf("migration %s: %w: its content does not match its id", id, ErrCorrupt)
 	}
 	return nil
 }

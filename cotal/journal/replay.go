@@ -85,7 +85,7 @@ func (p *replay) read(ctx context.Context, status Status) error {
 		case status.State == "" || p.count > status.JournalHigh:
 			return nil
 		case pauses == lagPauses:
-			err = fmt.Errorf("%w: it has %d records, and had reached ordinal %d", ErrTruncated, p.count, status.JournalHigh)
+			err = fmt.Errorf("%w: it has %d records, but had reached ordinal %d", ErrTruncated, p.count, status.JournalHigh)
 		default:
 			pauses++
 			err = retry.Sleep(ctx, pause)

@@ -31,7 +31,7 @@ var (
 	ErrLive       = errors.New("the run has not finished")
 	ErrLease      = errors.New("the lease is not the run's newest")
 	ErrStale      = errors.New("the replay is stale: forget its records and replay again")
-	ErrSuperseded = errors.New("another driver has activated")
+	ErrSuperseded = errors.New("another driver has taken over")
 	ErrStopped    = errors.New("the driver has stopped")
 )
 

@@ -138,7 +138,7 @@ func (r *Runner) request(ctx context.Context, in request, progress func(json.Raw
 			return nil, late(ctx, ep.Unknown)
 		case <-p.done:
 			if len(answers) == 0 {
-				return nil, ep.Errorf(ep.Internal, ep.Unknown, "the program has ended without an answer")
+				return nil, ep.Errorf(ep.Internal, ep.Unknown, "the program exited without an answer")
 			}
 		}
 	}
@@ -156,13 +156,13 @@ func (p *process) write(ctx context.Context, in request) *ep.Error {
 		p.suspect(in.ID, time.Now())
 		return late(ctx, ep.NotExecuted)
 	case <-p.done:
-		return ep.Refuse(ep.Unavailable, "the program has ended")
+		return ep.Refuse(ep.Unavailable, "the program has exited")
 	}
 	go func() {
 		defer func() { <-p.turn }()
 		if n, err := p.stdin.Write(append(line, '\n')); err != nil {
 			if n == 0 {
-				p.answer(answer{ID: in.ID, Error: ep.Refuse(ep.Unavailable, "the program reads no input")})
+				p.answer(answer{ID: in.ID, Error: ep.Refuse(ep.Unavailable, "the program does not read its input")})
 			}
 			p.kill()
 		}
@@ -225,7 +225,7 @@ func (p *process) deliver(line []byte) {
 		err = errors.New("it has no id")
 	}
 	if err != nil {
-		p.fail(line, ep.Errorf(ep.Internal, ep.Executed, "the program has written a line that is no answer: %s", ep.Unreadable(err)))
+		p.fail(line, ep.Errorf(ep.Internal, ep.Executed, "the program wrote a line that is not an answer: %s", ep.Unreadable(err)))
 		return
 	}
 	if a.Error != nil {

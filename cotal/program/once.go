@@ -90,7 +90,7 @@ func (o *output) result(ctx context.Context, cmd *exec.Cmd) (json.RawMessage, *e
 		return json.RawMessage("null"), nil
 	}
 	if _, err := ep.Measure(data); err != nil {
-		return nil, ep.Errorf(ep.Internal, ep.Executed, "the program has written no JSON: %v", err)
+		return nil, ep.Errorf(ep.Internal, ep.Executed, "the program's output is not JSON: %v", err)
 	}
 	return data, nil
 }

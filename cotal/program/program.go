@@ -70,7 +70,7 @@ type Runner struct {
 // Start checks that the program can be run, and starts it if it takes lines. Call [Runner.Close] at the end.
 func Start(c Config) (*Runner, error) {
 	if len(c.Args) == 0 || c.Max < 0 {
-		return nil, errors.New("want a program in Args, and a Max that is not negative")
+		return nil, errors.New("the configuration needs a program in Args, and Max must not be negative")
 	}
 	c.Log, c.Patience = cmp.Or(c.Log, slog.New(slog.DiscardHandler)), cmp.Or(c.Patience, 5*time.Second)
 	r := &Runner{config: c, places: make(chan struct{}, cmp.Or(c.Max, DefaultMax))}
@@ -177,7 +177,7 @@ func stated(e *ep.Error) *ep.Error {
 	code, outcome, message := e.Code, e.Outcome, cmp.Or(e.Message, "the program has failed")
 	if !code.Valid() {
 		if code != "" {
-			message = fmt.Sprintf("%s (its code %.64q is neither of the catalog nor a reverse-DNS name)", message, code)
+			message = fmt.Sprintf("%s (its code %.64q is neither in the error catalog nor a reverse-DNS name)", message, code)
 		}
 		code = ep.Internal
 	}

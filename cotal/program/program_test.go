@@ -178,11 +178,11 @@ func TestLinesNameTheFault(t *testing.T) {
 		`{"id": 1}`:                           "null",
 		"\uFEFF" + `{"id": 1, "result": 4}`:   "4",
 		`{"id": 1, "result": 4, "took": 2}`:   "4",
-		`{"id": 1, "reslt": 4}`:               `no answer: unknown key "reslt"`,
-		`{"id": 1, "error": "jam"}`:           "no answer: error, got a string, want an object",
-		`{"id": 1, "result": NaN}`:            "no answer: invalid character 'N'",
-		`{"id": "1", "result": 4}`:            "no answer: id, got a string, want a number",
-		`{"result": 4}`:                       "no answer: it has no id",
+		`{"id": 1, "reslt": 4}`:               `not an answer: unknown key "reslt"`,
+		`{"id": 1, "error": "jam"}`:           "not an answer: error: the value must be an object, not a string",
+		`{"id": 1, "result": NaN}`:            "not an answer: invalid character 'N'",
+		`{"id": "1", "result": 4}`:            "not an answer: id: the value must be a number, not a string",
+		`{"result": 4}`:                       "not an answer: it has no id",
 		`{"id": 1, "error": {"code": "jam"}}`: `its code "jam" is neither`,
 	} {
 		r := start(t, Config{Lines: true, Env: []string{"LINE=" + line}}, `read -r _; echo "$LINE"; read -r _`)

@@ -118,7 +118,7 @@ func (c *Caller) Prepare(call Call, deadline time.Duration) (ep.Address, *ep.Req
 	if err != nil {
 		return a, nil, nil, ep.Refuse(ep.BadRequest, "args: %v", err)
 	} else if limit := c.Conn.MaxPayload(); int64(len(body)) > limit {
-		return a, nil, nil, ep.Refuse(ep.ResourceExhausted, "the request has %d bytes, and the broker takes %d", len(body), limit)
+		return a, nil, nil, ep.Refuse(ep.ResourceExhausted, "the request has %d bytes; the broker's max_payload is %d", len(body), limit)
 	}
 	return a, r, body, nil
 }

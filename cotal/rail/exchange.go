@@ -63,7 +63,7 @@ func (x exchange) next(ctx context.Context) (Answer, error) {
 			case refused:
 				return Answer{}, ep.Refuse(ep.PermissionDenied, "%s may not call %s%s", a.Caller.Principal().Actor, a.Command, how(a))
 			case closed:
-				return Answer{}, ep.Errorf(ep.Unavailable, ep.Unknown, "the connection has ended before %s has answered", a.Endpoint)
+				return Answer{}, ep.Errorf(ep.Unavailable, ep.Unknown, "the connection closed before %s answered", a.Endpoint)
 			}
 			by, ok := x.responder(msg.Subject)
 			if !ok || Replayed(msg) {
@@ -106,7 +106,7 @@ func read(data []byte, id string, by ep.Incarnation, bind *ep.Incarnation) (Answ
 	case by == *bind && bindRefused:
 		return answer, ep.Errorf(ep.Internal, outcome, "%s answered that the call is for another instance, but it is the one that was called", by)
 	case by != *bind && !bindRefused:
-		failure := ep.Errorf(ep.FailedPrecondition, outcome, "the call was bound to %s, and %s has handled it", *bind, by)
+		failure := ep.Errorf(ep.FailedPrecondition, outcome, "the call was bound to %s, but %s handled it", *bind, by)
 		failure.Details = []ep.Detail{{Kind: ep.UnboundResponder}}
 		return answer, failure
 	}

@@ -41,7 +41,7 @@ func (g Grant) Claims() (*wire.SessionGrant, error) {
 	if err != nil {
 		return nil, ep.AsReceived(ep.Refuse(ep.ContractInvalid, "session grant: %v", err))
 	} else if claims.Window > maxWindow {
-		return nil, ep.AsReceived(ep.Refuse(ep.ResourceExhausted, "session grant: window, got %d, want at most %d", claims.Window, maxWindow))
+		return nil, ep.AsReceived(ep.Refuse(ep.ResourceExhausted, "session grant: window is %d; the limit is %d", claims.Window, maxWindow))
 	}
 	return claims, nil
 }

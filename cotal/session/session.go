@@ -40,7 +40,7 @@ type Session struct {
 // Send sends a frame. If the window is full, it sends nothing and returns resource-exhausted: see [Session.Wait].
 func (s *Session) Send(f Frame) error {
 	if !f.valid() || f.Kind == End {
-		return ep.AsReceived(ep.Refuse(ep.BadRequest, "want data of 1 to %d bytes, ready, resize to a positive size, or drop", MaxData))
+		return ep.AsReceived(ep.Refuse(ep.BadRequest, "a frame must be data (1 to %d bytes), ready, resize (to a positive size) or drop", MaxData))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -124,7 +124,7 @@ func (s *Session) Close(ctx context.Context) error { return s.End(ctx, wire.EndC
 // End tells the other side the reason, unless the session has ended, and returns when the plane has revoked both credentials.
 func (s *Session) End(ctx context.Context, reason string) error {
 	if !slices.Contains(reasons, reason) {
-		return ep.AsReceived(ep.Refuse(ep.BadRequest, "reason, got %.40q, want one of %v", reason, reasons))
+		return ep.AsReceived(ep.Refuse(ep.BadRequest, "reason must be one of %v, not %.40q", reasons, reason))
 	}
 	s.finish(reason, true)
 	select {

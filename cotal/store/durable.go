@@ -63,15 +63,15 @@ func (d *Durable) Info(ctx context.Context) (*nats.ConsumerInfo, error) {
 	c, fault := info.Config, ""
 	switch {
 	case c.DeliverSubject != "" || c.HeadersOnly:
-		fault = "it pushes, or drops the payloads"
+		fault = "it must be a pull consumer without headers_only"
 	case c.AckPolicy != nats.AckExplicitPolicy:
-		fault = "ack_policy, want explicit"
+		fault = "ack_policy must be explicit"
 	case c.MaxDeliver != -1:
-		fault = fmt.Sprintf("max_deliver, got %d, want -1", c.MaxDeliver)
+		fault = fmt.Sprintf("max_deliver must be -1, not %d", c.MaxDeliver)
 	case d.Filter != "" && (c.FilterSubject != d.Filter || len(c.FilterSubjects) > 0):
-		fault = fmt.Sprintf("filter, got %.200q, want %q", c.FilterSubject, d.Filter)
+		fault = fmt.Sprintf("the filter must be %q, not %.200q", d.Filter, c.FilterSubject)
 	case d.MaxAckPending != 0 && c.MaxAckPending != d.MaxAckPending:
-		fault = fmt.Sprintf("max_ack_pending, got %d, want %d", c.MaxAckPending, d.MaxAckPending)
+		fault = fmt.Sprintf("max_ack_pending must be %d, not %d", d.MaxAckPending, c.MaxAckPending)
 	case c.InactiveThreshold != 0:
 		fault = "it has an inactive_threshold"
 	default:

@@ -59,18 +59,18 @@ type Claim struct {
 func ParseClaim(body []byte) (Claim, error) {
 	var c Claim
 	if len(body) > MaxClaim {
-		return c, fmt.Errorf("claim of %d bytes, want at most %d", len(body), MaxClaim)
+		return c, fmt.Errorf("the claim has %d bytes; the limit is %d", len(body), MaxClaim)
 	}
 	if err := json.Unmarshal(body, &c); err != nil {
 		return c, fmt.Errorf("claim: %w", err)
 	}
 	switch {
 	case c.Group != "" && (!isLink(c.Group) || c.N == 0):
-		return c, errors.New("claim: a group needs a name like a link's, and n")
+		return c, errors.New("claim: a group needs n, and a name in the format of a link's name")
 	case c.Since > 0 && (c.Group == "" || c.Session != "" || c.Gone):
-		return c, errors.New("claim: a heartbeat has a group and no session")
+		return c, errors.New("claim: a heartbeat must have a group and no session")
 	case c.Session == "" && c.Since == 0 && (!c.Gone || c.Group == ""):
-		return c, errors.New("claim without a session")
+		return c, errors.New("the claim has no session")
 	}
 	return c, nil
 }

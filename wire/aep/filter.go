@@ -55,7 +55,7 @@ func (p *predicate) read(value jsontext.Value) error {
 	case slices.Contains([]string{"aep", "time", "seq", "traceparent", "data"}, p.name):
 		return errors.New("is not filterable")
 	case !isExtensionName(p.name):
-		return errors.New("is no attribute: a name has 1 to 20 of a-z and 0-9")
+		return errors.New("is not an attribute name, which has 1 to 20 characters from a-z and 0-9")
 	case p.name == "severity" && value.Kind() == '{':
 		return p.readBounds(value)
 	case value.Kind() != '[':

@@ -31,7 +31,7 @@ func TestFilterFixtures(t *testing.T) {
 		}
 	}
 	reasons := []string{"not filterable", "not filterable", "not filterable", "not filterable", "not filterable",
-		"does not end a pattern", "no attribute", "gte, lte", "only type", "empty array"}
+		"does not end a pattern", "not an attribute", "gte, lte", "only type", "empty array"}
 	for i, c := range corpus.Invalid {
 		if _, err := aep.ParseFilter(c.Filter); err == nil || !strings.Contains(err.Error(), reasons[i]) {
 			t.Errorf("%s: got %v, want %s", c.Name, err, reasons[i])

@@ -81,7 +81,7 @@ func syntax(err error) error {
 	case !ok || errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the JSON ends too early")
 	case errors.Is(err, jsontext.ErrDuplicateName):
-		return fmt.Errorf("the key %s is doubled at byte %d", brief(cause.JSONPointer.LastToken()), cause.ByteOffset)
+		return fmt.Errorf("the key %s is repeated at byte %d", brief(cause.JSONPointer.LastToken()), cause.ByteOffset)
 	}
 	return fmt.Errorf("not JSON at byte %d: %v", cause.ByteOffset, cause.Err)
 }

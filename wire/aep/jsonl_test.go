@@ -35,7 +35,7 @@ func TestReader(t *testing.T) {
 	r := aep.NewReader(strings.NewReader(input))
 	r.MaxLine = len(a)
 	long := fmt.Sprintf("the line is too long: the limit is %d bytes", len(a))
-	want := []string{"line 1: run.a", `line 3: attribute "aep" has the unsupported version "1.0": only 0.1 is read`,
+	want := []string{"line 1: run.a", `line 3: attribute "aep" has the unsupported version "1.0": only 0.1 is supported`,
 		"line 5: not a JSON object", "line 6: " + long, "line 7: " + long, "line 8: run.b", "EOF"}
 	if diff := cmp.Diff(want, drain(r)); diff != "" || r.Skipped != 2 || r.Offset() != int64(len(input)) {
 		t.Error(diff, r.Skipped, r.Offset())

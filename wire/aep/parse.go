@@ -45,7 +45,7 @@ func Parse(line []byte) (*Event, error) {
 	case p.version == nil && fault == nil:
 		return nil, invalid("aep", "is missing")
 	case p.version != nil && string(p.version) != Version:
-		return nil, fmt.Errorf("attribute \"aep\" has the %w %s: only %s is read", ErrVersion, brief(string(p.version)), Version)
+		return nil, fmt.Errorf("attribute \"aep\" has the %w %s: only %s is supported", ErrVersion, brief(string(p.version)), Version)
 	case fault != nil:
 		return nil, fault
 	}
@@ -120,7 +120,7 @@ func readCount(count *int64, value jsontext.Value) (why string) {
 
 func (e *Event) readExtension(name string, value jsontext.Value) (why string) {
 	if !isExtensionName(name) {
-		return "is no core attribute, and the name of an extension has 1 to 20 of a-z and 0-9"
+		return "is not a core attribute, and the name of an extension must be 1 to 20 characters from a-z and 0-9"
 	}
 	v, ok := scalar(value)
 	if !ok {

@@ -30,7 +30,7 @@ func ParsePosition(text string) (Position, error) {
 	session, epoch := cutLast(rest)
 	p, ok := newPosition(session, jsontext.Value(epoch), jsontext.Value(seq))
 	if !ok {
-		return Position{}, errors.New("a position is session:epoch:seq, with an epoch from 0 and a seq from -1")
+		return Position{}, errors.New("a position must be session:epoch:seq, with an epoch of at least 0 and a seq of at least -1")
 	}
 	return p, nil
 }
@@ -63,7 +63,7 @@ func ParseFrom(text []byte) (from []Position, all bool, err error) {
 	case err != nil:
 		return nil, false, fmt.Errorf(`from must be "all" or an array of positions: %w`, err)
 	case !ok:
-		return nil, false, fmt.Errorf("position %d of from must be {session, epoch, seq}, with an epoch from 0 and a seq from -1", len(from))
+		return nil, false, fmt.Errorf("position %d of from must be {session, epoch, seq}, with an epoch of at least 0 and a seq of at least -1", len(from))
 	}
 	return from, false, nil
 }

@@ -70,7 +70,7 @@ func (s Space) Subject(e *Event, owner, by string) (string, error) {
 	return s.Format(Address{e.Capture.Level(), owner, by, SessionToken(e.Session), e.Type}), nil
 }
 
-var errNotOwner = errors.New("only commands and attention.routed may stand in the session of another party")
+var errNotOwner = errors.New("only commands and attention.routed may be sent to the session of another party")
 
 // Address splits the subject of an event of this space. It reports false for any other subject, and for a pattern.
 func (s Space) Address(subject string) (Address, bool) {
@@ -108,11 +108,11 @@ func (s Space) Read(subject string, body []byte) (*Event, Address, error) {
 	switch {
 	case err != nil:
 	case a.Type != e.Type:
-		err = invalid("type", "does not fit the subject")
+		err = invalid("type", "does not match the subject")
 	case a.Session != SessionToken(e.Session):
-		err = invalid("session", "does not fit the subject")
+		err = invalid("session", "does not match the subject")
 	case a.Copy() && e.Capture != Metadata, !a.Copy() && a.Level != e.Capture.Level():
-		err = invalid("capture", "does not fit the subject")
+		err = invalid("capture", "does not match the subject")
 	case a.Owner != a.By && !e.IsForeign():
 		err = errNotOwner
 	default:

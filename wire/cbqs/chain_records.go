@@ -56,7 +56,7 @@ func (p *Provider) KeyAt(height uint64) (Key, bool) {
 // CheckEndpoints applies the three rules of §4.1 to a provider's endpoints. The limit is Params.MaxProviderEndpoints.
 func CheckEndpoints(uris []string, limit uint64) error {
 	if len(uris) == 0 || uint64(len(uris)) > limit {
-		return fmt.Errorf("rule 1: got %d endpoints, want 1 to %d", len(uris), limit)
+		return fmt.Errorf("rule 1: there must be 1 to %d endpoints, not %d", limit, len(uris))
 	}
 	for _, uri := range uris {
 		if err := CheckEndpoint(uri); err != nil {
@@ -70,7 +70,7 @@ func CheckEndpoints(uris []string, limit uint64) error {
 func CheckEndpoint(uri string) error {
 	switch {
 	case len(uri) > MaxEndpointBytes:
-		return fmt.Errorf("rule 2: got an endpoint of %d bytes, want at most %d", len(uri), MaxEndpointBytes)
+		return fmt.Errorf("rule 2: an endpoint has %d bytes; the limit is %d", len(uri), MaxEndpointBytes)
 	case !strings.HasPrefix(uri, "wss://"):
 		return fmt.Errorf("rule 2: endpoint %+.64q does not begin with wss://", uri)
 	case strings.ContainsFunc(uri, func(r rune) bool { return r < 0x21 || r > 0x7e }):
@@ -113,7 +113,7 @@ func (s *Status) UnmarshalText(text []byte) error {
 	case "Closed":
 		*s = Closed
 	default:
-		return fmt.Errorf("got the status %.16q, want Active or Closed", text)
+		return fmt.Errorf("the status must be Active or Closed, not %.16q", text)
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ func encode(code func(*coder)) ([]byte, error) {
 func decode(data []byte, code func(*coder)) error {
 	c := coder{buf: data, reading: true}
 	if code(&c); len(c.buf) > 0 {
-		c.fail(MalformedFrame, "%d bytes after the end", len(c.buf))
+		c.fail(MalformedFrame, "there are %d extra bytes after the last field", len(c.buf))
 	}
 	return c.err
 }
@@ -99,7 +99,7 @@ func (c *coder) bool(v *bool) { c.either("bool", v, 0) }
 func (c *coder) version() {
 	v := uint8(Version)
 	if number(c, &v, 1); v != Version {
-		c.fail(UnsupportedVersion, "got version %d, want %d", v, Version)
+		c.fail(UnsupportedVersion, "the version must be %d, not %d", Version, v)
 	}
 }
 
@@ -124,7 +124,7 @@ func (c *coder) length(n int, b bound) int {
 	case c.reading && count*uint64(b.itemSize) > uint64(len(c.buf)):
 		c.fail(MalformedFrame, "the data ends inside the %s", b.what)
 	case count > uint64(b.max):
-		c.fail(b.over, "%s: got a length of %d, want at most %d", b.what, count, b.max)
+		c.fail(b.over, "%s: the length is %d; the limit is %d", b.what, count, b.max)
 	}
 	if c.err != nil {
 		return 0

@@ -27,7 +27,7 @@ func DecodeServer(message []byte) (ServerFrame, error) {
 func decodeFrame[F any](message []byte, code func(*coder, *F)) (F, error) {
 	var f, none F
 	if len(message) > MaxFrameBytes {
-		return none, Errorf(FrameTooLarge, "got %d bytes, want at most %d", len(message), MaxFrameBytes)
+		return none, Errorf(FrameTooLarge, "the frame has %d bytes; the limit is %d", len(message), MaxFrameBytes)
 	}
 	if err := decode(message, func(c *coder) { code(c, &f) }); err != nil {
 		return none, err

@@ -103,7 +103,7 @@ func (g *Grant) checkTerms(s *Snapshot, nowMS uint64) error {
 	case g.NotBeforeMS >= g.ExpiresAtMS:
 		return Errorf(InvalidGrant, "check 5: the grant does not begin before it expires")
 	case g.ExpiresAtMS-g.NotBeforeMS > s.Params.MaxGrantTTLMS:
-		return Errorf(InvalidGrant, "check 5: the grant lasts %d ms, want at most %d", g.ExpiresAtMS-g.NotBeforeMS, s.Params.MaxGrantTTLMS)
+		return Errorf(InvalidGrant, "check 5: the grant lasts %d ms; the limit is %d ms", g.ExpiresAtMS-g.NotBeforeMS, s.Params.MaxGrantTTLMS)
 	case !g.Lanes.canonical():
 		return Errorf(InvalidGrant, "check 5: a set of lanes needs two or more ids, sorted and unique")
 	case g.Verbs > 0xff:
@@ -120,9 +120,9 @@ func (g *Grant) expired(nowMS uint64) error {
 func (g *Grant) checkContext(s *Snapshot) error {
 	switch {
 	case g.ChainInstanceID != s.ChainInstanceID:
-		return Errorf(ChainInstanceMismatch, "check 1: the grant is for the chain %s, want %s", g.ChainInstanceID, s.ChainInstanceID)
+		return Errorf(ChainInstanceMismatch, "check 1: the grant is for the chain %s, not %s", g.ChainInstanceID, s.ChainInstanceID)
 	case g.StreamID != s.Stream.StreamID:
-		return Errorf(InvalidGrant, "check 1: the grant is for the stream %s, want %s", g.StreamID, s.Stream.StreamID)
+		return Errorf(InvalidGrant, "check 1: the grant is for the stream %s, not %s", g.StreamID, s.Stream.StreamID)
 	case g.AuthorizationGeneration != s.Stream.AuthorizationGeneration:
 		return Errorf(AuthorizationGenerationStale, "check 2: the grant's generation %d is not the stream's", g.AuthorizationGeneration)
 	}
@@ -154,11 +154,11 @@ func (g *Grant) checkScopes(request RequestBody) error {
 		return g.checkLane(r.LaneID)
 	case *CreateLane:
 		if g.Lanes.Kind != Any {
-			return Errorf(LaneScopeTooNarrow, "check 6: only a grant for all lanes may create one")
+			return Errorf(LaneScopeTooNarrow, "check 6: only a grant for all lanes may create a lane")
 		}
 	case *CreateGroup:
 		if g.Groups.Kind != Any {
-			return cmp.Or[error](g.checkLane(r.Config.LaneID), Errorf(GroupScopeTooNarrow, "check 6: only a grant for all groups may create one"))
+			return cmp.Or[error](g.checkLane(r.Config.LaneID), Errorf(GroupScopeTooNarrow, "check 6: only a grant for all groups may create a group"))
 		}
 		return g.checkLane(r.Config.LaneID)
 	case *UpdateGroup:
@@ -202,7 +202,7 @@ func (g *Grant) Limits(s StreamSettings) (messageBytes uint32, appendBytesPerSec
 func (g *Grant) CheckSize(s StreamSettings, request RequestBody) error {
 	limit, _ := g.Limits(s)
 	if r, ok := request.(*Append); ok && r != nil && uint64(len(r.Payload)) > uint64(limit) {
-		return Errorf(MessageTooLarge, "check 7: got a payload of %d bytes, want at most %d", len(r.Payload), limit)
+		return Errorf(MessageTooLarge, "check 7: the payload has %d bytes; the limit is %d", len(r.Payload), limit)
 	}
 	return nil
 }

@@ -69,7 +69,7 @@ func readHex(to, text []byte, prefix string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("want %s and %d hex digits", prefix, 2*len(to))
+	return fmt.Errorf("the value must be %s followed by %d hex digits", prefix, 2*len(to))
 }
 
 // Amount is a u128 of nano-CBY. Its text is decimal.
@@ -107,5 +107,5 @@ func (a *Amount) UnmarshalText(text []byte) error {
 			}
 		}
 	}
-	return fmt.Errorf("got %.48q, want a decimal number below 2^128", text)
+	return fmt.Errorf("%.48q is not a decimal number below 2^128", text)
 }

@@ -128,7 +128,7 @@ func (p *Params) Set(name string, value uint64) error {
 		return err
 	}
 	if r.Class == ClassCodec {
-		return fmt.Errorf("%s: a decode bound is not writable", name)
+		return fmt.Errorf("%s is a decode bound and cannot be changed", name)
 	}
 	*r.value = value
 	return nil
@@ -140,9 +140,9 @@ func (p *Params) admit(name string, value uint64) (paramRow, error) {
 		switch {
 		case r.Name != name:
 		case value < r.Min || value > r.Max:
-			return r, fmt.Errorf("%s: got %d, want %d to %d", name, value, r.Min, r.Max)
+			return r, fmt.Errorf("%s must be %d to %d, not %d", name, r.Min, r.Max, value)
 		case r.value == &p.StreamRatePerBlock && value%10 != 0:
-			return r, fmt.Errorf("%s: got %d, want a multiple of 10", name, value)
+			return r, fmt.Errorf("%s must be a multiple of 10, not %d", name, value)
 		default:
 			return r, nil
 		}
@@ -179,7 +179,7 @@ func (p *Params) UnmarshalJSON(data []byte) error {
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
 		value, err := strconv.ParseUint(texts[name], 10, 64)
 		if err != nil {
-			return fmt.Errorf("parameter %.64q: got %.24q, want a decimal number", name, texts[name])
+			return fmt.Errorf("parameter %.64q must be a decimal number, not %.24q", name, texts[name])
 		}
 		r, err := read.admit(name, value)
 		if err != nil {

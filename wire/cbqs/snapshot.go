@@ -35,7 +35,7 @@ func ParseSnapshot(data []byte) (*Snapshot, error) {
 // UnmarshalJSON reads as ParseSnapshot does.
 func (s *Snapshot) UnmarshalJSON(data []byte) error {
 	if len(data) > MaxSnapshotBytes {
-		return fmt.Errorf("got %d bytes, want at most %d", len(data), MaxSnapshotBytes)
+		return fmt.Errorf("it has %d bytes; the limit is %d", len(data), MaxSnapshotBytes)
 	}
 	type plain Snapshot
 	var read plain
@@ -88,7 +88,7 @@ func requireMembers(data []byte, t reflect.Type) error {
 // While the chain is silent, the caller estimates its height.
 func (s *Snapshot) CheckAge(chainHeight uint64) error {
 	if chainHeight > s.Height && chainHeight-s.Height > s.Params.MaxSnapshotAgeBlocks {
-		return Errorf(ChainStateStale, "the snapshot is %d blocks old, want at most %d", chainHeight-s.Height, s.Params.MaxSnapshotAgeBlocks)
+		return Errorf(ChainStateStale, "the snapshot is %d blocks old; the limit is %d", chainHeight-s.Height, s.Params.MaxSnapshotAgeBlocks)
 	}
 	return nil
 }

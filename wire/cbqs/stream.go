@@ -123,7 +123,7 @@ func (s StreamSettings) Check(p Params) error {
 		{"max_delivered_bytes_per_sec", s.MaxDeliveredBytesPerSec, p.MaxDeliveredBytesPerSec},
 	} {
 		if f.value == 0 || f.value > f.ceiling {
-			err := Errorf(SettingsInvalid, "%s: got %d, want 1 to %d", f.name, f.value, f.ceiling)
+			err := Errorf(SettingsInvalid, "%s must be 1 to %d, not %d", f.name, f.ceiling, f.value)
 			err.Details = []byte(f.name)
 			return err
 		}

@@ -109,11 +109,11 @@ func (v *Verifier) checkAlone(r *Receipt, verdict Verdict) error {
 	s := v.snapshot
 	switch {
 	case r.ChainInstanceID != s.ChainInstanceID || r.StreamID != s.Stream.StreamID:
-		return r.fault(BlameSource, "the receipt is of another stream or chain")
+		return r.fault(BlameSource, "the receipt belongs to another stream or chain")
 	case r.Provider != s.Stream.Provider:
-		return r.fault(BlameSource, "the receipt names the provider %s, want %s", r.Provider, s.Stream.Provider)
+		return r.fault(BlameSource, "the receipt names the provider %s, not %s", r.Provider, s.Stream.Provider)
 	case verdict == Invalid && r.SnapshotHeight > s.Height:
-		return r.fault(BlameUnknown, "the signature is invalid, but the receipt is newer than the snapshot: try a newer one")
+		return r.fault(BlameUnknown, "the signature is invalid, but the receipt is newer than the snapshot; try a newer snapshot")
 	case verdict == Invalid:
 		return r.fault(BlameSource, "the signature is invalid")
 	case r.FirstSequence == 0 || r.LastSequence < r.FirstSequence || r.count() > math.MaxUint32:
@@ -130,7 +130,7 @@ func (v *Verifier) checkLink(r *Receipt, signed bool) error {
 	if r.PreviousCheckpoint != end.Checkpoint {
 		switch {
 		case r.ID() == end.Checkpoint:
-			return r.fault(BlameSource, "the receipt comes twice")
+			return r.fault(BlameSource, "the receipt appears twice")
 		case follows:
 			return r.fault(ifSigned(signed && v.signed, BlameProvider), "the chain forks: the receipt does not name the one before it")
 		case r.FirstSequence > end.LastSequence:
@@ -143,11 +143,11 @@ func (v *Verifier) checkLink(r *Receipt, signed bool) error {
 	blame := ifSigned(signed, BlameProvider)
 	switch {
 	case !follows:
-		return r.fault(blame, "the receipt names one that ends at the sequence %d", end.LastSequence)
+		return r.fault(blame, "the receipt does not start right after its predecessor, which ends at the sequence %d", end.LastSequence)
 	case r.CommittedAtMS < end.CommittedAtMS:
-		return r.fault(blame, "the commit time falls from %d to %d", end.CommittedAtMS, r.CommittedAtMS)
+		return r.fault(blame, "the commit time goes back from %d to %d", end.CommittedAtMS, r.CommittedAtMS)
 	case r.SnapshotHeight < end.SnapshotHeight:
-		return r.fault(blame, "the snapshot height falls from %d to %d", end.SnapshotHeight, r.SnapshotHeight)
+		return r.fault(blame, "the snapshot height goes back from %d to %d", end.SnapshotHeight, r.SnapshotHeight)
 	}
 	return nil
 }
@@ -160,9 +160,9 @@ func (v *Verifier) Record(sequence uint64, h RecordHeader, payload []byte) error
 	case v.batch == nil || v.seen == r.count():
 		v.fault = &Fault{Blame: BlameSource, Sequence: sequence, Reason: "the record has no receipt"}
 	case sequence != r.FirstSequence+v.seen:
-		v.fault = r.fault(BlameSource, "got the record %d, want %d", sequence, r.FirstSequence+v.seen)
+		v.fault = r.fault(BlameSource, "the record %d is in the place of the record %d", sequence, r.FirstSequence+v.seen)
 	case h.StreamID != r.StreamID:
-		v.fault = r.fault(BlameSource, "the record %d is of another stream", sequence)
+		v.fault = r.fault(BlameSource, "the record %d belongs to another stream", sequence)
 	default:
 		v.add(RecordDigest(h, payload))
 	}

@@ -100,10 +100,10 @@ func TestBlame(t *testing.T) {
 		{cbqs.BlameSource, "6 to 6 are missing", func(c []batch) []batch { c[2].records = c[2].records[:1]; return c }},
 		{cbqs.BlameSource, "4 to 4 are missing", changed(func(b *batch) { b.records = b.records[:1] })},
 		{cbqs.BlameSource, "has no receipt", changed(func(b *batch) { b.records = append(b.records, record{sequence: 5}) })},
-		{cbqs.BlameSource, "want 3", changed(func(b *batch) { b.records = b.records[1:] })},
+		{cbqs.BlameSource, "in the place of the record 3", changed(func(b *batch) { b.records = b.records[1:] })},
 		{cbqs.BlameSource, "not those", changed(func(b *batch) { b.records[0].payload[0]++ })},
 		{cbqs.BlameSource, "not those", changed(func(b *batch) { b.records[1].header.LaneID++ })},
-		{cbqs.BlameSource, "record 3 is of another stream", changed(func(b *batch) { b.records[0].header.StreamID[0]++ })},
+		{cbqs.BlameSource, "record 3 belongs to another stream", changed(func(b *batch) { b.records[0].header.StreamID[0]++ })},
 		{cbqs.BlameSource, "signature is invalid", changed(func(b *batch) { b.LastSequence++ })},
 		{cbqs.BlameSource, "another stream", signed(func(b *batch) { b.StreamID[0]++ })},
 		{cbqs.BlameSource, "names the provider", signed(func(b *batch) { b.Provider[0]++ })},
@@ -114,11 +114,11 @@ func TestBlame(t *testing.T) {
 		{cbqs.BlameProvider, "no batch", signed(func(b *batch) { b.LastSequence = 2 })},
 		{cbqs.BlameProvider, "no batch", signed(func(b *batch) { b.FirstSequence, b.LastSequence = 0, math.MaxUint64 })},
 		{cbqs.BlameProvider, "no batch", signed(func(b *batch) { b.LastSequence = 1<<32 + 2 })},
-		{cbqs.BlameProvider, "time falls", signed(func(b *batch) { b.CommittedAtMS-- })},
-		{cbqs.BlameProvider, "height falls", signed(func(b *batch) { b.SnapshotHeight-- })},
+		{cbqs.BlameProvider, "time goes back", signed(func(b *batch) { b.CommittedAtMS-- })},
+		{cbqs.BlameProvider, "height goes back", signed(func(b *batch) { b.SnapshotHeight-- })},
 		{cbqs.BlameUnknown, "newer than the snapshot", changed(func(b *batch) { b.SnapshotHeight = 1001 })},
 		// Anyone can write an unverifiable receipt, so none may put the blame on the provider.
-		{cbqs.BlameUnknown, "height falls", changed(func(b *batch) { b.SnapshotHeight = 0 })},
+		{cbqs.BlameUnknown, "height goes back", changed(func(b *batch) { b.SnapshotHeight = 0 })},
 		{cbqs.BlameUnknown, "does not name", func(c []batch) []batch { c[0].SnapshotHeight = 0; return c }},
 	} {
 		report, err := verify(nil, c.edit(chain(500, 500, 500)))

@@ -62,7 +62,7 @@ func (a Artifacts) Close(document []byte) (string, error) {
 func checkArtifact(document []byte) error {
 	size, err := Measure(document)
 	if err == nil && (size.Bytes > MaxArtifactBytes || size.Depth > maxArtifactDepth) {
-		return fmt.Errorf("a document has %s, want at most %d bytes and depth %d", size, MaxArtifactBytes, maxArtifactDepth)
+		return fmt.Errorf("a document has %s; the limits are %d bytes and depth %d", size, MaxArtifactBytes, maxArtifactDepth)
 	}
 	return err
 }
@@ -92,7 +92,7 @@ func (f Fetch) verified(digest string) ([]byte, error) {
 	if err != nil {
 		return nil, fetchError{err}
 	} else if Digest(document) != digest {
-		return nil, fmt.Errorf("the bytes of artifact %s have another digest", digest)
+		return nil, fmt.Errorf("the content of artifact %s does not match its digest", digest)
 	}
 	return document, checkArtifact(document)
 }

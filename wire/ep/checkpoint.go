@@ -67,7 +67,7 @@ func (s CheckpointStatus) Check() error {
 	switch id := s.SettledAnswerID; {
 	case s.State == CheckpointResumed && (id == "" || ValidID(id)):
 	case s.State != CheckpointWaiting && s.State != CheckpointExpired || id != "":
-		return errors.New("want a checkpoint that is waiting, expired, or resumed with at most the id of an answer")
+		return errors.New("a checkpoint must be waiting, expired or resumed, and only a resumed one may have an answer id, which must be valid")
 	}
 	return nil
 }
@@ -79,9 +79,9 @@ func (s *CheckpointStatus) Extend(to Timer, now time.Time) *Error {
 	case s.State != CheckpointWaiting || now.UnixMilli() >= s.Timer.Deadline:
 		return Refuse(Expired, "checkpoint %s is no longer waiting", s.Timer.ID)
 	case to.ID != s.Timer.ID || to.Generation != s.Timer.Generation+1:
-		return Refuse(Conflict, "generation, got %d, want %d", to.Generation, s.Timer.Generation+1)
+		return Refuse(Conflict, "the generation must be %d, not %d", s.Timer.Generation+1, to.Generation)
 	case to.Deadline <= 0 || to.Deadline > now.Add(MaxWait).UnixMilli():
-		return Refuse(BadRequest, "want a deadline within a year")
+		return Refuse(BadRequest, "the deadline must be within a year")
 	}
 	s.Timer = to
 	return nil

@@ -111,7 +111,7 @@ type Contract struct {
 // returned unchanged.
 func Resolve(clusterDigests []string, fetch Fetch) (*Contract, error) {
 	if len(clusterDigests) > maxClusters {
-		return nil, Refuse(ContractInvalid, "an endpoint has %d clusters, want at most %d", len(clusterDigests), maxClusters)
+		return nil, Refuse(ContractInvalid, "an endpoint has %d clusters; the limit is %d", len(clusterDigests), maxClusters)
 	}
 	c := &Contract{Digests: clusterDigests, Commands: map[string]*Command{}, Events: map[string]*EventType{}}
 	r := resolver{fetch, map[string]*Schema{}}
@@ -187,7 +187,7 @@ func (r resolver) addCluster(c *Contract, digest string) error {
 		return err
 	}
 	if !reverseDNS(cluster.URN) || slices.Contains(cluster.Commands, nil) || slices.Contains(cluster.Events, nil) {
-		return fmt.Errorf("cluster %.80q: want a reverse-DNS urn, and no null among commands and events", cluster.URN)
+		return fmt.Errorf("cluster %.80q: the urn must be a reverse-DNS name, and no command or event may be null", cluster.URN)
 	}
 	c.Clusters = append(c.Clusters, &cluster)
 	for _, command := range cluster.Commands {
@@ -202,7 +202,7 @@ func (r resolver) addCluster(c *Contract, digest string) error {
 	for _, event := range cluster.Events {
 		topic := Token(cluster.URN) + "." + event.Name
 		if !ValidID(event.Name) || c.Events[topic] != nil {
-			return fmt.Errorf("event %.80q: want a name of its own, 1 to 64 of A-Z a-z 0-9 _ -", event.Name)
+			return fmt.Errorf("event %.80q: the name must be unique, and 1 to 64 characters from A-Z a-z 0-9 _ -", event.Name)
 		}
 		c.Events[topic] = event
 		if event.Payload, err = r.schema(event.PayloadDigest); err != nil {
@@ -229,25 +229,25 @@ func (c *Command) check() error {
 	journal := c.Class == wire.ClassJournal
 	switch {
 	case !wire.ValidCommand(c.Name):
-		return errors.New("want a name of 1 to 32 of a-z 0-9 -")
+		return errors.New("the name must be 1 to 32 characters from a-z 0-9 -")
 	case slices.Contains(reservedNames, c.Name):
 		return fmt.Errorf("the names %s are reserved", strings.Join(reservedNames, ", "))
 	case !journal && c.Class != wire.ClassEphemeral:
-		return fmt.Errorf("class, got %.32q, want ephemeral or journal", c.Class)
+		return fmt.Errorf("class must be ephemeral or journal, not %.32q", c.Class)
 	case c.Effect != Read && c.Effect != Write && c.Effect != "": // protocol 1 has none
-		return fmt.Errorf("effect, got %.32q, want read or write", c.Effect)
+		return fmt.Errorf("effect must be read or write, not %.32q", c.Effect)
 	case c.Targeted != (len(c.Modes) > 0) || slices.ContainsFunc(c.Modes, func(m Mode) bool { _, ok := m.pinned(); return !ok }):
-		return errors.New("authz, want some of self, owner, any, child, ledger and handle for a targeted command")
+		return errors.New("authz must list some of self, owner, any, child, ledger and handle for a targeted command, and nothing for any other")
 	case !journal && (c.Action || c.Pool != "" || c.Priced):
-		return errors.New("an action, a command with a pool and a priced command have the class journal")
+		return errors.New("an action, a command with a pool and a priced command must have the class journal")
 	case journal && min(c.Ceiling.Bytes, c.Ceiling.Depth, c.Ceiling.Items) < 1:
 		return errors.New("a journal command needs an admissionCeiling with maxBytes, maxDepth and maxItems")
 	case c.Pool != "" && (c.Action || !wire.ValidCommand(c.Pool)):
-		return errors.New("a pool's name is 1 to 32 of a-z 0-9 -, and an action has none")
+		return errors.New("a pool's name must be 1 to 32 characters from a-z 0-9 -, and an action cannot have a pool")
 	case (c.ReadinessDeadlineMs != 0 || c.Reauthorize) && !c.Action:
-		return errors.New("only an action has a readiness deadline, or is reauthorized")
+		return errors.New("only an action can have a readiness deadline or be reauthorized")
 	case c.Guard != "" && !wire.ValidEndpoint(c.Guard):
-		return fmt.Errorf("guard, got %.80q, want the name of an endpoint", c.Guard)
+		return fmt.Errorf("guard must be the name of an endpoint, not %.80q", c.Guard)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func (d Definition) Build() (*Contract, Artifacts, error) {
 
 func (d Definition) store(a Artifacts) (digest string, err error) {
 	if !wire.ValidEndpoint(d.Endpoint) || len(d.Commands) == 0 {
-		return "", fmt.Errorf("endpoint %.80q: want a name such as com.acme.dice, and a command", d.Endpoint)
+		return "", fmt.Errorf("endpoint %.80q needs a name such as com.acme.dice, and at least one command", d.Endpoint)
 	}
 	for i, schema := range d.Schemas {
 		if _, err := a.Add(schema); err != nil {

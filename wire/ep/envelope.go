@@ -76,9 +76,9 @@ func (r *Request) Check(a Address, c *Command, self Incarnation) *Error {
 	}
 	switch {
 	case r.Class != c.Class:
-		return Refuse(ClassMismatch, "class, got %.32q, want %s", r.Class, c.Class)
+		return Refuse(ClassMismatch, "class must be %s, not %.32q", c.Class, r.Class)
 	case c.Action != (r.GoalID != "") || c.Action && !ValidID(r.GoalID):
-		return Refuse(BadRequest, "an action needs a goalId of 1 to 64 of A-Z a-z 0-9 _ -, and no other command takes one")
+		return Refuse(BadRequest, "an action needs a goalId of 1 to 64 characters from A-Z a-z 0-9 _ -, and no other command takes one")
 	case !c.Admits(a.Mode):
 		return Refuse(TargetMismatch, "%s does not take the target mode %q", c.Name, a.Mode)
 	case c.Name != Describe && (r.Op.InputDigest != c.InputDigest || r.Op.OutputDigest != c.OutputDigest):
@@ -95,17 +95,17 @@ func (r *Request) CheckSubject(a Address) *Error {
 	submitted := a.Rail == Journal
 	switch {
 	case r.V != 1:
-		return Refuse(UnsupportedVersion, "v, got %d, want 1", r.V)
+		return Refuse(UnsupportedVersion, "v must be 1, not %d", r.V)
 	case !ValidID(r.ID) || r.ReplyExpected == nil:
 		return Refuse(BadRequest, "id or replyExpected is missing or malformed")
 	case r.Op.Endpoint != a.Endpoint || r.Op.Command != a.Command:
 		return Refuse(OpMismatch, "op differs from the subject's %s %s", a.Endpoint, a.Command)
 	case submitted && r.Class != wire.ClassJournal || !submitted && r.Class != wire.ClassEphemeral:
-		return Refuse(ClassMismatch, "class %.32q: a journal command is submitted, an ephemeral one is called", r.Class)
+		return Refuse(ClassMismatch, "class %.32q: a journal command must be submitted, and an ephemeral one must be called", r.Class)
 	case submitted && *r.ReplyExpected:
 		return Refuse(BadRequest, "a submission gets a decision, not a reply")
 	case r.DeadlineMs > MaxInteger || r.DeadlineMs == 0 && (submitted || *r.ReplyExpected):
-		return Refuse(BadRequest, "deadlineMs, got %d, want 1 to 2^53-1", r.DeadlineMs)
+		return Refuse(BadRequest, "deadlineMs must be 1 to 2^53-1, not %d", r.DeadlineMs)
 	case r.From.ID != a.Caller.ID:
 		return Refuse(SenderMismatch, "from.id differs from the subject's %s", a.Caller.ID)
 	}
@@ -117,7 +117,7 @@ func (r *Request) checkTarget(a Address) *Error {
 	switch t := r.Target; {
 	case n == 0 && t == nil:
 	case n == 0:
-		return Refuse(TargetMismatch, "the subject names no target, so the body must not")
+		return Refuse(TargetMismatch, "the subject names no target, so the body must not name one")
 	case t == nil || t.Owner != a.Target.Owner || n == 3 && t.Caller() != a.Target.Caller():
 		return Refuse(TargetMismatch, "target differs from the subject's")
 	case !t.Caller().Valid() || t.MappingRevision > MaxInteger:
@@ -131,13 +131,13 @@ func (r *Request) checkBind(a Address, self Incarnation) *Error {
 	case r.Bind == nil:
 		return nil
 	case a.Command == Describe || a.Rail == All || a.Rail == Journal:
-		return Refuse(BadRequest, "describe, a scatter and a submission take no bind")
+		return Refuse(BadRequest, "bind is not allowed in describe, a scatter or a submission")
 	case !ValidUID(r.Bind.Instance) || a.Rail == Inst && r.Bind.Instance != a.Instance:
 		return Refuse(BadRequest, "bind is malformed, or names another instance than the subject")
 	case *r.Bind == self:
 		return nil
 	}
-	refusal := Refuse(Expired, "this is %s", self)
+	refusal := Refuse(Expired, "the call is bound to another instance or epoch; this is %s", self)
 	if refusal.Details = []Detail{{Kind: BindRefused}}; r.Bind.Instance != self.Instance {
 		refusal.Code = FailedPrecondition
 	}
@@ -159,7 +159,7 @@ func ParseReply(data []byte, id string) (Reply, error) {
 		return r, Errorf(Internal, Unknown, "the reply is unreadable: %v", err)
 	}
 	if r.V != 1 || r.ID != id || r.OK != (r.Error == nil) || !r.OK && (r.Data != nil || !r.Error.Code.Valid()) {
-		return r, Errorf(Internal, Unknown, "the reply is malformed: v, id, ok or the code does not fit")
+		return r, Errorf(Internal, Unknown, "the reply is malformed: its v, id, ok or error code is invalid")
 	}
 	if !r.OK && !slices.Contains([]Outcome{Executed, NotExecuted}, r.Error.Outcome) {
 		r.Error.Outcome = Unknown

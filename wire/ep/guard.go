@@ -80,7 +80,7 @@ func (t *Trust) Obligation(data []byte, guard string, r GuardedRequest) ([]Atten
 	case err != nil || o.RequestDigest != digest || o.RequestID != r.RequestID || o.GoalID != r.GoalID:
 		return nil, Refuse(PermissionDenied, "%s is bound to another request", what)
 	case t.Now.UnixMilli() >= o.Expires || t.Now.UnixMilli() < o.IssuedAt-ClockSlack.Milliseconds():
-		return nil, Refuse(Expired, "%s is outside its window", what)
+		return nil, Refuse(Expired, "%s has expired or is not valid yet", what)
 	}
 	return o.Attenuations, nil
 }

@@ -42,9 +42,9 @@ func Unreadable(err error) string {
 	got := map[jsontext.Kind]string{'"': "a string", '0': "a number", 't': "true", 'f': "false", '{': "an object", '[': "a list"}
 	want := map[reflect.Kind]string{reflect.String: "a string", reflect.Bool: "true or false", reflect.Struct: "an object",
 		reflect.Map: "an object", reflect.Slice: "a list"}
-	text := fmt.Sprintf("got %s, want %s", got[wrong.JSONKind], cmp.Or(want[wrong.GoType.Kind()], "a number"))
+	text := fmt.Sprintf("the value must be %s, not %s", cmp.Or(want[wrong.GoType.Kind()], "a number"), got[wrong.JSONKind])
 	if wrong.JSONPointer != "" {
-		text = fmt.Sprintf("%.80s, %s", wrong.JSONPointer[1:], text)
+		text = fmt.Sprintf("%.80s: %s", wrong.JSONPointer[1:], text)
 	}
 	return text
 }
@@ -89,7 +89,7 @@ func Measure(data []byte) (Size, error) {
 		}
 	}
 	if _, err := d.ReadToken(); err != io.EOF {
-		return size, errors.New("there is more after the document")
+		return size, errors.New("there is more text after the JSON document")
 	}
 	return size, nil
 }

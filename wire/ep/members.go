@@ -55,7 +55,7 @@ const (
 func CheckChannel(channel string) error {
 	const maxBytes = 512
 	if len(channel) > maxBytes || wire.ValidateChannelPattern(channel) != nil {
-		return Refuse(BadRequest, "%.200q is not a channel: want dotted names of letters, digits, _ and -, in at most %d bytes", channel, maxBytes)
+		return Refuse(BadRequest, "%.200q is not a channel: use names of letters, digits, _ and -, joined by dots, in at most %d bytes", channel, maxBytes)
 	}
 	return nil
 }

@@ -114,7 +114,7 @@ func (t *Trust) Receipt(data []byte) (*Receipt, error) {
 	if err != nil {
 		return nil, err
 	} else if _, principal := a.Principal(); principal && a.Owner != r.Instance.ID {
-		return nil, Refuse(PermissionDenied, "%s names the instance %.140s, and key %s belongs to %s", what, r.Instance.ID, a.KeyID, a.Owner)
+		return nil, Refuse(PermissionDenied, "%s names the instance %.140s, but key %s belongs to %s", what, r.Instance.ID, a.KeyID, a.Owner)
 	} else if r.TS > t.Now.Add(ClockSlack).UnixMilli() {
 		return nil, Refuse(PermissionDenied, "%s is dated in the future", what)
 	}

@@ -53,7 +53,7 @@ func compile(b bundle) (*Schema, error) {
 		return nil, errors.New(oneLine(err))
 	}
 	if compiled.DraftVersion != 2020 {
-		return nil, fmt.Errorf("$schema, got draft %d, want 2020-12", compiled.DraftVersion)
+		return nil, fmt.Errorf("$schema must be draft 2020-12, not draft %d", compiled.DraftVersion)
 	}
 	m.attach()
 	return &Schema{b.documents[b.root], compiled, m, plainOf(root)}, nil

@@ -23,7 +23,7 @@ const (
 
 var (
 	errBudget   = errors.New("checking it against the schema takes too many steps")
-	errPatterns = fmt.Errorf("a pattern has at most %d bytes, and all together %d instructions", maxPatternBytes, maxInstructions)
+	errPatterns = fmt.Errorf("a pattern may have at most %d bytes, and all patterns together at most %d instructions", maxPatternBytes, maxInstructions)
 )
 
 // meter stops a validation that does too much work, for example through references that double at each level. The library has no
@@ -53,7 +53,7 @@ func (m *meter) note(ctx *jsonschema.CompilerContext, keywords map[string]any) (
 	if !strings.HasPrefix(s.Location, "sha256:") { // the library has the metaschemas built in
 		return nil, fmt.Errorf("%.100s is outside the bundle", s.Location)
 	} else if s.DraftVersion != 2020 {
-		return nil, fmt.Errorf("$schema, got draft %d, want 2020-12", s.DraftVersion)
+		return nil, fmt.Errorf("$schema must be draft 2020-12, not draft %d", s.DraftVersion)
 	}
 	for name, value := range keywords {
 		if m.weights[s] += 1 + entries(value); name == "enum" || name == "const" || name == "dependentRequired" {

@@ -58,7 +58,7 @@ func readSealed(what string, data []byte, artifact any, seal *Seal) error {
 	if err := UnmarshalClosed(data, artifact); err != nil {
 		return Refuse(ContractInvalid, "%s: %v", what, err)
 	} else if seal.V != 1 || seal.Space == "" || !ValidID(seal.Signer.KeyID) || seal.Sig == "" {
-		return Refuse(ContractInvalid, "%s: want v 1, a space, a signer and a signature", what)
+		return Refuse(ContractInvalid, "%s must have v 1, a space, a signer and a signature", what)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ type Slot struct {
 // ParseSlot parses an auth slot, and refuses unknown fields. An empty slot is the zero value.
 func ParseSlot(auth string) (s Slot, err error) {
 	if auth != "" && (UnmarshalClosed([]byte(auth), &s) != nil || s.V != 1) { // the error could quote a proof
-		return Slot{}, Refuse(BadRequest, `the auth slot cannot be verified: want {"v":1} with handles, payment or receipt`)
+		return Slot{}, Refuse(BadRequest, `the auth slot cannot be verified: it must be {"v":1} with handles, payment or receipt`)
 	}
 	return s, nil
 }

@@ -45,12 +45,12 @@ func TestInvalidFixturesFailForTheirReason(t *testing.T) {
 		`1 attribute "session" is missing`, `1 attribute "seq" is missing`, `1 attribute "session" must be left out`,
 		`1 attribute "seq" must be left out of agent`, `1 attribute "seq" must be left out of commands`, `1 attribute "seq" must be left out of commands`,
 		`1 attribute "type"`, `1 attribute "type"`, `1 attribute "type"`, `1 attribute "type"`,
-		`1 attribute "acmeveryveryverylongext1" is no core`, `1 attribute "acmemeta" must be a string`, `1 attribute "acme_ext" is no core`,
+		`1 attribute "acmeveryveryverylongext1" is not a core`, `1 attribute "acmemeta" must be a string`, `1 attribute "acme_ext" is not a core`,
 		`1 attribute "severity"`, `1 attribute "traceparent"`, `1 attribute "aep" has the unsupported version`, `1 attribute "seq" must be an integer`,
 		"1 schema: data.fields.0.choices is missing", "2 choice", "3 terminal: the run", "2 terminal: the run", "2 pending", "2 identity",
 		"2 order", "2 order", "3 ack", "3 ack", "2 terminal: the session", "1 schema: data.state must be one of", "1 schema: data.state is missing",
-		"1 schema: data.status must be one of", "1 schema: data.estimated_token_count has the type string", "1 schema: data.delta has the type string",
-		"1 schema: data.cost.currency is missing", "1 schema: data.cost.total has the type string",
+		"1 schema: data.status must be one of", "1 schema: data.estimated_token_count must have the type integer, not string", "1 schema: data.delta must have the type array, not string",
+		"1 schema: data.cost.currency is missing", "1 schema: data.cost.total must have the type number, not string",
 	}
 	var corpus struct {
 		Cases []struct {
@@ -86,8 +86,8 @@ func TestRulesWithoutAFixture(t *testing.T) {
 		{[]string{`"type":"run.unheard_of","data":{"a":1}`, `"type":"tool.failed","capture":"none"`, `"type":"run.finished"`, `"type":"run.finished"`}, ""},
 		{[]string{`"type":"x.v.run.a","capture":"none","data":{"a":1}`}, "1 capture"},
 		{[]string{`"type":"resource.retrieval.returned","capture":"redacted","data":{"documents":[{"content":"x"}]}`}, "1 capture: data.documents.0.content"},
-		{[]string{`"type":"progress.status","data":{"percent":101}`}, "1 schema: data.percent breaks the maximum"},
-		{[]string{`"type":"attention.requested","data":{"kind":"auth","prompt":"p","expires_at":"soon"}`}, "1 schema: data.expires_at breaks the format"},
+		{[]string{`"type":"progress.status","data":{"percent":101}`}, "1 schema: data.percent violates the keyword maximum"},
+		{[]string{`"type":"attention.requested","data":{"kind":"auth","prompt":"p","expires_at":"soon"}`}, "1 schema: data.expires_at violates the keyword format"},
 		{[]string{`"type":"attention.timeout"`}, "1 subject"},
 		{[]string{form, answer(`{"m":["1"]}`), `"type":"attention.timeout","subject":"0"`, `"type":"session.ended"`}, ""},
 		{[]string{form, answer(`{"m":["1","2"]}`)}, "2 choice"},

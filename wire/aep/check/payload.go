@@ -108,11 +108,11 @@ func describe(fault *jsonschema.ValidationError) string {
 	case *kind.Required:
 		return place + "." + k.Missing[0] + " is missing"
 	case *kind.Type:
-		return fmt.Sprintf("%s has the type %s, want %s", place, k.Got, strings.Join(k.Want, " or "))
+		return fmt.Sprintf("%s must have the type %s, not %s", place, strings.Join(k.Want, " or "), k.Got)
 	case *kind.Enum:
 		return fmt.Sprintf("%s must be one of %v", place, k.Want)
 	}
-	return fmt.Sprintf("%s breaks the %s of its schema", place, strings.Join(fault.ErrorKind.KeywordPath(), "."))
+	return fmt.Sprintf("%s violates the keyword %s of its schema", place, strings.Join(fault.ErrorKind.KeywordPath(), "."))
 }
 
 func checkLevel(field *schemas.Field, value any, level aep.Capture, place string) error {
@@ -120,7 +120,7 @@ func checkLevel(field *schemas.Field, value any, level aep.Capture, place string
 		return nil
 	}
 	if needs, _ := aep.ParseCapture(cmp.Or(field.Capture, "metadata")); needs > level {
-		return violation(Capture, "%s needs the capture %s, and the event declares %s", place, needs, level)
+		return violation(Capture, "%s needs the capture level %s, but the event declares %s", place, needs, level)
 	}
 	switch value := value.(type) {
 	case map[string]any:

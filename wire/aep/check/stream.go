@@ -78,15 +78,15 @@ func (s *Stream) once(e *aep.Event) error {
 	switch e.Type {
 	case "run.finished", "run.failed", "run.cancelled":
 		if e.Run != "" && again("run", e.Run) {
-			return violation(Terminal, "the run %.40q has ended before", e.Run)
+			return violation(Terminal, "the run %.40q has already ended", e.Run)
 		}
 	case "session.ended":
 		if again("session", "") {
-			return violation(Terminal, "the session %.40q has ended before", e.Session)
+			return violation(Terminal, "the session %.40q has already ended", e.Session)
 		}
 	case "control.accepted", "control.rejected":
 		if e.Cause != "" && again("ack", e.Cause) {
-			return violation(Ack, "the command %.40q has another acknowledgement", e.Cause)
+			return violation(Ack, "the command %.40q already has a different acknowledgement", e.Cause)
 		}
 	}
 	return nil
@@ -123,9 +123,9 @@ func checkValues(e *aep.Event, form aep.Form) error {
 	for _, id := range slices.Sorted(maps.Keys(values)) {
 		switch {
 		case !form.Allows(id, values[id]):
-			return violation(Choice, "the value of the field %.40q is none of its choices, and the field has no other", id)
+			return violation(Choice, "the value of the field %.40q is not one of its choices, and the field allows no other value", id)
 		case e.Capture < aep.Redacted && !form.Structural(id, values[id]):
-			return violation(Capture, "the value of the field %.40q is free text, which needs the capture redacted", id)
+			return violation(Capture, "the value of the field %.40q is free text, which needs the capture level redacted", id)
 		}
 	}
 	return nil

@@ -212,6 +212,6 @@ func ExamplePolicy_Check() {
 	fmt.Println(dial.Policy{}.Check(addr))
 	fmt.Println(dial.Policy{AllowLoopback: true}.Check(addr))
 	// Output:
-	// refused by the dialling policy: 127.0.0.1 is in 127.0.0.0/8
+	// refused by the dialling policy: 127.0.0.1 is in the blocked range 127.0.0.0/8
 	// <nil>
 }

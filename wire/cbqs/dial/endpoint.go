@@ -25,13 +25,13 @@ func Parse(uri string) (Endpoint, error) {
 	}
 	u, err := url.Parse(uri)
 	if err != nil || u.User != nil || strings.ContainsAny(uri, `#\`) {
-		return Endpoint{}, fmt.Errorf("%w: want an endpoint of the form wss://host[:port][/path][?query]", ErrRefused)
+		return Endpoint{}, fmt.Errorf("%w: an endpoint must have the form wss://host[:port][/path][?query]", ErrRefused)
 	}
 	e := Endpoint{Host: u.Hostname(), Port: 443, Target: u.RequestURI()}
 	if u.Port() != "" || strings.HasSuffix(u.Host, ":") {
 		port, err := strconv.ParseUint(u.Port(), 10, 16)
 		if err != nil || port == 0 {
-			return Endpoint{}, fmt.Errorf("%w: got the port %.16q, want 1 to 65535", ErrRefused, u.Port())
+			return Endpoint{}, fmt.Errorf("%w: the port must be 1 to 65535, not %.16q", ErrRefused, u.Port())
 		}
 		e.Port = uint16(port)
 	}

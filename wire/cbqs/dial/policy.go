@@ -55,7 +55,7 @@ func (p Policy) Check(addr netip.Addr) error {
 		return nil
 	}
 	if i := slices.IndexFunc(refused(), func(r netip.Prefix) bool { return r.Contains(addr) }); i >= 0 {
-		return fmt.Errorf("%w: %s is in %s", ErrRefused, addr, refused()[i])
+		return fmt.Errorf("%w: %s is in the blocked range %s", ErrRefused, addr, refused()[i])
 	}
 	return nil
 }
@@ -113,7 +113,9 @@ func (p Policy) Connect(ctx context.Context, e Endpoint) (net.Conn, error) {
 // Client returns the HTTP client for a WebSocket library. It speaks only TLS, and uses no proxy, which would resolve the name again.
 func (p Policy) Client() *http.Client {
 	return &http.Client{
-		CheckRedirect: func(*http.Request, []*http.Request) error { return fmt.Errorf("%w: a redirect", ErrRefused) },
+		CheckRedirect: func(*http.Request, []*http.Request) error {
+			return fmt.Errorf("%w: the server answered with a redirect", ErrRefused)
+		},
 		Transport: onlyTLS{&http.Transport{
 			DialContext: p.dialContext, TLSClientConfig: p.TLS.Clone(), TLSHandshakeTimeout: attemptTimeout,
 			MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: attemptTimeout,
