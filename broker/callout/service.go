@@ -72,7 +72,7 @@ func (s *Service) Ready() bool { return s.Healthy() && s.conn.IsConnected() && !
 // at their deadline. The caller closes the connection afterwards.
 func (s *Service) Drain() error {
 	if s.draining.Swap(true) {
-		return errors.New("drained already")
+		return errors.New("the service is already drained")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), s.config.Timeout+5*time.Second)
 	defer cancel()

@@ -65,7 +65,7 @@ func (o *operation) beginActivation(ctx context.Context) error {
 func drawUID(source io.Reader) (string, error) {
 	var bits [16]byte
 	if _, err := io.ReadFull(source, bits[:]); err != nil {
-		return "", refuse(Internal, "draw a lifecycle UID: %w", err)
+		return "", refuse(Internal, "generate a lifecycle UID: %w", err)
 	}
 	return strings.ToLower(base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(bits[:])), nil
 }

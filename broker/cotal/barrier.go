@@ -41,7 +41,7 @@ func gateClosed(key string, g rows.Gate) error {
 
 // errStale is the error for a read that is older than a known write. A deposed leader can return such a row.
 func errStale(key string) error {
-	return refuse(Unavailable, "%s: the broker returned a stale row", key).hint("try again")
+	return refuse(Unavailable, "%s: the broker returned a stale entry", key).hint("try again")
 }
 
 // freeze closes the gate at the generation that the operation started from. If the gate is at a later generation, the operation's last step

@@ -56,7 +56,7 @@ func (p *Plane) now(ctx context.Context) (time.Time, error) {
 	broker := p.clock.now(ctx)
 	now := p.config.Now()
 	if skew := now.Sub(broker).Abs(); skew > p.config.MaxSkew {
-		return now, refuse(FailedPrecondition, "the clocks of the plane and the broker differ by %s, want at most %s",
+		return now, refuse(FailedPrecondition, "the clocks of the plane and the broker differ by %s; the limit is %s",
 			skew.Round(time.Second), p.config.MaxSkew).hint("correct the clock; revocations work meanwhile")
 	}
 	return now, nil

@@ -97,7 +97,7 @@ func (p *Plane) mintStatic(ctx context.Context, seen observed, userJWT string, t
 	}
 	for _, tag := range claims.Tags {
 		if id, ok := strings.CutPrefix(tag, "credential:"); ok && id != claims.Subject {
-			return Credential{}, refuse(BadRequest, "user %s has the tag %s, want its own key there", claims.Subject, tag)
+			return Credential{}, refuse(BadRequest, "user %s has the tag %s, which must name the user's own key", claims.Subject, tag)
 		}
 	}
 	c := seen.cred(claims.Subject, time.Unix(claims.Expires, 0), rows.Root)
@@ -117,7 +117,7 @@ func (p *Plane) Verify(ctx context.Context, claimed Credential) (Credential, err
 	}
 	c, revision, err := get[rows.Cred](ctx, p.auth, key)
 	if err == nil && (revision == 0 || c.Holder != claimed.Principal) {
-		err = refuse(Unauthenticated, "the ledger has no row %s for %.140s", key, claimed.Principal)
+		err = refuse(Unauthenticated, "the ledger has no entry %s for %.140s", key, claimed.Principal)
 	}
 	if err == nil {
 		err = p.checkInForce(ctx, c)

@@ -57,7 +57,7 @@ func refuse(code Code, format string, args ...any) *refusal {
 
 func (r *refusal) hint(next string) *refusal { return &refusal{r.error, r.code, next} }
 
-const hintDamage = "something other than the plane wrote this row; restore the bucket from a backup"
+const hintDamage = "something other than the plane wrote this entry; restore the bucket from a backup"
 
 // causes maps the errors of other packages to codes and hints. The first match applies.
 var causes = []refusal{
@@ -109,22 +109,22 @@ func HintOf(err error) string { return classify(err).next }
 
 func checkPrincipal(who wire.Principal) error {
 	if !rows.ValidPrincipal(who.Dot()) {
-		return refuse(BadRequest, "principal, got %.140q, want OWNER.ACTOR", who.Dot()).
-			hint("an owner is local, or u_ and 26 of a-z 2-7; an actor is 1 to 64 of A-Z a-z 0-9 _")
+		return refuse(BadRequest, "a principal must be OWNER.ACTOR, not %.140q", who.Dot()).
+			hint("an owner is local, or u_ and 26 characters from a-z 2-7; an actor is 1 to 64 characters from A-Z a-z 0-9 _")
 	}
 	return nil
 }
 
 func checkHolder(h wire.Holder) error {
 	if !ep.ValidUID(h.LifecycleUID) {
-		return refuse(BadRequest, "lifecycle UID, got %.80q, want 26 to 32 of a-z 0-9", h.LifecycleUID)
+		return refuse(BadRequest, "lifecycle UID %.80q must be 26 to 32 characters from a-z 0-9", h.LifecycleUID)
 	}
 	return checkPrincipal(h.Principal)
 }
 
 func checkID(what, id string) error {
 	if !ep.ValidID(id) {
-		return refuse(BadRequest, "%s, got %.80q, want 1 to 64 of A-Z a-z 0-9 _ -", what, id)
+		return refuse(BadRequest, "%s %.80q must be 1 to 64 characters from A-Z a-z 0-9 _ -", what, id)
 	}
 	return nil
 }

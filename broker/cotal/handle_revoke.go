@@ -31,7 +31,7 @@ func (o *operation) beginHandleRevocation(ctx context.Context) error {
 		return err
 	}
 	return refuse(NotFound, "handle %s was neither registered nor redeemed", o.Handle).
-		hint("check the name; an unused live handle ends with a takeover of its holder, or with its signer")
+		hint("check the name; to invalidate an unused live handle, take over its holder or revoke its signer")
 }
 
 func (o *operation) handleUnregistered(ctx context.Context) (bool, error) {

@@ -50,7 +50,7 @@ func TestRedemptionRefuses(t *testing.T) {
 		{"foreign space", w.ben, w.live(t, "ann", `"main"`, `"other"`), cotal.PermissionDenied, "space other"},
 		{"widened child", w.ben, w.live(t, "ann", "charge", "wipe"), cotal.PermissionDenied, "exceeds its parent"},
 		{"forged signature", w.ben, w.live(t, "eve"), cotal.PermissionDenied, "signature"},
-		{"forged anchor", w.ben, w.live(t, "eve", `"keyId":"ann"`, `"keyId":"eve"`), cotal.PermissionDenied, "no trust anchor"},
+		{"forged anchor", w.ben, w.live(t, "eve", `"keyId":"ann"`, `"keyId":"eve"`), cotal.PermissionDenied, "not a trust anchor"},
 		{"not the holder's key", w.ben, w.live(t, "acme", `"keyId":"ann"`, `"keyId":"acme"`), cotal.PermissionDenied, "does not belong"},
 		{"unregistered", w.ben, w.childWith(t, "ann", "child", "other"), cotal.FailedPrecondition, "not registered"},
 		{"reused id", w.ben, w.childWith(t, "ann", "charge", "refund"), cotal.PermissionDenied, "another handle"},

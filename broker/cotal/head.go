@@ -39,7 +39,7 @@ func (p *Plane) head(ctx context.Context, who wire.Principal) (rows.Head, uint64
 	}
 	h, revision, err := get[rows.Head](ctx, p.records, rows.HeadKey(who))
 	if err == nil && revision == 0 {
-		err = refuse(NotFound, "%s was never activated", who).hint("cotalctl principal activate does that")
+		err = refuse(NotFound, "%s was never activated", who).hint("activate it with cotalctl principal activate")
 	}
 	return h, revision, err
 }
@@ -48,7 +48,7 @@ func (p *Plane) head(ctx context.Context, who wire.Principal) (rows.Head, uint64
 func (p *Plane) headOf(ctx context.Context, who wire.Holder) (rows.Head, error) {
 	h, _, err := p.head(ctx, who.Principal)
 	if err == nil && h.UID != who.LifecycleUID {
-		err = refuse(Expired, "%s is lifecycle %s, not %.80s", who.Principal, h.UID, who.LifecycleUID)
+		err = refuse(Expired, "%s has the lifecycle %s, not %.80s", who.Principal, h.UID, who.LifecycleUID)
 	}
 	return h, err
 }

@@ -21,7 +21,7 @@ func (i Instance) request() request { return request{Endpoint: i.Endpoint, Insta
 
 func (i Instance) check() error {
 	if !wire.ValidEndpoint(i.Endpoint) || !ep.ValidUID(i.ID) {
-		return refuse(BadRequest, "instance, got %.80q of %.80q, want 26 to 32 of a-z 0-9 and the name of an endpoint", i.ID, i.Endpoint)
+		return refuse(BadRequest, "instance %.80q of %.80q needs an id of 26 to 32 characters from a-z 0-9, and a valid endpoint name", i.ID, i.Endpoint)
 	}
 	return nil
 }
@@ -155,7 +155,7 @@ func (o *operation) openAtOutcome(ctx context.Context) error {
 	case revision != 0:
 		return o.openGateAt(ctx, &out.Coordinates)
 	case passed:
-		return lost("another operation has moved %s on", o.family().Gate)
+		return lost("another operation has changed %s", o.family().Gate)
 	}
 	return errNoOutcome
 }

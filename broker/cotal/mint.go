@@ -37,7 +37,7 @@ func (p *Plane) observe(ctx context.Context, who wire.Holder) (observed, error) 
 	case err != nil:
 		return observed{}, err
 	case revision == 0:
-		return observed{}, refuse(Internal, "%s is active, and %s is missing", who.Principal, key).hint(hintDamage)
+		return observed{}, refuse(Internal, "%s is active, but %s is missing", who.Principal, key).hint(hintDamage)
 	case g.State != rows.Open:
 		return observed{}, gateClosed(key, g)
 	case h.Epoch != g.Generation: // both start at 1, and only a takeover increments them
@@ -119,7 +119,7 @@ func checkUnexpired(c rows.Cred, now time.Time) error {
 func errRevoked(c rows.Cred) error {
 	err := refuse(PermissionDenied, "credential %s of %s is revoked", c.ID, c.Holder)
 	if c.BearerRoot() {
-		return err.hint("a takeover gives the principal a new root")
+		return err.hint("a takeover gives the principal a new root credential")
 	}
 	return err
 }

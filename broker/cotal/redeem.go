@@ -44,7 +44,7 @@ func (p *Plane) Redeem(ctx context.Context, r Redemption) (Access, error) {
 		return Access{}, err
 	}
 	if r.TTL = cmp.Or(r.TTL, defaultRedeemed); r.TTL < time.Second || r.TTL > maxRedeemed {
-		return Access{}, refuse(BadRequest, "lifetime, got %s, want 1s to 1h", r.TTL)
+		return Access{}, refuse(BadRequest, "the lifetime must be 1s to 1h, not %s", r.TTL)
 	}
 	who, err := p.present(ctx, r.Presenter)
 	if err != nil {
@@ -57,7 +57,7 @@ func (p *Plane) Redeem(ctx context.Context, r Redemption) (Access, error) {
 	access := Access{credentialOf(c), "redeemed", params}
 	if r.Check != nil {
 		if err := r.Check(access); err != nil {
-			return Access{}, refuse(ContractInvalid, "no credential can be made of the handle: %w", err)
+			return Access{}, refuse(ContractInvalid, "no credential can be made from the handle: %w", err)
 		}
 	}
 	if c, err = p.mintRedeemed(ctx, who.seen, c); err != nil {

@@ -25,7 +25,7 @@ type Revisions struct {
 // the caller keeps open meanwhile: [Plane.Reconcile] asks whether it is gone.
 func (p *Plane) BeginRegistration(ctx context.Context, op Op, i Instance, serving wire.Principal) error {
 	if !rows.ValidPrincipal(op.By) {
-		return refuse(BadRequest, "executor of a registration, got %.140q, want OWNER.ACTOR", op.By)
+		return refuse(BadRequest, "the executor of a registration must be OWNER.ACTOR, not %.140q", op.By)
 	}
 	r := i.request()
 	r.Owner, r.Actor = serving.Owner, serving.Actor
@@ -46,7 +46,7 @@ func (p *Plane) FinishRegistration(ctx context.Context, op Op, at Revisions) err
 	}
 	return o.conclude(ctx, at, func(c *rows.Coordinates) error {
 		if at.Registration <= c.Registration || at.NameAuthority < c.NameAuthority {
-			return refuse(BadRequest, "revisions, got %d and %d, want a registration above %d and a name authority of at least %d",
+			return refuse(BadRequest, "the revisions are %d and %d, but the registration's must be above %d and the name authority's at least %d",
 				at.Registration, at.NameAuthority, c.Registration, c.NameAuthority)
 		}
 		c.Registration, c.NameAuthority = at.Registration, at.NameAuthority

@@ -27,7 +27,7 @@ func (p *Plane) Revoke(ctx context.Context, op Op, c Credential) error {
 func (o *operation) beginRevocation(ctx context.Context) error {
 	_, revision, err := get[rows.Cred](ctx, o.p.auth, o.Credential)
 	if err == nil && revision == 0 {
-		return refuse(NotFound, "the ledger has no row %s", o.Credential).hint("cotalctl principal show lists the credentials")
+		return refuse(NotFound, "the ledger has no entry %s", o.Credential).hint("cotalctl principal show lists the credentials")
 	}
 	return err
 }

@@ -79,7 +79,7 @@ func (p *Plane) issueSession(ctx context.Context, s rows.Session, holder, servin
 		if revision == 0 {
 			return false, errStale(key)
 		} else if s.State != rows.Issuing {
-			return false, refuse(Conflict, "the session became %s while it was opened", s.State)
+			return false, refuse(Conflict, "the session became %s while it was being opened", s.State)
 		}
 		s.State = rows.Active
 		return true, nil

@@ -78,11 +78,11 @@ func (p *Plane) ShowInstance(ctx context.Context, i Instance) (InstanceStatus, e
 // Credential reads the row cred.<lifecycleUid>.<id> or epcred.<endpoint>.<instanceId>.<id>, in any state.
 func (p *Plane) Credential(ctx context.Context, key string) (Credential, error) {
 	if !strings.HasPrefix(key, "cred.") && !strings.HasPrefix(key, "epcred.") {
-		return Credential{}, refuse(BadRequest, "%.200q is not the row of a credential", key)
+		return Credential{}, refuse(BadRequest, "%.200q is not the ledger key of a credential", key)
 	}
 	c, revision, err := get[rows.Cred](ctx, p.auth, key)
 	if err == nil && revision == 0 {
-		err = refuse(NotFound, "the ledger has no row %s", key)
+		err = refuse(NotFound, "the ledger has no entry %s", key)
 	}
 	return credentialOf(c), explain(err)
 }

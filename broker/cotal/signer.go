@@ -28,7 +28,7 @@ func (p *Plane) AddSigner(ctx context.Context, anchor []byte) (*wire.Anchor, err
 		if err != nil {
 			return nil, err
 		} else if spec.OwnerUID != "" && spec.OwnerUID != m.LifecycleUID {
-			return nil, refuse(Expired, "%s is lifecycle %s, not %s", owner, m.LifecycleUID, spec.OwnerUID)
+			return nil, refuse(Expired, "%s has the lifecycle %s, not %s", owner, m.LifecycleUID, spec.OwnerUID)
 		}
 		spec.OwnerUID, a.OwnerLifecycleUID = m.LifecycleUID, m.LifecycleUID
 	}

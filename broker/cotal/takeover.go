@@ -69,5 +69,5 @@ func (o *operation) confirmEpoch(ctx context.Context) error {
 	} else if !passed {
 		return errStale(key)
 	}
-	return lost("another operation has moved %s on, to epoch %d of lifecycle %s", o.holder().Principal, h.Epoch, h.UID)
+	return lost("another operation has moved %s to epoch %d of lifecycle %s", o.holder().Principal, h.Epoch, h.UID)
 }

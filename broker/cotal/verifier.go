@@ -31,7 +31,7 @@ func (p *Plane) present(ctx context.Context, claimed Credential) (presented, err
 	}
 	c, err := p.Verify(ctx, claimed)
 	if err == nil && !slices.Contains(c.Sources, rows.Root) {
-		err = refuse(PermissionDenied, "credential %s derives from a handle or a session", c.ID).hint("present the bearer of a login")
+		err = refuse(PermissionDenied, "credential %s derives from a handle or a session", c.ID).hint("present the principal's own login token")
 	}
 	return presented{who, seen, c.Expires}, err
 }

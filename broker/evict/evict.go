@@ -70,7 +70,7 @@ func New(c Config) (*Evictor, error) {
 	}
 	for _, account := range c.Accounts {
 		if !isToken(account) || account == "PING" { // in these subjects PING means the requester's own account
-			return nil, fmt.Errorf("evict: account, got %q, want a public key or a name that is one subject token", account)
+			return nil, fmt.Errorf("evict: account %q must be a public key, or a name that is one subject token", account)
 		}
 	}
 	c.Accounts = slices.Compact(slices.Sorted(slices.Values(c.Accounts)))

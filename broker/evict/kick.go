@@ -69,7 +69,7 @@ func (v *eviction) last(ctx context.Context) error {
 func (v *eviction) returned(found []Conn) error {
 	for _, c := range found {
 		if c.UserKey != "" && v.keys[c.UserKey] && !v.kicked[c.id()] {
-			return fmt.Errorf("%w: %s holds the static credential %s; revoke that key first", ErrReturns, v.target.principal, c.UserKey)
+			return fmt.Errorf("%w: %s uses the static credential %s; revoke that key first", ErrReturns, v.target.principal, c.UserKey)
 		}
 	}
 	return nil

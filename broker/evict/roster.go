@@ -99,7 +99,7 @@ func (got replies) checkGroup(own *reply, servers []server, members []string) er
 		}
 	}
 	if !slices.Equal(names, members) {
-		return fmt.Errorf("%w: the servers %q answered, and JetStream's group is %q", ErrIncomplete, names, members)
+		return fmt.Errorf("%w: the servers %q answered, but JetStream's group is %q", ErrIncomplete, names, members)
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ func newTarget(principal string, only []string) (target, error) {
 	}
 	for _, tag := range only {
 		if name, value, _ := strings.Cut(tag, ":"); name == "" || value == "" {
-			return target{}, fmt.Errorf("evict: tag, got %q, want name:value", tag)
+			return target{}, fmt.Errorf("evict: a tag must be name:value, not %q", tag)
 		}
 	}
 	return target{principal: principal, only: only}, nil

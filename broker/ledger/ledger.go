@@ -25,11 +25,11 @@ var (
 	// ErrKey means that a key or pattern is malformed.
 	ErrKey = errors.New("invalid key")
 	// ErrAbsent means that the leader has no such row.
-	ErrAbsent = errors.New("no such row")
+	ErrAbsent = errors.New("no such entry")
 	// ErrMarker means that the row was deleted or purged. The ledger never does that, so it counts as damage, not as absence.
-	ErrMarker = errors.New("the row has a deletion marker")
+	ErrMarker = errors.New("the entry has a deletion marker")
 	// ErrCorrupt means that a stored row is not a JSON object, or has a state that its family does not define.
-	ErrCorrupt = errors.New("the row is corrupt")
+	ErrCorrupt = errors.New("the entry is corrupt")
 	// ErrMove means that the table does not allow the write. Nothing was sent.
 	ErrMove = errors.New("the write is not allowed")
 	// ErrLost means that another write came first. Nothing was stored.

@@ -65,7 +65,7 @@ func (s *Store) read(ctx context.Context, pattern string, query jsapi.Query) (Ro
 	case m.Seq == 0:
 		return Row{Key: pattern}, s.fail(pattern, ErrAbsent, nil)
 	case !matches(s.prefix+pattern, m.Subject):
-		return Row{}, s.fail(pattern, ErrUnavailable, errors.New("the answer is not the row that was asked for"))
+		return Row{}, s.fail(pattern, ErrUnavailable, errors.New("the answer is not the entry that was asked for"))
 	}
 	return s.row(m)
 }

@@ -85,6 +85,6 @@ func (b *bucket) faults(c *streamConfig) (faults []string) {
 	refuse(b.noDirect && c.AllowDirect, "allow_direct must be off")
 	refuse(expires && !c.AllowTTL, "allow_msg_ttl must be on")
 	refuse(expires && c.MarkerTTL > 0, "subject_delete_marker_ttl must be 0")
-	refuse(expires && c.History != 1, "history must be 1, or an older value reappears when a row expires")
+	refuse(expires && c.History != 1, "history must be 1, or an older value reappears when an entry expires")
 	return faults
 }

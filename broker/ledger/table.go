@@ -71,7 +71,7 @@ func (f *Family) checkWrite(key string, old, next []byte) error {
 		return err
 	}
 	if old == nil && !f.born(to) {
-		return fmt.Errorf("a row cannot be created in the state %q", to)
+		return fmt.Errorf("an entry cannot be created in the state %q", to)
 	}
 	if old != nil {
 		from, err := f.state(old)
@@ -79,7 +79,7 @@ func (f *Family) checkWrite(key string, old, next []byte) error {
 			return err
 		}
 		if !slices.Contains(f.Moves[from], to) {
-			return fmt.Errorf("a row cannot move from %q to %q", from, to)
+			return fmt.Errorf("an entry cannot move from %q to %q", from, to)
 		}
 	}
 	if f.Check != nil {

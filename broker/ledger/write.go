@@ -98,11 +98,11 @@ func (s *Store) check(ctx context.Context, r Row, o writeOptions) error {
 	case f == nil:
 		return s.fail(r.Key, ErrMove, errors.New("the table has no such family"))
 	case o.ttl != nil && !f.Expires:
-		return s.fail(r.Key, ErrMove, fmt.Errorf("rows of %s are kept for ever and take no TTL", f.Pattern))
+		return s.fail(r.Key, ErrMove, fmt.Errorf("entries of %s are kept forever and cannot have a TTL", f.Pattern))
 	case o.ttl != nil && *o.ttl <= 0:
 		return s.fail(r.Key, ErrMove, errors.New("a TTL must be positive"))
 	case o.fence != nil && (o.fence.Revision == 0 || checkKey(o.fence.Key, false) != nil):
-		return s.fail(r.Key, ErrMove, errors.New("the fence is not a stored row"))
+		return s.fail(r.Key, ErrMove, errors.New("the fence is not a stored entry"))
 	}
 	var old []byte
 	var err error

@@ -127,7 +127,7 @@ func (c *Caller) startDueCalls(ctx context.Context, party string, waiting []Requ
 			c.running.Go(func() {
 				until, err := c.call(ctx, l, p, rank)
 				if err != nil && ctx.Err() == nil {
-					c.logger.Warn("a webhook call failed; it is retried while the request waits", "to", p.Name, "party", party, "error", err)
+					c.logger.Warn("a webhook notification failed; it is retried while the request waits", "to", p.Name, "party", party, "error", err)
 				}
 				c.release(l, until)
 			})

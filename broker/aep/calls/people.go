@@ -44,14 +44,14 @@ func ParsePeople(file string, text []byte) (people []Person, err error) {
 		}
 		bad := func(what string) { errs = append(errs, fmt.Errorf("%s:%d: %s", file, i+1, what)) }
 		if len(words) < 3 {
-			bad("want NAME KIND URL [PARTY…]")
+			bad("a line must be NAME KIND URL [PARTY…]")
 			continue
 		}
 		p := Person{Name: words[0], Kind: words[1], Parties: words[3:]}
 		p.url, err = url.Parse(words[2])
 		switch {
 		case slices.ContainsFunc(append([]string{p.Name}, p.Parties...), func(w string) bool { return !name.MatchString(w) }):
-			bad("a name or a party is 1 to 48 of a-z 0-9 _ -")
+			bad("a name or a party must be 1 to 48 characters from a-z 0-9 _ -")
 		case p.Kind != Slack && p.Kind != Ntfy:
 			bad("the kind must be slack or ntfy")
 		case err != nil || p.url.Host == "" || p.url.Scheme != "https" && p.url.Scheme != "http":
@@ -62,7 +62,7 @@ func ParsePeople(file string, text []byte) (people []Person, err error) {
 		people = append(people, p)
 	}
 	if len(errs) == 0 && (len(people) == 0 || len(people) > maxPeople) {
-		errs = append(errs, fmt.Errorf("%s: got %d people, want 1 to %d", file, len(people), maxPeople))
+		errs = append(errs, fmt.Errorf("%s must list 1 to %d people, not %d", file, maxPeople, len(people)))
 	}
 	if len(errs) > 0 {
 		return nil, errors.Join(errs...)

@@ -95,7 +95,7 @@ func (c *Client) post(ctx context.Context, body []byte) error {
 	defer response.Body.Close()
 	_, _ = io.CopyN(io.Discard, response.Body, maxAnswer) // drain the body so that the connection is reused
 	if response.StatusCode != http.StatusAccepted {
-		return &Refusal{Status: response.StatusCode, Detail: "want 202, as an AEP endpoint answers"}
+		return &Refusal{Status: response.StatusCode, Detail: "an AEP endpoint would answer 202"}
 	}
 	return nil
 }

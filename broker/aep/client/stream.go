@@ -104,7 +104,7 @@ func (s *stream) once(ctx context.Context) (opened bool, err error) {
 	}
 	defer response.Body.Close()
 	if kind, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type")); kind != "text/event-stream" {
-		return false, &Refusal{Status: response.StatusCode, Detail: fmt.Sprintf("got %q, want text/event-stream", kind)}
+		return false, &Refusal{Status: response.StatusCode, Detail: fmt.Sprintf("the Content-Type must be text/event-stream, not %q", kind)}
 	}
 	if s.request.Opened != nil {
 		s.request.Opened()

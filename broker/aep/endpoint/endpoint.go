@@ -97,7 +97,7 @@ func (e *Endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	methods, known := methodsOf[r.URL.Path]
 	switch {
 	case !known:
-		refuse(w, refusal{Status: http.StatusNotFound, Code: "not-found", Detail: "want /events or /stream"})
+		refuse(w, refusal{Status: http.StatusNotFound, Code: "not-found", Detail: "the path must be /events or /stream"})
 	case r.Method == http.MethodPost && r.URL.Path == "/events":
 		e.post(w, r)
 	case r.Method == http.MethodGet && r.URL.Path == "/stream":
@@ -108,7 +108,7 @@ func (e *Endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		preflight(w, methods)
 	default:
 		w.Header().Set("Allow", methods)
-		refuse(w, refusal{Status: http.StatusMethodNotAllowed, Code: "method-not-allowed", Detail: "want one of " + methods})
+		refuse(w, refusal{Status: http.StatusMethodNotAllowed, Code: "method-not-allowed", Detail: "the method must be one of " + methods})
 	}
 }
 
@@ -135,7 +135,7 @@ type refusal struct {
 // unavailable logs cause and returns a generic refusal, because cause may name servers and streams.
 func (e *Endpoint) unavailable(ctx context.Context, cause error) refusal {
 	if ctx.Err() == nil {
-		e.config.Logger.Warn("the event log failed a request", "error", cause)
+		e.config.Logger.Warn("a request failed because of the event log", "error", cause)
 	}
 	return refusal{Status: http.StatusServiceUnavailable, Code: "unavailable", Detail: "the event log does not answer; try again"}
 }

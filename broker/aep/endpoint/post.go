@@ -58,10 +58,10 @@ func (e *Endpoint) post(w http.ResponseWriter, r *http.Request) {
 func isBatch(h http.Header) (bool, *refusal) {
 	kind, _, _ := strings.Cut(h.Get("Content-Type"), ";")
 	kind = strings.ToLower(strings.TrimSpace(kind))
-	detail := "want the Content-Type application/json or application/x-ndjson"
+	detail := "the Content-Type must be application/json or application/x-ndjson"
 	switch encoding := h.Get("Content-Encoding"); {
 	case encoding != "" && !strings.EqualFold(encoding, "identity"):
-		detail = "want a body without Content-Encoding"
+		detail = "the body must not have a Content-Encoding"
 	case kind == "application/json":
 		return false, nil
 	case kind == "application/x-ndjson":

@@ -24,7 +24,7 @@ func (e *Endpoint) stream(w http.ResponseWriter, r *http.Request) {
 	}
 	defer l.Release()
 	if !l.MayConsume(e.config.Space) {
-		refuse(w, refusal{Status: http.StatusForbidden, Code: "unauthorized", Detail: "the login may see no events"})
+		refuse(w, refusal{Status: http.StatusForbidden, Code: "unauthorized", Detail: "the login may not see any events"})
 		return
 	}
 	request, withCursor, err := parseRequest(r)
@@ -34,7 +34,7 @@ func (e *Endpoint) stream(w http.ResponseWriter, r *http.Request) {
 	}
 	if !e.streams.Take(l.Party(), 1) {
 		refuse(w, refusal{Status: http.StatusTooManyRequests, Code: "limit-exceeded",
-			Detail: fmt.Sprintf("an instance serves %d streams, and %d of one party", e.config.Streams, e.config.PartyStreams)})
+			Detail: fmt.Sprintf("an instance serves at most %d streams, and at most %d for one party", e.config.Streams, e.config.PartyStreams)})
 		return
 	}
 	defer e.streams.Give(l.Party(), 1)
@@ -78,7 +78,7 @@ func (e *Endpoint) deliver(ctx context.Context, w http.ResponseWriter, sub Subsc
 	if _, live := sub.Cursor(); withCursor && live && errors.Is(err, eventlog.ErrEvicted) {
 		_ = out.send(nil, []byte(": cursor-exhausted\n\n")) // the stream ends in any case
 	} else if err != io.EOF && ctx.Err() == nil {
-		e.config.Logger.Warn("the event log failed a stream", "error", err)
+		e.config.Logger.Warn("a stream failed because of the event log", "error", err)
 	}
 	return err
 }
@@ -126,13 +126,13 @@ func setParameter(request *subscription.Request, name, value string) (err error)
 	case "live":
 		live, err := strconv.ParseBool(value)
 		if request.ReplayOnly = !live; err != nil {
-			return errors.New("want 0 or 1")
+			return errors.New("it must be 0 or 1")
 		}
 	case "cursor":
 		if stored, err := strconv.ParseUint(value, 10, 63); err == nil {
 			request.After = &stored
 		} else if value != "now" {
-			return errors.New("want now, or the number of a cursor comment")
+			return errors.New("it must be now, or the number from a cursor comment")
 		}
 	}
 	return err

@@ -18,7 +18,7 @@ func (l *Log) writeCopies(level string) {
 		wrote, err := l.copyUntilError(level)
 		if l.Ready() && (wrote || !warned) { // if the log is not ready, tail has already logged a warning
 			warned = true
-			l.log.Warn("cannot write cut copies; trying again", "level", level, "error", err)
+			l.log.Warn("cannot write the copies of events for a lower capture level; trying again", "level", level, "error", err)
 		}
 		if l.pause(l.life) != nil {
 			return

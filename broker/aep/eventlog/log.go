@@ -139,7 +139,7 @@ func (l *Log) info(ctx context.Context) (*jetstream.StreamInfo, error) {
 		case err != nil || info.State.LastSeq >= read:
 			return info, err
 		case time.Since(began) > requestWait:
-			return nil, fmt.Errorf("stream %s ends at %d, and this instance has read to %d: %w", l.stream, info.State.LastSeq, read, errRewound)
+			return nil, fmt.Errorf("stream %s ends at %d, but this instance has read to %d: %w", l.stream, info.State.LastSeq, read, errRewound)
 		}
 		time.Sleep(pause.Next())
 	}

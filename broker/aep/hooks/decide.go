@@ -137,7 +137,7 @@ func (w *writer) judgeAnswer(c *command) (no *rejection, mine bool) {
 	r, waiter := w.request(c.request), w.waiters[c.request]
 	switch {
 	case r == nil || r.accepted != nil:
-		return &rejection{"invalid", "the request is already answered or closed, or it is not of this session"}, true
+		return &rejection{"invalid", "the request is already answered or closed, or it belongs to another session"}, true
 	case r.holder == "":
 		return &rejection{"refused", "this request is answered at the agent's terminal"}, true
 	case waiter == nil:

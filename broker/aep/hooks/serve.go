@@ -39,7 +39,7 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		return
 	case req.Method != http.MethodPost:
 		w.Header().Set("Allow", http.MethodPost)
-		r.refuse(w, problem{http.StatusMethodNotAllowed, "invalid", errors.New("a hook is a POST")})
+		r.refuse(w, problem{http.StatusMethodNotAllowed, "invalid", errors.New("a hook must be sent with POST")})
 		return
 	}
 	arrived := time.Now()
@@ -98,7 +98,7 @@ func (r *Receiver) receive(w http.ResponseWriter, req *http.Request, a adapter, 
 
 // readHook counts the body against the login's quota until giveBack is called.
 func (a adapter) readHook(w http.ResponseWriter, req *http.Request) (h *hook, giveBack func(), err error) {
-	errTooLarge := problem{http.StatusRequestEntityTooLarge, "too-large", fmt.Errorf("a hook has at most %d bytes", MaxBody)}
+	errTooLarge := problem{http.StatusRequestEntityTooLarge, "too-large", fmt.Errorf("a hook may have at most %d bytes", MaxBody)}
 	size := req.ContentLength
 	if size > MaxBody {
 		return nil, nil, errTooLarge

@@ -106,7 +106,7 @@ func (v *view) offer(r *request) (Offer, error) {
 // addRule stores a rule, and approves the request that it is made from. It succeeds only if the book has taken the rule.
 func (v *view) addRule(ctx context.Context, r *request, n NewRule) (key string, err error) {
 	if n.Seconds < 1 || n.Seconds > int64(rules.MaxLife/time.Second) {
-		return "", &Problem{"invalid", "A rule lasts between a second and 7 days."}
+		return "", &Problem{"invalid", "A rule must last between a second and 7 days."}
 	}
 	draft, err := v.draft(r, n.More, n.Scope, time.Duration(n.Seconds)*time.Second)
 	switch ended := v.sessions(func(s *session) bool { return s.key == r.about.key && s.phase == "ended" }); {
@@ -132,11 +132,11 @@ func (v *view) addRule(ctx context.Context, r *request, n NewRule) (key string, 
 	list := v.c.Rules.InForce(r.Owner)
 	i := slices.IndexFunc(list, func(r rules.Rule) bool { return r.ID == command.ID })
 	if i < 0 {
-		return "", &Problem{errNoRule.Code, "The rule is not in force: it was taken back, the party has too many, or the clocks differ."}
+		return "", &Problem{errNoRule.Code, "The rule is not active: it was taken back, the party has too many, or the clocks differ."}
 	}
 	if err := v.answer(ctx, r, Answer{ID: n.ID, Option: allow, Seen: n.Seen}); err != nil && !errors.Is(err, errClosed) {
 		p := v.problem(err)
-		return "", &Problem{p.Code, "The rule is in force, but this request is not answered. " + p.Detail}
+		return "", &Problem{p.Code, "The rule is active, but this request is not answered. " + p.Detail}
 	}
 	return ruleKey(list[i]), nil
 }

@@ -85,7 +85,7 @@ type Logins struct {
 type tokenHash = [sha256.Size]byte
 
 var (
-	errClosed = errors.New("the instance stops")
+	errClosed = errors.New("the instance is stopping")
 	errIdle   = errors.New("it is not in use")
 	errAway   = errors.New("the broker is unreachable")
 )
@@ -121,7 +121,7 @@ func (l *Logins) Len() int {
 // Get returns the login of a token. The caller must Release it.
 func (l *Logins) Get(ctx context.Context, token string) (*Login, error) {
 	if token == "" || len(token) > MaxToken {
-		return nil, l.failed(fmt.Errorf("%w: the token has %d bytes, want 1 to %d", ErrRefused, len(token), MaxToken))
+		return nil, l.failed(fmt.Errorf("%w: the token must have 1 to %d bytes, not %d", ErrRefused, MaxToken, len(token)))
 	}
 	return l.get(ctx, token)
 }

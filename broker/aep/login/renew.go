@@ -25,7 +25,7 @@ const (
 )
 
 var (
-	errChanged = errors.New("the rules give it other permissions")
+	errChanged = errors.New("the rules grant it different permissions")
 	errExpired = errors.New("it has expired")
 	errStale   = errors.New("the login is still being renewed")
 )

@@ -81,7 +81,7 @@ func New(e *eventlog.Entry, t Terms, list danger.List) (Rule, error) {
 	case (t.Scope == Folder) != (t.Cwd != ""):
 		return Rule{}, errors.New("the scope folder needs a cwd, and no other scope has one")
 	case !t.Ends.After(e.At) || t.Ends.After(e.At.Add(MaxLife+maxSkew)):
-		return Rule{}, errors.New("the rule must end within the next 7 days")
+		return Rule{}, errors.New("the rule must expire within the next 7 days")
 	}
 	r := Rule{Terms: t, Entry: e, words: v.Words}
 	r.endBy(e.At.Add(MaxLife))

@@ -80,7 +80,7 @@ func (c *conn) refuseInvalid(m message, kind string, err error) {
 	case isUnknownCommand(kind) && c.login.Anonymous:
 		frame.Code, frame.Detail = unauthorized, "control needs a token"
 	case isUnknownCommand(kind):
-		frame.Code, frame.Detail = control.Unsupported, "AEP 0.1 has no such command; a vendor's are x.{vendor}.control.{verb}"
+		frame.Code, frame.Detail = control.Unsupported, "AEP 0.1 has no such command; a vendor's commands are named x.{vendor}.control.{verb}"
 	}
 	c.send(frame)
 }

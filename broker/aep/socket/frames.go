@@ -203,7 +203,7 @@ func (c *conn) mayWatch(id raw) bool {
 	case c.role == emitter:
 		c.refuseRequest(id, unauthorized, "this needs the role consumer or both")
 	case !c.login.MayConsume(c.config.Source.Log.Space()):
-		c.refuseRequest(id, unauthorized, "the login may see no events")
+		c.refuseRequest(id, unauthorized, "the login may not see any events")
 	case id == nil:
 		c.refuseRequest(id, invalidFilter, badID)
 	default:

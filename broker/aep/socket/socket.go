@@ -112,7 +112,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (h *Handler) refuse(w http.ResponseWriter) {
 	status, code := http.StatusTooManyRequests, limitExceeded
-	detail := fmt.Sprintf("an instance serves %d sockets, and %d of one party", h.config.Sockets, h.config.PartySockets)
+	detail := fmt.Sprintf("an instance serves at most %d sockets, and at most %d for one party", h.config.Sockets, h.config.PartySockets)
 	if h.ctx.Err() != nil {
 		status, code, detail = http.StatusServiceUnavailable, unavailable, stopping.reason
 	}

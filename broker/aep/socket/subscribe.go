@@ -79,7 +79,7 @@ func (c *conn) subscribe(m message) {
 		defer c.quota.subscriptions.give()
 		defer sub.Close()
 		if err := c.follow(ctx, s, sub); err != nil && ctx.Err() == nil {
-			c.config.Logger.Warn("the event log failed a subscription", "error", err)
+			c.config.Logger.Warn("a subscription failed because of the event log", "error", err)
 			c.end(unreadable)
 		}
 	})
@@ -99,9 +99,9 @@ func (c *conn) open(id raw, request subscription.Request) (sub *subscription.Sub
 	}
 	switch {
 	case len(c.subscriptions) >= c.config.Subscriptions && c.subscriptions[string(id)] == nil:
-		return nil, fmt.Sprintf("a socket may have %d subscriptions", c.config.Subscriptions)
+		return nil, fmt.Sprintf("a socket may have at most %d subscriptions", c.config.Subscriptions)
 	case !c.quota.subscriptions.try():
-		return nil, fmt.Sprintf("an instance serves %d subscriptions, and %d of one party", 2*c.config.Sockets, 2*c.config.PartySockets)
+		return nil, fmt.Sprintf("an instance serves at most %d subscriptions, and at most %d for one party", 2*c.config.Sockets, 2*c.config.PartySockets)
 	}
 	err := c.retry(c.ctx, func() (err error) {
 		sub, err = c.config.Source.Open(c.ctx, c.login, request)

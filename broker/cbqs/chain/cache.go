@@ -154,7 +154,7 @@ func (c *Cache) lookUp(stream cbqs.ID) error {
 	}
 	c.warnThrottled("a stream is not served", stream, err)
 	if errors.Is(err, errForeign) {
-		return cbqs.Errorf(cbqs.StreamUnknownToBroker, "the stream is of another provider or chain")
+		return cbqs.Errorf(cbqs.StreamUnknownToBroker, "the stream belongs to another provider or chain")
 	}
 	return cbqs.Errorf(cbqs.StreamUnknownToBroker, "the broker has no snapshot of the stream, and cannot get one now")
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-var errForeign = errors.New("the stream is not this broker's")
+var errForeign = errors.New("the stream does not belong to this broker")
 
 // origin is the chain and provider that all snapshots must name. ChainInstance is zero until it is known.
 type origin struct {
@@ -129,7 +129,7 @@ func (c *Cache) accept(e *entry, v *view) error {
 	case old == nil:
 		c.count++
 	case s.Height == old.Snapshot.Height && !reflect.DeepEqual(s, old.Snapshot):
-		return fmt.Errorf("the chain gave two different snapshots of height %d; a change needs a new height", s.Height)
+		return fmt.Errorf("the chain returned two different snapshots of height %d; a change needs a new height", s.Height)
 	case s.CheckAge(old.Snapshot.Height) != nil: // without this error, revocations would be ignored silently
 		return fmt.Errorf("the chain has gone back from height %d to %d; its snapshots are ignored until it is past the former height", old.Snapshot.Height, s.Height)
 	case s.Height <= old.Snapshot.Height:
@@ -151,11 +151,11 @@ func (c *Cache) check(stream cbqs.ID, s *cbqs.Snapshot) error {
 	p, want := s.Provider, c.origin
 	switch {
 	case s.Stream.StreamID != stream:
-		return fmt.Errorf("%w: got %s", errOtherStream, s.Stream.StreamID)
+		return fmt.Errorf("%w: it is for %s", errOtherStream, s.Stream.StreamID)
 	case want.ChainInstance != cbqs.ID{} && s.ChainInstanceID != want.ChainInstance:
-		return fmt.Errorf("%w: got chain instance %s, want %s", errForeign, s.ChainInstanceID, want.ChainInstance)
+		return fmt.Errorf("%w: its chain instance is %s, not %s", errForeign, s.ChainInstanceID, want.ChainInstance)
 	case p.Provider != want.Provider:
-		return fmt.Errorf("%w: got provider %s, want %s", errForeign, p.Provider, want.Provider)
+		return fmt.Errorf("%w: its provider is %s, not %s", errForeign, p.Provider, want.Provider)
 	}
 	return nil
 }

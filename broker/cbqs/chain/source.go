@@ -56,7 +56,7 @@ func openNode(location string) (Source, error) {
 	u, err := url.Parse(location)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		// The location may hold a password, so the error does not repeat it.
-		return nil, errors.New("chain: want an http or https URL with a host, a file or a folder")
+		return nil, errors.New("the chain must be an http or https URL with a host, a file or a folder")
 	}
 	return node{u, &http.Client{
 		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: maxFetches, IdleConnTimeout: maxBlockGap},
@@ -84,7 +84,7 @@ func (n node) Snapshot(ctx context.Context, stream cbqs.ID) (*cbqs.Snapshot, err
 	case http.StatusNotFound:
 		return nil, ErrUnknown
 	}
-	return nil, fmt.Errorf("chain at %s: got HTTP status %d, want 200", n.url.Host, response.StatusCode)
+	return nil, fmt.Errorf("chain at %s: the HTTP status is %d, not 200", n.url.Host, response.StatusCode)
 }
 
 type folder string
@@ -120,7 +120,7 @@ func readFile(path string, stream cbqs.ID) (*cbqs.Snapshot, error) {
 	return s, nil
 }
 
-var errOtherStream = errors.New("the snapshot is of another stream")
+var errOtherStream = errors.New("the snapshot belongs to another stream")
 
 func read(r io.Reader, stream cbqs.ID) (*cbqs.Snapshot, error) {
 	data, err := io.ReadAll(io.LimitReader(r, cbqs.MaxSnapshotBytes+1))
@@ -132,7 +132,7 @@ func read(r io.Reader, stream cbqs.ID) (*cbqs.Snapshot, error) {
 		return nil, err
 	}
 	if s.Stream.StreamID != stream {
-		return nil, fmt.Errorf("%w: got %s, want %s", errOtherStream, s.Stream.StreamID, stream)
+		return nil, fmt.Errorf("%w: it is for %s, not %s", errOtherStream, s.Stream.StreamID, stream)
 	}
 	return s, nil
 }

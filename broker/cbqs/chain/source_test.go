@@ -49,9 +49,9 @@ func TestSources(t *testing.T) {
 		{node, cbqs.ID{9}, "does not know", true},
 		{node, streamB, "another stream", false},
 		{node, cut, "snapshot: ", false},
-		{node, large, "want at most", false},
-		{node, moved, "status 302", false},
-		{node, failing, "status 503", false},
+		{node, large, "bytes; the limit is", false},
+		{node, moved, "status is 302", false},
+		{node, failing, "status is 503", false},
 		{stopped.URL + "/secret", streamA, "chain at 127.0.0.1", false},
 		{folder, streamA, "", false},
 		{folder, cbqs.ID{9}, "does not know", true},
@@ -60,7 +60,7 @@ func TestSources(t *testing.T) {
 		{pathOf(streamA), streamB, "does not know", true},
 		{pathOf(cut), cut, "snapshot: ", false},
 		{pathOf(moved), streamA, "chain: ", false},
-		{"ftp://user:secret@127.0.0.1", streamA, "want an http", false},
+		{"ftp://user:secret@127.0.0.1", streamA, "must be an http", false},
 	} {
 		source, err := Open(c.location)
 		if err == nil {

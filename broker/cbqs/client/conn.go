@@ -155,7 +155,7 @@ func (c *Conn) watch(silence time.Duration) error {
 		err := c.ws.Ping(ctx)
 		cancel()
 		if err != nil && !c.heard.Load() {
-			return lost(errors.New("the broker answers no ping"))
+			return lost(errors.New("the broker does not answer pings"))
 		}
 	}
 	return nil
@@ -173,7 +173,7 @@ func (c *Conn) read() error {
 			return lost(err)
 		}
 		if kind != websocket.MessageBinary {
-			return fmt.Errorf("%w: a text message", ErrProtocol)
+			return fmt.Errorf("%w: it sent a text message", ErrProtocol)
 		}
 		frame, err := cbqs.DecodeServer(message.Bytes())
 		if err != nil {

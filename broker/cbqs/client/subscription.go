@@ -188,11 +188,11 @@ func (s *Subscription) renew() {
 func (s *Subscription) deliver(d *cbqs.Delivery, size int) error {
 	switch {
 	case int64(size) > s.credit:
-		return fmt.Errorf("%w: a delivery of %d bytes on a credit of %d", ErrProtocol, size, s.credit)
+		return fmt.Errorf("%w: it delivered %d bytes with a credit of only %d", ErrProtocol, size, s.credit)
 	case d.Header.StreamID != s.session.grant.StreamID:
-		return fmt.Errorf("%w: a record of another stream", ErrProtocol)
+		return fmt.Errorf("%w: it sent a record of another stream", ErrProtocol)
 	case s.leased != (d.Lease != nil):
-		return fmt.Errorf("%w: a group delivery without a lease, or a cursor delivery with one", ErrProtocol)
+		return fmt.Errorf("%w: it sent a group delivery without a lease, or a cursor delivery with one", ErrProtocol)
 	}
 	s.queue = append(s.queue, delivery{d, size})
 	s.credit -= int64(size)

@@ -46,7 +46,7 @@ func Check(file io.Reader, s *cbqs.Snapshot, o Options) (*Result, error) {
 		return nil, err
 	}
 	if h.Stream != s.Stream.StreamID {
-		return nil, fmt.Errorf("the evidence is of the stream %s, want %s", h.Stream, s.Stream.StreamID)
+		return nil, fmt.Errorf("the evidence is for the stream %s, not %s", h.Stream, s.Stream.StreamID)
 	}
 	c := &checker{Options: o, snapshot: s, header: h, floor: h.Floor, result: Result{Stream: h.Stream, Height: s.Height, Gaps: []Gap{}}}
 	if o.Anchor != nil {
@@ -215,7 +215,7 @@ func (c *checker) explainStart(first uint64) error {
 		from = a.LastSequence + 1
 	}
 	if due := max(from, c.floor); c.floor > 0 && first > due {
-		return sourceFault(due, "the receipts for the sequences %d to %d are missing, and their records are retained", due, first-1)
+		return sourceFault(due, "the receipts for the sequences %d to %d are missing, although their records are retained", due, first-1)
 	}
 	c.result.gap(1, min(from, first)-1, BeforeAnchor)
 	c.result.gap(from, first-1, NotRetained)

@@ -129,7 +129,7 @@ func (f *fetcher) askFloor(ctx context.Context) error {
 	}
 	var ok bool
 	if f.floor, ok = client.Floor(err); !ok {
-		return fmt.Errorf("ask for the floor: %w", err)
+		return fmt.Errorf("ask for the oldest retained sequence: %w", err)
 	}
 	return nil
 }

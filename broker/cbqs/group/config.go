@@ -11,7 +11,7 @@ func Ceilings(p *cbqs.Params) cbqs.GroupCeilings {
 func CheckNew(c cbqs.GroupConfig, ceilings cbqs.GroupCeilings, retentionMS uint64) error {
 	var assigned error
 	if c.GroupID != 0 {
-		assigned = invalid("group_id", "got %d, want 0: the broker assigns it", c.GroupID)
+		assigned = invalid("group_id", "it must be 0, not %d, because the broker assigns it", c.GroupID)
 	}
 	return cbqs.Answer(assigned, checkMutable(c, ceilings, retentionMS),
 		within("max_in_flight_per_holder", c.MaxInFlightPerHolder, c.MaxInFlight))
@@ -40,7 +40,7 @@ func checkMutable(c cbqs.GroupConfig, ceilings cbqs.GroupCeilings, retentionMS u
 
 func within[T uint16 | uint32 | uint64](field string, value, limit T) error {
 	if value == 0 || value > limit {
-		return invalid(field, "got %d, want 1 to %d", value, limit)
+		return invalid(field, "it must be 1 to %d, not %d", limit, value)
 	}
 	return nil
 }

@@ -12,8 +12,8 @@ type Lease struct {
 
 // These errors have fixed texts, so that they reveal nothing beyond their code.
 var (
-	errBackpressure = cbqs.Errorf(cbqs.Backpressure, "the group has max_in_flight leases")
-	errHolderLimit  = cbqs.Errorf(cbqs.HolderInFlightLimitExceeded, "the holder has max_in_flight_per_holder leases")
+	errBackpressure = cbqs.Errorf(cbqs.Backpressure, "the group has reached max_in_flight")
+	errHolderLimit  = cbqs.Errorf(cbqs.HolderInFlightLimitExceeded, "the holder has reached max_in_flight_per_holder")
 	errNotYours     = cbqs.Errorf(cbqs.LeaseNotYours, "the lease was issued to another holder")
 	errTerminal     = cbqs.Errorf(cbqs.DeliveryTerminal, "the delivery has ended")
 
@@ -126,7 +126,7 @@ func (g *Group) Extend(at Moment, l Lease, extendMS uint64) error {
 	}
 	limit := c.issuedMS + g.config.MaxVisibilityMS
 	if at.NowMS > limit || extendMS > limit-at.NowMS {
-		return cbqs.Errorf(cbqs.DelayTooLarge, "got an extension of %d ms, but max_visibility_ms leaves %d", extendMS, limit-min(limit, at.NowMS))
+		return cbqs.Errorf(cbqs.DelayTooLarge, "the extension is %d ms, but max_visibility_ms leaves only %d ms", extendMS, limit-min(limit, at.NowMS))
 	}
 	s := c.state
 	s.dueMS = at.NowMS + extendMS

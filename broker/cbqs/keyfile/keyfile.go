@@ -29,7 +29,7 @@ func ReadKey(path string) (ed25519.PrivateKey, error) {
 	}
 	prefix, seed, err := nkeys.DecodeSeed(bytes.TrimSpace(text))
 	if err != nil || prefix != nkeys.PrefixByteUser || len(seed) != ed25519.SeedSize {
-		return nil, fmt.Errorf("%s holds no private key, want one line that begins with SU", path)
+		return nil, fmt.Errorf("%s contains no private key; a key is one line that begins with SU", path)
 	}
 	return ed25519.NewKeyFromSeed(seed), nil
 }
@@ -51,11 +51,11 @@ func ReadGrant(path string) (*cbqs.Grant, error) {
 	}
 	data, err := hex.DecodeString(strings.TrimPrefix(strings.TrimSpace(string(text)), "0x"))
 	if err != nil || len(data) == 0 {
-		return nil, fmt.Errorf("%s holds no grant, want one line of hex digits", path)
+		return nil, fmt.Errorf("%s contains no grant; a grant is one line of hex digits", path)
 	}
 	g := new(cbqs.Grant)
 	if err := cbqs.Decode(data, g); err != nil {
-		return nil, fmt.Errorf("%s holds no grant, or a damaged one", path) // do not quote the digits: they could be a private key
+		return nil, fmt.Errorf("%s contains no grant, or a damaged one", path) // do not quote the digits: they could be a private key
 	}
 	return g, nil
 }
@@ -71,7 +71,7 @@ func WriteGrant(path string, g *cbqs.Grant) error {
 		write = files.Replace
 	}
 	if err = write(path, fmt.Appendf(nil, "0x%x\n", data)); errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%w, and holds no grant", err)
+		return fmt.Errorf("%w, and contains no grant", err)
 	}
 	return err
 }
@@ -89,7 +89,7 @@ func ParseKey(text string) (cbqs.Key, error) {
 		return cbqs.Key(raw), nil
 	}
 	if key.UnmarshalText([]byte(text)) != nil {
-		return key, errors.New("want a public key: 0x01 and 64 hex digits, or that of a NATS user, which begins with U")
+		return key, errors.New("a public key must be 0x01 followed by 64 hex digits, or the public key of a NATS user, which begins with U")
 	}
 	return key, nil
 }

@@ -80,7 +80,7 @@ func TestDamageIsRefusedAndNotQuoted(t *testing.T) {
 		edit(t, grantFile, change)
 		_, keyErr := ReadKey(keyFile)
 		_, grantErr := ReadGrant(grantFile)
-		if keyErr == nil || grantErr == nil || keyErr.Error() != keyFile+" holds no private key, want one line that begins with SU" {
+		if keyErr == nil || grantErr == nil || keyErr.Error() != keyFile+" contains no private key; a key is one line that begins with SU" {
 			t.Errorf("%s: got %v and %v, want two refusals", name, keyErr, grantErr)
 		}
 	}

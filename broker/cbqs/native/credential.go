@@ -19,7 +19,7 @@ const maxBodyBytes = 1024
 // Why a valid grant gets no credential.
 var (
 	ErrTooLarge = errors.New("the grant names too many lanes for a NATS credential")
-	ErrTooShort = errors.New("the grant ends too soon for a NATS credential, which counts in seconds")
+	ErrTooShort = errors.New("the grant expires too soon for a NATS credential, which counts in seconds")
 	ErrNoVerbs  = errors.New("the grant has no verb")
 	// ErrAdminKey protects the owner. A NATS client signs any nonce that a server sends, and a malicious server could send the id of a
 	// grant.

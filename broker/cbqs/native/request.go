@@ -119,7 +119,7 @@ func (d *decoder) id() uint64 {
 	}
 	id := number(d.tokens[0])
 	if strconv.FormatUint(id, 10) != d.tokens[0] {
-		d.fail("a lane or a group is a decimal number without leading zeros")
+		d.fail("a lane or a group must be a decimal number without leading zeros")
 	}
 	d.tokens = d.tokens[1:]
 	return id
@@ -136,7 +136,7 @@ func (d *decoder) lanes(all cbqs.Scope) cbqs.Scope {
 // json parses the body. An empty body keeps the defaults.
 func (d *decoder) json(into any) {
 	if len(d.data) > maxBodyBytes {
-		d.fail("got a body of %d bytes, want at most %d", len(d.data), maxBodyBytes)
+		d.fail("the body has %d bytes; the limit is %d", len(d.data), maxBodyBytes)
 	} else if len(d.data) > 0 {
 		if err := json.Unmarshal(d.data, into, json.RejectUnknownMembers(true)); err != nil {
 			d.fail("the body is not the JSON object of this method%s", where(err))
@@ -168,7 +168,7 @@ func (d *decoder) pull(in pull, open *cbqs.OpenSubscription) request {
 
 func (d *decoder) duration(name string, ms uint64, byDefault, most time.Duration) time.Duration {
 	if ms > uint64(most.Milliseconds()) {
-		d.fail("%s: got %d, want at most %d", name, ms, most.Milliseconds())
+		d.fail("%s is %d; the limit is %d", name, ms, most.Milliseconds())
 	}
 	return cmp.Or(time.Duration(ms)*time.Millisecond, byDefault)
 }

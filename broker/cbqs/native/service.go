@@ -169,7 +169,7 @@ func (s *Service) enqueue(prefix string, c *call) error {
 			return err
 		}
 		if len(s.sessions) >= maxSessions {
-			return cbqs.Errorf(cbqs.SessionLimitExceeded, "the broker serves %d grants over NATS; use the WebSocket", maxSessions)
+			return cbqs.Errorf(cbqs.SessionLimitExceeded, "the broker already serves %d grants over NATS; use the WebSocket", maxSessions)
 		}
 		se = newSession(s, g)
 		s.sessions[se.prefixes.Do] = se

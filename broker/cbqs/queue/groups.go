@@ -8,7 +8,7 @@ import (
 
 var (
 	errNoGroup    = cbqs.Errorf(cbqs.GroupNotFound, "the lane has no such group")
-	errGroupLimit = cbqs.Errorf(cbqs.GroupLimitExceeded, "the stream has cbqs.max_groups_per_stream groups")
+	errGroupLimit = cbqs.Errorf(cbqs.GroupLimitExceeded, "the stream has reached cbqs.max_groups_per_stream")
 	errGroupRate  = cbqs.Errorf(cbqs.RateLimited, "the stream is over cbqs.max_group_creates_per_min")
 )
 

@@ -10,7 +10,7 @@ var (
 	errNoLane      = cbqs.Errorf(cbqs.LaneNotFound, "the stream has no such lane")
 	errLaneClosed  = cbqs.Errorf(cbqs.LaneClosed, "the lane is closed")
 	errDefaultLane = cbqs.Errorf(cbqs.LaneNotClosable, "lane 0 cannot be closed")
-	errLaneLimit   = cbqs.Errorf(cbqs.LaneLimitExceeded, "the stream has cbqs.max_lanes_per_stream active lanes")
+	errLaneLimit   = cbqs.Errorf(cbqs.LaneLimitExceeded, "the stream has reached cbqs.max_lanes_per_stream")
 	errLaneRate    = cbqs.Errorf(cbqs.RateLimited, "the stream is over cbqs.max_lane_creates_per_min")
 )
 
@@ -55,7 +55,7 @@ func (q *Queue) closeLane(lane uint64) error {
 
 func (q *Queue) listLanes(g *cbqs.Grant, s *cbqs.Snapshot, r *cbqs.ListLanes) (cbqs.ResponseBody, error) {
 	if r.Limit == 0 || uint64(r.Limit) > s.Params.MaxLaneListPage {
-		return nil, cbqs.Errorf(cbqs.PageLimitInvalid, "got a limit of %d, want 1 to %d", r.Limit, s.Params.MaxLaneListPage)
+		return nil, cbqs.Errorf(cbqs.PageLimitInvalid, "the limit must be 1 to %d, not %d", s.Params.MaxLaneListPage, r.Limit)
 	}
 	var after uint64
 	if r.AfterLaneID != nil {

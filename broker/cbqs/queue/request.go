@@ -77,7 +77,7 @@ func (q *Queue) serve(g *cbqs.Grant, s *cbqs.Snapshot, request cbqs.RequestBody)
 	case *cbqs.GetStreamSettings:
 		return &cbqs.Settings{Settings: settingsOr(q.state.settings, s), GroupCeilings: group.Ceilings(&s.Params)}, nil
 	}
-	return nil, fmt.Errorf("a %T is for the transport to serve", request)
+	return nil, fmt.Errorf("a %T must be served by the transport", request)
 }
 
 func okOr(err error) (cbqs.ResponseBody, error) {

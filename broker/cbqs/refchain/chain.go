@@ -34,11 +34,11 @@ func New(g Genesis) (*Chain, error) {
 		case i < 0 && strings.HasPrefix(name, "cbqs."):
 			return nil, fmt.Errorf("genesis: unknown parameter %q", name)
 		case i >= 0 && g.Params[name] != table[i].Default:
-			return nil, fmt.Errorf("genesis: %s: got %d, want the default %d", name, g.Params[name], table[i].Default)
+			return nil, fmt.Errorf("genesis: %s must have its default %d, not %d", name, table[i].Default, g.Params[name])
 		}
 	}
 	if n := g.Funds[Registry]; n != 0 {
-		return nil, fmt.Errorf("genesis: native balance of the registry: got %d, want 0", n)
+		return nil, fmt.Errorf("genesis: the native balance of the registry must be 0, not %d", n)
 	}
 	c := Restore(State{Params: cbqs.DefaultParams()})
 	c.state.Records[singletonKey] = append([]byte{cbqs.Version}, g.ChainInstanceID[:]...)

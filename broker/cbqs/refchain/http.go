@@ -101,7 +101,7 @@ func (c *Chain) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 
 func (c *Chain) serveSubmission(w http.ResponseWriter, r *http.Request) {
 	if media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media != "application/json" { // an HTML form cannot send this type
-		refuse(w, http.StatusUnsupportedMediaType, errors.New("want the Content-Type application/json"))
+		refuse(w, http.StatusUnsupportedMediaType, errors.New("the Content-Type must be application/json"))
 		return
 	}
 	t, err := readSubmission(http.MaxBytesReader(w, r.Body, maxBodyBytes))
@@ -129,7 +129,7 @@ func readSubmission(body io.Reader) (Transaction, error) {
 	}
 	var s submission
 	if json.Unmarshal(data, &s) != nil || s.Caller == nil {
-		return Transaction{}, errors.New("want a JSON object with caller (an address) and payload (hex digits)")
+		return Transaction{}, errors.New("the body must be a JSON object with caller (an address) and payload (hex digits)")
 	}
 	payload, err := hex.DecodeString(strings.TrimPrefix(s.Payload, "0x"))
 	return Transaction{*s.Caller, payload}, err

@@ -41,7 +41,7 @@ type Server struct {
 func Serve(config Config) (*Server, error) {
 	listen := cmp.Or(config.Listen, "127.0.0.1:0")
 	if !loopback(listen) {
-		return nil, fmt.Errorf("reference chain: got the address %s, want a loopback address: the chain does not authenticate callers", listen)
+		return nil, fmt.Errorf("reference chain: the address must be a loopback address, not %s, because the chain does not authenticate callers", listen)
 	}
 	c, err := open(config.File)
 	if err != nil {
@@ -93,7 +93,7 @@ func open(file string) (*Chain, error) {
 			return err
 		}
 		if len(data) > maxStateBytes {
-			return fmt.Errorf("got %d bytes, want at most %d", len(data), maxStateBytes)
+			return fmt.Errorf("the state has %d bytes; the limit is %d", len(data), maxStateBytes)
 		}
 		return files.Replace(file, data)
 	}
@@ -107,7 +107,7 @@ func load(file string) (*Chain, error) {
 	}
 	var s State
 	if json.Unmarshal(data, &s) != nil || s.Params == (cbqs.Params{}) || begin(&s, cbqs.Address{}).err != nil {
-		return nil, fmt.Errorf("%s holds no state of a chain", file)
+		return nil, fmt.Errorf("%s does not contain the state of a chain", file)
 	}
 	return Restore(s), nil
 }

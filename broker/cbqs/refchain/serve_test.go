@@ -106,8 +106,8 @@ func TestServeRefuses(t *testing.T) {
 	other := filepath.Join(dir, "other.json")
 	same(t, nil, os.WriteFile(other, []byte("{}"), 0o600))
 	for want, config := range map[string]Config{
-		"want a loopback address": {File: filepath.Join(dir, "chain.json"), Listen: ":0"},
-		"holds no state":          {File: other},
+		"must be a loopback address": {File: filepath.Join(dir, "chain.json"), Listen: ":0"},
+		"does not contain the state": {File: other},
 	} {
 		if _, err := Serve(config); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

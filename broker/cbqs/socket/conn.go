@@ -31,10 +31,10 @@ func (e *ending) Error() string { return e.reason }
 
 var (
 	gone       = &ending{reason: "the peer is gone"}
-	stopping   = &ending{websocket.StatusGoingAway, "the broker stops"}
+	stopping   = &ending{websocket.StatusGoingAway, "the broker is stopping"}
 	noSession  = &ending{websocket.StatusPolicyViolation, "no session was completed in time"}
 	incomplete = &ending{websocket.StatusPolicyViolation, "a message was not completed in time"}
-	silent     = &ending{websocket.StatusPolicyViolation, "the peer answers no ping"}
+	silent     = &ending{websocket.StatusPolicyViolation, "the peer does not answer pings"}
 	stalled    = &ending{websocket.StatusPolicyViolation, "the peer does not read"}
 	idle       = &ending{websocket.StatusNormalClosure, "the last session has ended"}
 	broken     = &ending{websocket.StatusInternalError, "the broker has failed"}

@@ -119,7 +119,7 @@ func (h *Handler) Stats() Stats {
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength != 0 { // the upgrade would wait for the body
 		w.Header().Set("Connection", "close")
-		http.Error(w, "an upgrade has no body", http.StatusBadRequest)
+		http.Error(w, "an upgrade request must not have a body", http.StatusBadRequest)
 		return
 	}
 	c := newConn(h)

@@ -101,9 +101,9 @@ func appendHead(data []byte) (request *cbqs.Request, payloadBytes int64) {
 func (m message) decode() (cbqs.ClientFrame, error) {
 	switch {
 	case m.size > cbqs.MaxFrameBytes:
-		return nil, cbqs.Errorf(cbqs.FrameTooLarge, "want at most %d bytes", cbqs.MaxFrameBytes)
+		return nil, cbqs.Errorf(cbqs.FrameTooLarge, "a frame may have at most %d bytes", cbqs.MaxFrameBytes)
 	case m.text:
-		return nil, cbqs.Errorf(cbqs.MalformedFrame, "got a text message, want a binary one")
+		return nil, cbqs.Errorf(cbqs.MalformedFrame, "a message must be binary, not text")
 	case int64(len(m.kept)) == m.size:
 		return cbqs.DecodeClient(m.kept)
 	}
@@ -111,9 +111,9 @@ func (m message) decode() (cbqs.ClientFrame, error) {
 	case request == nil: // only an Append can be this long, so the head gives the same error as the whole message
 		return cbqs.DecodeClient(m.kept)
 	case payload > cbqs.MaxPayloadBytes && appendBytes+payload <= m.size:
-		return nil, cbqs.Errorf(cbqs.MessageTooLarge, "got a payload of %d bytes, want at most %d", payload, cbqs.MaxPayloadBytes)
+		return nil, cbqs.Errorf(cbqs.MessageTooLarge, "the payload has %d bytes; the limit is %d", payload, cbqs.MaxPayloadBytes)
 	case appendBytes+payload != m.size:
-		return nil, cbqs.Errorf(cbqs.MalformedFrame, "got a payload of %d bytes, want %d as announced", m.size-appendBytes, payload)
+		return nil, cbqs.Errorf(cbqs.MalformedFrame, "the payload has %d bytes, but the frame announced %d", m.size-appendBytes, payload)
 	}
 	return nil, errNotOpen
 }

@@ -39,7 +39,7 @@ func randomID() (id cbqs.ID) {
 // openSession sends a challenge or returns the refusal. It makes the cheap checks before verifying the signature.
 func (c *conn) openSession(f *cbqs.OpenSession, weight int64) error {
 	if chain, known := c.config.Chain.ChainInstance(); known && chain != f.Grant.ChainInstanceID {
-		return cbqs.Errorf(cbqs.ChainInstanceMismatch, "check 1: the grant is for the chain %s, want %s", f.Grant.ChainInstanceID, chain)
+		return cbqs.Errorf(cbqs.ChainInstanceMismatch, "check 1: the grant is for the chain %s, not %s", f.Grant.ChainInstanceID, chain)
 	}
 	snapshot, err := c.config.Chain.Get(c.ctx, f.Grant.StreamID)
 	if err != nil {
@@ -56,7 +56,7 @@ func (c *conn) openSession(f *cbqs.OpenSession, weight int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if limit := snapshot.Params.MaxSessionsPerConnection; uint64(len(c.challenges)+len(c.bySession)) >= limit {
-		return cbqs.Errorf(cbqs.SessionLimitExceeded, "a connection may have %d sessions and open challenges", limit)
+		return cbqs.Errorf(cbqs.SessionLimitExceeded, "a connection may have at most %d sessions and open challenges", limit)
 	}
 	if !c.sessions.take() {
 		return cbqs.Errorf(cbqs.SessionLimitExceeded, "the broker has too many sessions")

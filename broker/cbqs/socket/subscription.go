@@ -66,7 +66,7 @@ func (c *conn) reserve(id cbqs.ID, limit uint64) error {
 	case c.subscribed[id] != nil:
 		return cbqs.Errorf(cbqs.SubscriptionNotYours, "the id is in use on this connection")
 	case uint64(len(c.subscribed)) >= limit:
-		return cbqs.Errorf(cbqs.SubscriptionLimitExceeded, "a connection may have %d subscriptions", limit)
+		return cbqs.Errorf(cbqs.SubscriptionLimitExceeded, "a connection may have at most %d subscriptions", limit)
 	case !c.subscriptions.take():
 		return cbqs.Errorf(cbqs.SubscriptionLimitExceeded, "the broker has too many subscriptions")
 	}

@@ -111,7 +111,7 @@ func (c *conn) writeFrame(frame cbqs.ServerFrame, payer *session) (written bool,
 func (c *conn) encode(frame cbqs.ServerFrame) ([]byte, error) {
 	data, err := cbqs.EncodeServer(frame)
 	if err != nil {
-		c.config.Log.Error("a frame has no encoding", "error", err)
+		c.config.Log.Error("cannot encode a frame", "error", err)
 		c.end(broken)
 	}
 	return data, err

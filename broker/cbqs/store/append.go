@@ -198,7 +198,7 @@ func (l *Log) sign(runs []run) (checkpoint, error) {
 		// After a restart, the snapshot may be older than the last receipt. Reuse that receipt's height, unless the signing key changed in
 		// between.
 		if previous.SnapshotHeight > snapshot.Height && previous.Verify(&snapshot.Provider) != cbqs.Valid {
-			return checkpoint{}, fmt.Errorf("the chain is at height %d, and the last receipt at %d", snapshot.Height, previous.SnapshotHeight)
+			return checkpoint{}, fmt.Errorf("the chain is at height %d, but the last receipt is at height %d", snapshot.Height, previous.SnapshotHeight)
 		}
 		receipt.PreviousCheckpoint, receipt.SnapshotHeight = previous.ID(), max(snapshot.Height, previous.SnapshotHeight)
 	}

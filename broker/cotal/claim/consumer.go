@@ -103,7 +103,7 @@ func (s *scanner) verify(ctx context.Context, want consumerConfig, received uint
 	case !reflect.DeepEqual(a.Config, want) || a.Pending == nil:
 		return 0, fmt.Errorf("the consumer %s was changed or replaced", s.consumer)
 	case a.Delivered.Consumer > received:
-		return 0, fmt.Errorf("the consumer %s delivered %d rows, and %d arrived", s.consumer, a.Delivered.Consumer, received)
+		return 0, fmt.Errorf("the consumer %s delivered %d entries, but %d arrived", s.consumer, a.Delivered.Consumer, received)
 	}
 	return *a.Pending, nil
 }

@@ -53,7 +53,7 @@ func unknown(space string, cause error) error {
 }
 
 func fenced(space string, cause error) error {
-	return &refusal{causes: []error{ErrFenced}, hint: "start it again with cotalctl plane serve; it resumes what was running",
+	return &refusal{causes: []error{ErrFenced}, hint: "start it again with cotalctl plane serve; it resumes unfinished operations",
 		text: fmt.Sprintf("the plane of space %s has stopped on purpose, so that two planes never act at once: %v", space, cause)}
 }
 

@@ -72,7 +72,7 @@ func (s *scan) drain(ctx context.Context) error {
 			time.Sleep(retryPause)
 		}
 	}
-	return errors.New("the consumer does not deliver its pending rows")
+	return errors.New("the consumer does not deliver its pending entries")
 }
 
 func (s *scan) pull(ctx context.Context) error {

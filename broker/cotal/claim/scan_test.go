@@ -106,7 +106,7 @@ func TestTamperedConsumer(t *testing.T) {
 		{"MSG.NEXT", "changed", narrow},
 		{"INFO", "not found", remove},
 		{"MSG.NEXT", "delivery 2 does not follow delivery 0", pull(1)},
-		{"MSG.NEXT", "delivered 5 rows, and 0 arrived", pull(5)},
+		{"MSG.NEXT", "delivered 5 entries, but 0 arrived", pull(5)},
 	} {
 		p.before(1, "CONSUMER."+c.before, c.tamper)
 		found, err := p.ScanLedger(t.Context(), "cred.>")

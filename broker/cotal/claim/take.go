@@ -120,7 +120,7 @@ func (c *Claim) proveGone(ctx context.Context, oracle Oracle, last rows.Plane) e
 	case first == evictor.Live || second == evictor.Live:
 		return heldBy(c.space, last, first, second)
 	case first != evictor.Gone || second != evictor.Gone:
-		return unknown(c.space, fmt.Errorf("the verdicts on its connections are %q and %q", first, second))
+		return unknown(c.space, fmt.Errorf("its connections are reported as %q and %q", first, second))
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func (s *Service) planeLiveness(ctx context.Context, c claim, o *Outcome) (any, 
 	for _, claimed := range []Connection{c.Ledger, c.Records} {
 		// A server never reuses a cid, so a different user on it means that the claim is wrong.
 		if i := slices.IndexFunc(found, claimed.is); i >= 0 && found[i].UserKey != claimed.UserNkey {
-			err = fmt.Errorf("connection %d on server %s is not that of user %s", claimed.CID, found[i].ServerName, claimed.UserNkey)
+			err = fmt.Errorf("connection %d on server %s does not belong to user %s", claimed.CID, found[i].ServerName, claimed.UserNkey)
 		}
 	}
 	ledger, records := slices.ContainsFunc(found, c.Ledger.is), slices.ContainsFunc(found, c.Records.is)

@@ -75,11 +75,11 @@ type target struct {
 
 func (h target) validate() error {
 	if p, err := wire.ParsePrincipal(h.Principal); err != nil || !wire.ValidOpenOwner(p.Owner) {
-		return fmt.Errorf("principal, got %.140q, want owner.actor with the owner local or u_…", h.Principal)
+		return fmt.Errorf("principal %.140q must be owner.actor, with the owner local or u_…", h.Principal)
 	}
 	for _, tag := range h.Only {
 		if name, value, _ := strings.Cut(tag, ":"); name == "" || value == "" {
-			return fmt.Errorf("only, got %.140q, want name:value", tag)
+			return fmt.Errorf("a tag in the field only must be name:value, not %.140q", tag)
 		}
 	}
 	return nil

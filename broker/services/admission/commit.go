@@ -139,7 +139,7 @@ var commitClasses = map[string][]string{
 // CommitClass converts a key into the parameter commit of the profile drain-applier. It rejects keys of other endpoints and of other kinds,
 // so that a forged row cannot overwrite a head or a policy.
 func CommitClass(endpoint, key string) (map[string]any, error) {
-	refusal := errors.New("a commit writes the status of a svc, a goal or a cp, or a lease, of its own endpoint")
+	refusal := errors.New("a commit may write only a lease or the status of a svc, goal or cp, and only for its own endpoint")
 	tokens := strings.Split(key, ".")
 	class := tokens[0] + "-" + tokens[len(tokens)-1]
 	names := commitClasses[class]

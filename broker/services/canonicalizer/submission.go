@@ -56,7 +56,7 @@ func (s *submission) parse() *ep.Error {
 		ID string `json:"id"`
 	}
 	if ep.Unmarshal(s.msg.Data, &head) != nil || !ep.ValidID(head.ID) {
-		return ep.Refuse(ep.BadRequest, "id, want 1 to 64 of A-Z a-z 0-9 _ -")
+		return ep.Refuse(ep.BadRequest, "id must be 1 to 64 characters from A-Z a-z 0-9 _ -")
 	}
 	fingerprint, err := ep.Fingerprint(s.address, s.msg.Data)
 	if err != nil {
@@ -71,12 +71,12 @@ func (s *submission) parse() *ep.Error {
 func (s *submission) measure() *ep.Error {
 	data, bounded := s.msg.Data, s.command != nil && s.command.Class == wire.ClassJournal
 	if bounded && len(data) > s.command.Ceiling.Bytes {
-		return ep.Refuse(ep.ResourceExhausted, "size, got %d bytes, want at most %d", len(data), s.command.Ceiling.Bytes)
+		return ep.Refuse(ep.ResourceExhausted, "the submission has %d bytes; the limit is %d", len(data), s.command.Ceiling.Bytes)
 	}
 	size, err := ep.Measure(data)
 	switch {
 	case bounded && !size.Within(s.command.Ceiling):
-		return ep.Refuse(ep.ResourceExhausted, "size, got %v, want at most %v", size, s.command.Ceiling)
+		return ep.Refuse(ep.ResourceExhausted, "the submission has %v; the limits are %v", size, s.command.Ceiling)
 	case err != nil:
 		return ep.Refuse(ep.BadRequest, "the body is not I-JSON: bad syntax or UTF-8, a repeated name, or a number out of range")
 	case rounds(data):
@@ -117,7 +117,7 @@ func (s *submission) check() (*ep.Request, *ep.Error) {
 			V json.RawMessage `json:"v"`
 		}
 		if _ = ep.Unmarshal(s.msg.Data, &head); string(head.V) != "1" { // cannot fail: parse has decoded it
-			return nil, ep.Refuse(ep.UnsupportedVersion, "v, want 1")
+			return nil, ep.Refuse(ep.UnsupportedVersion, "v must be 1")
 		}
 		return nil, ep.Refuse(ep.BadRequest, "a field of the envelope has the wrong type")
 	}

@@ -56,7 +56,7 @@ func (e *endpoint) outcome(r *request) (json.RawMessage, error) {
 	failure, _ := ep.Marshal(r.Error) // cannot fail: it was just decoded from JSON
 	data := r.Data
 	if r.Error != nil && (data != nil || !r.Error.Code.Valid()) {
-		return nil, ep.Refuse(ep.BadRequest, "want data, or an error with a code of the catalog")
+		return nil, ep.Refuse(ep.BadRequest, "an outcome must be either data or an error with a code from the catalog")
 	} else if data != nil {
 		var err error
 		if data, err = ep.Canonical(data); err != nil {
@@ -64,7 +64,7 @@ func (e *endpoint) outcome(r *request) (json.RawMessage, error) {
 		}
 	}
 	if size, room := len(data)+len(failure), int(e.facts.Conn.MaxPayload())-ep.FactRoom; size > room {
-		return nil, ep.Refuse(ep.ResourceExhausted, "the outcome has %d bytes, want at most %d", size, room)
+		return nil, ep.Refuse(ep.ResourceExhausted, "the outcome has %d bytes; the limit is %d", size, room)
 	}
 	if c := e.contract.Commands[r.d.Request.Op.Command]; r.Error == nil && c != nil && c.OutputDigest == r.d.ContractDigests.Output {
 		if err := c.Output.Validate(data); err != nil {
@@ -90,7 +90,7 @@ func (e *endpoint) follow(ctx context.Context, d *ep.Decision, end ep.Settled) (
 // claimName reserves a name for an acceptance, or releases a name that the acceptance has (§13.7 epname).
 func (e *endpoint) claimName(ctx context.Context, r *request) (none ep.Settled, err error) {
 	if !ep.ValidID(r.Name) {
-		return none, ep.Refuse(ep.BadRequest, "want a name of 1 to 64 of A-Z a-z 0-9 _ -")
+		return none, ep.Refuse(ep.BadRequest, "the name must be 1 to 64 characters from A-Z a-z 0-9 _ -")
 	}
 	own := ep.NameClaim{V: 1, Caller: r.d.Caller, ID: r.d.ID}
 	_, err = edit(ctx, e.records, ep.Join("epname", ep.Token(e.name), r.Name), func(c *ep.NameClaim) error {

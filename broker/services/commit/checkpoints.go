@@ -14,7 +14,7 @@ func (e *endpoint) checkpoint(ctx context.Context, r *request) (none ep.Settled,
 	if !isAction(d) {
 		return none, ep.Refuse(ep.FailedPrecondition, "only an action waits at a checkpoint")
 	} else if !ep.ValidID(r.Name) || !holder.Valid() || r.ForMs == 0 || r.ForMs > uint64(ep.MaxWait.Milliseconds()) {
-		return none, ep.Refuse(ep.BadRequest, "a checkpoint needs a name of 1 to 64 of A-Z a-z 0-9 _ -, a holder, and a deadline within a year")
+		return none, ep.Refuse(ep.BadRequest, "a checkpoint needs a name of 1 to 64 characters from A-Z a-z 0-9 _ -, a holder, and a deadline within a year")
 	}
 	token := ep.CheckpointToken(d.Fingerprint, d.SourceSeq, r.Name)
 	spec, _ := ep.Marshal(ep.CheckpointSpec{V: 1, Caller: d.Caller, ID: d.ID, GoalID: d.Request.GoalID, Holder: holder}) // cannot fail: all fields are valid tokens
@@ -92,7 +92,7 @@ func (e *endpoint) expire(s *ep.CheckpointStatus) {
 func (e *endpoint) resume(ctx context.Context, r *request) (none ep.Settled, err error) {
 	token, answerID := r.Resume.Token, r.Resume.AnswerID
 	if !ep.ValidID(token) || !ep.ValidID(r.ID) || answerID != "" && !ep.ValidID(answerID) {
-		return none, ep.Refuse(ep.BadRequest, "token, id and answerId are 1 to 64 of A-Z a-z 0-9 _ -")
+		return none, ep.Refuse(ep.BadRequest, "token, id and answerId must be 1 to 64 characters from A-Z a-z 0-9 _ -")
 	}
 	over, err := e.checkHolder(ctx, token, r.Caller)
 	if err != nil {
@@ -114,7 +114,7 @@ func (e *endpoint) resume(ctx context.Context, r *request) (none ep.Settled, err
 	case s.State == ep.CheckpointWaiting:
 		return none, ep.Refuse(ep.FailedPrecondition, "the goal of checkpoint %s has ended, or its target is retired", token)
 	case s.ResumeID != r.ID || s.SettledAnswerID != answerID:
-		return none, ep.Refuse(ep.Conflict, "checkpoint %s has been resumed", token)
+		return none, ep.Refuse(ep.Conflict, "checkpoint %s was already resumed", token)
 	}
 	return answer, nil
 }

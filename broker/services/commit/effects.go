@@ -69,14 +69,14 @@ func (e *endpoint) concludeEffect(ctx context.Context, d *ep.Decision) (ep.Settl
 // claim takes, renews or releases the acceptance's [ep.Claim] for a run. The run may continue only if the returned claim names it.
 func (e *endpoint) claim(ctx context.Context, r *request) (answer ep.Settled, err error) {
 	if !ep.ValidID(r.Run) {
-		return answer, ep.Refuse(ep.BadRequest, "want a run of 1 to 64 of A-Z a-z 0-9 _ -")
+		return answer, ep.Refuse(ep.BadRequest, "run must be 1 to 64 characters from A-Z a-z 0-9 _ -")
 	} else if answer, err = e.ended(ctx, r.d); err != nil || answer.Done() {
 		return answer, err
 	} else if answer.Retiring, err = e.retiring(ctx, r.d); err != nil || answer.Retiring {
 		return answer, err
 	}
 	if bound := int64(r.d.ReadinessDeadlineMs); bound != 0 && isAction(r.d) && e.now() >= r.d.TS+bound {
-		return e.conclude(ctx, r.d, ep.GoalUncertain, nil, ep.Errorf(ep.DeadlineExceeded, ep.Unknown, "no success within %d ms", bound))
+		return e.conclude(ctx, r.d, ep.GoalUncertain, nil, ep.Errorf(ep.DeadlineExceeded, ep.Unknown, "the goal did not succeed within %d ms", bound))
 	}
 	c, err := edit(ctx, e.records, e.claimKey(r.d), func(c *ep.Claim) error { advance(c, r, e.now()); return nil })
 	if err == nil && c.Ended != (ep.ReceiptOutcome{}) { // a crash came between noting the outcome and storing the fact
@@ -126,7 +126,7 @@ func (e *endpoint) finish(ctx context.Context, r *request) (answer ep.Settled, e
 		return e.concludeEffect(ctx, d)
 	}
 	if !r.State.Terminal() || (r.State == ep.GoalSucceeded) != (r.Error == nil) {
-		return answer, ep.Refuse(ep.BadRequest, "want the state succeeded, or another terminal state with an error")
+		return answer, ep.Refuse(ep.BadRequest, "the state must be succeeded without an error, or another terminal state with an error")
 	}
 	data, err := e.outcome(r)
 	if err != nil {
@@ -139,7 +139,7 @@ func (e *endpoint) finish(ctx context.Context, r *request) (answer ep.Settled, e
 func (e *endpoint) cancel(ctx context.Context, r *request) (answer ep.Settled, err error) {
 	mode := cmp.Or(r.Cancel.Mode, ep.Graceful)
 	if mode != ep.Graceful && mode != ep.Terminate || !ep.ValidID(r.ID) {
-		return answer, ep.Refuse(ep.BadRequest, "want the mode graceful or terminate, and the id of the call")
+		return answer, ep.Refuse(ep.BadRequest, "a cancel needs the mode graceful or terminate, and the id of the call")
 	}
 	d, err := e.goal(ctx, r.Caller, r.Cancel.GoalID)
 	if err != nil {

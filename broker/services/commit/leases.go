@@ -44,7 +44,7 @@ func settlement(d *ep.Decision, disposition string, now int64) *ep.Settlement {
 func (e *endpoint) workerEpoch(ctx context.Context, r *request) (uint64, error) {
 	worker := r.Lease.Worker
 	if !worker.Valid() || r.Lease.Attempt == 0 || r.Lease.Attempt > ep.MaxInteger {
-		return 0, ep.Refuse(ep.BadRequest, "a lease names its worker and its attempt")
+		return 0, ep.Refuse(ep.BadRequest, "a lease must name its worker and its attempt")
 	}
 	m, err := duty.Mapping(ctx, e.records, worker.ID)
 	if err != nil || m.Current(worker.Target()) != nil {

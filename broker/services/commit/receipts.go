@@ -12,7 +12,7 @@ func (e *endpoint) noteOutcome(ctx context.Context, r *request) error {
 	outcome := ep.ReceiptOutcome{OK: true}
 	if r.Error != nil {
 		if outcome = (ep.ReceiptOutcome{Code: r.Error.Code}); !outcome.Code.Valid() {
-			return ep.Refuse(ep.BadRequest, "want an error with a code of the catalog")
+			return ep.Refuse(ep.BadRequest, "the error must have a code from the catalog")
 		}
 	}
 	_, err := edit(ctx, e.records, e.claimKey(r.d), func(c *ep.Claim) error {

@@ -96,7 +96,7 @@ func testNoStrip(t *testing.T, s *cotaltest.Space) {
 	}
 	refuses := func(what string, def ep.Definition, revise ...string) {
 		t.Helper()
-		if _, err := w.Revise(def, "first", revise...); err == nil || !strings.Contains(err.Error(), "strips or changes") {
+		if _, err := w.Revise(def, "first", revise...); err == nil || !strings.Contains(err.Error(), "removes or changes") {
 			t.Errorf("%s: got %v, want a refusal", what, err)
 		}
 	}

@@ -84,7 +84,7 @@ func (s *service) join(row *ep.Memberships, c change) (any, bool, error) {
 	if len(row.Memberships) >= maxMemberships {
 		i := slices.IndexFunc(row.Memberships, func(m ep.Membership) bool { return m.LeaveCursor != nil })
 		if i < 0 {
-			return nil, false, ep.Refuse(ep.ResourceExhausted, "a lifecycle is a member of at most %d channels", maxMemberships)
+			return nil, false, ep.Refuse(ep.ResourceExhausted, "a lifecycle may be a member of at most %d channels", maxMemberships)
 		}
 		row.Memberships = slices.Delete(row.Memberships, i, i+1)
 	}

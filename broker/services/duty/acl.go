@@ -34,7 +34,7 @@ func (r *Registry) Authorize(ctx context.Context, acls store.Store, who ep.Calle
 	if stale := <-current; stale != nil {
 		return nil, stale
 	} else if err == nil && row == nil {
-		err = ep.Refuse(ep.PermissionDenied, "lifecycle %s of %s has no ACL row", who.UID, who.ID)
+		err = ep.Refuse(ep.PermissionDenied, "lifecycle %s of %s has no ACL entry", who.UID, who.ID)
 	}
 	return row, err
 }

@@ -53,7 +53,7 @@ func (g *Group) Dial(ctx context.Context, profile, account string, params Params
 		select {
 		case <-g.ctx.Done():
 		case <-closed:
-			g.Fail(fmt.Errorf("the connection of %s has ended: %v", profile, nc.LastError()))
+			g.Fail(fmt.Errorf("the connection of %s is closed: %v", profile, nc.LastError()))
 		}
 	})
 	return nc, nil

@@ -140,7 +140,7 @@ func (r *Registry) Contract(ctx context.Context, endpoint string, digests []stri
 func Current(ctx context.Context, records store.Store, endpoint string, self ep.Incarnation) (ep.Caller, error) {
 	spec, m, err := Instance(ctx, records, endpoint, self.Instance)
 	if err == nil && m.Epoch != self.Epoch {
-		err = ep.Refuse(ep.Expired, "%s is superseded: the epoch is %d", self, m.Epoch)
+		err = ep.Refuse(ep.Expired, "%s is superseded: the current epoch is %d", self, m.Epoch)
 	}
 	return ep.Caller{ID: spec.Principal, UID: m.UID}, err
 }

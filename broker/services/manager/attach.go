@@ -99,7 +99,7 @@ func (m *manager) mapping(ctx context.Context, t ep.Target) (ep.Mapping, error) 
 func (m *manager) attach(ctx context.Context, u *unit, r *rail.Request) (any, error) {
 	s := u.screen.Load()
 	if s == nil {
-		return nil, ep.Refuse(ep.FailedPrecondition, "%s has no process now", u.ID)
+		return nil, ep.Refuse(ep.FailedPrecondition, "%s has no running process", u.ID)
 	}
 	holder, err := m.mapping(ctx, r.Address.Caller.Target())
 	if err != nil {
@@ -112,7 +112,7 @@ func (m *manager) attach(ctx context.Context, u *unit, r *rail.Request) (any, er
 	select {
 	case s.seats <- struct{}{}:
 	default:
-		return nil, ep.Refuse(ep.ResourceExhausted, "%s has %d sessions", u.ID, maxAttached)
+		return nil, ep.Refuse(ep.ResourceExhausted, "%s already has %d sessions, which is the limit", u.ID, maxAttached)
 	}
 	m.work.Go(service, func(ctx context.Context) error {
 		defer func() { <-s.seats }()

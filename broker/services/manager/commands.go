@@ -50,7 +50,7 @@ func (m *manager) all(ctx context.Context) ([]*unit, error) {
 	select {
 	case <-m.loaded:
 	case <-ctx.Done():
-		return nil, ep.Refuse(ep.Unavailable, "the manager waits for the authority plane")
+		return nil, ep.Refuse(ep.Unavailable, "the manager is waiting for the authority plane")
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -161,9 +161,9 @@ func (m *manager) abandon(ctx context.Context, u *unit, retire bool) error {
 		undo = m.despawn
 	}
 	if _, err := undo(ctx, u, nil); err != nil {
-		return ep.Errorf(ep.Unavailable, ep.Executed, "%s has ended before it was ready, and may be restarted: %v", u.Program, err)
+		return ep.Errorf(ep.Unavailable, ep.Executed, "%s exited before it was ready, and may be restarted: %v", u.Program, err)
 	}
-	return ep.Errorf(ep.FailedPrecondition, ep.Executed, "%s has ended before it was ready: %s", u.Program, *how)
+	return ep.Errorf(ep.FailedPrecondition, ep.Executed, "%s exited before it was ready: %s", u.Program, *how)
 }
 
 // onAgent returns a handler that looks up the call's target among the spawned agents. The broker has already checked the mode and the

@@ -124,7 +124,7 @@ func (m *manager) openRecords(ctx context.Context) error {
 	m.work.Go(service, func(ctx context.Context) error {
 		select {
 		case <-closed:
-			m.work.Fail(ep.Refuse(ep.Unavailable, "the manager's connection to the records has ended: %v", nc.LastError()))
+			m.work.Fail(ep.Refuse(ep.Unavailable, "the manager's connection to the records is closed: %v", nc.LastError()))
 		case <-ctx.Done():
 		}
 		return nil

@@ -99,7 +99,7 @@ func (s *service) grants(ctx context.Context, c *call) error {
 	cut := max(strings.LastIndexByte(c.Name, '.'), 0)
 	other := ep.Caller{ID: c.Name[:cut], UID: c.Name[cut+1:]}
 	if !other.Valid() {
-		return ep.Refuse(ep.BadRequest, "%.200q is not a lifecycle: want owner.actor.uid", c.Name)
+		return ep.Refuse(ep.BadRequest, "%.200q is not a lifecycle in the form owner.actor.uid", c.Name)
 	}
 	served, err := s.instances.served(ctx, c.who)
 	if err != nil {

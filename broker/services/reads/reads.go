@@ -127,5 +127,5 @@ func (s *service) fill(ctx context.Context, c *call) error {
 	case accountOf[c.Of] != "":
 		return ep.Refuse(ep.BadRequest, "a read of %s takes no name", c.Of)
 	}
-	return ep.Refuse(ep.BadRequest, "there is no read of %.40q", c.Of)
+	return ep.Refuse(ep.BadRequest, "%.40q is not a kind of data that can be read", c.Of)
 }

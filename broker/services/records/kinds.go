@@ -25,13 +25,13 @@ func nextService(r request, stored []byte) (any, error) {
 	case err != nil:
 		return nil, err
 	case asked.Epoch != r.by.Epoch:
-		return nil, ep.Refuse(ep.SenderMismatch, "epoch, got %d, want the subject's %d", asked.Epoch, r.by.Epoch)
+		return nil, ep.Refuse(ep.SenderMismatch, "epoch %d differs from the subject's epoch %d", asked.Epoch, r.by.Epoch)
 	case asked.State != ep.Ready && asked.State != ep.Stopped || asked.ObservedSpecRevision > ep.MaxInteger:
-		return nil, ep.Refuse(ep.BadRequest, "want the state ready or stopped, and a revision below 2^53")
+		return nil, ep.Refuse(ep.BadRequest, "the state must be ready or stopped, and the revision below 2^53")
 	case status.State == ep.Escalated:
 		return nil, ep.Refuse(ep.FailedPrecondition, "the instance is escalated")
 	case asked.Epoch < status.Epoch:
-		return nil, ep.Refuse(ep.Conflict, "the status is of the later epoch %d", status.Epoch)
+		return nil, ep.Refuse(ep.Conflict, "the stored status belongs to the later epoch %d", status.Epoch)
 	}
 	status.Epoch, status.State, status.ObservedSpecRevision, status.SourceSeq = asked.Epoch, asked.State, asked.ObservedSpecRevision, r.seq
 	return status, nil
@@ -50,7 +50,7 @@ func nextGoal(r request, stored []byte) (any, error) {
 	case err != nil:
 		return nil, err
 	case !waits && asked.State != ep.GoalRunning && asked.State != ep.GoalCancelling:
-		return nil, ep.Refuse(ep.BadRequest, "state, got %.32q, want running, waiting or cancelling", asked.State)
+		return nil, ep.Refuse(ep.BadRequest, "state must be running, waiting or cancelling, not %.32q", asked.State)
 	case waits != (asked.Checkpoint != nil) || waits && !ep.ValidID(asked.Checkpoint.ID):
 		return nil, ep.Refuse(ep.BadRequest, "a goal must name a checkpoint if and only if it is waiting")
 	case old.State.Terminal() || old.State == ep.GoalCancelling && asked.State != ep.GoalCancelling:
@@ -71,7 +71,7 @@ func nextCheckpoint(r request, stored []byte) (any, error) {
 	case stored == nil:
 		return nil, ep.Refuse(ep.NotFound, "there is no such checkpoint")
 	case asked.State != ep.CheckpointWaiting || asked.SettledAnswerID != "":
-		return nil, ep.Refuse(ep.BadRequest, "a checkpoint is settled by the command settle")
+		return nil, ep.Refuse(ep.BadRequest, "only the command settle can settle a checkpoint")
 	}
 	if refusal := status.Extend(asked.Timer, r.now); refusal != nil {
 		return nil, refusal

@@ -38,7 +38,7 @@ func (r *Registrar) publish(ctx context.Context, artifacts ep.Artifacts) error {
 func (r *Registrar) verify(ctx context.Context, digest string, want []byte) error {
 	stored, err := r.fetch(ctx)(digest)
 	if err == nil && !bytes.Equal(stored, want) {
-		return refuse(ep.ContractInvalid, "an artifact is never replaced: change the document, such as by a description",
+		return refuse(ep.ContractInvalid, "an artifact is never replaced: change the document, for example by adding a description",
 			"artifact %s is already stored with different content", digest)
 	}
 	return err

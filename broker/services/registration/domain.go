@@ -42,14 +42,14 @@ func (r *Registrar) claimDomain(ctx context.Context, domain, owner string) (uint
 }
 
 func errForeignDomain(domain ep.Govern, owner string) error {
-	return refuse(ep.PermissionDenied, "choose another name, or give the domain away with cotalctl endpoint transfer",
+	return refuse(ep.PermissionDenied, "choose another name, or transfer the domain with cotalctl endpoint transfer",
 		"the domain %s belongs to %s, not to %s", domain.Endpoint, domain.Owner, owner)
 }
 
 // Transfer gives a domain to an owner. It refuses while another owner has an instance there, so no credential outlives its claim.
 func (r *Registrar) Transfer(ctx context.Context, domain, owner string) (changed bool, err error) {
 	if !wire.ValidEndpoint(domain) || Reserved(domain) || Domain(domain) != domain {
-		return false, refuse(ep.BadRequest, "", "domain, got %.80q, want two labels such as com.acme", domain)
+		return false, refuse(ep.BadRequest, "", "a domain must be two labels such as com.acme, not %.80q", domain)
 	}
 	unlock, err := r.lock(ctx, domain, exclusive)
 	if err != nil {

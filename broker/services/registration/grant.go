@@ -48,7 +48,7 @@ func Capability(c *ep.Contract, call Call) (cotal.Params, error) {
 		if grant := call.grant(c.Commands[name]); grant != nil {
 			commands = append(commands, grant)
 		} else if len(call.Commands) > 0 {
-			return nil, refuse(ep.BadRequest, "the mode any needs --any-target; ledger and handle come with a handle",
+			return nil, refuse(ep.BadRequest, "the mode any needs --any-target; the modes ledger and handle are granted only by a handle",
 				"%s of %s has only the modes %v", name, call.Endpoint, c.Commands[name].Modes)
 		}
 	}

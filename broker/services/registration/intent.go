@@ -138,7 +138,7 @@ func (a attempt) stagePolicy(ctx context.Context) error {
 	if err != nil {
 		return err
 	} else if !slices.Equal(stored.Data, value) {
-		return refuse(ep.FailedPrecondition, "", "%s is damaged: its value has another digest", key)
+		return refuse(ep.FailedPrecondition, "", "%s is damaged: its value does not match its digest", key)
 	}
 	err = a.edit(ctx, func(head *ep.Govern) { head.PendingPolicyKey, head.PendingPolicyRevision = key, stored.Seq })
 	if err != nil || head.EnforcedPolicyKey == "" {

@@ -152,9 +152,9 @@ func (r *Registrar) chooseInstances(ctx context.Context, p *proposal) error {
 	p.Op, p.Instances = newID(), map[string]string{}
 	if p.Name, p.ID = lookup(p.head, cmp.Or(p.request.Instance, FirstInstance)); p.ID == "" {
 		if !wire.ValidCommand(p.Name) || ep.ValidUID(p.Name) {
-			return refuse(ep.BadRequest, "", "instance, got %.80q, want the id of one, or a name of 1 to 25 of a-z 0-9 -", p.Name)
+			return refuse(ep.BadRequest, "", "instance %.80q must be an existing id, or a name of 1 to 25 characters from a-z 0-9 -", p.Name)
 		} else if len(p.head.Instances) >= maxInstances {
-			return refuse(ep.ResourceExhausted, "remove one", "%s has %d instances", p.Spec.Endpoint, maxInstances)
+			return refuse(ep.ResourceExhausted, "remove one", "%s already has %d instances, which is the limit", p.Spec.Endpoint, maxInstances)
 		}
 		p.ID = cmp.Or(p.request.ID, newID())
 		p.Instances[p.Name] = p.ID
@@ -261,13 +261,13 @@ const maxPolicyNumber uint64 = 10 * 365 * 24 * 3600 * 1000
 
 func checkPolicy(p ep.Policy, c *ep.Contract) error {
 	if p.Mode != "" && p.Mode != ep.OnDemand {
-		return refuse(ep.ContractInvalid, "", "the policy's mode, got %.40q, want %s or none", p.Mode, ep.OnDemand)
+		return refuse(ep.ContractInvalid, "", "the policy's mode must be %s or absent, not %.40q", ep.OnDemand, p.Mode)
 	} else if max(p.Capacity, p.WorkExpiryMs, p.MaxRestarts, p.RestartWindowMs) > maxPolicyNumber {
 		return refuse(ep.ContractInvalid, "", "a number of the policy is above %d", maxPolicyNumber)
 	}
 	for _, name := range c.Names() {
 		if command := c.Commands[name]; p.Mode == ep.OnDemand && command.Cluster != "" && command.Class != wire.ClassJournal {
-			return refuse(ep.ContractInvalid, "give it a pool", "a virtual endpoint has only journal commands, and %s is ephemeral", name)
+			return refuse(ep.ContractInvalid, "give it a pool", "a virtual endpoint may have only journal commands, but %s is ephemeral", name)
 		}
 	}
 	return nil

@@ -80,7 +80,7 @@ func (r *Registrar) lock(ctx context.Context, endpoint string, weight int64) (un
 // Head reads the governance head of an endpoint. It is the zero value if there is none.
 func (r *Registrar) Head(ctx context.Context, endpoint string) (head ep.Govern, err error) {
 	if !wire.ValidEndpoint(endpoint) {
-		return head, refuse(ep.BadRequest, "", "endpoint, got %.80q, want a name such as com.acme.dice", endpoint)
+		return head, refuse(ep.BadRequest, "", "the endpoint must be a name such as com.acme.dice, not %.80q", endpoint)
 	}
 	_, err = duty.Read(ctx, r.Registry.Records, ep.GovernKey(endpoint), &head)
 	return head, err

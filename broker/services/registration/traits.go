@@ -89,8 +89,8 @@ func checkTraits(inForce map[string]ep.Governance, c *ep.Contract, revise []stri
 	for _, name := range c.Names() {
 		if old := inForce[name]; !c.Commands[name].Governance().Keeps(old) && !slices.Contains(revise, name) {
 			was, _ := ep.Marshal(old) // cannot fail: a name and a bool
-			return refuse(ep.PermissionDenied, "keep that, or revise it with --revise-traits "+name,
-				"%s is governed by %s, and this contract strips or changes that", name, was)
+			return refuse(ep.PermissionDenied, "keep the guard and the price, or change them with --revise-traits "+name,
+				"%s is governed by %s, but this contract removes or changes that", name, was)
 		}
 	}
 	return nil

@@ -71,7 +71,7 @@ func (w *writer) parse(m *store.Delivery) (o ep.Origin, timer ep.Timer, err erro
 	}
 	o, ok := ep.ParseOrigin(w.space, "ept", m.Subject)
 	if !ok || ep.UnmarshalClosed(m.Data, &timer) != nil || !ep.ValidID(timer.ID) || timer.ID != o.Rest[0] {
-		return o, timer, ep.Refuse(ep.BadRequest, "want the subject's timerId, a generation and a deadline")
+		return o, timer, ep.Refuse(ep.BadRequest, "a schedule request must have the subject's timerId, a generation and a deadline")
 	}
 	return o, timer, nil
 }

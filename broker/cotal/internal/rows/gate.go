@@ -43,7 +43,7 @@ func (g Gate) valid(key string) error {
 		need(!endpoint || ValidPrincipal(g.Principal), "principal must be <owner>.<actor>"),
 		need(g.State != Open || g.Op == Op{}, "an open gate has no op"),
 		need(g.State == Open || g.Op.wellFormed(), "a gate that is not open needs an op"),
-		need(endpoint && g.Op.Kind != Activation || !endpoint && g.Op.Kind != Registration, "lifecycles are activated, endpoints registered"))
+		need(endpoint && g.Op.Kind != Activation || !endpoint && g.Op.Kind != Registration, "only lifecycles are activated, and only endpoints registered"))
 }
 
 func mayMove(kind, from, to string) error {
