@@ -2,7 +2,7 @@
 package aepcmd
 
 type AEPCmd struct {
-	Serve  AEPServeCmd  `cmd:"" next:"aep hook,aep emit,aep tail" help:"Take and serve events over HTTP, SSE and WebSocket, with the page that answers prompts."`
+	Serve  AEPServeCmd  `cmd:"" next:"aep hook,aep emit,aep tail" help:"Receive and serve events over HTTP, SSE and WebSocket, with the page that answers prompts."`
 	Login  aepLoginCmd  `cmd:"" help:"Add, remove or list the tokens of a logins file."`
 	Hook   aepHookCmd   `cmd:"" next:"aep tail" help:"Pass the hook of a coding agent to an endpoint, or print the agent's settings."`
 	Emit   aepEmitCmd   `cmd:"" next:"aep tail" help:"Send an event, or the events of JSONL files, to an endpoint."`

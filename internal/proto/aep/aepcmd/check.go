@@ -16,8 +16,8 @@ type aepCheckCmd struct {
 }
 
 func (aepCheckCmd) Help() string {
-	return "Checks each file by itself: envelopes, payloads, capture levels, and the rules between events, such as their order. " +
-		"Prints one line for each event that breaks a rule; with -o json, one JSON object a line. The exit code is 3 if there is one.\n\n" +
+	return "Checks each file separately: envelopes, payloads, capture levels, and the rules between events, such as their order. " +
+		"Prints one line for each event that breaks a rule; with -o json, one JSON object a line. The exit code is 3 if any does.\n\n" +
 		app.Examples("cotalctl aep emit --type session.started --session s1 --plan > s1.jsonl", "cotalctl aep check s1.jsonl")
 }
 

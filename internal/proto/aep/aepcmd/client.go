@@ -52,9 +52,9 @@ func (f aepEndpointFlags) base() (string, error) {
 	u, err := url.Parse(base)
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.ContainsAny(base, "?#"):
-		return "", exit.Usage(errors.New("the endpoint is no URL such as https://host:port, without a user or a query"), "give --url or AEP_URL")
+		return "", exit.Usage(errors.New("the endpoint must be a URL such as https://host:port, without a user or a query"), "give --url or AEP_URL")
 	case u.Scheme == "http" && !aeplogin.Loopback(u.Hostname()):
-		return "", exit.Usage(fmt.Errorf("%s is on another host, got http, want https", base), "AEP-0003 §8.1 requires TLS there")
+		return "", exit.Usage(fmt.Errorf("%s is on another host, so it must use https", base), "AEP-0003 §8.1 requires TLS there")
 	}
 	return base, nil
 }
@@ -99,14 +99,14 @@ func (f aepEndpointFlags) token(a *app.App) (string, error) {
 		token, from = strings.TrimSpace(string(text)), f.TokenFile
 	}
 	if token == "" && f.TokenFile != "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", exit.Failed(fmt.Errorf("%s holds no token", from), "a token is one word of ASCII")
+		return "", exit.Failed(fmt.Errorf("%s contains no token", from), "a token is one word of ASCII")
 	}
 	return token, nil
 }
 
 func (f aepEndpointFlags) tls() (*tls.Config, error) {
 	if (f.TLSCert == "") != (f.TLSKey == "") {
-		return nil, exit.Usage(errors.New("--tlscert and --tlskey, got one of them, want both or neither"), "")
+		return nil, exit.Usage(errors.New("--tlscert and --tlskey must be used together"), "")
 	}
 	roots, err := flags.ReadCAs(f.TLSCA, "--tlsca")
 	if err != nil {
@@ -148,5 +148,5 @@ func aepClientError(err error) error {
 	case refusal.Status == http.StatusBadRequest || refusal.Status == http.StatusRequestEntityTooLarge:
 		return exit.Refused(err, "")
 	}
-	return exit.Failed(err, "--url names an endpoint of AEP 0.1, without /events")
+	return exit.Failed(err, "--url must name an AEP 0.1 endpoint, without /events")
 }

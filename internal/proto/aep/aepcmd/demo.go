@@ -16,7 +16,7 @@ import (
 )
 
 type aepDemoCmd struct {
-	Page bool `help:"Then stay until Ctrl-C, with made-up agents whose requests you answer in the page."`
+	Page bool `help:"Then keep running until Ctrl-C, with simulated agents whose requests you answer in the page."`
 }
 
 func (aepDemoCmd) Help() string {
@@ -37,7 +37,7 @@ func (c *aepDemoCmd) Run(a *app.App) error {
 	if err == nil && doc.Failed > 0 {
 		err = exit.ErrFindings
 	} else if err == nil && !c.Page {
-		a.Next("cotalctl aep demo --page to answer made-up agents, or cotalctl aep serve in an empty folder for your own")
+		a.Next("cotalctl aep demo --page to answer simulated agents, or cotalctl aep serve in an empty folder for your own")
 	}
 	return err
 }

@@ -36,15 +36,15 @@ type aepEmitCmd struct {
 	Data     string       `help:"Its payload, a JSON object." placeholder:"JSON"`
 	Capture  aep.Capture  `help:"Its capture level: none, metadata, redacted or full. Default: redacted for attention.*, else metadata." placeholder:"LEVEL"`
 	Source   string       `help:"Its source. Default: aep://HOST/agent/AGENT/session/SESSION." placeholder:"URI"`
-	Seq      int64        `help:"Its seq, if the caller counts. Default: 0, in an epoch of its own." placeholder:"N"`
+	Seq      int64        `help:"Its seq, if you number the events yourself. Default: 0, in an epoch of its own." placeholder:"N"`
 	Epoch    int64        `help:"Its epoch. Default: 0 with --seq, else the time in microseconds." placeholder:"N"`
 	Plan     bool         `aliases:"dry-run" help:"Print it, and send nothing."`
 }
 
 func (aepEmitCmd) Help() string {
-	return "With --type it builds one event, sends it and prints it. Otherwise it sends JSONL in batches, and a line that is no event " +
-		"is named and skipped. A batch that fails is sent again with the same ids. The exit code is 3 if a line was skipped or refused. " +
-		"In the folder of cotalctl aep serve it needs no token: it takes agent.token.\n\n" +
+	return "With --type it builds one event, sends it and prints it. Otherwise it sends JSONL in batches, and a line that is not an event " +
+		"is reported and skipped. A batch that fails is sent again with the same ids. The exit code is 3 if a line was skipped or refused. " +
+		"In the folder of cotalctl aep serve it needs no token: it uses agent.token.\n\n" +
 		app.Examples(`cotalctl aep emit --type run.started --agent deploy --session s1 --run r1`, "cotalctl aep emit s1.jsonl")
 }
 
@@ -77,7 +77,7 @@ func (c *aepEmitCmd) Run(a *app.App) error {
 
 func (c *aepEmitCmd) emitOne(a *app.App) error {
 	if len(c.Files) > 0 {
-		return exit.Usage(errors.New("--type and files, got both, want one"), aepEmitHint)
+		return exit.Usage(errors.New("--type cannot be used with files"), aepEmitHint)
 	}
 	event, err := c.build(a)
 	if err != nil {
@@ -135,7 +135,7 @@ func (c *aepEmitCmd) build(a *app.App) (*aep.Event, error) {
 func (c *aepEmitCmd) plainIdentifiers(a *app.App) {
 	for _, id := range []*string{&c.Session, &c.RunID, &c.Step} {
 		if plain := aep.Identifier(*id); plain != *id && !(&aep.Event{Type: c.Type}).IsForeign() {
-			printNote(a, fmt.Errorf("%q is no plain identifier, and becomes %s", *id, plain))
+			printNote(a, fmt.Errorf("%q is not a plain identifier, so it becomes %s", *id, plain))
 			*id = plain
 		}
 	}

@@ -32,15 +32,15 @@ type aepHookCmd struct {
 	HTTP     bool        `name:"http" help:"With --settings: Claude Code posts by itself, with the token in AEP_TOKEN."`
 
 	Limit flags.WaitFlag `help:"The agent's timeout for a permission request. Default: 10m, for gemini-cli 1m." placeholder:"DURATION"`
-	Else  string         `enum:"ask,deny" default:"ask" help:"What follows if a request expires: ask at the terminal, or deny. Default: ask."`
+	Else  string         `enum:"ask,deny" default:"ask" help:"What happens if a request expires: ask at the terminal, or deny. Default: ask."`
 	Host  string         `help:"This machine's name in events. Default: its host name." placeholder:"NAME"`
 	aepEndpointFlags
 }
 
 func (*aepHookCmd) Help() string {
 	return "A coding agent runs it for each hook: it posts standard input, and prints the answer. A permission request waits for a person. " +
-		"After any failure the agent asks at its terminal. Agents take the exit code 2 for a denial, so as a hook it exits with 1 in its " +
-		"place, and for gemini-cli always with 0. See cotalctl explain aep/hooks.\n\n" +
+		"After any failure the agent asks at its terminal. Agents treat the exit code 2 as a denial, so as a hook it exits with 1 " +
+		"instead, and for gemini-cli always with 0. See cotalctl explain aep/hooks.\n\n" +
 		app.Examples("cotalctl aep hook claude-code --settings --token-file agent.token",
 			"cotalctl aep hook gemini-cli --settings --limit 5m --else deny")
 }
@@ -48,7 +48,7 @@ func (*aepHookCmd) Help() string {
 func (c *aepHookCmd) Validate() error {
 	switch limit := c.Limit.Duration(); {
 	case limit%time.Second != 0 || limit > hooks.MaxLimit:
-		return fmt.Errorf("--limit, got %v, want whole seconds up to 24h", limit)
+		return fmt.Errorf("--limit must be whole seconds up to 24h, not %v", limit)
 	case c.HTTP && (!c.Settings || c.Agent != hooks.ClaudeCode):
 		return errors.New("--http is for claude-code --settings: the other agents cannot post")
 	case c.HTTP && c.TokenFile+c.TLSCA+c.TLSCert+c.TLSKey != "":
@@ -117,7 +117,7 @@ func (c *aepHookCmd) post(a *app.App, body []byte, asks bool) ([]byte, error) {
 	case resp.StatusCode != http.StatusOK:
 		return nil, fmt.Errorf("%s: %w", client.URL, aepclient.ParseRefusal(resp.StatusCode, reply))
 	case len(reply) > 0 && !isObject || asks && c.Agent == hooks.GeminiCLI && members["decision"] == nil:
-		return nil, fmt.Errorf("%s gave no answer to a hook", client.URL)
+		return nil, fmt.Errorf("%s did not answer the hook", client.URL)
 	}
 	return reply, nil
 }

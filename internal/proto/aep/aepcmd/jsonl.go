@@ -89,7 +89,7 @@ func readAEPFile(name string, in io.Reader, send func(aepLine) bool) bool {
 	}
 	buffered := bufio.NewReader(in)
 	if mark, _ := buffered.Peek(2); string(mark) == "\xff\xfe" || string(mark) == "\xfe\xff" {
-		return send(aepLine{err: exit.Refused(fmt.Errorf("%s is UTF-16, and JSONL must be UTF-8", name),
+		return send(aepLine{err: exit.Refused(fmt.Errorf("%s is UTF-16, but JSONL must be UTF-8", name),
 			"save it as UTF-8; the > of Windows PowerShell writes UTF-16")})
 	}
 	for reader := aep.NewReader(buffered); ; {

@@ -32,7 +32,7 @@ import (
 
 type aepLoginCmd struct {
 	Add    aepLoginAddCmd    `cmd:"" next:"aep hook,aep tail" help:"Add a login to the logins file, and write its token."`
-	Remove aepLoginRemoveCmd `cmd:"" next:"aep login list" help:"Remove a login from the logins file, which ends its streams."`
+	Remove aepLoginRemoveCmd `cmd:"" next:"aep login list" help:"Remove a login from the logins file, which closes its streams."`
 	List   aepLoginListCmd   `cmd:"" next:"aep login add,aep login remove" help:"Show the static logins of the logins file."`
 }
 
@@ -77,9 +77,9 @@ func (f aepLoginsFlags) byHand(err error) error {
 
 type aepLoginAddCmd struct {
 	Name      string   `arg:"" help:"Name of the login, which is its party in subjects."`
-	As        string   `required:"" enum:"emitter,consumer,controller" help:"An emitter sends events, a consumer sees them, a controller also commands." placeholder:"PROFILE"`
-	Capture   string   `default:"redacted" enum:"metadata,redacted,full" help:"The most that it sends or sees: metadata, redacted or full. Default: ${default}." placeholder:"LEVEL"`
-	Party     []string `help:"See and command only this party; repeatable. Default: everybody." placeholder:"NAME"`
+	As        string   `required:"" enum:"emitter,consumer,controller" help:"An emitter sends events, a consumer sees them, a controller also sends commands." placeholder:"PROFILE"`
+	Capture   string   `default:"redacted" enum:"metadata,redacted,full" help:"Highest capture level that it sends or sees: metadata, redacted or full. Default: ${default}." placeholder:"LEVEL"`
+	Party     []string `help:"See and command only this party; repeatable. Default: all parties." placeholder:"NAME"`
 	May       []string `enum:"respond,cancel,pause,resume,rules,any" help:"Commands of a controller: respond, cancel, pause, resume, rules. Default: any." placeholder:"VERB"`
 	Emit      bool     `help:"The controller also sends events."`
 	TokenFile string   `name:"out" aliases:"token-file" help:"Where the token goes; - is standard output. Default: NAME.token beside the logins file." placeholder:"FILE"`
@@ -96,7 +96,7 @@ func (c *aepLoginAddCmd) Validate() error {
 	case c.As != "controller" && (c.Emit || len(c.May) > 0):
 		return errors.New("--may and --emit are for a controller")
 	case c.As == "emitter" && len(c.Party) > 0:
-		return errors.New("--party is for a consumer or controller: an emitter speaks only as itself")
+		return errors.New("--party is for a consumer or controller: an emitter sends only its own events")
 	}
 	return nil
 }
@@ -136,7 +136,7 @@ func (c *aepLoginAddCmd) Run(a *app.App) error {
 			printNote(a, fmt.Errorf("warning: --party %s: no static login of the file has this party; see cotalctl aep login list", party))
 		}
 	}
-	fmt.Fprintf(a.Stderr, "cotalctl: an instance that reads %s admits it within a second\n", show.Path(c.Logins))
+	fmt.Fprintf(a.Stderr, "cotalctl: an instance that reads %s accepts the login within a second\n", show.Path(c.Logins))
 	switch {
 	case path == "-":
 	case c.As == "emitter":
@@ -150,7 +150,7 @@ func (c *aepLoginAddCmd) Run(a *app.App) error {
 func (c *aepLoginAddCmd) login(rules *login.Rules) (l aepd.NewLogin, err error) {
 	for _, name := range append([]string{c.Name}, c.Party...) {
 		if bad := compile.CheckGrammar(rules.Contract.Grammars["party"], name); bad != nil {
-			return l, exit.Usage(fmt.Errorf("name, got %q, want %s", name, bad.Want), "")
+			return l, exit.Usage(fmt.Errorf("the name %q must be %s", name, bad.Want), "")
 		}
 	}
 	if _, taken := aepd.FindBearer(rules, c.Name); taken {
@@ -212,7 +212,7 @@ type aepLoginRemoveCmd struct {
 }
 
 func (aepLoginRemoveCmd) Help() string {
-	return "Its events stay. Native credentials of that party are not touched: cotalctl revoke ends those.\n\n" +
+	return "Its events stay. Native credentials of that party are not touched: revoke those with cotalctl revoke.\n\n" +
 		app.Examples("cotalctl aep login remove laptop")
 }
 
@@ -235,7 +235,7 @@ func (c *aepLoginRemoveCmd) Run(a *app.App) error {
 		return err
 	}
 	fmt.Fprintf(a.Stdout, "%s is removed from %s\n", c.Name, show.Path(c.Logins))
-	fmt.Fprintln(a.Stderr, "cotalctl: an instance that reads this file ends the login within a second; one with a copy needs the new file")
+	fmt.Fprintln(a.Stderr, "cotalctl: an instance that reads this file disconnects the login within a second; update any copies of the file")
 	return nil
 }
 

@@ -19,8 +19,8 @@ type aepReplayCmd struct {
 }
 
 func (aepReplayCmd) Help() string {
-	return "Prints what the endpoint holds as JSONL, with the bytes that were stored, and ends. With --out an event that its file " +
-		"has already is not added again. The exit code is 3 if the login is refused, or events that were asked for are missing.\n\n" +
+	return "Prints the endpoint's events as JSONL, exactly as they were stored, and exits. With --out, an event that is already in its " +
+		"file is not added again. The exit code is 3 if the login is refused, or events that were asked for are missing.\n\n" +
 		app.Examples("cotalctl aep replay s1 > s1.jsonl", "cotalctl aep replay --out sessions")
 }
 

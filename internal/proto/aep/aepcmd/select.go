@@ -26,7 +26,7 @@ type aepSelectFlags struct {
 
 func (f aepSelectFlags) request(a *app.App) (request aepclient.Request, err error) {
 	if len(f.File) > 0 && (a.Given["url"] || a.Given["token-file"]) {
-		return request, exit.Usage(errors.New("--file and an endpoint, got both, want one"), "")
+		return request, exit.Usage(errors.New("--file cannot be used with an endpoint"), "")
 	}
 	if request.Filter, err = f.filter(a); err != nil {
 		return request, exit.Usage(fmt.Errorf("filter: %w", err), `a filter looks like {"type": "attention.*", "run": "r1"}`)
@@ -62,7 +62,7 @@ func (f aepSelectFlags) filter(a *app.App) (string, error) {
 		{"severity", a.Given["severity"], map[string]aep.Severity{"gte": f.Severity}},
 	} {
 		if flag.given && members[flag.name] != nil {
-			return "", fmt.Errorf("%s is in --filter and in --%[1]s, want one", flag.name)
+			return "", fmt.Errorf("%s is given both in --filter and by --%[1]s; use only one", flag.name)
 		} else if flag.given {
 			members[flag.name], _ = json.Marshal(flag.value) // strings always marshal
 		}

@@ -32,7 +32,7 @@ type AEPServeCmd struct {
 	Listen      string `default:"127.0.0.1:8787" help:"Address to serve; port -1 is any free one. Default: ${default}." placeholder:"HOST:PORT"`
 	Cert        string `name:"https-cert" aliases:"tls-cert" type:"path" and:"https" help:"Serve HTTPS with this certificate chain." placeholder:"FILE"`
 	Key         string `name:"https-key" aliases:"tls-key" type:"path" and:"https" help:"Key of that certificate." placeholder:"FILE"`
-	BehindProxy bool   `xor:"local" help:"A proxy in front ends TLS, so plain HTTP may listen on any address."`
+	BehindProxy bool   `xor:"local" help:"A proxy in front terminates TLS, so plain HTTP may listen on any address."`
 	Anonymous   string `xor:"local" help:"Let local requests without a token use this login, except for its commands." placeholder:"LOGIN"`
 	Replay      int    `default:"10000" help:"How many of a session's latest events can be replayed. Default: ${default}." placeholder:"N"`
 	Metrics     string `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
@@ -58,7 +58,7 @@ func (c *AEPServeCmd) Help() string {
 
 func (c *AEPServeCmd) Validate() error {
 	if c.Replay < 1 || c.Replay > mostReplay {
-		return fmt.Errorf("--replay, got %d, want 1 to %d", c.Replay, mostReplay)
+		return fmt.Errorf("--replay must be 1 to %d, not %d", mostReplay, c.Replay)
 	}
 	if c.Keys != "" && c.Server == "" {
 		return errors.New("--keys needs --server")
@@ -133,10 +133,10 @@ func (c *AEPServeCmd) address() (string, error) {
 		return "", err
 	case aeplogin.Loopback(host):
 	case c.Anonymous != "":
-		return "", exit.Usage(fmt.Errorf("--anonymous on %s, which other machines reach", host), "listen on 127.0.0.1, or leave it out")
+		return "", exit.Usage(fmt.Errorf("--anonymous is not allowed on %s, which other machines can reach", host), "listen on 127.0.0.1, or leave it out")
 	case c.Cert == "" && !c.BehindProxy:
-		return "", exit.Usage(fmt.Errorf("--listen %s would take tokens from other machines without TLS", c.Listen),
-			"give --https-cert and --https-key, or --behind-proxy if a proxy ends TLS")
+		return "", exit.Usage(fmt.Errorf("--listen %s would accept tokens from other machines without TLS", c.Listen),
+			"give --https-cert and --https-key, or --behind-proxy if a proxy terminates TLS")
 	}
 	return address, nil
 }

@@ -13,9 +13,9 @@ import (
 
 // aepInboxFlags configure which requests count as dangerous, and whom aep serve calls by webhook.
 type aepInboxFlags struct {
-	Dangerous []string `group:"Requests to people:" help:"A request that has one of these names is dangerous." placeholder:"NAME"`
-	Calls     string   `group:"Requests to people:" type:"path" help:"Call the people in this file by webhooks when a request waits." placeholder:"FILE"`
-	PublicURL string   `group:"Requests to people:" name:"public-url" help:"Address of the page, for the link in a call and at the start." placeholder:"URL"`
+	Dangerous []string `group:"Requests to people:" help:"Mark a request as dangerous if it contains one of these names." placeholder:"NAME"`
+	Calls     string   `group:"Requests to people:" type:"path" help:"Notify the people in this file by webhook when a request waits." placeholder:"FILE"`
+	PublicURL string   `group:"Requests to people:" name:"public-url" help:"Address of the page, shown in notifications and at startup." placeholder:"URL"`
 }
 
 func (f aepInboxFlags) configure(config *aepd.Config) error {
@@ -23,7 +23,7 @@ func (f aepInboxFlags) configure(config *aepd.Config) error {
 	if u, err := url.Parse(f.PublicURL); f.PublicURL != "" &&
 		(err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || u.User != nil || u.RawQuery != "" || u.Fragment != "") {
 		return exit.Usage(errors.New("--public-url must be an http or https URL without user, query or fragment"),
-			"every webhook call includes this URL, so it must contain no token")
+			"every notification includes this URL, so it must contain no token")
 	}
 	if f.Calls == "" {
 		return nil

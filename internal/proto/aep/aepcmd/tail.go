@@ -18,13 +18,13 @@ type aepTailCmd struct {
 	aepSelectFlags
 	flags.OutputFlag
 	All   bool `help:"First replay every session that the endpoint holds."`
-	Count uint `short:"n" help:"End after this many events." placeholder:"N"`
+	Count uint `short:"n" help:"Exit after this many events." placeholder:"N"`
 }
 
 func (aepTailCmd) Help() string {
-	return "Prints each event once, on one line; with -o json, as JSONL with the bytes that were stored. When the connection is lost " +
-		"it goes on where it was. Ctrl-C ends it. The exit code is 3 if the login is refused, or a file has a line that is no event. " +
-		"In the folder of cotalctl aep serve it needs no token: it takes admin.token.\n\n" +
+	return "Prints each event once, on one line; with -o json, as JSONL exactly as it was stored. When the connection is lost " +
+		"it resumes where it was. Ctrl-C stops it. The exit code is 3 if the login is refused, or a file has a line that is not an event. " +
+		"In the folder of cotalctl aep serve it needs no token: it uses admin.token.\n\n" +
 		app.Examples("cotalctl aep tail --type 'attention.*' --severity notice")
 }
 
@@ -37,9 +37,9 @@ func (c *aepTailCmd) Run(a *app.App) error {
 	case err != nil:
 		return err
 	case c.All && len(c.From) > 0:
-		return exit.Usage(errors.New("--all and --from, got both, want one"), "")
+		return exit.Usage(errors.New("--all and --from cannot be used together"), "")
 	case a.Given["count"] && c.Count == 0:
-		return exit.Usage(errors.New("--count, got 0, want 1 or more"), "")
+		return exit.Usage(errors.New("--count must be at least 1"), "")
 	}
 	request.All = c.All
 	request.Opened = func() { fmt.Fprintln(a.Stderr, "cotalctl: connected") }

@@ -183,7 +183,7 @@ func (i *Instance) Wait(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	case <-i.Log.Context().Done():
-		return exit.Failed(context.Cause(i.Log.Context()), "run it again: it goes on from what is stored")
+		return exit.Failed(context.Cause(i.Log.Context()), "run it again: it resumes from what is stored")
 	}
 }
 

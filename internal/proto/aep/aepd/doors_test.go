@@ -54,7 +54,7 @@ func TestDamagedLoginsFileLeavesTheLastGoodOne(t *testing.T) {
 		before := len(log.String())
 		natstest.OK(t, c.damage(s.LoginsFile))
 		_ = i.Reload() // the log has the error
-		got := outcome{strings.Contains(log.String()[before:], "the old rules stay in force"),
+		got := outcome{strings.Contains(log.String()[before:], "the old rules stay active"),
 			streamStatus(t, i, s.Token(c.login)), streamStatus(t, i, "the-token-of-no-login-at-all")}
 		if diff := cmp.Diff(outcome{c.said, http.StatusOK, http.StatusUnauthorized}, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", c.name, diff)

@@ -43,11 +43,11 @@ func (i *Instance) check(old, next *login.Rules) error {
 		return err
 	}
 	if old != nil && old.Space != next.Space {
-		return fmt.Errorf("the logins are now for space %s, and the instance serves %s", next.Space, old.Space)
+		return fmt.Errorf("the changed logins file is for space %s, but the instance serves %s", next.Space, old.Space)
 	}
 	for _, rule := range next.Granting() {
 		if rule.Params["party"] == nil {
-			return exit.Failed(fmt.Errorf("%s: rule %s gives no party", rule.Pos, rule.ID),
+			return exit.Failed(fmt.Errorf("%s: rule %s sets no party", rule.Pos, rule.ID),
 				"choose the profile emitter, consumer or controller")
 		}
 	}
@@ -65,7 +65,7 @@ func (i *Instance) check(old, next *login.Rules) error {
 // CheckContract refuses a contract that is neither [Contract] nor derived from it.
 func CheckContract(c *contract.Contract) error {
 	if c.Profiles["relay"] == nil || c.Profiles[readerProfile] == nil || c.Grammars["party"] == nil {
-		return exit.Refused(fmt.Errorf("the logins are for %s, want %s", c.Name, Contract), "name another logins file, or run it in another folder")
+		return exit.Refused(fmt.Errorf("the logins are for contract %s, not %s", c.Name, Contract), "name another logins file, or run it in another folder")
 	}
 	return nil
 }

@@ -19,12 +19,12 @@ type metrics struct {
 func newMetrics(i *Instance) *metrics {
 	m := &metrics{registry: prometheus.NewRegistry()}
 	m.add = promauto.With(prometheus.WrapRegistererWithPrefix("cotalctl_aep_", m.registry))
-	m.admissions = m.add.NewCounterVec(prometheus.CounterOpts{Name: "admissions_total", Help: "Tokens that were decided."}, []string{"result"})
+	m.admissions = m.add.NewCounterVec(prometheus.CounterOpts{Name: "admissions_total", Help: "Tokens that were accepted or refused."}, []string{"result"})
 	for _, result := range []string{"admitted", "refused", "undecided"} {
 		m.admissions.WithLabelValues(result) // starts at 0, so that rate() sees the first one
 	}
-	m.stale = m.add.NewGauge(prometheus.GaugeOpts{Name: "rules_stale", Help: "1 if the last reload failed and older rules are in force."})
-	m.unreadable = m.add.NewGauge(prometheus.GaugeOpts{Name: "rows_unreadable", Help: "1 if a bucket of required rows failed its last check."})
+	m.stale = m.add.NewGauge(prometheus.GaugeOpts{Name: "rules_stale", Help: "1 if the last reload failed and older rules still apply."})
+	m.unreadable = m.add.NewGauge(prometheus.GaugeOpts{Name: "rows_unreadable", Help: "1 if a bucket of required entries failed its last check."})
 	m.add.NewCounterFunc(prometheus.CounterOpts{Name: "log_dropped_total", Help: "Log lines that could not be written."}, i.config.Buffer.Dropped)
 	m.gauge("ready", "1 if this instance can store and deliver events.", func() float64 { return daemon.Bit(i.Ready()) })
 	m.gauge("logins", "Tokens that have a connection to the broker.", func() float64 { return float64(i.Logins.Len()) })

@@ -17,14 +17,14 @@ import (
 type cbqsAppendCmd struct {
 	Records []string `arg:"" optional:"" name:"record" help:"The records. Default: each line of standard input."`
 	File    string   `help:"Append this whole file as one record; - is standard input." placeholder:"FILE"`
-	Lane    *uint64  `help:"The lane. Default: the grant's if it has one only, else 0." placeholder:"N"`
+	Lane    *uint64  `help:"The lane. Default: the grant's only lane, else 0." placeholder:"N"`
 	Window  uint16   `default:"1024" help:"How many records may be unconfirmed at once. With 1, no record is stored after a failed one. Default: 1024." placeholder:"N"`
 	cbqsSessionFlags
 }
 
 func (cbqsAppendCmd) Help() string {
 	return "It prints the sequence of each record once that is durable, in the order of the input. It keeps below the stream's rate, " +
-		"waits out RateLimited, and stops at any other failure. Then ? stands for a record that may be stored, and - for one that is " +
+		"retries after RateLimited, and stops at any other failure. Then ? marks a record that may be stored, and - one that is " +
 		"not stored while a later one may be. The exit code is 3 for a refusal, and 1 if an outcome is unknown.\n\n" +
 		app.Examples("cotalctl cbqs append hello", "seq 1000 | cotalctl cbqs append")
 }
@@ -32,9 +32,9 @@ func (cbqsAppendCmd) Help() string {
 func (c *cbqsAppendCmd) Run(a *app.App) error {
 	switch {
 	case c.File != "" && len(c.Records) > 0:
-		return exit.Usage(errors.New("--file and records, got both, want one"), "cotalctl cbqs append --help")
+		return exit.Usage(errors.New("--file cannot be used with records as arguments"), "cotalctl cbqs append --help")
 	case c.Window == 0:
-		return exit.Usage(errors.New("--window: got 0, want 1 or more"), "cotalctl cbqs append --help")
+		return exit.Usage(errors.New("--window must be at least 1"), "cotalctl cbqs append --help")
 	}
 	return c.withSession(a, func(h *cbqsHolder) error {
 		w := &cbqsAppender{cbqsHolder: h, lane: h.lane(c.Lane), window: int(c.Window), rate: h.Grant().MaxAppendBytesPerSec, largest: -1}

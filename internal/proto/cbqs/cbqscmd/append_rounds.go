@@ -156,7 +156,7 @@ func (w *cbqsAppender) failure(outcomes []cbqsOutcome) error {
 	switch {
 	case slices.ContainsFunc(outcomes, cbqsOutcome.unknown):
 		return exit.Failed(fmt.Errorf("record %d: %v; it is unknown whether the records marked ? are stored; %s", first, cause, rest),
-			"look with cotalctl cbqs consume, or send them again if your consumers drop duplicates")
+			"check with cotalctl cbqs consume, or send them again if your consumers drop duplicates")
 	case len(outcomes) > 0:
 		return exit.Refused(fmt.Errorf("record %d: %w; the records marked - are not stored, but later ones are; %s", first, cause, rest),
 			"to send them again would change the order; --window 1 prevents this")

@@ -3,7 +3,7 @@ package cbqscmd
 
 type CBQSCmd struct {
 	// The help lists the commands in this order, in which a newcomer needs them.
-	Serve    cbqsServeCmd    `cmd:"" next:"cbqs stream create" help:"Run a provider's broker, or all that is needed for trying out."`
+	Serve    cbqsServeCmd    `cmd:"" next:"cbqs stream create" help:"Run a provider's broker, or a complete local setup for trying CBQS."`
 	Stream   cbqsStreamCmd   `cmd:"" help:"Create, show, fund or close a stream, or revoke its grants."`
 	Grant    cbqsGrantCmd    `cmd:"" help:"Sign a grant for a stream, or say what one allows."`
 	Append   cbqsAppendCmd   `cmd:"" next:"cbqs consume,cbqs verify" help:"Store records in a stream, and print their sequences."`

@@ -78,7 +78,7 @@ type cbqsSubmitFlags struct {
 }
 
 const cbqsSubmitHelp = "Only the reference chain takes an instruction from cotalctl. For any other chain it prints the instruction for your wallet, " +
-	"and exits with 3, because nothing is in force; with --print the exit code is 0.\n\n"
+	"and exits with 3, because nothing was applied; with --print the exit code is 0.\n\n"
 
 // reference connects to the reference chain. It returns nil with --print, or for any other chain.
 func (f cbqsSubmitFlags) reference(a *app.App, on cbqsChainFlag) (*refchain.Remote, error) {
@@ -126,9 +126,9 @@ func submit(a *app.App, remote *refchain.Remote, stream cbqs.ID, sender cbqs.Add
 		case errors.Is(err, refchain.ErrRejected):
 			return nil, exit.Refused(fmt.Errorf("%s%s: %w", inForce, name, err), "")
 		case err != nil:
-			return nil, exit.Failed(fmt.Errorf("%s%s: %w", inForce, name, err), "cotalctl cbqs stream show --stream "+stream.String()+" tells what is in force")
+			return nil, exit.Failed(fmt.Errorf("%s%s: %w", inForce, name, err), "cotalctl cbqs stream show --stream "+stream.String()+" shows what was applied")
 		}
-		inForce += name + " is in force; "
+		inForce += name + " was applied; "
 		change.Instructions = append(change.Instructions, cbqsInstruction{name, fmt.Sprintf("0x%x", payload)})
 	}
 	return change, nil
@@ -156,7 +156,7 @@ func (f cbqsSubmitFlags) finish(a *app.App, change *cbqsChange, done, next strin
 		fmt.Fprintln(a.Stderr, "cotalctl: nothing was submitted; a wallet signs and sends each instruction, in this order")
 	default:
 		return exit.Refused(errors.New("nothing was submitted: cotalctl cannot sign the transactions of this chain"),
-			"have a wallet sign and send each printed instruction, in this order; --print asks for just that")
+			"have a wallet sign and send each printed instruction, in this order; with --print this is not an error")
 	}
 	return nil
 }
@@ -187,7 +187,7 @@ func (c *cby) UnmarshalText(text []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("got %.48q, want an amount of CBY above zero such as 10 or 0.25, with at most %d decimals", text, cbyDecimals)
+	return fmt.Errorf("%.48q is not an amount of CBY above zero, such as 10 or 0.25, with at most %d decimals", text, cbyDecimals)
 }
 
 func (c cby) String() string {

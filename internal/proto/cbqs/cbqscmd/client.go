@@ -71,9 +71,9 @@ func (f cbqsSessionFlags) connect(a *app.App, stream cbqs.ID) (*client.Conn, err
 	case errors.Is(err, client.ErrUnavailable):
 		return nil, exit.Failed(err, "this is a standby that has not taken over yet: try again in a few seconds")
 	case errors.As(err, &certificate):
-		return nil, exit.Failed(err, "name the authority of the provider's certificate with --tlsca")
+		return nil, exit.Failed(err, "name the CA of the provider's certificate with --tlsca")
 	case errors.Is(err, dial.ErrRefused):
-		return nil, exit.Refused(err, "an endpoint is wss:// at a public address; --allow-loopback admits a provider on this machine")
+		return nil, exit.Refused(err, "an endpoint must be wss:// at a public address; --allow-loopback allows a provider on this machine")
 	}
 	return nil, exit.Failed(err, "check that the provider runs, or name another endpoint with --url")
 }
@@ -112,7 +112,7 @@ func cbqsClientError(err error) error {
 	case errors.Is(err, client.ErrProtocol):
 		return exit.Failed(err, "tell the provider")
 	case errors.Is(err, client.ErrUnanswered), errors.Is(err, client.ErrLost):
-		return exit.Failed(err, "check that the provider runs, and look at the stream before you repeat a change")
+		return exit.Failed(err, "check that the provider runs, and check the stream before you repeat a change")
 	}
 	return err
 }
@@ -139,7 +139,7 @@ func cbqsRefusalHint(e *cbqs.Error) string {
 	case cbqs.LaneScopeDenied, cbqs.GroupScopeDenied:
 		return "name a lane and a group that the grant has, or " + newGrant
 	case cbqs.LaneScopeTooNarrow, cbqs.GroupScopeTooNarrow:
-		return "to create one takes a grant for all of them: " + newGrant
+		return "creating a lane or a group needs a grant for all of them: " + newGrant
 	case cbqs.MessageTooLarge, cbqs.FrameTooLarge:
 		return "the limit is the lower of the grant's and the stream's (cotalctl cbqs settings show)"
 	case cbqs.RateLimited, cbqs.Backpressure, cbqs.ChainStateStale:
@@ -153,17 +153,17 @@ func cbqsRefusalHint(e *cbqs.Error) string {
 	case cbqs.GroupNotFound:
 		return "a group belongs to one lane: check --lane, or create one with cotalctl cbqs group create"
 	case cbqs.GroupConfigInvalid, cbqs.SettingsInvalid:
-		return fmt.Sprintf("the field is %q; cotalctl cbqs settings show has the ceilings of groups, and the chain those of settings", e.Details)
+		return fmt.Sprintf("the field is %q; cotalctl cbqs settings show prints the limits for groups; the chain sets the limits for settings", e.Details)
 	case cbqs.SettingsRejected:
 		return "the provider does not support these settings: ask which ones it does"
 	case cbqs.LeaseStale, cbqs.DeliveryTerminal, cbqs.LeaseNotYours:
-		return "the lease has ended; a longer --visibility of the group gives more time"
+		return "the lease has expired; a longer --visibility of the group gives more time"
 	case cbqs.HolderInFlightLimitExceeded:
-		return "this holder has all the leases that the group allows it: acknowledge some, or let them run out"
+		return "this holder has all the leases that the group allows it: acknowledge some, or let them expire"
 	case cbqs.SlowConsumer:
-		return "read faster, and go on from the last sequence with --from"
+		return "read faster, and resume from the last sequence with --from"
 	case cbqs.StreamUnknownToBroker, cbqs.ChainInstanceMismatch:
-		return "the endpoint is of another provider or chain, or the stream is a few seconds old: check --url and --chain"
+		return "the endpoint belongs to another provider or chain, or the stream is only a few seconds old: check --url and --chain"
 	}
 	if !e.Code.Known() {
 		return fmt.Sprintf("this version does not know the code: ask the provider; the details are %q", e.Details)

@@ -26,8 +26,8 @@ type cbqsConsumeCmd struct {
 	Lane   []uint64       `help:"Only these lanes, or the lane of the group. Default: those of the grant; for a group its only one, else 0." placeholder:"N"`
 	Group  uint64         `help:"Take records from this group, and acknowledge each when it is written out." placeholder:"N"`
 	Follow bool           `short:"f" help:"Wait for new records. --from head implies it."`
-	Count  uint64         `short:"n" help:"End after this many records." placeholder:"N"`
-	Idle   flags.WaitFlag `default:"1s" help:"Without --follow, a group is done when it gives nothing for this long. Default: 1s." placeholder:"DURATION"`
+	Count  uint64         `short:"n" help:"Exit after this many records." placeholder:"N"`
+	Idle   flags.WaitFlag `default:"1s" help:"Without --follow, exit when the group delivers nothing for this long. Default: 1s." placeholder:"DURATION"`
 
 	cbqsJSONFlag
 	Raw       bool `help:"Print each payload as it is, and a newline. A terminal still gets it escaped."`
@@ -37,7 +37,7 @@ type cbqsConsumeCmd struct {
 
 func (cbqsConsumeCmd) Help() string {
 	return "It prints the sequence, the lane and the escaped payload of each record. A cursor changes nothing, and ends at the newest " +
-		"record. A group shares its records among its consumers, and gives each at least once. A command gets CBQS_SEQUENCE, CBQS_LANE " +
+		"record. A group shares its records among its consumers, and delivers each at least once. A command gets CBQS_SEQUENCE, CBQS_LANE " +
 		"and CBQS_STREAM; if it exits 0 the record is acknowledged, else it comes again after the group's visibility time, and the exit " +
 		"code is 3. Nothing here checks the provider's receipts: cotalctl cbqs verify does.\n\n" +
 		app.Examples("cotalctl cbqs consume", "cotalctl cbqs consume --from 2 --output json", "cotalctl cbqs consume --group 1 -- wc -c")
@@ -59,7 +59,7 @@ func (f *cbqsStartFlag) UnmarshalText(text []byte) error {
 	case err == nil && n > 0:
 		*f = cbqsStartFlag{Start: cbqs.At(n)}
 	default:
-		return fmt.Errorf("got %q, want floor, head or a sequence from 1", text)
+		return fmt.Errorf("the start must be floor, head or a sequence of at least 1, not %q", text)
 	}
 	return nil
 }
@@ -82,17 +82,17 @@ func (c *cbqsConsumeCmd) misuse(a *app.App) string {
 	case grouped && a.Given["from"]:
 		return "--from is for a cursor; a group has its own start"
 	case grouped && len(c.Lane) > 1:
-		return "a group has one lane"
+		return "--group can be used with only one --lane"
 	case !grouped && (len(c.Command) > 0 || a.Given["idle"]):
 		return "a command and --idle need --group"
 	case len(c.Command) > 0 && (c.json() || c.Raw):
 		return "a command gets the payload as it is; --output json and --raw are for printing"
 	case c.Raw && c.json():
-		return "--raw and JSON, got both, want one"
+		return "--raw cannot be used with JSON output"
 	case c.NoNewline && !c.Raw:
 		return "--no-newline needs --raw"
 	case a.Given["count"] && c.Count == 0:
-		return "--count: got 0, want 1 or more"
+		return "--count must be at least 1"
 	}
 	return ""
 }
@@ -189,7 +189,7 @@ func (c *cbqsConsumeCmd) replay(h *cbqsHolder) error {
 		return err
 	}
 	if c.Follow {
-		h.note("following the stream; Ctrl-C ends this")
+		h.note("following the stream; press Ctrl-C to stop")
 	}
 	out := bufio.NewWriter(h.app.Stdout)
 	defer out.Flush() // output.complete reports a failed write

@@ -53,7 +53,7 @@ func (c *cbqsConsumeCmd) work(h *cbqsHolder) error {
 		return err
 	}
 	if c.Follow {
-		h.note("following the group; Ctrl-C ends this")
+		h.note("following the group; press Ctrl-C to stop")
 	}
 	for n := uint64(0); c.Count == 0 || n < c.Count; n++ {
 		d, err := w.next()
@@ -123,7 +123,7 @@ func (w *cbqsWorker) handle(d *cbqs.Delivery) error {
 		w.h.note("record %d: %s: %v", d.Sequence, w.Command[0], failure)
 	case late:
 		w.failed++
-		w.h.note("record %d: the acknowledgement came too late, a lease of this group lasts at most %v: %v",
+		w.h.note("record %d: the acknowledgement came too late; a lease of this group lasts at most %v: %v",
 			d.Sequence, time.Duration(w.group.MaxVisibilityMS)*time.Millisecond, err)
 	}
 	return nil

@@ -34,14 +34,14 @@ type cbqsCredsCmd struct {
 
 func (cbqsCredsCmd) Help() string {
 	return "The provider checks the grant against the chain and signs a JWT for the holder's public key. The JWT allows what the grant allows, " +
-		"and ends with it. Exit 3 if the grant does not hold or does not fit a JWT.\n\n" +
-		"It prints the holder's prefixes as shell variables: CBQS_DO of requests, CBQS_LIVE of feeds, CBQS_INBOX of answers.\n\n" +
+		"and expires with it. Exit 3 if the grant is not valid or does not fit a JWT.\n\n" +
+		"It prints the holder's prefixes as shell variables: CBQS_DO for requests, CBQS_LIVE for feeds, CBQS_INBOX for replies.\n\n" +
 		app.Examples("cotalctl cbqs creds --grant holder.grant", `eval "$(cotalctl cbqs creds --jwt holder.jwt --key holder.key)"`)
 }
 
 func (c *cbqsCredsCmd) Run(a *app.App) error {
 	if flag := a.FirstGiven("grant", "space", "dir", "chain"); flag != "" && c.JWT != "" {
-		return exit.Usage(fmt.Errorf("--jwt and --%s", flag), "--jwt only joins a JWT and a key; leave out one of the flags")
+		return exit.Usage(fmt.Errorf("--jwt and --%s cannot be used together", flag), "--jwt only joins a JWT and a key; leave out one of the flags")
 	}
 	build, out := c.mint, "holder.jwt"
 	if c.JWT != "" {
@@ -108,7 +108,7 @@ func (c *cbqsCredsCmd) mint(a *app.App) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	}
-	fmt.Fprintf(a.Stderr, "cotalctl: note: it is served only if space %s belongs to the stream's provider, %s\n", minted.Space, s.Stream.Provider)
+	fmt.Fprintf(a.Stderr, "cotalctl: note: the credential works only if space %s belongs to the stream's provider, %s\n", minted.Space, s.Stream.Provider)
 	return minted.Text, nil
 }
 
@@ -126,7 +126,7 @@ func (c *cbqsCredsCmd) join(a *app.App) ([]byte, error) {
 		return nil, exit.Failed(err, "name the holder's key with --key")
 	}
 	if user := keyfile.UserKey(cbqs.KeyOf(key)); user != claims.Subject {
-		return nil, exit.Refused(fmt.Errorf("%s holds the key of %s, want %s", c.Key, user, claims.Subject), "name the holder's key with --key")
+		return nil, exit.Refused(fmt.Errorf("%s contains the key of %s, not %s", c.Key, user, claims.Subject), "name the holder's key with --key")
 	}
 	if a.Now().Unix() > claims.Expires {
 		return nil, exit.Refused(fmt.Errorf("%s has expired", c.JWT), "ask for a new grant, and for its JWT")

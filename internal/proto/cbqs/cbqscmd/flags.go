@@ -98,7 +98,7 @@ type cbqsDialFlags struct {
 	cbqsChainFlag
 	Endpoint      string `group:"Connection:" name:"url" aliases:"endpoint" help:"The provider's wss:// endpoint. Default: those on the chain." placeholder:"URL"`
 	CA            string `group:"Connection:" name:"tlsca" aliases:"ca" type:"path" help:"CA certificates that the provider is checked against. Default: that of cbqs.json, else the system's." placeholder:"FILE"`
-	AllowLoopback bool   `group:"Connection:" help:"Admit a provider on this machine. Default: as in cbqs.json."`
+	AllowLoopback bool   `group:"Connection:" help:"Allow a provider on this machine. Default: as in cbqs.json."`
 }
 
 func (f cbqsDialFlags) policy() (dial.Policy, error) {
@@ -130,7 +130,7 @@ func (f cbqsSessionFlags) holder() (*cbqs.Grant, ed25519.PrivateKey, error) {
 	}
 	key, err := keyfile.ReadKey(f.Key)
 	if err == nil && cbqs.KeyOf(key) != g.HolderKey {
-		err = fmt.Errorf("%s is not the key of the grant's holder, got %s, want %s", f.Key, cbqs.KeyOf(key), g.HolderKey)
+		err = fmt.Errorf("%s is not the key of the grant's holder: its public key is %s, not %s", f.Key, cbqs.KeyOf(key), g.HolderKey)
 	}
 	if err != nil {
 		return nil, nil, exit.Failed(err, "name the holder's key with --key")
@@ -164,7 +164,7 @@ type cbqsMillis uint64
 func (f *cbqsMillis) UnmarshalText(text []byte) error {
 	d, ok := source.ParseDuration(string(text))
 	if !ok || d < time.Millisecond {
-		return fmt.Errorf("got %q, want 1ms or more, such as 30s or 7d", text)
+		return fmt.Errorf("%q is not a duration of at least 1ms, such as 30s or 7d", text)
 	}
 	*f = cbqsMillis(d.Milliseconds())
 	return nil
@@ -182,7 +182,7 @@ func (f *cbqsByteCount) UnmarshalText(text []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("got %q, want a size above zero such as 4096, 64KiB or 1GiB", text)
+	return fmt.Errorf("%q is not a size above zero, such as 4096, 64KiB or 1GiB", text)
 }
 
 // cbqsSet copies an optional flag to field, unless the flag is nil.

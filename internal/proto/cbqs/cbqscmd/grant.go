@@ -35,7 +35,7 @@ type cbqsGrantSignCmd struct {
 	HolderKey string         `default:"holder.key" help:"Without --holder, the holder's private key; made if missing. Default: holder.key." placeholder:"FILE"`
 	Out       string         `short:"o" default:"holder.grant" help:"Where the grant goes; it replaces only a grant. Default: holder.grant." placeholder:"FILE"`
 
-	Verbs                cbqsVerbs      `default:"append,consume,acknowledge,replay" help:"Of append, consume, acknowledge, replay, group-admin, lane-admin and stream-admin; or all. Default: the first four." placeholder:"VERB,…"`
+	Verbs                cbqsVerbs      `default:"append,consume,acknowledge,replay" help:"Any of append, consume, acknowledge, replay, group-admin, lane-admin and stream-admin; or all. Default: the first four." placeholder:"VERB,…"`
 	Lanes                []uint64       `name:"lane" aliases:"lanes" help:"Only these lanes; 0 is the default lane. Default: all." placeholder:"N"`
 	Group                *uint64        `help:"Only this consumer group. Default: all." placeholder:"N"`
 	TTL                  flags.WaitFlag `name:"ttl" help:"How long the grant lasts. Default: 1h, or the chain's limit if that is lower." placeholder:"DURATION"`
@@ -48,8 +48,8 @@ type cbqsGrantSignCmd struct {
 }
 
 func (cbqsGrantSignCmd) Help() string {
-	return "A grant is of no use without the holder's private key, so it may travel in the open. It holds until it expires, or until " +
-		"cbqs stream revoke ends all grants of the stream. Exit 3 if no broker would accept it.\n\n" +
+	return "A grant is of no use without the holder's private key, so it is not a secret. It is valid until it expires, or until " +
+		"cbqs stream revoke revokes all grants of the stream. Exit 3 if no broker would accept it.\n\n" +
 		app.Examples("cotalctl cbqs grant", "cotalctl cbqs grant sign --holder $(cotalctl cbqs key new sensor.key) \\\n"+
 			"  --verbs append --lane 0 --ttl 10m --max-message-bytes 1024 -o sensor.grant")
 }
@@ -91,18 +91,18 @@ func (c *cbqsGrantSignCmd) Run(a *app.App) error {
 func (c *cbqsGrantSignCmd) checkFlags(a *app.App) error {
 	switch {
 	case c.Holder != nil && a.Given["holder-key"]:
-		return errors.New("--holder and --holder-key, got both, want one")
+		return errors.New("--holder and --holder-key cannot be used together")
 	case (c.Generation == nil) != (c.ChainInstance == cbqs.ID{}):
-		return errors.New("--generation and --chain-instance, got one of them, want both or neither")
+		return errors.New("--generation and --chain-instance must be used together")
 	case a.Given["lane"] && len(c.Lanes) == 0, len(cbqs.ScopeOf(c.Lanes...).IDs) > cbqs.MaxLaneIDs:
-		return fmt.Errorf("--lane: got %d lanes, want 1 to %d", len(c.Lanes), cbqs.MaxLaneIDs)
+		return fmt.Errorf("--lane must name 1 to %d lanes, not %d", cbqs.MaxLaneIDs, len(c.Lanes))
 	case c.Group != nil && *c.Group == 0:
-		return errors.New("--group: got 0, want the id of a group; they begin at 1")
+		return errors.New("--group cannot be 0; group ids begin at 1")
 	case cbqs.Verbs(c.Verbs)&cbqs.VerbAppend != 0 && c.MaxAppendBytesPerSec != nil && *c.MaxAppendBytesPerSec == 0,
 		cbqs.Verbs(c.Verbs)&cbqs.VerbAppend != 0 && c.MaxMessageBytes != nil && *c.MaxMessageBytes == 0:
 		return errors.New("a limit of 0 lets the holder append nothing; leave the flag out for the chain's limit")
 	case a.Given["not-before"] && c.NotBefore.Before(time.UnixMilli(0)):
-		return errors.New("--not-before: want a time after 1970")
+		return errors.New("--not-before must be a time after 1970")
 	}
 	return nil
 }
@@ -146,10 +146,10 @@ func maxCBQSGrantTTL(p cbqs.Params) time.Duration {
 // check verifies the grant as a broker would at the start of its validity.
 func (c *cbqsGrantSignCmd) check(a *app.App, g *cbqs.Grant, admin ed25519.PrivateKey, s *cbqs.Snapshot) error {
 	if key := cbqs.KeyOf(admin); key != s.Stream.AdminKey {
-		return exit.Refused(fmt.Errorf("%s is not the stream's admin key, got %s, want %s", c.Key, key, s.Stream.AdminKey), "name it with --key")
+		return exit.Refused(fmt.Errorf("%s is not the stream's admin key: its public key is %s, not %s", c.Key, key, s.Stream.AdminKey), "name it with --key")
 	}
 	if limit := maxCBQSGrantTTL(s.Params); c.TTL.Duration() > limit {
-		return exit.Refused(fmt.Errorf("--ttl: got %s, want at most %s", c.TTL.Duration(), limit), "the chain limits a grant's lifetime")
+		return exit.Refused(fmt.Errorf("--ttl must be at most %s, not %s", limit, c.TTL.Duration()), "the chain limits a grant's lifetime")
 	}
 	if err := g.Sign(admin); err != nil {
 		return err
@@ -163,7 +163,7 @@ func (c *cbqsGrantSignCmd) check(a *app.App, g *cbqs.Grant, admin ed25519.Privat
 func (c *cbqsGrantSignCmd) notes(a *app.App, g *cbqs.Grant, s *cbqs.Snapshot) {
 	switch {
 	case c.Generation != nil:
-		fmt.Fprintf(a.Stderr, "cotalctl: not checked against the chain, which by default allows a grant %s; cotalctl cbqs grant show checks it\n",
+		fmt.Fprintf(a.Stderr, "cotalctl: not checked against the chain, which by default limits a grant to %s; cotalctl cbqs grant show checks it\n",
 			maxCBQSGrantTTL(cbqs.DefaultParams()))
 	case s.CheckAccount() != nil:
 		fmt.Fprintln(a.Stderr, "cotalctl: warning: no session opens until the stream's rent is paid; see cotalctl cbqs stream topup")
@@ -215,7 +215,7 @@ func (v *cbqsVerbs) UnmarshalText(text []byte) error {
 			}
 		}
 		if found == 0 {
-			return fmt.Errorf("got %.24q, want %s or all", word, strings.Join(names, ", "))
+			return fmt.Errorf("%.24q is not a verb; use %s or all", word, strings.Join(names, ", "))
 		}
 		*v |= cbqsVerbs(found)
 	}

@@ -50,14 +50,14 @@ func (c *cbqsGrantShowCmd) Run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	verdict, detail := "unchecked", "anyone can write these lines"
+	verdict, detail := "unchecked", "the signature was not verified, so the grant could be forged"
 	var refusal error
 	if !c.Offline {
 		s, err := c.snapshot(a, g.StreamID)
 		if err != nil {
 			return &exit.Error{Code: app.CodeOf(err), Err: err, Hint: show.HintOf(err) + "; --offline shows the grant without a chain"}
 		}
-		verdict, detail = "valid", fmt.Sprint("a broker accepts it now, by the chain at height ", s.Height)
+		verdict, detail = "valid", fmt.Sprint("a broker accepts it now, according to the chain at height ", s.Height)
 		if refusal = cmp.Or(g.Verify(s, uint64(a.Now().UnixMilli())), s.CheckAccount()); refusal != nil {
 			verdict, detail = "refused", refusal.Error()
 		}
@@ -71,7 +71,7 @@ func (c *cbqsGrantShowCmd) Run(a *app.App) error {
 	case err != nil || refusal == nil:
 		return err
 	case cbqs.CodeOf(refusal) == cbqs.AccountSuspended:
-		return exit.Refused(refusal, "the grant holds again after cotalctl cbqs stream topup")
+		return exit.Refused(refusal, "the grant is valid again after cotalctl cbqs stream topup")
 	case cbqs.CodeOf(refusal) == cbqs.StreamNotActive:
 		return exit.Refused(refusal, "a closed stream never opens again")
 	case cbqs.CodeOf(refusal) == cbqs.AuthorizationGenerationStale:

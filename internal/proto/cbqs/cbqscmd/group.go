@@ -18,7 +18,7 @@ type cbqsGroupCmd struct {
 }
 
 type cbqsGroupLaneFlag struct {
-	Lane *uint64 `help:"The group's lane. Default: the grant's if it has one only, else 0." placeholder:"N"`
+	Lane *uint64 `help:"The group's lane. Default: the grant's only lane, else 0." placeholder:"N"`
 }
 
 // cbqsGroupLimits are the settings of a group that can be updated.
@@ -50,7 +50,7 @@ type cbqsGroupCreateCmd struct {
 }
 
 func (cbqsGroupCreateCmd) Help() string {
-	return "A group gives each record of its lane to one of its consumers, until one acknowledges it. A limit that is not named is " +
+	return "A group delivers each record of its lane to one of its consumers, until one acknowledges it. A limit that is not named is " +
 		"the most that the stream allows (cotalctl cbqs settings show).\n\n" + app.Examples("cotalctl cbqs group create --visibility 10s")
 }
 

@@ -98,7 +98,7 @@ type cbqsPublicKey cbqs.Key
 func (k *cbqsPublicKey) UnmarshalText(text []byte) error {
 	key, err := keyfile.ParseKey(string(text))
 	if err == nil && !key.Valid() {
-		err = errors.New("no broker accepts a signature of this key: it is of small order, or no point of the curve")
+		err = errors.New("no broker accepts a signature of this key: it is of small order, or not a point on the curve")
 	}
 	*k = cbqsPublicKey(key)
 	return err

@@ -12,7 +12,7 @@ import (
 type cbqsLaneCmd struct {
 	Create cbqsLaneCreateCmd `cmd:"" next:"cbqs append,cbqs grant" help:"Create a lane, and print its id."`
 	Close  cbqsLaneCloseCmd  `cmd:"" next:"cbqs lane list" help:"Close a lane to appends, permanently."`
-	List   cbqsLaneListCmd   `cmd:"" next:"cbqs lane create,cbqs consume" help:"List the created lanes that the grant admits."`
+	List   cbqsLaneListCmd   `cmd:"" next:"cbqs lane create,cbqs consume" help:"List the created lanes that the grant covers."`
 }
 
 type cbqsLaneCreateCmd struct{ cbqsSessionFlags }

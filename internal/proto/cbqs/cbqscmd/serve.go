@@ -30,9 +30,9 @@ type cbqsServeCmd struct {
 	Listen      string        `default:"127.0.0.1:8739" help:"Address to serve; port -1 is any free one. Default: ${default}." placeholder:"HOST:PORT"`
 	Cert        string        `name:"https-cert" aliases:"cert" type:"path" and:"tls" xor:"plain" help:"Serve TLS with this certificate chain." placeholder:"FILE"`
 	CertKey     string        `name:"https-key" aliases:"cert-key" type:"path" and:"tls" help:"Key of that certificate." placeholder:"FILE"`
-	BehindProxy bool          `xor:"plain" help:"Serve plain HTTP, because a proxy in front ends TLS."`
+	BehindProxy bool          `xor:"plain" help:"Serve plain HTTP, because a proxy in front terminates TLS."`
 	Connections int           `default:"4096" help:"WebSocket connections that may be open. Default: ${default}." placeholder:"N"`
-	Takeover    time.Duration `default:"3s" help:"Silence of the writer after which a standby takes over. Default: ${default}." placeholder:"DURATION"`
+	Takeover    time.Duration `default:"3s" help:"A standby takes over when the writer is silent for this long. Default: ${default}." placeholder:"DURATION"`
 	Metrics     string        `help:"Also serve the probes and /metrics on this address, without TLS." placeholder:"HOST:PORT"`
 	Verbose     bool          `short:"v" help:"Log all that happens, not only warnings."`
 
@@ -51,7 +51,7 @@ type cbqsServeCmd struct {
 
 func (c *cbqsServeCmd) Help() string {
 	return "One instance of a space is the writer, and each other one is a standby that takes over when the writer is gone. " +
-		"Without a chain it runs all that is needed for trying out: a NATS server, the reference chain, a key and a certificate. " +
+		"Without a chain it runs a complete local setup for trying CBQS: a NATS server, the reference chain, a key and a certificate. " +
 		"It serves until SIGTERM. See cotalctl explain cbqs/serve.\n\n" +
 		app.Examples("cotalctl cbqs serve", "cotalctl cbqs serve --chain https://node.example.com --key provider.key \\\n"+
 			"  --provider 0xb2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2 --server tls://nats.example.com \\\n"+
@@ -61,11 +61,11 @@ func (c *cbqsServeCmd) Help() string {
 func (c *cbqsServeCmd) Validate() error {
 	switch {
 	case c.Takeover < 100*time.Millisecond || c.Takeover > time.Hour:
-		return fmt.Errorf("--takeover, got %s, want 100ms to 1h", c.Takeover)
+		return fmt.Errorf("--takeover must be 100ms to 1h, not %s", c.Takeover)
 	case c.BlockTime != 0 && c.BlockTime < time.Millisecond:
-		return fmt.Errorf("--block-time, got %s, want 1ms or more", c.BlockTime)
+		return fmt.Errorf("--block-time must be at least 1ms, not %s", c.BlockTime)
 	case c.Connections < 1 || c.Connections > 1_000_000:
-		return fmt.Errorf("--connections, got %d, want 1 to 1000000", c.Connections)
+		return fmt.Errorf("--connections must be 1 to 1000000, not %d", c.Connections)
 	case c.Creds == "" && c.FrontCreds+c.DoctorCreds != "":
 		return errors.New("--front-creds and --doctor-creds need --creds")
 	case c.Creds != "" && c.Server == "":
@@ -97,7 +97,7 @@ func (c *cbqsServeCmd) serve(a *app.App, p *serve.Process) error {
 		if err := c.serveOnce(a, p, config, trial); !errors.Is(err, serve.ErrHostGone) {
 			return err
 		}
-		config.Log.Warn("the process that ran the NATS server or the reference chain has ended; looking for them anew")
+		config.Log.Warn("the process that ran the NATS server or the reference chain has exited; looking for them again")
 	}
 }
 
@@ -154,7 +154,7 @@ func (c *cbqsServeCmd) configureProvider(config *cbqsd.Config) error {
 	case len(c.Key) == 0:
 		return exit.Usage(errors.New("a provider needs its signing key"), "give --key; cotalctl cbqs key makes one")
 	case c.Cert == "" && !c.BehindProxy:
-		return exit.Usage(errors.New("clients connect only with TLS"), "give --https-cert and --https-key, or --behind-proxy if a proxy ends TLS")
+		return exit.Usage(errors.New("clients connect only with TLS"), "give --https-cert and --https-key, or --behind-proxy if a proxy terminates TLS")
 	case c.Provider == cbqs.Address{}: // anyone can register a public key under another address
 		return exit.Usage(errors.New("a provider needs its address on the chain"), "give --provider 0x…")
 	}
@@ -178,7 +178,7 @@ func (c *cbqsServeCmd) configureProvider(config *cbqsd.Config) error {
 		}
 	}
 	if u, err := url.Parse(location); err == nil && u.Scheme == "http" && !daemon.Loopback(u.Hostname()) {
-		config.Log.Warn("--chain has no TLS: whoever can change that traffic can use every stream")
+		config.Log.Warn("--chain has no TLS: an attacker who can change that traffic can use every stream")
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (s *setup) open(config *cbqsd.Config) (err error) {
 	}
 	if s.SkipDoctor != "" {
 		config.Servers.Check = nil
-		config.Log.Warn("the servers are not asked for sync_interval: always; without it a power cut loses acknowledged records", "reason", s.SkipDoctor)
+		config.Log.Warn("the servers are not checked for sync_interval: always; without it a power cut loses acknowledged records", "reason", s.SkipDoctor)
 	}
 	config.Became = func(i *cbqsd.Instance, role cbqsd.Role) error {
 		if s.trial && role == cbqsd.Writer {
@@ -110,7 +110,7 @@ func (s *setup) findSpace(request *space.Request) error {
 	case record.Contract == "":
 		return serve.ProvisionQuietly(s.App, *request)
 	case record.Contract != cbqsd.Contract:
-		return exit.Refused(fmt.Errorf("space %s of %s has the contract %s, want %s", request.Name, show.Path(s.Dir), record.Contract, cbqsd.Contract),
+		return exit.Refused(fmt.Errorf("space %s of %s has the contract %s, not %s", request.Name, show.Path(s.Dir), record.Contract, cbqsd.Contract),
 			"run it in another folder, or name a new space with --space")
 	}
 	return nil

@@ -39,7 +39,7 @@ const (
 	trialCert     = trialFolder + "/server.pem" // also contains the private key
 )
 
-const cbqsTrialWarning = "cotalctl: FOR TRYING OUT ONLY. No --chain is named, so this runs a reference chain that believes every program\n" +
+const cbqsTrialWarning = "cotalctl: FOR TRYING OUT ONLY. No --chain is named, so this runs a reference chain that trusts every program\n" +
 	"cotalctl: on this machine. Its state, a provider's key and a certificate are in " + trialFolder + ".\n"
 
 // isTrial reports whether to run the reference chain: either no chain is named, or an earlier trial wrote cbqs.json.

@@ -51,7 +51,7 @@ type cbqsSettingsSetCmd struct {
 	MessageBytes  *cbqsByteCount `name:"max-message-bytes" aliases:"message-bytes" help:"The largest payload." placeholder:"SIZE"`
 	AppendRate    *cbqsByteCount `help:"Bytes a second that all producers may append." placeholder:"SIZE"`
 	DeliveredRate *cbqsByteCount `help:"Bytes a second that the broker sends to all holders." placeholder:"SIZE"`
-	Yes           bool           `help:"Lower --retention or --retained-bytes, which drops records at once and for good."`
+	Yes           bool           `help:"Confirm a lower --retention or --retained-bytes, which deletes records at once and permanently."`
 	cbqsJSONFlag
 	cbqsSessionFlags
 }
@@ -67,7 +67,7 @@ func (c *cbqsSettingsSetCmd) Run(a *app.App) error {
 	case c.Retention == nil && c.RetainedBytes == nil && c.MessageBytes == nil && c.AppendRate == nil && c.DeliveredRate == nil:
 		return exit.Usage(errors.New("no setting is named"), hint)
 	case c.MessageBytes != nil && *c.MessageBytes > math.MaxUint32:
-		return exit.Usage(errors.New("--max-message-bytes: want less than 4GiB"), hint)
+		return exit.Usage(errors.New("--max-message-bytes must be less than 4GiB"), hint)
 	}
 	return c.withSession(a, func(h *cbqsHolder) error {
 		current, err := cbqsAsk[*cbqs.Settings](h, &cbqs.GetStreamSettings{})

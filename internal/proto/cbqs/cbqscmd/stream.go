@@ -20,7 +20,7 @@ type cbqsStreamCmd struct {
 	Create cbqsStreamCreateCmd `cmd:"" next:"cbqs grant" help:"Make a stream at a provider, and print its id."`
 	Show   cbqsStreamShowCmd   `cmd:"" next:"cbqs stream topup,cbqs grant" help:"Print what the chain says about a stream."`
 	Revoke cbqsStreamRevokeCmd `cmd:"" next:"cbqs grant" help:"Revoke all grants of a stream, and optionally replace its admin key."`
-	Close  cbqsStreamCloseCmd  `cmd:"" next:"cbqs stream show" help:"End a stream for good."`
+	Close  cbqsStreamCloseCmd  `cmd:"" next:"cbqs stream show" help:"Close a stream permanently."`
 	Topup  cbqsStreamTopupCmd  `cmd:"" next:"cbqs stream show" help:"Pay into the account that a stream's rent comes from."`
 }
 
@@ -28,7 +28,7 @@ type cbqsStreamCreateCmd struct {
 	cbqsChainFlag
 	Key           string         `default:"admin.key" help:"The admin's private key, which signs grants; made if missing. Default: admin.key." placeholder:"FILE"`
 	Admin         *cbqsPublicKey `help:"The admin's public key, if the private key is kept elsewhere." placeholder:"KEY"`
-	Owner         cbqs.Address   `help:"The owner's address. Default on the reference chain: one made up from the admin key." placeholder:"ADDRESS"`
+	Owner         cbqs.Address   `help:"The owner's address. Default on the reference chain: one derived from the admin key." placeholder:"ADDRESS"`
 	Provider      cbqs.Address   `help:"The provider's address. Default on the reference chain: its only provider." placeholder:"ADDRESS"`
 	ChainInstance cbqs.ID        `help:"The chain's instance id. Default on the reference chain: its own." placeholder:"ID"`
 	Nonce         *uint64        `help:"A number that the owner has not used for a stream. Default: the time in milliseconds." placeholder:"N"`
@@ -45,7 +45,7 @@ func (cbqsStreamCreateCmd) Help() string {
 
 func (c *cbqsStreamCreateCmd) Run(a *app.App) error {
 	if c.Admin != nil && a.Given["key"] {
-		return exit.Usage(errors.New("--admin and --key, got both, want one"), "")
+		return exit.Usage(errors.New("--admin and --key cannot be used together"), "")
 	}
 	remote, err := c.reference(a, c.cbqsChainFlag)
 	if err != nil {
@@ -81,7 +81,7 @@ func (c *cbqsStreamCreateCmd) complete(remote *refchain.Remote) error {
 	var none cbqs.Address
 	if remote != nil {
 		if c.ChainInstance = cmp.Or(c.ChainInstance, remote.ChainInstanceID); c.ChainInstance != remote.ChainInstanceID {
-			return exit.Refused(fmt.Errorf("the chain instance, got %s, want %s", remote.ChainInstanceID, c.ChainInstance), "check --chain")
+			return exit.Refused(fmt.Errorf("the chain's instance id is %s, not %s", remote.ChainInstanceID, c.ChainInstance), "check --chain")
 		}
 		if c.Provider == none && len(remote.Providers) == 1 {
 			c.Provider = remote.Providers[0]
@@ -114,13 +114,13 @@ type cbqsStreamRevokeCmd struct {
 }
 
 func (cbqsStreamRevokeCmd) Help() string {
-	return "The protocol cannot revoke one grant alone. A provider ends the sessions when it next reads the chain; " +
+	return "The protocol cannot revoke one grant alone. A provider closes the sessions when it next reads the chain; " +
 		"one that does not read it serves a grant until it expires. " + cbqsSubmitHelp +
 		app.Examples("cotalctl cbqs stream revoke", "cotalctl cbqs stream revoke --admin $(cotalctl cbqs key new admin2.key)")
 }
 
 func (c *cbqsStreamRevokeCmd) Run(a *app.App) error {
-	const done = "revoked all grants on the reference chain; the provider ends their sessions when it next reads it"
+	const done = "revoked all grants on the reference chain; the provider closes their sessions when it next reads the chain"
 	next := "cotalctl cbqs grant"
 	if c.Admin != nil {
 		next += " --key FILE, with the new admin key"
@@ -207,7 +207,7 @@ type cbqsStreamShowCmd struct {
 }
 
 func (cbqsStreamShowCmd) Help() string {
-	return "The JSON is the chain's snapshot. Saved in a file, it can stand for the chain: --chain FILE.\n\n" +
+	return "The JSON is the chain's snapshot. Saved in a file, it can be used in place of the chain: --chain FILE.\n\n" +
 		app.Examples("cotalctl cbqs stream show", "cotalctl cbqs stream show -o json > snapshot.json")
 }
 

@@ -25,8 +25,8 @@ type cbqsVerifyCmd struct {
 	Save         string  `help:"Keep the receipts and records in this new file, whatever the verdict." placeholder:"FILE"`
 	Anchor       string  `help:"The chain must pass through the receipt in this file, and only later records are fetched. A valid run writes its last receipt there." placeholder:"FILE"`
 	All          bool    `help:"Also fetch what is before the anchor."`
-	ReceiptsOnly bool    `help:"Check only the receipts; missing records are no fault."`
-	Stream       cbqs.ID `help:"The stream that the evidence must be of. Default: the one that it names." placeholder:"ID"`
+	ReceiptsOnly bool    `help:"Check only the receipts; missing records are not a fault."`
+	Stream       cbqs.ID `help:"The stream that the evidence must belong to. Default: the one that it names." placeholder:"ID"`
 	cbqsJSONFlag
 	cbqsSessionFlags
 
@@ -35,8 +35,8 @@ type cbqsVerifyCmd struct {
 
 func (cbqsVerifyCmd) Help() string {
 	return "It checks every receipt's signature, that the receipts form one chain without a gap, and that the records are those that " +
-		"were signed for. The provider's keys come from the chain alone. A file needs no provider, grant or key, and with a snapshot " +
-		"in a file no network. The exit code is 0 for valid, 3 for invalid, and 1 for unverifiable or if it could not run.\n\n" +
+		"were signed for. The provider's keys come from the chain alone. Checking a file needs no provider, grant or key; with a snapshot " +
+		"file it also works offline. The exit code is 0 for valid, 3 for invalid, and 1 for unverifiable or if it could not run.\n\n" +
 		app.Examples("cotalctl cbqs verify --save evidence.jsonl --anchor stream.anchor", "cotalctl cbqs verify evidence.jsonl")
 }
 
@@ -107,7 +107,7 @@ func (c *cbqsVerifyCmd) fetch(a *app.App, o evidence.Options) (path string, remo
 	remove = func() { os.Remove(file.Name()) }
 	err = c.withSession(a, func(h *cbqsHolder) error {
 		if o.Anchor != nil && o.Anchor.StreamID != h.Grant().StreamID {
-			return exit.Failed(fmt.Errorf("the anchor %s is of the stream %s", c.Anchor, o.Anchor.StreamID), "keep one anchor for each stream")
+			return exit.Failed(fmt.Errorf("the anchor %s is for the stream %s", c.Anchor, o.Anchor.StreamID), "keep one anchor for each stream")
 		}
 		if !o.ReceiptsOnly && !evidence.ReadsAll(h.Grant()) {
 			h.note("only receipts are fetched: checking records needs a grant with replay on all lanes")
@@ -140,7 +140,7 @@ func (c *cbqsVerifyCmd) check(a *app.App, path string, o evidence.Options) (*evi
 		return nil, exit.Failed(fmt.Errorf("%s: %w", path, err), "cotalctl cbqs verify --save FILE writes evidence")
 	}
 	if a.Given["stream"] && stream != c.Stream {
-		return nil, exit.Refused(fmt.Errorf("the evidence is of the stream %s, want %s", stream, c.Stream), "")
+		return nil, exit.Refused(fmt.Errorf("the evidence is for the stream %s, not %s", stream, c.Stream), "")
 	}
 	s, err := c.snapshot(a, stream)
 	if err != nil {
@@ -189,7 +189,7 @@ func (c *cbqsVerifyCmd) printResult(w io.Writer, r *evidence.Result) error {
 	for _, receipt := range r.Proof {
 		row("proof", "the receipt %s for the sequences %d to %d", receipt.ID(), receipt.FirstSequence, receipt.LastSequence)
 	}
-	row("stream", "%s, by the chain at the height %d", r.Stream, r.Height)
+	row("stream", "%s, according to the chain at height %d", r.Stream, r.Height)
 	row("checked", "receipts: %d, records: %d", r.Receipts, r.Records)
 	switch {
 	case r.Anchored:
@@ -211,11 +211,11 @@ func (c *cbqsVerifyCmd) culprit(blame cbqs.Blame) string {
 	case blame == cbqs.BlameProvider:
 		return "the provider: its own signatures prove it to anyone"
 	case blame == cbqs.BlameUnknown:
-		return "unknown: the snapshot lacks the key that would tell"
+		return "unknown: the snapshot lacks the key that is needed to decide"
 	case c.File == "":
 		return "the endpoint, which served this; no signature proves that to others"
 	}
-	return "the source of the file: whoever served, fetched or kept it; no signature shows which"
+	return "the source of the file: the party that served, fetched or stored it; no signature shows which"
 }
 
 func cbqsGapText(cause evidence.Cause) string {
@@ -225,7 +225,7 @@ func cbqsGapText(cause evidence.Cause) string {
 	case evidence.NotRetained:
 		return "they are gone, presumably dropped by retention"
 	case evidence.SplitBatch:
-		return "retention took a part of their batch, and a receipt covers only the whole"
+		return "retention dropped a part of their batch, and a receipt covers only a whole batch"
 	}
 	return "only their receipts are there"
 }
@@ -239,7 +239,7 @@ func (c *cbqsVerifyCmd) nextStep(r *evidence.Result) string {
 		steps = append(steps, "name a new --anchor to start from here")
 	}
 	if r.Verdict == cbqs.Unverifiable && r.Unchecked > 0 && !c.ReceiptsOnly {
-		steps = append(steps, "--receipts-only judges the receipts alone")
+		steps = append(steps, "--receipts-only checks only the receipts")
 	}
 	if r.Verdict == cbqs.Valid && c.File == "" && c.Anchor == "" {
 		steps = append(steps, "--anchor FILE lets later runs find a history that was rewritten")

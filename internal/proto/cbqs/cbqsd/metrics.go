@@ -62,7 +62,7 @@ func measure(t *term) []series {
 		{"subscriptions", "Open subscriptions.", uint64(s.sockets.Subscriptions)},
 		{"frames_received_total", "Frames that clients sent.", s.sockets.Frames},
 		{"errors_sent_total", "Error frames that were sent.", s.sockets.Errors},
-		{"slow_consumers_total", "Consumers that were ended for being slow.", s.sockets.SlowConsumers},
+		{"slow_consumers_total", "Subscriptions that were closed for being slow.", s.sockets.SlowConsumers},
 		{"connections_refused_total", "Connections over the limit.", s.sockets.TurnedAway},
 
 		{"native_sessions", "Grants in use over NATS.", uint64(s.native.Sessions)},

@@ -21,7 +21,7 @@ func MintGrant(env *space.Env, r space.MintRequest, g *cbqs.Grant, s *cbqs.Snaps
 	r.Window = credential.Window{NotBefore: o.NotBefore, Expires: o.Expires}
 	minted, err := space.Mint(env, r)
 	if gate, ok := errors.AsType[*mint.GateError](err); ok {
-		err = fmt.Errorf("%w: got a JWT of %d bytes, want at most %d", native.ErrTooLarge, gate.Size, gate.Gate)
+		err = fmt.Errorf("%w: the JWT has %d bytes; the limit is %d", native.ErrTooLarge, gate.Size, gate.Gate)
 	}
 	return minted, err
 }

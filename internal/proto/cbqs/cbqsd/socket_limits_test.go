@@ -264,7 +264,7 @@ func TestSocketLimitsAndStop(t *testing.T) {
 	}
 	r.broker.Stop()
 	specAs[*cbqs.Response](t, c.answer(running))
-	c.closed(websocket.StatusGoingAway, "the broker stops")
+	c.closed(websocket.StatusGoingAway, "the broker is stopping")
 	eventually(t, "the socket's goroutines return", func() bool { return !socketRuns(t) })
 }
 

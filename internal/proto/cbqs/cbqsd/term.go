@@ -52,7 +52,7 @@ func (i *Instance) run(life context.Context) error {
 		case life.Err() != nil:
 			return nil
 		case errors.Is(err, store.ErrFenced):
-			i.log.Warn("this instance drops its sessions, and opens the store anew", "cause", err)
+			i.log.Warn("this instance drops its sessions, and reopens the store", "cause", err)
 		case time.Since(warned) > time.Minute:
 			warned = time.Now()
 			i.log.Warn("waiting for the servers", "error", err)

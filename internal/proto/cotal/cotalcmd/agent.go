@@ -22,14 +22,14 @@ type AgentCmd struct {
 	clientFlags
 	Channel   []string `help:"Channel or pattern to join; repeatable. Default: all that the principal may read." placeholder:"CHANNEL"`
 	NoReplay  bool     `help:"Do not print the history of the channels."`
-	Count     uint     `help:"End after this many messages." placeholder:"N"`
-	Lines     bool     `help:"Write and read one JSON object a line, for a program. It ends with its input, unless --count is given."`
+	Count     uint     `help:"Exit after this many messages." placeholder:"N"`
+	Lines     bool     `help:"Write and read one JSON object a line, for a program. Exit when the input ends, unless --count is given."`
 	ManualAck bool     `help:"With --lines: a message counts as handled when the program says so, not when it is written."`
 }
 
 func (AgentCmd) Help() string {
 	return "Prints the messages of others, and sends each line of standard input: to the first channel that it may post to, or to the " +
-		"#channel, @peer or %role that the line begins with. What is sent to it while it is away arrives at its next start. Ctrl-C ends it.\n\n" +
+		"#channel, @peer or %role that the line begins with. What is sent to it while it is away arrives at its next start. Ctrl-C stops it.\n\n" +
 		app.Examples("cotalctl agent --creds bob.creds", "cotalctl agent --creds bob.creds --lines --no-replay")
 }
 
@@ -208,7 +208,7 @@ func (r *agentRun) typed(line string) {
 	}
 	to, err := destination(word)
 	if word == "" || text == "" {
-		err = errors.New("want #channel, @peer or %role, and then a text")
+		err = errors.New("the line must begin with #channel, @peer or %role, followed by a text")
 	} else if err == nil && word[0] == '@' {
 		to, err = r.peers.find(word[1:])
 	}

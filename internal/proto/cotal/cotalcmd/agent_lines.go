@@ -80,7 +80,7 @@ func (r *agentRun) carryOut(o agentOrder, done *agentEvent) (err error) {
 	to := cotal.Channel(o.Channel)
 	switch {
 	case given != 1:
-		return ep.Refuse(ep.BadRequest, "want exactly one of channel, to, toService, status, join, leave, ack, nak and roster")
+		return ep.Refuse(ep.BadRequest, "a line must have exactly one of channel, to, toService, status, join, leave, ack, nak and roster")
 	case o.Status != "":
 		return r.conn.SetStatus(ctx, o.Status, o.Activity)
 	case o.Join != "":

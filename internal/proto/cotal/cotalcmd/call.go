@@ -85,17 +85,17 @@ func (c *CallCmd) check(a *app.App) (args any, err error) {
 	_, target, _ := c.target()
 	switch {
 	case !wire.ValidEndpoint(c.Endpoint):
-		return usage("endpoint, got %.80q, want a name such as com.acme.dice", c.Endpoint)
+		return usage("the endpoint must be a name such as com.acme.dice, not %.80q", c.Endpoint)
 	case c.Command == "" && (c.All || c.Instance+c.Target+c.ID+c.Args != ""):
 		return usage("arguments, --all, --instance, --target and --id need a command")
 	case c.Command != "" && !wire.ValidCommand(c.Command):
-		return usage("command, got %.40q, want 1 to 32 of a-z 0-9 -", c.Command)
+		return usage("the command %.40q must be 1 to 32 characters from a-z 0-9 -", c.Command)
 	case a.Given["id"] && !ep.ValidID(c.ID):
-		return usage("--id, got %.80q, want 1 to 64 of A-Z a-z 0-9 _ -", c.ID)
+		return usage("--id %.80q must be 1 to 64 characters from A-Z a-z 0-9 _ -", c.ID)
 	case a.Given["instance"] && !ep.ValidUID(c.Instance) && !wire.ValidCommand(c.Instance):
-		return usage("--instance, got %.80q, want a name such as main, or an id", c.Instance)
+		return usage("--instance must be an id or a name such as main, not %.80q", c.Instance)
 	case a.Given["target"] && c.Target != string(ep.Self) && !target.Caller().Valid():
-		return usage("--target, got %.200q, want self or [MODE:]OWNER.ACTOR.UID", c.Target)
+		return usage("--target must be self or [MODE:]OWNER.ACTOR.UID, not %.200q", c.Target)
 	case c.Args == "":
 		return nil, nil
 	}
@@ -106,7 +106,7 @@ func (c *CallCmd) check(a *app.App) (args any, err error) {
 		}
 	}
 	if _, err := ep.Measure(text); err != nil {
-		return nil, exit.Usage(fmt.Errorf("the arguments are no JSON: %w", err), `quote them for the shell: '{"sides": 6}'`)
+		return nil, exit.Usage(fmt.Errorf("the arguments are not valid JSON: %w", err), `quote them for the shell: '{"sides": 6}'`)
 	}
 	return json.RawMessage(text), nil
 }
@@ -194,7 +194,7 @@ func (c *CallCmd) submit(ctx context.Context, a *app.App, e *cotal.Endpoint, arg
 	failure, _ := errors.AsType[*cotal.Error](err)
 	err = c.end(a, result, err)
 	if coded, ok := errors.AsType[*exit.Error](err); ok && failure != nil && failure.Outcome == ep.Unknown && !failure.Has(ep.CachedOutcome) {
-		coded.Hint = "the work may go on: the same call with --id " + id + " waits for it, and does not run it again"
+		coded.Hint = "the work may still be running: the same call with --id " + id + " waits for it, and does not run it again"
 	}
 	return err
 }

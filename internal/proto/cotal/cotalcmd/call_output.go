@@ -96,7 +96,7 @@ func (c *CallCmd) printGathered(a *app.App, g *cotal.Gathered, unsure error) err
 		}
 	}
 	if expected := len(g.Answers) + len(g.Missing) + len(g.Churned); unsure == nil && results < expected {
-		return exit.Failed(fmt.Errorf("%d of %d instances have given a result", results, expected), "")
+		return exit.Failed(fmt.Errorf("%d of %d instances returned a result", results, expected), "")
 	}
 	return clientError(unsure)
 }

@@ -43,17 +43,17 @@ func (c *DemoCmd) Run(a *app.App) error {
 func (c *DemoCmd) play(a *app.App, text io.Writer) (*demo.Document, error) {
 	switch known := demo.Contracts(); {
 	case c.Plane && (c.Login || c.Contract != ""):
-		return nil, exit.Usage(errors.New("--plane goes without --login and --contract"), "")
+		return nil, exit.Usage(errors.New("--plane cannot be used with --login or --contract"), "")
 	case c.Plane:
 		return demo.RunPlane(a.Env(), text)
 	case c.Login && c.Contract != "":
-		return nil, exit.Usage(errors.New("--login goes without --contract"), "the login demo has a policy of its own")
+		return nil, exit.Usage(errors.New("--login cannot be used with --contract"), "the login demo has a policy of its own")
 	case c.Login:
 		return demo.RunLogin(a.Env(), text)
 	case c.Contract == "":
 		return demo.Run(a.Env(), known[0], text)
 	case !slices.Contains(known, c.Contract):
-		return nil, exit.Usage(fmt.Errorf("--contract, got %q, want %s", c.Contract, strings.Join(known, " or ")),
+		return nil, exit.Usage(fmt.Errorf("--contract must be %s, not %q", strings.Join(known, " or "), c.Contract),
 			"cotalctl probe tries any contract on a broker")
 	}
 	return demo.Run(a.Env(), c.Contract, text)

@@ -20,8 +20,8 @@ import (
 type EndpointCmd struct {
 	Add      EndpointAddCmd      `cmd:"" next:"serve,call" help:"Register an endpoint, or a further instance of it, and write its credential file."`
 	Show     endpointShowCmd     `cmd:"" next:"call,endpoint takeover" help:"Show one endpoint, or all, with commands and instances."`
-	Takeover endpointTakeoverCmd `cmd:"" next:"serve" help:"End all credentials and connections of an instance, and begin its next epoch."`
-	Remove   endpointRemoveCmd   `cmd:"" next:"endpoint show" help:"End one instance for good, or all of an endpoint."`
+	Takeover endpointTakeoverCmd `cmd:"" next:"serve" help:"Revoke all credentials of an instance, disconnect it, and begin its next epoch."`
+	Remove   endpointRemoveCmd   `cmd:"" next:"endpoint show" help:"Permanently remove one instance of an endpoint, or all of them."`
 	Transfer endpointTransferCmd `cmd:"" next:"endpoint add" help:"Give a domain, such as com.acme, to another owner."`
 }
 
@@ -41,7 +41,7 @@ type EndpointAddCmd struct {
 	File         string   `short:"f" help:"Endpoint file, in place of the name and the commands; - is standard input." placeholder:"FILE"`
 	Instance     string   `help:"Name or id of the instance; a new name adds one. Default: main." placeholder:"NAME"`
 	Owner        string   `help:"Owner token, or the name of an agent. Default: the domain's owner." placeholder:"NAME"`
-	ReviseTraits []string `help:"Command whose guard or price this contract may strip or change; repeatable." placeholder:"COMMAND"`
+	ReviseTraits []string `help:"Command whose guard or price this contract may remove or change; repeatable." placeholder:"COMMAND"`
 	GrantFlags
 	instanceFileFlags
 	PlaneFlags
@@ -49,7 +49,7 @@ type EndpointAddCmd struct {
 
 func (EndpointAddCmd) Help() string {
 	return app.Examples("cotalctl endpoint add com.acme.dice roll -o dice.creds") + "\n\n" +
-		"Run it again for a new file. A changed contract ends the files of all instances. " +
+		"Run it again for a new file. A changed contract revokes the credential files of all instances. " +
 		"--call, --channel and --read are for the instance's own agent. See cotalctl explain cotal/endpoints."
 }
 

@@ -24,14 +24,14 @@ import (
 const RedeemedProfile = "redeemed"
 
 type HandleCmd struct {
-	Compile HandleCompileCmd `cmd:"" next:"handle sign" help:"Print the permissions that redeeming a capability handle would give."`
+	Compile HandleCompileCmd `cmd:"" next:"handle sign" help:"Print the permissions that redeeming a capability handle would grant."`
 	Check   handleCheckCmd   `cmd:"" next:"handle register,handle redeem" help:"Check that each handle of a chain grants no more than its parent."`
 
 	Sign     handleSignCmd     `cmd:"" next:"handle check,handle register" help:"Sign a handle with an issuer's key."`
-	Register handleRegisterCmd `cmd:"" next:"handle redeem" help:"Put a sturdy handle into force."`
-	Redeem   handleRedeemCmd   `cmd:"" next:"handle revoke,handle close" help:"Exchange a chain of handles for a short-lived bearer."`
-	Revoke   handleRevokeCmd   `cmd:"" next:"login list" help:"Revoke a handle and all that came from it."`
-	Close    handleCloseCmd    `cmd:"" next:"login list" help:"End the session that a session grant opened."`
+	Register handleRegisterCmd `cmd:"" next:"handle redeem" help:"Activate a sturdy handle."`
+	Redeem   handleRedeemCmd   `cmd:"" next:"handle revoke,handle close" help:"Exchange a chain of handles for a short-lived login token."`
+	Revoke   handleRevokeCmd   `cmd:"" next:"login list" help:"Revoke a handle and everything derived from it."`
+	Close    handleCloseCmd    `cmd:"" next:"login list" help:"Close the session that a session grant opened."`
 }
 
 type HandleCompileCmd struct {
@@ -67,8 +67,8 @@ func (c *HandleCompileCmd) Run(a *app.App) error {
 		return err
 	}
 	if c.Space != "" && c.Space != handle.Space {
-		return exit.Refused(fmt.Errorf("%s: handle is bound to space %s, want %s", handles.Placed(c.File, handle, "space"), handle.Space, c.Space),
-			"space binds a handle to one space (§13.6)")
+		return exit.Refused(fmt.Errorf("%s: the handle is bound to space %s, not %s", handles.Placed(c.File, handle, "space"), handle.Space, c.Space),
+			"a handle is valid in only one space (§13.6)")
 	}
 	conferral, err := handle.Confer(reg)
 	if err != nil {
@@ -145,14 +145,14 @@ func (handleCheckCmd) Help() string {
 	return app.Examples(app.ExampleHandle, "cotalctl handle check handle.json") + "\n\n" +
 		"Give the chain from its root: cotalctl handle check root.json child.json grandchild.json. Every handle must be within the one before " +
 		"it: endpoint, instance, commands, mode, target, read subtrees, space, validity window, sturdiness; " +
-		"and must name it by digest. A widening is shown with a subject that the child admits and its parent does not.\n\n" +
+		"and must name it by digest. A widening is shown with a subject that the child allows and its parent does not.\n\n" +
 		"It verifies no signature, issuer, revocation or time.\n\n" +
 		"Exit codes: 0 contained, 1 a handle is contract-invalid or cannot be read, 2 usage, 3 a widening or a broken link."
 }
 
 func (c *handleCheckCmd) Run(a *app.App) error {
 	if len(c.Chain) > wire.MaxChain {
-		return exit.Usage(fmt.Errorf("chain, got %d handles, want at most %d", len(c.Chain), wire.MaxChain), "")
+		return exit.Usage(fmt.Errorf("the chain has %d handles; the limit is %d", len(c.Chain), wire.MaxChain), "")
 	}
 	chain := make([]*wire.Handle, len(c.Chain))
 	var errs problem.Problems

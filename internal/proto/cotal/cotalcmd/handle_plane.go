@@ -18,7 +18,7 @@ import (
 // askerFlags reach the plane as its operator or, with a bearer, as a principal.
 type askerFlags struct {
 	PlaneFlags
-	Bearer  string `help:"Ask as the principal of this bearer. Default: as the operator." placeholder:"FILE"`
+	Bearer  string `help:"Ask as the principal of this login token. Default: as the operator." placeholder:"FILE"`
 	Plane   string `env:"COTALCTL_PLANE" help:"With --bearer: URL of the plane's exchange." placeholder:"URL"`
 	PlaneCA string `name:"plane-ca" help:"CA certificates that the plane is checked against. Default: the system's." placeholder:"FILE"`
 }
@@ -28,7 +28,7 @@ func (f askerFlags) asker(a *app.App) (*api.Client, error) {
 	case f.Bearer != "" && f.Plane != "":
 		return exchangeFlags{Plane: f.Plane, PlaneCA: f.PlaneCA}.holder(a, f.Bearer)
 	case a.Given["bearer"] || a.Given["plane"]:
-		return nil, exit.Usage(errors.New("--bearer and --plane go together"), "the operator needs neither")
+		return nil, exit.Usage(errors.New("--bearer and --plane must be used together"), "the operator needs neither")
 	}
 	return f.Client(a)
 }
@@ -67,7 +67,7 @@ type handleRegisterCmd struct {
 
 func (handleRegisterCmd) Help() string {
 	return app.Examples("cotalctl handle register signed.json") + "\n\n" +
-		"The plane verifies the whole chain. The operator may ask, and the principal who owns the issuing key."
+		"The plane verifies the whole chain. Only the operator and the principal who owns the issuing key may do this."
 }
 
 func (c *handleRegisterCmd) Run(a *app.App) error {
@@ -81,21 +81,21 @@ func (c *handleRegisterCmd) Run(a *app.App) error {
 
 type handleRedeemCmd struct {
 	Chain  []string           `arg:"" help:"Signed handles, parents first." placeholder:"CHAIN.json"`
-	Bearer string             `required:"" help:"The holder's own bearer, from principal token." placeholder:"FILE"`
-	Out    string             `short:"o" required:"" help:"File to write the new bearer to." placeholder:"FILE"`
+	Bearer string             `required:"" help:"The holder's own login token, from principal token." placeholder:"FILE"`
+	Out    string             `short:"o" required:"" help:"File to write the new login token to." placeholder:"FILE"`
 	TTL    flags.LifetimeFlag `help:"Lifetime, at most 1h. Default: 5m." placeholder:"DURATION"`
 	exchangeFlags
 }
 
 func (handleRedeemCmd) Help() string {
 	return app.Examples("cotalctl handle redeem signed.json --bearer alice.token \\\n  --plane http://127.0.0.1:4280 -o deploy.token") + "\n\n" +
-		"The new bearer has the grants of the last handle and no others. It ends no later than that handle, or the holder's login."
+		"The new login token has the grants of the last handle and no others. It expires no later than that handle, or the holder's login."
 }
 
 func (c *handleRedeemCmd) Run(a *app.App) error {
 	ttl := time.Duration(c.TTL)
 	if ttl != 0 && ttl < time.Second || ttl > time.Hour {
-		return exit.Usage(fmt.Errorf("--ttl, got %s, want 1s to 1h", ttl), "")
+		return exit.Usage(fmt.Errorf("--ttl must be 1s to 1h, not %s", ttl), "")
 	}
 	files := principalTokenCmd{Identity: c.Bearer, Out: c.Out}
 	if err := files.checkFiles(); err != nil {
@@ -124,19 +124,19 @@ type handleRevokeCmd struct {
 func (handleRevokeCmd) Help() string {
 	return app.Examples("cotalctl handle revoke acme-1.h-1") + "\n\n" +
 		"The command returns once no server has a connection that came from the handle or a descendant. It cannot be undone. " +
-		"The operator may ask, and the principal who owns the issuing key."
+		"Only the operator and the principal who owns the issuing key may do this."
 }
 
 func (c *handleRevokeCmd) Run(a *app.App) error {
 	// A file is not taken for its name: nothing has verified it, and a revocation is final.
 	if text, err := source.ReadFile(c.Name); err == nil {
 		if h, err := wire.ParseHandle(text); err == nil && c.Name != h.Issuer+"."+h.ID {
-			return exit.Usage(fmt.Errorf("handle, got the file %q, want KEY.ID", c.Name), "cotalctl handle revoke "+h.Issuer+"."+h.ID)
+			return exit.Usage(fmt.Errorf("name the handle as KEY.ID, not by its file %q", c.Name), "cotalctl handle revoke "+h.Issuer+"."+h.ID)
 		}
 	}
 	key, id, ok := strings.Cut(c.Name, ".")
 	if !ok {
-		return exit.Usage(fmt.Errorf("handle, got %q, want KEY.ID", c.Name), "for example acme-1.h-1")
+		return exit.Usage(fmt.Errorf("the handle must be KEY.ID, not %q", c.Name), "for example acme-1.h-1")
 	}
 	done := "handle " + c.Name + " and its descendants are revoked and disconnected"
 	return tellPlane(a, c.askerFlags, api.RevokeHandle, api.HandleName{KeyID: key, ID: id}, done)
@@ -148,7 +148,7 @@ type handleCloseCmd struct {
 }
 
 func (handleCloseCmd) Help() string {
-	return app.Examples("cotalctl handle close q3Jx0v8TtVb1mKc7Yd2WzA") + "\n\nThe operator may ask, and either party to the session."
+	return app.Examples("cotalctl handle close q3Jx0v8TtVb1mKc7Yd2WzA") + "\n\nOnly the operator and the two parties to the session may do this."
 }
 
 func (c *handleCloseCmd) Run(a *app.App) error {

@@ -25,12 +25,12 @@ type handleSignCmd struct {
 	File   string             `arg:"" help:"Handle (JSON); v, iat, exp, parentDigest and sig may be missing." placeholder:"FILE"`
 	Key    string             `required:"" help:"Seed of the issuer's key." placeholder:"FILE"`
 	Parent string             `help:"Signed handle from which this one is derived." placeholder:"FILE"`
-	TTL    flags.LifetimeFlag `help:"Lifetime, if the file has no exp. Default: 1h, or until the parent ends." placeholder:"DURATION"`
+	TTL    flags.LifetimeFlag `help:"Lifetime, if the file has no exp. Default: 1h, or until the parent expires." placeholder:"DURATION"`
 }
 
 func (handleSignCmd) Help() string {
 	return app.Examples(exampleSigner, app.ExampleDraft, "cotalctl handle sign draft.json --key acme.nk > signed.json") + "\n\n" +
-		"It prints the signed handle and asks no plane. A sturdy handle counts only after cotalctl handle register.\n\n" +
+		"It prints the signed handle and does not contact the plane. A sturdy handle is valid only after cotalctl handle register.\n\n" +
 		"Exit codes: 0 signed, 1 a file is invalid or cannot be read, 2 usage, 3 the handle has expired or exceeds its parent."
 }
 
@@ -80,7 +80,7 @@ func (c *handleSignCmd) check(text []byte, parent *wire.Handle, now, end int64) 
 	}
 	if found := wire.Widenings(parent, h); len(found) > 0 {
 		return exit.Refused(fmt.Errorf("%s: the handle exceeds its parent: %s", handles.Placed(c.File, h, found[0].Path), found[0].What),
-			"a child can only narrow")
+			"a child cannot grant more than its parent")
 	}
 	return nil
 }
@@ -110,7 +110,7 @@ func readSignerKey(a *app.App, file string) (nkeys.KeyPair, error) {
 	}
 	prefix, raw, err := nkeys.DecodeSeed(bytes.TrimSpace(text))
 	if err != nil || prefix != nkeys.PrefixByteUser {
-		return nil, exit.Failed(fmt.Errorf("%s does not hold the seed of a user nkey", show.Path(file)), "cotalctl signer new makes one")
+		return nil, exit.Failed(fmt.Errorf("%s does not contain the seed of a user nkey", show.Path(file)), "cotalctl signer new makes one")
 	}
 	return nkeys.FromRawSeed(prefix, raw)
 }

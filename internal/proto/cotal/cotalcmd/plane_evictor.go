@@ -31,25 +31,25 @@ type planeEvictorCmd struct {
 	Server      string         `group:"Connection:" help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
 	Metrics     string         `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	AuthTimeout flags.WaitFlag `help:"Longest authorization timeout of the servers. Default: 2s, with TLS 3s." placeholder:"DURATION"`
-	Timeout     flags.WaitFlag `group:"Connection:" default:"5s" help:"A server is silent after this time. Default: ${default}." placeholder:"DURATION"`
+	Timeout     flags.WaitFlag `group:"Connection:" default:"5s" help:"Longest wait for a server's answer. Default: ${default}." placeholder:"DURATION"`
 	flags.TLSFlags
 }
 
 func (c *planeEvictorCmd) Help() string {
 	return "Start it before the plane. With --creds, --observer-creds and --kicker-creds it needs no space directory and no signing key. " +
 		"It adopts renewed credential files, and logs each request as JSON on standard error. " +
-		"SIGTERM answers the requests that have arrived and ends. Several instances share the work.\n\n" +
+		"On SIGTERM it answers the requests that have arrived, and exits. Several instances share the work.\n\n" +
 		app.Examples("cotalctl plane evictor")
 }
 
 func (c *planeEvictorCmd) Validate() error {
 	for _, account := range c.Account {
 		if !nkeys.IsValidPublicAccountKey(account) {
-			return errors.New("--account, want the public key of an account") // the value may be a seed
+			return errors.New("--account must be the public key of an account") // the value may be a seed
 		}
 	}
 	if got := c.AuthTimeout.Duration(); got > time.Minute {
-		return fmt.Errorf("--auth-timeout, got %s, want at most 1m", got)
+		return fmt.Errorf("--auth-timeout must be at most 1m, not %s", got)
 	}
 	return nil
 }

@@ -86,7 +86,7 @@ func (Plane) CheckNotOwned(a *app.App, dir, space string, values map[string]any)
 	for _, p := range list {
 		if p.UID == fmt.Sprint(values["uid"]) {
 			return exit.Refused(fmt.Errorf("lifecycle %s of %s belongs to the authority plane", p.UID, p.Principal),
-				"cotalctl principal retire removes it; to change its grants, then activate it again")
+				"remove it with cotalctl principal retire; to change its grants, activate it again afterwards")
 		}
 	}
 	return err

@@ -25,7 +25,7 @@ import (
 
 type planeServeCmd struct {
 	PlaneFlags
-	Exchange     string         `default:"127.0.0.1:4280" help:"Address of the exchange, where clients get bearers. Default: ${default}." placeholder:"HOST:PORT"`
+	Exchange     string         `default:"127.0.0.1:4280" help:"Address of the exchange, where clients get login tokens. Default: ${default}." placeholder:"HOST:PORT"`
 	ExchangeCert string         `name:"https-cert" aliases:"exchange-cert" help:"Certificate for HTTPS, which every address but loopback needs." placeholder:"FILE"`
 	ExchangeKey  string         `name:"https-key" aliases:"exchange-key" help:"Key of that certificate." placeholder:"FILE"`
 	URL          string         `name:"public-url" aliases:"url" help:"URL by which clients reach the exchange. Default: made from its address." placeholder:"URL"`
@@ -33,7 +33,7 @@ type planeServeCmd struct {
 	Audience     string         `help:"Audience that those tokens must have." placeholder:"NAME"`
 	OIDCCA       string         `name:"oidc-ca" help:"CA certificates that the issuer is checked against. Default: the system's." placeholder:"FILE"`
 	OIDCKeys     string         `name:"oidc-keys" help:"Address of the issuer's key set, if it is on another host, as Google's is." placeholder:"URL"`
-	TTL          flags.WaitFlag `aliases:"lifetime" default:"15m" help:"Lifetime of a bearer, and of a connection with it. Default: ${default}." placeholder:"DURATION"`
+	TTL          flags.WaitFlag `aliases:"lifetime" default:"15m" help:"Lifetime of a login token, and of a connection with it. Default: ${default}." placeholder:"DURATION"`
 	Server       string         `group:"Connection:" help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
 	Metrics      string         `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Timeout      flags.WaitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
@@ -49,24 +49,24 @@ type planeServeCmd struct {
 }
 
 func (c *planeServeCmd) Help() string {
-	return "The first start opts the space in for good: from then on agents come from cotalctl principal, not from mint. " +
+	return "The first start opts the space in permanently: from then on agents come from cotalctl principal, not from mint. " +
 		"It prints the URL of the exchange when it is ready, and logs as JSON on standard error. " +
 		"It exits when it loses its server, so let a supervisor restart it. See cotalctl explain plane. " +
-		"With --all it opts no space in, and starts each again by itself: see cotalctl explain plane/spaces.\n\n" +
+		"With --all it opts no space in, and restarts each space by itself: see cotalctl explain plane/spaces.\n\n" +
 		app.Examples("cotalctl plane evictor &", "cotalctl plane serve", "cotalctl plane serve --all --metrics 127.0.0.1:9464")
 }
 
 func (c *planeServeCmd) Validate() error {
 	if got := c.TTL.Duration(); got < 5*time.Second || got > time.Hour {
-		return fmt.Errorf("--ttl, got %s, want 5s to 1h", got)
+		return fmt.Errorf("--ttl must be 5s to 1h, not %s", got)
 	}
 	switch {
 	case c.All && c.Space != "":
-		return errors.New("--all and --space, got both, want one")
+		return errors.New("--all and --space cannot be used together")
 	case !c.All && (c.Programs != "" || c.AuthTimeout != 0):
 		return errors.New("--programs and --auth-timeout need --all")
 	case c.AuthTimeout.Duration() > time.Minute:
-		return fmt.Errorf("--auth-timeout, got %s, want at most 1m", c.AuthTimeout.Duration())
+		return fmt.Errorf("--auth-timeout must be at most 1m, not %s", c.AuthTimeout.Duration())
 	}
 	return nil
 }

@@ -16,10 +16,10 @@ import (
 
 type PrincipalCmd struct {
 	Activate PrincipalActivateCmd `cmd:"" next:"agent,say,call" help:"Admit an agent or a person to the space."`
-	Takeover principalTakeoverCmd `cmd:"" next:"agent,principal show" help:"End all credentials and connections of a principal, and keep its messages."`
-	Retire   PrincipalRetireCmd   `cmd:"" next:"principal show,principal activate" help:"End a principal for good, and free its name."`
+	Takeover principalTakeoverCmd `cmd:"" next:"agent,principal show" help:"Revoke all credentials of a principal and disconnect it, but keep its messages."`
+	Retire   PrincipalRetireCmd   `cmd:"" next:"principal show,principal activate" help:"Remove a principal permanently, and free its name."`
 	Show     principalShowCmd     `cmd:"" next:"principal takeover,principal retire" help:"Show the state of one principal, or of all."`
-	Token    principalTokenCmd    `cmd:"" next:"handle redeem,login list" help:"Exchange an OIDC token or an agent's secret for a bearer to connect with."`
+	Token    principalTokenCmd    `cmd:"" next:"handle redeem,login list" help:"Exchange an OIDC token or an agent's secret for a login token."`
 }
 
 // PrincipalFlags name a principal of a space.

@@ -33,7 +33,7 @@ func (f GrantFlags) grant(params map[string]any) (calls []api.Call, err error) {
 		params["role"] = f.Role
 	}
 	if f.AnyTarget && len(f.Call) == 0 {
-		return nil, exit.Usage(errors.New("--any-target widens --call"), "add --call ENDPOINT")
+		return nil, exit.Usage(errors.New("--any-target needs --call"), "add --call ENDPOINT")
 	}
 	for _, text := range f.Call {
 		address, commands, named := strings.Cut(text, ":")
@@ -43,7 +43,7 @@ func (f GrantFlags) grant(params map[string]any) (calls []api.Call, err error) {
 			call.Commands = strings.Split(strings.ReplaceAll(commands, ":", ","), ",")
 		}
 		if !wire.ValidEndpoint(endpoint) || pinned && instance == "" || slices.Contains(call.Commands, "") {
-			return nil, exit.Usage(fmt.Errorf("--call, got %.120q, want ENDPOINT[@INSTANCE][:COMMAND,…]", text), "for example com.acme.dice:roll")
+			return nil, exit.Usage(fmt.Errorf("--call must be ENDPOINT[@INSTANCE][:COMMAND,…], not %.120q", text), "for example com.acme.dice:roll")
 		}
 		calls = append(calls, call)
 	}
@@ -51,5 +51,5 @@ func (f GrantFlags) grant(params map[string]any) (calls []api.Call, err error) {
 }
 
 type epochFlag struct {
-	Epoch uint64 `help:"End only this epoch, so that a script can retry safely." placeholder:"N"`
+	Epoch uint64 `help:"Take over only from this epoch, so that a script can retry safely." placeholder:"N"`
 }

@@ -23,9 +23,9 @@ import (
 
 // IssueFlags select the credential and secret files to write after an operation.
 type IssueFlags struct {
-	Out       string             `short:"o" help:"Write a credential, which has a row in the ledger." placeholder:"FILE"`
+	Out       string             `short:"o" help:"Write a credential, which is recorded in the ledger." placeholder:"FILE"`
 	TTL       flags.LifetimeFlag `help:"Lifetime of that credential, such as 12h or 30d. Default: the profile's." placeholder:"DURATION"`
-	SecretOut string             `help:"Write the secret that a managed agent exchanges for bearers." placeholder:"FILE"`
+	SecretOut string             `help:"Write the secret that a managed agent exchanges for login tokens." placeholder:"FILE"`
 }
 
 // Operation builds the request. It checks the output files first: a takeover must not end a credential whose replacement cannot be stored.
@@ -56,11 +56,11 @@ func checkFolderOf(path string) error {
 func checkSecretTarget(path string) error {
 	switch old, err := target.ReadFile(path); {
 	case path == "-":
-		return exit.Usage(errors.New("--secret-out, got -, want a file name"), "")
+		return exit.Usage(errors.New("--secret-out must name a file, not standard output"), "")
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return err
 	case len(old) > 0 && !bytes.HasPrefix(old, []byte(api.SecretPrefix)):
-		return exit.Refused(fmt.Errorf("%s holds something other than a secret", show.Path(path)), "name another file, or remove it first")
+		return exit.Refused(fmt.Errorf("%s contains something other than a secret", show.Path(path)), "name another file, or remove it first")
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func (f exchangeFlags) holder(a *app.App, file string) (*api.Client, error) {
 	}
 	token := strings.TrimSpace(string(text))
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r >= unicode.MaxASCII }) {
-		return nil, exit.Usage(fmt.Errorf("%s does not hold one token or secret", show.Path(file)), "a .creds file needs no exchange")
+		return nil, exit.Usage(fmt.Errorf("%s does not contain exactly one token or secret", show.Path(file)), "a .creds file needs no exchange")
 	}
 	config := &tls.Config{}
 	if f.PlaneCA != "" {
@@ -49,7 +49,7 @@ func (f exchangeFlags) holder(a *app.App, file string) (*api.Client, error) {
 			return nil, err
 		}
 		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, exit.Usage(fmt.Errorf("%s holds no certificate in PEM format", show.Path(f.PlaneCA)), "")
+			return nil, exit.Usage(fmt.Errorf("%s contains no certificate in PEM format", show.Path(f.PlaneCA)), "")
 		}
 	}
 	client, err := api.Holder(f.Plane, token, config)
@@ -61,16 +61,16 @@ func (f exchangeFlags) holder(a *app.App, file string) (*api.Client, error) {
 
 type principalTokenCmd struct {
 	Identity    string `arg:"" help:"File with an OIDC token or an agent's secret; - is standard input." placeholder:"FILE"`
-	Out         string `short:"o" required:"" help:"File to write the bearer to." placeholder:"FILE"`
+	Out         string `short:"o" required:"" help:"File to write the login token to." placeholder:"FILE"`
 	Actor       string `help:"With an OIDC token: which of your principals to be. Default: your only one." placeholder:"NAME"`
 	View        string `help:"With an OIDC token: log in with this profile instead of agent." placeholder:"NAME"`
-	SentinelOut string `help:"Also write the sentinel, which a client presents beside its bearer." placeholder:"FILE"`
+	SentinelOut string `help:"Also write the sentinel, which a client presents with its login token." placeholder:"FILE"`
 	exchangeFlags
 }
 
 func (principalTokenCmd) Help() string {
 	return app.Examples("cotalctl principal token bob.secret --plane http://127.0.0.1:4280 -o bob.token") + "\n\n" +
-		"It needs no space directory. See cotalctl explain plane for how a client connects with the bearer."
+		"It needs no space directory. See cotalctl explain plane for how a client connects with the login token."
 }
 
 func (c *principalTokenCmd) Run(a *app.App) error {
@@ -96,7 +96,7 @@ func (c *principalTokenCmd) store(a *app.App, bearer api.Bearer) (err error) {
 		err = files.Replace(c.Out, []byte(bearer.Token+"\n"))
 	}
 	if err == nil {
-		fmt.Fprintf(a.Stdout, "%s: bearer of %s, expires %s\n", show.Path(c.Out), textfmt.Escape(bearer.Principal), bearer.Expires.Format(time.RFC3339))
+		fmt.Fprintf(a.Stdout, "%s: login token of %s, expires %s\n", show.Path(c.Out), textfmt.Escape(bearer.Principal), bearer.Expires.Format(time.RFC3339))
 		fmt.Fprintln(a.Stdout, "connect with the sentinel (principal token --sentinel-out), a random user ID and the inbox prefix _INBOX_<ID>")
 		fmt.Fprintf(a.Stdout, "  nats --creds %s -s \"nats://$(openssl rand -hex 16):$(cat %s)@HOST:PORT\"\n",
 			show.Path(cmp.Or(c.SentinelOut, "sentinel.creds")), show.Path(c.Out))
@@ -107,13 +107,13 @@ func (c *principalTokenCmd) store(a *app.App, bearer api.Bearer) (err error) {
 func (c *principalTokenCmd) checkFiles() error {
 	same := func(other string) bool { return other != "" && kong.ExpandPath(other) == kong.ExpandPath(c.Out) }
 	if slices.Contains([]string{"", "-", "text", "json"}, c.Out) || same(c.Identity) || same(c.SentinelOut) {
-		return exit.Usage(fmt.Errorf("-o, got %q, want a file for the bearer alone", c.Out), "for example -o bob.token")
+		return exit.Usage(fmt.Errorf("-o must name a separate file for the login token, not %q", c.Out), "for example -o bob.token")
 	}
 	switch old, err := target.ReadFile(c.Out); {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return err
 	case len(old) > 0 && !strings.HasPrefix(string(old), "eyJ"): // every JWT begins with this prefix
-		return exit.Refused(fmt.Errorf("%s holds something other than a bearer", show.Path(c.Out)), "name another file, or remove it first")
+		return exit.Refused(fmt.Errorf("%s contains something other than a login token", show.Path(c.Out)), "name another file, or remove it first")
 	case c.SentinelOut != "":
 		return flags.CheckCredsFile(c.SentinelOut)
 	}

@@ -25,8 +25,8 @@ type SayCmd struct {
 }
 
 func (SayCmd) Help() string {
-	return "Ends when the broker has stored the message, and prints nothing; -o json prints its id. " +
-		"For a peer that is not present, or a role, it does not check that anybody gets it. The exit code is 3 if the sender may not post " +
+	return "Exits when the broker has stored the message, and prints nothing; -o json prints its id. " +
+		"For a peer that is not present, or a role, it does not check that the message is received. The exit code is 3 if the sender may not post " +
 		"there.\n\n" +
 		app.Examples("cotalctl say --creds alice.creds team.backend I rolled a 4", "cotalctl say --creds alice.creds @bob are you there")
 }
@@ -73,7 +73,7 @@ func (c *SayCmd) Run(a *app.App) error {
 func destination(word string) (cotal.Destination, error) {
 	if peer, ok := strings.CutPrefix(word, "@"); ok {
 		if p, err := wire.ParsePrincipal(wire.FullID(peer)); err != nil || !wire.ValidOpenOwner(p.Owner) {
-			return cotal.Destination{}, fmt.Errorf("peer, got %.140q, want a name such as bob, or owner.actor", peer)
+			return cotal.Destination{}, fmt.Errorf("a peer must be owner.actor or a name such as bob, not %.140q", peer)
 		}
 		return cotal.Peer(peer), nil
 	} else if role, ok := strings.CutPrefix(word, "%"); ok {

@@ -41,7 +41,7 @@ func (p *peers) find(name string) (to cotal.Destination, err error) {
 	case len(ids) == 1 && ids[0] != usual:
 		return to, ep.Refuse(ep.Conflict, "the %s that is present has another owner: write to @%s, or to @%s", name, ids[0], usual)
 	case err != nil: // sending works without the roster
-		fmt.Fprintf(p.app.Stderr, "cotalctl: the roster cannot be read, so @%s is %s\n", name, usual)
+		fmt.Fprintf(p.app.Stderr, "cotalctl: the roster cannot be read, so @%s is taken to be %s\n", name, usual)
 	case len(ids) == 0:
 		fmt.Fprintf(p.app.Stderr, "cotalctl: no %s is present, so the message waits for %s, if that exists\n", name, usual)
 	}

@@ -30,7 +30,7 @@ type ServeCmd struct {
 func (ServeCmd) Help() string {
 	return "Runs the program for each request, with the command as its last argument and the arguments as JSON on standard input. " +
 		"COTAL_CALLER, COTAL_TARGET, COTAL_KEY and COTAL_DEADLINE are set. What it prints is the answer; an exit code other than 0 is a failure. " +
-		"It serves until Ctrl-C, and exits 3 when its credential has ended.\n\n" +
+		"It serves until Ctrl-C, and exits 3 when its credential expires or is revoked.\n\n" +
 		app.Examples("cotalctl endpoint add com.acme.dice roll -o dice.creds", `cotalctl serve --creds dice.creds -- sh -c 'echo "{\"rolled\": 4}"'`)
 }
 
@@ -39,7 +39,7 @@ func (c *ServeCmd) Run(a *app.App) error {
 		c.Program = c.Program[1:]
 	}
 	if len(c.Program) == 0 || c.Max < 1 {
-		return exit.Usage(errors.New("want a program after --, and --max of at least 1"), "cotalctl serve --help")
+		return exit.Usage(errors.New("a program must follow --, and --max must be at least 1"), "cotalctl serve --help")
 	}
 	// Catch SIGPIPE instead of ignoring it: the program would inherit an ignored signal, and its pipelines need it.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)

@@ -19,8 +19,8 @@ import (
 )
 
 type ServicesCmd struct {
-	Serve  servicesServeCmd  `cmd:"" next:"endpoint add,principal activate" help:"Run a copy of the trusted services: one works, the others wait."`
-	Secret servicesSecretCmd `cmd:"" next:"services serve" help:"Write the secret with which a copy on another machine reaches the plane."`
+	Serve  servicesServeCmd  `cmd:"" next:"endpoint add,principal activate" help:"Run the trusted services. One process is active; any others are standbys."`
+	Secret servicesSecretCmd `cmd:"" next:"services serve" help:"Write the secret with which the services on another machine log in to the plane."`
 }
 
 // dutyFlags configure the services, for services serve and up.
@@ -48,14 +48,14 @@ type servicesServeCmd struct {
 }
 
 func (c *servicesServeCmd) Help() string {
-	return "It holds no key: the plane logs each of its duties in. It waits for the plane and for the working copy, " +
-		"and logs as JSON on standard error. SIGTERM hands the work to the next copy and ends. See cotalctl explain cotal/services.\n\n" +
+	return "It needs no key: each service logs in through the plane. It waits for the plane, stands by while another process is active, " +
+		"and logs as JSON on standard error. On SIGTERM it hands over to a standby and exits. See cotalctl explain cotal/services.\n\n" +
 		app.Examples("cotalctl plane evictor &", "cotalctl plane serve &", "cotalctl services serve")
 }
 
 func (c *servicesServeCmd) Validate() error {
 	if (c.Plane == "") != (c.Secret == "") {
-		return errors.New("--plane and --secret, got one, want both")
+		return errors.New("--plane and --secret must be used together")
 	}
 	return nil
 }
@@ -100,8 +100,8 @@ type servicesSecretCmd struct {
 
 func (servicesSecretCmd) Help() string {
 	return app.Examples("cotalctl services secret -o services.secret") + "\n\n" +
-		"Protect it like the space directory: its holder can read all messages and activate agents. " +
-		"cotalctl principal retire local.manager ends it."
+		"Protect it like the space directory: anyone who has it can read all messages and activate agents. " +
+		"cotalctl principal retire local.manager revokes it."
 }
 
 func (c *servicesSecretCmd) Run(a *app.App) error {

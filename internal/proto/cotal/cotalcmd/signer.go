@@ -116,7 +116,7 @@ type signerRevokeCmd struct {
 
 func (signerRevokeCmd) Help() string {
 	return app.Examples("cotalctl signer revoke acme-1") + "\n\n" +
-		"It cannot be undone. To end what was already redeemed, also use cotalctl handle revoke and cotalctl handle close."
+		"It cannot be undone. To revoke what was already redeemed, also use cotalctl handle revoke and cotalctl handle close."
 }
 
 func (c *signerRevokeCmd) Run(a *app.App) error {

@@ -35,7 +35,7 @@ func (c *UpCmd) Help() string {
 
 func (c *UpCmd) Validate() error {
 	if c.All && c.Space != "" {
-		return errors.New("--all and --space, got both, want one")
+		return errors.New("--all and --space cannot be used together")
 	}
 	return nil
 }

@@ -137,7 +137,7 @@ func (p *Process) load() (c credentials, err error) {
 		return c, err
 	}
 	if want := p.config.Space; want != "" && want != c.identity.Space {
-		return c, c.serve.fail("space, got %s, want %s", c.identity.Space, want)
+		return c, c.serve.fail("it belongs to space %s, not %s", c.identity.Space, want)
 	}
 	if c.observer, err = readCredential(observerProfile, p.config.Observer); err != nil {
 		return c, err

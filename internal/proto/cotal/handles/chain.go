@@ -75,6 +75,6 @@ func PrintChain(w io.Writer, doc *Chain) {
 		}
 	}
 	if doc.OK {
-		fmt.Fprintf(w, "%d handles, each within its parent; nothing is verified\n", len(doc.Links))
+		fmt.Fprintf(w, "%d handles, each within its parent; signatures, issuers, revocations and times were not checked\n", len(doc.Links))
 	}
 }

@@ -70,10 +70,10 @@ func Input(file string, sets []string, h *wire.Handle, profile *contract.Profile
 		case !signed:
 			in.Values[name] = set[name]
 		case name == "capabilities" || name == "reads":
-			return in, exit.Usage(fmt.Errorf("--set %s, got a value, want none: the handle says what it grants", name), "")
+			return in, exit.Usage(fmt.Errorf("--set %s is not allowed, because the handle says what it grants", name), "")
 		case given != set[name]:
-			return in, exit.Refused(fmt.Errorf("%s: handle is bound to the holder %s of lifecycle %s, got %s %v, want %v", Placed(file, h, "holder"),
-				h.Holder.Principal, h.Holder.LifecycleUID, name, set[name], given),
+			return in, exit.Refused(fmt.Errorf("%s: the handle is bound to the holder %s of lifecycle %s, so %s must be %v, not %v", Placed(file, h, "holder"),
+				h.Holder.Principal, h.Holder.LifecycleUID, name, given, set[name]),
 				"only its holder may present or redeem a handle (§13.6)")
 		}
 	}

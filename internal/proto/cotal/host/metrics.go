@@ -42,7 +42,7 @@ func (h *Host) Status() Status {
 		if e.running != nil {
 			s.Exchange = e.running.Plane.URL()
 			if s.Served = e.running.services.Working(); !s.Served {
-				s.Reason = "its services do not work in this process: they wait for the lease or for a server"
+				s.Reason = "its services are not active in this process: they wait for the lease or for a server"
 			}
 		}
 		status.Spaces = append(status.Spaces, s)
@@ -81,7 +81,7 @@ type collector struct{ *Host }
 func (collector) Describe(chan<- *prometheus.Desc) {}
 
 func (c collector) Collect(out chan<- prometheus.Metric) {
-	served := prometheus.NewDesc("cotalctl_spaces_served", "1 if a space that is to be served here is.", []string{"space"}, nil)
+	served := prometheus.NewDesc("cotalctl_spaces_served", "1 if this process serves a space that it should serve.", []string{"space"}, nil)
 	failures := prometheus.NewDesc("cotalctl_spaces_failures_total", "Starts and runs of a space that failed.", []string{"space"}, nil)
 	for _, s := range c.Status().Spaces {
 		if !s.wanted {

@@ -106,7 +106,7 @@ func (s *Server) claimant(ctx context.Context, profiles ...string) (act Act, err
 	}
 	if profile, _ := id.Claims["profile"].(string); !slices.Contains(profiles, profile) || recode(id.Claims["act"], &act) != nil {
 		return Act{}, api.Errorf(api.PermissionDenied, "an agent gets its own with cotalctl principal token",
-			"this call needs a bearer of the profile %s", strings.Join(profiles, " or "))
+			"this call needs a login token of the profile %s", strings.Join(profiles, " or "))
 	}
 	return act, nil
 }

@@ -58,11 +58,11 @@ func (s *Server) warnUnledgered(info keydir.SpaceInfo) {
 		s.log.Error("the record of issued credentials is unreadable", "error", err)
 	}
 	for _, i := range issued {
-		s.log.Warn("an earlier credential has no row in the ledger", "profile", i.Profile, "hint", "end it with cotalctl revoke "+i.User)
+		s.log.Warn("an earlier credential has no entry in the ledger", "profile", i.Profile, "hint", "revoke it with cotalctl revoke "+i.User)
 	}
 	for _, key := range info.Scoped {
 		if p := s.space.Contract.Profiles[key.Profile]; p != nil && space.Ledgered(p) {
-			s.log.Warn("a scoped key can sign users without a row in the ledger", "profile", key.Profile,
+			s.log.Warn("a scoped key can sign users without an entry in the ledger", "profile", key.Profile,
 				"hint", "remove it with cotalctl deprovision scoped "+key.Name)
 		}
 	}
@@ -74,8 +74,8 @@ func (s *Server) checkNoEarlierCredential(who wire.Principal) error {
 	issued, err := s.space.Unledgered()
 	for _, i := range issued {
 		if slices.Contains(i.Tags, "principal:"+who.Dot()) {
-			return api.Errorf(api.FailedPrecondition, "end it first: cotalctl revoke "+i.User,
-				"%s has a credential from before the plane, which no takeover or retirement would end", who.Dot())
+			return api.Errorf(api.FailedPrecondition, "revoke it first: cotalctl revoke "+i.User,
+				"%s has a credential from before the plane, which no takeover or retirement would revoke", who.Dot())
 		}
 	}
 	return err

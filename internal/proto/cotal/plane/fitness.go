@@ -51,15 +51,15 @@ func (s *Server) checkFit(isNew bool) error {
 	} else if time.Since(v.at) > verdictLife/2 { // so that logins do not wait for a silent server
 		s.fitness.asking.DoChan("", s.askDoctor)
 	}
-	hint := "cotalctl doctor says more; mend that, or restart the plane with --skip-doctor REASON"
+	hint := "run cotalctl doctor and fix what it reports, or restart the plane with --skip-doctor REASON"
 	switch {
 	case v.unfit != nil:
-		return api.Errorf(api.FailedPrecondition, hint, "nothing is issued: %v", v.unfit)
+		return api.Errorf(api.FailedPrecondition, hint, "the plane issues no credentials: %v", v.unfit)
 	case v.unsure != nil && isNew:
 		if failure, ok := errors.AsType[*exit.Error](v.unsure); ok {
 			hint = cmp.Or(failure.Hint, hint)
 		}
-		return api.Errorf(api.Unavailable, hint, "nothing new is issued: %v", v.unsure)
+		return api.Errorf(api.Unavailable, hint, "the plane issues no new credentials: %v", v.unsure)
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func (s *Server) prepareFolder(ctx context.Context) (err error) {
 	}
 	if hasOtherCallout(s.space, before) {
 		return exit.Refused(fmt.Errorf("space %s has a callout, and the plane does not have its keys", s.space.Name),
-			"replace it, which ends its logins: "+s.provisionCommand()+" --rotate")
+			"replace it, which disconnects its logins: "+s.provisionCommand()+" --rotate")
 	}
 	s.warnUnledgered(before)
 	if before.Plane {

@@ -58,7 +58,7 @@ func fingerprint(stored cotal.Params) string {
 func checkViews(in api.Activation) error {
 	for _, view := range in.Views {
 		if !slices.Contains(views, view) {
-			return api.Errorf(api.BadRequest, "", "view, got %q, want one of %s", view, strings.Join(views, ", "))
+			return api.Errorf(api.BadRequest, "", "the view must be one of %s, not %q", strings.Join(views, ", "), view)
 		} else if in.Subject == "" {
 			return api.Errorf(api.BadRequest, "add --subject", "only a person can have a view")
 		}

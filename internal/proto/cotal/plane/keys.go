@@ -51,7 +51,7 @@ func loadKeys(path string) (k exchangeKeys, err error) {
 	}
 	if json.Unmarshal(text, &k) != nil || k.Schema != keysSchema || len(k.Bearers) != keyBytes || len(k.Secrets) != keyBytes {
 		return k, exit.Failed(fmt.Errorf("%s: the key file is damaged, or not in the format %s", show.Path(path), keysSchema),
-			"restore it from a backup; or remove it to get new keys, which invalidates all bearer tokens and the secrets of all agents")
+			"restore it from a backup; or remove it to get new keys, which invalidates all login tokens and the secrets of all agents")
 	}
 	return k, nil
 }

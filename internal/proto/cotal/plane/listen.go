@@ -33,9 +33,9 @@ func (w Web) Check() error {
 	host, _, err := net.SplitHostPort(w.Address)
 	switch {
 	case err != nil:
-		return exit.Usage(fmt.Errorf("--exchange, got %q, want HOST:PORT", w.Address), "")
+		return exit.Usage(fmt.Errorf("--exchange must be HOST:PORT, not %q", w.Address), "")
 	case (w.Cert == "") != (w.Key == ""):
-		return exit.Usage(errors.New("--https-cert and --https-key, got one, want both"), "")
+		return exit.Usage(errors.New("--https-cert and --https-key must be used together"), "")
 	case w.Cert == "" && !exchange.Loopback(host):
 		return exit.Usage(fmt.Errorf("--exchange %s would carry secrets unencrypted", w.Address),
 			"add --https-cert and --https-key, or listen on 127.0.0.1 behind a proxy with TLS")
@@ -44,7 +44,7 @@ func (w Web) Check() error {
 	case w.URL != "":
 		return api.CheckURL(w.URL)
 	case host == "" || net.ParseIP(host).IsUnspecified():
-		return exit.Usage(fmt.Errorf("--exchange %s names no host for holders", w.Address), "add --public-url https://HOST:PORT")
+		return exit.Usage(fmt.Errorf("--exchange %s names no host that clients can connect to", w.Address), "add --public-url https://HOST:PORT")
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func boundBodies(next http.Handler) http.Handler {
 		if small || r.Header.Get("Authorization") == "" || strings.HasSuffix(r.URL.Path, string(api.Exchange)) {
 			if r.Body = http.MaxBytesReader(w, r.Body, smallBody); r.ContentLength > smallBody {
 				daemon.SkipBody(w, r)
-				refuse(w, api.Error{Code: api.BadRequest, Message: "the body is too large: a login, or a call without a caller, may have 16 KiB"})
+				refuse(w, api.Error{Code: api.BadRequest, Message: "the body is too large: a login, or a call without a caller, may have at most 16 KiB"})
 				return
 			}
 		} else if turns.Acquire(r.Context(), 1) == nil {

@@ -32,7 +32,7 @@ func (s *Server) serveManager(mux *api.Mux, admit func(context.Context) error) {
 func (s *Server) spawnAgent(ctx context.Context, in api.Spawning) (none api.Outcome, err error) {
 	who, err := wire.ParsePrincipal(in.Name)
 	if err != nil || in.Program == "" {
-		return none, api.Errorf(api.BadRequest, "", "want OWNER.ACTOR and a program")
+		return none, api.Errorf(api.BadRequest, "", "a spawn needs a name in the form OWNER.ACTOR, and a program")
 	} else if _, err := s.servicesRoot(ctx, in.By); err != nil {
 		return none, err
 	}

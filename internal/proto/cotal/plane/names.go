@@ -15,7 +15,7 @@ func (s *Server) parseName(w api.Who) (wire.Principal, error) {
 	owner, actor, full := strings.Cut(w.Name, ".")
 	switch {
 	case owner == "" || full && (actor == "" || w.Subject != ""):
-		return wire.Principal{}, api.Errorf(api.BadRequest, "", "name, got %q, want ACTOR, or OWNER.ACTOR without --subject", w.Name)
+		return wire.Principal{}, api.Errorf(api.BadRequest, "", "the name %q must be ACTOR, or OWNER.ACTOR if --subject is not given", w.Name)
 	case full:
 		return wire.Principal{Owner: owner, Actor: actor}, nil
 	case w.Subject == "":
@@ -66,7 +66,7 @@ func (s *Server) find(ctx context.Context, o api.Operation) (h wire.Holder, stat
 	}
 	note(ctx, "principal", found[0].Dot())
 	if status, err = s.plane.Show(ctx, found[0]); err == nil && o.UID != "" && o.UID != status.LifecycleUID {
-		err = api.Errorf(api.Expired, "", "%s is lifecycle %s, not %s", found[0], status.LifecycleUID, o.UID)
+		err = api.Errorf(api.Expired, "", "%s has the lifecycle %s, not %s", found[0], status.LifecycleUID, o.UID)
 	}
 	return wire.Holder{Principal: found[0], LifecycleUID: status.LifecycleUID}, status, err
 }

@@ -61,7 +61,7 @@ func (s *Server) serveRail(ctx context.Context) error {
 					return
 				case msg := <-requests:
 					if err := s.answerRail(nc, instance, msg); err != nil {
-						s.log.Warn("no reply on the rail", "subject", fmt.Sprintf("%.512s", msg.Subject), "error", err)
+						s.log.Warn("a request on the rail was not answered", "subject", fmt.Sprintf("%.512s", msg.Subject), "error", err)
 					}
 				}
 			}
@@ -87,7 +87,7 @@ func (s *Server) answerRail(nc *nats.Conn, instance string, msg *nats.Msg) error
 	caller, request, begun := t[3]+"."+t[4], railRequest{}, false
 	failure := s.answer(&call{route: retireCommand, attrs: []any{"principal", target.Dot(), "by", caller}}, func(ctx context.Context) error {
 		if err := api.Decode(bytes.NewReader(msg.Data), &request); err != nil || request.ID == "" || request.Op != retireCommand {
-			return api.Errorf(api.BadRequest, "", "want {id, op: %s, args: {opId, serveEndpoint, serveInstanceId, serveEpoch}}", retireCommand)
+			return api.Errorf(api.BadRequest, "", "the request must be {id, op: %s, args: {opId, serveEndpoint, serveInstanceId, serveEpoch}}", retireCommand)
 		}
 		err := s.retireFor(ctx, caller, target, request)
 		begun = errors.Is(err, cotal.ErrUnfinished)

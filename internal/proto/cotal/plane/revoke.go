@@ -20,7 +20,7 @@ const parallelRevocations = 32
 func (s *Server) revokeLogin(ctx context.Context, in api.LoginRevocation) (api.RevokedLogins, error) {
 	out := api.RevokedLogins{Rows: map[string]bool{}}
 	if (in.Name == "") == (len(in.Rows) == 0) {
-		return out, api.Errorf(api.BadRequest, "", "give a name or rows")
+		return out, api.Errorf(api.BadRequest, "", "the request must have either name or rows")
 	}
 	if in.Name != "" {
 		err := s.revokePrincipal(ctx, in.Name, &out)

@@ -198,7 +198,7 @@ func (s *Server) manage(ctx context.Context, in api.Management) (none api.Outcom
 	case in.Do == api.DoRetire:
 		return s.retire(ctx, o)
 	}
-	return none, api.Errorf(api.BadRequest, "", "want retire, or takeover with an epoch")
+	return none, api.Errorf(api.BadRequest, "", "the operation must be retire, or takeover with an epoch")
 }
 
 var placeholder = regexp.MustCompile(`\{[^}]*\}`)

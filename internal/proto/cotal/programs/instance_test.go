@@ -121,7 +121,7 @@ func TestVirtualEndpoint(t *testing.T) {
 	}
 
 	r.limitDeliveries(def.Endpoint, "jobs")
-	cotaltest.Await(t, "the report of the edited pool", func() bool { return strings.Contains(r.log.String(), "max_deliver, got 1") })
+	cotaltest.Await(t, "the report of the edited pool", func() bool { return strings.Contains(r.log.String(), "max_deliver must be -1, not 1") })
 	equal(t, "starts", r.starts("lazy"), 2)
 }
 

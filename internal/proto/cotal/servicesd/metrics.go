@@ -20,15 +20,15 @@ type metrics struct {
 func newMetrics(p *Process) metrics {
 	registry := prometheus.NewRegistry()
 	add := promauto.With(prometheus.WrapRegistererWithPrefix("cotalctl_services_", registry))
-	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "working", Help: "1 while this is the copy that works."},
+	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "working", Help: "1 while this process is the active one."},
 		func() float64 { return daemon.Bit(p.Working()) })
 	if dropped := p.config.LogDropped; dropped != nil {
 		add.NewCounterFunc(prometheus.CounterOpts{Name: "log_dropped_total", Help: "Log lines that were lost."}, dropped)
 	}
 	return metrics{registry,
 		add.NewCounterVec(prometheus.CounterOpts{Name: "work_total", Help: "Pieces of work by their result."}, []string{"service", "result"}),
-		add.NewCounter(prometheus.CounterOpts{Name: "takeovers_total", Help: "Epochs that this copy has ended to work."}),
-		add.NewGauge(prometheus.GaugeOpts{Name: "epoch", Help: "The last epoch in which this copy has worked."})}
+		add.NewCounter(prometheus.CounterOpts{Name: "takeovers_total", Help: "Takeovers that this process made to become active."}),
+		add.NewGauge(prometheus.GaugeOpts{Name: "epoch", Help: "The last epoch in which this process was active."})}
 }
 
 // Metrics returns this copy's metrics.

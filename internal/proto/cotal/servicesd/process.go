@@ -100,7 +100,7 @@ func refusal(err error) error {
 	case errors.Is(err, errBelowFloor), errors.Is(err, store.ErrEdited):
 		return exit.Refused(err, "restore its configuration; cotalctl doctor shows how it differs from the contract")
 	case errors.Is(err, store.ErrMarker):
-		return exit.Refused(err, "nothing of Cotal deletes this key; restore the bucket from a backup")
+		return exit.Refused(err, "Cotal never deletes this key; restore the bucket from a backup")
 	case failure != nil && (failure.Code == api.Unauthenticated || failure.Code == api.PermissionDenied):
 		return exit.Refused(err, failure.Hint)
 	}
@@ -200,7 +200,7 @@ func (p *Process) work(ctx context.Context, t *term) error {
 		patience, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseWait)
 		defer cancel()
 		if err := p.lease.Release(patience, t.supervisor, t.Incarnation); err != nil {
-			p.config.Log.Warn("the lease is not released; the next copy takes over when it has lapsed", "error", err)
+			p.config.Log.Warn("the lease is not released; a standby takes over when it expires", "error", err)
 		}
 	}
 	return err

@@ -162,6 +162,6 @@ func (c *Client) unanswered(err error) error {
 	if strings.Contains(err.Error(), "malformed HTTP") { // net/http has no error type for this case
 		return exit.Failed(fmt.Errorf("%w %s: that port does not speak HTTP", ErrNoPlane, c.where), "give the URL that plane serve prints")
 	}
-	return exit.Failed(fmt.Errorf("the plane %s gave no answer, so the outcome is unknown: %v", c.where, err),
+	return exit.Failed(fmt.Errorf("the plane %s did not answer, so the outcome is unknown: %v", c.where, err),
 		"run the same command again once the plane is up")
 }

@@ -100,7 +100,7 @@ func Decode(body io.Reader, into any) error {
 		return err
 	}
 	if _, err := decoder.Token(); err != io.EOF {
-		return errors.New("there is more after the object")
+		return errors.New("there is more text after the JSON object")
 	}
 	return nil
 }
