@@ -125,7 +125,7 @@ func testedSubjects(t contract.Test, s *store) ([]subject.Pattern, error) {
 	}
 	parts := s.holds(subject.Pattern(t.Subject))
 	if len(parts) == 0 {
-		return nil, fmt.Errorf("filter %q matches nothing that stream %s stores, want a part of %s", t.Subject, s.stream, s.subjects)
+		return nil, fmt.Errorf("filter %q matches nothing in stream %s, which stores %s", t.Subject, s.stream, s.subjects)
 	}
 	return parts, nil
 }

@@ -37,7 +37,7 @@ func TestDiff(t *testing.T) {
 		{"publish: [a, b], kv: {bucket: b, do: read}", "kv: [{do: read, bucket: b}], publish: [b, 'a']", nil},
 		{"publish: [a, b]", "publish: [c, a]", []string{"shop into D", "- p  publish b", "+ p  publish c"}},
 		{"consume: S", "consume: {stream: S, filter: s.a}", []string{"shop into D",
-			"! S/p  a consumer that exists keeps its old filter until its client updates it or you delete it",
+			"! S/p  an existing consumer keeps its old filter until its client updates it or you delete it",
 			"- p    consume S", "+ p    consume {filter: s.a, stream: S}"}},
 	} {
 		old, next, plan := load(t, c.old, ""), load(t, c.next, ""), apply.NewPlan("shop", "D")

@@ -47,14 +47,14 @@ func Notes(old, next *contract.Contract) []Item {
 			note(KindProfile, p.Name, "its clients must set the inbox prefix "+p.Inbox.Source+" in place of "+was.Inbox.Source)
 		}
 		if p.Lifetime.Default < was.Lifetime.Default {
-			note(KindProfile, p.Name, "credentials that exist keep their expiry date")
+			note(KindProfile, p.Name, "existing credentials keep their expiry date")
 		}
 	}
 	if len(shared) > 0 {
 		note(KindPolicy, next.Name, "shared inbox: every user of "+Names(shared)+" can read the answers and stored messages sent to the others")
 	}
 	for _, name := range refiltered(old, next) {
-		note(KindConsumer, name, "a consumer that exists keeps its old filter until its client updates it or you delete it")
+		note(KindConsumer, name, "an existing consumer keeps its old filter until its client updates it or you delete it")
 	}
 	return out
 }
@@ -100,7 +100,7 @@ func Moves(old, next *contract.Contract, was, is func(account string) string) (i
 	before := old.Topologies[0]
 	for _, p := range Profiles(next) {
 		to := next.Topologies[0].Account(p.Name, p.Home)
-		from, text := to, "lands in another account, because account "+to+" changed its place in the list of accounts"
+		from, text := to, "moves to another account, because account "+to+" changed its place in the list of accounts"
 		if q := old.Profiles[p.Name]; q != nil && before.Account(q.Name, q.Home) != to {
 			from = before.Account(q.Name, q.Home)
 			text = "moves from account " + from + " to " + to
@@ -120,13 +120,13 @@ func MovesByPlace(old, next *contract.Contract) []Item {
 // NoteRemoved asks for confirmation if a run removes more than half of the users.
 func (p *Plan) NoteRemoved(removed, before int) {
 	if 2*removed > before {
-		p.Warn(Revokes, KindPolicy, p.Policy, fmt.Sprintf("takes out %d of %s", removed, textfmt.Count(before, "user")))
+		p.Warn(Revokes, KindPolicy, p.Policy, fmt.Sprintf("removes %d of %s", removed, textfmt.Count(before, "user")))
 	}
 }
 
 // NoteUnlisted reports n users of earlier runs that stay as they are, because the policy has no "users" key.
 func (p *Plan) NoteUnlisted(n int) {
-	p.Warn(Note, KindPolicy, p.Policy, textfmt.Count(n, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
+	p.Warn(Note, KindPolicy, p.Policy, textfmt.Count(n, "user")+" listed earlier will be neither renewed nor revoked; users: {} revokes all")
 }
 
 func filterText(filter *contract.Template) string {

@@ -33,7 +33,7 @@ func (p *Plan) Lines() []string {
 			}
 			line := fmt.Sprintf("%s %-*s  %s", mark, width, item.Name, item.Text)
 			if item.Messages != nil && item.Kind == KindConsumer {
-				line += " (at stake: up to " + textfmt.Count(*item.Messages, "message") + ")"
+				line += " (at risk: up to " + textfmt.Count(*item.Messages, "message") + ")"
 			} else if item.Messages != nil {
 				line += " (it holds " + textfmt.Count(*item.Messages, "message") + ")"
 			}
@@ -41,7 +41,7 @@ func (p *Plan) Lines() []string {
 		}
 	}
 	if len(p.Undone) > 0 {
-		out = append(out, "left undone, so that the rest can be applied: "+strings.Join(p.Undone, ", "))
+		out = append(out, "skipped, so that the rest can be applied: "+strings.Join(p.Undone, ", "))
 	}
 	return append(out, p.users()...)
 }
@@ -91,7 +91,7 @@ func (p *Plan) Files(dir string) []string {
 	if first.Expires != 0 {
 		line += ", valid at least until " + time.Unix(first.Expires, 0).UTC().Format(time.RFC3339)
 	}
-	return []string{line, fmt.Sprintf("each client sets its inbox prefix, such as %s for %s", first.Inbox, first.User)}
+	return []string{line, fmt.Sprintf("each client must set its inbox prefix, such as %s for %s", first.Inbox, first.User)}
 }
 
 // whole lists the items that are added or removed entirely: "profiles billing, web; bucket sessions".
@@ -145,9 +145,9 @@ func (p *Plan) users() []string {
 func (p *Plan) Outcome(noServer string) string {
 	line := noServer
 	if n := len(p.Servers); n > 0 && p.Counted {
-		line = fmt.Sprintf("in force on %d of %s: %s", n, textfmt.Count(n, "server"), Names(p.Servers))
+		line = fmt.Sprintf("applied on %d of %s: %s", n, textfmt.Count(n, "server"), Names(p.Servers))
 	} else if n > 0 {
-		line = "in force on " + Names(p.Servers) + "; there may be other servers"
+		line = "applied on " + Names(p.Servers) + "; there may be other servers"
 	}
 	if !p.Pending() {
 		line = p.Policy + ": nothing to do, " + line

@@ -127,7 +127,7 @@ func (d *Dir) Account(space, account string) (*Account, error) {
 	}
 	keys := a.plainSigners()
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("account %s: signing keys, got none without a scope, want one", a.Name)
+		return nil, fmt.Errorf("account %s has no signing key without a scope", a.Name)
 	}
 	a.Signing = keys[0]
 	r, err := d.Rotation(space, account)

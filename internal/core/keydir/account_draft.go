@@ -110,7 +110,7 @@ func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (thr
 // fits refuses a JWT that is too large for the servers.
 func (s AccountSpec) fits(text string) error {
 	if size := len(text) + 1 + signatureSize; s.MaxJWT > 0 && size > s.MaxJWT {
-		return exit.WithHint(fmt.Errorf("account %s: %w: it would have %d bytes, and a server takes %d", accountName(s.Space, s.Account), ErrTooLarge, size, s.MaxJWT),
+		return exit.WithHint(fmt.Errorf("account %s: %w: it would have %d bytes, but the limit is %d", accountName(s.Space, s.Account), ErrTooLarge, size, s.MaxJWT),
 			"raise max_payload on every server; revocations are dropped once their credentials have expired")
 	}
 	return nil

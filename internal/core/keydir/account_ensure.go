@@ -129,7 +129,7 @@ func (d *Dir) drawAccountKeys(s AccountSpec) (keys accountKeys, fresh []nkeys.Ke
 		return keys, nil, err
 	}
 	if s.Rand == nil {
-		return keys, nil, fmt.Errorf("account %s: got no source of keys, want one", accountName(s.Space, s.Account))
+		return keys, nil, fmt.Errorf("account %s cannot be created without a source of keys", accountName(s.Space, s.Account))
 	}
 	if keys, err = d.pendingKeys(s); err != nil {
 		return keys, nil, err

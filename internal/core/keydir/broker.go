@@ -66,8 +66,8 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 		if r, err := d.findStockServer(ctx); err == nil && r != nil { // the lock's holder may be only checking, like this process
 			return nil, r, nil
 		}
-		return nil, nil, exit.WithHint(fmt.Errorf("%s: %w: another process runs its broker and does not say where", d.path, ErrLocked),
-			"wait for that command to end, or use the --server that it serves")
+		return nil, nil, exit.WithHint(fmt.Errorf("%s: %w: another process runs its broker at an unknown address", d.path, ErrLocked),
+			"wait for that command to finish, or name its broker with --server")
 	}
 	running, err := d.findStockServer(ctx)
 	if err == nil && running == nil {

@@ -111,7 +111,7 @@ func (b *Bundle) Check(space string) error {
 		errs = append(errs, checkAccount(space, id), err)
 	}
 	if b.Accounts[""] == "" {
-		errs = append(errs, errors.New("accounts, got none, want the space's own"))
+		errs = append(errs, errors.New("the space's own account is missing"))
 	}
 	for public, seed := range b.Seeds {
 		got := ""
@@ -119,12 +119,12 @@ func (b *Bundle) Check(space string) error {
 			got, _ = key.PublicKey()
 		}
 		if got != public || !nkeys.IsValidPublicAccountKey(public) {
-			errs = append(errs, fmt.Errorf("key %q, want one of an account with its seed", public))
+			errs = append(errs, fmt.Errorf("key %q is not an account key with a matching seed", public))
 		}
 	}
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(b.Files)), slices.Collect(maps.Keys(b.Issued))) {
 		if !filepath.IsLocal(name) || path.Clean(name) != name || name == spaceFile || name == restoringFile {
-			errs = append(errs, fmt.Errorf("file, got %q, want one of the space", name))
+			errs = append(errs, fmt.Errorf("file %q does not belong to the space", name))
 		}
 	}
 	return errors.Join(errs...)

@@ -36,7 +36,7 @@ func (c Callout) Keys() []string {
 // ParseCallout reads the text of a record.
 func ParseCallout(path string, text []byte) (c Callout, err error) {
 	if json.Unmarshal(text, &c) != nil || c.Schema != CalloutSchema || c.Answer == "" {
-		return Callout{}, exit.WithHint(fmt.Errorf("%s: want a record of the form %s", path, CalloutSchema), "restore it from a backup")
+		return Callout{}, exit.WithHint(fmt.Errorf("%s is not a record of the format %s", path, CalloutSchema), "restore it from a backup")
 	}
 	return c, nil
 }

@@ -52,13 +52,13 @@ func (o ServerOptions) withDefaults(operator string) ServerOptions {
 func (o ServerOptions) check() error {
 	switch {
 	case o.Port < -1 || o.Port > 65535:
-		return fmt.Errorf("port, got %d, want 1 to 65535, or -1 for any", o.Port)
+		return fmt.Errorf("the port must be 1 to 65535, or -1 for any, not %d", o.Port)
 	case o.MaxControlLine < 0 || o.MaxPayload < 0:
-		return fmt.Errorf("limits, got max_control_line %d and max_payload %d, want bytes", o.MaxControlLine, o.MaxPayload)
+		return fmt.Errorf("max_control_line (%d) and max_payload (%d) cannot be negative", o.MaxControlLine, o.MaxPayload)
 	case o.Store != "" && !filepath.IsAbs(o.Store): // a relative path would depend on the server's working directory
-		return fmt.Errorf("store, got %q, want an absolute path", o.Store)
+		return fmt.Errorf("the store must be an absolute path, not %q", o.Store)
 	case strings.ContainsAny(o.ServerName, " \t\r\n"):
-		return fmt.Errorf("server name, got %q, want no white space", o.ServerName)
+		return fmt.Errorf("server name %q cannot contain white space", o.ServerName)
 	}
 	return nil
 }

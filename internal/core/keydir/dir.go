@@ -113,7 +113,7 @@ func (d *Dir) checkRoot() error {
 		return fmt.Errorf("directory: %w", err)
 	}
 	if !info.IsDir() {
-		return fmt.Errorf("%s: got a file, want a directory", d.path)
+		return fmt.Errorf("%s is a file, not a directory", d.path)
 	}
 	return files.CheckPrivate(d.path, info)
 }
@@ -130,7 +130,7 @@ func (d *Dir) Lock(ctx context.Context) (unlock func(), err error) {
 	}
 	release, err := files.Lock(ctx, d.join(lockFile))
 	if errors.Is(err, files.ErrLocked) {
-		return nil, exit.WithHint(fmt.Errorf("%s: %w: another command is editing it (%w)", d.path, ErrLocked, ctx.Err()), "wait for it to end, then run again")
+		return nil, exit.WithHint(fmt.Errorf("%s: %w: another command is editing it (%w)", d.path, ErrLocked, ctx.Err()), "wait for it to finish, then try again")
 	} else if err != nil {
 		return nil, fmt.Errorf("lock: %w", err)
 	}
@@ -157,7 +157,7 @@ func checkName(what, name string) error {
 }
 
 func badName(what, name string) error {
-	return fmt.Errorf("%s, got %q, want at most %d letters, digits, \"-\" and \"_\", the first a letter or digit", what, name, maxName)
+	return fmt.Errorf("%s %q must have at most %d letters, digits, \"-\" and \"_\", and start with a letter or digit", what, name, maxName)
 }
 
 // load reads and checks operator.jwt and system.jwt.
@@ -174,7 +174,7 @@ func (d *Dir) load() error {
 		return damaged(d.join(operatorFile), err)
 	}
 	if !op.IsSelfSigned() {
-		return fmt.Errorf("%s: issuer, got %s, want %s", d.join(operatorFile), op.Issuer, op.Subject)
+		return fmt.Errorf("%s is signed by %s, not by the operator %s itself", d.join(operatorFile), op.Issuer, op.Subject)
 	}
 	d.operator = op
 	if text, err = d.readFile(systemFile); err != nil {
@@ -185,7 +185,7 @@ func (d *Dir) load() error {
 		return damaged(d.join(systemFile), err)
 	}
 	if sys.Subject != op.SystemAccount {
-		return fmt.Errorf("%s: account, got %s, want %s as %s says", d.join(systemFile), sys.Subject, op.SystemAccount, operatorFile)
+		return fmt.Errorf("%s contains account %s, not %s as %s says", d.join(systemFile), sys.Subject, op.SystemAccount, operatorFile)
 	}
 	d.system = sys
 	return nil
@@ -206,7 +206,7 @@ func (d *Dir) decodeAccount(token string) (*jwt.AccountClaims, error) {
 		return nil, err
 	}
 	if !d.operator.DidSign(c) {
-		return nil, fmt.Errorf("issuer, got %s, want the operator %s", c.Issuer, d.operator.Subject)
+		return nil, fmt.Errorf("the JWT is signed by %s, not by the operator %s", c.Issuer, d.operator.Subject)
 	}
 	return c, nil
 }

@@ -92,7 +92,7 @@ func (d *Dir) checkOurs() error {
 		}
 	}
 	if foreign != "" {
-		return exit.WithHint(fmt.Errorf("%s: got other files (%s) and no %s, want a space directory or an empty one", d.path, foreign, operatorFile),
+		return exit.WithHint(fmt.Errorf("%s is neither empty nor a space directory: it has other files (%s) and no %s", d.path, foreign, operatorFile),
 			"name another directory with --dir; if its "+operatorFile+" was lost, restore it")
 	}
 	return nil
@@ -102,7 +102,7 @@ func (d *Dir) checkOurs() error {
 // exists, a run was killed, and the next run starts over.
 func (d *Dir) make(o Options) error {
 	if o.Rand == nil || o.MintSystem == nil {
-		return errors.New("new directory: got no source of keys or no minter of system credentials, want both")
+		return errors.New("a new directory needs a source of keys and a minter of system credentials")
 	}
 	if _, err := d.write(makingFile, []byte("being made; remove the directory or run again\n")); err != nil {
 		return err

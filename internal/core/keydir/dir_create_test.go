@@ -152,16 +152,16 @@ func TestRefusals(t *testing.T) {
 		spoil            func(t *testing.T, dir string) error
 	}{
 		{name: "untouched", spoil: func(*testing.T, string) error { return nil }},
-		{"group may list", "mode, got 0750, want 0700", "chmod 700 ", func(_ *testing.T, dir string) error { return chmod(dir, 0o750) }},
-		{"world may enter", "mode, got 0701, want 0700", "chmod 700 ", func(_ *testing.T, dir string) error { return chmod(dir, 0o701) }},
-		{"seed readable", "mode, got 0640, want 0600", "chmod 600 ", func(t *testing.T, dir string) error { return chmod(key(t, dir), 0o640) }},
-		{"seed is a link", "want a regular file", "", func(t *testing.T, dir string) error {
+		{"group may list", "must have mode 0700, not 0750", "chmod 700 ", func(_ *testing.T, dir string) error { return chmod(dir, 0o750) }},
+		{"world may enter", "must have mode 0700, not 0701", "chmod 700 ", func(_ *testing.T, dir string) error { return chmod(dir, 0o701) }},
+		{"seed readable", "must have mode 0600, not 0640", "chmod 600 ", func(t *testing.T, dir string) error { return chmod(key(t, dir), 0o640) }},
+		{"seed is a link", "is not a regular file", "", func(t *testing.T, dir string) error {
 			k := key(t, dir)
 			return errors.Join(os.Rename(k, filepath.Join(dir, "elsewhere")), os.Symlink(filepath.Join(dir, "elsewhere"), k))
 		}},
 		{"no operator", "no space directory", "provision", func(_ *testing.T, dir string) error { return os.Remove(filepath.Join(dir, "operator.jwt")) }},
 		{"no system account", "not found", "", func(_ *testing.T, dir string) error { return os.Remove(filepath.Join(dir, "system.jwt")) }},
-		{"foreign system account", "issuer, got", "", func(t *testing.T, dir string) error {
+		{"foreign system account", "not by the operator", "", func(t *testing.T, dir string) error {
 			other := fresh(t)
 			o := options()
 			o.Rand = seeded(5)
@@ -173,7 +173,7 @@ func TestRefusals(t *testing.T) {
 	}
 	if os.Geteuid() == 0 {
 		cases = append(cases, cases[0])
-		cases[len(cases)-1].name, cases[len(cases)-1].want, cases[len(cases)-1].hint = "another owner", "owner, got user 1234", "owner"
+		cases[len(cases)-1].name, cases[len(cases)-1].want, cases[len(cases)-1].hint = "another owner", "belongs to user 1234", "owner"
 		cases[len(cases)-1].spoil = func(_ *testing.T, dir string) error { return os.Chown(dir, 1234, -1) }
 	}
 	for _, c := range cases {

@@ -113,7 +113,7 @@ type Document map[string]any
 func Payload(token string, into any) error {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {
-		return fmt.Errorf("JWT, got %d parts, want 3", len(parts))
+		return fmt.Errorf("a JWT must have 3 parts, not %d", len(parts))
 	}
 	dec := json.NewDecoder(base64.NewDecoder(base64.RawURLEncoding, strings.NewReader(parts[1])))
 	dec.UseNumber()

@@ -108,7 +108,7 @@ func readRegular(path string) ([]byte, error) {
 	defer f.Close()
 	data, err := io.ReadAll(io.LimitReader(f, maxFile+1))
 	if err == nil && len(data) > maxFile {
-		err = fmt.Errorf("%s: got more than %d bytes, want less", path, maxFile)
+		err = fmt.Errorf("%s is larger than %d bytes", path, maxFile)
 	}
 	if err != nil {
 		return nil, err
@@ -119,7 +119,7 @@ func readRegular(path string) ([]byte, error) {
 // regular fails if path exists and is not a regular file.
 func regular(path string) error {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return fmt.Errorf("%s: got %s, want a regular file", path, info.Mode().Type())
+		return fmt.Errorf("%s is not a regular file (mode %s)", path, info.Mode().Type())
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func (d *Dir) readNote(rel string, into any) (bool, error) {
 func (d *Dir) writeNote(rel string, note any) error {
 	text, err := json.Marshal(note)
 	if len(text) > maxFile { // a larger file could not be read back
-		err = fmt.Errorf("got %d bytes, want at most %d", len(text), maxFile)
+		err = fmt.Errorf("the file would have %d bytes, but the limit is %d", len(text), maxFile)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", rel, err)

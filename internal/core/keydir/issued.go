@@ -62,7 +62,7 @@ func (d *Dir) RecordIssued(space string, now time.Time, all ...Issued) error {
 	list := make([]files.File, len(all))
 	for n, i := range all {
 		if !nkeys.IsValidPublicUserKey(i.User) {
-			return fmt.Errorf("user, got %q, want a public user key", i.User)
+			return fmt.Errorf("%q is not a public user key", i.User)
 		}
 		text, err := json.Marshal(i)
 		if err != nil {
@@ -148,7 +148,7 @@ func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 			continue // the record expired and was just deleted
 		}
 		if !strings.Contains(n, "-"+i.User+issuedSuffix) || i.Expires != expires {
-			return nil, fmt.Errorf("%s: record, got one of %s, want that of the user in its name", d.join(rel), i.User)
+			return nil, fmt.Errorf("%s: the record of user %s does not match the name of the file", d.join(rel), i.User)
 		}
 		out = append(out, i)
 	}

@@ -49,7 +49,7 @@ func (d *Dir) keepKey(key nkeys.KeyPair, public string) error {
 // another key's seed.
 func (d *Dir) key(public string) (nkeys.KeyPair, error) {
 	if !nkeys.IsValidPublicKey(public) {
-		return nil, fmt.Errorf("key, got %q, want a public nkey", public)
+		return nil, fmt.Errorf("%q is not a public nkey", public)
 	}
 	rel := keyPath(public)
 	if err := files.CheckPrivateFile(d.join(rel)); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -62,12 +62,12 @@ func (d *Dir) key(public string) (nkeys.KeyPair, error) {
 	defer clear(seed)
 	key, err := nkeys.FromSeed(bytes.TrimSpace(seed))
 	if err != nil {
-		return nil, fmt.Errorf("%s: got no seed, want the seed of the key that names the file", d.join(rel))
+		return nil, fmt.Errorf("%s does not contain a seed", d.join(rel))
 	}
 	got, err := key.PublicKey()
 	if err != nil || got != public {
 		key.Wipe()
-		return nil, fmt.Errorf("%s: got the seed of %s, want that of the key that names the file", d.join(rel), got)
+		return nil, fmt.Errorf("%s contains the seed of %s, not of the key in its name", d.join(rel), got)
 	}
 	return key, nil
 }
@@ -140,7 +140,7 @@ func (d *Dir) KeepSigningKey(key nkeys.KeyPair) error {
 // DropSigningKey removes the seed of a key; an absent one is fine.
 func (d *Dir) DropSigningKey(public string) error {
 	if !nkeys.IsValidPublicAccountKey(public) {
-		return fmt.Errorf("signing key, got %q, want a public account key", public)
+		return fmt.Errorf("signing key %q is not a public account key", public)
 	}
 	return d.remove(keyPath(public))
 }

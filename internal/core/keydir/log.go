@@ -68,7 +68,7 @@ func (d *Dir) AppendLog(space string, now time.Time, entries ...LogEntry) error 
 			return fmt.Errorf("log of space %s: %w", space, err)
 		}
 		if size := lines.Len() - before; size > maxLogLine {
-			return fmt.Errorf("log of space %s: line, got %d bytes, want at most %d", space, size, maxLogLine)
+			return fmt.Errorf("log of space %s: the line has %d bytes, but the limit is %d", space, size, maxLogLine)
 		}
 	}
 	rel := logRel(space)
@@ -91,7 +91,7 @@ func appendSynced(path string, line []byte) error {
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular(): // a pipe would block, and a symlink could point anywhere
-		return fmt.Errorf("got %s, want a regular file", info.Mode().Type())
+		return fmt.Errorf("it is not a regular file (mode %s)", info.Mode().Type())
 	}
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE, files.FileMode)
 	if err != nil {

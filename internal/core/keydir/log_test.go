@@ -86,7 +86,7 @@ func TestLogRefused(t *testing.T) {
 	t.Parallel()
 	dir := fresh(t)
 	d := ensure(t, dir)
-	if err := d.AppendLog("main", start(), skipped(strings.Repeat("x", 5000))); err == nil || !strings.Contains(err.Error(), "want at most 4096") {
+	if err := d.AppendLog("main", start(), skipped(strings.Repeat("x", 5000))); err == nil || !strings.Contains(err.Error(), "but the limit is 4096") {
 		t.Errorf("a long line: got %v", err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "spaces", "main")); err == nil {
@@ -109,7 +109,7 @@ func TestLogRefused(t *testing.T) {
 		if err := make(file); err != nil {
 			t.Fatal(err)
 		}
-		if err := d.AppendLog("main", start(), skipped("x")); err == nil || !strings.Contains(err.Error(), "want a regular file") {
+		if err := d.AppendLog("main", start(), skipped("x")); err == nil || !strings.Contains(err.Error(), "is not a regular file") {
 			t.Errorf("got %v, want a refusal", err)
 		}
 		if err := os.RemoveAll(file); err != nil {

@@ -212,12 +212,12 @@ type ConflictError struct {
 func (e *ConflictError) Error() string {
 	lines := make([]string, len(e.Conflicts))
 	for i, c := range e.Conflicts {
-		lines[i] = fmt.Sprintf("account %s: %s: servers hold %s, want %s; this directory wrote %s before", e.Account, c.Path, c.Held, c.Next, c.Last)
+		lines[i] = fmt.Sprintf("account %s: %s is %s on the servers, but should be %s; this directory last wrote %s", e.Account, c.Path, c.Held, c.Next, c.Last)
 	}
 	return strings.Join(lines, "\n")
 }
 
 // Hint says what to do next.
 func (e *ConflictError) Hint() string {
-	return "another program changed the same claims: use it to set them to the wanted or the earlier values, then run this again"
+	return "another program changed the same claims: use it to set them to the new or the last written values, then run this again"
 }

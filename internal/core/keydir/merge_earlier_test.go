@@ -75,9 +75,9 @@ func TestKeepsEarlier(t *testing.T) {
 				}
 			}
 			plan, err := d.PlanAccount(s)
-			want := keydir.AccountPlan{Change: keydir.None, Diff: []string{}, Kept: []string{"exports[service theirs]: not of this directory",
-				"limits.conn: not of this directory", "mappings.orders: not of this directory", "signing_keys." + key + ": not of this directory",
-				"revocations: 1 not of this directory"}}
+			want := keydir.AccountPlan{Change: keydir.None, Diff: []string{}, Kept: []string{"exports[service theirs]: added by another program",
+				"limits.conn: added by another program", "mappings.orders: added by another program", "signing_keys." + key + ": added by another program",
+				"revocations: 1 added by another program"}}
 			if diff := cmp.Diff(want, plan); err != nil || diff != "" {
 				t.Errorf("plan: %v\n%s", err, diff)
 			}
@@ -171,8 +171,8 @@ func TestOldNotes(t *testing.T) {
 			s.Held = []string{rewritten(t, d, a, -time.Minute, put(key))}
 			plan, err := d.PlanAccount(s)
 			want := keydir.AccountPlan{Change: keydir.Update, Diff: []string{"signing_keys." + key + ": present → absent"}, Kept: []string{
-				"exports[service theirs]: not of this directory", "limits.conn: not of this directory", "mappings.orders: not of this directory",
-				"revocations: 1 not of this directory"}}
+				"exports[service theirs]: added by another program", "limits.conn: added by another program", "mappings.orders: added by another program",
+				"revocations: 1 added by another program"}}
 			if diff := cmp.Diff(want, plan); err != nil || diff != "" {
 				t.Errorf("plan: %v\n%s", err, diff)
 			}

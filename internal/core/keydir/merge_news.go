@@ -22,7 +22,7 @@ func (d *Dir) news(s AccountSpec, old *Account) ([]*Account, error) {
 		}
 		c, err := d.decodeAccount(token)
 		if err == nil && c.Subject != old.Public {
-			err = fmt.Errorf("subject, got %s, want %s", c.Subject, old.Public)
+			err = fmt.Errorf("it is for account %s, not %s", c.Subject, old.Public)
 		}
 		if err != nil {
 			return nil, exit.WithHint(fmt.Errorf("account %s: a JWT that the servers hold: %w", old.Name, err), "see what cotalctl doctor says of that account")

@@ -103,9 +103,9 @@ func TestKeepsOthers(t *testing.T) {
 	}
 	plan, err := d.PlanAccount(s)
 	want := keydir.AccountPlan{Change: keydir.Update, Diff: []string{"revocations.UNEW: absent → 1970-01-01T00:05:00Z"}, Kept: []string{
-		"authorization.auth_users: not of this directory", "description: not of this directory", "exports[service theirs]: not of this directory",
-		"exports[stream ours.>].revocations: not of this directory", "limits.conn: not of this directory", "mappings.orders: not of this directory",
-		"signing_keys." + signer + ": not of this directory", "tags.team:shop: not of this directory", "revocations: 2 not of this directory"}}
+		"authorization.auth_users: added by another program", "description: added by another program", "exports[service theirs]: added by another program",
+		"exports[stream ours.>].revocations: added by another program", "limits.conn: added by another program", "mappings.orders: added by another program",
+		"signing_keys." + signer + ": added by another program", "tags.team:shop: added by another program", "revocations: 2 added by another program"}}
 	if diff := cmp.Diff(want, plan); err != nil || diff != "" {
 		t.Errorf("plan: %v\n%s", err, diff)
 	}
@@ -231,7 +231,7 @@ func TestAdopts(t *testing.T) {
 	s.Held = []string{body + "." + base64.RawURLEncoding.EncodeToString(sig)}
 	plan, err := d.PlanAccount(s)
 	want := keydir.AccountPlan{Change: keydir.None, Diff: []string{}, Adopt: true,
-		Kept: []string{"flag: not of this directory", "limits.conn: not of this directory", "zones.a: not of this directory"}}
+		Kept: []string{"flag: added by another program", "limits.conn: added by another program", "zones.a: added by another program"}}
 	if diff := cmp.Diff(want, plan); err != nil || diff != "" {
 		t.Errorf("plan: %v\n%s", err, diff)
 	}
@@ -267,10 +267,10 @@ func TestHeldIsChecked(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, held := range map[string]string{
-		"issuer, got O":  foreign,
-		"subject, got A": rewritten(t, d, a, time.Hour, func(c *jwt.AccountClaims) { c.Subject = public(t) }),
-		"signature":      a.JWT[:len(a.JWT)-4] + "AAAA",
-		"3 chunks":       "nonsense",
+		"is signed by O":   foreign,
+		"is for account A": rewritten(t, d, a, time.Hour, func(c *jwt.AccountClaims) { c.Subject = public(t) }),
+		"signature":        a.JWT[:len(a.JWT)-4] + "AAAA",
+		"3 chunks":         "nonsense",
 	} {
 		s := declared()
 		s.Held = []string{held}
@@ -303,7 +303,7 @@ func TestOldDirectory(t *testing.T) {
 	s := declared()
 	s.Held = []string{rewritten(t, d, was, time.Second, func(c *jwt.AccountClaims) { c.Limits.Consumer, c.Limits.Conn = 5000, 7 })}
 	plan, err := d.PlanAccount(s)
-	want := keydir.AccountPlan{Change: keydir.Update, Kept: []string{"limits.conn: not of this directory"},
+	want := keydir.AccountPlan{Change: keydir.Update, Kept: []string{"limits.conn: added by another program"},
 		Diff: []string{"limits.consumer: 5000 → 100000", `mappings.orders.0.subject: "shop.orders" → absent`}}
 	if diff := cmp.Diff(want, plan); err != nil || diff != "" {
 		t.Errorf("%v\n%s", err, diff)
@@ -348,7 +348,7 @@ func TestMergeConverges(t *testing.T) {
 		}
 		plan, err := d.PlanAccount(s)
 		want := keydir.AccountPlan{Change: keydir.None, Diff: []string{},
-			Kept: []string{"exports[service theirs]: not of this directory", "signing_keys." + key + ": not of this directory"}}
+			Kept: []string{"exports[service theirs]: added by another program", "signing_keys." + key + ": added by another program"}}
 		if diff := cmp.Diff(want, plan); err != nil || diff != "" {
 			t.Errorf("killed after write %d: %v\n%s", kill, err, diff)
 		}
@@ -457,7 +457,7 @@ func TestOffline(t *testing.T) {
 	}
 	s.Held = []string{a.JWT, theirs}
 	plan, err := d.PlanAccount(s)
-	want := keydir.AccountPlan{Change: keydir.Update, Diff: []string{`exports[stream ours.>].name: "row" → "row 2"`}, Kept: []string{"limits.conn: not of this directory"}}
+	want := keydir.AccountPlan{Change: keydir.Update, Diff: []string{`exports[stream ours.>].name: "row" → "row 2"`}, Kept: []string{"limits.conn: added by another program"}}
 	if diff := cmp.Diff(want, plan); err != nil || diff != "" {
 		t.Errorf("plan: %v\n%s", err, diff)
 	}

@@ -110,10 +110,10 @@ func kept(others []string) []string {
 			users++
 			continue
 		}
-		out = append(out, textfmt.Printable(path)+": not of this directory")
+		out = append(out, textfmt.Printable(path)+": added by another program")
 	}
 	if users > 0 {
-		out = append(out, fmt.Sprintf("%s: %d not of this directory", revocations, users))
+		out = append(out, fmt.Sprintf("%s: %d added by another program", revocations, users))
 	}
 	return out
 }

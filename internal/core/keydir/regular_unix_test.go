@@ -48,10 +48,10 @@ func TestHostileFiles(t *testing.T) {
 		use        func(d *keydir.Dir) error
 		want       string
 	}{
-		{"lock", "lock", pipe, lock, "want a regular file"},
-		{"lock of the broker", "jetstream.lock", pipe, broker, "want a regular file"},
-		{"record is a pipe", record, pipe, issued, "want a regular file"},
-		{"record without end", record, huge, issued, "got more than 16777216 bytes"},
+		{"lock", "lock", pipe, lock, "is not a regular file"},
+		{"lock of the broker", "jetstream.lock", pipe, broker, "is not a regular file"},
+		{"record is a pipe", record, pipe, issued, "is not a regular file"},
+		{"record without end", record, huge, issued, "is larger than 16777216 bytes"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			d, _, err := keydir.Ensure(t.Context(), fresh(t), options())

@@ -76,7 +76,7 @@ func lastExpiry(user string, all []Issued) (expires int64, known bool) {
 func (d *Dir) revoked(space string) (map[string]int64, error) {
 	var out map[string]int64
 	if _, err := d.readNote(revokedRel(space), &out); err != nil {
-		return nil, exit.WithHint(err, "restore the file, or remove it: revocations then stay for ever")
+		return nil, exit.WithHint(err, "restore the file, or remove it: the existing revocations are then never dropped")
 	}
 	if out == nil { // the file is missing or contains null
 		out = map[string]int64{}

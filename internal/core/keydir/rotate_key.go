@@ -33,7 +33,7 @@ func (d *Dir) Rotation(space, account string) (*Rotation, error) {
 	}
 	for _, key := range []string{r.Old, r.New} {
 		if !nkeys.IsValidPublicAccountKey(key) {
-			return nil, fmt.Errorf("%s: key, got %q, want a public account key", d.join(rotationRel(space, account)), key)
+			return nil, fmt.Errorf("%s: %q is not a public account key", d.join(rotationRel(space, account)), key)
 		}
 	}
 	return &r, nil
@@ -63,7 +63,7 @@ func (d *Dir) BeginRotation(s AccountSpec) (*Rotation, error) {
 		// Killed between the note and the seed: nothing refers to that key.
 	}
 	if keys := a.plainSigners(); len(keys) != 1 {
-		return nil, fmt.Errorf("account %s: signing keys without a scope, got %d, want one", a.Name, len(keys))
+		return nil, fmt.Errorf("account %s must have one signing key without a scope, not %d", a.Name, len(keys))
 	}
 	key, public, err := newKey(nkeys.PrefixByteAccount, s.Rand)
 	if err != nil {
@@ -78,7 +78,7 @@ func (d *Dir) BeginRotation(s AccountSpec) (*Rotation, error) {
 }
 
 func lostSeed(a *Account, public string) error {
-	return exit.WithHint(fmt.Errorf("account %s: the seed of its signing key %s is gone", a.Name, public), "restore it from a backup of keys/")
+	return exit.WithHint(fmt.Errorf("account %s: the seed of its signing key %s is missing", a.Name, public), "restore it from a backup of keys/")
 }
 
 // Key returns a signing key that the account's JWT or its rotation names. The caller wipes it.
@@ -88,7 +88,7 @@ func (d *Dir) Key(a *Account, public string) (nkeys.KeyPair, error) {
 		return nil, err
 	}
 	if !a.Claims.SigningKeys.Contains(public) && (r == nil || public != r.Old && public != r.New) {
-		return nil, fmt.Errorf("account %s: key, got %s, want one of its signing keys", a.Name, public)
+		return nil, fmt.Errorf("account %s: %s is not one of its signing keys", a.Name, public)
 	}
 	return d.key(public)
 }
@@ -128,7 +128,7 @@ func (d *Dir) droppable(c *jwt.AccountClaims, r *Rotation) error {
 	}
 	kept, err := d.HasSeed(r.New)
 	if err == nil && !kept {
-		err = errors.New("the seed of the new signing key is gone")
+		err = errors.New("the seed of the new signing key is missing")
 	}
 	return err
 }

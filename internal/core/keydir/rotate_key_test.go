@@ -162,7 +162,7 @@ func TestRotationRefusals(t *testing.T) {
 			}
 			_, err := d.Account("main", "")
 			return err
-		}, "want a public account key"},
+		}, "is not a public account key"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			d, _, r := rotating(t)

@@ -43,13 +43,13 @@ func checkScoped(keys []ScopedKey) error {
 	for i, k := range keys {
 		errs = append(errs, checkName("scoped key", k.Name))
 		if k.Profile == "" || k.Account == "" {
-			errs = append(errs, fmt.Errorf("scoped key %q, got no profile or account, want both", k.Name))
+			errs = append(errs, fmt.Errorf("scoped key %q needs a profile and an account", k.Name))
 		}
 		if !nkeys.IsValidPublicAccountKey(k.Key) {
-			errs = append(errs, fmt.Errorf("key of scoped key %q, got %q, want a public account key", k.Name, k.Key))
+			errs = append(errs, fmt.Errorf("scoped key %q: %q is not a public account key", k.Name, k.Key))
 		}
 		if slices.ContainsFunc(keys[:i], func(o ScopedKey) bool { return o.Name == k.Name }) {
-			errs = append(errs, fmt.Errorf("scoped key %q, got it twice, want each name once", k.Name))
+			errs = append(errs, fmt.Errorf("scoped key %q is listed twice", k.Name))
 		}
 	}
 	return errors.Join(errs...)
@@ -64,7 +64,7 @@ func (d *Dir) ScopedSigner(space, account, public string) (nkeys.KeyPair, *Accou
 	scope, _ := a.Claims.SigningKeys.GetScope(public)
 	us, ok := scope.(*jwt.UserScope)
 	if !ok {
-		return nil, nil, nil, fmt.Errorf("account %s: signing key %s, got none with a scope, want one: %w", a.Name, public, ErrNotFound)
+		return nil, nil, nil, fmt.Errorf("account %s: scoped signing key %s: %w", a.Name, public, ErrNotFound)
 	}
 	key, err := d.key(public)
 	if err != nil {

@@ -32,7 +32,7 @@ func (d *Dir) Servers() ([]Server, error) {
 	var list serverList
 	found, err := d.readNote(serversFile, &list)
 	if err == nil && found && list.Schema != serversSchema {
-		err = fmt.Errorf("%s: schema, got %q, want %q", d.join(serversFile), list.Schema, serversSchema)
+		err = fmt.Errorf("%s has the schema %q, not %q", d.join(serversFile), list.Schema, serversSchema)
 	}
 	if err != nil {
 		return nil, exit.WithHint(err, "restore the file, or delete it and name the servers with --server once more")

@@ -43,13 +43,13 @@ type Limits struct {
 func (s SpaceInfo) check() error {
 	var errs []error
 	if s.Contract == "" {
-		errs = append(errs, errors.New("contract, got nothing, want a name or directory"))
+		errs = append(errs, errors.New("the contract is missing: it must be a name or a directory"))
 	}
 	if s.Topology == "" {
-		errs = append(errs, errors.New("topology, got nothing, want a name"))
+		errs = append(errs, errors.New("the topology is missing"))
 	}
 	if s.Replicas < 1 || s.Replicas > maxReplicas {
-		errs = append(errs, fmt.Errorf("replicas, got %d, want 1 to %d", s.Replicas, maxReplicas))
+		errs = append(errs, fmt.Errorf("replicas must be 1 to %d, not %d", maxReplicas, s.Replicas))
 	}
 	return errors.Join(append(errs, checkScoped(s.Scoped))...)
 }
@@ -70,7 +70,7 @@ func (d *Dir) Space(space string) (SpaceInfo, error) {
 	dec.KnownFields(true)
 	if err = dec.Decode(&info); err == nil {
 		if next := dec.Decode(&yaml.Node{}); !errors.Is(next, io.EOF) {
-			err = errors.New("got a second document, want one")
+			err = errors.New("the file contains more than one YAML document")
 		} else {
 			err = info.check()
 		}

@@ -55,9 +55,9 @@ func TestSpaceIsStrict(t *testing.T) {
 		{good, ""},
 		{good + "replica: 3\n", "field replica not found"},
 		{good + "replicas: 1\n", "already defined"},
-		{good + "---\ncontract: d\n", "second document"},
-		{"topology: t\nreplicas: 1\n", "contract, got nothing"},
-		{"contract: c\nreplicas: 9\n", "topology, got nothing"},
+		{good + "---\ncontract: d\n", "more than one YAML document"},
+		{"topology: t\nreplicas: 1\n", "the contract is missing"},
+		{"contract: c\nreplicas: 9\n", "the topology is missing"},
 		{"contract: [c]\n", "cannot unmarshal"},
 		{"", "the file is empty"},
 	} {

@@ -66,7 +66,7 @@ func (acc *accountState) behind() []string {
 	var out []string
 	for _, token := range acc.spec.Held {
 		if token == "" {
-			out = append(out, "broker: none on some server → the directory's JWT")
+			out = append(out, "broker: missing on a server → the directory's JWT")
 			continue
 		}
 		diff, err := acc.had.DiffAccount(token)
@@ -91,7 +91,7 @@ func (u *accountUpdate) catchUp() error {
 		return nil
 	}
 	if u.req.PlanOnly {
-		return exit.Refused(fmt.Errorf("the servers have not been told of the new signing key of space %s, so its streams cannot be inspected", u.name),
+		return exit.Refused(fmt.Errorf("the servers do not have the new signing key of space %s yet, so its streams cannot be inspected", u.name),
 			"run it without --plan, which pushes the key first")
 	}
 	if err := u.syncAccounts(); err != nil {
@@ -169,7 +169,7 @@ func (u *accountUpdate) checkNeverCreated(account string) error {
 	if !u.provisioned() || slices.Contains(u.edit.added, account) {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("space %s was provisioned, and the JWT of its account %s is missing from %s", u.name, account, show.Path(u.req.Dir)),
+	return exit.Refused(fmt.Errorf("space %s was provisioned, but the JWT of its account %s is missing from %s", u.name, account, show.Path(u.req.Dir)),
 		"restore it from a backup; the broker's copy is in "+filepath.Join(show.Path(u.req.Dir), "resolver"))
 }
 
@@ -220,11 +220,11 @@ func (s *Space) chosen(account string) ([]string, error) {
 	case account == "":
 		return s.topology.Accounts, nil
 	case account == contract.SystemAccount:
-		return nil, exit.Usage(fmt.Errorf("--account, got %q, which is not an account of a space", account), "its key is replaced with cotalctl rotate system")
+		return nil, exit.Usage(fmt.Errorf("--account %q is not an account of a space", account), "its key is replaced with cotalctl rotate system")
 	case s.unread && !slices.Contains(s.topology.Accounts, account):
-		return nil, exit.Usage(fmt.Errorf("--account, got %q, which cannot be resolved until the contract loads", account), "leave it out")
+		return nil, exit.Usage(fmt.Errorf("--account %q cannot be resolved until the contract loads", account), "leave it out")
 	case !slices.Contains(s.topology.Accounts, account):
-		return nil, exit.Usage(fmt.Errorf("--account, got %q, want one of %s", account, strings.Join(s.topology.Accounts, ", ")),
+		return nil, exit.Usage(fmt.Errorf("--account must be one of %s, not %q", strings.Join(s.topology.Accounts, ", "), account),
 			source.Suggest(account, s.topology.Accounts))
 	}
 	return []string{account}, nil

@@ -120,7 +120,7 @@ func (r *Rollout) keepAccounts() error {
 	further := r.s.topology.Accounts[1:]
 	for i, name := range was.Accounts {
 		if (i > 0) != slices.Contains(further, name) {
-			return exit.Refused(fmt.Errorf("account %s was removed or changed its place, and apply deletes no account", name),
+			return exit.Refused(fmt.Errorf("account %s was removed or moved in the list, but apply never deletes an account", name),
 				"begin the list with accounts: ["+strings.Join(was.Accounts, ", ")+"]; an account without profiles admits no user")
 		}
 	}
@@ -136,7 +136,7 @@ func (r *Rollout) noteOthers() error {
 	}
 	others, err := s.dir.Spaces()
 	if others = slices.DeleteFunc(others, func(name string) bool { return name == s.name }); len(others) > 0 {
-		r.plan.Warn(apply.Note, apply.KindPolicy, s.name, "new beside "+apply.Names(others)+
+		r.plan.Warn(apply.Note, apply.KindPolicy, s.name, "is added next to "+apply.Names(others)+
 			", whose credentials stay valid and whose streams are not taken over")
 	}
 	return err
@@ -184,7 +184,7 @@ func (r *Rollout) planRecord() error {
 	}
 	done, err := r.s.configured()
 	if err == nil && !done {
-		r.plan.Warn(apply.Change, apply.KindPolicy, r.s.name, "server.conf is out of date: written again")
+		r.plan.Warn(apply.Change, apply.KindPolicy, r.s.name, "server.conf is out of date and is rewritten")
 	}
 	return err
 }

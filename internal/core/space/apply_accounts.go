@@ -23,8 +23,8 @@ func (r *Rollout) planAccounts() error {
 	for i := range s.accounts {
 		acc := &s.accounts[i]
 		if acc.outdated() {
-			return exit.Refused(fmt.Errorf("the servers have not been told of the new signing key of space %s", s.name),
-				"tell them first: cotalctl provision space "+s.name+" --server URL")
+			return exit.Refused(fmt.Errorf("the servers do not have the new signing key of space %s yet", s.name),
+				"push it first: cotalctl provision space "+s.name+" --server URL")
 		}
 		if acc.had == nil || !s.provisioned() {
 			continue
@@ -43,7 +43,7 @@ func (r *Rollout) planAccounts() error {
 			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is reset to the policy: "+apply.Names(s.accountActions(acc)[0].Diff))
 		}
 		if slices.ContainsFunc(acc.kept, func(line string) bool { return strings.Contains(line, "signing_keys") }) {
-			r.plan.Warn(apply.Note, apply.KindAccount, label, "another program added a signing key, whose users the policy does not restrict: left alone")
+			r.plan.Warn(apply.Note, apply.KindAccount, label, "another program added a signing key; it is kept, and the policy does not restrict its users")
 		}
 	}
 	return nil
@@ -87,7 +87,7 @@ func (r *Rollout) heldClaims(acc *accountState) []*jwt.AccountClaims {
 		}
 		if err != nil || claims.IssuedAt < acc.had.Claims.IssuedAt {
 			r.plan.Warn(apply.Repair, apply.KindAccount, r.s.accountLabel(acc.name),
-				"a server does not hold the policy as last applied: needs a push")
+				"a server does not have the policy as last applied, so the account needs a push")
 			continue
 		}
 		for _, k := range r.s.info.Scoped {

@@ -18,7 +18,7 @@ func (r Record) Here() error {
 		return nil
 	}
 	return exit.Refused(fmt.Errorf("space %s is %w from %s: %s", r.Space, ErrAway, show.Path(r.Dir), r.Away),
-		"work in the directory that has it; to finish an interrupted move or restore, run its command again")
+		"use the directory that has the space; to finish an interrupted move or restore, run its command again")
 }
 
 // stillHere checks the Away mark again under the lock. A move may have begun while this command waited.
@@ -73,8 +73,8 @@ func allHere(d *keydir.Dir) error {
 	names, err := d.Spaces()
 	for _, name := range names {
 		if info, _ := d.Space(name); info.Away != "" { // an unreadable record counts as unmarked
-			return exit.Refused(fmt.Errorf("space %s is away, and its accounts would be opened: %s", name, info.Away),
-				"end its move or restore; drop an old copy with cotalctl space move "+name+" --drop")
+			return exit.Refused(fmt.Errorf("space %s is away, and this command would reopen its accounts: %s", name, info.Away),
+				"finish its move or restore, or drop an old copy with cotalctl space move "+name+" --drop")
 		}
 	}
 	return err

@@ -176,7 +176,7 @@ func (s *Space) Export(w *backup.Writer) (backup.Manifest, error) {
 	}
 	text, err := json.Marshal(all)
 	if err == nil && len(text) > maxContents {
-		err = fmt.Errorf("files and durables of space %s, got %d bytes, want at most %d", s.name, len(text), maxContents)
+		err = fmt.Errorf("the files and durables of space %s have %d bytes, but the limit is %d", s.name, len(text), maxContents)
 	}
 	if err != nil {
 		return m, err
@@ -253,8 +253,8 @@ func (s *Space) listed(streams []snapshot.Stream) []backup.Stream {
 	for _, stream := range streams {
 		state := stream.Kept().State
 		if stream.State.Messages > state.Messages {
-			fmt.Fprintf(s.env.Notes, "cotalctl: warning: the %d messages of stream %s are not in the backup: nats-server %s takes no snapshot "+
-				"of what it keeps in memory\n", stream.State.Messages, stream.Name, stream.Server)
+			fmt.Fprintf(s.env.Notes, "cotalctl: warning: the %d messages of stream %s are not in the backup: nats-server %s cannot snapshot "+
+				"a memory stream\n", stream.State.Messages, stream.Name, stream.Server)
 		}
 		out = append(out, backup.Stream{Name: stream.Name, Messages: state.Messages, Bytes: state.Bytes, FirstSeq: state.FirstSeq,
 			LastSeq: state.LastSeq, Durables: len(stream.Durables)})

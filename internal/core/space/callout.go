@@ -52,7 +52,7 @@ func (r *calloutRollout) Plan() *calloutsetup.Plan { return r.plan }
 func (r *calloutRollout) check() (err error) {
 	if r.want.Policy.Name != r.contract.Name || r.want.Topology.Name != r.topology.Name {
 		return exit.Refused(fmt.Errorf("space %s has contract %s in topology %s, but the rules use %s in %s", r.name,
-			r.contract.Name, r.topology.Name, r.want.Policy.Name, r.want.Topology.Name), "name the space's with --contract and --topology")
+			r.contract.Name, r.topology.Name, r.want.Policy.Name, r.want.Topology.Name), "name those of the space with --contract and --topology")
 	}
 	for _, name := range r.want.Accounts {
 		if !slices.Contains(r.topology.Accounts, name) {
@@ -135,7 +135,7 @@ func (r *calloutRollout) planConfig() error {
 	switch {
 	case err != nil || !r.want.MQTT:
 	case owner != "" && owner != r.name:
-		return exit.Refused(fmt.Errorf("MQTT logins need the server's only default_sentinel, and space %s has it", owner),
+		return exit.Refused(fmt.Errorf("MQTT logins need default_sentinel, but a server has only one and space %s uses it", owner),
 			"take the MQTT profiles out of the rules of one space")
 	case r.broker == nil || r.want.Offline:
 		r.plan.Note("MQTT logins work only on a server that has loaded default_sentinel: restart broker run, or use broker config again")

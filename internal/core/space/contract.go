@@ -33,10 +33,10 @@ func LoadContract(name string) (*contract.Contract, error) {
 	case err == nil && !info.IsDir():
 		return matrix.LoadFile(name)
 	case err != nil && matrix.IsPolicyName(name):
-		return nil, exit.Failed(fmt.Errorf("policy: %w", err), "check the path; a new one: cotalctl init policy.yaml")
+		return nil, exit.Failed(fmt.Errorf("policy: %w", err), "check the path, or create a policy: cotalctl init policy.yaml")
 	case err != nil:
 		return nil, exit.Failed(fmt.Errorf("contract %q is neither embedded nor a directory", name),
-			"embedded: "+strings.Join(embedded, ", ")+"; a new one: cotalctl init DIR")
+			"the embedded contracts are "+strings.Join(embedded, ", ")+"; to create one: cotalctl init DIR")
 	}
 	c, err := matrix.LoadDir(name)
 	if err != nil {
@@ -54,7 +54,7 @@ func FindProfile(c *contract.Contract, name string) (*contract.Profile, error) {
 	p, ok := c.Profiles[name]
 	if !ok {
 		names := contract.DeclaredProfiles(c)
-		return nil, exit.Usage(fmt.Errorf("profile is not declared by %s, got %q, want one of %s", c.Name, name, strings.Join(names, ", ")),
+		return nil, exit.Usage(fmt.Errorf("%s has no profile %q; its profiles are %s", c.Name, name, strings.Join(names, ", ")),
 			source.Suggest(name, names))
 	}
 	return p, nil
@@ -68,7 +68,7 @@ func AccountOf(c *contract.Contract, t *contract.Topology, p *contract.Profile, 
 		return accounts[0], nil
 	}
 	if !slices.Contains(accounts, name) {
-		return "", exit.Usage(fmt.Errorf("--account, got %q, want one in which %s has rows: %s", name, p.Name, strings.Join(accounts, ", ")),
+		return "", exit.Usage(fmt.Errorf("profile %s has no rows in account %q; --account must be one of %s", p.Name, name, strings.Join(accounts, ", ")),
 			source.Suggest(name, accounts))
 	}
 	return name, nil
@@ -78,10 +78,10 @@ func AccountOf(c *contract.Contract, t *contract.Topology, p *contract.Profile, 
 func CheckName(c *contract.Contract, name string) error {
 	g := c.Grammars[compile.SpaceParam]
 	if err := compile.CheckGrammar(g, name); err != nil {
-		return exit.Usage(fmt.Errorf("space name does not fit its grammar, got %q, want %s", name, err.Want), g.Hint)
+		return exit.Usage(fmt.Errorf("space name %q does not meet the rule for names: %s", name, err.Want), g.Hint)
 	}
 	if !plainName.MatchString(name) {
-		return exit.Usage(fmt.Errorf("space name cannot name a directory, got %q, want a letter or digit first", name), "")
+		return exit.Usage(fmt.Errorf("space name %q must start with a letter or digit, because it names a directory", name), "")
 	}
 	return nil
 }
@@ -112,11 +112,11 @@ func (f Choice) topology(c *contract.Contract, rec Record) (*contract.Topology, 
 	case ok:
 		return topology, nil
 	case f.Topology == "":
-		return nil, exit.Failed(fmt.Errorf("topology of the space's record is not declared by %s, got %q", c.Name, rec.Topology),
+		return nil, exit.Failed(fmt.Errorf("%s has no topology %q, which the space's record names", c.Name, rec.Topology),
 			"restore its space.yaml, or the contract that it names")
 	}
 	names := slice.Map(c.Topologies, func(t *contract.Topology) string { return t.Name })
 	want := strings.Join(names, ", ")
-	return nil, exit.Usage(fmt.Errorf("topology is not declared by %s, got %q, want one of %s", c.Name, f.Topology, want),
+	return nil, exit.Usage(fmt.Errorf("%s has no topology %q; its topologies are %s", c.Name, f.Topology, want),
 		source.Suggest(f.Topology, names))
 }

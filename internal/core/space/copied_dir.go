@@ -163,6 +163,6 @@ func (e *Env) WarnCopied(d *keydir.Dir, space string) {
 		space = names[0]
 	}
 	at := show.Path(d.Path())
-	fmt.Fprintf(e.Notes, "cotalctl: warning: %s names the keys and stores of another directory, %s: start no nats-server with it before "+
-		"cotalctl provision space %s --dir %s has written it anew\n", filepath.Join(at, "server.conf"), show.Path(from), space, show.Arg(at))
+	fmt.Fprintf(e.Notes, "cotalctl: warning: %s names the keys and stores of another directory, %s: do not start nats-server with it until "+
+		"cotalctl provision space %s --dir %s has rewritten it\n", filepath.Join(at, "server.conf"), show.Path(from), space, show.Arg(at))
 }

@@ -26,14 +26,14 @@ func (s *Space) cutAt(old Record) (int64, error) {
 	case from == "":
 		return old.CutAt, s.sameContract(old)
 	case cut == nil || cut.From != from:
-		return 0, exit.Refused(fmt.Errorf("contract %s declares no cut from %s", s.contract.Name, from),
+		return 0, exit.Refused(fmt.Errorf("contract %s declares no cutover from %s", s.contract.Name, from),
 			"name the new contract with --contract")
 	case old.CutAt != 0 && !old.Is(from): // the cut was already made
 		return old.CutAt, s.sameContract(old)
 	case !old.Is(from):
 		return 0, exit.Refused(fmt.Errorf("there is no space %s of contract %s", s.name, from), "check the name, or leave --cut-from out")
 	case len(old.Scoped) > 0:
-		return 0, exit.Refused(fmt.Errorf("scoped key %s of space %s has permissions of %s", old.Scoped[0].Name, s.name, from),
+		return 0, exit.Refused(fmt.Errorf("scoped key %s of space %s has the permissions of %s", old.Scoped[0].Name, s.name, from),
 			"remove it first with cotalctl deprovision scoped, which disconnects its users")
 	}
 	return s.env.Now().Unix(), nil

@@ -47,7 +47,7 @@ func (d *dialer) connect(ctx context.Context, account, profile string, in compil
 		return nil, err
 	}
 	if requests, _ := connect.Hears(claims.Sub, claims.Subject); !requests { // the server would carry out requests, and each would time out
-		return nil, exit.Failed(fmt.Errorf("profile %s hears no answers", profile), connect.InboxHint)
+		return nil, exit.Failed(fmt.Errorf("profile %s cannot receive replies", profile), connect.InboxHint)
 	}
 	opts, err := connect.User(cred)
 	if err != nil {

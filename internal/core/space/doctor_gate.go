@@ -74,7 +74,7 @@ func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 	if f.floors, err = FloorsFor(d.dir.Path(), d.contract, d.topology); err != nil {
 		return nil, err
 	}
-	nc, err := d.doctor("; or go on without: --skip-doctor REASON")
+	nc, err := d.doctor("; or skip the checks with --skip-doctor REASON")
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ func (r *Resident) Fit(ctx context.Context, req FitRequest) (unfit, unsure error
 		return nil, err
 	}
 	for _, c := range judge(floors).Checks {
-		found := fmt.Errorf("%s %s on %s: got %s, want %s", c.ID, c.Title, *cmp.Or(c.Server, new("the cluster")), c.Got, c.Want)
+		found := fmt.Errorf("%s %s on %s: %s (expected: %s)", c.ID, c.Title, *cmp.Or(c.Server, new("the cluster")), c.Got, c.Want)
 		switch {
 		case c.Status == doctor.Pass || !slices.Contains(gateChecks, c.ID):
 		case c.Status == doctor.Fail && c.ID != gateChecks[0]:
@@ -137,10 +137,10 @@ func (s *Space) checkFitness() (err error) {
 	case r == nil:
 		return nil
 	case s.broker != nil && (r.Servers > 1 || len(r.Cluster) > 0):
-		return exit.Usage(fmt.Errorf("--servers or --cluster, and no server runs on %s: got more than the embedded broker", show.Path(s.req.Dir)),
+		return exit.Usage(fmt.Errorf("--servers and --cluster need running servers, but no server runs on %s", show.Path(s.req.Dir)),
 			"name a server with --server URL")
 	case s.broker != nil && s.info.Replicas > 1 && !s.req.applying: // the broker would reject the first stream, or duplicate the cluster's space
-		return exit.Usage(fmt.Errorf("space %s is to have %d replicas, and no server runs on %s: got the embedded broker, which holds one",
+		return exit.Usage(fmt.Errorf("space %s needs %d replicas, but no server runs on %s and the embedded broker is a single server",
 			s.name, s.info.Replicas, show.Path(s.req.Dir)), "name the servers of the cluster with --server URL[,URL…]; cotalctl explain cluster shows how to make one")
 	case s.broker != nil:
 		return nil
@@ -176,14 +176,14 @@ func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect) 
 
 // doctor connects with the directory's doctor credential. otherwise is appended to each hint.
 func (d *dialer) doctor(otherwise string) (*nats.Conn, error) {
-	remedy := "make the system credentials anew: cotalctl rotate system --dir " + show.Arg(d.dir.Path()) + otherwise
+	remedy := "renew the system credentials: cotalctl rotate system --dir " + show.Arg(d.dir.Path()) + otherwise
 	if d.contract.Roles[contract.RoleDoctor] == "" {
-		return nil, exit.Failed(fmt.Errorf("contract %s gives the role %s to no profile, so that the servers cannot be checked",
+		return nil, exit.Failed(fmt.Errorf("contract %s has no profile with the role %s, so the servers cannot be checked",
 			d.contract.Name, contract.RoleDoctor), "name one under roles: in its contract.yaml"+otherwise)
 	}
 	path, err := SystemCreds(d.dir, d.contract, contract.RoleDoctor)
 	if errors.Is(err, keydir.ErrNotFound) {
-		return nil, exit.Failed(fmt.Errorf("no credential to ask whether the servers are fit: %w", err), remedy)
+		return nil, exit.Failed(fmt.Errorf("there is no credential to check the servers with: %w", err), remedy)
 	}
 	if err != nil {
 		return nil, err
@@ -213,20 +213,20 @@ func (e *Env) refuseUnfit(report *doctor.Report) error {
 	}
 	code, all := gate.ExitCode(), len(gate.Checks)
 	if code == exit.CodeClean && !slices.ContainsFunc(gate.Checks, func(c doctor.Result) bool { return c.ID == gateChecks[0] }) {
-		return exit.Failed(errors.New("cannot tell whether the servers are fit: no check counted them"), "")
+		return exit.Failed(errors.New("cannot tell whether the servers meet the requirements: no check counted them"), "")
 	}
 	gate.Checks = slices.DeleteFunc(gate.Checks, func(c doctor.Result) bool { return c.Status == doctor.Pass })
 	if err := errors.Join(e.quote(gate, ""), e.quote(rest, "warning: these checks failed too, but do not stop the command")); err != nil {
 		return err
 	}
-	const hint = "cotalctl doctor says the same; fix it, or skip the checks, which is logged: --skip-doctor REASON"
+	const hint = "cotalctl doctor shows the same results; fix them, or skip the checks with --skip-doctor REASON, which is logged"
 	switch n := gate.Count(doctor.Fail); code {
 	case exit.CodeClean:
 		return nil
 	case exit.CodeFindings:
-		return exit.Refused(fmt.Errorf("the servers are not fit: %d of %d checks failed, and nothing was written", n, all), hint)
+		return exit.Refused(fmt.Errorf("the servers do not meet the requirements: %d of %d checks failed, and nothing was written", n, all), hint)
 	}
-	return exit.Failed(fmt.Errorf("cannot tell whether the servers are fit: %d of %d checks could not look, and nothing was written",
+	return exit.Failed(fmt.Errorf("cannot tell whether the servers meet the requirements: %d of %d checks could not run, and nothing was written",
 		gate.Count(doctor.Skip), all), hint)
 }
 

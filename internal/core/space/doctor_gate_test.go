@@ -35,7 +35,7 @@ func TestGateJudges(t *testing.T) {
 	}{
 		"all passed": {[]doctor.Result{row("D001", doctor.Pass), row("D004", doctor.Pass)}, exit.CodeClean, ""},
 		"a floor": {[]doctor.Result{row("D001", doctor.Pass), row("D004", doctor.Fail)}, exit.CodeFindings,
-			"cotalctl: FAIL D004 title on n1: got this, want that\n"},
+			"cotalctl: FAIL D004 title on n1: this (expected: that)\n"},
 		"a skip": {[]doctor.Result{row("D001", doctor.Pass), row("D004", doctor.Skip)}, exit.CodeFailed, "cotalctl: SKIP D004"},
 		"both":   {[]doctor.Result{row("D001", doctor.Skip), row("D004", doctor.Fail)}, exit.CodeFindings, "cotalctl: SKIP D001"},
 		"something else": {[]doctor.Result{row("D001", doctor.Pass), row("D999", doctor.Fail), row("D998", doctor.Skip)}, exit.CodeClean,

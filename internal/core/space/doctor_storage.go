@@ -44,13 +44,13 @@ func judgeStorage(results []doctor.Result, floors doctor.Floors, contractName st
 		case r.Status == doctor.Pass:
 			unanswered[r.ID] = false
 		case r.Status == doctor.Fail:
-			faults = append(faults, fmt.Sprintf("%s %s on %q: got %s, want %s", r.ID, r.Title, *r.Server, r.Got, r.Want))
+			faults = append(faults, fmt.Sprintf("%s %s on %q: %s (expected: %s)", r.ID, r.Title, *r.Server, r.Got, r.Want))
 			hints = append(hints, r.Hint)
 		}
 	}
 	switch {
 	case len(faults) > 0:
-		return exit.Refused(fmt.Errorf("the servers are not fit for contract %s: %s", contractName, strings.Join(faults, "; ")),
+		return exit.Refused(fmt.Errorf("the servers do not meet the requirements of contract %s: %s", contractName, strings.Join(faults, "; ")),
 			strings.Join(slices.Compact(hints), "; "))
 	case unanswered[payloadCheck] || unanswered[syncCheck]:
 		return exit.Failed(errors.New("no server with JetStream reported its settings"), "cotalctl doctor says why")

@@ -44,8 +44,8 @@ func TestCheckStorage(t *testing.T) {
 		want, hint string
 	}{
 		{"as provisioning configured it", keydir.ServerOptions{}, "", ""},
-		{"without sync", keydir.ServerOptions{MaxPayload: 2 << 20}, "got every 2m0s, want always", "set sync_interval: always"},
-		{"a small payload", keydir.ServerOptions{MaxPayload: 1 << 20, SyncAlways: true}, "got 1048576, want >= 2097152", "set max_payload: 2097152"},
+		{"without sync", keydir.ServerOptions{MaxPayload: 2 << 20}, "every 2m0s (expected: always)", "set sync_interval: always"},
+		{"a small payload", keydir.ServerOptions{MaxPayload: 1 << 20, SyncAlways: true}, "1048576 (expected: >= 2097152)", "set max_payload: 2097152"},
 	} {
 		c.config.Port = -1
 		server, err := embedded.Start(t.Context(), embedded.Options{Dir: dir, Config: c.config})

@@ -48,7 +48,7 @@ func Host(env *Env, d *keydir.Dir, anyway bool) (*Hosted, error) {
 			if err != nil {
 				reason, _, _ := strings.Cut(err.Error(), "\n")
 				fmt.Fprintf(env.Notes, "cotalctl: warning: the contract of space %s cannot be loaded, so the space is served as it was provisioned, "+
-					"without what it keeps in memory: %s\n", name, reason)
+					"without its memory streams: %s\n", name, reason)
 				h.unread = true
 				continue
 			}

@@ -93,8 +93,8 @@ func (s *Space) restoreMemory(fresh ...string) error {
 
 // Plan notes for things that are created in the embedded broker's memory.
 const (
-	memoryOfSpace  = "in memory: made anew by each start of cotalctl broker run; beside a stock nats-server run provision again"
-	memoryOfHolder = "in memory: it ends with this command; provision it on the running broker, and again after each of its starts"
+	memoryOfSpace  = "in memory: cotalctl broker run recreates it at each start; with a stock nats-server, run provision again"
+	memoryOfHolder = "in memory: it is lost when this command exits; provision it on the running broker, and again after each restart"
 )
 
 // noteMemory adds note to the actions that create something in memory, if the broker is embedded or does not exist yet.

@@ -107,7 +107,7 @@ func openMinting(env *Env, dir, space string) (m *minting, err error) {
 func (m minting) mint(r MintRequest) (_ *Minted, err error) {
 	m.MintRequest = r
 	if most := m.contract.Broker.MostGate(); r.Gate != nil && (*r.Gate <= 0 || *r.Gate > most) {
-		return nil, exit.Usage(fmt.Errorf("--gate, got %d, want 1 to %d: max_control_line %d less the margin of %d and the %d bytes of a client", *r.Gate, most,
+		return nil, exit.Usage(fmt.Errorf("--gate must be 1 to %d, not %d: max_control_line is %d, less a margin of %d and %d bytes for the client", most, *r.Gate,
 			m.contract.Broker.MaxControlLine, m.contract.Broker.Margin, contract.ConnectOverhead),
 			"a larger gate has no effect: the server would refuse such a credential")
 	}
@@ -149,7 +149,7 @@ func Ledgered(p *contract.Profile) bool {
 }
 
 func onlyByPlane(space string, p *contract.Profile) error {
-	return exit.Refused(fmt.Errorf("space %s has an authority plane, and a minted %s would have no row in its ledger", space, p.Name),
+	return exit.Refused(fmt.Errorf("space %s has an authority plane, and a minted %s would have no entry in its ledger", space, p.Name),
 		"ask the plane: cotalctl principal activate NAME -o FILE; see cotalctl explain plane")
 }
 
@@ -160,9 +160,9 @@ func (m *minting) plain() (*Minted, error) {
 		return nil, err
 	}
 	if account == contract.SystemAccount {
-		return nil, exit.Refused(fmt.Errorf("profile %s stands in the system account, whose signing key is not kept", m.profile.Name),
+		return nil, exit.Refused(fmt.Errorf("profile %s is in the system account, whose signing key is not kept", m.profile.Name),
 			"its credential was minted with the directory: "+filepath.Join(show.Path(m.Dir), "creds", m.profile.Name+".creds")+
-				"; cotalctl rotate system makes it anew")
+				"; cotalctl rotate system renews it")
 	}
 	in, err := m.input()
 	if err != nil {

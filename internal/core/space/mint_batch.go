@@ -72,7 +72,7 @@ func (e *RevokedError) Error() string {
 
 // Revoked returns a RevokedError with its hint and exit code.
 func Revoked(file, user string) error {
-	return exit.Refused(&RevokedError{file, user}, "take the line out; to admit its holder again, remove the file")
+	return exit.Refused(&RevokedError{file, user}, "remove the line; to admit the user again, delete the file")
 }
 
 // Mint signs the credential for r.Out. It must not be handed out before Commit. If the file already has an equal credential that is current

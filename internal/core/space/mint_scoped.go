@@ -27,9 +27,9 @@ func (m *minting) scoped() (*Minted, error) {
 	case !ok:
 		return nil, noScoped(m.record.SpaceInfo, m.record.Space, m.Scoped)
 	case k.Profile != m.profile.Name:
-		return nil, exit.Usage(fmt.Errorf("scoped key %s is of profile %s, got %s", k.Name, k.Profile, m.profile.Name), "")
+		return nil, exit.Usage(fmt.Errorf("scoped key %s belongs to profile %s, not %s", k.Name, k.Profile, m.profile.Name), "")
 	case m.Account != "" && m.Account != k.Account:
-		return nil, exit.Usage(fmt.Errorf("scoped key %s is of account %s, got --account %s", k.Name, k.Account, m.Account), "leave --account out")
+		return nil, exit.Usage(fmt.Errorf("scoped key %s belongs to account %s, not %s", k.Name, k.Account, m.Account), "leave --account out")
 	}
 	return m.withKey(k)
 }
@@ -69,14 +69,14 @@ func (m *minting) withKey(k keydir.ScopedKey) (*Minted, error) {
 	}
 	kp, acc, scope, err := m.signer(k)
 	if err != nil {
-		return nil, exit.Failed(err, "make it anew: "+m.repair("provision scoped "+k.Name+" --space "+m.record.Space))
+		return nil, exit.Failed(err, "recreate it: "+m.repair("provision scoped "+k.Name+" --space "+m.record.Space))
 	}
 	defer kp.Wipe()
 	if err := m.notRevoked(acc); err != nil { // readKey does not check the system account
 		return nil, err
 	}
 	if want := template.Scope(k.Key, scope.Role, scope.Description, m.profile); !reflect.DeepEqual(want.Template, scope.Template) {
-		return nil, exit.Refused(fmt.Errorf("scoped key %s: the account holds another template than contract %s gives", k.Name, m.contract.Name),
+		return nil, exit.Refused(fmt.Errorf("scoped key %s: its template in the account differs from contract %s", k.Name, m.contract.Name),
 			"bring it up to date, which disconnects its users: "+m.repair("provision space "+m.record.Space))
 	}
 	issuer, err := credential.IssuerFrom(kp, acc.Public)
@@ -96,13 +96,13 @@ func (m *minting) withKey(k keydir.ScopedKey) (*Minted, error) {
 func joinFixed(in, shape compile.Input, t *compile.Template, name string) error {
 	for _, key := range t.Keys {
 		if _, given := in.Values[key]; given {
-			return exit.Usage(fmt.Errorf("parameter %s is given, and a scoped credential has its own public key there", key),
+			return exit.Usage(fmt.Errorf("parameter %s cannot be set: a scoped credential uses its own public key for it", key),
 				"leave it out, or mint without --scoped")
 		}
 	}
 	for _, p := range sorted.Keys(shape.Values) {
 		if v, given := in.Values[p]; given && !reflect.DeepEqual(v, shape.Values[p]) {
-			return exit.Usage(fmt.Errorf("parameter %s, got %s, want %s, which the scoped key %s fixes", p, shortJSON(v), shortJSON(shape.Values[p]), name),
+			return exit.Usage(fmt.Errorf("parameter %s cannot be %s: it is fixed to %s by the scoped key %s", p, shortJSON(v), shortJSON(shape.Values[p]), name),
 				"leave it out, mint with another key, or without --scoped")
 		}
 	}

@@ -23,7 +23,7 @@ func (m *minting) readKey() (err error) {
 		m.earlier = credential.ClaimsIn(m.KeyFile)
 	}
 	if m.User != "" && m.key != m.User {
-		return exit.Refused(fmt.Errorf("%s holds the key of %s, want %s", show.Path(m.KeyFile), m.key, m.User), "name that user's key file")
+		return exit.Refused(fmt.Errorf("%s contains the key of %s, not of %s", show.Path(m.KeyFile), m.key, m.User), "name that user's key file")
 	}
 	for _, name := range m.topology.Accounts {
 		acc, err := m.dir.Account(m.record.Space, keydir.AccountID(m.topology.Accounts, name))

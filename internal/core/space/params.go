@@ -54,7 +54,7 @@ func (f Params) Input(p *contract.Profile, space string) (compile.Input, error) 
 	maps.Copy(in.Values, f.Values)
 	maps.Copy(in.Values, set)
 	if given, ok := in.Values[compile.SpaceParam]; ok && given != space {
-		return in, exit.Usage(fmt.Errorf("parameter space, got %v, want %q as --space says", given, space), "leave it out: --space names the space")
+		return in, exit.Usage(fmt.Errorf("parameter space is %v, but --space is %q", given, space), "leave it out: --space names the space")
 	}
 	in.Values[compile.SpaceParam] = space
 	return in, nil

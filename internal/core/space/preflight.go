@@ -16,7 +16,7 @@ func (s *Space) requireRole(role string) error {
 	if s.contract.Roles[role] != "" {
 		return nil
 	}
-	return exit.Failed(fmt.Errorf("contract %s gives the role %s to no profile", s.contract.Name, role), "name one under roles: in its contract.yaml")
+	return exit.Failed(fmt.Errorf("contract %s has no profile with the role %s", s.contract.Name, role), "name one under roles: in its contract.yaml")
 }
 
 // checkDirMade refuses --server for a directory that does not exist yet. The server cannot trust the new operator, so the command would
@@ -25,9 +25,9 @@ func (s *Space) checkDirMade() error {
 	if s.req.Server == "" || s.req.PlanOnly || !isVacant(s.req.Dir) {
 		return nil
 	}
-	return exit.Failed(fmt.Errorf("server %s cannot trust the keys of %s, which are not made yet", connect.Redacted(s.req.Server), show.Path(s.req.Dir)),
+	return exit.Failed(fmt.Errorf("server %s cannot trust the keys of %s, which do not exist yet", connect.Redacted(s.req.Server), show.Path(s.req.Dir)),
 		"name its directory with --dir; for a new one, provision the space without --server first, "+
-			"and run the server on what cotalctl broker config prints")
+			"and run the server with the output of cotalctl broker config")
 }
 
 // checkAccess verifies that an external broker answers, accepts the directory's system credential, and is recent enough.
@@ -52,12 +52,12 @@ const maxClockSkew = 10 * time.Second
 func clocksAgree(report *doctor.Report) error {
 	for _, s := range report.Servers {
 		if s.Ahead > maxClockSkew || s.Ahead < -maxClockSkew {
-			side := "ahead"
+			side := "ahead of"
 			if s.Ahead < 0 {
 				side = "behind"
 			}
-			return exit.Refused(fmt.Errorf("clock of server %s, got %v %s of the clock here, want at most %v", s.Name, s.Ahead.Abs().Truncate(time.Second), side, maxClockSkew),
-				"set the clock that is wrong, by NTP, and run it again: nothing was changed")
+			return exit.Refused(fmt.Errorf("server %s is %v %s this clock; the limit is %v", s.Name, s.Ahead.Abs().Truncate(time.Second), side, maxClockSkew),
+				"correct the clock with NTP and run it again; nothing was changed")
 		}
 	}
 	return nil

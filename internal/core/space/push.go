@@ -88,7 +88,7 @@ func (s *Space) pushQuietly(name, account, accountJWT string) error {
 			" and restart it; then run this again")
 		return nil
 	case errors.Is(err, provision.ErrNobody):
-		return exit.Failed(fmt.Errorf("account %s: %w", name, err), "the directory has the change, but it is not in force; with resolver: MEMORY, "+
+		return exit.Failed(fmt.Errorf("account %s: %w", name, err), "the directory has the change, but the servers do not; with resolver: MEMORY, "+
 			s.preloadHint()+" and reload it; then check with cotalctl doctor")
 	case err != nil:
 		return connect.Explained("account "+name, err)
@@ -108,7 +108,7 @@ func (s *Space) pushHere(account, accountJWT string) error {
 	}
 	held, err := s.broker.LookupAccount(s.env.Context, account)
 	if err == nil && held != accountJWT {
-		err = fmt.Errorf("the broker does not take the JWT of account %s: it holds another one", account)
+		err = fmt.Errorf("the broker did not accept the JWT of account %s and keeps another one", account)
 	}
 	return err
 }

@@ -35,8 +35,8 @@ func (r Record) contract() (*contract.Contract, error) {
 	}
 	if info, err := os.Stat(r.Contract); filepath.IsAbs(r.Contract) && (err != nil || info.IsDir()) {
 		if err := statContract(r.Contract); err != nil && !errors.Is(err, fs.ErrPermission) {
-			return nil, exit.Failed(fmt.Errorf("contract of space %s is not at %s, where %s records it", r.Space, r.Contract, at),
-				"where it was moved, name its new place: "+point+r.contractNow())
+			return nil, exit.Failed(fmt.Errorf("the contract of space %s is not at %s, the path recorded in %s", r.Space, r.Contract, at),
+				"if it was moved, name its new path: "+point+r.contractNow())
 		}
 	}
 	c, err := sharedContract(r.Contract)
@@ -44,9 +44,9 @@ func (r Record) contract() (*contract.Contract, error) {
 		return nil, err
 	}
 	if r.Name != "" && r.Name != c.Name {
-		return nil, exit.Refused(fmt.Errorf("contract of space %s, got %q at %s, want %q as provisioned (%s)",
+		return nil, exit.Refused(fmt.Errorf("space %s: the contract is %q at %s, but the space was provisioned with %q (%s)",
 			r.Space, c.Name, r.Contract, r.Name, at),
-			"put it back, or name its new place: "+point+"DIR")
+			"put it back, or name its new path: "+point+"DIR")
 	}
 	return c, nil
 }
@@ -119,7 +119,7 @@ func OpenRecorded(dir, name string) (*keydir.Dir, Record, error) {
 			return nil, Record{}, err
 		}
 		if len(names) != 1 {
-			return nil, Record{}, exit.Usage(fmt.Errorf("--space is missing, got %d spaces in %s", len(names), show.Path(dir)),
+			return nil, Record{}, exit.Usage(fmt.Errorf("--space is required, because there are %d spaces in %s", len(names), show.Path(dir)),
 				"name one of: "+strings.Join(names, ", "))
 		}
 		name = names[0]
@@ -178,7 +178,7 @@ func (s *Space) record(old Record) (keydir.SpaceInfo, error) {
 		return info, err
 	}
 	if old.Topology != "" && old.Topology != s.topology.Name {
-		return info, exit.Refused(fmt.Errorf("topology of space %s, got %q, want %q as provisioned", s.name, s.topology.Name, old.Topology),
+		return info, exit.Refused(fmt.Errorf("space %s cannot use topology %q: it was provisioned with %q", s.name, s.topology.Name, old.Topology),
 			"a space keeps its topology: provision another space")
 	}
 	for name := range s.req.Settings {
@@ -189,12 +189,12 @@ func (s *Space) record(old Record) (keydir.SpaceInfo, error) {
 	for _, choice := range sorted.Values(s.contract.Settings) {
 		given, was := s.req.Settings[choice.Name], old.Settings[choice.Name]
 		if given != "" && was != "" && given != was {
-			return info, exit.Refused(fmt.Errorf("setting %s of space %s, got %q, want %q as provisioned", choice.Name, s.name, given, was),
+			return info, exit.Refused(fmt.Errorf("setting %s of space %s cannot be %q: it was provisioned with %q", choice.Name, s.name, given, was),
 				"a setting applies only when the space is first provisioned: edit the stored record itself")
 		}
 		value := cmp.Or(given, was, choice.Default)
 		if _, ok := choice.Values[value]; !ok {
-			return info, exit.Usage(fmt.Errorf("--%s, got %q, want one of %s", choice.Name, value, strings.Join(sorted.Keys(choice.Values), ", ")), "")
+			return info, exit.Usage(fmt.Errorf("--%s must be one of %s, not %q", choice.Name, strings.Join(sorted.Keys(choice.Values), ", "), value), "")
 		}
 		info.Settings[choice.Name] = value
 	}
@@ -216,7 +216,7 @@ func (s *Space) sameContract(old Record) error {
 	if was == "" { // recorded without a name, by an older release
 		c, err := old.contract()
 		if err != nil {
-			return exit.Failed(err, "the record does not have the contract's name: put it back at that path once, or write the new path into the record")
+			return exit.Failed(err, "the record lacks the contract's name: put the contract back at that path once, or write its new path into the record")
 		}
 		was = c.Name
 	}
@@ -226,7 +226,7 @@ func (s *Space) sameContract(old Record) error {
 		if cut := s.contract.Cutover; cut != nil && cut.From == was {
 			hint = "cotalctl cutover plan lists the steps of this change"
 		}
-		return exit.Refused(fmt.Errorf("contract of space %s, got %q, want %q as provisioned", s.name, s.contract.Name, was), hint)
+		return exit.Refused(fmt.Errorf("space %s cannot use contract %q: it was provisioned with %q", s.name, s.contract.Name, was), hint)
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), err
 // read verifies the backup and decodes its contents part.
 func (i *importer) read() error {
 	if i.req.Name != "" && i.req.Name != i.name {
-		return exit.Refused(fmt.Errorf("space, got %q, want %q as in the backup", i.req.Name, i.name), "a space cannot be renamed: its credentials and subjects contain the name")
+		return exit.Refused(fmt.Errorf("the backup is of space %q, not %q", i.name, i.req.Name), "a space cannot be renamed: its credentials and subjects contain the name")
 	}
 	if err := i.backup.Verify(i.env.Context); err != nil {
 		return err
@@ -74,7 +74,7 @@ func (i *importer) read() error {
 	dec := json.NewDecoder(io.LimitReader(part, maxContents))
 	dec.DisallowUnknownFields()
 	if err = dec.Decode(&i.contents); err == nil && i.Bundle == nil {
-		err = errors.New("got no space")
+		err = errors.New("it contains no space")
 	}
 	if err == nil {
 		err = i.Bundle.Check(i.name)
@@ -146,7 +146,7 @@ func (i *importer) setReplicas() error {
 func (i *importer) checkDirMade() error {
 	if err := i.Space.checkDirMade(); err != nil {
 		return exit.Failed(errors.Unwrap(err), "name its directory with --dir; for a new one, provision a space of another name without --server first, "+
-			"and run the server on what cotalctl broker config prints")
+			"and run the server with the output of cotalctl broker config")
 	}
 	return nil
 }
@@ -155,7 +155,7 @@ func (i *importer) checkEmbedded() error {
 	if i.broker == nil || i.info.Replicas <= 1 {
 		return nil
 	}
-	return exit.Usage(fmt.Errorf("space %s is to have %d replicas, and no server runs on %s", i.name, i.info.Replicas, show.Path(i.req.Dir)),
+	return exit.Usage(fmt.Errorf("space %s needs %d replicas, but no server runs on %s", i.name, i.info.Replicas, show.Path(i.req.Dir)),
 		"name the servers of a cluster with --server URL[,URL…], or restore with --replicas 1")
 }
 

@@ -159,7 +159,7 @@ func (i *importer) fill() error {
 		return i.reach(keydir.RestoreStreams)
 	})
 	if err != nil {
-		return exit.Failed(err, "the space stays shut: run it again to go on, or give it up")
+		return exit.Failed(err, "the space stays closed to clients: run the command again to continue, or abandon the restore")
 	}
 	return i.reach(keydir.RestoreProven)
 }
@@ -170,7 +170,7 @@ func (i *importer) noteLosses(s snapshot.Stream, rewound []string) {
 			"nats-server %s does not have them\n", len(rewound), s.Name, rewound[0], s.Server)
 	}
 	if i.broker != nil && s.Settings().Storage == "memory" && s.Kept().State.Messages > 0 {
-		fmt.Fprintf(i.env.Notes, "cotalctl: warning: the messages of stream %s are in memory, and end with this command: no broker runs\n", s.Name)
+		fmt.Fprintf(i.env.Notes, "cotalctl: warning: the messages of stream %s are in memory, and are lost when this command exits: no broker is running\n", s.Name)
 	}
 }
 
@@ -178,7 +178,7 @@ func (i *importer) noteLosses(s snapshot.Stream, rewound []string) {
 // backups do not contain.
 func (s *Space) beginOpening(note *keydir.Restoring) error {
 	if note.Stage < keydir.RestoreProven {
-		return exit.Refused(fmt.Errorf("the restore of space %s has not ended", s.name), "run it again to go on, or give it up")
+		return exit.Refused(fmt.Errorf("the restore of space %s is not finished", s.name), "run it again to continue, or abandon it")
 	}
 	note.Stage = keydir.RestoreOpening
 	if err := s.dir.NoteRestoring(s.name, note); err != nil || note.Keep {
@@ -215,7 +215,7 @@ func GiveUpImport(env *Env, req Request) error {
 	case err != nil || note == nil:
 		return cmp.Or(err, none)
 	case note.Stage == keydir.RestoreOpening:
-		return exit.Refused(fmt.Errorf("space %s is restored, and clients may have used it", s.name), "run the restore again to end it")
+		return exit.Refused(fmt.Errorf("space %s is restored, and clients may have used it", s.name), "run the restore again to finish it")
 	}
 	return s.giveUp(note)
 }

@@ -92,10 +92,10 @@ func (i *importer) compareAccounts() (newer bool, err error) {
 		case at < 0:
 			newer = true
 		case all[at].Public != c.Subject:
-			return false, exit.Refused(fmt.Errorf("%s has another space %s: its account is %s, that of the backup %s", show.Path(i.req.Dir), i.name,
+			return false, exit.Refused(fmt.Errorf("%s has another space %s: its account is %s, the backup's is %s", show.Path(i.req.Dir), i.name,
 				all[at].Public, c.Subject), "name another directory with --dir")
 		case all[at].Space != i.name || all[at].Account != id:
-			return false, exit.Refused(fmt.Errorf("account %s is in %s as %s", c.Subject, show.Path(i.req.Dir), all[at].Name),
+			return false, exit.Refused(fmt.Errorf("account %s is already in %s as %s", c.Subject, show.Path(i.req.Dir), all[at].Name),
 				"name another directory with --dir")
 		case c.IssuedAt > all[at].Claims.IssuedAt:
 			newer = true
@@ -111,12 +111,12 @@ func (i *importer) checkSentinel() error {
 	}
 	_, other, err := i.dir.DefaultSentinel()
 	if err == nil && other != "" && other != i.name {
-		return exit.Refused(fmt.Errorf("the callouts of the spaces %s and %s both take the logins without a JWT", other, i.name),
+		return exit.Refused(fmt.Errorf("the callouts of the spaces %s and %s both handle logins without a JWT", other, i.name),
 			"a broker has one default_sentinel: name another directory with --dir")
 	}
 	if other == "" {
-		fmt.Fprintf(i.env.Notes, "cotalctl: note: the callout of space %s needs default_sentinel: afterwards, restart the servers on what "+
-			"cotalctl broker config prints\n", i.name)
+		fmt.Fprintf(i.env.Notes, "cotalctl: note: the callout of space %s needs default_sentinel: afterwards, restart the servers with "+
+			"the output of cotalctl broker config\n", i.name)
 	}
 	return err
 }
@@ -200,7 +200,7 @@ func (i *importer) checkServers() error {
 		return err
 	})
 	if err != nil {
-		return connect.Explained("ask the servers for their room", err)
+		return connect.Explained("ask the servers for their free storage", err)
 	}
 	streams := slices.Concat(slices.Collect(maps.Values(i.Streams))...)
 	slices.SortFunc(streams, func(a, b snapshot.Stream) int {
@@ -245,14 +245,14 @@ func place(streams []snapshot.Stream, free map[string][]int64, reserve bool) err
 		}
 		servers := free[set.Storage]
 		if set.Replicas > len(servers) {
-			return exit.Refused(fmt.Errorf("stream %s has %d replicas, and the broker %d servers with JetStream", stream.Name, set.Replicas, len(servers)),
+			return exit.Refused(fmt.Errorf("stream %s has %d replicas, but the broker has only %d servers with JetStream", stream.Name, set.Replicas, len(servers)),
 				"name another number with --replicas")
 		}
 		slices.SortFunc(servers, func(a, b int64) int { return cmp.Compare(b, a) })
 		for n := range servers[:set.Replicas] {
 			if servers[n] < bytes {
-				return exit.Refused(fmt.Errorf("the servers have no room for stream %s: %s storage, got %d bytes beside the larger streams, want %d",
-					stream.Name, set.Storage, max(0, servers[n]), bytes), "raise max_"+set.Storage+"_store, or free some")
+				return exit.Refused(fmt.Errorf("the servers have no room for stream %s: %s storage has %d bytes left after the larger streams, and it needs %d",
+					stream.Name, set.Storage, max(0, servers[n]), bytes), "raise max_"+set.Storage+"_store, or free some storage")
 			}
 			servers[n] -= bytes
 		}

@@ -61,7 +61,7 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 		return nil, err
 	}
 	if s.info.Plane { // the plane rewrites its logins file at each start, so a rule there would not last
-		fmt.Fprintln(s.env.Notes, "cotalctl: note: the principal's secrets and bearer tokens stay valid; revoke them with cotalctl login revoke NAME")
+		fmt.Fprintln(s.env.Notes, "cotalctl: note: the principal's secrets and login tokens stay valid; revoke them with cotalctl login revoke NAME")
 	} else if s.info.Callout {
 		fmt.Fprintln(s.env.Notes, "cotalctl: note: "+apply.TokensStay)
 	}
@@ -143,7 +143,7 @@ func (u *accountUpdate) noteOthers(t revokeTarget, records []keydir.Issued) {
 	}
 	if len(others) > 0 {
 		slices.Sort(others)
-		fmt.Fprintf(u.env.Notes, "cotalctl: note: the holder has other credentials, which go on working: %s\n", strings.Join(slices.Compact(others), ", "))
+		fmt.Fprintf(u.env.Notes, "cotalctl: note: the user has other credentials, which stay valid: %s\n", strings.Join(slices.Compact(others), ", "))
 	}
 }
 
@@ -168,7 +168,7 @@ func (s *Space) Untrust(key, account string) (*Change, error) {
 		}
 		if r != nil && r.Old == key {
 			return nil, exit.Refused(fmt.Errorf("signing key %s is the one that this directory is replacing", key),
-				"finish that: cotalctl rotate signing-key --remove-old")
+				"finish the rotation: cotalctl rotate signing-key --remove-old")
 		}
 		untrust[name] = []string{key}
 	}
@@ -226,8 +226,8 @@ func (s *Space) checkKeptOut(file string) error {
 		nc, err := connect.To(s.env.Context, url, append(opts, s.dialer.options()...)...)
 		if err == nil {
 			nc.Close()
-			return exit.Failed(fmt.Errorf("server %s still lets the revoked user in", connect.Redacted(url)),
-				"run it again; see with cotalctl doctor that the server is one of the cluster")
+			return exit.Failed(fmt.Errorf("server %s still accepts the revoked user", connect.Redacted(url)),
+				"run it again; check with cotalctl doctor that the server is part of the cluster")
 		}
 	}
 	return nil

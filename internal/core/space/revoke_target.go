@@ -58,11 +58,11 @@ func (f *targetFinder) findTarget(arg string, accounts []string, named []keydir.
 	if arg == jwt.All || nkeys.IsValidPublicUserKey(arg) {
 		return revokeTarget{users: []string{arg}}, nil
 	}
-	hint := "cotalctl mint prints the key, and for a policy the name, of the user that it mints"
+	hint := "cotalctl mint prints the key of each user that it mints, and for a policy also the name"
 	if f.info.Plane {
 		hint = "to remove a principal for good: cotalctl principal retire NAME; to replace its credentials: cotalctl principal takeover NAME"
 	}
-	unknown := exit.Usage(fmt.Errorf("user, got %q, want a public user key, a .creds or .jwt file, \"*\", or a public signing key, "+
+	unknown := exit.Usage(fmt.Errorf("%q is not a public user key, a .creds or .jwt file, \"*\", a public signing key, "+
 		"or the name of a policy's user", arg), hint)
 	if strings.ContainsAny(arg, "./") {
 		creds, err := credential.Credentials(arg)
@@ -120,12 +120,12 @@ func (f *targetFinder) ownsCredential(cred keydir.Issued, names []string) error 
 		return nil
 	}
 	if len(names) < len(f.topology.Accounts) && f.ownsCredential(cred, f.topology.Accounts) == nil {
-		return exit.Refused(fmt.Errorf("user %s is not of account %s", cred.User, names[0]), "leave --account out")
+		return exit.Refused(fmt.Errorf("user %s is not in account %s", cred.User, names[0]), "leave --account out")
 	}
 	if cred.Account == f.dir.SystemAccount() {
-		return exit.Refused(fmt.Errorf("user %s is of the system account, not of space %s", cred.User, f.name),
-			"cotalctl rotate system makes every system credential anew")
+		return exit.Refused(fmt.Errorf("user %s is in the system account, not in space %s", cred.User, f.name),
+			"cotalctl rotate system replaces every system credential")
 	}
-	return exit.Refused(fmt.Errorf("user %s is of account %s, which does not belong to space %s", cred.User, cred.Account, f.name),
+	return exit.Refused(fmt.Errorf("user %s is in account %s, which does not belong to space %s", cred.User, cred.Account, f.name),
 		"name its space with --space, or its directory with --dir")
 }

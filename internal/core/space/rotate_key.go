@@ -108,12 +108,12 @@ func (s *Space) addition(k *keyRotation) provision.Action {
 		act.Diff = []string{fmt.Sprintf("the removal of %s has begun: finish it with --remove-old", k.rotation.Old)}
 	case k.overlap && !k.seed:
 		act.Action = provision.Refuse
-		act.Reason = fmt.Sprintf("the seed of the new key %s is gone: restore it from a backup of %s", k.rotation.New, show.Path(s.dir.Path()))
+		act.Reason = fmt.Sprintf("the seed of the new key %s is missing: restore it from a backup of %s", k.rotation.New, show.Path(s.dir.Path()))
 	case k.overlap:
-		act.Diff = []string{fmt.Sprintf("%s stands beside %s: mint every credential anew, then run it with --remove-old", k.rotation.New, k.rotation.Old)}
+		act.Diff = []string{fmt.Sprintf("%s is trusted as well as %s: mint every credential again, then run this with --remove-old", k.rotation.New, k.rotation.Old)}
 	case k.rotation == nil && k.account.PlainSigners() != 1:
 		act.Action = provision.Refuse
-		act.Reason = fmt.Sprintf("the account has %d signing keys and no note says which of them is the older: remove the others by hand",
+		act.Reason = fmt.Sprintf("the account has %d signing keys and no record of which is the older: remove the others by hand",
 			k.account.PlainSigners())
 	default:
 		act.Action, act.Diff = provision.Create, []string{"signs from now on; " + k.account.Signing + " stays trusted"}
@@ -169,11 +169,11 @@ func (s *Space) removal(k *keyRotation, abandon bool) (provision.Action, error) 
 	act := s.keyAction(k)
 	switch {
 	case k.rotation == nil:
-		act.Diff = []string{"no rotation is under way"}
+		act.Diff = []string{"no rotation is in progress"}
 		return act, nil
 	case !k.seed:
 		act.Action = provision.Refuse
-		act.Reason = fmt.Sprintf("the seed of the new key %s is gone, so no key would be left to sign with: restore it from a backup of %s",
+		act.Reason = fmt.Sprintf("the seed of the new key %s is missing, so no key would be left to sign with: restore it from a backup of %s",
 			k.rotation.New, show.Path(s.dir.Path()))
 		return act, nil
 	case !k.overlap && !k.dropped:
@@ -199,28 +199,28 @@ func (s *Space) addEndedCredentials(k *keyRotation, act *provision.Action, aband
 	}
 	h := holders(records, k.account.Claims.Revocations, k.rotation)
 	for _, i := range h.replaced {
-		act.Diff = append(act.Diff, "ends: "+describeCredential(i)+" who has one of the new key")
+		act.Diff = append(act.Diff, "invalidates "+describeCredential(i)+" who has a credential from the new key")
 	}
 	for _, i := range h.left {
-		act.Diff = append(act.Diff, "ends: "+describeCredential(i)+" who has no other")
+		act.Diff = append(act.Diff, "invalidates "+describeCredential(i)+" who has no other credential")
 	}
 	switch {
 	case abandon:
 	case len(h.left) > 0:
 		act.Action = provision.Refuse
-		act.Reason = fmt.Sprintf("%s is of the old key and the only way in of its holder (%d such): mint it anew, revoke it, "+
+		act.Reason = fmt.Sprintf("%s is signed by the old key, and its user has no other credential (%d such): mint it again, revoke it, "+
 			"wait until it expires, or give it up with --abandon", describeCredential(h.left[0]), len(h.left))
 	case h.fresh == 0 && !complete:
 		act.Action = provision.Refuse
 		act.Reason = "no credential is known to be minted with the new key, and older ones may not be on record: " +
-			"mint what is needed anew, or run it with --abandon"
+			"mint the credentials that you need again, or run this with --abandon"
 	}
 	return nil
 }
 
 func describeCredential(i keydir.Issued) string {
 	tags := tagsWithout(i, "profile:", "space:", "principal:") // the line already shows these
-	until := "without an end,"
+	until := "with no expiry,"
 	if i.Expires != credential.Never {
 		until = "until " + time.Unix(i.Expires, 0).UTC().Format(time.RFC3339) + ","
 	}

@@ -116,12 +116,12 @@ func (s *Space) live(acc *keydir.Account) ([]keydir.Issued, error) {
 	defer nc.Close()
 	users, err := provision.LiveUsers(s.env.Context, nc, acc.Public, len(s.servers))
 	if _, ok := errors.AsType[*provision.DeniedError](err); ok {
-		fmt.Fprintf(s.env.Notes, "cotalctl: note: profile %s may not ask who is connected to account %s: only what is on record counts\n",
+		fmt.Fprintf(s.env.Notes, "cotalctl: note: profile %s may not ask who is connected to account %s: only recorded credentials are checked\n",
 			s.contract.Roles[contract.RoleDoctor], acc.Name)
 		return nil, nil
 	}
 	if err != nil {
-		return nil, connect.Explained("who is connected", err)
+		return nil, connect.Explained("list the connected users", err)
 	}
 	out := make([]keydir.Issued, len(users))
 	for i, u := range users {

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 )
 
-const hintAgain = "run it again: it goes on from what is there"
+const hintAgain = "run it again: it continues where it stopped"
 
 // probe is the profile of a user that tests whether a server trusts a key. It lasts a minute and has no permissions.
 var probe = contract.Profile{Name: "signing-key-probe", Trust: contract.TrustSinglePurpose,
@@ -120,8 +120,8 @@ func (s *Space) checkAdmits(k *keyRotation, public string) error {
 	defer p.close()
 	if len(p.absent) > 0 || len(p.conns) == 0 {
 		at := connect.Redacted(strings.Join(p.absent, ","))
-		return exit.Refused(fmt.Errorf("server %s: it does not let in users of the new key %s of account %s", at, public, k.account.Name),
-			"run cotalctl rotate signing-key again without --remove-old, and see with cotalctl doctor that all servers are one cluster")
+		return exit.Refused(fmt.Errorf("server %s rejects users of the new key %s of account %s", at, public, k.account.Name),
+			"run cotalctl rotate signing-key again without --remove-old, and check with cotalctl doctor that all servers are one cluster")
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (s *Space) checkAdmits(k *keyRotation, public string) error {
 // awaitDistrusted waits until every server has closed the probe's connection, and checks that none admits it again.
 func (p *keyProbe) awaitDistrusted() error {
 	w := p.work
-	still := fmt.Sprintf("account %s: a server still serves a user of the old key %s", p.key.account.Name, p.public)
+	still := fmt.Sprintf("account %s: a user of the old key %s is still connected", p.key.account.Name, p.public)
 	if err := w.awaitClosed(still, p.closed...); err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (p *keyProbe) awaitDistrusted() error {
 	}
 	defer again.close()
 	if len(again.conns) > 0 {
-		return exit.Failed(fmt.Errorf("account %s: a server still lets in users of the old key %s", p.key.account.Name, p.public), hintAgain)
+		return exit.Failed(fmt.Errorf("account %s: a server still accepts users of the old key %s", p.key.account.Name, p.public), hintAgain)
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ func RotateOperator(env *Env, req Request) (*Change, func(), error) {
 	running, err := d.RunningBroker(env.Context)
 	if err == nil && running != nil {
 		err = exit.Refused(fmt.Errorf("a broker runs on %s: %s", show.Path(req.Dir), connect.Redacted(running.URL)),
-			"stop it first: it would go on trusting the old operator, and refuse every account that the new one signs")
+			"stop it first: it would keep trusting the old operator, and refuse every account that the new one signs")
 	}
 	if err == nil && req.Server == "" {
 		err = s.checkNoRemoteServers("")

@@ -132,7 +132,7 @@ func (s *Space) rotateSystem(mintAll systemMinter) error {
 	}
 	if old != nil {
 		defer old.Close()
-		if err := s.awaitClosed("a server still serves a system user of the old key", closed); err != nil {
+		if err := s.awaitClosed("a system user of the old key is still connected", closed); err != nil {
 			return err
 		}
 	}

@@ -67,7 +67,7 @@ func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
 func (s *Space) provisionScoped(next keydir.ScopedKey) (*Change, error) {
 	old, had := s.info.ScopedKey(next.Name)
 	if had && (old.Profile != next.Profile || old.Account != next.Account) {
-		return nil, exit.Refused(fmt.Errorf("scoped key %s, got profile %s in account %s, want %s in %s as provisioned", next.Name, next.Profile, next.Account,
+		return nil, exit.Refused(fmt.Errorf("scoped key %s cannot have profile %s in account %s: it has %s in %s", next.Name, next.Profile, next.Account,
 			old.Profile, old.Account),
 			"name another key, or remove this one: cotalctl deprovision scoped "+next.Name)
 	}
@@ -169,15 +169,15 @@ func (s *Space) DeprovisionScoped(name string) (*Change, error) {
 }
 
 func noScoped(info keydir.SpaceInfo, space, name string) error {
-	has := "none at all"
+	has := "it has none"
 	if len(info.Scoped) > 0 {
 		names := []string{}
 		for _, k := range info.Scoped {
 			names = append(names, k.Name)
 		}
-		has = "want one of " + strings.Join(names, ", ")
+		has = "its scoped keys are " + strings.Join(names, ", ")
 	}
-	return exit.Usage(fmt.Errorf("scoped key is not in space %s, got %q, %s", space, name, has),
+	return exit.Usage(fmt.Errorf("space %s has no scoped key %q; %s", space, name, has),
 		"make it: cotalctl provision scoped "+name+" --space "+space)
 }
 
@@ -257,7 +257,7 @@ func scopeDiff(claims *jwt.AccountClaims, next *jwt.UserScope) []string {
 		}
 	}
 	if held && len(out) > 0 {
-		out = append(out, "users of the key: are disconnected")
+		out = append(out, "the users of the key are disconnected")
 	}
 	return out
 }

@@ -124,7 +124,7 @@ func (f Choice) onlySpace(dir string) (only string, rec Record, err error) {
 			differ = "topologies"
 		}
 		if differ != "" {
-			return "", rec, exit.Usage(fmt.Errorf("--space is missing, got %d spaces of several %s in %s", len(names), differ, show.Path(dir)),
+			return "", rec, exit.Usage(fmt.Errorf("--space is required, because there are %d spaces with different %s in %s", len(names), differ, show.Path(dir)),
 				"name one of: "+strings.Join(names, ", ")+"; or --"+map[string]string{"contracts": "contract", "topologies": "topology"}[differ])
 		}
 	}
@@ -145,10 +145,10 @@ func noSpace(dir, space string, names []string) error {
 	remedy := "make it with cotalctl provision space " + space + " --dir " + show.Arg(dir)
 	switch {
 	case slices.Contains(names, space): // no record yet: provisioning was killed
-		return exit.Usage(fmt.Errorf("space has no record in %s, got %q: its provisioning did not end", show.Path(dir), space), remedy)
+		return exit.Usage(fmt.Errorf("space %q has no record in %s: its provisioning did not finish", space, show.Path(dir)), remedy)
 	case len(names) == 0:
-		return exit.Usage(fmt.Errorf("space is not in %s, which has none, got %q", show.Path(dir), space), remedy+"; or name its directory with --dir")
+		return exit.Usage(fmt.Errorf("%s has no space %q, and no other space", show.Path(dir), space), remedy+"; or name its directory with --dir")
 	}
-	return exit.Usage(fmt.Errorf("space is not in %s, got %q, want one of %s", show.Path(dir), space, strings.Join(names, ", ")),
+	return exit.Usage(fmt.Errorf("%s has no space %q; its spaces are %s", show.Path(dir), space, strings.Join(names, ", ")),
 		cmp.Or(source.Suggest(space, names), remedy))
 }

@@ -127,15 +127,15 @@ func (s *Space) missedServers() ([]string, error) {
 
 func (s *Space) errMissedServers(others []string) error {
 	return exit.Refused(fmt.Errorf("these running servers would not get the change: %s", strings.Join(others, ", ")),
-		"name them with --server in a run of their own; or take them out of "+show.Path(filepath.Join(s.req.Dir, "servers.json")))
+		"name them with --server in a separate run, or remove them from "+show.Path(filepath.Join(s.req.Dir, "servers.json")))
 }
 
 // checkTrustReachesServers refuses a change of keys or revocations that would miss the directory's recorded servers.
 func (s *Space) checkTrustReachesServers() error {
 	if s.broker == nil {
 		if s.req.Offline {
-			return exit.Usage(fmt.Errorf("--offline, and a broker runs on %s: %s", show.Path(s.req.Dir), connect.Redacted(s.dialer.url)),
-				"leave it out: that broker is told")
+			return exit.Usage(fmt.Errorf("--offline cannot be used while a broker runs on %s: %s", show.Path(s.req.Dir), connect.Redacted(s.dialer.url)),
+				"omit --offline, so that this broker gets the change")
 		}
 		return nil
 	}
@@ -167,23 +167,23 @@ func (s *Space) checkNoRemoteServers(by string) error {
 	if len(at) == 0 {
 		return nil
 	}
-	err = fmt.Errorf("no server runs on %s, and these would not be told: %s", show.Path(s.req.Dir), strings.Join(at, ", "))
+	err = fmt.Errorf("no server runs on %s, and these servers would not get the change: %s", show.Path(s.req.Dir), strings.Join(at, ", "))
 	if s.req.Streams {
 		return exit.Refused(fmt.Errorf("no server runs on %s, and its streams are on %s", show.Path(s.req.Dir), strings.Join(at, ", ")),
 			"name them with --server URL[,URL…]")
 	}
 	if s.req.applying {
-		return exit.Refused(err, "name them with --server URL[,URL…], or change the directory alone with --offline")
+		return exit.Refused(err, "name them with --server URL[,URL…], or change only the directory with --offline")
 	}
 	if s.req.PlanOnly {
 		fmt.Fprintf(s.env.Notes, "cotalctl: note: %s\n", err)
 		return nil
 	}
 	if s.req.Restart {
-		return exit.Refused(err, "name them with --server URL[,URL…]; or change the directory alone with --offline, and then start every server "+
-			"anew on what cotalctl broker config prints")
+		return exit.Refused(err, "name them with --server URL[,URL…]; or change only the directory with --offline, and then restart every server "+
+			"with the output of cotalctl broker config")
 	}
-	return exit.Refused(err, "name them with --server URL[,URL…]; or change the directory alone with --offline, and tell them later: "+
+	return exit.Refused(err, "name them with --server URL[,URL…]; or change only the directory with --offline, and update them later: "+
 		"cotalctl provision space "+s.name+" --server URL")
 }
 
@@ -239,7 +239,7 @@ func (s *Space) findServers(stated int) error {
 	}
 	for _, c := range report.Checks {
 		if c.Status != doctor.Pass {
-			s.unproven = exit.Refused(fmt.Errorf("servers that must get the change, got %s, want %s", c.Got, c.Want),
+			s.unproven = exit.Refused(fmt.Errorf("not every server would get the change: %s (expected: %s)", c.Got, c.Want),
 				cmp.Or(c.Hint, "see what cotalctl doctor says")+"; or state how many there are now with --servers N")
 			return nil
 		}

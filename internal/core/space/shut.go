@@ -93,7 +93,7 @@ func (s *Space) awaitEmpty(nc *nats.Conn, accounts []*keydir.Account) error {
 				return false, connect.Explained("connections of account "+accounts[0].Name, err)
 			}
 			if len(left) > 0 {
-				return true, exit.Failed(fmt.Errorf("account %s is shut, and still has %d connections", accounts[0].Name, len(left)), "run it again")
+				return true, exit.Failed(fmt.Errorf("account %s is closed to clients, but still has %d connections", accounts[0].Name, len(left)), "run it again")
 			}
 		}
 		return false, nil

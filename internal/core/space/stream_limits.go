@@ -44,7 +44,7 @@ func Limited(c *contract.Contract, l keydir.Limits) *contract.Contract {
 func (s *Space) limits(old Record) (keydir.Limits, error) {
 	asked := s.req.Limits
 	if asked != (keydir.Limits{}) && (old.applied() || !slices.ContainsFunc(sorted.Values(s.contract.Resources), adjustable)) {
-		return asked, exit.Usage(fmt.Errorf("contract %s has no stream whose size and age a space may choose", s.contract.Name),
+		return asked, exit.Usage(fmt.Errorf("contract %s has no stream with a configurable size and age", s.contract.Name),
 			"leave out --max-bytes and --max-age")
 	}
 	return keydir.Limits{MaxBytes: cmp.Or(asked.MaxBytes, old.Limits.MaxBytes), MaxAge: cmp.Or(asked.MaxAge, old.Limits.MaxAge)}, nil

@@ -120,15 +120,15 @@ func (s *Space) systemKeys(rekeyed ...string) (*systemEdit, error) {
 		}
 	}
 	for _, role := range sorted.Keys(gone) {
-		e.actions = append(e.actions, systemKeyAction(role, provision.Delete, "users of the key: are disconnected"))
+		e.actions = append(e.actions, systemKeyAction(role, provision.Delete, "the users of the key are disconnected"))
 	}
 	return e, e.check()
 }
 
 func (s *Space) planSystemKey(e *systemEdit, p *contract.Profile, rekey bool) error {
 	if p.Bearer() || p.Leaf() {
-		return exit.Refused(&problem.Problem{Pos: p.Pos, What: "profile " + p.Name + ": the system account takes no MQTT client and no leaf node",
-			Hint: "take them out of connection_types, or use another account"}, "")
+		return exit.Refused(&problem.Problem{Pos: p.Pos, What: "profile " + p.Name + ": the system account does not accept MQTT clients or leaf nodes",
+			Hint: "remove them from connection_types, or use another account"}, "")
 	}
 	k := keydir.ScopedKey{Name: p.Name, Profile: p.Name, Account: contract.SystemAccount}
 	template, err := s.template(k, nil)

@@ -28,6 +28,6 @@ func (s *Space) useWithoutContract(cause error) error {
 	}
 	s.contract, s.topology, s.unread = c, t, true
 	reason, _, _ := strings.Cut(cause.Error(), "\n")
-	fmt.Fprintf(s.env.Notes, "cotalctl: note: the contract of space %s cannot be loaded, so nothing else of its accounts changes: %s\n", s.name, reason)
+	fmt.Fprintf(s.env.Notes, "cotalctl: note: the contract of space %s cannot be loaded, so nothing else in its accounts changes: %s\n", s.name, reason)
 	return nil
 }

@@ -46,7 +46,7 @@ func ForOperator(req Request, plan *Plan, had Stored) (*Operator, error) {
 		return nil, err
 	}
 	if s.replaced {
-		plan.Note("logins through the callout end, and new ones fail until callout serve runs with the new keys")
+		plan.Note("logins through the callout are disconnected, and new ones fail until callout serve runs with the new keys")
 	}
 	withdrawn := had.withdrawn(s.Issuer(), had.Callout)
 	s.updateSigners(had.Names, func(name string) calloutkeys.Signer {
@@ -58,7 +58,7 @@ func ForOperator(req Request, plan *Plan, had Stored) (*Operator, error) {
 		return old
 	})
 	if withdrawn {
-		return nil, exit.Refused(fmt.Errorf("%s holds a key that was replaced or taken out of its account", req.Out.Path(calloutkeys.KeysFile)),
+		return nil, exit.Refused(fmt.Errorf("%s holds a key that was replaced or removed from its account", req.Out.Path(calloutkeys.KeysFile)),
 			rotateHint)
 	}
 	o := &Operator{Secrets: s}
@@ -92,11 +92,11 @@ func (o *Operator) planSentinels(had Stored) {
 	token, _ := jwt.ParseDecoratedJWT(text)
 	if _, err := jwt.ParseDecoratedUserNKey(text); err != nil || !o.works(token, had.Callout, false) {
 		o.newSentinel = true
-		o.plan.Change("+ %s: for all clients; it may do nothing and never expires", path)
+		o.plan.Change("+ %s: for all clients; it has no permissions and never expires", path)
 	}
 	if !o.req.MQTT {
 		if had.Record.Sentinel != "" {
-			o.plan.Change("- default_sentinel: no rule gives an MQTT profile")
+			o.plan.Change("- default_sentinel: no rule grants an MQTT profile")
 		}
 		return
 	}

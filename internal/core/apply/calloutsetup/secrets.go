@@ -74,7 +74,7 @@ func open(req Request, plan *Plan, account string, trusted bool) (*Secrets, erro
 // checkMode warns if every user of the machine can access the keys. Group access may be intended.
 func (s *Secrets) checkMode(path string) {
 	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o006 != 0 && runtime.GOOS != "windows" {
-		s.plan.Note(path + " is open to every user of this machine: chmod 600 it, and use --rotate if somebody may have read it")
+		s.plan.Note(path + " can be read by every user of this machine: chmod 600 it, and use --rotate if it may have leaked")
 	}
 }
 

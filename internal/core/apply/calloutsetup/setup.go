@@ -103,7 +103,7 @@ func (p *Plan) Outcome(next string) (lines []string) {
 		lines = append(lines, "")
 	}
 	if len(p.Servers) == 0 {
-		return append(lines, "not known to be in force on any server: "+next)
+		return append(lines, "no server is known to have the callout: "+next)
 	}
-	return append(lines, "accounts and keys are in force on "+strings.Join(p.Servers, ", "))
+	return append(lines, "accounts and keys are applied on "+strings.Join(p.Servers, ", "))
 }

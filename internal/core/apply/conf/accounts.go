@@ -81,12 +81,12 @@ func (r *rollout) noAccount(name string) error {
 	at, known := cmp.Or(r.conf.Root.Get("accounts"), r.conf.Root).At, strings.Join(r.conf.candidates(), ", ")
 	switch {
 	case name == r.Account:
-		return exit.Usage(fmt.Errorf("--account, got %q, want one of %s", name, known), "")
+		return exit.Usage(fmt.Errorf("--account must be one of %s, not %q", known, name), "")
 	case len(r.topology.Accounts) == 1:
 		return refusal(at, "the configuration has several accounts: "+known, "name one with --account NAME")
 	}
-	return refusal(r.position("accounts"), r.Path+" has no account "+name+", and apply makes none",
-		"add "+name+": {} to its accounts block; a first such block takes JetStream from the users outside it at the next restart")
+	return refusal(r.position("accounts"), r.Path+" has no account "+name+", and apply does not create accounts",
+		"add "+name+": {} to its accounts block; if that block is new, the users outside it lose JetStream at the next restart")
 }
 
 // checkAccounts refuses accounts in which the policy would not be in force, and a change that locks out anonymous clients.
@@ -98,17 +98,17 @@ func (r *rollout) checkAccounts() error {
 		global := account == natsconf.GlobalAccount
 		if callout != nil && (global || len(delegated) == 0 ||
 			slices.ContainsFunc(delegated, func(n *natsconf.Node) bool { return n.Unknown() || n.Text() == account })) {
-			return refusal(callout.At, "the callout service decides on the logins of account "+account+", and ignores its list of users",
+			return refusal(callout.At, "the callout service handles the logins of account "+account+", and ignores its list of users",
 				"use an account that allowed_accounts of the callout leaves out")
 		}
 	}
 	if callout != nil && slices.ContainsFunc(apply.Profiles(r.Policy), (*contract.Profile).Leaf) {
-		r.warn(apply.Note, "the callout decides on every leaf node that its auth_users does not list: run callout provision after adding one")
+		r.warn(apply.Note, "the callout handles every leaf node that its auth_users does not list: run callout provision after adding one")
 	}
 	if r.conf.open() {
 		const what = "clients connect without a login now, and the first user locks them out"
 		if !r.Force {
-			return refusal(r.conf.Root.At, what, "add --force if that is meant; to keep them, list {user: anonymous} and set no_auth_user: anonymous")
+			return refusal(r.conf.Root.At, what, "add --force if you intend that; to keep them, list {user: anonymous} and set no_auth_user: anonymous")
 		}
 		r.warn(apply.Change, what)
 	}

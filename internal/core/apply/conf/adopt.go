@@ -31,7 +31,7 @@ func (r *rollout) adoptions() (map[string]string, error) {
 			}
 		}
 		if len(users) != 1 || id == "" {
-			return nil, exit.Usage(fmt.Errorf("--adopt-login %s fits %s of the policy, want one", arg, textfmt.Count(len(users), "user")),
+			return nil, exit.Usage(fmt.Errorf("--adopt-login %s matches %s of the policy, but must match exactly one", arg, textfmt.Count(len(users), "user")),
 				"list it under users, and write --adopt-login LOGIN=PROFILE.NAME")
 		}
 		if out[users[0]] != "" || taken[id] {
@@ -56,14 +56,14 @@ func (r *rollout) adopt(u contract.User, id string) error {
 			"its requests time out unless the program sets the inbox prefix "+p.Inbox.Source+", or the profile has inbox: shared")
 	}
 	if r.ignoresSharedInbox(u.Profile) {
-		r.say(apply.Look, apply.Note, u.Name, "no longer answers the site's users outside the policy, unless serve has askers: "+subject.Inbox)
+		r.say(apply.Look, apply.Note, u.Name, "no longer answers users outside the policy, unless serve has askers: "+subject.Inbox)
 	}
 	if old := r.rec.Logins[u.Name]; old != nil && old.Kind != removed {
 		r.end(old)
-		r.say(apply.Look, apply.Change, u.Name, "its present login ends")
+		r.say(apply.Look, apply.Change, u.Name, "its current login is removed")
 	}
 	r.rec.Logins[u.Name] = &login{User: u.Name, Kind: adopted, ID: id, Account: e.place.account, Since: r.rec.Revision + 1}
-	r.say(apply.Add, apply.Change, u.Name, "takes over the login "+id+": its secret stays, its rights become those of "+u.Profile)
+	r.say(apply.Add, apply.Change, u.Name, "takes over the login "+id+": its secret stays, and it gets the permissions of "+u.Profile)
 	return nil
 }
 
@@ -97,7 +97,7 @@ func (r *rollout) adoptedIdentity(l *login) (string, error) {
 	}
 	switch name := "login " + l.ID; {
 	case e.place.account != l.Account:
-		return "", refusal(e.At, name+" is in account "+e.place.account+", and "+l.User+" belongs in "+l.Account, "apply moves no adopted login")
+		return "", refusal(e.At, name+" is in account "+e.place.account+", and "+l.User+" belongs in "+l.Account, "apply does not move an adopted login")
 	case !moved && slices.ContainsFunc(r.conf.marked, func(c *section) bool { return c.holds(e.span) }):
 		return "", refusal(e.At, name+" belongs to another policy", "move its line outside that policy's marks, and take it out of that policy")
 	case len(e.span.Children) == 0:
@@ -105,7 +105,7 @@ func (r *rollout) adoptedIdentity(l *login) (string, error) {
 	case slices.ContainsFunc(r.conf.anonymous(), func(n *natsconf.Node) bool { return n.Text() == l.ID }):
 		return "", refusal(e.At, name+" is the no_auth_user: clients without a login would get its profile", "give those a user of their own")
 	case l.Protected && e.Get("password").Text() == "":
-		return "", refusal(e.At, name+" has lost its password, and apply keeps no copy", "put it back, or give "+l.User+" to --renew")
+		return "", refusal(e.At, name+" has lost its password, and apply keeps no copy", "put it back, or use --renew "+l.User)
 	}
 	l.Protected = e.Get("password").Text() != ""
 	var fields []string

@@ -63,7 +63,7 @@ func (r *calloutRollout) checkSite() error {
 		return err
 	}
 	if slices.Contains(sorted.Values(r.accounts), natsconf.GlobalAccount) {
-		return refusal(r.conf.Root.At, "a callout needs named accounts: it takes over all logins to the global account, also that of apply",
+		return refusal(r.conf.Root.At, "a callout needs named accounts: it takes over all logins to the global account, including that of apply",
 			"add accounts { APP { jetstream: enabled } } and use --account APP; streams of the global account do not move there")
 	}
 	if r.conf.open() {
@@ -150,7 +150,7 @@ func (r *calloutRollout) Conclude() error {
 		}
 	}
 	if len(lacking) > 0 {
-		return exit.Refused(fmt.Errorf("%s has the callout, but it is not in force on %s", r.Path, strings.Join(lacking, ", ")),
+		return exit.Refused(fmt.Errorf("%s has the callout, but it is not active on %s", r.Path, strings.Join(lacking, ", ")),
 			"restart the server: a reload does not change auth_callout")
 	}
 	if len(seen) < r.Servers {

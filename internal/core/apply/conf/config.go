@@ -71,7 +71,7 @@ func (s *config) with(changed map[string]string) (*config, error) {
 func (s *config) checkMode() error {
 	auth := s.Root.Get("authorization")
 	if n := cmp.Or(s.Root.Get("operator"), s.Root.Get("trusted")); n != nil {
-		return refusal(n.At, "this server trusts an operator and reads no list of users", "use --nsc ACCOUNT or --dir D in place of --conf")
+		return refusal(n.At, "this server trusts an operator and does not read a list of users", "use --nsc ACCOUNT or --dir D in place of --conf")
 	}
 	if n := auth.Get("token"); n != nil {
 		return refusal(n.At, "a server takes a token or a list of users, not both",

@@ -29,9 +29,9 @@ func (r *rollout) review() error {
 		case r.rec.Sections == nil, c == nil && sum == "", c != nil && checksum(c.text) == sum:
 			continue
 		case c == nil || c.revision < r.rec.Revision:
-			r.warn(apply.Repair, "the "+p.String()+" lack the last apply, which was interrupted or overwritten: written again")
+			r.warn(apply.Repair, "the "+p.String()+" are rewritten, because the last apply was interrupted or overwritten")
 		default:
-			r.warn(apply.Repair, "the lines between the marks in "+c.file+" were edited by hand: written again")
+			r.warn(apply.Repair, "the lines between the marks in "+c.file+" were edited by hand and are rewritten")
 		}
 		for _, e := range r.conf.entries(p) {
 			if r.conf.sections[p].holds(e.span) && e.id() != "" && !known[e.id()] && e.id() != r.toolKey(p.account).public {
@@ -56,13 +56,13 @@ func (r *rollout) reviewLogin(l *login) {
 		r.deleted = append(r.deleted, l)
 		r.rec.Logins[l.User] = &login{User: l.User, Kind: removed, ID: l.ID, Account: l.Account}
 	case present && !written && l.Kind == madePassword && e.Get("password").Text() != l.Hash:
-		r.say(apply.Look, apply.Repair, l.User, "the password between the marks was replaced earlier, and ends")
+		r.say(apply.Look, apply.Repair, l.User, "the password between the marks was replaced earlier and is removed")
 	case !written || c.revision != r.rec.Revision || l.Sum == "" || l.Sum == checksum(r.conf.text(e.span)):
 	case l.Kind == adopted:
-		r.say(apply.Look, apply.Repair, l.User, "edited by hand: its grants are set back, its password stays as it is now")
+		r.say(apply.Look, apply.Repair, l.User, "was edited by hand: its grants are reset, and its current password is kept")
 		r.reportEdits(l, e)
 	default:
-		r.say(apply.Look, apply.Repair, l.User, "edited by hand: set back")
+		r.say(apply.Look, apply.Repair, l.User, "was edited by hand and is reset")
 		r.reportEdits(l, e)
 	}
 	if written && l.Old != nil && r.inside[l.Old.ID].Node == nil {
@@ -95,10 +95,10 @@ func (r *rollout) reportStrays() error {
 		c := r.conf.sections[e.place]
 		m := entryComment.FindStringSubmatch(r.conf.texts[c.file][e.span.End:])
 		if m == nil || c.revision == r.rec.Revision {
-			r.say(apply.Look, apply.Repair, e.id(), "added by hand between the marks: removed; to keep it, move it outside them")
+			r.say(apply.Look, apply.Repair, e.id(), "was added by hand between the marks and is removed; to keep it, move it outside them")
 			continue
 		}
-		text := "the file still has a login that was taken out earlier: it ends"
+		text := "the file still has a login that was removed earlier: it is removed again"
 		if lists(r.Policy, m[1]) {
 			text += "; if it has not leaked, --adopt-login " + e.id() + "=" + m[1] + " keeps it"
 		}

@@ -80,7 +80,7 @@ func (r *rollout) checkLeaves() (found []string) {
 				break
 			}
 			if connected, err := r.hasLeaf(s, id, stale); err != nil {
-				found = append(found, fmt.Sprintf("%s on %s (cannot be asked: %v)", stale.User, s, err))
+				found = append(found, fmt.Sprintf("%s on %s (cannot be queried: %v)", stale.User, s, err))
 			} else if connected {
 				found = append(found, fmt.Sprintf("%s on %s", stale.User, s))
 			}

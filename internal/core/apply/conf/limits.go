@@ -45,7 +45,7 @@ func (r *rollout) checkLimits() error {
 	known := append(sorted.Keys(limits), expiresKey)
 	for _, key := range r.Without {
 		if !slices.Contains(known, key) {
-			return exit.Usage(fmt.Errorf("--without, got %q, want one of %s", key, strings.Join(known, ", ")), source.Suggest(key, known))
+			return exit.Usage(fmt.Errorf("--without must be one of %s, not %q", strings.Join(known, ", "), key), source.Suggest(key, known))
 		}
 	}
 	var probs problem.Problems
@@ -57,7 +57,7 @@ func (r *rollout) checkLimits() error {
 				r.plan.Warn(apply.Note, apply.KindProfile, p.Name, key+" is not enforced (--without)")
 			default:
 				probs = append(probs, &problem.Problem{Pos: r.position("profiles", p.Name, key),
-					What: p.Name + ": " + key + ": a plain configuration has no limits for one user",
+					What: p.Name + ": " + key + ": a plain configuration has no per-user limits",
 					Hint: "add --without " + key + " to apply the policy without this limit"})
 			}
 		}

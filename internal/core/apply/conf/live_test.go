@@ -55,22 +55,22 @@ func TestServerThatDidNotReloadIsNamed(t *testing.T) {
 		t.Wait, r.Notes = 0, natstest.Reloader(f, f.servers[0], f.servers[2])
 	}
 	for _, policy := range []string{alice, aliceBob} { // n2 first lacks apply's own login, then only the digest
-		f.refused("^in force on 2 of 3 servers, not on n2$", policy, two)
+		f.refused("^applied on 2 of 3 servers, not on n2$", policy, two)
 		plan := f.apply(policy)
-		f.says(plan, "not in force on n2")
-		f.equal(plan.Outcome(""), "in force on 3 of 3 servers: n1, n2, n3")
+		f.says(plan, "not applied on n2")
+		f.equal(plan.Outcome(""), "applied on 3 of 3 servers: n1, n2, n3")
 	}
 	f.refused("3 of 4 servers", aliceBob, noReload, func(_ *Target, r *target.Request) { r.Servers = 4 })
 	f.refused("3 of 6 servers", aliceBob, noReload, func(_ *Target, r *target.Request) { r.Servers = 6 })
 	f.refused("not on n2$", stream+alice, two) // the stream fails too: there is no JetStream
-	f.says(f.plan(stream+alice), "(?s)not in force on n2.*cannot be compared")
+	f.says(f.plan(stream+alice), "(?s)not applied on n2.*cannot be compared")
 }
 
 func TestProofWithoutSystemAccount(t *testing.T) {
 	t.Parallel()
 	f := running(t, "no_system_account: true\n"+twoUsers)
 	f.apply(alice)
-	f.refused("in force on 0 of 1", aliceBob, noReload)
+	f.refused("applied on 0 of 1", aliceBob, noReload)
 	f.apply(aliceBob)
 }
 

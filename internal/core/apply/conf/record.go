@@ -114,7 +114,7 @@ func (r *rollout) readRecord() (err error) {
 	}
 	switch err, path := json.Unmarshal(r.stored, r.rec), show.Path(r.state.Path(recordFile)); {
 	case r.rec.Version > recordVersion:
-		return exit.Failed(fmt.Errorf("%s: got version %d, want %d", path, r.rec.Version, recordVersion), "use the newer cotalctl that wrote it")
+		return exit.Failed(fmt.Errorf("%s has version %d, not %d", path, r.rec.Version, recordVersion), "use the newer cotalctl that wrote it")
 	case err != nil || !r.rec.valid():
 		return exit.Failed(fmt.Errorf("%s is damaged", path), "restore it, or delete it: apply then reads the logins from the configuration")
 	}

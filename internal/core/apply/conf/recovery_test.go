@@ -40,8 +40,8 @@ func TestOldCopyWithEndedLogins(t *testing.T) {
 	old, bob := f.read("nats.conf"), f.key("web.bob")
 	f.apply(alice)
 	f.write("nats.conf", old)
-	f.says(f.plan(all), "it ends; .* --adopt-login app=web.app keeps it")
-	f.says(f.apply(all, adopting("app=web.app")), "web.bob .* it ends")
+	f.says(f.plan(all), "it is removed again; .* --adopt-login app=web.app keeps it")
+	f.says(f.apply(all, adopting("app=web.app")), "web.bob .* it is removed again")
 	f.equal(f.admits(bob, f.key("web.bob"), siteUser("app")), []bool{false, true, true})
 }
 
@@ -73,7 +73,7 @@ func TestRenewWaitsForTheReload(t *testing.T) {
 	f := running(t, twoUsers)
 	f.apply(alice)
 	first := f.key("web.alice")
-	f.refused("in force on 0 of 1", alice, renewing("web.alice"), noReload)
+	f.refused("applied on 0 of 1", alice, renewing("web.alice"), noReload)
 	f.equal(f.admits(f.key("web.alice")), []bool{true})
 	f.apply(alice)
 	f.equal(f.admits(first, f.key("web.alice")), []bool{false, true})

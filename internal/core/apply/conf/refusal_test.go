@@ -38,7 +38,7 @@ func TestRefusedSites(t *testing.T) {
 		"policy.yaml:2:11: .* no account b":    {"accounts {A {" + someUser + "}}", tenants},
 		"overlaps ask":                         {"accounts {A {" + someUser + "}, B {exports: [{service: '*'}]}}", tenants},
 		"has no JetStream":                     {"accounts {A {" + someUser + "}}", stream + alice},
-		"callout service decides":              {"authorization {" + someUser + ", auth_callout {auth_users: [a]}}", alice},
+		"callout service handles":              {"authorization {" + someUser + ", auth_callout {auth_users: [a]}}", alice},
 		"names from certificates":              {twoUsers + "mqtt {tls {verify_and_map: true}}", devices},
 		"logins of their own":                  {twoUsers + "leafnodes {authorization {user: l, password: pw}}", leaves},
 		"already listed outside":               {"authorization {users: [{user: dev.d1}]}", devices},

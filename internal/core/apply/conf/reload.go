@@ -105,7 +105,7 @@ func (r *rollout) checkServers() error {
 		what = "the files are written, but " + noAnswer
 		hint = "start the server or name the running ones with --server URL, and run it again; --offline writes only the files"
 	case len(lacking) > 0:
-		what = fmt.Sprintf("in force on %d of %s, not on %s", len(r.plan.Servers),
+		what = fmt.Sprintf("applied on %d of %s, not on %s", len(r.plan.Servers),
 			textfmt.Count(max(len(r.servers), r.Servers), "server"), strings.Join(lacking, ", "))
 		hint = "give it the new files, run " + reloadCommand + " there, then apply again; if it refuses a file, only its log says why"
 	case len(r.lingering) > 0:

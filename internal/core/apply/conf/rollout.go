@@ -112,7 +112,7 @@ func (r *rollout) finishPlan() error {
 	switch {
 	case r.plan.Pending():
 	case r.change != nil:
-		r.warn(apply.Change, "the lines between the marks are out of date: written again")
+		r.warn(apply.Change, "the lines between the marks are out of date and are rewritten")
 	case len(diff) > 0 || len(r.rec.Ended) > 0 || r.old == nil || len(r.old.Users) != len(r.Policy.Users):
 		r.warn(apply.Change, "only the records in "+r.state.Path("")+" change")
 	}

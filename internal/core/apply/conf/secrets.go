@@ -104,7 +104,7 @@ func (r *rollout) planFiles() error {
 			!slices.ContainsFunc(r.rec.Ended, func(e *login) bool { return e.User == l.User && e.matchesSecret(text) }) {
 			r.items = append(r.items, r.Out.Occupied(l.User))
 		} else if l.Since <= r.rec.Revision {
-			r.say(apply.Add, apply.Change, l.User, "its file is still to be written")
+			r.say(apply.Add, apply.Change, l.User, "its file is not written yet")
 		}
 	}
 	if len(due) == 0 {

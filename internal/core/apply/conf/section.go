@@ -81,7 +81,7 @@ func (s *config) findSections() error {
 		case len(places) == 0:
 			return refusal(at, "damaged marks: they do not enclose whole entries of a list that the server reads", marksHint)
 		case len(places) > 1:
-			return refusal(at, fmt.Sprintf("one list serves as the %s and the %s", places[0], places[1]), "give each a list of its own")
+			return refusal(at, fmt.Sprintf("the same list is used for the %s and the %s", places[0], places[1]), "give each a list of its own")
 		case s.sections[places[0]] != nil:
 			return refusal(at, "damaged marks: the list has a second pair for policy "+s.policy, marksHint)
 		}

@@ -65,7 +65,7 @@ func (r *rollout) urls() []string {
 	return strings.Fields(strings.ReplaceAll(connect.Redacted(cmp.Or(r.Server, r.conf.listener())), ",", " "))
 }
 
-const noAnswer = "no server answers, so the policy is not known to be in force"
+const noAnswer = "no server answers, so it is unknown whether the policy is applied"
 
 // findServers looks for running servers. Finding none is acceptable only for a single server that no earlier run has reached.
 func (r *rollout) findServers() error {
@@ -95,7 +95,7 @@ func (r *rollout) askServers() error {
 		return connect.Explained("server "+first.url, first.err)
 	}
 	if lacking := r.lacking(); r.rec.Digest != "" && len(lacking) > 0 {
-		r.warn(apply.Repair, "not in force on "+strings.Join(lacking, ", "))
+		r.warn(apply.Repair, "not applied on "+strings.Join(lacking, ", "))
 	}
 	return r.Context.Err()
 }
@@ -257,7 +257,7 @@ func (r *rollout) request(nc *nats.Conn, name string, options map[string]any, da
 func (r *rollout) lacking() (names []string) {
 	for _, s := range r.servers {
 		if s.err != nil {
-			names = append(names, fmt.Sprintf("%s (cannot be asked: %v)", s, s.err))
+			names = append(names, fmt.Sprintf("%s (cannot be queried: %v)", s, s.err))
 		} else if !s.holds {
 			names = append(names, s.String())
 		}

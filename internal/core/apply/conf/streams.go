@@ -75,12 +75,12 @@ func (r *rollout) planStores() (err error) {
 			continue
 		}
 		if item.Mark == apply.Remove && item.Text == "" {
-			item.Mark, item.Text = apply.Look, "no longer in the policy: not deleted"
+			item.Mark, item.Text = apply.Look, "was removed from the policy, but is not deleted"
 		}
 		r.items = append(r.items, item)
 	}
 	if len(r.Policy.Resources) > 0 {
-		r.warn(apply.Note, "streams and buckets are compared and made once a server has loaded this configuration")
+		r.warn(apply.Note, "streams and buckets are compared and created once a server has loaded this configuration")
 	}
 	return nil
 }

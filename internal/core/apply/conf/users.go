@@ -38,7 +38,7 @@ func (r *rollout) planUsers() error {
 		case id != "" && (l == nil || l.ID != id || l.Kind == removed && r.adoptable(id).Node != nil):
 			err = r.adopt(u, id)
 		case u.Key != "" && barred[u.Key] != "" && (l == nil || l.ID != u.Key) && !slices.Contains(r.Renew, u.Name):
-			err = refusal(u.Pos, "user "+u.Name+": its key was removed by hand as "+barred[u.Key], "use another key, or give the name to --renew")
+			err = refusal(u.Pos, "user "+u.Name+": its key was removed by hand as "+barred[u.Key], "use another key, or pass the name to --renew")
 		default:
 			err = r.planUser(u, l)
 		}
@@ -87,8 +87,8 @@ func (r *rollout) removeUnlisted() {
 
 func (r *rollout) end(l *login) {
 	if l.Kind == adopted && r.inside[l.ID].Get("password") != nil && r.outside[l.ID].Node == nil {
-		r.say(apply.Look, apply.Revokes, l.User, "the adopted login "+l.ID+" is deleted with its password, and no later run brings it back; "+
-			"to return it to the site, first move its line outside the marks")
+		r.say(apply.Look, apply.Revokes, l.User, "the adopted login "+l.ID+" is deleted with its password, and no later run restores it; "+
+			"to keep it, first move its line outside the marks")
 	}
 	delete(r.rec.Logins, l.User)
 	if l.Secret = ""; l.file() != "" {
@@ -120,24 +120,24 @@ func (r *rollout) planUser(u contract.User, l *login) error {
 	case l.Kind == removed && (named || all && r.Force):
 		reason = "--renew, although it was removed by hand"
 	case l.Kind == removed:
-		r.say(apply.Look, apply.Note, u.Name, "removed by hand: stays out until you give the name to --renew")
+		r.say(apply.Look, apply.Note, u.Name, "was removed by hand and is not restored until you pass the name to --renew")
 		return nil
 	case u.Key != "" && u.Key != l.ID:
-		reason, r.rec.Leaving = "another key", append(r.rec.Leaving, *l)
+		reason, r.rec.Leaving = "its key changed", append(r.rec.Leaving, *l)
 	case l.Kind != adopted && l.Kind != r.kindOf(u):
-		reason, r.rec.Leaving = "another kind of login", append(r.rec.Leaving, *l)
+		reason, r.rec.Leaving = "its kind of login changed", append(r.rec.Leaving, *l)
 	case named && u.Key != "":
-		return refusal(u.Pos, "user "+u.Name+" keeps its own key, which apply cannot renew", "write the holder's new public key as key")
+		return refusal(u.Pos, "user "+u.Name+" keeps its own key, which apply cannot renew", "write the user's new public key as key")
 	case named || all && u.Key == "":
 		reason = "--renew"
 	default:
 		if l.Sum != "" && !maps.Equal(u.Values, l.Values) {
-			r.say(apply.Look, apply.Change, u.Name, "other parameters: its grants change, its login stays")
+			r.say(apply.Look, apply.Change, u.Name, "its parameters changed: it gets new grants and keeps its login")
 		}
 		return r.planExpiry(l)
 	}
 	r.end(l)
-	r.say(apply.Look, apply.Change, u.Name, "new login, and the old one ends: "+reason)
+	r.say(apply.Look, apply.Change, u.Name, "gets a new login, and the old one is removed: "+reason)
 	return r.create(u)
 }
 
@@ -170,12 +170,12 @@ func (r *rollout) planExpiry(l *login) error {
 	switch {
 	case l.Old == nil, l.Old.Ends == 0 && (l.Secret != "" || len(r.servers) == 0):
 	case l.Old.Ends == 0: // the record was lost
-		r.say(apply.Look, apply.Change, l.User, "the key from before its renewal gets a new end date")
+		r.say(apply.Look, apply.Change, l.User, "the key from before its renewal gets a new expiry date")
 	case r.now > l.Old.Ends:
 		l.Old = nil
-		r.say(apply.Remove, apply.Change, l.User, "the key from before its renewal ends")
+		r.say(apply.Remove, apply.Change, l.User, "the key from before its renewal is removed")
 	default:
-		r.say(apply.Look, apply.Note, l.User, "was renewed: hand out the new file; the first run after "+date(l.Old.Ends)+" ends the old key")
+		r.say(apply.Look, apply.Note, l.User, "was renewed: hand out the new file; the first run after "+date(l.Old.Ends)+" removes the old key")
 	}
 	switch {
 	case life == 0:
@@ -184,7 +184,7 @@ func (r *rollout) planExpiry(l *login) error {
 		l.Expires = r.now + life
 	case r.now <= l.Expires-life/3 || l.Old != nil || l.Secret != "":
 	case l.Kind == madePassword:
-		r.say(apply.Look, apply.Note, l.User, "its password is due on "+date(l.Expires)+", and works until you give the name to --renew")
+		r.say(apply.Look, apply.Note, l.User, "its password is due for renewal on "+date(l.Expires)+", and works until you pass the name to --renew")
 	case len(r.servers) == 0:
 		r.say(apply.Look, apply.Note, l.User, "is due for renewal, which waits for a run that reaches the servers")
 	default:

@@ -39,7 +39,7 @@ func TestHandEdits(t *testing.T) {
 	nc := f.connect(f.key("web.alice"))
 	f.equal(f.can(nc, "other"), "pub other")
 	f.equal(f.plan(aliceBob).With(apply.Repair), []string{"shop", "guest", "web.alice"})
-	f.refused("in force on 0 of 1", aliceBob, noReload) // the file is repaired, but the server still has the edit
+	f.refused("applied on 0 of 1", aliceBob, noReload) // the file is repaired, but the server still has the edit
 	f.apply(aliceBob)
 	f.equal(f.can(nc, "web.alice", "other"), "pub web.alice")
 	f.equal(f.admits(siteUser("guest"), bob), []bool{false, true})
@@ -47,9 +47,9 @@ func TestHandEdits(t *testing.T) {
 	f.edit(`.*web\.bob.*\n`, "")
 	f.apply(alice)
 	f.check(os.RemoveAll(f.path("cotalctl")))
-	f.says(f.apply(aliceBob), "web.bob +removed by hand: stays out")
+	f.says(f.apply(aliceBob), "web.bob +was removed by hand and is not restored")
 	f.equal(f.admits(f.key("web.alice"), bob), []bool{true, false})
-	f.says(f.apply(aliceBob, renewing("web")), "web.bob +removed by hand: stays out")
+	f.says(f.apply(aliceBob, renewing("web")), "web.bob +was removed by hand and is not restored")
 	f.apply(aliceBob, renewing("web.bob"))
 	f.equal(f.admits(f.key("web.bob"), bob), []bool{true, false})
 }
@@ -76,11 +76,11 @@ func TestRenewalOverlaps(t *testing.T) {
 	f.equal(f.apply(alice).Pending(), false)
 	f.now = time.Date(2030, 6, 1, 0, 0, 0, 0, time.UTC) // long after the expiry
 	f.says(f.apply(alice, func(_ *Target, r *target.Request) { r.Offline = true }), "waits for a run that reaches the servers")
-	f.refused("in force on 0 of 1", alice, noReload)
+	f.refused("applied on 0 of 1", alice, noReload)
 	f.equal(f.read("creds/web.alice.nk"), file)
 	f.equal(len(f.apply(alice).Written), 1)
 	f.now = f.now.AddDate(0, 0, 9)
-	f.says(f.apply(alice), "the first run after 2030-06-11T00:00:00Z ends the old key")
+	f.says(f.apply(alice), "the first run after 2030-06-11T00:00:00Z removes the old key")
 	f.equal(f.admits(first, f.key("web.alice")), []bool{true, true})
 	f.now = f.now.AddDate(0, 0, 2)
 	f.apply(alice)
@@ -96,7 +96,7 @@ func TestPassword(t *testing.T) {
 	f.equal(f.read("creds/dev.d1.password"), password+"\n")
 	f.equal(strings.Contains(f.read("nats.conf")+f.read("cotalctl/shop/logins.json"), password), false)
 	f.now = f.now.AddDate(1, 0, 0)
-	f.says(f.apply(devices), "works until you give the name to --renew")
+	f.says(f.apply(devices), "works until you pass the name to --renew")
 	f.equal(f.admits(nats.UserInfo("dev.d1", password)), []bool{true})
 	next := f.apply(devices, renewing("dev.d1")).Written[0].Password
 	f.equal(f.admits(nats.UserInfo("dev.d1", password), nats.UserInfo("dev.d1", next)), []bool{false, true})

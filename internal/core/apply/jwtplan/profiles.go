@@ -19,7 +19,7 @@ func (r *Planner) PlanProfiles() error {
 	for _, item := range r.Diff {
 		if item.Kind == apply.KindProfile && item.Mark == apply.Remove && item.Text == "" {
 			n := len(r.Credentials(func(i keydir.Issued) bool { return i.Profile == item.Name }))
-			item.Text, item.Ends = "profile removed: "+textfmt.Count(n, "credential")+" will be refused for good", true
+			item.Text, item.Ends = "profile removed: "+textfmt.Count(n, "credential")+" will be refused permanently", true
 		}
 		if !item.AboutStore() {
 			r.Plan.Add(item)

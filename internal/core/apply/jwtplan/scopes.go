@@ -96,6 +96,6 @@ func (r *Planner) NoteScope(profile string, had, next *jwt.UserScope) {
 func (r *Planner) NoteDrift(profile string, applied, found *jwt.UserScope) {
 	for _, edit := range ScopeEdits(applied, found) {
 		r.Plan.Warn(apply.Repair, apply.KindProfile, profile,
-			fmt.Sprintf("somebody %s: set back; the profile is at %s", edit, r.Req.Policy.Profiles[profile].Pos))
+			fmt.Sprintf("another program %s, which is undone; the profile is at %s", edit, r.Req.Policy.Profiles[profile].Pos))
 	}
 }

@@ -104,7 +104,7 @@ func (p *userPlan) removeUnlisted() {
 	}
 	for _, i := range p.Issued {
 		if m := byAlias[i.Name]; m != nil && m.Newest().User != i.User && !slices.Contains(p.Dropped, i.Issuer) {
-			p.say(apply.Look, apply.Note, i.Name, "a credential from mint goes on working: give the name to cotalctl revoke to end it")
+			p.say(apply.Look, apply.Note, i.Name, "a credential from mint stays valid; to revoke it, pass the name to cotalctl revoke")
 		}
 	}
 	for _, name := range sorted.Keys(gone) {
@@ -119,7 +119,7 @@ func (p *userPlan) needsCredential(u contract.User) bool {
 	m := p.Roster.Users[u.Name]
 	if other := p.barred[u.Key]; other != "" && (m == nil || m.Newest().User != u.Key) && !slices.Contains(p.Req.Renew, u.Name) {
 		p.say(apply.Look, apply.Refused, u.Name,
-			"refused: its key was revoked by hand as "+other+"; use another key, or give the name to --renew")
+			"refused: its key was revoked by hand as "+other+"; use another key, or pass the name to --renew")
 		return false
 	}
 	if m == nil {
@@ -132,12 +132,12 @@ func (p *userPlan) needsCredential(u contract.User) bool {
 			reason += ", although it was revoked by hand"
 		}
 	} else if m.Revoked {
-		p.say(apply.Look, apply.Note, u.Name, "revoked by hand: stays out until you give the name to --renew")
+		p.say(apply.Look, apply.Note, u.Name, "was revoked by hand and gets no credential until you pass the name to --renew")
 		return false
 	}
 	if reason != "" {
 		p.takeOff(u.Name)
-		p.say(apply.Look, apply.Change, u.Name, "new credential, and the old one ends: "+reason)
+		p.say(apply.Look, apply.Change, u.Name, "gets a new credential, and the old one is revoked: "+reason)
 		return true
 	}
 	if reason = p.whyRenewed(u, m); reason != "" {
@@ -151,15 +151,15 @@ func (p *userPlan) whyReplaced(u contract.User, m *keydir.Member) string {
 	newest := m.Newest()
 	switch acc := p.Accounts[newest.Account]; {
 	case (u.Key == "") != (m.Seed != nil || m.Stored) || u.Key != "" && u.Key != newest.User:
-		return "another key"
+		return "its key changed"
 	case !maps.Equal(u.Values, m.Values):
-		return "other parameters"
+		return "its parameters changed"
 	case acc == nil || !acc.Trusts(newest.Issuer) || slices.Contains(p.Dropped, newest.Issuer):
 		return "its signing key is gone"
 	case p.outdated[newest.User]:
 		return "it holds the old grants"
 	case p.Altered[u.Name]:
-		return "somebody changed its JWT"
+		return "another program changed its JWT"
 	}
 	return ""
 }

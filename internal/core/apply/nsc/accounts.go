@@ -144,7 +144,7 @@ func (r *rollout) addAccount(name, role string) (err error) {
 	case !isKeyOf(r.operator, a.stored.Issuer):
 		return exit.Refused(fmt.Errorf("account %s is not signed by operator %s", name, r.operator.Name), "nsc validate says more")
 	case a.stored.Subject == r.operator.SystemAccount && slices.Contains(r.Topology.Accounts, role):
-		return exit.Refused(fmt.Errorf("%s is the system account", name), "name another one; a profile gets there with account: system")
+		return exit.Refused(fmt.Errorf("%s is the system account", name), "name another one; to put a profile into the system account, use account: system")
 	case r.Accounts[a.stored.Subject] != nil:
 		return exit.Refused(fmt.Errorf("two accounts of the policy would go into %s", name),
 			"--nsc names the account for the first one, "+r.Topology.Accounts[0])
@@ -203,7 +203,7 @@ func (r *rollout) noteSetBack(a *account, changes []string) {
 		})
 	}
 	if len(changes) > 0 {
-		r.Plan().Warn(apply.Repair, apply.KindAccount, a.name, "set back: "+apply.Names(changes))
+		r.Plan().Warn(apply.Repair, apply.KindAccount, a.name, "is reset to the policy: "+apply.Names(changes))
 	}
 }
 
@@ -230,7 +230,7 @@ func (r *rollout) compareServers(a *account) error {
 	}
 	if len(behind) > 0 {
 		r.Plan().Warn(apply.Repair, apply.KindAccount, a.name,
-			"the policy's part differs from the store on "+apply.Names(behind)+": needs a push")
+			"the policy's part differs from the store on "+apply.Names(behind)+", so it needs a push")
 	}
 	if effect := apply.Repair; len(unknown) > 0 {
 		if !slices.Contains(r.rec.Accounts, a.name) {
@@ -242,7 +242,7 @@ func (r *rollout) compareServers(a *account) error {
 }
 
 func moved(a *account, where string) error {
-	return exit.Refused(fmt.Errorf("somebody changed account %s %s meanwhile; it was not overwritten", a.name, where),
+	return exit.Refused(fmt.Errorf("another program changed account %s %s during this run; it was not overwritten", a.name, where),
 		"run it again to see the new plan")
 }
 

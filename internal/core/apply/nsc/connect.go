@@ -69,10 +69,10 @@ func (r *rollout) connect() error {
 	case err != nil:
 		return err
 	case login == nil && r.Req.PlanOnly && r.Req.Server == "":
-		r.Plan().Warn(apply.Note, apply.KindPolicy, r.state.Policy, "the servers are not asked without a key of the system account, or --creds")
+		r.Plan().Warn(apply.Note, apply.KindPolicy, r.state.Policy, "the servers cannot be checked without a key of the system account or --creds")
 		return nil
 	case login == nil:
-		return r.store.noSeed("a key of the operator's system account", "give a system user with --creds; --offline asks no server")
+		return r.store.noSeed("a key of the operator's system account", "name a system user with --creds, or skip the servers with --offline")
 	}
 	r.servers.names = map[string]string{}
 	for _, url := range urls {

@@ -26,7 +26,7 @@ func (r *rollout) planExports(a *account) error {
 				export.Revocations = a.stored.Exports[i].Revocations
 			}
 			if len(export.Revocations) > 0 {
-				r.Plan().Warn(apply.Note, apply.KindAccount, a.name, "somebody revoked an importer of "+string(x.Subject)+": left alone")
+				r.Plan().Warn(apply.Note, apply.KindAccount, a.name, "another program revoked an importer of "+string(x.Subject)+"; the revocation is kept")
 			}
 			a.part.Exports.Add(export)
 		}

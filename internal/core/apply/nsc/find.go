@@ -38,7 +38,7 @@ func (s Search) Find(name string) (Target, error) {
 	case len(operators) == 0:
 		return Target{}, exit.Failed(fmt.Errorf("%s holds no nsc store", show.Path(root)), "name it with --nsc-store; nsc env shows where it is")
 	case !slices.Contains(operators, operator):
-		return Target{}, exit.Usage(fmt.Errorf("operator, got %q, want one of %s", operator, strings.Join(operators, ", ")),
+		return Target{}, exit.Usage(fmt.Errorf("the operator must be one of %s, not %q", strings.Join(operators, ", "), operator),
 			"name it: --nsc OPERATOR/"+name)
 	}
 	t := Target{Dir: filepath.Join(root, operator), Account: name, Keys: cmp.Or(s.Keys, s.env("NKEYS_PATH"), s.data("keys", ".nkeys"))}

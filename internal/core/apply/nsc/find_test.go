@@ -32,7 +32,7 @@ func TestFind(t *testing.T) {
 		{Search{Keys: "k"}, "NSC_HOME=conf/nats/nsc", "A/X", "two/A k"},
 		{Search{Keys: "k", WorkDir: "two/A/accounts"}, "XDG_CONFIG_HOME=conf", "X", "two/A k"},
 		{Search{Keys: "k", Store: "two/B", WorkDir: "two/A"}, "", "X", "two/B k"},
-		{Search{Store: "two"}, "", "X", `operator, got "", want one of A, B`},
+		{Search{Store: "two"}, "", "X", `the operator must be one of A, B, not ""`},
 		{Search{Store: "two"}, "", "A/../X", `operator A has no account "../X"`},
 		{Search{Store: "conf"}, "", "X", "conf holds no nsc store"},
 	} {

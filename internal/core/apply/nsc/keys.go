@@ -93,7 +93,7 @@ func (r *rollout) dropStrays(a *account) error {
 			}
 			r.Dropped = append(r.Dropped, key)
 			r.Plan().Warn(apply.Repair, apply.KindAccount, a.name,
-				fmt.Sprintf("the signing key %.8s with the role %s is not the policy's: removed, and its users are refused", key, scope.Role))
+				fmt.Sprintf("the signing key %.8s with the role %s does not belong to the policy: it is removed, and its users are refused", key, scope.Role))
 		}
 	}
 	return nil

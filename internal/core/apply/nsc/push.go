@@ -110,13 +110,13 @@ func (r *rollout) proveInForce(what, command string) error {
 		if !slices.Contains(lacking, name) {
 			plan.Servers = append(plan.Servers, name)
 		} else {
-			plan.Warn(apply.Unmet, apply.KindPolicy, plan.Policy, "not in force on "+name)
+			plan.Warn(apply.Unmet, apply.KindPolicy, plan.Policy, "not applied on "+name)
 		}
 	}
 	again := "run " + command + " again"
 	reload := "put the output of nsc generate config --mem-resolver into its configuration, reload it, and " + again
 	later := again + " when all servers are back"
-	notInForce := fmt.Errorf("the store has the %s, but it is not in force on %s", what, strings.Join(lacking, ", "))
+	notInForce := fmt.Errorf("the store has the %s, but it is not applied on %s", what, strings.Join(lacking, ", "))
 	switch want := max(r.Req.Servers, s.expected); {
 	case len(lacking) > 0 && errors.Is(s.pushErr, provision.ErrNobody):
 		return exit.Refused(notInForce, "only a resolver of type full or cache takes a push; with resolver: MEMORY, "+reload)
@@ -125,7 +125,7 @@ func (r *rollout) proveInForce(what, command string) error {
 	case len(lacking) > 0:
 		return exit.Refused(notInForce, again)
 	case len(s.silent) > 0:
-		return exit.Refused(fmt.Errorf("not known to be in force on %s, which could not be asked", strings.Join(s.silent, ", ")), later)
+		return exit.Refused(fmt.Errorf("the change is not confirmed on %s, which could not be queried", strings.Join(s.silent, ", ")), later)
 	case len(s.names) < want:
 		return exit.Refused(fmt.Errorf("only %d of %s answered", len(s.names), textfmt.Count(want, "server")), later)
 	}
@@ -142,7 +142,7 @@ func (r *rollout) countReconnects(a *account, changed map[string]string) error {
 	for _, l := range r.servers.links {
 		live, err := provision.LiveUsers(r.Req.Context, l.nc, a.stored.Subject, len(l.ids))
 		if err != nil {
-			return connect.Explained("who is connected", err)
+			return connect.Explained("list the connected users", err)
 		}
 		for _, u := range live {
 			if profile := changed[u.Issuer]; profile != "" && !seen[u.User] {

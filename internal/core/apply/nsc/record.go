@@ -35,7 +35,7 @@ func readRecord(state target.State) (*record, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return &record{Schema: recordSchema, Filed: map[string]string{}, Roster: keydir.Roster{Users: map[string]*keydir.Member{}}}, nil
 	case err == nil && rec.Schema != recordSchema:
-		return nil, exit.Failed(inFile(state.Path(recordFile), fmt.Errorf("schema, got %q, want %s", rec.Schema, recordSchema)),
+		return nil, exit.Failed(inFile(state.Path(recordFile), fmt.Errorf("the schema is %q, not %s", rec.Schema, recordSchema)),
 			"use the release of cotalctl that wrote it")
 	case err == nil && !rec.complete():
 		err = inFile(state.Path(recordFile), errors.New("the record is incomplete"))

@@ -86,7 +86,7 @@ func (r *rollout) endUnrecorded(i keydir.Issued, filed bool) {
 		r.Plan().Warn(apply.Note, apply.KindUser, i.Name, text+"; users: {} revokes all")
 		return
 	}
-	r.Plan().Warn(apply.Repair, apply.KindUser, i.Name, text+": it ends")
+	r.Plan().Warn(apply.Repair, apply.KindUser, i.Name, text+": it is revoked")
 	m := r.rec.Users[i.Name]
 	barred := m != nil && (m.Revoked || !filed && r.Accounts[m.Newest().Account].Revokes(m.Newest()))
 	if m != nil {

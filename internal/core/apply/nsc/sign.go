@@ -40,7 +40,7 @@ type accountChange struct {
 
 func readChange(path string) (c change, err error) {
 	if err = readJSON(path, &c); err == nil && (c.Schema != changeSchema || len(c.Accounts) == 0) {
-		err = inFile(path, fmt.Errorf("want a file of apply --nsc with the schema %s and at least one account", changeSchema))
+		err = inFile(path, fmt.Errorf("this is not a file from apply --nsc: it must have the schema %s and at least one account", changeSchema))
 	}
 	return c, err
 }
@@ -112,7 +112,7 @@ func (r *rollout) takeSigned() error {
 	if err := target.InTurn(r.storeSeeds, func() error { return r.state.WriteJSON(r.Req, changeFile, wanted) }); err != nil {
 		return err
 	}
-	return exit.Refused(errors.New(why+"; no account was changed"), "the holder of the operator's key runs: cotalctl sign "+
+	return exit.Refused(errors.New(why+"; no account was changed"), "on the machine with the operator's key, run: cotalctl sign "+
 		show.Arg(show.Path(r.state.Path(changeFile)))+" --key operator.nk; then run the same apply again")
 }
 
@@ -126,7 +126,7 @@ func (r *rollout) take(a *account, returned change) string {
 		case !slices.Contains(signersOf(r.operator), signed.Issuer):
 			return "the file was signed with a key that may not sign accounts of operator " + r.operator.Name
 		case !a.part.same(signed, a.next):
-			return "the signed file holds another change than this plan, so a new one must be signed"
+			return "the signed file does not match this plan, so a new one must be signed"
 		default:
 			a.next = signed
 			return ""
@@ -162,7 +162,7 @@ func Sign(path string, seed, operatorJWT []byte, now time.Time) (review []string
 func holderKeys(seed, operatorJWT []byte) (nkeys.KeyPair, []string, error) {
 	key, err := nkeys.ParseDecoratedNKey(plainText(seed))
 	if err != nil || nkeys.CompatibleKeyPair(key, nkeys.PrefixByteOperator) != nil {
-		return nil, nil, exit.Usage(errors.New("--key, want a file with the seed of an operator key"), "such a seed begins with SO")
+		return nil, nil, exit.Usage(errors.New("--key must be a file with the seed of an operator key"), "such a seed begins with SO")
 	}
 	public, err := key.PublicKey()
 	if err != nil || operatorJWT == nil {
@@ -213,13 +213,13 @@ func (p *part) check() error {
 	roles := map[string]bool{}
 	for _, scope := range p.Scopes {
 		if scope == nil || !p.owns(scope.Role) || roles[scope.Role] {
-			return fmt.Errorf("want each signing key with a role of its own that starts with %s/", p.Policy)
+			return fmt.Errorf("each signing key must have its own role that starts with %s/", p.Policy)
 		}
 		roles[scope.Role] = true
 	}
 	if slices.ContainsFunc(p.Exports, func(e *jwt.Export) bool { return e == nil || !p.owns(e.Name) }) ||
 		slices.ContainsFunc(p.Imports, func(i *jwt.Import) bool { return i == nil || !p.owns(i.Name) }) {
-		return fmt.Errorf("want only exports and imports whose names start with %s/", p.Policy)
+		return fmt.Errorf("the names of all exports and imports must start with %s/", p.Policy)
 	}
 	return nil
 }

@@ -120,7 +120,7 @@ type version struct {
 func decodeAccount(token string) (version, error) {
 	claims, err := jwt.DecodeAccountClaims(token)
 	if err == nil && claims.Version != 2 {
-		err = exit.Refused(fmt.Errorf("JWT version, got %d, want 2", claims.Version), "run nsc upgrade-jwt")
+		err = exit.Refused(fmt.Errorf("the JWT version must be 2, not %d", claims.Version), "run nsc upgrade-jwt")
 	}
 	return version{claims, token}, err
 }
@@ -188,7 +188,7 @@ func (t Target) key(public string) (nkeys.KeyPair, error) {
 			return key, nil
 		}
 	}
-	return nil, inFile(t.seedFile(public), errors.New("want the seed of the key that names the file"))
+	return nil, inFile(t.seedFile(public), errors.New("the file does not contain the seed of the key in its name"))
 }
 
 // noSeed refuses a run that needs a key which the key store lacks.

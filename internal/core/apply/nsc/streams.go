@@ -55,7 +55,7 @@ func (r *rollout) compareStores(unasked []string) error {
 	if err == nil || r.Old == nil || r.Req.Context.Err() != nil {
 		return err
 	}
-	r.storesErr = fmt.Errorf("the grants are in force, but streams and buckets were not compared: %w", err)
+	r.storesErr = fmt.Errorf("the grants are applied, but streams and buckets were not compared: %w", err)
 	r.Plan().Warn(apply.Unmet, apply.KindPolicy, r.state.Policy, "streams and buckets are neither compared nor changed: "+err.Error())
 	return nil
 }

@@ -34,7 +34,7 @@ func (r *rollout) planUsers() error {
 	}
 	if deleted > 1 && 2*deleted > len(admitted) {
 		r.Plan().Warn(apply.Revokes, apply.KindPolicy, r.state.Policy,
-			fmt.Sprintf("takes out %d of %s, whose JWTs are missing", deleted, textfmt.Count(len(admitted), "user")))
+			fmt.Sprintf("removes %d of %s, whose JWTs are missing", deleted, textfmt.Count(len(admitted), "user")))
 	}
 	admitted = r.Roster.Admitted()
 	if err := r.PlanUsers(); err != nil {
@@ -42,7 +42,7 @@ func (r *rollout) planUsers() error {
 	}
 	for name, m := range admitted {
 		if m.Revoked && r.rec.Users[name] == m {
-			say(apply.Change, name, "its revocation is put on record")
+			say(apply.Change, name, "its revocation is recorded")
 		}
 	}
 	ours := r.recordedUsers()

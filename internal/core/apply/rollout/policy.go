@@ -94,7 +94,7 @@ func (p *Policy) attempt(req target.Request, confirmed *apply.Plan) (*apply.Plan
 
 // refusal returns the reason why the plan must not be applied (exit code 3), or nil.
 func (p *Policy) refusal(plan, confirmed *apply.Plan, forced bool) error {
-	const force = "add --force if that is meant"
+	const force = "add --force if you intend that"
 	refused, repairs, deletes, widens := plan.With(apply.Refused), plan.With(apply.Repair), plan.With(apply.Deletes), plan.With(apply.Widens)
 	switch {
 	case confirmed != nil && !plan.Same(confirmed):
@@ -103,7 +103,7 @@ func (p *Policy) refusal(plan, confirmed *apply.Plan, forced bool) error {
 	case len(refused) > 0:
 		return exit.Refused(fmt.Errorf("%s cannot be applied; nothing was changed", apply.Names(refused)), "the lines with ! say why")
 	case p.Plan && len(repairs) > 0:
-		return exit.Refused(fmt.Errorf("not as last applied: %s", apply.Names(repairs)), "run it without --plan to repair that")
+		return exit.Refused(fmt.Errorf("changed since the last apply: %s", apply.Names(repairs)), "run it without --plan to repair that")
 	case p.Plan || !p.Yes || forced:
 	case slices.ContainsFunc(plan.Items, func(i apply.Item) bool { return i.Effect == apply.Revokes && i.Kind == apply.KindUser }):
 		return exit.Refused(errors.New("an adopted login would be deleted with its password; nothing was changed"),

@@ -38,5 +38,5 @@ func run[P plan](o Options, attempt func(planOnly bool, confirmed P) (P, error))
 }
 
 func planChanged() error {
-	return exit.Refused(errors.New("the plan changed while you were asked; nothing was changed"), "run it again to see the new plan")
+	return exit.Refused(errors.New("the plan changed while waiting for your confirmation; nothing was changed"), "run it again to see the new plan")
 }

@@ -142,7 +142,7 @@ func (s *Stores) report(deleting bool) {
 		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: c.id(), Effect: apply.Unmet, Text: "this consumer " + c.excess}
 		switch {
 		case c.excess == "" && c.deletable && !c.named && c.Config.Metadata()[resources.PolicyMark] != nil:
-			item.Effect, item.Text, item.Messages = apply.Note, "no longer in the policy: not deleted", new(c.info.Waiting(c.store))
+			item.Effect, item.Text, item.Messages = apply.Note, "was removed from the policy, but is not deleted", new(c.info.Waiting(c.store))
 		case c.excess == "" && !c.ours && c.Starved(c.store.Actual) != "":
 			item.Effect, item.Text = apply.Note, "its stream will no longer store all of "+string(c.Starved(c.store.Actual))
 		case c.excess == "":
@@ -152,9 +152,9 @@ func (s *Stores) report(deleting bool) {
 		case c.deletable:
 			item.Text += "; --delete-consumers deletes it"
 		case !c.ours && !c.named:
-			item.Text += "; it may be another program's: name it in a consume line with create: false, or give it to --adopt and --delete-consumers"
+			item.Text += "; it may be another program's: name it in a consume line with create: false, or pass it to --adopt and --delete-consumers"
 		case !c.ours:
-			item.Text += "; it may be another program's: widen the line, or give it to --adopt"
+			item.Text += "; it may be another program's: widen the line, or pass it to --adopt"
 		}
 		items = append(items, item)
 	}
@@ -188,7 +188,7 @@ func (s *Stores) checkWorkQueues() {
 					if left = append(left, c); leftOver {
 						a.Reason += "; --delete-consumers deletes that one"
 					} else {
-						a.Reason += "; change that one first, in a run of its own"
+						a.Reason += "; change that one first, in a separate run"
 					}
 				}
 			}

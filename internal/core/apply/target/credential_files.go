@@ -65,7 +65,7 @@ func ReadFile(path string) ([]byte, error) {
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	case info.Size() > maxFile:
-		return nil, fmt.Errorf("%s: got %d bytes, want at most %d", path, info.Size(), maxFile)
+		return nil, fmt.Errorf("%s has %d bytes, but the limit is %d", path, info.Size(), maxFile)
 	}
 	return os.ReadFile(path)
 }

@@ -143,7 +143,7 @@ func (s State) Previous() (string, error) {
 		}
 	}
 	return "", exit.Refused(fmt.Errorf("%s holds no earlier version of policy %s", show.Path(s.Home), s.Policy),
-		"a version is kept when apply replaces it; name the same target as then")
+		"a version is kept when apply replaces it; name the same target as in that run")
 }
 
 // Policies names the policies that were applied to the target with this home.
@@ -177,7 +177,7 @@ func Lock(req Request, home string) (unlock func(), err error) {
 	defer cancel()
 	unlock, err = files.Lock(ctx, path)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return nil, exit.Failed(fmt.Errorf("another apply holds %s", show.Path(path)), "wait for it to end, then run it again")
+		return nil, exit.Failed(fmt.Errorf("another apply holds %s", show.Path(path)), "wait for it to finish, then run it again")
 	}
 	return unlock, err
 }

@@ -56,7 +56,7 @@ func Adopted(policy *contract.Contract, names []string, deleting bool) (adopted 
 	}
 	for _, name := range names {
 		if err == nil && known[name] == "" && !(deleting && strings.Contains(name, "/")) {
-			err = exit.Usage(fmt.Errorf("--adopt, got %q, want a stream, bucket or STREAM/CONSUMER that the policy manages", name),
+			err = exit.Usage(fmt.Errorf("--adopt %q is not a stream, bucket or STREAM/CONSUMER that the policy manages", name),
 				cmp.Or(source.Suggest(name, sorted.Keys(known)), "declare it in the policy, without manage: false"))
 		}
 		adopted = append(adopted, cmp.Or(known[name], name))
@@ -174,8 +174,8 @@ func (s *Stores) Apply() error {
 // enforce the policy: until then, clients can make consumers with their old grants.
 func (s *Stores) Conclude() error {
 	if len(s.Plan.Undone) > 0 {
-		return exit.Refused(fmt.Errorf("the users and grants are applied, but the changes of %s are left undone", apply.Names(s.Plan.Undone)),
-			"the lines with ! say why; correct the policy, or add --force for a change that is meant")
+		return exit.Refused(fmt.Errorf("the users and grants are applied, but the changes of %s were skipped", apply.Names(s.Plan.Undone)),
+			"the lines with ! say why; correct the policy, or add --force if you intend the change")
 	}
 	if err := s.settleConsumers(); err != nil {
 		return err
@@ -186,9 +186,9 @@ func (s *Stores) Conclude() error {
 	}
 	hint := "the lines with ! say why; change that on the server, or take the stream or bucket over with --adopt"
 	if s.Plan.Items[first].Kind == apply.KindConsumer {
-		hint = "the lines with ! say what helps, then run apply again; nats consumer rm deletes any consumer, on an interest stream with its messages"
+		hint = "the lines with ! say what to do before you run apply again; nats consumer rm deletes any consumer, on an interest stream with its messages"
 	}
-	return exit.Refused(fmt.Errorf("the grants are applied, but the policy is not in force for %s", apply.Names(s.Plan.With(apply.Unmet))), hint)
+	return exit.Refused(fmt.Errorf("the grants are applied, but the policy is not enforced for %s", apply.Names(s.Plan.With(apply.Unmet))), hint)
 }
 
 // settleConsumers looks at the consumers again after a change, deletes those that it is told to, and updates the history.
@@ -264,9 +264,9 @@ func (s *Stores) describeNew(item apply.Item, declaredBefore, fleeting bool) {
 	case declaredBefore && fleeting:
 		s.addEdits(item)
 	case declaredBefore:
-		s.Plan.Warn(apply.Repair, item.Kind, item.Name, "is missing on the server: created")
+		s.Plan.Warn(apply.Repair, item.Kind, item.Name, "is missing on the server and is created")
 	case fleeting:
-		s.Plan.Warn(apply.Note, item.Kind, item.Name, "in memory: cotalctl broker run makes it at each start; on other servers run apply")
+		s.Plan.Warn(apply.Note, item.Kind, item.Name, "in memory: cotalctl broker run recreates it at each start; on other servers run apply")
 		fallthrough
 	default:
 		item.Mark = apply.Add
@@ -319,7 +319,7 @@ func leftAlone(item apply.Item, store *provision.Store) apply.Item {
 	case provision.Remote:
 		item.Text = "in another JetStream domain: left alone"
 	case provision.Dropped:
-		item.Text, item.Messages = "no longer in the policy: not deleted", &store.Messages
+		item.Text, item.Messages = "was removed from the policy, but is not deleted", &store.Messages
 	default:
 		item.Text = "not in the policy: left alone"
 	}

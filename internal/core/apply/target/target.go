@@ -90,7 +90,7 @@ func CheckRenew(names []string, c *contract.Contract) error {
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return exit.Usage(fmt.Errorf("--renew, got %q, want a user or profile that is listed under users", name),
+			return exit.Usage(fmt.Errorf("--renew %q is not a user or profile that is listed under users", name),
 				cmp.Or(source.Suggest(name, known), "a user is named with its profile, as in web.alice"))
 		}
 	}

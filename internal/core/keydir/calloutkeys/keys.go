@@ -101,7 +101,7 @@ func isSeed(seed string, want nkeys.PrefixByte) bool {
 // Fit returns an error if the keys were made for another space or topology.
 func (k *Keys) Fit(space, topology string) error {
 	if space != k.Space || topology != k.Topology {
-		return fmt.Errorf("the rules are for space %q with topology %q, the keys for %q with %q", space, topology, k.Space, k.Topology)
+		return fmt.Errorf("the rules are for space %q with topology %q, but the keys are for %q with %q", space, topology, k.Space, k.Topology)
 	}
 	return nil
 }

@@ -112,11 +112,11 @@ func TestDamageIsRefused(t *testing.T) {
 		change func([]byte) []byte // nil removes the file
 		want   string
 	}{
-		"part cut short":     {"000002.age", cut, "is cut short"},
+		"part cut short":     {"000002.age", cut, "is truncated"},
 		"part longer":        {"000002.age", func(b []byte) []byte { return append(b, 0) }, "was changed"},
 		"part changed":       {"000002.age", func(b []byte) []byte { b[len(b)-1] ^= 1; return b }, "was changed"},
 		"part missing":       {"000001.age", nil, "is missing"},
-		"manifest cut short": {manifestFile, cut, "cut short"},
+		"manifest cut short": {manifestFile, cut, "truncated"},
 		"manifest changed":   {manifestFile, replace("shop", "ship"), "signature of its operator"},
 		"another version":    {manifestFile, replace("backup/v1", "backup/v2"), "another format"},
 	} {
@@ -143,7 +143,7 @@ func TestOtherIdentityOrPlaceIsRefused(t *testing.T) {
 
 	ok(t, os.Rename(s.store.path("main/"+id), s.store.path("main/3"+id[1:]))) // an old backup posing as the newest
 	_, err := s.open(t)
-	wantError(t, err, exit.CodeFindings, "its manifest is that of")
+	wantError(t, err, exit.CodeFindings, "its manifest belongs to")
 	_, err = Find(t.Context(), s.store, "main", "../main")
 	wantError(t, err, exit.CodeUsage, "not the id")
 	_, err = Find(t.Context(), s.store, "..", id)

@@ -63,7 +63,7 @@ func parseRecipients(text string) (all []age.Recipient, err error) {
 		}
 		recipient, err := parseRecipient(line)
 		if err != nil {
-			return nil, fmt.Errorf("line %d is no public key", i+1)
+			return nil, fmt.Errorf("line %d is not a public key", i+1)
 		}
 		all = append(all, recipient)
 	}

@@ -96,10 +96,10 @@ func decode(data []byte) (m Manifest, err error) {
 	}
 	err = json.Unmarshal(data, &file)
 	if file.Schema != "" && file.Schema != Schema {
-		return m, fmt.Errorf("%w: got %.60q, want %q", errVersion, file.Schema, Schema)
+		return m, fmt.Errorf("%w: %.60q instead of %q", errVersion, file.Schema, Schema)
 	}
 	if err != nil || json.Unmarshal(file.Manifest, &m) != nil || !bytes.Equal(data, envelope(file.Manifest, file.Signature)) {
-		return m, errors.New("the manifest is cut short or was changed")
+		return m, errors.New("the manifest is truncated or was changed")
 	}
 	key, err := nkeys.FromPublicKey(m.Operator)
 	if err != nil || !nkeys.IsValidPublicOperatorKey(m.Operator) || len(m.Operator) != 56 || key.Verify(signed(file.Manifest), file.Signature) != nil {
@@ -130,7 +130,7 @@ func (m Manifest) check() error {
 		case !fs.ValidPath(p.Name) || strings.Contains(p.Name, `\`):
 			return fmt.Errorf("the name of part %.80q leads out of its folder", p.Name)
 		case seen[p.Name]:
-			return fmt.Errorf("part %.80q is there twice", p.Name)
+			return fmt.Errorf("part %.80q is listed twice", p.Name)
 		case p.HeaderSize <= 0 || p.HeaderSize > min(p.Size, maxHeader):
 			return fmt.Errorf("part %.80q has a header of %d bytes", p.Name, p.HeaderSize)
 		}

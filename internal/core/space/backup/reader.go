@@ -65,7 +65,7 @@ func Find(ctx context.Context, s Store, space, id string) (*Reader, error) {
 	}
 	m, err := decode(data)
 	if err == nil && (m.Space != space || m.ID != id) {
-		err = fmt.Errorf("its manifest is that of backup %.80q of space %.80q", m.ID, m.Space)
+		err = fmt.Errorf("its manifest belongs to backup %.80q of space %.80q", m.ID, m.Space)
 	}
 	if err != nil {
 		return nil, refused(space, id, err)
@@ -124,7 +124,7 @@ func (r *Reader) verify(ctx context.Context, index int) error {
 	case err != nil:
 		return err
 	case got.size < want.Size:
-		return r.damaged(index, fmt.Sprintf("is cut short: got %d bytes, want %d", got.size, want.Size))
+		return r.damaged(index, fmt.Sprintf("is truncated: it has %d of %d bytes", got.size, want.Size))
 	case got.String() != want.Digest:
 		return r.damaged(index, "was changed")
 	}

@@ -47,7 +47,7 @@ func (b *bucket) explain(err error) error {
 		return exit.Failed(fmt.Errorf("%s has no bucket %s", host, b.name), "make the bucket, or check the location and AWS_ENDPOINT_URL")
 	case answer.StatusCode == http.StatusForbidden || answer.StatusCode == http.StatusUnauthorized:
 		return exit.Failed(fmt.Errorf("%s refuses the key for %s: %.80s", host, b, answer.Code),
-			"check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY or AWS_PROFILE, what the key may do, and the clock")
+			"check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY or AWS_PROFILE, the key's permissions, and the clock")
 	case answer.StatusCode != 0:
 		return exit.Failed(fmt.Errorf("%s answers %d for %s: %.200s", host, answer.StatusCode, b, answer.Error()), "check the store and AWS_REGION")
 	}

@@ -62,7 +62,7 @@ func awsProfile() (map[string]string, error) {
 	path := cmp.Or(os.Getenv("AWS_CONFIG_FILE"), filepath.Join(home, ".aws", "config"))
 	file, err := ini.LoadSources(ini.LoadOptions{Loose: true, AllowNestedValues: true}, path)
 	if err != nil { // the error may quote a line with a secret
-		return nil, exit.Failed(fmt.Errorf("%s cannot be read as a configuration of AWS", path), "check its permissions and its syntax")
+		return nil, exit.Failed(fmt.Errorf("%s cannot be read as an AWS configuration", path), "check its permissions and its syntax")
 	}
 	name := cmp.Or(os.Getenv("AWS_PROFILE"), "default")
 	if name != "default" || file.HasSection("profile default") {
@@ -74,11 +74,11 @@ func awsProfile() (map[string]string, error) {
 func awsEndpoint(profile map[string]string) (*url.URL, error) {
 	text := cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"))
 	if text == "" && profile["services"] != "" { // ignoring the section could send the backup to the wrong endpoint
-		return nil, exit.Failed(errors.New("the AWS profile names a services section, which is not read"), "set AWS_ENDPOINT_URL")
+		return nil, exit.Failed(errors.New("the AWS profile names a services section, which is not supported"), "set AWS_ENDPOINT_URL")
 	}
 	u, err := url.Parse(cmp.Or(text, profile["endpoint_url"], "https://s3.amazonaws.com"))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.Trim(u.Path, "/") != "" {
-		return nil, exit.Failed(errors.New("the endpoint of S3 is not of the form https://HOST[:PORT]"), "check AWS_ENDPOINT_URL")
+		return nil, exit.Failed(errors.New("the S3 endpoint is not of the form https://HOST[:PORT]"), "check AWS_ENDPOINT_URL")
 	}
 	return u, nil
 }
@@ -90,7 +90,7 @@ func awsKey() (*credentials.Credentials, error) {
 			return key, nil
 		}
 	}
-	return nil, exit.Failed(errors.New("no key for S3"), "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE to a profile that yields a key")
+	return nil, exit.Failed(errors.New("no S3 access key was found"), "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE to a profile with a key")
 }
 
 func newTransport(caFile string, stall time.Duration) (*http.Transport, error) {

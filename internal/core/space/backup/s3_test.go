@@ -51,10 +51,10 @@ func TestS3Configuration(t *testing.T) {
 	t.Setenv("AWS_PROFILE", "absent")
 	t.Setenv("AWS_ENDPOINT_URL", want)
 	_, err := Open("s3://bucket")
-	wantError(t, err, exit.CodeFailed, "no key for S3")
+	wantError(t, err, exit.CodeFailed, "no S3 access key")
 	t.Setenv("AWS_ENDPOINT_URL", strings.TrimPrefix(want, "http://"))
 	_, err = Open("s3://bucket")
-	wantError(t, err, exit.CodeFailed, "the endpoint")
+	wantError(t, err, exit.CodeFailed, "the S3 endpoint")
 }
 
 func TestS3DownloadOutlastsFaults(t *testing.T) {

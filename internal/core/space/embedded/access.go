@@ -21,15 +21,15 @@ type AccessError struct {
 
 // Error names the file, its owner and its mode.
 func (e *AccessError) Error() string {
-	const effect = ": the broker cannot open it, and would start without what it holds"
+	const effect = ": the broker cannot open it, and would start without its data"
 	if e.Owner == os.Geteuid() {
-		return fmt.Sprintf("%s: mode, got %04o%s", e.Path, e.Mode, effect)
+		return fmt.Sprintf("%s has mode %04o%s", e.Path, e.Mode, effect)
 	}
 	name := ""
 	if u, err := user.LookupId(strconv.Itoa(e.Owner)); err == nil {
 		name = " (" + u.Username + ")"
 	}
-	return fmt.Sprintf("%s: owner, got user %d%s, want user %d%s", e.Path, e.Owner, name, os.Geteuid(), effect)
+	return fmt.Sprintf("%s belongs to user %d%s, not to user %d%s", e.Path, e.Owner, name, os.Geteuid(), effect)
 }
 
 // Hint says what to do next. Running as the owner of the file does not help: the space directory belongs to this user.
@@ -38,7 +38,7 @@ func (e *AccessError) Hint() string {
 	if e.Owner == os.Geteuid() {
 		return "chmod -R u+rwX " + stores
 	}
-	return fmt.Sprintf("a nats-server ran on the directory as another user: as root, chown -R %d %s", os.Geteuid(), stores)
+	return fmt.Sprintf("a nats-server ran on the directory as another user: as root, run chown -R %d %s", os.Geteuid(), stores)
 }
 
 // The stores of a broker in a space directory.

@@ -32,7 +32,7 @@ func (e *StoreError) Error() string {
 
 // Hint says what to do next.
 func (e *StoreError) Hint() string {
-	const after = ": the broker would start without it, and what is created in its place would not survive a restart"
+	const after = ": otherwise the broker would start without it, and its replacement would not survive a restart"
 	if e.Encrypted {
 		return "run the nats-server whose configuration has the key, and name it with --server URL" + after
 	}
