@@ -91,7 +91,7 @@ func (p Path) withheld(claims map[string]any) error {
 }
 
 func (p Path) wrong(v any, want string) *problem.Problem {
-	return &problem.Problem{What: "claim " + p.String(), Got: describe(v), Want: want}
+	return &problem.Problem{What: "claim " + p.String() + " must be " + want + ", not " + describe(v)}
 }
 
 // describe formats an untrusted value for a message, with a bounded length.

@@ -66,13 +66,13 @@ func (r *Rules) Apply(rule *Rule, claims map[string]any, conn Connection) (g Gra
 
 // checkClientID never quotes the value: clients put secrets into the user name by mistake.
 func checkClientID(param *contract.Param, id string) error {
-	problem := &problem.Problem{What: "connect.user", Hint: "connect with a new random id as the user name: it becomes " + param.Name}
+	problem := &problem.Problem{Hint: "connect with a new random id as the user name: it becomes " + param.Name}
 	if err := compile.CheckGrammar(param.Type.Grammar, id); err != nil {
-		problem.Got, problem.Want = fmt.Sprintf("%d bytes", len(id)), err.Want
+		problem.What = fmt.Sprintf("connect.user (%d bytes) does not meet the rule for an inbox id: %s", len(id), err.Want)
 		return problem
 	}
 	if nkeys.IsValidPublicUserKey(id) {
-		problem.Got, problem.Want = "a user's public key", "an id that cannot be the inbox of a minted credential"
+		problem.What = "connect.user cannot be a user's public key, because that could be the inbox of a minted credential"
 		return problem
 	}
 	return nil

@@ -64,8 +64,8 @@ func (r *Rules) grant(rule *Rule, in compile.Input, rowTags []string) (Grant, er
 		return Grant{}, rule.refuse(NotGranted, err)
 	}
 	if g.JWTBytes > g.Gate {
-		return Grant{}, rule.refuse(TooLarge, &problem.Problem{What: "user JWT", Got: fmt.Sprintf("%d bytes", g.JWTBytes),
-			Want: fmt.Sprintf("at most %d", g.Gate), Hint: "give the identity fewer or shorter values"})
+		return Grant{}, rule.refuse(TooLarge, &problem.Problem{What: fmt.Sprintf("the user JWT has %d bytes, but the limit is %d", g.JWTBytes, g.Gate),
+			Hint: "give the identity fewer or shorter values"})
 	}
 	return g, nil
 }

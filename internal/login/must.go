@@ -114,8 +114,8 @@ func (r *Rule) needs(claims map[string]any) (needs []Need, err error) {
 func (f filler) key(t Template) (string, error) {
 	key, err := f.join(t)
 	if err == nil && !ValidKey(key) {
-		err = &problem.Problem{What: "key of a required row", Got: describe(key),
-			Want: fmt.Sprintf("at most %d letters, digits and - _ / = between dots", MaxKeyBytes),
+		err = &problem.Problem{What: "the key " + describe(key) + " of a required entry must be " +
+			fmt.Sprintf("at most %d letters, digits and - _ / = between dots", MaxKeyBytes),
 			Hint: anyFitHint}
 	}
 	return key, err
@@ -135,7 +135,7 @@ func (f filler) scalar(t Template) (any, error) {
 		return v, err
 	}
 	if text, _ := v.(string); text == "" {
-		return nil, t.Claims[0].wrong(v, "a text that is not empty, a number, true or false")
+		return nil, t.Claims[0].wrong(v, "a non-empty string, a number, true or false")
 	}
 	return v, nil
 }

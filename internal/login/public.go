@@ -21,6 +21,6 @@ func (r *Rules) Unbounded(rule *Rule) (message, hint string) {
 		}) {
 		return "", ""
 	}
-	return "anybody can get a token from " + issuer.URL + ", and the rule names no owner",
-		"under when, give the value of one of " + strings.Join(owners, ", ") + "; or write anyone: true if strangers are meant"
+	return "anyone can get a token from " + issuer.URL + ", and the rule names no owner",
+		"under when, give the value of one of " + strings.Join(owners, ", ") + "; or write anyone: true to admit third parties"
 }

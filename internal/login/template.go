@@ -87,7 +87,7 @@ func (f filler) claim(p Path) (any, error) {
 		return nil, err
 	}
 	if v == nil && f.param == "" {
-		return nil, &problem.Problem{What: fmt.Sprintf("claim %s is missing, and a required row needs it", p), Hint: "have the issuer add it"}
+		return nil, &problem.Problem{What: fmt.Sprintf("claim %s is missing, and a required entry needs it", p), Hint: "have the issuer add it"}
 	}
 	if v == nil {
 		return nil, &problem.Problem{What: fmt.Sprintf("claim %s is missing, and parameter %s needs it", p, f.param),
@@ -112,13 +112,13 @@ func (f filler) join(t Template) (string, error) {
 		}
 		text, _ := v.(string)
 		if text == "" || strings.Contains(text, ".") {
-			problem := p.wrong(v, "a text without dots")
+			problem := p.wrong(v, "a string without dots")
 			problem.Hint = p.fitHint()
 			return "", problem
 		}
 		next := t.Texts[i+1]
 		if i+1 < len(t.Claims) && strings.Index(text+next, next) < len(text) {
-			return "", p.wrong(v, fmt.Sprintf("a text without the separator %q", next))
+			return "", p.wrong(v, fmt.Sprintf("a string without the separator %q", next))
 		}
 		out += text + next
 	}
@@ -138,7 +138,7 @@ func (f filler) checkValue(p Path, v any) error {
 			return problem
 		}
 		if strings.ContainsAny(v, "*>") && !slices.Contains(f.rule.Wildcards, f.param) {
-			problem := p.wrong(v, "no wildcard")
+			problem := p.wrong(v, "free of wildcards")
 			if TakesWildcards(f.rule.Profile.TypeOf(f.param)) {
 				problem.Hint = "if the issuer may grant whole subtrees, add wildcards: [" + f.param + "] to the rule"
 			}
@@ -146,14 +146,14 @@ func (f filler) checkValue(p Path, v any) error {
 		}
 	case []any:
 		if items = v; len(v) > f.rule.MaxItems {
-			problem := p.wrong(v, fmt.Sprintf("at most %d items", f.rule.MaxItems))
+			problem := p.wrong(v, fmt.Sprintf("a list of at most %d items", f.rule.MaxItems))
 			problem.Hint = "raise max_items in the rule, and run cotalctl callout check"
 			return problem
 		}
 	case map[string]any:
 		items = sorted.Values(v)
 	default:
-		return p.wrong(v, "a text, true, false, or a list or object of them")
+		return p.wrong(v, "a string, true, false, or a list or object of them")
 	}
 	for _, item := range items {
 		if err := f.checkValue(p, item); err != nil {

@@ -50,7 +50,7 @@ func (p Path) toToken(v any) (_ any, err error) {
 		sum := sha256.Sum256([]byte(v))
 		return ("h_x" + hex.EncodeToString(sum[:]))[:TokenBytes], nil
 	}
-	return nil, p.wrong(v, "a text or a list of texts")
+	return nil, p.wrong(v, "a string or a list of strings")
 }
 
 // Plain returns the path without "|token", and whether it had that.

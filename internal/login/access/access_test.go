@@ -35,7 +35,7 @@ func load(t *testing.T, team, key string) *login.Rules {
 
 func TestRowsOfAName(t *testing.T) {
 	t.Parallel()
-	const shared, unknown = "shared, or that does not follow", "no rule gives"
+	const shared, unknown = "shared, or that does not follow", "no rule produces"
 	for _, c := range []struct{ team, key, name, want string }{
 		{"{team}", "u.{team}.{name}", "web.red.alice", "u.red.alice of logins"},
 		{"red", "u.{name}", "web.red.alice", "u.alice of logins"},

@@ -63,7 +63,7 @@ func (s *Session) Audit(ctx context.Context, allow []string) (*Audit, error) {
 	complete, err := s.dir.IssuedComplete(s.Rules.Space)
 	if !complete {
 		result.miss(Problem{Reason: "records", Detail: "the space is older than its records of issued credentials",
-			Hint: "cotalctl rotate ends the credentials that are not on record"})
+			Hint: "cotalctl rotate invalidates the credentials that are not on record"})
 	}
 	return result, errors.Join(err, ctx.Err())
 }
@@ -152,9 +152,9 @@ const reasonNoRow = "no_row"
 func withoutRow(h Identity) Problem {
 	switch {
 	case h.Kind == kindLogin:
-		return Problem{reasonNoRow, "was admitted without a row", "give its rule a must, and check that every callout serve has reloaded", &h}
+		return Problem{reasonNoRow, "was admitted without an entry", "add must to its rule, and check that every callout serve has reloaded", &h}
 	case h.UserKey != "":
-		return Problem{reasonNoRow, "is a static user that no row denies", "end it with cotalctl revoke " + h.UserKey, &h}
+		return Problem{reasonNoRow, "is a static user that no entry denies", "revoke it with cotalctl revoke " + h.UserKey, &h}
 	}
-	return Problem{reasonNoRow, "is a static user that no row denies", "remove the user from the policy or the server's configuration", &h}
+	return Problem{reasonNoRow, "is a static user that no entry denies", "remove the user from the policy or the server's configuration", &h}
 }

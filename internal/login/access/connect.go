@@ -37,7 +37,7 @@ func (s *Session) connectReader(ctx context.Context) (*nats.Conn, error) {
 	for _, bucket := range s.Rules.Buckets() {
 		subjects = append(subjects, "$JS.API.STREAM.INFO.KV_"+bucket, "$JS.API.STREAM.MSG.GET.KV_"+bucket)
 	}
-	return s.connect(ctx, duty{"read the rows", "--reader-creds", s.Reader, s.Rules.Reader.Account, subjects})
+	return s.connect(ctx, duty{"read the entries", "--reader-creds", s.Reader, s.Rules.Reader.Account, subjects})
 }
 
 func (s *Session) connect(ctx context.Context, d duty) (*nats.Conn, error) {
@@ -87,7 +87,7 @@ func (s *Session) credentialText(d duty) ([]byte, error) {
 	case d.file != "":
 		return source.ReadFile(d.file)
 	case s.dir == nil:
-		return nil, exit.Usage(fmt.Errorf("no credential to %s", d.purpose), "give "+d.flag+" FILE; "+seeDocs)
+		return nil, exit.Usage(fmt.Errorf("there is no credential to %s", d.purpose), "give "+d.flag+" FILE; "+seeDocs)
 	case d.account == contract.SystemAccount:
 		if path, err := space.SystemCredsFor(s.dir, d.subjects); err != nil {
 			return nil, err

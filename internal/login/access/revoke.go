@@ -77,7 +77,7 @@ func (s *Session) Revoke(ctx context.Context, name string, keys []string) (*Revo
 func (r *Revocation) reportOtherAccess(h Identity) {
 	p := withoutRow(h)
 	if h.Kind == kindLogin && len(h.Rows) > 0 {
-		p = Problem{"other_row", "was admitted by the row " + h.Rows[0].String(), "revoke it with --row " + h.Rows[0].Key, &h}
+		p = Problem{"other_row", "was admitted by the entry " + h.Rows[0].String(), "revoke it with --row " + h.Rows[0].Key, &h}
 	}
 	if !slices.ContainsFunc(r.Findings, func(old Problem) bool { return old.Detail == p.Detail && old.Hint == p.Hint }) {
 		r.Findings = append(r.Findings, p)
@@ -134,7 +134,7 @@ func (s *Session) revokeHere(ctx context.Context, r *Revocation, refs []login.Re
 
 // prepare checks the rows and opens all connections before the first write, so that a revocation does not stop halfway.
 func (s *Session) prepare(ctx context.Context, refs []login.Ref) (reader, writer *nats.Conn, err error) {
-	write := duty{"write the rows", "--writer-creds", s.Writer, s.Rules.Reader.Account, nil}
+	write := duty{"write the entries", "--writer-creds", s.Writer, s.Rules.Reader.Account, nil}
 	for _, ref := range refs {
 		bucket, err := rows.Revocable(s.Rules, ref)
 		if err != nil {
@@ -179,7 +179,7 @@ func (s *Session) checkKnown(ctx context.Context, reader *rows.Reader, name stri
 			slices.ContainsFunc(connected, func(h Identity) bool { return h.Name == name || slices.Contains(h.Rows, ref) })
 	})
 	if len(unknown) == len(refs) || name == "" && len(unknown) > 0 {
-		return exit.Refused(fmt.Errorf("there is no row %s, and no connection was seen with it; nothing was changed", unknown[0]), checkName)
+		return exit.Refused(fmt.Errorf("there is no entry %s, and no connection was seen with it; nothing was changed", unknown[0]), checkName)
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
-const checkName = "cotalctl login list shows names and rows"
+const checkName = "cotalctl login list shows names and entries"
 
 // findRows parses arguments of the form KEY or RESOURCE:KEY.
 func (s *Session) findRows(keys []string) (refs []login.Ref, err error) {
@@ -24,7 +24,7 @@ func (s *Session) findRows(keys []string) (refs []login.Ref, err error) {
 		}
 		switch {
 		case len(found) == 0:
-			return nil, exit.Refused(fmt.Errorf("no rule requires a row %.200q", text), checkName)
+			return nil, exit.Refused(fmt.Errorf("no rule requires an entry %.200q", text), checkName)
 		case len(found) > 1:
 			return nil, exit.Usage(fmt.Errorf("the key %s is in several buckets", text), "write --row "+found[0].Resource+":"+text)
 		case !slices.Contains(refs, found[0]):
@@ -47,20 +47,20 @@ func (s *Session) rowsOf(r *Revocation, connected []Identity) (refs []login.Ref,
 	case len(r.Findings) > 0:
 		return nil, exit.Refused(fmt.Errorf("%s; nothing was changed", r.Findings[0].Detail), r.Findings[0].Hint)
 	}
-	hint := checkName + "; cotalctl revoke ends a static user"
+	hint := checkName + "; cotalctl revoke revokes a static user"
 	for _, profile := range sorted.Keys(s.Rules.Contract.Profiles) {
 		if full := profile + "." + r.Name; len(s.Rules.RowsOf(full)) > 0 {
 			hint = "did you mean " + full + "? " + hint
 			break
 		}
 	}
-	return nil, exit.Refused(fmt.Errorf("no rule gives the name %.200q", r.Name), hint)
+	return nil, exit.Refused(fmt.Errorf("no rule produces the name %.200q", r.Name), hint)
 }
 
 func openRule(rule *login.Rule, name string, connected []Identity) Problem {
 	p := Problem{Reason: "open_rule", Detail: fmt.Sprintf("%s: rule %s can admit %s", rule.Pos, rule.ID, name)}
 	if len(rule.Must) == 0 {
-		p.Detail += " and requires no row"
+		p.Detail += " and requires no entry"
 		p.Hint = "add must to the rule (cotalctl explain callout/must), or put a rule with refuse: true before it"
 		return p
 	}
@@ -68,7 +68,7 @@ func openRule(rule *login.Rule, name string, connected []Identity) Problem {
 	if i := slices.IndexFunc(connected, func(h Identity) bool { return h.Name == name && h.Rule == rule.ID && h.Rows != nil }); i >= 0 {
 		key = connected[i].Rows[0].Key
 	}
-	p.Detail += " by a row that is shared, or that does not follow from the name"
-	p.Hint = "--row " + key + " shuts out every login with that row; " + checkName
+	p.Detail += " by an entry that is shared, or that does not follow from the name"
+	p.Hint = "--row " + key + " revokes every login with that entry; " + checkName
 	return p
 }

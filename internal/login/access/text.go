@@ -28,7 +28,7 @@ func writeProblems(w io.Writer, label string, problems []Problem) {
 func (l *Listing) Write(w io.Writer) {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	if len(l.Connections) > 0 {
-		fmt.Fprintln(table, "NAME\tKIND\tRULE\tROW\tSINCE\tADDRESS\tCID\tSERVER")
+		fmt.Fprintln(table, "NAME\tKIND\tRULE\tENTRY\tSINCE\tADDRESS\tCID\tSERVER")
 	} else if !l.Partial {
 		fmt.Fprintln(w, "no connections")
 	}
@@ -68,7 +68,7 @@ func (r *Revocation) Write(w io.Writer) {
 		if !row.Changed {
 			state = "already revoked"
 		}
-		fmt.Fprintf(w, "row %s: %s\n", row.Ref, state)
+		fmt.Fprintf(w, "entry %s: %s\n", row.Ref, state)
 	}
 	fmt.Fprintf(w, "connections dropped: %d\n", r.Dropped)
 	writeProblems(w, "", r.Findings)
@@ -78,12 +78,12 @@ func (r *Revocation) Write(w io.Writer) {
 	}
 	switch who := cmp.Or(r.Name, "the login"); {
 	case r.Done && r.Name == "":
-		fmt.Fprintln(w, "done: the logins with these rows are gone from every server and cannot return")
+		fmt.Fprintln(w, "done: the logins with these entries are disconnected from every server and cannot log in again")
 	case r.Done:
-		fmt.Fprintf(w, "done: %s is gone from every server and cannot log in again\n", who)
+		fmt.Fprintf(w, "done: %s is disconnected from every server and cannot log in again\n", who)
 	case len(r.Findings) > 0:
-		fmt.Fprintf(w, "not done: %s has another way in\n", who)
+		fmt.Fprintf(w, "not done: %s still has other access\n", who)
 	default:
-		fmt.Fprintf(w, "not done: the revoked rows deny new logins, but %s may still be connected\n", who)
+		fmt.Fprintf(w, "not done: the revoked entries deny new logins, but %s may still be connected\n", who)
 	}
 }

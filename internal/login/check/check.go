@@ -144,10 +144,10 @@ func (c *checker) audit(g login.Grant) error {
 func (c *checker) settings(rule *login.Rule) {
 	warn := func(code, message, hint string) { c.report.add(rule, audit.Warning, code, message, hint) }
 	if id := login.InboxParam(rule.Profile); id != nil && !rule.ClientID && rule.Params[id.Name] == nil {
-		warn("no_inbox", "clients cannot know their inbox, so their requests get no answers", `add connection: {`+id.Name+`: "{connect.user}"}`)
+		warn("no_inbox", "clients cannot know their inbox, so their requests get no replies", `add connection: {`+id.Name+`: "{connect.user}"}`)
 	}
 	if rule.Lifetime > rule.Longest() {
-		warn("lifetime", fmt.Sprintf("the profile cuts the lifetime of %s to %s", rule.Lifetime, rule.Longest()), "lower the rule's lifetime")
+		warn("lifetime", fmt.Sprintf("the profile shortens the lifetime from %s to %s", rule.Lifetime, rule.Longest()), "lower the rule's lifetime")
 	}
 	if rule.Kind == identity.Bearers {
 		return
@@ -167,7 +167,7 @@ func (c *checker) settings(rule *login.Rule) {
 			}
 		}
 		if t := s.element(); t != nil && t.Kind == contract.TypeScalar && t.Grammar.Max > 0 && longest > t.Grammar.Max {
-			warn("too_long", fmt.Sprintf("parameter %s can get %d bytes, and takes %d", s.path, longest, t.Grammar.Max), "shorten the text around it")
+			warn("too_long", fmt.Sprintf("parameter %s can be %d bytes long, but its limit is %d", s.path, longest, t.Grammar.Max), "shorten the text around it")
 		}
 		if t := s.element(); t != nil && (t.Kind == contract.TypeRecord || t.Kind == contract.TypePattern) {
 			warn("unsized", "parameter "+s.path+" is tried with samples, not with its largest values", hintUnsized)

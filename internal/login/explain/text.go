@@ -14,7 +14,7 @@ import (
 // Write prints the explanation as text.
 func (e *Explanation) Write(w io.Writer) {
 	if e.Admitted && len(e.Must) > 0 && !e.RowsRead {
-		fmt.Fprintln(w, "admitted as", e.Grant.Name, "if its rows hold; --server reads them")
+		fmt.Fprintln(w, "admitted as", e.Grant.Name, "if its required entries are valid; --server reads them")
 	} else if e.Admitted {
 		fmt.Fprintln(w, "admitted as", e.Grant.Name)
 	} else {

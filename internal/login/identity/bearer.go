@@ -30,7 +30,7 @@ func (i Issuer) checkBearers(earlier []Issuer) error {
 	}
 	for _, b := range i.Bearers {
 		if b.Name == "" || b.SHA256 == [32]byte{} || b.SHA256 == sha256.Sum256(nil) {
-			return fmt.Errorf("bearer %q needs a name and the hash of a secret that is not empty", b.Name)
+			return fmt.Errorf("bearer %q needs a name and the hash of a non-empty secret", b.Name)
 		}
 		if owner, taken := owners[b.SHA256]; taken {
 			return fmt.Errorf("bearer %s has the same secret as a bearer of issuer %s", b.Name, owner)

@@ -92,9 +92,9 @@ func (i Issuer) roots() (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(i.CA) {
-		return nil, errors.New("the CA holds no certificate in PEM format")
+		return nil, errors.New("the CA file contains no certificate in PEM format")
 	} else if bytes.Count(i.CA, []byte("-----BEGIN")) != bytes.Count(i.CA, []byte("-----END")) {
-		return nil, errors.New("the CA's file ends inside a certificate")
+		return nil, errors.New("the CA file ends in the middle of a certificate")
 	}
 	return pool, nil
 }

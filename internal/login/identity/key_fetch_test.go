@@ -115,14 +115,14 @@ func TestBadIssuers(t *testing.T) {
 	hmac, anyAudience := good, good
 	hmac.Algorithms, anyAudience.Audience = []string{"HS256"}, ""
 	for want, issuers := range map[string][]identity.Issuer{
-		"":                      {good, bearers("a"), bearers("b")},
-		`algorithm "HS256"`:     {hmac},
-		"an audience":           {anyAudience},
-		"no public signing key": {fileIssuer()},
-		"same URL and audience": {good, good},
-		"same secret":           {bearers("a"), bearers("a")},
-		"not empty":             {bearers("")},
-		"holds no certificate":  {{Kind: identity.Certificate}},
+		"":                        {good, bearers("a"), bearers("b")},
+		`algorithm "HS256"`:       {hmac},
+		"an audience":             {anyAudience},
+		"no public signing key":   {fileIssuer()},
+		"same URL and audience":   {good, good},
+		"same secret":             {bearers("a"), bearers("a")},
+		"non-empty":               {bearers("")},
+		"contains no certificate": {{Kind: identity.Certificate}},
 	} {
 		_, err := identity.NewVerifier(issuers, identity.Options{})
 		failsWith(t, err, want)

@@ -74,7 +74,7 @@ func (r *Rules) readWhole(old, next *login.Rules) ([]byte, error) {
 		was.Profile = is.Profile // each load has its own contract
 	}
 	if !reflect.DeepEqual(was, is) && !onlyItems().Match(r.text[len(bytes.TrimSuffix(text, []byte("\n"))):]) {
-		return nil, fmt.Errorf("%s seems cut short inside rule %s; if that is meant, send SIGHUP or add a comment", next.Files[0], is.ID)
+		return nil, fmt.Errorf("%s seems to be truncated inside rule %s; if it is complete, send SIGHUP or add a comment", next.Files[0], is.ID)
 	}
 	return text, nil
 }
@@ -98,7 +98,7 @@ func (r *Rules) reload() error {
 	if err != nil {
 		if err.Error() != r.failure {
 			r.failure = err.Error()
-			r.config.Log.Error("reload failed", "error", r.failure, "hint", "the old rules stay in force")
+			r.config.Log.Error("reload failed", "error", r.failure, "hint", "the old rules stay active")
 		}
 		return err
 	}

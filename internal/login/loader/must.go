@@ -20,7 +20,7 @@ const mostRows = 8
 func (l *loader) must(n source.Node) (list []*login.Must) {
 	items := n.Items()
 	if len(items) > mostRows {
-		n.Fail("must", strconv.Itoa(len(items))+" rows", "at most "+strconv.Itoa(mostRows), "")
+		n.Fail("must lists "+strconv.Itoa(len(items))+" entries, but the limit is "+strconv.Itoa(mostRows), "", "", "")
 	}
 	for _, item := range items {
 		m := item.Map("resource", "key", "where", "until")
@@ -31,7 +31,7 @@ func (l *loader) must(n source.Node) (list []*login.Must) {
 		if text := m.Get("until").Text(); text != "" {
 			var err error
 			if row.Until, err = login.ParsePath(text); err != nil {
-				m.Get("until").Fail("until", strconv.Quote(text), "a field of the row, such as exp", "")
+				m.Get("until").Fail("until must name a field of the entry, such as exp, not "+strconv.Quote(text), "", "", "")
 			}
 		}
 		list = append(list, row)
@@ -42,12 +42,12 @@ func (l *loader) must(n source.Node) (list []*login.Must) {
 // bucket returns the bucket that n names. It rejects unsuitable buckets at load time, before the service would at run time.
 func (l *loader) bucket(n source.Node) string {
 	c, name := l.rules.Contract, n.Text()
-	const hint = "keep the rows in a bucket of their own, on disk and without ttl or limits"
+	const hint = "keep the entries in a bucket of their own, on disk and without ttl or limits"
 	switch r := c.Resources[name]; {
 	case name == "":
 	case r == nil || !r.Bucket:
 		names := slices.DeleteFunc(sorted.Keys(c.Resources), func(id string) bool { return !c.Resources[id].Bucket })
-		n.Fail("bucket is not declared by "+c.Name, strconv.Quote(name), source.Known(names), source.Suggest(name, names))
+		n.Fail(strings.TrimSuffix(c.Name+" has no bucket "+strconv.Quote(name)+"; use "+source.Known(names), "; use "), "", "", source.Suggest(name, names))
 	case r.Domain != "" || r.Mirror != "" || len(r.Sources) > 0:
 		n.Fail("bucket "+name+" is a mirror, has sources, or is in another domain", "", "", hint)
 	case r.Config["storage"] == "memory" || slices.ContainsFunc([]string{"max_age", "max_msgs", "max_bytes"}, func(key string) bool {
@@ -63,9 +63,9 @@ func rowKey(n source.Node) login.Template {
 	text := n.Text()
 	t, err := login.ParseTemplate(text)
 	if err != nil {
-		n.Fail("key", strconv.Quote(text), "", err.Error())
+		n.Fail("key "+strconv.Quote(text)+" is invalid", "", "", err.Error())
 	} else if text != "" && !login.ValidKey(strings.Join(t.Texts, "x")) {
-		n.Fail("key", strconv.Quote(text), "letters, digits, claims and - _ / = between dots", "name one row, without wildcards")
+		n.Fail("key "+strconv.Quote(text)+" may only contain letters, digits, claims and - _ / = between dots", "", "", "name one entry, without wildcards")
 	}
 	return t
 }
@@ -96,7 +96,7 @@ func (l *loader) reader(n source.Node) {
 	}
 	profile := l.profile(n)
 	if len(rows) > 0 && !n.Given() {
-		l.report.Add(source.Error{Pos: rows[0].Pos, What: "must needs a profile with which the service reads the rows",
+		l.report.Add(source.Error{Pos: rows[0].Pos, What: "must needs a profile with which the service reads the entries",
 			Hint: "add reader: PROFILE at the top of the file; see cotalctl explain callout/must"})
 	}
 	if profile == nil || len(rows) == 0 || l.report.Err() != nil {
@@ -128,8 +128,8 @@ func (l *loader) readable(row *login.Must, scope *compile.Scope, g *login.Grant)
 	case err != nil:
 		l.report.AddErr(err)
 	case scope.Account(row.Resource) != reader.Account:
-		l.report.Add(source.Error{Pos: row.Pos, What: "account of bucket " + row.Resource, Got: scope.Account(row.Resource),
-			Want: reader.Account, Hint: "keep all required rows in one account: the service has one reader"})
+		l.report.Add(source.Error{Pos: row.Pos, What: "bucket " + row.Resource + " is in account " + scope.Account(row.Resource) + ", not " + reader.Account,
+			Hint: "keep all required entries in one account: the service has one reader"})
 	case g.Inbox == "" || !g.MayPublish("$JS.API.STREAM.INFO.KV_"+row.Bucket) || !g.MayPublish("$JS.API.STREAM.MSG.GET.KV_"+row.Bucket):
 		l.report.Add(source.Error{Pos: row.Pos,
 			What: "reader " + reader.Profile.Name + " cannot read bucket " + row.Resource + " from its leader",

@@ -40,7 +40,7 @@ func (l *loader) params(r *login.Rule, m source.Map) {
 	for _, item := range m.Get("wildcards").Items() {
 		name := item.OneOf(sorted.Keys(r.Params)...)
 		if name != "" && !login.TakesWildcards(r.Profile.TypeOf(name)) {
-			item.Fail("parameter "+name+" admits no wildcards", "", "", "take it out of wildcards")
+			item.Fail("parameter "+name+" does not allow wildcards", "", "", "remove it from wildcards")
 		}
 		r.Wildcards = append(r.Wildcards, name)
 	}
@@ -89,7 +89,7 @@ func (p *paramReader) template(text, path string) login.Template {
 }
 
 func (p *paramReader) fail(path, got, hint string) {
-	p.report.Add(source.Error{Pos: p.at[path], What: "parameter " + path, Got: got, Hint: hint})
+	p.report.Add(source.Error{Pos: p.at[path], What: "parameter " + path + " cannot be " + got, Hint: hint})
 }
 
 // checkConstants runs the compiler to report unknown or missing parameters and invalid constants. Values from claims are checked at each

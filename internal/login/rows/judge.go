@@ -15,7 +15,7 @@ const (
 	// Unix times from firstMillis up are read as milliseconds. The value is in 1973 as milliseconds, and in the year 5138 as seconds.
 	firstMillis = 100_000_000_000
 
-	corruptHint = "correct the program that writes the row"
+	corruptHint = "correct the program that writes the entry"
 )
 
 // judge checks a row against n and returns its expiry. Refusals never quote the row's values, which may be sensitive.
@@ -29,7 +29,7 @@ func judge(n login.Need, row ledger.Row, now time.Time) (end time.Time, err erro
 			return end, refuse(Corrupt, n.Ref, "has the wrong type in "+c.Claim.String(), corruptHint)
 		} else if !ok {
 			return end, refuse(Mismatch, n.Ref, "is refused: the rule requires that "+c.String(),
-				"the login was revoked or replaced, or the row belongs to another identity")
+				"the login was revoked or replaced, or the entry belongs to another identity")
 		}
 	}
 	if n.Until == nil {
@@ -41,9 +41,9 @@ func judge(n login.Need, row ledger.Row, now time.Time) (end time.Time, err erro
 		return end, refuse(Corrupt, n.Ref, "has no time in "+n.Until.String(), "write Unix seconds, Unix milliseconds or RFC 3339")
 	case row.Time.After(now.Add(maxSkew)):
 		return end, refuse(FromFuture, n.Ref, "was stored at "+row.Time.UTC().Format(time.RFC3339)+", which is in the future",
-			"a clock has jumped: correct it; if the server's was ahead, store the row again")
+			"a clock has jumped: correct it; if the server's was ahead, store the entry again")
 	case end.Unix() <= now.Unix():
-		return end, refuse(Expired, n.Ref, "ended at "+end.UTC().Format(time.RFC3339), "renew the row, and check the clock of this machine")
+		return end, refuse(Expired, n.Ref, "expired at "+end.UTC().Format(time.RFC3339), "renew the entry, and check the clock of this machine")
 	default:
 		return end, nil
 	}

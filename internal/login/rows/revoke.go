@@ -45,7 +45,7 @@ func Revoke(ctx context.Context, reader, writer *nats.Conn, rules *login.Rules, 
 		return json.Marshal(fields)
 	})
 	if errors.Is(err, ledger.ErrMarker) || errors.Is(err, ledger.ErrCorrupt) {
-		err = exit.Refused(err, `the row already denies logins; store {"state": "revoked"} under its key, and revoke again`)
+		err = exit.Refused(err, `the entry already denies logins; store {"state": "revoked"} under its key, and revoke again`)
 	}
 	return changed && err == nil, err
 }
@@ -62,13 +62,13 @@ func Revocable(rules *login.Rules, ref login.Ref) (bucket string, err error) {
 				continue
 			}
 			if bucket = m.Bucket; !slices.ContainsFunc(m.Where, denies) {
-				return "", exit.Refused(fmt.Errorf("%s: rule %s admits the row %s also when it is revoked", m.Pos, rule.ID, ref),
+				return "", exit.Refused(fmt.Errorf("%s: rule %s admits the entry %s even when it is revoked", m.Pos, rule.ID, ref),
 					"add state: active under where")
 			}
 		}
 	}
 	if bucket == "" {
-		return "", exit.Refused(fmt.Errorf("no rule requires the row %s", ref), "name a row that is under must in the logins file")
+		return "", exit.Refused(fmt.Errorf("no rule requires the entry %s", ref), "name an entry that is under must in the logins file")
 	}
 	return bucket, nil
 }

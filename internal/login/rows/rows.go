@@ -100,7 +100,7 @@ func (r *Reader) Standing(ctx context.Context, rules *login.Rules, ruleID string
 			}
 		}
 	}
-	return refuse(login.NoRule, ref, "is not required by a rule "+ruleID, "the rules have changed since this login")
+	return refuse(login.NoRule, ref, "is not required by rule "+ruleID, "the rules have changed since this login")
 }
 
 func (r *Reader) check(ctx context.Context, n login.Need, now time.Time) (end time.Time, _ error) {
@@ -113,9 +113,9 @@ func (r *Reader) check(ctx context.Context, n login.Need, now time.Time) (end ti
 	case err == nil:
 		return judge(n, row, now)
 	case errors.Is(err, ledger.ErrAbsent):
-		return end, refuse(Absent, n.Ref, "does not exist", "store the row before its holder logs in")
+		return end, refuse(Absent, n.Ref, "does not exist", "store the entry before its user logs in")
 	case errors.Is(err, ledger.ErrMarker):
-		return end, refuse(Marked, n.Ref, "has a deletion marker", "find out who deleted it; revoke rows instead of deleting them")
+		return end, refuse(Marked, n.Ref, "has a deletion marker", "find out who deleted it; revoke entries instead of deleting them")
 	case errors.Is(err, ledger.ErrShape):
 		return end, refuse(Shape, n.Ref, "cannot be trusted: "+err.Error(), ShapeHint)
 	}
@@ -126,5 +126,5 @@ func (r *Reader) check(ctx context.Context, n login.Need, now time.Time) (end ti
 const ShapeHint = "give the bucket the settings of its contract, with cotalctl apply or cotalctl provision space"
 
 func refuse(reason string, ref login.Ref, what, hint string) error {
-	return &identity.Refusal{Reason: reason, Detail: "row " + ref.String() + " " + what, Hint: hint}
+	return &identity.Refusal{Reason: reason, Detail: "entry " + ref.String() + " " + what, Hint: hint}
 }

@@ -163,7 +163,7 @@ func TestLoginsFileCutInsideARule(t *testing.T) {
 	}
 	saved(whole)
 	cut, _, _ := strings.Cut(whole, "  must:")
-	if log := saved(cut); !strings.Contains(log, "seems cut short inside rule WEB") || r.admitsToken(stranger) {
+	if log := saved(cut); !strings.Contains(log, "seems to be truncated inside rule WEB") || r.admitsToken(stranger) {
 		t.Errorf("cut short: got the log %s, want a failed reload and the stranger refused", log)
 	}
 	if must.Get(0, r.rules.Reload()); !r.admitsToken(stranger) {

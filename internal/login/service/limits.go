@@ -39,15 +39,15 @@ func checkLimits(p *contract.Profile, request *jwt.AuthorizationRequest) error {
 	switch {
 	case !p.ConnectsVia(types...):
 		return refuse(reasonConnectionType, "allow the connection type in the profile",
-			"got %s, want %s", strings.Join(types, " or "), strings.Join(p.ConnectionTypes(), " or "))
+			"the connection type is %s, but must be %s", strings.Join(types, " or "), strings.Join(p.ConnectionTypes(), " or "))
 	case len(p.SourceNetworks) > 0 && !inNetworks(client.Host, p.SourceNetworks):
 		return refuse(reasonSourceNetwork, "allow the client's network in the profile",
-			"got %q, want an address in %s", client.Host, strings.Join(p.SourceNetworks, " or "))
+			"the address %q is not in %s", client.Host, strings.Join(p.SourceNetworks, " or "))
 	case appliesLimits(version):
 		return nil
 	case p.Subs > 0 || p.MaxPayload > 0:
 		return refuse(reasonOldServer, upgradeHint+", or move the limits from the profile to the account",
-			"nats-server %s may ignore its limits of payload and subscriptions", version)
+			"nats-server %s may ignore its payload and subscription limits", version)
 	case slices.ContainsFunc(types, func(t string) bool { return !p.ConnectsVia(t) }):
 		return refuse(reasonOldServer, upgradeHint+", or allow both types in the profile",
 			"nats-server %s may be unable to tell %s", version, strings.Join(types, " from "))

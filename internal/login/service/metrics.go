@@ -40,15 +40,15 @@ func newMetrics(ready func() bool, log *daemon.LogBuffer) *metrics {
 			[]string{"issuer", "result"}),
 		duration: add.NewHistogram(prometheus.HistogramOpts{Name: "duration_seconds", Help: "Time from a request to its answer.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 13)}),
-		stale:  add.NewGauge(prometheus.GaugeOpts{Name: "rules_stale", Help: "1 if the last reload failed and older rules are in force."}),
-		loaded: add.NewGauge(prometheus.GaugeOpts{Name: "rules_loaded_timestamp_seconds", Help: "When the rules in force were loaded."}),
+		stale:  add.NewGauge(prometheus.GaugeOpts{Name: "rules_stale", Help: "1 if the last reload failed and older rules are active."}),
+		loaded: add.NewGauge(prometheus.GaugeOpts{Name: "rules_loaded_timestamp_seconds", Help: "When the active rules were loaded."}),
 
-		unreadable: add.NewGauge(prometheus.GaugeOpts{Name: "rows_unreadable", Help: "1 if a bucket of required rows failed its last check."}),
+		unreadable: add.NewGauge(prometheus.GaugeOpts{Name: "rows_unreadable", Help: "1 if a bucket of required entries failed its last check."}),
 		readerExpiry: add.NewGauge(prometheus.GaugeOpts{Name: "reader_expiry_timestamp_seconds",
-			Help: "When the reader's credential ends; 0 if it has no end."}),
+			Help: "When the reader's credential expires; 0 if it never does."}),
 	}
 	add.NewCounterFunc(prometheus.CounterOpts{Name: "log_dropped_total", Help: "Log lines that could not be written."}, log.Dropped)
-	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "ready", Help: "1 if this instance takes logins."}, func() float64 {
+	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "ready", Help: "1 if this instance accepts logins."}, func() float64 {
 		if ready() {
 			return 1
 		}

@@ -55,7 +55,7 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 	case <-ctx.Done():
 	}
 	if err := s.Drain(); err != nil {
-		return exit.Failed(err, "the last logins may have had no answer")
+		return exit.Failed(err, "the last logins may not have been answered")
 	}
 	s.log.Info("drained")
 	return nil

@@ -68,7 +68,7 @@ func gather(ctx context.Context, nc *nats.Conn, req Request) (*facts, error) {
 		s.issuers[calloutkeys.Public(signer.Seed)] = true
 	}
 	if err := s.findServers(ctx, nc); err != nil {
-		return nil, exit.Failed(fmt.Errorf("ask the servers: %w", err), hintSystem)
+		return nil, exit.Failed(fmt.Errorf("query the servers: %w", err), hintSystem)
 	}
 	operator := len(s.connected.Operators) > 0
 	if operator != s.Keys.OperatorMode() {

@@ -63,7 +63,7 @@ func (s *facts) judgeSentinel(r *Result, what, token string) {
 		return
 	}
 	if u.Expires != 0 {
-		r.fail(hintSentinel, "%s expires at %s, which ends the connections made through it", what, date(u.Expires))
+		r.fail(hintSentinel, "%s expires at %s, which closes the connections made through it", what, date(u.Expires))
 	}
 	for _, a := range s.accounts[s.Keys.Callout.Account].read(r) {
 		limits := u.UserPermissionLimits
@@ -103,7 +103,7 @@ func (s *facts) checkControlLine(_ context.Context, r *Result) string {
 		}
 		if limit-rest < token {
 			r.fail(fmt.Sprintf("set %s to at least %d, or state your longest token with --token-bytes N", setting, rest+token),
-				"server %s: %s %d leaves %d bytes for a token, want %d", v.name, setting, limit, max(0, limit-rest), token)
+				"server %s: %s %d leaves %d bytes for a token, but %d are needed", v.name, setting, limit, max(0, limit-rest), token)
 		}
 		rooms = append(rooms, limit-rest)
 	}

@@ -139,7 +139,7 @@ func (s *facts) checkDelegation(_ context.Context, r *Result) string {
 		for _, a := range s.accounts[account].read(r) {
 			if account != s.Keys.Callout.Account && a.HasExternalAuthorization() && !s.allowed(account, a.Name) {
 				r.fail("remove authorization from its JWT, or accept it with --allow NAME",
-					"account %s has an auth callout of its own, which decides on all its users", a.Name)
+					"account %s has an auth callout of its own, which handles all its logins", a.Name)
 			}
 		}
 	}

@@ -196,7 +196,7 @@ func TestNoReport(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, configured).start()
 	_, err := verify.Run(t.Context(), r.connect(nats.UserInfo("static", "p")), r.Request)
-	equal(t, "an ordinary user", "ask the servers: the user is not in the system account", err.Error())
+	equal(t, "an ordinary user", "query the servers: the user is not in the system account", err.Error())
 	r.Keys.UserJWT = "set"
 	_, err = verify.Run(t.Context(), r.connect(r.system), r.Request)
 	equal(t, "keys of the other mode", "the server runs in configuration mode, but the keys are for operator mode", err.Error())
