@@ -20,7 +20,7 @@ func (a *App) Report(err error) int {
 		return exit.CodeClean
 	}
 	if a.Ctx.Err() != nil && errors.Is(err, context.Canceled) {
-		fmt.Fprintf(a.Stderr, "cotalctl: error: interrupted\ncotalctl: hint: run it again: it goes on from what is there\n")
+		fmt.Fprintf(a.Stderr, "cotalctl: error: interrupted\ncotalctl: hint: run it again: it continues where it stopped\n")
 		return exit.CodeFailed
 	}
 	code := CodeOf(err)

@@ -37,7 +37,7 @@ func (o *Output) Complete(err error) error {
 		return err
 	}
 	return exit.Failed(fmt.Errorf("the result is incomplete: %w", o.err),
-		"write it elsewhere, or free some space, and run it again; what the command changed stays changed")
+		"write it elsewhere, or free some space, and run it again; the command's changes are kept")
 }
 
 // FileOf is the file behind a stream, or nil.

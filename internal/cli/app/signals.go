@@ -35,7 +35,7 @@ func (a *App) Resume() {
 	context.AfterFunc(ctx, func() {
 		stop()
 		if a.Overdue(released, grace) {
-			fmt.Fprintln(a.Stderr, "cotalctl: error: interrupted\ncotalctl: hint: run it again: it goes on from what is there")
+			fmt.Fprintln(a.Stderr, "cotalctl: error: interrupted\ncotalctl: hint: run it again: it continues where it stopped")
 			os.Exit(exit.CodeFailed)
 		}
 	})

@@ -21,9 +21,9 @@ import (
 )
 
 type CutoverCmd struct {
-	Check  cutoverCheckCmd  `cmd:"" next:"cutover plan" help:"Show what old credentials can still publish or subscribe to after the cut."`
+	Check  cutoverCheckCmd  `cmd:"" next:"cutover plan" help:"Show what old credentials can still publish or subscribe to after the cutover."`
 	Plan   cutoverPlanCmd   `cmd:"" next:"cutover delete,provision space" help:"List what to delete, provision, revoke and mint; afterwards verify the revocation on every server."`
-	Delete cutoverDeleteCmd `cmd:"" next:"provision space,cutover plan" help:"Delete the old durables that are in the way of a cut in place."`
+	Delete cutoverDeleteCmd `cmd:"" next:"provision space,cutover plan" help:"Delete the old durables that block a cutover in place."`
 }
 
 // cutFlags name the space after the cut.
@@ -42,7 +42,7 @@ type cutoverCheckCmd struct {
 	cutFlags
 	Topology string         `help:"Topology of the new space. Default: the one that it has or would get." placeholder:"NAME"`
 	Verbose  bool           `short:"v" help:"List every overlap, with an example subject."`
-	Live     bool           `help:"Ask running servers instead of a broker of its own. Nothing is delivered or stored."`
+	Live     bool           `help:"Use running servers instead of a temporary broker. Nothing is delivered or stored."`
 	Server   string         `group:"Connection:" help:"With --live: the servers to ask. Default: the directory's." placeholder:"URL[,URL…]"`
 	Timeout  flags.WaitFlag `group:"Connection:" default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
 	flags.TLSFlags
@@ -56,7 +56,7 @@ func (cutoverCheckCmd) Help() string {
 
 func (c *cutoverCheckCmd) Run(a *app.App) error {
 	if flag := a.FirstGiven("server", "tlsca", "tlscert", "tlskey", "tlsfirst"); flag != "" && !c.Live {
-		return exit.Usage(fmt.Errorf("--%s needs --live", flag), "without --live the check uses a broker of its own")
+		return exit.Usage(fmt.Errorf("--%s needs --live", flag), "without --live the check uses a temporary broker")
 	}
 	newSpace, jwts, err := c.newSpace(a)
 	if err != nil {
@@ -67,7 +67,7 @@ func (c *cutoverCheckCmd) Run(a *app.App) error {
 		return err
 	}
 	if !report.Assumed && !slices.ContainsFunc(newSpace.Accounts, func(acc *keydir.Account) bool { return acc.Space == report.Space }) {
-		fmt.Fprintf(a.Stderr, "cotalctl: warning: the directory has no space %s: this result does not hold for a cut in place\n", report.Space)
+		fmt.Fprintf(a.Stderr, "cotalctl: warning: the directory has no space %s: this result does not apply to a cutover in place\n", report.Space)
 	}
 	if c.Live {
 		err = c.checkLive(a, report, newSpace)
@@ -110,7 +110,7 @@ func (c *cutoverCheckCmd) check(a *app.App, newSpace cutover.NewSpace, jwts []st
 		return nil, err
 	}
 	if newSpace.Topology = cmp.Or(c.Topology, rec.Topology); rec.Topology != "" && newSpace.Topology != rec.Topology {
-		return nil, exit.Usage(fmt.Errorf("--topology, got %q, want %q as provisioned", c.Topology, rec.Topology), "a space keeps its topology")
+		return nil, exit.Usage(fmt.Errorf("--topology cannot be %q: the space was provisioned with %q", c.Topology, rec.Topology), "a space keeps its topology")
 	}
 	cut, err := cutover.Load(c.choice(""), rec)
 	if err != nil {

@@ -42,10 +42,10 @@ func (f cutServerFlags) again(a *app.App) string {
 
 type cutoverPlanCmd struct {
 	cutFlags
-	Beside   string `help:"The old space, if --space is a new one beside it. Default: cut in place." placeholder:"NAME"`
+	Beside   string `help:"The old space, if --space is a new one beside it. Default: a cutover in place." placeholder:"NAME"`
 	Topology string `help:"With --beside: topology of the new space. Default: the contract's." placeholder:"NAME"`
-	Verify   bool   `help:"Exit with code 3 unless the cut is done and every server has the revocation."`
-	Servers  int    `help:"Least number of servers that must answer. Default: as many as they report." placeholder:"N"`
+	Verify   bool   `help:"Exit with code 3 unless the cutover is done and every server has the revocation."`
+	Servers  int    `help:"Minimum number of servers that must answer. Default: as many as they report." placeholder:"N"`
 	cutServerFlags
 	flags.OutputFlag
 }

@@ -19,7 +19,7 @@ import (
 func CheckCredsFile(path string) error {
 	switch path {
 	case "", "-", "text", "json":
-		return exit.Usage(fmt.Errorf("-o, got %q, want a file name", path), "a credential is written to a file of its own, for example -o alice.creds")
+		return exit.Usage(fmt.Errorf("-o must be a file name, not %q", path), "a credential is written to a file of its own, for example -o alice.creds")
 	}
 	info, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -43,11 +43,11 @@ func (f FitFlags) Check(a *app.App) error {
 // CheckCounts rejects server counts below 1.
 func CheckCounts(given bool, servers int, clusters map[string]int) error {
 	if given && servers < 1 {
-		return exit.Usage(fmt.Errorf("--servers, got %d, want at least 1", servers), "leave it out to have the servers counted")
+		return exit.Usage(fmt.Errorf("--servers must be at least 1, not %d", servers), "leave it out to have the servers counted")
 	}
 	for _, name := range sorted.Keys(clusters) {
 		if name == "" || clusters[name] < 1 {
-			return exit.Usage(fmt.Errorf("--cluster %q, got %d servers, want a name and at least 1", name, clusters[name]), "")
+			return exit.Usage(fmt.Errorf("--cluster needs a name and at least 1 server, not %q with %d", name, clusters[name]), "")
 		}
 	}
 	return nil
@@ -60,7 +60,7 @@ func CheckAddress(name, address string) error {
 	}
 	host, port, err := net.SplitHostPort(strings.TrimSuffix(address, "/"))
 	if n, bad := strconv.ParseUint(port, 10, 16); name == "" || err != nil || host == "" || bad != nil || n == 0 {
-		return exit.Usage(fmt.Errorf("--address %q, got %q, want a server's name and HOST:PORT", name, address), "such as --address n2=nats.example.com:4223")
+		return exit.Usage(fmt.Errorf("--address needs a server's name and HOST:PORT, not %q with %q", name, address), "such as --address n2=nats.example.com:4223")
 	}
 	return nil
 }
@@ -70,11 +70,11 @@ func checkReason(reason string) error {
 	n := utf8.RuneCountInString(strings.TrimSpace(reason))
 	switch {
 	case n < leastReason || n > mostReason:
-		return exit.Usage(fmt.Errorf("--skip-doctor, got a reason of %d characters, want %d to %d", n, leastReason, mostReason), hint)
+		return exit.Usage(fmt.Errorf("the reason for --skip-doctor must have %d to %d characters, not %d", leastReason, mostReason, n), hint)
 	case !utf8.ValidString(reason) || strings.ContainsFunc(reason, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return exit.Usage(errors.New("--skip-doctor, got characters that cannot be printed, want one line of text"), hint)
+		return exit.Usage(errors.New("the reason for --skip-doctor must be one line of printable text"), hint)
 	case problem.Redact(reason) != reason:
-		return exit.Usage(errors.New("--skip-doctor, got a seed or a JWT in the reason, which goes into a log"), hint)
+		return exit.Usage(errors.New("the reason for --skip-doctor is logged, so it cannot contain a seed or a JWT"), hint)
 	}
 	return nil
 }

@@ -95,7 +95,7 @@ type WaitFlag time.Duration
 func (f *WaitFlag) UnmarshalText(text []byte) error {
 	d, err := time.ParseDuration(string(text))
 	if err != nil || d <= 0 {
-		return fmt.Errorf("got %q, want a duration above zero such as 500ms or 10s", text)
+		return fmt.Errorf("%q is not a duration above zero, such as 500ms or 10s", text)
 	}
 	*f = WaitFlag(d)
 	return nil
@@ -113,14 +113,14 @@ func (f *LifetimeFlag) UnmarshalText(text []byte) error {
 	if days, ok := strings.CutSuffix(s, "d"); ok {
 		n, err := strconv.ParseUint(days, 10, 16)
 		if err != nil || n == 0 {
-			return fmt.Errorf("got %q, want a number of days such as 30d", s)
+			return fmt.Errorf("%q is not a number of days above zero, such as 30d", s)
 		}
 		*f = LifetimeFlag(time.Duration(n) * 24 * time.Hour)
 		return nil
 	}
 	d, err := time.ParseDuration(s)
 	if err != nil || d <= 0 {
-		return fmt.Errorf("got %q, want a duration above zero such as 10m, 12h or 30d", s)
+		return fmt.Errorf("%q is not a duration above zero, such as 10m, 12h or 30d", s)
 	}
 	*f = LifetimeFlag(d)
 	return nil

@@ -122,7 +122,7 @@ const noContract = "none"
 func (c InputFlags) contract(a *app.App, cfg *audit.Config) error {
 	if c.Contract == noContract {
 		if c.Topology != "" || c.Space != "" || a.Given["dir"] {
-			return exit.Usage(errors.New("--contract none does not go with --topology, --space or --dir, which need a contract"), "leave them out")
+			return exit.Usage(errors.New("--contract none cannot be used with --topology, --space or --dir, which need a contract"), "leave them out")
 		}
 		return nil
 	}
@@ -189,7 +189,7 @@ func (f *ContractFlags) ImplyContract(a *app.App, dir, name string) {
 	case f.Topology == "" && !a.Given["dir"] && IsPolicyFile(LocalPolicy):
 		f.Contract, what = LocalPolicy, LocalPolicy
 	default:
-		what = "the built-in contract " + ct.Name + ", because no file of yours was named"
+		what = "the built-in contract " + ct.Name + ", because you named no file"
 	}
 	app.PrintLines(a.Stderr, "cotalctl: note: using "+what)
 }

@@ -33,7 +33,7 @@ func (f *sizeFlag) UnmarshalText(text []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("got %q, want 16MiB or more, in whole MiB or GiB", text)
+	return fmt.Errorf("the size must be 16MiB or more, in whole MiB or GiB, not %q", text)
 }
 
 type ageFlag time.Duration
@@ -42,7 +42,7 @@ type ageFlag time.Duration
 func (f *ageFlag) UnmarshalText(text []byte) error {
 	d, ok := source.ParseDuration(string(text))
 	if !ok || d < time.Hour {
-		return fmt.Errorf("got %q, want 1h or more, such as 36h or 30d", text)
+		return fmt.Errorf("the age must be 1h or more, such as 36h or 30d, not %q", text)
 	}
 	*f = ageFlag(d)
 	return nil

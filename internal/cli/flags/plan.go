@@ -50,7 +50,7 @@ func (f PlanFlags) CarryOut(a *app.App, change *space.Change, err error) error {
 			return err
 		}
 		if len(refusal) > 0 {
-			return exit.Refused(&provision.RefusedError{Actions: refusal}, "fix the cause that each refused line gives, then run it again")
+			return exit.Refused(&provision.RefusedError{Actions: refusal}, "fix the cause shown on each refused line, then run it again")
 		}
 		return nil
 	}
@@ -92,9 +92,9 @@ func (f PlanFlags) print(w io.Writer, plan planDocument) error {
 	switch {
 	case !plan.Applied:
 	case len(plan.Servers) == 0:
-		fmt.Fprintln(w, "only the directory was changed: no running server knows of it yet")
+		fmt.Fprintln(w, "The change is saved in the directory. No running server has it yet.")
 	default:
-		fmt.Fprintf(w, "in force on %s\n", strings.Join(plan.Servers, ", "))
+		fmt.Fprintf(w, "applied on %s\n", strings.Join(plan.Servers, ", "))
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func WarnRepeated(w io.Writer, path []*kong.Path) {
 			name, value = name+" "+key, rest
 		}
 		if earlier, again := last[name]; again && earlier != value {
-			text := fmt.Sprintf("%s is given twice, as %q and as %q; the last one counts", name, shown(name, earlier), shown(name, value))
+			text := fmt.Sprintf("%s is given twice, as %q and as %q; the last one is used", name, shown(name, earlier), shown(name, value))
 			fmt.Fprintf(w, "cotalctl: warning: %s\n", textfmt.Escape(problem.Redact(text)))
 		}
 		last[name] = value

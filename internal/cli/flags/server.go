@@ -60,7 +60,7 @@ type ServerFlags struct {
 // Request returns a request for the named space of dir, on these servers.
 func (f ServerFlags) Request(dir, name string) (space.Request, error) {
 	if f.Offline && f.Server != "" {
-		return space.Request{}, exit.Usage(errors.New("--offline and --server, got both, want one"), "")
+		return space.Request{}, exit.Usage(errors.New("--offline and --server cannot be used together"), "")
 	}
 	opts, err := f.Options()
 	return space.Request{Dir: dir, Name: name, Server: f.Server, Offline: f.Offline, Timeout: f.Timeout.Duration(), Options: opts}, err

@@ -84,7 +84,7 @@ func partialMark(seen record.Seen) string {
 func learnExit(seen record.Seen, findings bool) error {
 	if len(seen.Partial) > 0 {
 		return exit.Failed(fmt.Errorf("the result is partial: %s", strings.Join(seen.Partial, "; ")),
-			"operations may be missing; run it again when the cause is removed")
+			"operations may be missing; run it again after you fix the cause")
 	}
 	return app.FindingsIf(findings)
 }

@@ -51,7 +51,7 @@ func (c *LearnCmd) Run(a *app.App, line *kong.Context) error {
 	}
 	switch {
 	case c.Policy == "" || c.Policy == "-":
-		return exit.Usage(fmt.Errorf("--policy, got %q, want a file", c.Policy), "leave it out for policy.yaml")
+		return exit.Usage(fmt.Errorf("--policy must be a file, not %q", c.Policy), "leave it out for policy.yaml")
 	case c.Server == "" && a.Given["server"]:
 		return exit.Usage(errors.New("--server is empty"), "give it a URL; is a shell variable not set?")
 	case c.Unused && len(command) > 0:
@@ -59,7 +59,7 @@ func (c *LearnCmd) Run(a *app.App, line *kong.Context) error {
 	case c.Unused:
 		return c.unused(a)
 	case len(command) > 0 && len(c.Args) > len(command):
-		return exit.Usage(fmt.Errorf("got the log %s and a program, want one of them", c.Args[0]), hint)
+		return exit.Usage(fmt.Errorf("name either the log %s or a program, not both", c.Args[0]), hint)
 	case len(command) == 0 && len(c.Args) > 0:
 		return c.readLog(a)
 	case len(command) == 0 && c.Listen == "":

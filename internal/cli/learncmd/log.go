@@ -108,7 +108,7 @@ func (c *LearnCmd) describeLog(w io.Writer, s tracelog.Summary, seen record.Seen
 		return
 	}
 	if s.CutAnswers {
-		fmt.Fprintln(w, "cotalctl: note: the log lacks the text of answers, so a publish to a stream may appear as a request")
+		fmt.Fprintln(w, "cotalctl: note: the log lacks the payloads of replies, so a publish to a stream may appear as a request")
 	}
 	if s.MQTT {
 		fmt.Fprintln(w, "cotalctl: note: the server logs the names of MQTT clients unescaped, so such a client can forge log lines")

@@ -31,7 +31,7 @@ func (l *lesson) printResult(a *app.App, r *learn.Result, seen record.Seen) {
 	if len(r.Changes) > 0 {
 		app.PrintLines(out, l.Policy+heading+partialMark(seen)+":")
 	} else if r.Left == nil {
-		app.PrintLines(out, l.Policy+" admits all that was seen"+partialMark(seen))
+		app.PrintLines(out, l.Policy+" allows everything that was seen"+partialMark(seen))
 	}
 	for _, line := range r.Added() {
 		app.PrintLines(out, "  "+line)
@@ -42,7 +42,7 @@ func (l *lesson) printResult(a *app.App, r *learn.Result, seen record.Seen) {
 	}
 	printLeftOut(out, r.Left)
 	for _, q := range r.Questions {
-		app.PrintLines(out, q.String(), "  taken as no; --grant "+q.Topic+" says yes")
+		app.PrintLines(out, q.String(), "  the default answer is no; to answer yes, add --grant "+q.Topic)
 	}
 	for _, note := range r.Notes {
 		app.PrintLines(out, "warning: "+note)
@@ -95,7 +95,7 @@ func (l *lesson) nextStep(r *learn.Result, seen record.Seen) string {
 	case len(seen.Partial) > 0:
 		return "run learn again before you apply " + file + ", because lines may be missing"
 	case needsDecision(r):
-		return "decide what is open above, then cotalctl apply " + file
+		return "answer the open questions above, then run cotalctl apply " + file
 	case !r.Profiles[0].New && r.Notes == nil: // a note may mean that users need a new value or inbox
 		return "cotalctl apply " + file
 	}

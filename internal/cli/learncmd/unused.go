@@ -18,7 +18,7 @@ import (
 // unusedFlags are the flags of learn that only --unused takes.
 type unusedFlags struct {
 	Creds      string         `type:"path" help:"Credential to watch with. Default: the user in --server." placeholder:"FILE"`
-	Account    string         `help:"For the users of a policy: its name for the watcher's account." placeholder:"NAME"`
+	Account    string         `help:"For the users of a policy: the name of the watcher's account in that policy." placeholder:"NAME"`
 	Servers    uint16         `help:"Number of servers that must answer. Default: what the server and the files imply." placeholder:"N"`
 	Timeout    flags.WaitFlag `default:"5s" help:"Longest wait for a server. Default: 5s." placeholder:"DURATION"`
 	AcceptLoss bool           `help:"Also watch where a consumer may deliver to the watcher, which can lose that message."`
@@ -62,7 +62,7 @@ func (c *LearnCmd) unused(a *app.App) error {
 		return err
 	}
 	span := c.For.Duration()
-	fmt.Fprintf(a.Stderr, "cotalctl: watching account %s for %s; Ctrl-C gives the result so far\n",
+	fmt.Fprintf(a.Stderr, "cotalctl: watching account %s for %s; Ctrl-C prints the result so far\n",
 		textfmt.Clean(w.Account()), unused.Span(span))
 	fmt.Fprintln(a.Stderr, `cotalctl: note: the first request to a watched subject without a service times out, instead of "no responders"`)
 	fmt.Fprintln(a.Stderr, "cotalctl: note: a pull consumer may deliver to the watcher if its client has gone "+

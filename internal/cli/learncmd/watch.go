@@ -120,7 +120,7 @@ func (w *relayRun) announce() {
 		w.note(`the program gets an embedded broker; to use the server in NATS_URL, add --server "$NATS_URL"`)
 	}
 	if w.Listen != "" {
-		w.note(fmt.Sprintf("listening on %s for %s; Ctrl-C gives the result", w.relay.URL(),
+		w.note(fmt.Sprintf("listening on %s for %s; Ctrl-C prints the result", w.relay.URL(),
 			cmp.Or(connect.Redacted(w.Server), "an embedded broker")))
 	}
 }
@@ -161,7 +161,7 @@ func (w *relayRun) runProgram(signals <-chan os.Signal) error {
 			delay = interruptTime
 		}
 		if p.Stop(delay, terminateTime, signals) {
-			w.record.MarkPartial(name + " did not stop and was killed, so what it does at its end was not seen")
+			w.record.MarkPartial(name + " did not stop and was killed, so its shutdown was not observed")
 		}
 	}
 	leftChild := ended && p.LeftChild(drainTime)

@@ -29,7 +29,7 @@ type calloutExplainCmd struct {
 	TokenFile string `xor:"identity" help:"File that holds the token." placeholder:"FILE"`
 	Cert      string `xor:"identity" help:"Client certificate in PEM, followed by its intermediates." placeholder:"FILE"`
 	User      string `help:"User name that the client connects with, where it is the inbox id. Default: a sample." placeholder:"ID"`
-	Server    string `group:"Connection:" help:"Read the rows under must from these servers. Default: they are only listed." placeholder:"URL[,URL…]"`
+	Server    string `group:"Connection:" help:"Read the entries under must from these servers. Default: they are only listed." placeholder:"URL[,URL…]"`
 	Reader    string `name:"reader-creds" aliases:"reader" default:"callout/reader.creds" help:"With --server: credential that reads them. Default: ${default}." placeholder:"FILE"`
 	flags.TimeoutFlag
 	flags.TLSFlags

@@ -29,7 +29,7 @@ type calloutProvisionCmd struct {
 	flags.PlanFlags
 	applycmd.NSCFlags
 	Conf              string `group:"Other targets:" help:"Print what to add to this nats-server configuration, which uses no JWTs." placeholder:"FILE"`
-	Account           string `group:"Other targets:" help:"With --conf: the account that takes the logins, where there are several." placeholder:"NAME"`
+	Account           string `group:"Other targets:" help:"With --conf: the account that the logins go to, if there are several." placeholder:"NAME"`
 	Write             bool   `group:"Other targets:" help:"With --conf: edit the configuration instead of printing."`
 	Creds             string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
 	Servers           uint16 `help:"Number of servers that must answer." placeholder:"N"`
@@ -112,9 +112,9 @@ func (c *calloutProvisionCmd) noServer(plan *calloutsetup.Plan) string {
 	case len(plan.Settings) > 0:
 		return "make these edits, then restart the server"
 	case c.Conf != "":
-		return "start or restart it; a reload is not enough"
+		return "start or restart the server; a reload is not enough"
 	case c.Nsc != "" || c.Offline:
 		return "run it again with --server URL, and without --rotate"
 	}
-	return "cotalctl broker run starts one"
+	return "start one with cotalctl broker run"
 }

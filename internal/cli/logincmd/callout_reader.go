@@ -36,13 +36,13 @@ func (c *calloutProvisionCmd) planReader(a *app.App, plan *calloutsetup.Plan) (m
 	path, profile := filepath.Join(c.Out, calloutkeys.ReaderFile), c.rules.Reader.Profile.Name
 	switch had, err := readerCredential(a, c.rules, path); {
 	case c.Conf != "" || c.Nsc != "":
-		plan.Note("the rules require rows: list a user of profile " + profile + " in the policy, and give its file to callout serve --reader-creds")
+		plan.Note("the rules require entries: list a user of profile " + profile + " in the policy, and give its file to callout serve --reader-creds")
 		return nil, nil
 	case err != nil:
-		plan.Change("+ %s: profile %s, which reads the required rows", path, profile)
+		plan.Change("+ %s: profile %s, which reads the required entries", path, profile)
 	case c.Rotate:
 		plan.Change("~ %s: replaced", path)
-		plan.Note("the old credential of " + profile + " can read rows until it expires, or until you end it with cotalctl revoke")
+		plan.Note("the old credential of " + profile + " can read entries until it expires, or until you revoke it with cotalctl revoke")
 	case had.Due:
 		plan.Change("~ %s: renewed, as half of its lifetime has passed", path)
 	default:

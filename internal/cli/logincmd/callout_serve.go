@@ -24,7 +24,7 @@ import (
 type calloutServeCmd struct {
 	LoginsFlags
 	Keys    string         `default:"callout/keys.json" help:"Keys from callout provision. Default: ${default}." placeholder:"FILE"`
-	Reader  string         `name:"reader-creds" aliases:"reader" help:"Credential that reads the rows under must. Default: reader.creds beside the keys." placeholder:"FILE"`
+	Reader  string         `name:"reader-creds" aliases:"reader" help:"Credential that reads the entries under must. Default: reader.creds beside the keys." placeholder:"FILE"`
 	Server  string         `group:"Connection:" help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
 	Metrics string         `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Workers int            `default:"64" help:"Logins that are decided at once. Default: ${default}." placeholder:"N"`
@@ -35,8 +35,8 @@ type calloutServeCmd struct {
 }
 
 func (c *calloutServeCmd) Help() string {
-	return "It logs each login as JSON on standard error. SIGHUP reloads rules and contract; a broken file leaves the old ones in force. " +
-		"SIGTERM answers the logins that have arrived and ends. Several instances share the work.\n\n" +
+	return "It logs each login as JSON on standard error. SIGHUP reloads rules and contract; a broken file leaves the old ones active. " +
+		"On SIGTERM it answers the logins that have arrived, then exits. Several instances share the work.\n\n" +
 		app.Examples("cotalctl callout serve logins.yaml")
 }
 
@@ -45,10 +45,10 @@ const mostLogins = 1_000_000
 
 func (c *calloutServeCmd) Validate() error {
 	if min(c.Workers, c.Queue) < 1 || max(c.Workers, c.Queue) > mostLogins {
-		return fmt.Errorf("--workers and --queue, got %d and %d, want 1 to %d", c.Workers, c.Queue, mostLogins)
+		return fmt.Errorf("--workers and --queue must be 1 to %d, not %d and %d", mostLogins, c.Workers, c.Queue)
 	}
 	if c.Watch < 0 {
-		return fmt.Errorf("--watch, got %s, want 0 or more", c.Watch)
+		return fmt.Errorf("--watch must be 0 or more, not %s", c.Watch)
 	}
 	return nil
 }

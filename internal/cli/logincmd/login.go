@@ -10,19 +10,19 @@ import (
 )
 
 type LoginCmd struct {
-	List   loginListCmd   `cmd:"" next:"login revoke,login audit" help:"Show who is connected, and by which rule and row."`
+	List   loginListCmd   `cmd:"" next:"login revoke,login audit" help:"Show who is connected, and by which rule and entry."`
 	Revoke loginRevokeCmd `cmd:"" next:"login list,login audit" help:"Deny the next login of a person, and drop their connections on every server."`
-	Audit  loginAuditCmd  `cmd:"" next:"login revoke,revoke" help:"Name every connection and issued credential that has no valid row."`
+	Audit  loginAuditCmd  `cmd:"" next:"login revoke,revoke" help:"List every connection and issued credential that has no valid entry."`
 }
 
 type loginListCmd struct {
 	Name string `arg:"" optional:"" help:"Only this name, such as web.alice, or its last part."`
-	All  bool   `help:"Also show services: static users of profiles that no rule gives."`
+	All  bool   `help:"Also show services: static users of profiles that no rule grants."`
 	accessFlags
 }
 
 func (loginListCmd) Help() string {
-	return app.Examples("cotalctl login list") + "\n\nExit 1 if a server was silent: the list is then partial."
+	return app.Examples("cotalctl login list") + "\n\nExit 1 if a server did not answer: the list is then partial."
 }
 
 func (c *loginListCmd) Run(a *app.App) error {
@@ -30,7 +30,7 @@ func (c *loginListCmd) Run(a *app.App) error {
 }
 
 type loginAuditCmd struct {
-	Allow []string `sep:"none" help:"Name, user key or profile:NAME that needs no row; repeatable." placeholder:"NAME"`
+	Allow []string `sep:"none" help:"Name, user key or profile:NAME that needs no entry; repeatable." placeholder:"NAME"`
 	rowReaderFlag
 	accessFlags
 }
@@ -44,22 +44,22 @@ func (c *loginAuditCmd) Run(a *app.App) error {
 }
 
 type rowReaderFlag struct {
-	Reader string `name:"reader-creds" aliases:"reader" help:"Credential that reads the rows. Default: minted with the directory's key." placeholder:"FILE"`
+	Reader string `name:"reader-creds" aliases:"reader" help:"Credential that reads the entries. Default: minted with the directory's key." placeholder:"FILE"`
 }
 
 type loginRevokeCmd struct {
 	Name        string         `arg:"" optional:"" help:"Name as login list shows it."`
-	Row         []string       `sep:"none" help:"Revoke this row instead of a name; repeatable." placeholder:"KEY"`
+	Row         []string       `sep:"none" help:"Revoke this entry instead of a name; repeatable." placeholder:"KEY"`
 	AuthTimeout flags.WaitFlag `help:"Longest authorization timeout of the servers. Default: 2s, with TLS 3s." placeholder:"DURATION"`
 	Kicker      string         `name:"kicker-creds" aliases:"kicker" help:"System credential that drops connections. Default: --creds, else the directory's." placeholder:"FILE"`
-	Writer      string         `name:"writer-creds" aliases:"writer" help:"Credential that writes the rows. Default: minted with the directory's key." placeholder:"FILE"`
+	Writer      string         `name:"writer-creds" aliases:"writer" help:"Credential that writes the entries. Default: minted with the directory's key." placeholder:"FILE"`
 	rowReaderFlag
 	accessFlags
 }
 
 func (loginRevokeCmd) Help() string {
 	return app.Examples("cotalctl login revoke web.alice") +
-		"\n\nExit 0 in force on every server, 3 refused or another way in remains, 1 not verified. It is safe to repeat."
+		"\n\nExit 0 revoked on every server, 3 refused or other access remains, 1 not verified. It is safe to repeat."
 }
 
 func (c *loginRevokeCmd) Validate() error {

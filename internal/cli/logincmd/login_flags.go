@@ -25,7 +25,7 @@ type accessFlags struct {
 	Keys    string         `help:"The service's keys, which name the accounts. Default: the directory, else callout/keys.json." placeholder:"FILE"`
 	Server  string         `group:"Connection:" help:"Server URLs, which may hold a system user. Default: the directory's broker." placeholder:"URL[,URL…]"`
 	Creds   string         `group:"Connection:" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
-	Timeout flags.WaitFlag `group:"Connection:" default:"5s" help:"A server is silent after this time. Default: ${default}." placeholder:"DURATION"`
+	Timeout flags.WaitFlag `group:"Connection:" default:"5s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
 	flags.TLSFlags
 	flags.OutputFlag
 }
@@ -74,7 +74,7 @@ func (f accessFlags) readFiles(a *app.App, c *access.Config) (err error) {
 		c.Plane = a.Plane.Ledger(a, f.Dir, record.Space)
 		if c.Writer != "" || c.Kicker != "" || c.AuthTimeout != 0 {
 			return exit.Usage(errors.New("--writer-creds, --kicker-creds and --auth-timeout do not apply to a space with a plane"),
-				"leave them out: the plane writes the rows, and its evictor drops the connections")
+				"leave them out: the plane writes the entries, and its evictor drops the connections")
 		}
 	}
 	_, absent := os.Stat(filepath.Join("callout", calloutkeys.KeysFile)) // a service may sign with the directory's own keys
@@ -98,7 +98,7 @@ func (f accessFlags) loginsPath() (string, error) {
 		return filepath.Join(f.Dir, "spaces", record.Space, "plane", name), nil
 	}
 	if _, err := os.Stat(name); err != nil {
-		return "", exit.Usage(errors.New("no logins file"), "give --logins FILE, or name a space that has a plane with --dir and --space")
+		return "", exit.Usage(errors.New("no logins file was found"), "give --logins FILE, or name a space that has a plane with --dir and --space")
 	}
 	return name, nil
 }

@@ -39,7 +39,7 @@ func (c *CompileCmd) Run(a *app.App) error {
 	}
 	if name == "" {
 		if names, err := space.SpacesIn(c.Dir); err != nil || len(names) > 1 {
-			return exit.Usage(errors.Join(fmt.Errorf("--space is missing, got %d spaces in %s", len(names), show.Path(c.Dir)), err),
+			return exit.Usage(errors.Join(fmt.Errorf("--space is required, because there are %d spaces in %s", len(names), show.Path(c.Dir)), err),
 				"name one of: "+strings.Join(names, ", "))
 		}
 		name = "main"

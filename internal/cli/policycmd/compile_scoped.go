@@ -74,9 +74,9 @@ func printTemplate(w io.Writer, d *scopeDocument) {
 		d.Account, d.Topology, d.Bytes)
 	printLists(w, d.Pub, d.Sub)
 	if len(d.Tags) == 0 {
-		fmt.Fprintf(w, "\ntags of a user: those of every %s alone\n", d.Profile)
+		fmt.Fprintf(w, "\ntags of a user: only those that every %s has\n", d.Profile)
 	} else {
-		fmt.Fprintf(w, "\ntags of a user, beside those of every %s:\n", d.Profile)
+		fmt.Fprintf(w, "\ntags of a user, in addition to those that every %s has:\n", d.Profile)
 	}
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, tag := range d.Tags {

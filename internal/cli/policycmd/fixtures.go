@@ -112,7 +112,7 @@ func (c *fixturesVerifyCmd) installed(a *app.App, err error) bool {
 // printCompared prints the verdict. The table above it is the same whether or not the files differ.
 func printCompared(w io.Writer, dir string, set *fixtures.Set, problems problem.Problems) error {
 	if len(problems) == 0 {
-		_, err := fmt.Fprintf(w, "%s: %d files, each what the contract gives\n", dir, len(set.Files))
+		_, err := fmt.Fprintf(w, "%s: all %d files match the contract\n", dir, len(set.Files))
 		return err
 	}
 	_, err := fmt.Fprintf(w, "%s: failed, %d of its files differ, are missing or do not belong\n", dir, len(problems))
@@ -125,7 +125,7 @@ type fixturesUpdateCmd struct {
 
 func (fixturesUpdateCmd) Help() string {
 	return app.Examples("cotalctl fixtures update jwt") + "\n\n" +
-		"Only files that differ are written, each whole or not at all. A directory that holds anything but fixtures is refused."
+		"Only files that differ are written, each atomically. A directory that holds anything but fixtures is refused."
 }
 
 func (c *fixturesUpdateCmd) Run(a *app.App) error {

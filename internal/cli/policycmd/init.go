@@ -21,7 +21,7 @@ func (InitCmd) Help() string {
 	return app.Examples("cotalctl init policy.yaml") + "\n\nIt also writes policy.schema.json, for editors. See cotalctl explain policy.\n\n" +
 		"A contract directory, for a large protocol:\n\n" +
 		app.Indented([]string{"cotalctl init my-contract", "cotalctl provision space shop --contract my-contract --dir D"}) +
-		"\n\nAn overlay, which adds to a contract that ships:\n\n" +
+		"\n\nAn overlay, which adds to a built-in contract:\n\n" +
 		"    cotalctl init acme --extends cotal-v0.5"
 }
 
@@ -38,7 +38,7 @@ func (c *InitCmd) Run(a *app.App) error {
 	case c.Extends == "":
 		err = matrix.Scaffold(c.Dir)
 	case !slices.Contains(names, c.Extends):
-		return exit.Usage(fmt.Errorf("--extends, got %q, want one of %s", c.Extends, strings.Join(names, ", ")), "")
+		return exit.Usage(fmt.Errorf("--extends must be one of %s, not %q", strings.Join(names, ", "), c.Extends), "")
 	default:
 		what, err = "a small overlay of "+c.Extends, matrix.ScaffoldOverlay(c.Dir, c.Extends)
 	}

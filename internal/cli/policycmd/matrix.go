@@ -159,13 +159,13 @@ func (c *matrixShowCmd) Run(a *app.App) error {
 		}
 	}
 	if c.Deputies && (c.Output != "markdown" || c.Profile != "") {
-		return exit.Usage(errors.New("--deputies goes with -o markdown and without --profile"), "cotalctl audit --deputies prints the table as text")
+		return exit.Usage(errors.New("--deputies needs -o markdown and cannot be used with --profile"), "cotalctl audit --deputies prints the table as text")
 	}
 	if c.Invariants && (c.Output != "markdown" || c.Profile != "") {
-		return exit.Usage(errors.New("--invariants goes with -o markdown, for the whole contract"), "text and JSON have them from cotalctl audit --list")
+		return exit.Usage(errors.New("--invariants needs -o markdown and the whole contract"), "for text or JSON, use cotalctl audit --list")
 	}
 	if c.Scoped && (c.Output != "markdown" || c.Profile != "") {
-		return exit.Usage(errors.New("--scoped goes with -o markdown, for the whole contract"), "cotalctl compile PROFILE --scoped prints one template")
+		return exit.Usage(errors.New("--scoped needs -o markdown and the whole contract"), "cotalctl compile PROFILE --scoped prints one template")
 	}
 	if c.Output == "markdown" {
 		return c.markdown(a, ct)
@@ -207,7 +207,7 @@ func (c *matrixShowCmd) Run(a *app.App) error {
 // markdown prints the reference page, which covers all topologies.
 func (c *matrixShowCmd) markdown(a *app.App, ct *contract.Contract) error {
 	if c.Topology != "" {
-		return exit.Usage(errors.New("--topology goes with text and json, got -o markdown"), "the page shows every topology")
+		return exit.Usage(errors.New("--topology cannot be used with -o markdown"), "the page shows every topology")
 	}
 	var text string
 	var err error

@@ -27,7 +27,7 @@ type ProbeCmd struct {
 	Space    string         `help:"Space. Default: the directory's only one." placeholder:"NAME"`
 	Account  string         `help:"Only this account. Default: all of the profile; with --creds or --context, its own." placeholder:"NAME"`
 	Verbose  bool           `short:"v" help:"List every disagreement, what was not tried, and how each accepted risk was demonstrated."`
-	Live     bool           `help:"Ask running servers instead of a broker of the probe's own. Nothing is delivered or stored."`
+	Live     bool           `help:"Use running servers instead of a temporary broker. Nothing is delivered or stored."`
 	Server   string         `group:"Connection:" help:"With --live: the servers to ask. Default: the directory's or the context's." placeholder:"URL[,URL…]"`
 	Creds    string         `type:"path" help:"With --live: try this .creds file or nkey seed instead of minting." placeholder:"FILE"`
 	Context  string         `help:"With --live: try the login of this context of the nats command instead of minting." placeholder:"NAME|FILE"`
@@ -78,7 +78,7 @@ func (c *ProbeCmd) takePolicy() error {
 		return nil
 	}
 	if c.Contract != "" || slices.ContainsFunc(c.Profiles[i+1:], matrix.IsPolicyName) {
-		return exit.Usage(errors.New("got several policies or contracts, want one"), "probe each in a run of its own")
+		return exit.Usage(errors.New("only one policy or contract can be probed at a time"), "probe each in a separate run")
 	}
 	c.Contract = c.Profiles[i]
 	c.Profiles = slices.Delete(c.Profiles, i, i+1)
@@ -93,17 +93,17 @@ func (c *ProbeCmd) hasParams() bool { return len(c.Set)+len(c.Params) > 0 }
 
 func (c *ProbeCmd) check(a *app.App) error {
 	if flag := a.FirstGiven("server", "creds", "context", "tlsca", "tlscert", "tlskey", "tlsfirst"); flag != "" && !c.Live {
-		return exit.Usage(fmt.Errorf("--%s needs --live", flag), "without --live the probe uses a broker of its own")
+		return exit.Usage(fmt.Errorf("--%s needs --live", flag), "without --live the probe uses a temporary broker")
 	}
 	switch {
 	case a.Given["server"] && c.Server == "", a.Given["context"] && c.Context == "":
 		return exit.Usage(errors.New("--server or --context is empty"), "give it a value, or leave it out")
 	case c.Creds != "" && c.Context != "":
-		return exit.Usage(errors.New("--creds and --context, got both, want one"), "")
+		return exit.Usage(errors.New("--creds and --context cannot be used together"), "")
 	case c.All && len(c.Profiles) > 0:
-		return exit.Usage(errors.New("profiles and --all, got both, want one"), "")
+		return exit.Usage(errors.New("name profiles or use --all, not both"), "")
 	case c.existing() && (c.All || len(c.Profiles) > 1):
-		return exit.Usage(errors.New("an existing login is compared with one profile"), "name that profile, or none to try its own permissions")
+		return exit.Usage(errors.New("an existing login can be compared with only one profile"), "name that profile, or none to try its own permissions")
 	case !c.existing() && !c.All && len(c.Profiles) == 0:
 		return exit.Usage(errors.New("no profile to probe"), "name profiles, or use --all")
 	case c.hasParams() && len(c.Profiles) != 1:

@@ -41,7 +41,7 @@ func ListenAddress(flag, value string, usual int) (string, int, error) {
 	host, port, err := net.SplitHostPort(value)
 	n, perr := strconv.Atoi(port)
 	if err != nil || perr != nil || n < -1 || n == 0 || n > 65535 {
-		return "", 0, exit.Usage(fmt.Errorf("--%s, got %q, want HOST:PORT", flag, value),
+		return "", 0, exit.Usage(fmt.Errorf("--%s must be HOST:PORT, not %q", flag, value),
 			fmt.Sprintf("for example 127.0.0.1:%d, or 127.0.0.1:-1 for any free port", usual))
 	}
 	return cmp.Or(host, keydir.DefaultHost), n, nil
@@ -143,7 +143,7 @@ func (brokerConfigCmd) Help() string {
 func (c *brokerConfigCmd) Run(a *app.App) error {
 	if a.Given["store"] { // "" is probably an unset shell variable, and would mean the working directory
 		if c.Store == "" {
-			return exit.Usage(errors.New("--store, got nothing, want a directory"), "leave it out to keep the data in the space directory")
+			return exit.Usage(errors.New("--store must name a directory"), "leave it out to keep the data in the space directory")
 		}
 		c.Store = kong.ExpandPath(c.Store)
 	}

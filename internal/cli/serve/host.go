@@ -177,7 +177,7 @@ func HostBroker(life context.Context, end context.CancelCauseFunc, a *app.App, f
 	go func() {
 		select {
 		case err := <-broker.Broken():
-			end(exit.Failed(fmt.Errorf("the broker can store no more: %w", err),
+			end(exit.Failed(fmt.Errorf("the broker cannot write to its store: %w", err),
 				"free some space or repair the disk, and run it again: the stored data is kept"))
 		case <-life.Done():
 		}

@@ -67,7 +67,7 @@ func (r *Report) newSpace(given string) (string, error) {
 		}
 	}
 	if len(names) != 1 {
-		return "", exit.Usage(fmt.Errorf("--space is missing, and the credentials name %d spaces %v", len(names), names), "name the new space")
+		return "", exit.Usage(fmt.Errorf("--space is required, because the credentials name %d spaces %v", len(names), names), "name the new space")
 	}
 	return names[0], nil
 }
@@ -143,9 +143,9 @@ func (c *Cut) judge(r *Report, placed *grantee.Contract, target NewSpace) error 
 func advice(next *contract.Contract, cred *Credential) string {
 	switch {
 	case cred.Class == Both:
-		return "revoke it and mint anew, unless it was minted after the cut"
+		return "revoke it and mint a new one, unless it was minted after the cutover"
 	case len(cred.Profiles) == 0 || next.Profiles[cred.Profiles[0]] != nil:
-		return "revoke it, then mint anew"
+		return "revoke it, then mint a new one"
 	}
 	return "revoke it"
 }

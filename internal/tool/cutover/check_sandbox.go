@@ -34,7 +34,7 @@ func (r *Report) Show(ctx context.Context, o sandbox.Options) error {
 			continue
 		}
 		if err := cmp.Or(ctx.Err(), r.show(broker, c)); err != nil {
-			return fmt.Errorf("%s on the check's own broker: %w", c.File, err)
+			return fmt.Errorf("%s on the temporary broker: %w", c.File, err)
 		}
 	}
 	return nil

@@ -150,7 +150,7 @@ func (s *surface) judge(c *Credential) {
 	if request := s.answered(may); inside && request != "" && len(s.planes) > 0 {
 		op := probe.Op{Dir: subject.Pub, Subject: request, Reply: s.planes[0].Witness()}
 		c.Notes = append(c.Notes, &Overlap{Kind: kindNote, Name: "REPLY", How: op.Dir.Verb(), Witness: op.String(), op: op,
-			Says: "the broker answers on any reply subject, also on a plane; new credentials can do this too, and only revocation ends it"})
+			Says: "the broker answers on any reply subject, also on a plane; new credentials can do this too, and only revocation stops it"})
 	}
 }
 

@@ -38,11 +38,11 @@ func Load(choice space.Choice, rec space.Record) (*Cut, error) {
 		return nil, err
 	}
 	if next.Cutover == nil {
-		return nil, exit.Usage(fmt.Errorf("contract %s replaces no other", next.Name), "--contract names the new one, such as "+choice.Default)
+		return nil, exit.Usage(fmt.Errorf("contract %s does not replace another contract", next.Name), "--contract names the new one, such as "+choice.Default)
 	}
 	c := &Cut{Cutover: next.Cutover, New: next, Name: name}
 	if rec.Contract != "" && !rec.Is(c.From) && !rec.Is(next.Name) {
-		return nil, exit.Usage(fmt.Errorf("space %s is neither of %s nor of %s", rec.Space, c.From, next.Name), "name another with --space")
+		return nil, exit.Usage(fmt.Errorf("space %s uses neither %s nor %s", rec.Space, c.From, next.Name), "name another with --space")
 	}
 	c.Old, err = space.LoadContract(c.From)
 	return c, err

@@ -20,7 +20,7 @@ func (p *planner) planMint() error {
 		return pr.Home == contract.SystemAccount && !slices.Contains(have, pr.Name)
 	}
 	if slices.ContainsFunc(sorted.Values(p.New.Profiles), lacks) {
-		p.mint.say("the system credentials of %s; they replace the present ones", p.New.Name)
+		p.mint.say("the system credentials of %s; they replace the current ones", p.New.Name)
 		p.mint.run("rotate system --space", p.next.Space, p.everywhere())
 	}
 	users := map[string][]string{} // keyed by profile; a renewed key is on record more than once
@@ -31,7 +31,7 @@ func (p *planner) planMint() error {
 		if profile := p.New.Profiles[name]; profile != nil {
 			p.mintProfile(profile, len(users[name]))
 		} else {
-			p.mint.say("%s: %d on record; this profile is gone, see cotalctl explain cutover", name, len(users[name]))
+			p.mint.say("%s: %d on record; the new contract lacks this profile; see cotalctl explain cutover", name, len(users[name]))
 		}
 		for _, user := range users[name] {
 			p.mint.say("  %s", user)

@@ -12,7 +12,7 @@ import (
 // Write prints the report. verbose lists every overlap with its witness.
 func (r *Report) Write(w io.Writer, verbose bool) {
 	fmt.Fprintf(w, "%s to %s, space %s (%s): %s\n", r.From, r.To, r.Space, r.Topology,
-		map[string]string{InPlace: "cut in place", Beside: "a new space beside the old one", "": "no old credential concerns it"}[r.Cut])
+		map[string]string{InPlace: "cutover in place", Beside: "a new space beside the old one", "": "no old credential concerns it"}[r.Cut])
 	if r.Assumed {
 		fmt.Fprintln(w, "no space directory: assuming one operator, and that each space has its own account")
 	}
@@ -28,7 +28,7 @@ func (r *Report) Write(w io.Writer, verbose bool) {
 		fmt.Fprintf(w, "account %s has both old and new credentials\n", account)
 	}
 	if len(r.Skipped) > 0 {
-		fmt.Fprintf(w, "skipped, in no known format: %s\n", textfmt.Some(r.Skipped, 3))
+		fmt.Fprintf(w, "skipped, because the format is unknown: %s\n", textfmt.Some(r.Skipped, 3))
 	}
 	if len(r.NotTried) > 0 {
 		fmt.Fprintf(w, "not tried: %s\n", textfmt.Some(r.NotTried, 3))
@@ -37,12 +37,12 @@ func (r *Report) Write(w io.Writer, verbose bool) {
 		fmt.Fprintf(w, "disagreement: %s\n", d)
 	}
 	fmt.Fprintf(w, "%s on %s, %s\n", textfmt.Count(r.Operations, "operation"),
-		map[bool]string{true: "the running servers", false: "a broker of its own"}[r.Live],
+		map[bool]string{true: "the running servers", false: "a temporary broker"}[r.Live],
 		textfmt.Count(len(r.Disagreements), "disagreement"))
 	fmt.Fprintf(w, "%d old, %d new, %d both, %d unknown; %d with errors (%s)\n",
 		count[Old], count[New], count[Both], count[Unknown], failed, r.Cite)
 	if slices.ContainsFunc(r.Credentials, func(c *Credential) bool { return c.Advice != "" }) {
-		fmt.Fprintln(w, "cotalctl cutover plan lists the steps of the cut")
+		fmt.Fprintln(w, "cotalctl cutover plan lists the steps of the cutover")
 	}
 }
 
@@ -59,7 +59,7 @@ func (c *Credential) summary() string {
 	}
 	switch {
 	case c.Place == Foreign:
-		what += "; of another operator or directory, account " + c.Account
+		what += "; belongs to another operator or directory, account " + c.Account
 	case c.Place == System:
 		what += "; in the system account"
 	case c.Ended != "":
@@ -73,7 +73,7 @@ func (c *Credential) summary() string {
 }
 
 func (c *Credential) writeErrors(w io.Writer, verbose bool) {
-	verbs := map[string]string{"publish": "publishes to", "subscribe": "hears", howAPI: "uses the API of"}
+	verbs := map[string]string{"publish": "publishes to", "subscribe": "subscribes to", howAPI: "uses the API of"}
 	for rest := slices.Clone(c.Errors); len(rest) > 0; {
 		first, names := rest[0], []string(nil)
 		rest = slices.DeleteFunc(rest, func(o *Overlap) bool {
@@ -127,6 +127,6 @@ func (p *Plan) Write(w io.Writer) {
 		}
 	}
 	if p.Verified {
-		fmt.Fprintln(w, "the cut is done: every server refuses the old credentials; skip what you have minted already")
+		fmt.Fprintln(w, "the cutover is done: every server refuses the old credentials; skip those that you have already minted")
 	}
 }

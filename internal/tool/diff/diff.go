@@ -110,7 +110,7 @@ func (r *Report) parties(a, b *party) {
 	label := cmp.Or(b.label, a.label)
 	gained, lost := compareFacts(a.facts, b.facts)
 	if a.name != b.name && a.label != "" && b.label != "" { // the first fact of a party is its name
-		gained[0].What, lost = "is another user than "+a.label, lost[1:]
+		gained[0].What, lost = "is a different user from "+a.label, lost[1:]
 	}
 	r.add(label, gained, lost)
 	if !a.unknown && !b.unknown {

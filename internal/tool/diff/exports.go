@@ -66,7 +66,7 @@ func (p *party) export(x inventory.Export) {
 	case x.Public:
 		add("every account", "*")
 	case x.JWT != nil:
-		add("holders of a token", "holders")
+		add("accounts with an activation token", "holders")
 	}
 	for _, name := range x.Accounts {
 		add("account "+name, token("account "+name))

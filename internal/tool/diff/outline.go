@@ -45,7 +45,7 @@ func (s *Side) Contract() (*contract.Contract, error) {
 		return nil, errors.New(s.hide(strings.Join(s.Unknown, "; ")))
 	}
 	if len(s.contracts) != 1 {
-		return nil, fmt.Errorf("found %d contracts or policies, want one", len(s.contracts))
+		return nil, fmt.Errorf("an outline needs one contract or policy, but %d were found", len(s.contracts))
 	}
 	return s.contracts[0], nil
 }

@@ -104,7 +104,7 @@ func (p *party) listener(l *inventory.Listener) {
 		p.note(fact{kind: "server", text: "opens " + port + " on " + host, key: port, extent: token(host)})
 	}
 	if user := l.Block.Get("no_auth_user").Text(); user != "" {
-		p.grant("server", port+" lets anybody in as "+user)
+		p.grant("server", port+" admits any client as "+user)
 	}
 	if l.Certificates {
 		tls := l.Block.Get("tls")
@@ -114,10 +114,10 @@ func (p *party) listener(l *inventory.Listener) {
 		p.note(fact{kind: "server", text: port + " needs no client certificate", key: port + " tls", usual: true})
 	}
 	if l.MapsUsers {
-		p.grant("server", port+" takes a certificate in place of a password")
+		p.grant("server", port+" accepts a certificate in place of a password")
 	}
 	if len(l.Logins) == 0 && l.Kind != "client" && !l.Peers() {
-		p.grant("server", port+" takes the logins of the client port")
+		p.grant("server", port+" accepts the logins of the client port")
 	}
 	for _, login := range l.Logins {
 		name := "a token"

@@ -91,7 +91,7 @@ func (u *User) causes(failed []finding) string {
 			cause = u.Called + " may not subscribe to its reply inbox " + f.Pattern
 		case f.Pattern == calls.Reply:
 			cause = u.Called + " may not answer: it has neither allow_responses nor a grant for a known inbox; " +
-				"name the askers' prefix with --inbox-prefix"
+				"name the requesters' prefix with --inbox-prefix"
 		}
 		if f.denies != nil {
 			cause += ": the deny " + strings.Join(texts(f.denies), ", ") + " wins over any allow"

@@ -167,7 +167,7 @@ func (f *finding) tryReply(may *inventory.Powers) {
 		}
 	}
 	if inboxes != nil {
-		*f = finding{Need: f.Need, allows: inboxes, remark: "it can answer only askers whose inbox is in " + strings.Join(texts(inboxes), ", ")}
+		*f = finding{Need: f.Need, allows: inboxes, remark: "it can answer only requesters whose inbox is in " + strings.Join(texts(inboxes), ", ")}
 	}
 }
 
@@ -190,7 +190,7 @@ func (u *User) tryAskers(f *finding, call calls.Call) {
 		var reply finding
 		if reply.try(u.powers().Permissions, subject.Pub, prefix+".*.*", ""); reply.met() {
 			allows = slice.AppendNew(allows, reply.allows...)
-			*f = finding{Need: f.Need, allows: allows, remark: "it can answer askers with an inbox prefix such as " + prefix}
+			*f = finding{Need: f.Need, allows: allows, remark: "it can answer requesters with an inbox prefix such as " + prefix}
 		}
 	}
 }

@@ -38,7 +38,7 @@ func Unusable(name string, data []byte) (decision.Decision, bool) {
 	token, _ := jwt.ParseDecoratedJWT(data)
 	claims, err := jwt.DecodeUserClaims(token)
 	return decision.Decision{Op: "connect", Subject: name, Verdict: decision.LoginRefused,
-		Cause: "the seed in the file belongs to another user than its JWT", Mend: issueAgain}, err == nil && !claims.BearerToken
+		Cause: "the seed in the file does not match its JWT", Mend: issueAgain}, err == nil && !claims.BearerToken
 }
 
 // obstacles returns why a server refuses the login now, and the limits that refuse only some clients.
@@ -107,10 +107,10 @@ func (u *User) notLookedAt() (notes []string) {
 		return nil
 	}
 	if u.Account == nil {
-		notes = []string{"not looked at: the account's JWT (revocations, signing keys, default permissions, limits); give it with --in"}
+		notes = []string{"not checked: the account's JWT (revocations, signing keys, default permissions, limits); give it with --in"}
 	}
 	if n := mint.ConnectBytes(u.Size, ""); n > defaultConnectLine && len(u.Servers) == 0 {
-		notes = append(notes, fmt.Sprintf("not looked at: the server's max_control_line; the default of %d refuses this CONNECT of %d bytes",
+		notes = append(notes, fmt.Sprintf("not checked: the server's max_control_line; the default of %d refuses this CONNECT of %d bytes",
 			defaultConnectLine, n))
 	}
 	return notes

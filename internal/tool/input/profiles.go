@@ -14,7 +14,7 @@ import (
 // listUsers compiles the users that a policy lists.
 func (s *Input) listUsers() error {
 	if s.Contract == nil {
-		return &problem.Problem{What: "nothing to read", Want: "a policy, a contract, credentials or a server configuration"}
+		return &problem.Problem{What: "there is nothing to read: name a policy, a contract, credentials or a server configuration"}
 	}
 	for _, listed := range s.Contract.Users {
 		users, err := s.Bind(s.Contract.Profiles[listed.Profile], listed.Values)

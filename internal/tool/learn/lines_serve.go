@@ -62,7 +62,7 @@ func (l *learner) addServices(p *program) {
 		if n.Served.Subject == "" {
 			n.leave("it answers a request that was not seen", "write serve: {subject: SUBJECT, askers: PREFIX} for that request")
 		} else {
-			n.leave("the asker chose this reply subject, and it is not a known inbox",
+			n.leave("the requester chose this reply subject, and it is not a known inbox",
 				"if it is one, add askers: PREFIX to the serve line")
 		}
 	}
@@ -89,7 +89,7 @@ func (l *learner) serve(p *program, subj, service string, needs []*need) {
 		}
 		if len(askers) > 0 {
 			pr.value = withField(long, "askers: "+list(sorted.Keys(askers)))
-			pr.comment = strings.TrimPrefix(pr.comment+"; askers is needless once the asking profiles have request", "; ")
+			pr.comment = strings.TrimPrefix(pr.comment+"; askers is not needed once the asking profiles have request", "; ")
 		}
 	}
 	l.propose(p, pr)
@@ -110,7 +110,7 @@ func (l *learner) addInbox(p *program) {
 		pr := proposal{key: "inbox", value: p.Values.subject(n.Inbox), needs: []*need{n}}
 		present := l.policy.profile(p.Profile).Inbox.Source
 		if n.Inbox == subject.Inbox {
-			pr.value, pr.comment = "shared", fmt.Sprintf("needless if the program sets the inbox prefix %s (nats: --inbox-prefix)", present)
+			pr.value, pr.comment = "shared", fmt.Sprintf("not needed if the program sets the inbox prefix %s (nats: --inbox-prefix)", present)
 		}
 		if l.propose(p, pr) && l.old.profile(p.Profile) != nil {
 			l.result.Notes = append(l.result.Notes,

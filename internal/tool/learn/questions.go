@@ -54,7 +54,7 @@ func (l *learner) askGrants(p *program) {
 	for _, n := range p.open() {
 		switch st := n.store(); {
 		case n.isAck() && n.call.Consumer == "*":
-			n.comment = "reaches every consumer of the stream; needless with a durable name"
+			n.comment = "reaches every consumer of the stream; not needed with a durable name"
 			if !l.confirm(p, Acks, "acknowledges on a consumer without a durable name. Grant that for every consumer of %s?", st.name) {
 				n.leave("the grant would reach every consumer of "+st.name, "give the consumer a durable name, or add --grant acks")
 			}

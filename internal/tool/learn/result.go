@@ -121,7 +121,7 @@ func (l *learner) count(first *program) {
 		out.Set = append(out.Set, name+"="+first.Values[name])
 		if !out.New && l.old.profile(out.Name).TypeOf(name) == nil {
 			l.result.Notes = append(l.result.Notes,
-				fmt.Sprintf("every holder of profile %s now needs a value for {%s}; the inbox prefix is %s",
+				fmt.Sprintf("every user of profile %s now needs a value for {%s}; the inbox prefix is %s",
 					out.Name, name, l.policy.profile(out.Name).Inbox.Source))
 		}
 	}

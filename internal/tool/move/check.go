@@ -71,7 +71,7 @@ func (m *Move) checkDirs() error {
 		return err
 	}
 	return exit.Refused(fmt.Errorf("%s has a space %s already", show.Path(m.To.Dir), m.name),
-		"choose another target; if the space has come from there, end that move first")
+		"choose another target; if the space has come from there, finish that move first")
 }
 
 // oldCopy reports whether the target has an old copy of this space from an earlier move.
@@ -111,7 +111,7 @@ func (m *Move) checkRoom(held space.Inventory) (string, error) {
 		return "", exit.Failed(fmt.Errorf("%s is not a folder", show.Path(folder)), hint)
 	}
 	if free, known := freeBytes(folder); known && free < bytes {
-		return "", exit.Refused(fmt.Errorf("free bytes for the copy in %s, got %d, want %d", show.Path(folder), free, bytes), hint)
+		return "", exit.Refused(fmt.Errorf("%s has %d free bytes, but the copy needs %d", show.Path(folder), free, bytes), hint)
 	}
-	return fmt.Sprintf("the target is fit and has room; streams: %d, durables: %d, messages: %d, bytes: %d", streams, durables, messages, bytes), nil
+	return fmt.Sprintf("the target is ready and has room; streams: %d, durables: %d, messages: %d, bytes: %d", streams, durables, messages, bytes), nil
 }

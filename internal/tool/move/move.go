@@ -86,7 +86,7 @@ func (m *Move) Plan() (*space.Change, error) {
 		return nil, err
 	}
 	if m.record.Next == undoing {
-		return nil, exit.Refused(fmt.Errorf("the move of space %s is half undone", m.name), "run it with --undo first")
+		return nil, exit.Refused(fmt.Errorf("the move of space %s is only partly undone", m.name), "run it with --undo first")
 	}
 	found := ""
 	if m.record.Next == "" {
@@ -115,7 +115,7 @@ func (m *Move) sameTarget() error {
 	case m.record.past(stepMark):
 		return exit.Refused(fmt.Errorf("space %s has moved to %s", m.name, to), "move it on from there: --dir "+show.Arg(m.record.To))
 	default:
-		return exit.Refused(fmt.Errorf("space %s is being moved to %s", m.name, to), "end that move, or undo it: --to "+show.Arg(m.record.To))
+		return exit.Refused(fmt.Errorf("space %s is being moved to %s", m.name, to), "finish that move, or undo it: --to "+show.Arg(m.record.To))
 	}
 }
 
@@ -181,13 +181,13 @@ func (m *Move) observe(event string) error {
 func (m *Move) stopped(step string, err error) error {
 	switch {
 	case m.record.past(stepOpen):
-		m.note("the move stops at %s; the target takes clients; run it again to go on", step)
+		m.note("the move stopped at %s; the target accepts clients; run it again to continue", step)
 	case m.record.past(stepSwitch):
-		m.note("the move stops at %s; clients may still be shut out; run it again to go on", step)
+		m.note("the move stopped at %s; clients may still be unable to connect; run it again to continue", step)
 	case m.record.past(stepRelease):
-		m.note("the move stops at %s; clients may be shut out, and the source is whole; run it again to go on, or with --undo", step)
+		m.note("the move stopped at %s; clients may be unable to connect, and the source is intact; run it again to continue, or with --undo", step)
 	default:
-		m.note("the move stops at %s; no client is shut out; run it again to go on, or with --undo", step)
+		m.note("the move stopped at %s; clients can still connect; run it again to continue, or with --undo", step)
 	}
 	return err
 }

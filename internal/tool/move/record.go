@@ -47,7 +47,7 @@ func (f recordFiles) lock() (unlock func(), err error) {
 		return nil, err
 	}
 	if unlock, err = files.TryLock(f.path(".lock")); errors.Is(err, files.ErrLocked) {
-		return nil, exit.Refused(fmt.Errorf("another command is moving space %s of %s", f.space, show.Path(f.dir)), "wait for it, or end it")
+		return nil, exit.Refused(fmt.Errorf("another command is moving space %s of %s", f.space, show.Path(f.dir)), "wait for it, or stop it")
 	}
 	return unlock, err
 }
@@ -61,7 +61,7 @@ func (f recordFiles) read() (r record, err error) {
 	}
 	known := json.Unmarshal(text, &r) == nil && r.Schema == schema && filepath.IsAbs(r.To) && filepath.IsAbs(r.Via)
 	if !known || index(r.Next) < 0 && r.Next != done && r.Next != undoing {
-		return record{}, exit.Failed(fmt.Errorf("%s is not a record of a move, want %s", show.Path(f.path(".json")), schema),
+		return record{}, exit.Failed(fmt.Errorf("%s is not a move record of the format %s", show.Path(f.path(".json")), schema),
 			"restore it, or use the cotalctl that wrote it")
 	}
 	return r, nil

@@ -30,13 +30,13 @@ func steps() []step {
 	return []step{
 		{"clear", "drop what an earlier move has left of the space at the target", (*Move).clear},
 		{stepRelease, "plane and services release the space", (*Move).release},
-		{"shut", "the source drops its clients, which keep retrying", (*Move).shut},
-		{stepCopy, "accounts, keys, streams and durables go to the target, which stays shut", (*Move).copy},
+		{"shut", "the source disconnects its clients, which keep retrying", (*Move).shut},
+		{stepCopy, "copy accounts, keys, streams and durables to the target, which stays closed to clients", (*Move).copy},
 		{stepProve, "compare every stream and durable with the source", (*Move).prove},
-		{stepSwitch, "see that --url leads to the target; after this there is no undo", (*Move).switchName},
-		{stepOpen, "the target takes clients", (*Move).open},
-		{stepMark, "the source stays shut, and says where the space went", (*Move).mark},
-		{"take-up", "plane and services take the space up at the target", (*Move).takeUp},
+		{stepSwitch, "check that --url leads to the target; after this there is no undo", (*Move).switchName},
+		{stepOpen, "the target accepts clients", (*Move).open},
+		{stepMark, "the source stays closed to clients, and records where the space went", (*Move).mark},
+		{"take-up", "plane and services resume the space at the target", (*Move).takeUp},
 	}
 }
 
@@ -82,7 +82,7 @@ func (m *Move) release() error {
 	}
 	return m.await(m.Wait, func() error {
 		if m.Served(m.From.Dir) {
-			return exit.Failed(fmt.Errorf("the plane of space %s has not released it", m.name), "stop that plane; it may be frozen, or of an older cotalctl")
+			return exit.Failed(fmt.Errorf("the plane of space %s has not released it", m.name), "stop that plane; it may be frozen, or run by an older cotalctl")
 		}
 		return nil
 	})
@@ -109,7 +109,7 @@ func (m *Move) prove() error {
 		return err
 	}
 	if err := want.In(got); err != nil {
-		return errors.Join(exit.Refused(fmt.Errorf("the target differs from the source: %w", err), "the next run copies the space anew"),
+		return errors.Join(exit.Refused(fmt.Errorf("the target differs from the source: %w", err), "the next run copies the space again"),
 			m.removeCopy(), m.goTo(stepCopy))
 	}
 	return nil
@@ -119,7 +119,7 @@ func (m *Move) prove() error {
 func (m *Move) open() error {
 	found, err := space.Recorded(m.To.Dir, m.name)
 	if err == nil && found.Contract == "" {
-		err = exit.Failed(fmt.Errorf("space %s is no longer in %s", m.name, show.Path(m.To.Dir)), "bring that directory back")
+		err = exit.Failed(fmt.Errorf("space %s is no longer in %s", m.name, show.Path(m.To.Dir)), "restore that directory")
 	}
 	if err != nil || found.Away != movingFrom(m.From.Dir) {
 		return err
@@ -128,7 +128,7 @@ func (m *Move) open() error {
 		return err
 	}
 	if !m.shutAt.IsZero() {
-		m.note("clients were shut out for %s", time.Since(m.shutAt).Round(100*time.Millisecond))
+		m.note("clients could not connect for %s", time.Since(m.shutAt).Round(100*time.Millisecond))
 	}
 	return nil
 }

@@ -101,7 +101,7 @@ func Hosts(urls string) (hosts []*url.URL, err error) {
 		}
 		u, err := url.Parse(text)
 		if err != nil || u.Hostname() == "" || u.User != nil || u.Scheme != "nats" && u.Scheme != "tls" {
-			return nil, exit.Usage(errors.New("--url, want nats://HOST:PORT or tls://HOST:PORT"), "it is what clients connect to")
+			return nil, exit.Usage(errors.New("--url must be nats://HOST:PORT or tls://HOST:PORT"), "it is what clients connect to")
 		}
 		hosts = append(hosts, u)
 	}

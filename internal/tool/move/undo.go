@@ -26,9 +26,9 @@ func (m *Move) Undo() (*space.Change, error) {
 	}
 	if m.record.past(stepSwitch) {
 		return nil, exit.Refused(fmt.Errorf("the URL of space %s was already switched to the target, which may have messages that the source lacks", m.name),
-			fmt.Sprintf("end this move, then move back: cotalctl space move %s --dir %s --to %s --url URL", m.name, show.Arg(m.To.Dir), show.Arg(m.From.Dir)))
+			fmt.Sprintf("finish this move, then move back: cotalctl space move %s --dir %s --to %s --url URL", m.name, show.Arg(m.To.Dir), show.Arg(m.From.Dir)))
 	}
-	return m.change(m.undo, action(stepOpen, provision.Update, "the source takes clients, and plane and services take the space up"), clear), nil
+	return m.change(m.undo, action(stepOpen, provision.Update, "the source accepts clients, and plane and services resume the space"), clear), nil
 }
 
 func (m *Move) undo() error {
@@ -49,7 +49,7 @@ func (m *Move) undo() error {
 		return err
 	}
 	if err := m.giveUp(); err != nil {
-		m.note("warning: the target keeps a shut copy until this command is run again with --to %s: %s", show.Arg(m.To.Dir), err)
+		m.note("warning: the target keeps a closed copy until this command is run again with --to %s: %s", show.Arg(m.To.Dir), err)
 	}
 	return files.Remove(m.files.path(".json"))
 }

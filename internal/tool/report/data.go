@@ -136,7 +136,7 @@ func Read(page []byte) (*Data, error) {
 	err := json.Unmarshal(text, d) // fills in the schema even if other fields have changed their types
 	switch {
 	case d.Schema != Schema && strings.HasPrefix(d.Schema, schemaPrefix):
-		return nil, fmt.Errorf("%w: got %.40q, want %q", ErrNewer, d.Schema, Schema)
+		return nil, fmt.Errorf("%w: its format is %.40q, not %q", ErrNewer, d.Schema, Schema)
 	case err != nil || d.Schema != Schema || !d.valid():
 		return nil, errDamaged
 	}

@@ -191,7 +191,7 @@ func (d *Data) aboutEverything(members []*Member) wording {
 	}
 	w.says += ". [It|They] can read, change and delete messages, and answer in the place of any program."
 	if !slices.ContainsFunc(members, func(m *Member) bool { return m.Ends != never || m.Key == "" }) {
-		w.says, w.do = w.says+" [Its credential never ends|Their credentials never end].", "Give [it|each] only what it needs, and an end date."
+		w.says, w.do = w.says+" [Its credential never expires|Their credentials never expire].", "Give [it|each] only what it needs, and an expiry date."
 	}
 	return w
 }
@@ -209,8 +209,8 @@ var plainWords = map[string]wording{
 	"A004": {"[has|have] a right that covers all streams, all buckets or all of the server's own subjects.",
 		"Name the streams and requests that [it|each] needs."},
 	"A005":       {"can listen to more subjects than [its|their] rights seem to say.", "Deny the subjects below an entry that ends in *."},
-	"A008":       {"[has a credential that never ends|have credentials that never end].", "Give an end date."},
-	"A011":       {"[has|have] other rights than [its profile gives|their profiles give].", "Issue [it|them] again, and revoke what is old."},
+	"A008":       {"[has a credential that never expires|have credentials that never expire].", "Set an expiry date."},
+	"A011":       {"[has|have] rights that differ from [its profile|their profiles].", "Issue [it|them] again, and revoke what is old."},
 	"A014":       {"can choose freely what to read from streams.", "Name the part that [it|each] may read."},
 	"A014 named": {"can choose freely what to read from %.", "Name the part that [it|each] may read."},
 	"A016":       {"can act on the consumers by which others read streams.", "Name the consumer that [it|each] uses."},
@@ -223,7 +223,7 @@ var plainWords = map[string]wording{
 	"A024 named": {"can reach beyond [its|their] own part of % with message headers.", "Turn off the headers that are not needed there."},
 	"A024 roll-up": {"can empty all of %, unless roll-up is forbidden there.",
 		"Forbid roll-up on the bucket."},
-	"A033": {"can forge an answer to anybody.", "Let [it|each] answer only those who ask it."},
+	"A033": {"can forge an answer to any client.", "Let [it|each] answer only those who ask it."},
 	"A070": {"can have the server send messages where [it|they] may not write.", "Remove the right, or declare it in the policy or contract."},
 	"A072": {"can have the server copy stored messages to any subject.", "Keep what [it|they] must not write in another account."},
 }

@@ -85,9 +85,9 @@ func TestNamesakesAndEndedCredentials(t *testing.T) {
 	}
 	e.user("ci", -1, "", "")
 	r := e.report(nil)
-	expect(t, []string{r.Headline}, "Nobody may do everything.")
+	expect(t, []string{r.Headline}, "No user has unrestricted access.")
 	expect(t, textsOf(r, "groups", "tr"), "news | agent ann | ann", "news | agent ben | ben")
-	expect(t, textsOf(r, "ends", "p"), "agent ann, agent ben tomorrow. Ended: ci.")
+	expect(t, textsOf(r, "ends", "p"), "agent ann, agent ben tomorrow. Expired: ci.")
 	expect(t, textsOf(r, "decide", "h2"), "Nothing to decide")
 }
 

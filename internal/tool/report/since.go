@@ -108,8 +108,8 @@ func (c *comparison) user(was, m *Member) {
 			c.less = append(c.less, c.gains(now, old, m, "can no longer ")...)
 		}
 	}
-	say(&c.more, was.Ends > 0 && m.Ends == never, "no longer [has|have] an end date")
-	say(&c.less, was.Ends == never && m.Ends > 0, "now [has|have] an end date")
+	say(&c.more, was.Ends > 0 && m.Ends == never, "no longer [has|have] an expiry date")
+	say(&c.less, was.Ends == never && m.Ends > 0, "now [has|have] an expiry date")
 }
 
 // sentences says each change once, with all users who have it.

@@ -31,7 +31,7 @@ func (r *Report) headline() string {
 
 // openDoor describes how a client can connect without a secret, or returns "".
 func (r *Report) openDoor() (says string) {
-	const anybody = "Anybody who reaches the server may do everything."
+	const anybody = "Any client that reaches the server has unrestricted access."
 	s := r.cfg.Input
 	if s.Estate == nil {
 		return ""
@@ -42,7 +42,7 @@ func (r *Report) openDoor() (says string) {
 	ctx := checks.Context{Estate: s.Estate, Now: s.Now}
 	for _, server := range s.Estate.Servers {
 		for _, hit := range ctx.Run(server) {
-			if strings.HasPrefix(hit.Headline, "Whoever reaches the client") {
+			if strings.HasPrefix(hit.Headline, "Anyone who reaches the client") {
 				return anybody
 			}
 			says = cmp.Or(says, hit.Headline)
@@ -58,15 +58,15 @@ func (r *Report) everything() string {
 	some, unknown := membersOf(slice.Filter(r.Groups, mayDoEverything)), slice.Filter(r.Groups, func(g *Group) bool { return g.Unknown })
 	switch {
 	case len(r.users) == 0:
-		return "These files hold no user."
+		return "These files contain no users."
 	case len(some) > 0:
 		return number(len(some)) + " of " + all + " may do everything."
 	case len(unknown) > 0:
 		return "What " + number(len(unknown)) + " of " + all + " may do is not known."
 	case r.Unsure:
-		return "No known user may do everything."
+		return "No known user has unrestricted access."
 	}
-	return "Nobody may do everything."
+	return "No user has unrestricted access."
 }
 
 // people counts users and profiles.
@@ -124,7 +124,7 @@ func (d *Data) ends() (says []phrase) {
 	}
 	ended := func(m *Member) bool { return m.Ends > 0 && m.Ends <= d.Time.Unix() }
 	list("Never: ", func(m *Member) bool { return m.Ends == never && !m.group.Refused })
-	list("Ended: ", func(m *Member) bool { return m.group.Refused && ended(m) })
+	list("Expired: ", func(m *Member) bool { return m.group.Refused && ended(m) })
 	list("Cannot log in: ", func(m *Member) bool { return m.group.Refused && !ended(m) })
 	if says == nil {
 		return []phrase{{Text: "Not known: no credential was read."}}
@@ -146,7 +146,7 @@ func (r *Report) source() string {
 	}
 	says := "Read from " + strings.Join(read, " and ") + "."
 	if s.Estate == nil {
-		says += " Whether it is in force is not known."
+		says += "These files do not show whether it is applied."
 	}
 	if slices.ContainsFunc(r.Groups, func(g *Group) bool { return g.Profile }) {
 		says += " A profile is a kind of user. It is shown for sample values; with others it may reach other streams."

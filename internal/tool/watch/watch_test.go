@@ -78,7 +78,7 @@ func TestWatchLines(t *testing.T) {
 			"00:00:05Z NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1"}, 3},
 		{"one for another", []watchRound{{status: doctor.Fail}, {status: doctor.Fail, id: "D009"}}, []string{"00:00:00Z NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1",
 			"00:00:05Z NOT FIT: 1 check failed on n1; failed: D009 max_control_line on n1; no longer listed: D004 max_control_line on n1 (failed since 2000-01-01T00:00:00Z)"}, 3},
-		{"cannot look", []watchRound{{status: doctor.Skip}}, []string{"00:00:00Z UNKNOWN: 1 check could not look on n1; cannot look: D004 max_control_line on n1"}, 1},
+		{"cannot look", []watchRound{{status: doctor.Skip}}, []string{"00:00:00Z UNKNOWN: 1 check could not run on n1; cannot run: D004 max_control_line on n1"}, 1},
 		{"lost and back", []watchRound{{status: doctor.Fail}, {err: gone}, {err: gone}, {status: doctor.Fail}}, []string{
 			"00:00:00Z NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1",
 			"00:00:05Z LOST: server nats://x: no server is reachable; hint: check --server",
@@ -148,9 +148,9 @@ func TestWatchScreen(t *testing.T) {
 			t.Fatalf("%d frames, want 5", len(frames))
 		}
 		for i, want := range [][]string{
-			{"cotalctl doctor every 5s, round 1 at 00:00:00\n\nNOT FIT: ", "\nFAIL D004 max_control_line on n1: got g, want w (since the first round)\n"},
+			{"cotalctl doctor every 5s, round 1 at 00:00:00\n\nNOT FIT: ", "\nFAIL D004 max_control_line on n1: g (expected: w) (since the first round)\n"},
 			{"changes, * in the last round:\n* 00:00:05 recovered: D004 max_control_line on n1 (failed since 00:00:00)\n\nFIT: "},
-			{"* 00:00:10 failed: D004 max_control_line on n1\n  00:00:05 recovered: ", "want w (since 00:00:10)\n"},
+			{"* 00:00:10 failed: D004 max_control_line on n1\n  00:00:05 recovered: ", "(expected: w) (since 00:00:10)\n"},
 			{"\nLOST since 00:00:15: server nats://x: no server is reachable; hint: check --server\ntrying again every 5s; what was seen at 00:00:10:\n",
 				"\n  00:00:10 failed: ", "\nNOT FIT: "},
 			{"round 5 at 00:00:20\n\nLOST since 00:00:15: "},

@@ -82,7 +82,7 @@ func (a *Holders) headline(direct tally) string {
 	line := a.among.phrase(fmt.Sprint(direct.users, " of "), fmt.Sprint(direct.profiles, " of ")) + a.of + " can " + what
 	switch {
 	case a.unsure && direct == tally{}:
-		line = fmt.Sprintf("Not known who can %s: no grant found among %s", what, a.among.phrase("", "")+a.of)
+		line = fmt.Sprintf("It is not known who can %s: no grant found among %s", what, a.among.phrase("", "")+a.of)
 	case a.unsure:
 		line = "At least " + line
 	}

@@ -46,7 +46,7 @@ func Parse(op, thing string, subjects ...string) (q Question, err error) {
 		case subject.IsToken(name):
 			q.name, part = name, ">"
 		case q.kind != "" || name == "":
-			return q, fmt.Errorf("got %q, want the name of one stream or bucket", thing)
+			return q, fmt.Errorf("%q is not the name of one stream or bucket", thing)
 		}
 	}
 	if q.part, err = subject.ParseStrict(part); err != nil {
@@ -54,7 +54,7 @@ func Parse(op, thing string, subjects ...string) (q Question, err error) {
 	}
 	if len(subjects) > 0 {
 		if q.kind = cmp.Or(q.kind, "stream"); q.name == "" || q.kind != "stream" {
-			return q, fmt.Errorf("--subjects is for reading or writing a stream, got %s %q", op, thing)
+			return q, fmt.Errorf("--subjects is for reading or writing a stream, not for %s %q", op, thing)
 		}
 	}
 	for _, text := range subjects {
@@ -98,7 +98,7 @@ func (q Question) target(s *input.Input) (*target, error) {
 	}
 	switch {
 	case kindName == "object" && !t.whole:
-		return nil, fmt.Errorf("got %q, want the whole object store: permissions do not tell its objects apart", q.thing)
+		return nil, fmt.Errorf("name the whole object store, not %q: permissions cannot tell its objects apart", q.thing)
 	case kind.subjects != "":
 		part = subject.Pattern(kind.subjects+name+".") + part
 		stored = []subject.Pattern{part}

@@ -40,7 +40,7 @@ func newSearch(s *input.Input, q Question) (*search, error) {
 	x := searchOf(s)
 	x.Question, x.target, x.copies = q, t, t.copies(s)
 	if q.Account != "" && !slices.ContainsFunc(sorted.Keys(x.names), x.asked) {
-		return nil, fmt.Errorf("--account, got %q, want one of %s", q.Account, textfmt.Some(deputy.Union(nil, sorted.Values(x.names)...), 12))
+		return nil, fmt.Errorf("--account must be one of %s, not %q", textfmt.Some(deputy.Union(nil, sorted.Values(x.names)...), 12), q.Account)
 	}
 	return x, nil
 }

@@ -32,7 +32,7 @@ func gitOutput(args ...string) (string, error) {
 // Read reads a path as it is in a revision. The whole tree is unpacked, because an include may name any file of it.
 func Read(ctx context.Context, revision, path string, now time.Time) (side *diff.Side, err error) {
 	if revision == "" || strings.HasPrefix(revision, "-") {
-		return nil, exit.Usage(fmt.Errorf("revision, got %q, want a branch, tag or commit", revision), "")
+		return nil, exit.Usage(fmt.Errorf("the revision must be a branch, tag or commit, not %q", revision), "")
 	}
 	prefix, err := gitOutput("rev-parse", "--show-prefix")
 	if err != nil {
@@ -50,7 +50,7 @@ func Read(ctx context.Context, revision, path string, now time.Time) (side *diff
 		path = rel
 	}
 	if !inRepository(prefix, path) {
-		return nil, exit.Usage(fmt.Errorf("path, got %q, want one inside the repository", path), "")
+		return nil, exit.Usage(fmt.Errorf("the path %q is not inside the repository", path), "")
 	}
 	dir, err := revisionDir(now)
 	if err != nil {

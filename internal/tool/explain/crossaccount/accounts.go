@@ -27,7 +27,7 @@ func (p *planner) accounts() {
 	}
 	s := sharing{p, p.account(p.plan.From), p.account(p.plan.To)}
 	if s.from != nil && s.to != nil && (s.from.Operator != s.to.Operator || s.from.JWT == nil && s.from.Server != s.to.Server) {
-		p.partial("%s and %s are not of one configuration or operator; for two servers ask --from leaf --to hub", s.from.Name, s.to.Name)
+		p.partial("%s and %s are not in the same configuration or operator; for two servers, use --from leaf --to hub", s.from.Name, s.to.Name)
 		s.from = nil
 	}
 	if s.from == nil || s.to == nil || (s.from.JWT == nil) != (s.to.JWT == nil) {
@@ -79,7 +79,7 @@ func (p *planner) account(name string) *inventory.Account {
 		}
 	}
 	if len(found) != 1 {
-		p.partial("the files have %d accounts named %s, want one", len(found), name)
+		p.partial("the files have %d accounts named %s, but exactly one is needed", len(found), name)
 		return nil
 	}
 	return found[0]

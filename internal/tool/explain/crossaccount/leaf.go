@@ -52,7 +52,7 @@ func (p *planner) leafNodes() {
 		}
 	}
 	p.grantCaller(flows)
-	p.note("The connection must join the caller's account with the account that is called. A changed login counts once the leaf reconnects.")
+	p.note("The connection must join the caller's account with the account that is called. A changed login applies once the leaf reconnects.")
 }
 
 // announces reports whether the leaf sends the hub its interest in a family of API subjects. The server ignores entries with an inner "*".
@@ -82,7 +82,7 @@ func (p *planner) ends() map[string]*inventory.Server {
 		if len(found) == 1 {
 			ends[end] = found[0]
 		} else {
-			p.partial("the files have %d configurations with %s, want one for the %s", len(found), sign, end)
+			p.partial("the files have %d configurations with %s, but exactly one is needed for the %s", len(found), sign, end)
 		}
 	}
 	pick(Leaf, "leafnodes.remotes", func(s *inventory.Server) bool { return len(remotes(s)) > 0 })
@@ -128,7 +128,7 @@ func (p *planner) remote(leaf *inventory.Server) *natsconf.Node {
 	case 1:
 		return found[0]
 	default:
-		p.partial("the leaf has %d remotes; --user at the leaf chooses that of its account", len(found))
+		p.partial("the leaf has %d remotes; --user at the leaf selects the remote of that user's account", len(found))
 	}
 	return nil
 }

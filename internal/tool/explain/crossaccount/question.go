@@ -82,9 +82,9 @@ func (q *Question) validate() error {
 	case from == "" || to == "" || from == to:
 		return errors.New("--from and --to must name two different accounts, or leaf and hub")
 	case q.Domain != "" && !q.overLeaf():
-		return errors.New("--domain is for leaf and hub; between accounts there is --api-prefix")
+		return errors.New("--domain is for leaf and hub; between accounts use --api-prefix")
 	case q.Call.API != "" && q.overLeaf():
-		return errors.New("--api-prefix is for accounts; between leaf and hub there is --domain")
+		return errors.New("--api-prefix is for accounts; between leaf and hub use --domain")
 	case q.Domain != "" && (!subject.IsToken(q.Domain) || q.Domain == "API"):
 		return fmt.Errorf("--domain %q is not the name of a domain", q.Domain)
 	case q.Deliver != "" && q.Call.Op != "consume" && !q.copies():

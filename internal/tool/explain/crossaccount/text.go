@@ -56,7 +56,7 @@ func (p *Plan) verdict() (textfmt.Style, string) {
 	case !p.compared:
 		return textfmt.Bold, "what it needs"
 	case unknown > 0 || len(p.Partial) > 0:
-		return textfmt.Mind, fmt.Sprintf("%d of %d parts there, %d not known", all-unknown, all, unknown)
+		return textfmt.Mind, fmt.Sprintf("%d of %d parts present, %d not known", all-unknown, all, unknown)
 	}
 	return textfmt.Good, "every part is in the files"
 }

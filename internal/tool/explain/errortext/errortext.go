@@ -183,7 +183,7 @@ func (l *log) answers() []Answer {
 			a.beyond = append([]decision.Other{{Cause: a.Cause, Mend: a.Mend}}, a.beyond...)
 		}
 		if f.Grants && l.call.Op == "" && f.Decision == decision.Deny {
-			a.Partial = []string{"The subject is missing. The line may be cut."}
+			a.Partial = []string{"The subject is missing. The line may be truncated."}
 		}
 		answers = append(answers, a)
 	}

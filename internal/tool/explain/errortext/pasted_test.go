@@ -65,7 +65,7 @@ func TestKinds(t *testing.T) {
 		decision.NotPermissions: {
 			{`10059`, "", "does not exist"},
 			{`nats: error: could not add: consumer max waiting needs to be positive (10087)`, "", "max waiting"},
-			{`nats: no responders available for request`, `nc.Request("account.get")`, "nobody subscribes to account.get"},
+			{`nats: no responders available for request`, `nc.Request("account.get")`, "no client subscribes to account.get"},
 			{`Error: 13 - Not Found`, `js_KeyValue(&kv, js, "b")`, "bucket b"},
 			{`read tcp 127.0.0.1:1->127.0.0.1:8222: i/o timeout`, "", "port"},
 		},

@@ -72,7 +72,7 @@ func (r refusal) explainInbox(a *Answer, lang language) {
 	a.Cause = fmt.Sprintf("%s may not subscribe to the client's inbox below %s, so no answer arrives. "+
 		"Most likely the credential admits another prefix.", r.who(), r.inbox)
 	if slices.Contains([]string{"js publish", "kv put"}, a.Call.Op) {
-		a.Cause += " An allowed message is stored all the same, and a second try stores it twice."
+		a.Cause += " An allowed message is stored anyway, and a retry stores it twice."
 	}
 	a.WouldNeed, a.Mend = append(withoutInbox(a.Call.Needs(), a.Call), r.need()), lang.prefixMend()
 	a.Also = []decision.Other{
@@ -86,7 +86,7 @@ func (r refusal) explainInbox(a *Answer, lang language) {
 func (r refusal) explainResponse(a *Answer, context string) {
 	first := decision.Other{Cause: r.who() + " answers, but has no allow_responses and may not publish to " + r.pattern + " (an inbox).",
 		Mend: "Add to the user's permissions (in a policy, use serve):\n  allow_responses: true"}
-	second := decision.Other{Cause: "The answer is a second one, or late. By default allow_responses admits one, for two minutes.",
+	second := decision.Other{Cause: "The reply is a second one, or it is late. By default allow_responses allows one reply within two minutes.",
 		Mend: "Raise the number or the time:\n  allow_responses: {max: 10, expires: \"5m\"}"}
 	a.Call, a.refused = calls.Call{}, calls.Call{} // subject lists do not decide whether a response is allowed
 	if containsAny(context, "twice", "second", " late", "several", "many", " after ", " times", "sleep") {
@@ -103,7 +103,7 @@ func (r refusal) explainGrant(a *Answer) {
 	i := slices.IndexFunc(needs, r.metBy)
 	if r.cut && (!fits || i < 0 || strings.Contains(needs[i].Pattern, "<")) {
 		a.Cause = fmt.Sprintf("%s may not %s to a subject that begins with %s", r.who(), r.dir, r.subject)
-		a.Mend, a.Partial = "Paste the whole line, or name the call with --tried.", []string{"The line is cut inside the subject."}
+		a.Mend, a.Partial = "Paste the whole line, or name the call with --tried.", []string{"The line is truncated inside the subject."}
 		return
 	}
 	if i < 0 {
@@ -162,7 +162,7 @@ func (r refusal) notes(c calls.Call, wasTried bool) (text string) {
 		text += " Put your names in place of <…>."
 	}
 	if r.lower {
-		text += "\nnats.py prints subjects in lower case. A grant needs the real letters: compare them with the program or the server log."
+		text += "\nnats.py prints subjects in lower case. A grant needs the original case: compare them with the program or the server log."
 	}
 	return text
 }

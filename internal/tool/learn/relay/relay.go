@@ -71,7 +71,7 @@ func Start(ctx context.Context, o Options) (*Relay, error) {
 func loopback(address string) (string, error) {
 	host, port, err := net.SplitHostPort(address)
 	if _, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil {
-		return "", exit.Usage(fmt.Errorf("--listen, got %q, want HOST:PORT", address), "for example --listen 127.0.0.1:4333")
+		return "", exit.Usage(fmt.Errorf("--listen must be HOST:PORT, not %q", address), "for example --listen 127.0.0.1:4333")
 	}
 	if host == "" || host == "localhost" {
 		host = "127.0.0.1"

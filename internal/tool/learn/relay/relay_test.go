@@ -112,7 +112,7 @@ func TestRawClients(t *testing.T) {
 	for _, tc := range []struct{ send, answer, partial string }{
 		{"connect {\"verbose\":false}\r\nsub a 1\r\npub a 2\r\nhi\r\nping\r\n", "MSG a 1 2\r\nhi\r\nPONG\r\n", ""}, // after the half-close
 		{"", "", ""},
-		{"\x16\x03\x01", "", "insists on TLS"},
+		{"\x16\x03\x01", "", "requires TLS"},
 		{"GET / HTTP/1.1\r\n", "", "WebSocket"},
 		{"\x10\x0c\x00\x04MQTT", "", "MQTT"},
 		{"PUB a b c d\r\n", "", "not the NATS client protocol"},

@@ -59,12 +59,12 @@ func (r *Relay) serve(client net.Conn) {
 func (r *Relay) fromClient(t *tap, s *stream) bool {
 	first, err := s.in.Peek(1)
 	if err != nil { // health checks also connect and hang up, so do not mark the record partial
-		r.note("a client hung up before it logged in. If it insists on TLS, turn that off: the relay speaks TLS to the server for it")
+		r.note("a client disconnected before it logged in. If it requires TLS, turn that off: the relay speaks TLS to the server for it")
 		return true
 	}
 	switch first[0] {
 	case 0x16:
-		r.partial("a client insists on TLS, which the relay cannot read: turn it off in the client, or " + useLog)
+		r.partial("a client requires TLS, which the relay cannot read: turn it off in the client, or " + useLog)
 	case 'G':
 		r.partial("a client speaks WebSocket or HTTP, which the relay cannot read: " + useLog)
 	case 0x10:

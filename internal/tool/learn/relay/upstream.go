@@ -38,7 +38,7 @@ func newUpstream(o Options) (*upstream, error) {
 		if err != nil || server.Hostname() == "" || server.Path != "" && server.Path != "/" ||
 			server.Scheme != "nats" && server.Scheme != "tls" {
 			// Do not quote the URL: if it does not parse, its password cannot be redacted.
-			return nil, exit.Usage(errors.New("--server: want nats://HOST:PORT or tls://HOST:PORT"),
+			return nil, exit.Usage(errors.New("--server must be nats://HOST:PORT or tls://HOST:PORT"),
 				"name the server's client port; "+useLog+" for WebSocket and MQTT")
 		}
 		u.servers, u.secure = append(u.servers, server), u.secure || server.Scheme == "tls"

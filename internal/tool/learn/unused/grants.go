@@ -70,7 +70,7 @@ func newGrants(s *input.Input, inAccount func(*input.User) bool) *grants {
 		u := &user{User: of}
 		g.users = append(g.users, u)
 		if !u.Known() {
-			u.unwatched = "the files do not give its permissions"
+			u.unwatched = "the files do not contain its permissions"
 			continue
 		}
 		if !inAccount(of) {

@@ -66,12 +66,12 @@ func (r *Report) Write(s textfmt.Screen) {
 		names, grants = max(names, textfmt.Columns(g.label())), max(grants, textfmt.Columns(g.Words))
 	}
 	for _, g := range shown {
-		result := s.Paint(textfmt.Mind, "nobody, in "+span)
+		result := s.Paint(textfmt.Mind, "not used in "+span)
 		switch g.By {
 		case NotKnown:
 			result = textfmt.Clean("not known: " + g.Why)
 		case Somebody:
-			result = "used by somebody; " + textfmt.Count(g.Users, "user") + " may"
+			result = "used; granted to " + textfmt.Count(g.Users, "user")
 		}
 		fmt.Fprintln(s, pad(g.label(), names)+pad(g.Words, grants)+result)
 	}

@@ -113,9 +113,9 @@ func (w *Watcher) inAccount(u *input.User) bool {
 func (w *Watcher) wrongAccount(s *input.Input) error {
 	hint := "watch with a credential of their account"
 	if i := slices.IndexFunc(s.Users, func(u *input.User) bool { return u.Set != nil }); i >= 0 {
-		hint = "if the policy is in force in this account, add --account " + s.Users[i].AccountName
+		hint = "if the policy is applied to this account, add --account " + s.Users[i].AccountName
 	}
-	return exit.Failed(fmt.Errorf("the watcher is in account %s, and none of the users is", w.Account()), hint)
+	return exit.Failed(fmt.Errorf("the watcher is in account %s, but none of the users is", w.Account()), hint)
 }
 
 // Account names the account that is watched.

@@ -56,7 +56,7 @@ func (d Dialer) settings(server string) (address string, _ *nats.Options, _ erro
 	}
 	u, err := url.Parse(server)
 	if err != nil || u.Hostname() == "" || u.Scheme != "nats" && u.Scheme != "tls" { // the parser's error would show a password
-		return "", nil, errors.New("want nats://HOST:PORT or tls://HOST:PORT")
+		return "", nil, errors.New("the URL must be nats://HOST:PORT or tls://HOST:PORT")
 	}
 	o := &nats.Options{Servers: []string{server}, Secure: u.Scheme == "tls"}
 	if password, ok := u.User.Password(); ok {
@@ -99,7 +99,7 @@ func (d Dialer) open(ctx context.Context, address string, o *nats.Options) (*raw
 
 func (c *Conn) login(o *nats.Options) (err error) {
 	if version := c.raw.Info.Version; connect.CheckVersion(version, oldest) != nil {
-		return fmt.Errorf("%w: got version %q, want %s or newer", ErrUnsafe, version, oldest)
+		return fmt.Errorf("%w: its version is %q, but must be %s or newer", ErrUnsafe, version, oldest)
 	}
 	l := raw.Login{Name: "cotalctl probe", NKey: o.Nkey, User: o.User, Password: o.Password, Token: o.Token, Sign: o.SignatureCB}
 	if o.UserInfo != nil {

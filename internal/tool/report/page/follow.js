@@ -168,11 +168,11 @@ function thingBranch(edge, members, far) {
 function ending(members) {
   const times = members.map(m => m.ends ?? 0), one = members.length === 1, endless = times.filter(t => !t).length;
   const first = times.filter(t => t > 0).reduce((a, b) => Math.min(a, b), Infinity);
-  if (endless === members.length) return one ? 'Its credential never ends.' : 'Their credentials never end.';
-  if (first === Infinity) return 'When credentials end is not known.';
+  if (endless === members.length) return one ? 'Its credential never expires.' : 'Their credentials never expire.';
+  if (first === Infinity) return 'It is not known when the credentials expire.';
   const day = 86400, days = Math.floor(first / day) - Math.floor(Date.parse(site().time) / 1000 / day);
   const date = new Date(first * 1000).toLocaleDateString('en-GB', { dateStyle: 'long', timeZone: 'UTC' });
-  return `${one ? 'Its' : 'The first'} credential ends ${['today', 'tomorrow'][days] ?? `in ${count(days, 'day')}`}, on ${date}.`
+  return `${one ? 'Its' : 'The first'} credential expires ${['today', 'tomorrow'][days] ?? `in ${count(days, 'day')}`}, on ${date}.`
     + (endless ? ` Never: ${count(endless, 'user')}.` : '');
 }
 

@@ -41,7 +41,7 @@ rows:
   cause: The credential is a bearer token, and the account forbids those (disallow_bearer).
   mend: Issue a credential without bearer, and connect with its JWT and seed.
 - text: [generated invalid permissions]
-  cause: The template of the scoped signing key gives an invalid subject for this user, mostly because a tag is missing.
+  cause: The template of the scoped signing key gives an invalid subject for this user, usually because a tag is missing.
   mend: Issue the credential with every tag that the template uses.
 - text: [user jwt is not valid]
   cause: The credential is signed by a scoped signing key, but has permissions or limits of its own.
@@ -77,7 +77,7 @@ rows:
   cause: The server has reached its limit of connections.
   mend: Close unused connections, or raise max_connections.
 - text: [maximum control line, control line is too long]
-  cause: A protocol line is too long, by default over 4096 bytes. Mostly it is the login, with a JWT that has many grants.
+  cause: A protocol line is too long, by default over 4096 bytes. Usually it is the login, with a JWT that has many grants.
   mend: "Use fewer grants or a scoped signing key, or set on the server:\n  max_control_line: 65536"
   also:
   - [A subject is that long., Shorten the subject.]
@@ -120,7 +120,7 @@ rows:
   also:
   - [If the server logged this then it does not know the CA of the client certificate., Set ca_file in its tls block.]
 - text: [secure connection not available, "server does not support 'tls'", ssl connection wanted]
-  cause: The client insists on TLS, and the server does not offer it.
+  cause: The client requires TLS, and the server does not offer it.
   mend: Add a tls block to the server, or connect with nats:// and without TLS options.
 - text: [secure connection required, tls required, ssl required, does not look like a tls handshake]
   common: true
@@ -130,7 +130,7 @@ rows:
 - text: [bad certificate, unknown certificate, unknown ca, tls handshake, tls error, ssl error, sslhandshake]
   common: true
   rank: 2
-  cause: The TLS handshake failed. Mostly one side does not accept the other's certificate.
+  cause: The TLS handshake failed. Usually one side does not accept the other's certificate.
   mend: Check the client's CA (--tlsca) and client certificate (--tlscert) against the server's tls block. Both sides log a reason.
 
 - text: &refused [authorization violation, authorization_violation, authentication error, authentication violation, authorizationerror,

@@ -54,7 +54,7 @@ rows:
   - [It is in another account or another JetStream domain., "Set the domain in the client, or import $JS.API.> from that account."]
 - text: [no response from stream, nostreamresponse, no stream matches]
   topic: absent
-  cause: No stream takes {subject}.
+  cause: No stream stores {subject}.
   mend: Compare the subject with the subjects of the stream (nats stream info), and correct one of them or create the stream.
   also:
   - [JetStream is off in the account., *enable]
@@ -115,11 +115,11 @@ rows:
   mend: Update it (edit) instead of creating it, or choose another name.
 - text: [wrong last sequence, wrong last msg id, "nats: key exists", key revision mismatch, keywronglastsequence]
   codes: [10070, 10071, 10164]
-  cause: The write expected another revision or last sequence. The key already exists, or somebody wrote in between.
+  cause: The write expected another revision or last sequence. The key already exists, or another client wrote in between.
   mend: Read the current revision and update with it, or put without an expectation.
 - text: [expected stream does not match]
   codes: [10060]
-  cause: Another stream than the expected one takes the subject.
+  cause: The subject belongs to a different stream than the expected one.
   mend: Correct the subject or the expected stream name.
 - text: [workqueue stream]
   codes: [10098, 10099, 10100, 10101]

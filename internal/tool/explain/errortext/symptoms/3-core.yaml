@@ -39,7 +39,7 @@ rows:
   when: '(\b|double|_)ack(sync|ack)?\b'
   topic: absent
   rank: 4
-  cause: Nobody receives the acknowledgement. Importing the JetStream API from another account does not import acknowledgements.
+  cause: No subscriber receives the acknowledgement. Importing the JetStream API from another account does not import acknowledgements.
   mend: Export the service $JS.ACK.> from the stream's account, and import it without a prefix.
   also:
   - [The consumer was deleted., Check with nats consumer info.]
@@ -53,7 +53,7 @@ rows:
   when: '^(js publish|kv put|kv del) '
   topic: absent
   rank: 4
-  cause: No stream of this account takes {subject}.
+  cause: No stream of this account stores {subject}.
   mend: Compare it with the subjects of the stream (nats stream info), or create the stream.
   also:
   - &off [JetStream is off in the whole server or in the account., Enable jetstream in both.]
@@ -88,7 +88,7 @@ rows:
   codes: [503]
   topic: absent
   rank: 5
-  cause: The request was allowed, but nobody subscribes to {subject}.
+  cause: The request was allowed, but no client subscribes to {subject}.
   mend: *run
   also:
   - [The service is in another account that does not export it., *share]
