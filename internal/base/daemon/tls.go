@@ -20,7 +20,7 @@ const certificateAge = 10 * time.Second
 func ServerTLS(certFile, keyFile, flags string, log *slog.Logger) (*tls.Config, error) {
 	first, err := loadPair(certFile, keyFile)
 	if err != nil {
-		return nil, exit.Failed(fmt.Errorf("the listener's certificate: %w", err), "give "+flags+" a matching pair of PEM files")
+		return nil, exit.Failed(fmt.Errorf("cannot load the listener's certificate: %w", err), "give "+flags+" a matching pair of PEM files")
 	}
 	var mu sync.Mutex
 	current, read := &first, time.Now()
@@ -32,7 +32,7 @@ func ServerTLS(certFile, keyFile, flags string, log *slog.Logger) (*tls.Config, 
 			if next, err := loadPair(certFile, keyFile); err == nil {
 				current = &next
 			} else {
-				log.Error("the certificate cannot be read again", "error", err, "hint", "the old one stays in use")
+				log.Error("cannot reload the certificate", "error", err, "hint", "the old one stays in use")
 			}
 		}
 		return current, nil

@@ -21,7 +21,7 @@ func CheckPrivateFile(path string) error {
 		return err
 	}
 	if !info.Mode().IsRegular() {
-		return fmt.Errorf("%s: got %s, want a regular file", path, info.Mode().Type())
+		return fmt.Errorf("%s is not a regular file (its mode is %s)", path, info.Mode().Type())
 	}
 	return CheckPrivate(path, info)
 }

@@ -15,10 +15,10 @@ import (
 func CheckPrivate(path string, info fs.FileInfo) error {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
-		return fmt.Errorf("%s: owner, got unknown, want user %d", path, os.Geteuid())
+		return fmt.Errorf("%s must belong to user %d, but its owner is unknown", path, os.Geteuid())
 	}
 	if int(stat.Uid) != os.Geteuid() {
-		return exit.WithHint(fmt.Errorf("%s: owner, got user %d, want user %d", path, stat.Uid, os.Geteuid()),
+		return exit.WithHint(fmt.Errorf("%s belongs to user %d, but this command runs as user %d", path, stat.Uid, os.Geteuid()),
 			"run as the owner, or choose another --dir")
 	}
 	if perm := info.Mode().Perm(); perm&0o077 != 0 {
@@ -26,7 +26,7 @@ func CheckPrivate(path string, info fs.FileInfo) error {
 		if info.IsDir() {
 			want = DirMode
 		}
-		return exit.WithHint(fmt.Errorf("%s: mode, got %04o, want %04o: others could read the keys", path, perm, want),
+		return exit.WithHint(fmt.Errorf("%s must have mode %04o, not %04o: other users could read the keys", path, want, perm),
 			fmt.Sprintf("chmod %o %s", want, path))
 	}
 	return nil

@@ -59,7 +59,7 @@ func (f File) replace() error {
 	tmp, flags := tempOf(f.Path), 0
 	if !f.Staged {
 		if err := Remove(tmp); err != nil {
-			return fmt.Errorf("leftover: %w", err)
+			return fmt.Errorf("cannot remove a leftover temporary file: %w", err)
 		}
 		flags = os.O_CREATE | os.O_EXCL
 	}
@@ -78,13 +78,13 @@ func notWritten(path string, err error) error {
 		return nil
 	}
 	return exit.WithHint(fmt.Errorf("write %s: %w", path, WithoutPath(err)),
-		"the file is as it was; check free space and permissions, then run it again: it goes on from what is there")
+		"the file is unchanged; check free space and permissions, then run the command again to continue")
 }
 
 // Stage writes data to the temporary file of path, without a sync. A run after a kill finds it with [Leftover].
 func Stage(path string, data []byte) error {
 	if err := Remove(tempOf(path)); err != nil {
-		return fmt.Errorf("leftover: %w", err)
+		return fmt.Errorf("cannot remove a leftover temporary file: %w", err)
 	}
 	err := writeTo(tempOf(path), os.O_CREATE|os.O_EXCL, data, false)
 	if err != nil {

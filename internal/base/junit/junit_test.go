@@ -50,7 +50,7 @@ func TestShapeRefuses(t *testing.T) {
 		{`<properties></properties>`, ``, "testsuite lacks properties"},
 		{`<skipped message="why"></skipped>`, `<skipped message="why"></skipped><skipped message="why"></skipped>`, "testcase has a skipped out of place"},
 		{`<skipped message="why"></skipped>`, `<rerun></rerun>`, "element rerun"},
-		{`failures="1"`, `failures="2"`, "failures says 2, want 1"},
+		{`failures="1"`, `failures="2"`, "failures says 2, but the count is 1"},
 		{`name="failed"`, `name="passed"`, "two cases"},
 		{`&amp;`, `&`, "not XML"},
 	} {

@@ -44,15 +44,18 @@ func Text(file string, data []byte) ([]byte, error) {
 		}
 		text, err := m.encoding.NewDecoder().Bytes(data)
 		if err != nil {
-			return nil, &problem.Problem{Pos: At(file, nil, 0), What: "file is not readable as " + m.name + ", which its byte order mark says: " + err.Error(), Hint: hintUTF8}
+			return nil, &problem.Problem{Pos: At(file, nil, 0), What: "file has the byte order mark of " + m.name + ", but cannot be decoded: " + err.Error(),
+				Hint: hintUTF8}
 		}
 		if at := bytes.IndexRune(text, utf8.RuneError); at >= 0 { // the decoder's replacement for an incomplete character
-			return nil, &problem.Problem{Pos: At(file, text, at), What: "half a character of " + m.name, Want: "a whole one", Hint: "the file is damaged: " + hintUTF8}
+			return nil, &problem.Problem{Pos: At(file, text, at), What: "the file contains half a character of " + m.name,
+				Hint: "the file is damaged: " + hintUTF8}
 		}
 		return notNil(text), nil
 	}
 	if len(data) > 1 && (data[0] == 0) != (data[1] == 0) {
-		return nil, &problem.Problem{Pos: At(file, nil, 0), What: "file looks like UTF-16 without a byte order mark", Want: "UTF-8", Hint: hintUTF8}
+		return nil, &problem.Problem{Pos: At(file, nil, 0), What: "the file looks like UTF-16 without a byte order mark, but must be UTF-8",
+			Hint: hintUTF8}
 	}
 	return notNil(data), validUTF8(file, data)
 }
@@ -89,11 +92,11 @@ func validUTF8(file string, data []byte) error {
 		}
 		at += n
 	}
-	p := &problem.Problem{Pos: At(file, data, at), What: fmt.Sprintf("byte 0x%02X is not UTF-8", data[at]), Want: "UTF-8", Hint: hintUTF8}
+	p := &problem.Problem{Pos: At(file, data, at), What: fmt.Sprintf("byte 0x%02X is not UTF-8", data[at]), Hint: hintUTF8}
 	if bytes.IndexByte(data, 0) >= 0 {
-		p.Got, p.Hint = "what looks like no text", "name a text file"
+		p.What, p.Hint = p.What+"; the file looks like binary data", "name a text file"
 	} else {
-		p.Got = "what looks like Latin-1 (or Windows-1252)"
+		p.What += "; the file looks like Latin-1 (or Windows-1252)"
 	}
 	return p
 }

@@ -47,12 +47,12 @@ func TestText(t *testing.T) {
 		{"nothing but a mark", "\uFEFF", "", ""},
 		{"nothing but a mark of UTF-16", "\xff\xfe", "", ""},
 		{"nothing", "", "", ""},
-		{"UTF-16 without a mark", string(utf16Text(text, false, false)), "", "f:1:1: file looks like UTF-16 without a byte order mark, want UTF-8"},
-		{"UTF-16, big endian, without a mark", string(utf16Text(text, true, false)), "", "f:1:1: file looks like UTF-16 without a byte order mark, want UTF-8"},
-		{"half a UTF-16 character", string(utf16Text(text, false, true)[:19]), "", "f:2:3: half a character of UTF-16, want a whole one"},
-		{"Latin-1", "x\nä: \xe9", "x\nä: \xe9", "f:2:4: byte 0xE9 is not UTF-8, got what looks like Latin-1 (or Windows-1252), want UTF-8"},
-		{"Latin-1 behind a mark", "\uFEFFä: \xe9", "ä: \xe9", "f:1:4: byte 0xE9 is not UTF-8, got what looks like Latin-1 (or Windows-1252), want UTF-8"},
-		{"no text", "PNG\x89\r\n\x00", "PNG\x89\r\n\x00", "f:1:4: byte 0x89 is not UTF-8, got what looks like no text, want UTF-8"},
+		{"UTF-16 without a mark", string(utf16Text(text, false, false)), "", "f:1:1: the file looks like UTF-16 without a byte order mark, but must be UTF-8"},
+		{"UTF-16, big endian, without a mark", string(utf16Text(text, true, false)), "", "f:1:1: the file looks like UTF-16 without a byte order mark, but must be UTF-8"},
+		{"half a UTF-16 character", string(utf16Text(text, false, true)[:19]), "", "f:2:3: the file contains half a character of UTF-16"},
+		{"Latin-1", "x\nä: \xe9", "x\nä: \xe9", "f:2:4: byte 0xE9 is not UTF-8; the file looks like Latin-1 (or Windows-1252)"},
+		{"Latin-1 behind a mark", "\uFEFFä: \xe9", "ä: \xe9", "f:1:4: byte 0xE9 is not UTF-8; the file looks like Latin-1 (or Windows-1252)"},
+		{"no text", "PNG\x89\r\n\x00", "PNG\x89\r\n\x00", "f:1:4: byte 0x89 is not UTF-8; the file looks like binary data"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got, err := Text("f", []byte(tt.in))
@@ -70,7 +70,7 @@ func TestText(t *testing.T) {
 // Syntax errors have exact positions, which stoppedAt reads from the parser's private fields. This fails if a new parser version moves
 // those fields.
 func TestSyntaxPlaces(t *testing.T) {
-	const copied = ", want a plain space, or none | retype it: text copied from a web page or a chat often has such characters\n"
+	const copied = " is not allowed here; use a plain space, or none | retype it: text copied from a web page or a chat often has such characters\n"
 	for _, tt := range []struct{ in, want string }{
 		{"a: b: c", "f:1:5: not valid YAML: mapping values are not allowed in this context\n"},
 		{"# c\n\n\nä: ö: c", "f:4:5: not valid YAML: mapping values are not allowed in this context\n"},
@@ -79,9 +79,9 @@ func TestSyntaxPlaces(t *testing.T) {
 		{"x:\n  - a\n b: c\n", "f:3:2: not valid YAML: did not find expected key in the map that begins at 1:1\n"},
 		{"a: b\nc: 'd\n", "f:3:1: not valid YAML: found unexpected end of stream in the quoted text that begins at 2:4\n"},
 		{"a: b\nc: *d\n", "f:2:4: not valid YAML: unknown anchor 'd' referenced\n"},
-		{"a: b\nc: d\x00", "f:2:5: control character U+0000, want text | remove it\n"},
-		{"a: b\n\tc: d\n\te: f\n", "f:2:1: tab character, the first of 2 lines with one, want spaces\n"},
-		{"```yaml\na: b\n```\n", "f:1:1: a code fence (```) around the text, want the text alone | remove the lines that begin with ```\n"},
+		{"a: b\nc: d\x00", "f:2:5: control character U+0000 is not allowed | remove it\n"},
+		{"a: b\n\tc: d\n\te: f\n", "f:2:1: tab characters are not allowed, and 2 lines have one; use spaces\n"},
+		{"```yaml\na: b\n```\n", "f:1:1: the text is inside a Markdown code fence (```) | remove the lines that begin with ```\n"},
 		{"a:\u00A0b\nc: d\n", "f:1:3: no-break space (U+00A0)" + copied},
 		{"a: b\n\u00A0 c: d\n", "f:2:1: no-break space (U+00A0)" + copied},
 		{"ä\u00A0: b\n", "f:1:2: no-break space (U+00A0)" + copied},
@@ -89,7 +89,7 @@ func TestSyntaxPlaces(t *testing.T) {
 		{"a: b\n\uFEFFc: d\n", "f:2:1: byte order mark inside the text (U+FEFF)" + copied},
 		{"a: \"b\u00A0c\"\nd: as\u00A0prose has it\n# \u00A0\n", ""},
 		{"# caf\xe9\na: b\n", ""}, // the bad byte is only in a comment
-		{"# caf\xe9\na: b: c\n", "f:1:6: byte 0xE9 is not UTF-8, got what looks like Latin-1 (or Windows-1252), want UTF-8 | save it as UTF-8\n"},
+		{"# caf\xe9\na: b: c\n", "f:1:6: byte 0xE9 is not UTF-8; the file looks like Latin-1 (or Windows-1252) | save it as UTF-8\n"},
 	} {
 		r := &Report{}
 		Parse(r, "f", []byte(tt.in))

@@ -37,7 +37,7 @@ type Files struct {
 func (f *Files) Read(path string, most int64) ([]byte, error) {
 	if path == StdinPath && f.Stdin != nil {
 		if f.read {
-			return nil, &problem.Problem{What: stdinName + " (-) is named twice", Want: "once: it can be read once", Hint: "save it in a file, and name that"}
+			return nil, &problem.Problem{What: stdinName + " (-) is named twice, but can be read only once", Hint: "save it in a file, and name that"}
 		}
 		f.read = true
 		return f.wait(stdinName, func() (io.ReadCloser, error) { return io.NopCloser(f.Stdin), nil }, most)
@@ -182,13 +182,13 @@ func (f *fault) of(path string) error {
 
 func irregular(mode fs.FileMode) *fault {
 	if mode.IsDir() {
-		return &fault{problem.Problem{What: "is a directory", Want: "a file"}}
+		return &fault{problem.Problem{What: "is a directory, not a file"}}
 	}
 	return &fault{problem.Problem{What: "is not a regular file", Hint: "name a file"}}
 }
 
 func tooLarge(most int64) *fault {
-	return &fault{problem.Problem{What: "is too large", Got: fmt.Sprintf("more than %d bytes", most), Want: "less",
+	return &fault{problem.Problem{What: fmt.Sprintf("is larger than the limit of %d bytes", most),
 		Hint: "check that it is the right file; cotalctl explain files lists the limits"}}
 }
 

@@ -26,10 +26,10 @@ func TestFilesRead(t *testing.T) {
 		want, err  string
 	}{
 		{"as long as may be", path, 8, "12345678", ""},
-		{"too long", path, 7, "", path + " is too large, got more than 7 bytes, want less"},
-		{"a directory", dir, 8, "", dir + " is a directory, want a file"},
+		{"too long", path, 7, "", path + " is larger than the limit of 7 bytes"},
+		{"a directory", dir, 8, "", dir + " is a directory, not a file"},
 		{"standard input", StdinPath, 5, "input", ""},
-		{"more on standard input", StdinPath, 4, "", "standard input is too large, got more than 4 bytes, want less"},
+		{"more on standard input", StdinPath, 4, "", "standard input is larger than the limit of 4 bytes"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := Files{Stdin: strings.NewReader("input")}
@@ -43,7 +43,7 @@ func TestFilesRead(t *testing.T) {
 	if _, err := f.Read(StdinPath, 9); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.Read(StdinPath, 9); err == nil || err.Error() != "standard input (-) is named twice, want once: it can be read once" {
+	if _, err := f.Read(StdinPath, 9); err == nil || err.Error() != "standard input (-) is named twice, but can be read only once" {
 		t.Errorf("twice, got %v", err)
 	}
 	if _, err := (&Files{}).Read(StdinPath, 9); !errors.Is(err, fs.ErrNotExist) {

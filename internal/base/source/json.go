@@ -19,7 +19,7 @@ func CheckJSON(text []byte) error {
 		return fmt.Errorf("is not readable JSON: %w", err)
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("got more than one JSON value, want one per file")
+		return errors.New("contains more than one JSON value")
 	}
 	return nil
 }
@@ -37,8 +37,8 @@ func JSONReason(err error) string {
 	if !ok {
 		return err.Error()
 	}
-	return strings.TrimPrefix(fmt.Sprintf("%s, got %s, want %s", strings.ToLower(embeddedStruct.ReplaceAllString(e.Field, "")),
-		cmp.Or(jsonKinds[e.Value], "a "+e.Value), cmp.Or(jsonKinds[e.Type.Kind().String()], "a whole number")), ", ")
+	return strings.TrimPrefix(fmt.Sprintf("%s must be %[3]s, not %[2]s", strings.ToLower(embeddedStruct.ReplaceAllString(e.Field, "")),
+		cmp.Or(jsonKinds[e.Value], "a "+e.Value), cmp.Or(jsonKinds[e.Type.Kind().String()], "a whole number")), " ")
 }
 
 // maxJSONDepth bounds how deep a JSON file nests.
@@ -48,12 +48,12 @@ const maxJSONDepth = 64
 type DuplicateKeyError struct{ Offset int64 }
 
 func (e *DuplicateKeyError) Error() string {
-	return fmt.Sprintf("a key stands twice in one object, at byte %d", e.Offset)
+	return fmt.Sprintf("a key occurs twice in one object, at byte %d", e.Offset)
 }
 
 func checkJSONValue(dec *json.Decoder, depth int) error {
 	if depth > maxJSONDepth {
-		return fmt.Errorf("nests more than %d deep", maxJSONDepth)
+		return fmt.Errorf("it is nested more than %d levels deep", maxJSONDepth)
 	}
 	token, err := dec.Token()
 	if err != nil {

@@ -36,7 +36,8 @@ func (n Node) MapRefusing(why map[string]string, keys ...string) Map {
 		case refused:
 			f.Key.Fail(fmt.Sprintf("key %q may not be set", f.Name), "", "", reason)
 		default:
-			f.Key.FailAs(problem.UnknownKey, fmt.Sprintf("unknown key %q", f.Name), "", Known(keys), Suggest(f.Name, keys))
+			f.Key.FailAs(problem.UnknownKey, strings.TrimSuffix(fmt.Sprintf("unknown key %q; use %s", f.Name, Known(keys)), "; use "), "", "",
+				Suggest(f.Name, keys))
 		}
 	}
 	return m
@@ -54,7 +55,7 @@ func Known(words []string) string {
 // Fields reads an open mapping in the order written. It must not be empty.
 func (n Node) Fields() []Field {
 	if n.IsMap() && len(n.y.Content) == 0 {
-		n.Fail(n.label(), "an empty map", "at least one entry", "")
+		n.Fail(n.label()+" cannot be an empty map", "", "", "")
 	}
 	return n.Entries()
 }
@@ -115,7 +116,7 @@ func (n Node) Entries() []Field {
 		seen[k.Value] = true
 		key := Node{y: k, file: n.file, row: n.row, name: "key", r: n.r}
 		if k.ShortTag() != "!!str" && k.ShortTag() != "!!int" {
-			key.Wrong("a string: quote it")
+			key.Wrong("a string in quotes")
 			continue
 		}
 		out = append(out, Field{Key: key, Name: k.Value, Value: Node{y: v, file: n.file, row: n.row, name: k.Value, r: n.r}})

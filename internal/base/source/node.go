@@ -62,7 +62,7 @@ func (n Node) FailAs(kind problem.Kind, what, got, want, hint string) {
 
 // Undeclared reports that the value names something that is not declared. want and hint may be empty.
 func (n Node) Undeclared(what, want, hint string) {
-	n.FailAs(problem.Undeclared, what+" is not declared", "", want, hint)
+	n.FailAs(problem.Undeclared, strings.TrimSuffix(what+" is not declared; use "+want, "; use "), "", "", hint)
 }
 
 // IsMap reports whether the value is a mapping.
@@ -95,7 +95,7 @@ func (n Node) Wrong(want string) {
 	if n.bare {
 		got = "a single value"
 	}
-	n.Fail(n.label(), got, want, "")
+	n.Fail(n.label()+" must be "+want+", not "+got, "", "", "")
 }
 
 func (n Node) label() string {
@@ -113,12 +113,12 @@ func (n Node) Text() string {
 	case !n.IsText():
 		want := "a string"
 		if n.y.Kind == yaml.ScalarNode {
-			want += ": quote it"
+			want += " in quotes"
 		}
 		n.Wrong(want)
 		return ""
 	case n.y.Value == "":
-		n.Fail(n.label(), `""`, "a string that is not empty", "")
+		n.Fail(n.label()+" cannot be an empty string", "", "", "")
 	}
 	return n.y.Value
 }
@@ -127,7 +127,7 @@ func (n Node) Text() string {
 func (n Node) Bool() bool {
 	if n.y != nil && !n.IsBool() {
 		if n.y.Kind != yaml.AliasNode { // Parse has reported an alias
-			n.Fail(n.label(), describe(n.y), "true or false", meantBool(n.y.Value))
+			n.Fail(n.label()+" must be true or false, not "+describe(n.y), "", "", meantBool(n.y.Value))
 		}
 		return false
 	}
@@ -147,7 +147,7 @@ func (n Node) Int(low, high int64) int64 {
 	}
 	v, err := strconv.ParseInt(n.y.Value, 10, 64)
 	if err != nil || v < low || v > high {
-		n.Fail(n.label(), n.y.Value, fmt.Sprintf("%d to %d", low, high), "")
+		n.Fail(fmt.Sprintf("%s must be %d to %d, not %s", n.label(), low, high, n.y.Value), "", "", "")
 		return 0
 	}
 	return v
@@ -164,7 +164,7 @@ func (n Node) Duration() time.Duration {
 	}
 	d, ok := ParseDuration(n.y.Value)
 	if !ok {
-		n.Fail(n.label(), quote(n.y.Value), `a duration such as "60s", "24h" or "30d"`, "")
+		n.Fail(n.label()+` must be a duration such as "60s", "24h" or "30d", not `+quote(n.y.Value), "", "", "")
 	}
 	return d
 }
@@ -191,7 +191,7 @@ func (n Node) Date() time.Time {
 	}
 	day, err := time.Parse(time.DateOnly, n.y.Value)
 	if err != nil {
-		n.Fail(n.label(), quote(n.y.Value), want, "")
+		n.Fail(n.label()+" must be "+want+", not "+quote(n.y.Value), "", "", "")
 	}
 	return day
 }
@@ -200,7 +200,7 @@ func (n Node) Date() time.Time {
 func (n Node) OneOf(words ...string) string {
 	s := n.Text()
 	if s != "" && !slices.Contains(words, s) {
-		n.Fail(n.label(), quote(s), "one of "+strings.Join(words, ", "), Suggest(s, words))
+		n.Fail(n.label()+" must be one of "+strings.Join(words, ", ")+", not "+quote(s), "", "", Suggest(s, words))
 		return ""
 	}
 	return s
@@ -209,7 +209,7 @@ func (n Node) OneOf(words ...string) string {
 // Items reads a list that is not empty.
 func (n Node) Items() []Node {
 	if n.IsList() && len(n.y.Content) == 0 {
-		n.Fail(n.label(), "an empty list", "at least one element", "")
+		n.Fail(n.label()+" cannot be an empty list", "", "", "")
 	}
 	return n.Elements()
 }
@@ -238,7 +238,7 @@ func (n Node) Strings() []string {
 		switch {
 		case s == "":
 		case slices.Contains(out, s):
-			item.Fail(n.label()+" holds "+quote(s)+" twice", "", "each element once", "")
+			item.Fail(n.label()+" lists "+quote(s)+" twice", "", "", "")
 		default:
 			out = append(out, s)
 		}

@@ -44,7 +44,7 @@ func parse(r *Report, file string, data []byte, words bool) Node {
 	}
 	hidden := findInvisibles(string(text))
 	if c := hidden.control; c != nil {
-		r.Add(Error{Pos: c.pos(file), What: fmt.Sprintf("control character %U", c.char), Want: "text", Hint: "remove it"})
+		r.Add(Error{Pos: c.pos(file), What: fmt.Sprintf("control character %U is not allowed", c.char), Hint: "remove it"})
 		return Node{}
 	}
 	tabbed := hidden.tabbed > 0 && !isJSON(text)
@@ -59,7 +59,7 @@ func parse(r *Report, file string, data []byte, words bool) Node {
 		r.Add(hidden.cause(file, text, err))
 		return Node{}
 	case doc == nil:
-		r.Add(Error{Pos: At(file, nil, 0), What: "file is empty", Want: "one YAML document"})
+		r.Add(Error{Pos: At(file, nil, 0), What: "file is empty; it must contain one YAML document"})
 		return Node{}
 	}
 	c := checker{r: r, file: file, blanks: hidden.blanks, words: words}
@@ -82,9 +82,9 @@ func isJSON(text []byte) bool {
 
 // tabs returns one error for all tabs, because a file indented with tabs has one in every line.
 func (u invisibles) tabs(file string) Error {
-	e := Error{Kind: problem.Tab, Pos: u.tab.pos(file), What: "tab character", Want: "spaces"}
+	e := Error{Kind: problem.Tab, Pos: u.tab.pos(file), What: "tab characters are not allowed; use spaces"}
 	if u.tabbed > 1 {
-		e.What = fmt.Sprintf("tab character, the first of %d lines with one", u.tabbed)
+		e.What = fmt.Sprintf("tab characters are not allowed, and %d lines have one; use spaces", u.tabbed)
 	}
 	return e
 }
@@ -109,7 +109,7 @@ func decode(text []byte) (root *yaml.Node, err error) {
 	}
 	switch err := dec.Decode(&next); {
 	case err == nil:
-		return nil, &syntaxError{mark{next.Line, next.Column}, "several documents in one file, want one"}
+		return nil, &syntaxError{mark{next.Line, next.Column}, "the file must contain one document, not several"}
 	case !errors.Is(err, io.EOF):
 		return nil, err
 	case len(doc.Content) == 0:
@@ -126,24 +126,24 @@ type checker struct {
 	words  bool // see parse
 }
 
-func (c *checker) fail(n *yaml.Node, what, got, want string) {
-	c.r.Add(Error{Pos: problem.Pos{File: c.file, Line: n.Line, Col: n.Column}, What: what, Got: got, Want: want})
+func (c *checker) fail(n *yaml.Node, what string) {
+	c.r.Add(Error{Pos: problem.Pos{File: c.file, Line: n.Line, Col: n.Column}, What: what})
 }
 
 // tree checks n and its children. It returns false only if they nest too deep.
 func (c *checker) tree(n *yaml.Node, depth int) bool {
 	if depth > MaxDepth {
-		c.fail(n, "nested too deep", fmt.Sprintf("more than %d levels", MaxDepth), "a flatter file")
+		c.fail(n, fmt.Sprintf("the file is nested more than %d levels deep", MaxDepth))
 		return false
 	}
 	switch {
 	case n.Kind == yaml.AliasNode:
-		c.fail(n, "alias", "*"+n.Value, "the value written out")
+		c.fail(n, "YAML alias *"+n.Value+" is not allowed; write the value out")
 		return true
 	case n.Anchor != "":
-		c.fail(n, "anchor", "&"+n.Anchor, "no anchors")
+		c.fail(n, "YAML anchor &"+n.Anchor+" is not allowed")
 	case n.Style&yaml.TaggedStyle != 0:
-		c.fail(n, "tag", n.Tag, "no tags")
+		c.fail(n, "YAML tag "+n.Tag+" is not allowed")
 	}
 	if n.Kind == yaml.MappingNode {
 		c.keys(n)
@@ -168,10 +168,10 @@ func (c *checker) keys(n *yaml.Node) {
 		case k.Kind == yaml.AliasNode:
 			continue // reported by tree
 		case k.Kind != yaml.ScalarNode:
-			c.fail(k, "map key is not a word", describe(k), "a string")
+			c.fail(k, "a map key must be a string, not "+describe(k))
 			continue
 		case k.ShortTag() == "!!merge":
-			c.fail(k, "merge key", "<<", "the keys written out")
+			c.fail(k, "the YAML merge key << is not allowed; write the keys out")
 			continue
 		}
 		c.word(k)

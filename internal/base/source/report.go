@@ -27,7 +27,7 @@ func (r *Report) Add(e Error) {
 	case len(r.errs) < maxErrors:
 		r.errs = append(r.errs, &e)
 	case len(r.errs) == maxErrors:
-		r.errs = append(r.errs, &Error{Pos: e.Pos, What: "too many errors, the rest is not shown"})
+		r.errs = append(r.errs, &Error{Pos: e.Pos, What: "too many errors; the rest are not shown"})
 	}
 }
 

@@ -30,20 +30,20 @@ func lines(err error) string {
 
 func TestParseRefuses(t *testing.T) {
 	for _, tt := range []struct{ name, in, want string }{
-		{"nothing", "", "f:1:1: file is empty, want one YAML document\n"},
-		{"comment only", "# x\n", "f:1:1: file is empty, want one YAML document\n"},
-		{"Latin-1", "a: b\n\nä: caf\xe9", "f:3:7: byte 0xE9 is not UTF-8, got what looks like Latin-1 (or Windows-1252), want UTF-8 | save it as UTF-8\n"},
-		{"tab", "a: b\nc:\td\n", "f:2:3: tab character, want spaces\n"},
-		{"alias", "a: &x b\nc: *x\n", "f:1:4: anchor, got &x, want no anchors\nf:2:4: alias, got *x, want the value written out\n"},
-		{"merge key", "a: {<<: {b: c}}", "f:1:5: merge key, got <<, want the keys written out\n"},
-		{"tag", "a: !!str 1", "f:1:4: tag, got !!str, want no tags\n"},
-		{"own tag", "a: !x 1", "f:1:4: tag, got !x, want no tags\n"},
+		{"nothing", "", "f:1:1: file is empty; it must contain one YAML document\n"},
+		{"comment only", "# x\n", "f:1:1: file is empty; it must contain one YAML document\n"},
+		{"Latin-1", "a: b\n\nä: caf\xe9", "f:3:7: byte 0xE9 is not UTF-8; the file looks like Latin-1 (or Windows-1252) | save it as UTF-8\n"},
+		{"tab", "a: b\nc:\td\n", "f:2:3: tab characters are not allowed; use spaces\n"},
+		{"alias", "a: &x b\nc: *x\n", "f:1:4: YAML anchor &x is not allowed\nf:2:4: YAML alias *x is not allowed; write the value out\n"},
+		{"merge key", "a: {<<: {b: c}}", "f:1:5: the YAML merge key << is not allowed; write the keys out\n"},
+		{"tag", "a: !!str 1", "f:1:4: YAML tag !!str is not allowed\n"},
+		{"own tag", "a: !x 1", "f:1:4: YAML tag !x is not allowed\n"},
 		{"duplicate key", "a: b\nc: d\na: e\n", "f:3:1: duplicate key \"a\", first given in line 1\n"},
 		{"duplicate key deep", "a: [{b: c, b: d}]", "f:1:12: duplicate key \"b\", first given in line 1\n"},
-		{"map as key", "{[a]: b}", "f:1:2: map key is not a word, got a list, want a string\n"},
-		{"two documents", "a: b\n---\nc: d\n", "f:2:1: not valid YAML: several documents in one file, want one\n"},
+		{"map as key", "{[a]: b}", "f:1:2: a map key must be a string, not a list\n"},
+		{"two documents", "a: b\n---\nc: d\n", "f:2:1: not valid YAML: the file must contain one document, not several\n"},
 		{"broken", "a: [b", "f:1:6: not valid YAML: did not find expected ',' or ']' in the list that begins at 1:4\n"},
-		{"too deep", strings.Repeat("[", MaxDepth+2) + strings.Repeat("]", MaxDepth+2), "f:1:66: nested too deep, got more than 64 levels, want a flatter file\n"},
+		{"too deep", strings.Repeat("[", MaxDepth+2) + strings.Repeat("]", MaxDepth+2), "f:1:66: the file is nested more than 64 levels deep\n"},
 		{"too long", strings.Repeat("#", MaxBytes+1), "f:1:1: file is too large, got 1048577 bytes, want at most 1048576\n"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -61,21 +61,21 @@ func TestScalars(t *testing.T) {
 	for _, tt := range []struct {
 		in, text, boolean, number, duration string // the wanted error without position and name; "" means no error
 	}{
-		{`abc`, "", "got \"abc\", want true or false", "got \"abc\", want a decimal integer", "got \"abc\", want a duration such as \"60s\", \"24h\" or \"30d\""},
-		{`"1"`, "", "got \"1\", want true or false | write true, without quotes", "got \"1\", want a decimal integer", "got \"1\", want a duration such as \"60s\", \"24h\" or \"30d\""},
-		{`5s`, "", "got \"5s\", want true or false", "got \"5s\", want a decimal integer", ""},
-		{`1`, "got the number 1, want a string: quote it", "got the number 1, want true or false | write true, without quotes", "", "got the number 1, want a duration such as \"60s\", \"24h\" or \"30d\""},
-		{`0123`, "got the number 0123, want a string: quote it", "got the number 0123, want true or false", "got the number 0123, want a decimal integer", "got the number 0123, want a duration such as \"60s\", \"24h\" or \"30d\""},
-		{`0x10`, "got the number 0x10, want a string: quote it", "got the number 0x10, want true or false", "got the number 0x10, want a decimal integer", "got the number 0x10, want a duration such as \"60s\", \"24h\" or \"30d\""},
-		{`1.0`, "got the number 1.0, want a string: quote it", "got the number 1.0, want true or false", "got the number 1.0, want a decimal integer", "got the number 1.0, want a duration such as \"60s\", \"24h\" or \"30d\""},
-		{`true`, "got the boolean true, want a string: quote it", "", "got the boolean true, want a decimal integer", "got the boolean true, want a duration such as \"60s\", \"24h\" or \"30d\""},
-		{`True`, "got the boolean True, want a string: quote it", "", "got the boolean True, want a decimal integer", "got the boolean True, want a duration such as \"60s\", \"24h\" or \"30d\""},
-		{`yes`, "got the word yes, want a string: quote it", "got the word yes, want true or false | write true, without quotes", "got the word yes, want a decimal integer", "got the word yes, want a duration such as \"60s\", \"24h\" or \"30d\""},
-		{`"yes"`, "", "got \"yes\", want true or false | write true, without quotes", "got \"yes\", want a decimal integer", "got \"yes\", want a duration such as \"60s\", \"24h\" or \"30d\""},
-		{`null`, "got null, want a string: quote it", "got null, want true or false", "got null, want a decimal integer", "got null, want a duration such as \"60s\", \"24h\" or \"30d\""},
-		{`2026-01-31`, "got the date 2026-01-31, want a string: quote it", "got the date 2026-01-31, want true or false", "got the date 2026-01-31, want a decimal integer", "got the date 2026-01-31, want a duration such as \"60s\", \"24h\" or \"30d\""},
-		{`[a]`, "got a list, want a string", "got a list, want true or false", "got a list, want a decimal integer", "got a list, want a duration such as \"60s\", \"24h\" or \"30d\""},
-		{`""`, "got \"\", want a string that is not empty", "got \"\", want true or false", "got \"\", want a decimal integer", "got \"\", want a duration such as \"60s\", \"24h\" or \"30d\""},
+		{`abc`, "", "must be true or false, not \"abc\"", "must be a decimal integer, not \"abc\"", "must be a duration such as \"60s\", \"24h\" or \"30d\", not \"abc\""},
+		{`"1"`, "", "must be true or false, not \"1\" | write true, without quotes", "must be a decimal integer, not \"1\"", "must be a duration such as \"60s\", \"24h\" or \"30d\", not \"1\""},
+		{`5s`, "", "must be true or false, not \"5s\"", "must be a decimal integer, not \"5s\"", ""},
+		{`1`, "must be a string in quotes, not the number 1", "must be true or false, not the number 1 | write true, without quotes", "", "must be a duration such as \"60s\", \"24h\" or \"30d\", not the number 1"},
+		{`0123`, "must be a string in quotes, not the number 0123", "must be true or false, not the number 0123", "must be a decimal integer, not the number 0123", "must be a duration such as \"60s\", \"24h\" or \"30d\", not the number 0123"},
+		{`0x10`, "must be a string in quotes, not the number 0x10", "must be true or false, not the number 0x10", "must be a decimal integer, not the number 0x10", "must be a duration such as \"60s\", \"24h\" or \"30d\", not the number 0x10"},
+		{`1.0`, "must be a string in quotes, not the number 1.0", "must be true or false, not the number 1.0", "must be a decimal integer, not the number 1.0", "must be a duration such as \"60s\", \"24h\" or \"30d\", not the number 1.0"},
+		{`true`, "must be a string in quotes, not the boolean true", "", "must be a decimal integer, not the boolean true", "must be a duration such as \"60s\", \"24h\" or \"30d\", not the boolean true"},
+		{`True`, "must be a string in quotes, not the boolean True", "", "must be a decimal integer, not the boolean True", "must be a duration such as \"60s\", \"24h\" or \"30d\", not the boolean True"},
+		{`yes`, "must be a string in quotes, not the word yes", "must be true or false, not the word yes | write true, without quotes", "must be a decimal integer, not the word yes", "must be a duration such as \"60s\", \"24h\" or \"30d\", not the word yes"},
+		{`"yes"`, "", "must be true or false, not \"yes\" | write true, without quotes", "must be a decimal integer, not \"yes\"", "must be a duration such as \"60s\", \"24h\" or \"30d\", not \"yes\""},
+		{`null`, "must be a string in quotes, not null", "must be true or false, not null", "must be a decimal integer, not null", "must be a duration such as \"60s\", \"24h\" or \"30d\", not null"},
+		{`2026-01-31`, "must be a string in quotes, not the date 2026-01-31", "must be true or false, not the date 2026-01-31", "must be a decimal integer, not the date 2026-01-31", "must be a duration such as \"60s\", \"24h\" or \"30d\", not the date 2026-01-31"},
+		{`[a]`, "must be a string, not a list", "must be true or false, not a list", "must be a decimal integer, not a list", "must be a duration such as \"60s\", \"24h\" or \"30d\", not a list"},
+		{`""`, "cannot be an empty string", "must be true or false, not \"\"", "must be a decimal integer, not \"\"", "must be a duration such as \"60s\", \"24h\" or \"30d\", not \"\""},
 	} {
 		for _, read := range []struct {
 			as, want string
@@ -90,7 +90,7 @@ func TestScalars(t *testing.T) {
 			read.by(Parse(r, "f", []byte("k: "+tt.in)).Map("k").Get("k"))
 			want := ""
 			if read.want != "" {
-				want = "f:1:4: k, " + read.want + "\n"
+				want = "f:1:4: k " + read.want + "\n"
 			}
 			if got := lines(r.Err()); got != want {
 				t.Errorf("%s as %s, got %q, want %q", tt.in, read.as, got, want)
@@ -119,18 +119,18 @@ func TestMapAndList(t *testing.T) {
 		name, in, want string
 		read           func(Node)
 	}{
-		{"unknown key", "{a: 1, colour: 2}", "f:1:8: row R1: unknown key \"colour\", want one of a, color | did you mean \"color\"?\n",
+		{"unknown key", "{a: 1, colour: 2}", "f:1:8: row R1: unknown key \"colour\"; use one of a, color | did you mean \"color\"?\n",
 			func(n Node) { n.InRow("R1").Map("a", "color") }},
 		{"refused key", "{a: 1, b: 2}", "f:1:8: key \"b\" may not be set | because\n", func(n Node) { n.MapRefusing(map[string]string{"b": "because"}, "a") }},
 		{"missing key", "{a: 1}", "f:1:1: missing key \"b\"\n", func(n Node) { n.Map("a", "b").Need("b") }},
-		{"no map", "[a]", "f:1:1: value, got a list, want a map\n", func(n Node) { n.Map("a").Need("a") }},
-		{"empty map", "{}", "f:1:1: value, got an empty map, want at least one entry\n", func(n Node) { n.Fields() }},
-		{"empty list", "[]", "f:1:1: value, got an empty list, want at least one element\n", func(n Node) { n.Items() }},
-		{"repeat", "[a, a]", "f:1:5: value holds \"a\" twice, want each element once\n", func(n Node) { n.Strings() }},
-		{"number in a list", "[a, 1]", "f:1:5: element of value, got the number 1, want a string: quote it\n", func(n Node) { n.Strings() }},
-		{"no word of the set", "k", "f:1:1: value, got \"k\", want one of a, b\n", func(n Node) { n.OneOf("a", "b") }},
-		{"out of range", "9", "f:1:1: value, got 9, want 1 to 5\n", func(n Node) { n.Int(1, 5) }},
-		{"odd key", "{1.5: a}", "f:1:2: key, got the number 1.5, want a string: quote it\n", func(n Node) { n.Fields() }},
+		{"no map", "[a]", "f:1:1: value must be a map, not a list\n", func(n Node) { n.Map("a").Need("a") }},
+		{"empty map", "{}", "f:1:1: value cannot be an empty map\n", func(n Node) { n.Fields() }},
+		{"empty list", "[]", "f:1:1: value cannot be an empty list\n", func(n Node) { n.Items() }},
+		{"repeat", "[a, a]", "f:1:5: value lists \"a\" twice\n", func(n Node) { n.Strings() }},
+		{"number in a list", "[a, 1]", "f:1:5: element of value must be a string in quotes, not the number 1\n", func(n Node) { n.Strings() }},
+		{"no word of the set", "k", "f:1:1: value must be one of a, b, not \"k\"\n", func(n Node) { n.OneOf("a", "b") }},
+		{"out of range", "9", "f:1:1: value must be 1 to 5, not 9\n", func(n Node) { n.Int(1, 5) }},
+		{"odd key", "{1.5: a}", "f:1:2: key must be a string in quotes, not the number 1.5\n", func(n Node) { n.Fields() }},
 		{"not given", "{a: b}", "", func(n Node) {
 			m := n.Map("a", "z")
 			z := m.Get("z")
@@ -162,7 +162,7 @@ func TestReportIsSortedAndBounded(t *testing.T) {
 	if !errors.As(r.Err(), &list) {
 		t.Fatal("no Errors")
 	}
-	if len(list) != maxErrors/2+1 || list[0].What != "too many errors, the rest is not shown" || list[1].Pos.Line >= list[2].Pos.Line {
+	if len(list) != maxErrors/2+1 || list[0].What != "too many errors; the rest are not shown" || list[1].Pos.Line >= list[2].Pos.Line {
 		t.Errorf("got %d errors, first %v, %v", len(list), list[0], list[1])
 	}
 }
@@ -196,14 +196,14 @@ func TestDecodeParams(t *testing.T) {
 
 func TestDecodeParamsRefuses(t *testing.T) {
 	for _, tt := range []struct{ in, want string }{
-		{"a: 1\nb: [0123]\nc: {d: 2026-01-01}\ne: yes\n", "p:1:4: a, got the number 1, want a string: quote it\np:2:5: b.0, got the number 0123, want a string: quote it\n" +
-			"p:3:8: c.d, got the date 2026-01-01, want a string: quote it\np:4:4: e, got the word yes, want a string: quote it\n"},
-		{`{"a": 1}`, "p:1:7: a, got the number 1, want a string: quote it\n"},
-		{"[a]", "p:1:1: file, got a list, want a map of parameters\n"},
-		{"", "p:1:1: file is empty, want one YAML document\n"},
+		{"a: 1\nb: [0123]\nc: {d: 2026-01-01}\ne: yes\n", "p:1:4: a must be a string in quotes, not the number 1\np:2:5: b.0 must be a string in quotes, not the number 0123\n" +
+			"p:3:8: c.d must be a string in quotes, not the date 2026-01-01\np:4:4: e must be a string in quotes, not the word yes\n"},
+		{`{"a": 1}`, "p:1:7: a must be a string in quotes, not the number 1\n"},
+		{"[a]", "p:1:1: file must be a map of parameters, not a list\n"},
+		{"", "p:1:1: file is empty; it must contain one YAML document\n"},
 		{"a: b\na: c\n", "p:2:1: duplicate key \"a\", first given in line 1\n"},
-		{"a: &x b\nc: *x\n", "p:1:4: anchor, got &x, want no anchors\np:2:4: alias, got *x, want the value written out\n"},
-		{"a:\tb", "p:1:3: tab character, want spaces\n"},
+		{"a: &x b\nc: *x\n", "p:1:4: YAML anchor &x is not allowed\np:2:4: YAML alias *x is not allowed; write the value out\n"},
+		{"a:\tb", "p:1:3: tab characters are not allowed; use spaces\n"},
 	} {
 		values, at, err := DecodeParams("p", []byte(tt.in), nil)
 		if diff := cmp.Diff(tt.want, lines(err)); diff != "" || values != nil || at != nil {

@@ -185,7 +185,7 @@ func PasteError(file string, text []byte, dec *yaml.Decoder, err error) *Error {
 // codeFence returns an error if the text was copied from Markdown together with its fence.
 func codeFence(file string, text []byte) *Error {
 	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("```")) {
-		return &Error{Pos: At(file, nil, 0), What: "a code fence (```) around the text", Want: "the text alone", Hint: "remove the lines that begin with ```"}
+		return &Error{Pos: At(file, nil, 0), What: "the text is inside a Markdown code fence (```)", Hint: "remove the lines that begin with ```"}
 	}
 	return nil
 }
@@ -195,7 +195,8 @@ var blankNames = map[rune]string{0xA0: "no-break space", 0x202F: "narrow no-brea
 
 // wrong returns the error for a blank outside quotes.
 func (b blank) wrong(file string) Error {
-	return Error{Pos: b.pos(file), What: fmt.Sprintf("%s (%U)", cmp.Or(blankNames[b.char], "invisible character"), b.char), Want: "a plain space, or none",
+	return Error{Pos: b.pos(file),
+		What: fmt.Sprintf("%s (%U) is not allowed here; use a plain space, or none", cmp.Or(blankNames[b.char], "invisible character"), b.char),
 		Hint: "retype it: text copied from a web page or a chat often has such characters"}
 }
 

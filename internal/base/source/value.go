@@ -26,6 +26,6 @@ func (n Node) Value() any {
 	case (n.scalarOf("!!int") || n.scalarOf("!!float")) && json.Valid([]byte(n.y.Value)):
 		return json.Number(n.y.Value)
 	}
-	n.Wrong("a JSON value: quote it")
+	n.Wrong("a JSON value or a string in quotes")
 	return nil
 }

@@ -40,7 +40,7 @@ func Writable(path string, data []byte) error {
 	case !utf8.Valid(data):
 		return errors.New("it is not UTF-8")
 	case bytes.Count(data, []byte("\r")) != bytes.Count(data, []byte("\r\n")):
-		return errors.New("it has lines that end in CR, want LF or CRLF")
+		return errors.New("its lines must end in LF or CRLF, not CR")
 	case json.Valid(data):
 		return errors.New("it is JSON, and the new lines are YAML")
 	}

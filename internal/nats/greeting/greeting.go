@@ -221,14 +221,14 @@ func Read(r io.Reader) (Info, error) {
 	var i Info
 	line, err := bufio.NewReader(io.LimitReader(r, maxInfo)).ReadBytes('\n')
 	if len(line) == maxInfo {
-		return i, fmt.Errorf("an INFO line, got more than %d bytes", maxInfo)
+		return i, fmt.Errorf("the server's INFO line is longer than %d bytes", maxInfo)
 	}
 	text, ok := bytes.CutPrefix(line, []byte("INFO "))
 	switch {
 	case err != nil:
 		return i, err
 	case !ok || json.Unmarshal(text, &i) != nil || i.ID == "":
-		return i, errors.New("what listens there sends no INFO of a nats-server")
+		return i, errors.New("the program at this address does not send the INFO line of a nats-server")
 	}
 	return i, nil
 }

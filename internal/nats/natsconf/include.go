@@ -36,7 +36,7 @@ func (u *unit) replaceIncludes(text string) (string, *problem.Problem) {
 		}
 		at, m := Position(u.path, text, word[0]), includePath().FindStringSubmatch(text[word[1]-1:])
 		if m == nil {
-			return "", problemAt(at, "include", "no path that the server can read", "a path in quotes", "")
+			return "", problemAt(at, "include needs a path in quotes", "")
 		}
 		root, p := u.include(cmp.Or(m[1:]...), at)
 		if p != nil {
@@ -57,12 +57,12 @@ func (u *unit) include(written string, at problem.Pos) (*Node, *problem.Problem)
 	path := filepath.Join(filepath.Dir(u.path), written)
 	switch {
 	case u.Read == nil:
-		return nil, problemAt(at, "include", "a relative path in a configuration that has no directory", "no include",
+		return nil, problemAt(at, "include cannot be used, because the configuration has no directory",
 			"give the path of the configuration instead of stdin")
 	case slices.Contains(u.open, path):
-		return nil, problemAt(at, "include", "a file that includes itself", "an end", "")
+		return nil, problemAt(at, "a file includes itself", "")
 	case len(u.includes) == maxIncludes:
-		return nil, problemAt(at, "include", fmt.Sprintf("more than %d files", maxIncludes), "fewer", "")
+		return nil, problemAt(at, fmt.Sprintf("more than %d files are included", maxIncludes), "")
 	}
 	data, err := u.Read(path)
 	if err != nil {
@@ -73,7 +73,7 @@ func (u *unit) include(written string, at problem.Pos) (*Node, *problem.Problem)
 		if strings.HasPrefix(written, "/") || filepath.IsAbs(written) {
 			hint = "the server joins even an absolute include to the folder of the configuration: write the path relative to that folder"
 		}
-		return nil, problemAt(at, "include", "a file that cannot be read ("+problem.Redact(why)+")", "a readable file", hint)
+		return nil, problemAt(at, "an included file cannot be read ("+problem.Redact(why)+")", hint)
 	}
 	u.includes = append(u.includes, path)
 	return u.file(path, data)

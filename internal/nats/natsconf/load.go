@@ -85,17 +85,17 @@ type unit struct {
 	included map[string]*Node // keyed by placeholder
 }
 
-func problemAt(at problem.Pos, what, got, want, hint string) *problem.Problem {
-	return &problem.Problem{Pos: at, What: "server configuration: " + what, Got: got, Want: want, Hint: hint}
+func problemAt(at problem.Pos, what, hint string) *problem.Problem {
+	return &problem.Problem{Pos: at, What: "server configuration: " + what, Hint: hint}
 }
 
 func (l *loader) file(path string, data []byte) (*Node, *problem.Problem) {
 	if len(data) > MaxBytes {
-		return nil, problemAt(problem.Pos{File: path}, "is too large", fmt.Sprintf("more than %d bytes", MaxBytes), "a configuration", "")
+		return nil, problemAt(problem.Pos{File: path}, fmt.Sprintf("the file is larger than the limit of %d bytes", MaxBytes), "")
 	}
 	if text, _ := source.Text(path, data); len(text) != len(data) { // the server reads a BOM as part of the first key
-		return nil, problemAt(problem.Pos{File: path, Line: 1, Col: 1}, "begins with a byte order mark: the server does not start", "",
-			"UTF-8 without one", "save it as UTF-8 without a byte order mark (BOM)")
+		return nil, problemAt(problem.Pos{File: path, Line: 1, Col: 1}, "the file begins with a byte order mark, so the server does not start",
+			"save it as UTF-8 without a byte order mark (BOM)")
 	}
 	l.written = append(l.written, blockKeys(path, string(data))...)
 	return l.text(path, string(data))
@@ -125,7 +125,7 @@ func (l *loader) text(path, text string) (*Node, *problem.Problem) {
 
 var (
 	errUnbalanced = errors.New("unbalanced brackets")
-	errTooMuch    = errors.New("is too large, counting its includes")
+	errTooMuch    = errors.New("it is too large with its includes")
 )
 
 func (u *unit) parse(text string) (m map[string]any, err error) {
@@ -207,7 +207,7 @@ func (u *unit) addChild(n *Node, key string, v any, depth int) *problem.Problem 
 func (l *loader) charge(at problem.Pos, size, depth int) *problem.Problem {
 	l.valuesLeft--
 	if l.bytesLeft -= size; l.bytesLeft < 0 || l.valuesLeft < 0 || depth >= maxNesting {
-		return problemAt(at, "too much", fmt.Sprintf("more than %d values or %d levels or %d bytes", maxValues, maxNesting, maxParsed), "less", "")
+		return problemAt(at, fmt.Sprintf("it exceeds the limit of %d values, %d levels or %d bytes", maxValues, maxNesting, maxParsed), "")
 	}
 	return nil
 }
@@ -238,7 +238,7 @@ func (l *loader) variable(n *Node, name string, depth int) *problem.Problem {
 		root, _ = l.text("$"+name, "value="+text) // drop the error, which would quote the value
 	}
 	if len(root.Fields()) == 0 {
-		return problemAt(n.At, "a variable", "$"+name+", whose value in the environment the server cannot parse", "a value",
+		return problemAt(n.At, "the server cannot parse the value of the environment variable $"+name,
 			"put double quotes into the value itself: "+name+`='"..."'`)
 	}
 	p := l.copyValue(n, root.Children[0], depth)

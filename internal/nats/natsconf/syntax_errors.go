@@ -35,14 +35,14 @@ func (u *unit) syntaxError(text string, err error) *problem.Problem {
 		line, _ := strconv.Atoi(cmp.Or(m[1:]...))
 		at.Line, at.Col = line-1, 1 // subtract the prelude's line
 	}
-	p := problemAt(at, "is not readable by the server", "", "a server configuration", "")
+	p := problemAt(at, "the server cannot parse it", "")
 	switch m := lexerReason().FindStringSubmatch(said); {
 	case errors.Is(err, errTooMuch):
-		return problemAt(at, said, fmt.Sprintf("more than %d bytes", maxParsed), "less", "")
+		return problemAt(at, fmt.Sprintf("%s; the limit is %d bytes", said, maxParsed), "")
 	case errorVariable().MatchString(said):
 		return badVariable(at, text, errorVariable().FindStringSubmatch(said)[1])
 	case strings.Contains(said, "EOF") && !strings.Contains(said, "comment or EOF"):
-		p.Got, p.Hint = endOfText+" within a block, list or quote", hintClose
+		p.What, p.Hint = p.What+": the text ends inside a block, list or quote", hintClose
 		return p
 	case m != nil:
 		reason := lexerRune().ReplaceAllStringFunc(m[1], hideRune)
@@ -50,9 +50,9 @@ func (u *unit) syntaxError(text string, err error) *problem.Problem {
 	case errors.Is(err, errUnbalanced):
 		p.What += ": " + said
 	case strings.HasPrefix(said, "config is invalid"):
-		p.What += ": a key without a value"
+		p.What += ": a key has no value"
 	case strings.HasPrefix(said, "integer"), strings.HasPrefix(said, "float"):
-		p.What, p.Want = p.What+": a number is too large", "numbers that fit 64 bits"
+		p.What += ": a number does not fit in 64 bits"
 	}
 	if strings.Contains(p.What, endOfText) {
 		p.Hint = hintClose
@@ -90,9 +90,9 @@ func badVariable(at problem.Pos, text, name string) *problem.Problem {
 		if inner, _, _ = strings.Cut(inner, ":"); !usualVariable().MatchString("$" + inner) {
 			inner = "NAME"
 		}
-		return problemAt(at, "a variable", "${"+inner+"}, which the server refuses", "$"+inner,
+		return problemAt(at, "the server does not accept a variable in braces, ${"+inner+"}",
 			"write $"+inner+", without braces and without quotes")
 	}
-	return problemAt(at, "a variable", "one that is neither set above nor in the environment", "its value",
-		"quote what is no variable, such as a bcrypt hash or a subject that starts with $")
+	return problemAt(at, "a variable is set neither earlier in the file nor in the environment",
+		"quote text that is not a variable, such as a bcrypt hash or a subject that starts with $")
 }

@@ -68,13 +68,13 @@ func credentialErrors() []explanation {
 			"raise max_control_line in every server's configuration to the largest CONNECT line plus 1024 bytes, and max_connect_line where it is set"},
 		{is(nats.ErrAccountAuthExpired), "the account of the credential has expired", "renew the account JWT and push it to the resolver"},
 		{is(nats.ErrAuthExpired), "the credential has expired", "mint a new one"},
-		{is(nats.ErrAuthRevoked), "the credential was revoked", "mint a new one, if its holder may still connect"},
+		{is(nats.ErrAuthRevoked), "the credential was revoked", "mint a new one, if the user may still connect"},
 		{is(nats.ErrAuthorization), "the broker refuses the credential (authorization violation)",
 			"it may be expired, revoked, not yet valid, of another operator or account, or not allowed on this connection type"},
 		{is(nats.ErrPermissionViolation), "the credential lacks a permission for this operation", "use a credential of the profile that may do it"},
-		{is(nats.ErrMaxAccountConnectionsExceeded), "the account has no connection left",
+		{is(nats.ErrMaxAccountConnectionsExceeded), "the account has reached its connection limit",
 			"if its space is being moved or restored, wait; if it has moved, connect to the new broker; else close connections, or raise the limit"},
-		{is(nats.ErrMaxConnectionsExceeded), "the server has no connection left", "close connections, or raise max_connections"},
+		{is(nats.ErrMaxConnectionsExceeded), "the server has reached its connection limit", "close connections, or raise max_connections"},
 		{func(err error) bool { return errors.Is(err, fs.ErrNotExist) }, "a credential or certificate file does not exist",
 			"check the paths that were given"},
 	}
@@ -91,7 +91,7 @@ func networkErrors() []explanation {
 		{func(err error) bool {
 			return errors.Is(err, nats.ErrTimeout) || errors.Is(err, context.DeadlineExceeded) || TimedOut(err)
 		},
-			"the server did not answer in time", "run it again; where that does not help, see that the server is up and not overloaded, or raise --timeout"},
+			"the server did not answer in time", "run it again; if that does not help, check that the server is up and not overloaded, or raise --timeout"},
 		{says("no such host"), "no address is known for the host name", "check the spelling in --server, and the name service of this machine"},
 		{says("connection refused"), NoServer.What, NoServer.Hint},
 		// The server's error message is lost if it closes the connection while the client is still writing CONNECT.
@@ -99,7 +99,7 @@ func networkErrors() []explanation {
 			"the server hung up while the client was writing",
 			"a credential larger than max_control_line looks like this: compare its CONNECT line with that of the server"},
 		{func(err error) bool { return errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, io.EOF) },
-			"the server closed the connection", "look into its log, and try again"},
+			"the server closed the connection", "check its log, and try again"},
 	}
 }
 

@@ -55,7 +55,7 @@ func fixSnapshot(to io.Writer, from io.Reader, s Stream) error {
 
 func readEntry(r io.Reader, size int64) ([]byte, error) {
 	if size < 0 || size > maxEntry {
-		return nil, fmt.Errorf("entry, got %d bytes, want at most %d", size, maxEntry)
+		return nil, fmt.Errorf("an entry of the snapshot has %d bytes, but the limit is %d", size, maxEntry)
 	}
 	data := make([]byte, size)
 	_, err := io.ReadFull(r, data)

@@ -103,7 +103,7 @@ func with(config json.RawMessage, fields map[string]any) (json.RawMessage, error
 func (s Stream) WithReplicas(n int) (_ Stream, err error) {
 	for _, d := range s.Durables {
 		if own := settingsOf(d.Config).Replicas; own > n || own != 0 && own != n && s.Settings().Retention != "limits" {
-			return s, fmt.Errorf("durable %s of stream %s names %d replicas, which does not go with %d of its stream", d.Name, s.Name, own, n)
+			return s, fmt.Errorf("durable %s of stream %s has %d replicas, which is incompatible with the stream's %d", d.Name, s.Name, own, n)
 		}
 	}
 	s.Config, err = with(s.Config, map[string]any{"num_replicas": n})
@@ -197,19 +197,19 @@ func (s Stream) In(got Stream) error {
 	set, was, is := s.Settings(), s.State, got.State
 	grows := s.Changed || s.Copies() || set.Schedules || set.TTL // the server itself writes markers and scheduled messages
 	if is.LastSeq < was.LastSeq || is.LastSeq > was.LastSeq && !grows {
-		return fmt.Errorf("stream %s: last sequence, got %d, want %d", s.Name, is.LastSeq, was.LastSeq)
+		return fmt.Errorf("stream %s has last sequence %d, but should have %d", s.Name, is.LastSeq, was.LastSeq)
 	}
 	aged := set.MaxAge > 0 && got.At.Sub(was.FirstTime) >= set.MaxAge && is.Messages+is.FirstSeq >= was.Messages+was.FirstSeq
 	shrinks := s.Changed || aged || set.TTL || is.LastSeq > was.LastSeq
 	if is.Messages < was.Messages && !shrinks && set.Retention != "interest" {
-		return fmt.Errorf("stream %s: messages, got %d, want %d", s.Name, is.Messages, was.Messages)
+		return fmt.Errorf("stream %s has %d messages, but should have %d", s.Name, is.Messages, was.Messages)
 	}
 	for _, d := range s.Durables {
 		switch other, found := got.durable(d.Name); {
 		case !found && settingsOf(d.Config).Inactive == 0:
 			return fmt.Errorf("stream %s: durable %s is missing", s.Name, d.Name)
 		case found && other.Waiting < d.Waiting && !shrinks:
-			return fmt.Errorf("stream %s: messages that wait for durable %s, got %d, want %d", s.Name, d.Name, other.Waiting, d.Waiting)
+			return fmt.Errorf("stream %s: durable %s has %d waiting messages, but should have %d", s.Name, d.Name, other.Waiting, d.Waiting)
 		}
 	}
 	return nil

@@ -31,7 +31,7 @@ func newFormat(version string) bool { return atLeast(version, formatSince) }
 // ReadBy fails unless a server of a version can restore the stream.
 func (s Stream) ReadBy(version string) error {
 	if newFormat(s.Server) && !newFormat(version) {
-		return fmt.Errorf("nats-server %s cannot read the snapshots of %s, want %s or newer", version, s.Server, formatSince)
+		return fmt.Errorf("nats-server %s cannot read the snapshots of %s; use %s or newer", version, s.Server, formatSince)
 	}
 	return nil
 }

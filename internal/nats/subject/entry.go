@@ -16,7 +16,7 @@ type Entry struct {
 func ParseEntry(s string) (Entry, error) {
 	fields := strings.Fields(s)
 	if len(fields) == 0 || len(fields) > 2 {
-		return Entry{}, fmt.Errorf("permission entry %q: got %d words, want a pattern and an optional queue", s, len(fields))
+		return Entry{}, fmt.Errorf("permission entry %q has %d words, but must be a pattern and an optional queue", s, len(fields))
 	}
 	p, err := Parse(fields[0])
 	if err != nil {

@@ -257,7 +257,7 @@ func TestP15(t *testing.T) {
 		step{"SUB a.b.x", ok, []string{"a.b.x"}, nil}, // the deny is ignored
 	)
 	_, ignored := subject.Read(subject.Texts{}, subLists([]string{"a.b.x"}, "a.>.x"))
-	want := `[sub.deny: the broker ignores this: permission entry "a.>.x": subject "a.>.x": got ">" in token 2, want it in the last place only]`
+	want := `[sub.deny: the broker ignores this: permission entry "a.>.x": subject "a.>.x" has ">" as token 2, but it may only be the last token]`
 	if got := fmt.Sprint(ignored); got != want {
 		t.Errorf("ignored: got %s, want %s", got, want)
 	}

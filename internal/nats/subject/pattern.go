@@ -21,18 +21,18 @@ func Parse(s string) (Pattern, error) {
 		return Pattern(s), nil
 	}
 	if s == "" {
-		return "", fmt.Errorf("empty subject, want at least one token")
+		return "", fmt.Errorf("the subject is empty")
 	}
 	n, full := 0, false
 	for token := range strings.SplitSeq(s, ".") {
 		n++
 		switch {
 		case token == "":
-			return "", fmt.Errorf("subject %q: token %d is empty, want no leading, trailing or double dot", s, n)
+			return "", fmt.Errorf("subject %q: token %d is empty; remove the leading, trailing or double dot", s, n)
 		case full:
-			return "", fmt.Errorf("subject %q: got %q in token %d, want it in the last place only", s, ">", n-1)
+			return "", fmt.Errorf("subject %q has %q as token %d, but it may only be the last token", s, ">", n-1)
 		case strings.ContainsAny(token, spaces):
-			return "", fmt.Errorf("subject %q: token %d holds white space, want none", s, n)
+			return "", fmt.Errorf("subject %q: token %d contains white space", s, n)
 		}
 		full = token == ">"
 	}
@@ -74,16 +74,16 @@ func parseStrict(s string) (Pattern, error) {
 		return "", err
 	}
 	if !utf8.ValidString(s) {
-		return "", fmt.Errorf("subject %q: got invalid UTF-8, want text", s)
+		return "", fmt.Errorf("subject %q is not valid UTF-8", s)
 	}
 	for _, r := range s {
 		if unicode.IsSpace(r) || unicode.IsControl(r) {
-			return "", fmt.Errorf("subject %q: got character %U, want no space and no control character", s, r)
+			return "", fmt.Errorf("subject %q contains the space or control character %U", s, r)
 		}
 	}
 	for token := range strings.SplitSeq(s, ".") {
 		if len(token) > 1 && strings.ContainsAny(token, "*>") {
-			return "", fmt.Errorf("subject %q: got a wildcard inside token %q, want it to be the whole token (the broker reads it as a literal character)", s, token)
+			return "", fmt.Errorf("subject %q has a wildcard inside token %q, where the broker reads it as a literal character", s, token)
 		}
 	}
 	return p, nil

@@ -12,15 +12,15 @@ func TestParseErrors(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ in, plain, strict string }{
 		{"a.b.>", "", ""},
-		{"", "empty subject, want at least one token", "empty subject, want at least one token"},
-		{"a..b", `subject "a..b": token 2 is empty, want no leading, trailing or double dot`, `subject "a..b": token 2 is empty, want no leading, trailing or double dot`},
-		{"a.>.b", `subject "a.>.b": got ">" in token 2, want it in the last place only`, `subject "a.>.b": got ">" in token 2, want it in the last place only`},
-		{"a.b c", `subject "a.b c": token 2 holds white space, want none`, `subject "a.b c": token 2 holds white space, want none`},
-		{"a*.b", "", `subject "a*.b": got a wildcard inside token "a*", want it to be the whole token (the broker reads it as a literal character)`},
-		{"a.>>", "", `subject "a.>>": got a wildcard inside token ">>", want it to be the whole token (the broker reads it as a literal character)`},
-		{"a\u00a0b", "", `subject "a\u00a0b": got character U+00A0, want no space and no control character`},
-		{"a\x00", "", `subject "a\x00": got character U+0000, want no space and no control character`},
-		{"a\xff", "", `subject "a\xff": got invalid UTF-8, want text`},
+		{"", "the subject is empty", "the subject is empty"},
+		{"a..b", `subject "a..b": token 2 is empty; remove the leading, trailing or double dot`, `subject "a..b": token 2 is empty; remove the leading, trailing or double dot`},
+		{"a.>.b", `subject "a.>.b" has ">" as token 2, but it may only be the last token`, `subject "a.>.b" has ">" as token 2, but it may only be the last token`},
+		{"a.b c", `subject "a.b c": token 2 contains white space`, `subject "a.b c": token 2 contains white space`},
+		{"a*.b", "", `subject "a*.b" has a wildcard inside token "a*", where the broker reads it as a literal character`},
+		{"a.>>", "", `subject "a.>>" has a wildcard inside token ">>", where the broker reads it as a literal character`},
+		{"a\u00a0b", "", `subject "a\u00a0b" contains the space or control character U+00A0`},
+		{"a\x00", "", `subject "a\x00" contains the space or control character U+0000`},
+		{"a\xff", "", `subject "a\xff" is not valid UTF-8`},
 	} {
 		_, plain := subject.Parse(c.in)
 		_, strict := subject.ParseStrict(c.in)
@@ -88,10 +88,10 @@ func TestEntries(t *testing.T) {
 		"foo.>":       {Pattern: "foo.>", Widened: "foo.>"},
 		"foo.*.b":     {Pattern: "foo.*.b", Widened: "foo.*.b"},
 		"a\u00a0b":    {Pattern: "a", Queue: "b", Widened: "a"},
-		"":            {Err: `permission entry "": got 0 words, want a pattern and an optional queue`},
-		"a b c":       {Err: `permission entry "a b c": got 3 words, want a pattern and an optional queue`},
-		"a.>.b q":     {Err: `permission entry "a.>.b q": subject "a.>.b": got ">" in token 2, want it in the last place only`},
-		"a q..r":      {Err: `permission entry "a q..r": queue: subject "q..r": token 2 is empty, want no leading, trailing or double dot`},
+		"":            {Err: `permission entry "" has 0 words, but must be a pattern and an optional queue`},
+		"a b c":       {Err: `permission entry "a b c" has 3 words, but must be a pattern and an optional queue`},
+		"a.>.b q":     {Err: `permission entry "a.>.b q": subject "a.>.b" has ">" as token 2, but it may only be the last token`},
+		"a q..r":      {Err: `permission entry "a q..r": queue: subject "q..r": token 2 is empty; remove the leading, trailing or double dot`},
 	} {
 		e, err := subject.ParseEntry(in)
 		got := result{Pattern: string(e.Pattern), Queue: e.Queue, Err: text(err)}

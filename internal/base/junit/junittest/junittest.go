@@ -71,7 +71,7 @@ func Read(data []byte) (*Element, error) {
 		}
 	}
 	if len(top.Children) != 1 {
-		return nil, fmt.Errorf("roots, got %d, want 1", len(top.Children))
+		return nil, fmt.Errorf("the document must have one root element, not %d", len(top.Children))
 	}
 	return top.Children[0], nil
 }
@@ -146,7 +146,7 @@ func (e *Element) Count() (all map[string]int, faults []string) {
 		}
 		for _, name := range []string{"tests", "failures", "errors", "skipped"} {
 			if suite.Attrs[name] != strconv.Itoa(got[name]) {
-				faults = append(faults, fmt.Sprintf("suite %s: %s says %s, want %d", suite.Attrs["name"], name, suite.Attrs[name], got[name]))
+				faults = append(faults, fmt.Sprintf("suite %s: %s says %s, but the count is %d", suite.Attrs["name"], name, suite.Attrs[name], got[name]))
 			}
 			all[name] += got[name]
 		}
