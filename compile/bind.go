@@ -57,14 +57,19 @@ func parameters(c *contract.Contract, p *contract.Profile) []*contract.Param {
 // maxProblems limits the problems of one binding, so that a hostile list cannot produce a million lines.
 const maxProblems = 100
 
-func (b *binder) fail(path, what, got, want, hint string) { b.failAs(0, path, what, got, want, hint) }
+func (b *binder) fail(path, what, hint string) { b.failAs(0, path, what, hint) }
 
-func (b *binder) failAs(kind problem.Kind, path, what, got, want, hint string) {
+func (b *binder) failAs(kind problem.Kind, path, what, hint string) {
 	if len(b.probs) >= maxProblems {
 		return
 	}
 	b.probs = append(b.probs, &problem.Problem{Kind: kind, About: path, Pos: b.pos(path),
-		What: "parameter " + path + ": " + what, Got: got, Want: want, Hint: hint})
+		What: "parameter " + path + " " + what, Hint: hint})
+}
+
+// misfit says what is wrong with a text. The audit recognizes this form: see releasedTexts in package checks.
+func misfit(text, fault, want string) string {
+	return "has the value " + quote(text) + ", which " + fault + "; use " + want
 }
 
 // pos returns the file position of a value, or of its nearest parent if the value is missing.
@@ -91,11 +96,11 @@ func (b *binder) unknown(given map[string]any, known []*contract.Param, prefix, 
 			names[i] = p.Name
 		}
 		b.probs = append(b.probs, &problem.Problem{Pos: b.input.Pos[prefix+name],
-			What: "unknown " + noun, Got: quote(prefix + name), Want: "one of " + strings.Join(names, ", "), Hint: listParameters})
+			What: "unknown " + noun + " " + quote(prefix+name) + "; use one of " + strings.Join(names, ", "), Hint: listParameters})
 	}
 }
 
-const listParameters = "matrix show --profile lists the parameters"
+const listParameters = "cotalctl matrix show --profile lists the parameters"
 
 // param binds one parameter or field, using its default if needed. It returns nil for an absent optional value and after a problem.
 func (b *binder) param(p *contract.Param, given any, path string) *value {
@@ -103,7 +108,11 @@ func (b *binder) param(p *contract.Param, given any, path string) *value {
 		given = b.fallback(p)
 	}
 	if p.IsUserKey && b.input.UserKey != "" && given != b.input.UserKey {
-		b.fail(path, "is not the credential's own key", show(given), "", "leave it out; to renew a user, give its key: cotalctl mint --key FILE")
+		b.fail(path, "must be the credential's own key, not "+show(given), "leave it out; to renew a user, give its key: cotalctl mint --key FILE")
+		return nil
+	}
+	if given == (problem.Null{}) && p.Type.Kind != contract.TypeList && (p.Optional || b.fallback(p) != nil) {
+		b.fail(path, "cannot be null; omit it instead", "")
 		return nil
 	}
 	if given != nil {
@@ -112,9 +121,9 @@ func (b *binder) param(p *contract.Param, given any, path string) *value {
 	if !p.Optional {
 		hint := "give it with --set " + path + "=… or in -f FILE; " + listParameters
 		if strings.Contains(path, ".") || ofRecords(p.Type) {
-			hint = "give it in -f FILE: a flag carries no records"
+			hint = "give it in -f FILE: a flag cannot contain records"
 		}
-		b.failAs(problem.Missing, path, "missing", "nothing", describe(p.Type), hint)
+		b.failAs(problem.Missing, path, "is missing; it must be "+describe(p.Type), hint)
 	}
 	return nil
 }
@@ -150,12 +159,12 @@ func (b *binder) value(t *contract.Type, given any, path string) *value {
 		if v, ok := given.(bool); ok {
 			return &value{text: strconv.FormatBool(v), boolean: true}
 		}
-		b.fail(path, "is not a boolean", show(given), "true or false", "")
+		b.fail(path, "must be true or false, not "+show(given), "")
 		return nil
 	}
 	text, ok := given.(string)
 	if !ok {
-		b.fail(path, "has the wrong shape", show(given), describe(t), "")
+		b.fail(path, "must be "+describe(t)+", not "+show(given), "")
 		return nil
 	}
 	switch t.Kind {
@@ -163,7 +172,7 @@ func (b *binder) value(t *contract.Type, given any, path string) *value {
 		if slices.Contains(t.Enum, text) {
 			return textValue(text)
 		}
-		b.fail(path, "is not one of its values", quote(text), "one of "+strings.Join(t.Enum, ", "), "")
+		b.fail(path, misfit(text, "is not one of its values", "one of "+strings.Join(t.Enum, ", ")), "")
 	case contract.TypeMember:
 		return b.member(t, text, path)
 	case contract.TypePattern:
@@ -173,7 +182,7 @@ func (b *binder) value(t *contract.Type, given any, path string) *value {
 			return textValue(text)
 		}
 		if err := CheckGrammar(t.Grammar, text); err != nil {
-			b.failAs(problem.Grammar, path, "does not fit "+grammarName(t.Grammar), quote(text), err.Want, cmp.Or(err.Hint, t.Grammar.Hint))
+			b.failAs(problem.Grammar, path, misfit(text, "does not fit "+grammarName(t.Grammar), err.Want), cmp.Or(err.Hint, t.Grammar.Hint))
 			return nil
 		}
 		return &value{text: text, grammar: t.Grammar}
@@ -188,7 +197,7 @@ func (b *binder) list(t *contract.Type, given any, path string) *value {
 		if given == (problem.Null{}) {
 			hint = "omit it, or give a list; [] is the empty list"
 		}
-		b.fail(path, "is not a list", show(given), "a list of "+describe(t.Elem), hint)
+		b.fail(path, "must be "+describe(t)+", not "+show(given), hint)
 		return nil
 	}
 	v := &value{isList: true, list: make([]*value, 0, len(items))}
@@ -201,7 +210,7 @@ func (b *binder) list(t *contract.Type, given any, path string) *value {
 		}
 		key := e.identity(&b.scratch)
 		if seen[key] {
-			b.fail(at, "stands twice in the list", show(item), "each element once", "")
+			b.fail(at, "repeats "+show(item)+", which is already in the list", "")
 			continue
 		}
 		seen[key] = true
@@ -225,7 +234,7 @@ func (b *binder) unique(field string, e *value, before []*value) bool {
 			if f.pos != (problem.Pos{}) {
 				what += ", also at " + f.pos.String()
 			}
-			b.fail(e.path+"."+field, what, quote(text), "each "+field+" once in the list", "merge the two elements, or remove one")
+			b.fail(e.path+"."+field, what+"; "+quote(text)+" may be the "+field+" of only one element", "merge the two elements, or remove one")
 			return false
 		}
 	}
@@ -241,7 +250,7 @@ func (b *binder) recordValue(r *contract.Record, given any, path string) *value 
 			fields, ok = r.Cases[branch]
 		}
 		if !ok {
-			b.fail(path, "is no case of "+r.Name, show(given), "one of "+strings.Join(sorted.Keys(r.Cases), ", "), "")
+			b.fail(path, "must be a case of "+r.Name+" (one of "+strings.Join(sorted.Keys(r.Cases), ", ")+"), not "+show(given), "")
 			return nil
 		}
 		path += "." + branch
@@ -249,7 +258,7 @@ func (b *binder) recordValue(r *contract.Record, given any, path string) *value 
 	}
 	m, ok := given.(map[string]any)
 	if !ok {
-		b.fail(path, "is not a record", show(given), "the fields of "+r.Name, "")
+		b.fail(path, "must be a record with the fields of "+r.Name+", not "+show(given), "")
 		return nil
 	}
 	before := len(b.probs)

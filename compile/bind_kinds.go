@@ -21,7 +21,7 @@ func (b *binder) member(t *contract.Type, name, path string) *value {
 			names = append(names, k.Name)
 		}
 	}
-	b.fail(path, "is not a member of "+t.Of, quote(name), "one of "+strings.Join(names, ", "), "")
+	b.fail(path, misfit(name, "is not a member of "+t.Of, "one of "+strings.Join(names, ", ")), "")
 	return nil
 }
 
@@ -29,7 +29,7 @@ func (b *binder) member(t *contract.Type, name, path string) *value {
 func (b *binder) subtree(t *contract.Type, text, path string) *value {
 	p, err := subject.ParseStrict(text)
 	if err != nil {
-		b.fail(path, "is not a subject pattern", quote(text), "tokens, * and a final >", "")
+		b.fail(path, misfit(text, "is not a subject pattern", "tokens, * and a final >"), "")
 		return nil
 	}
 	within := t.Within == nil
@@ -38,7 +38,7 @@ func (b *binder) subtree(t *contract.Type, text, path string) *value {
 		for _, tree := range kindTrees(k) {
 			switch {
 			case forbidden && subject.Overlaps(tree, p):
-				b.fail(path, "reaches kind "+k.Name, quote(text), "a subtree outside it", "allowed: "+b.allowedTrees(t))
+				b.fail(path, misfit(text, "reaches kind "+k.Name, "a subtree outside it"), "allowed: "+b.allowedTrees(t))
 				return nil
 			case !forbidden && subject.Covers(tree, p):
 				if within = true; !b.own(t, k, p, path) {
@@ -48,7 +48,7 @@ func (b *binder) subtree(t *contract.Type, text, path string) *value {
 		}
 	}
 	if !within {
-		b.fail(path, "lies in no allowed kind", quote(text), "a subtree of one allowed kind", "allowed: "+b.allowedTrees(t))
+		b.fail(path, misfit(text, "lies in no allowed kind", "a subtree of one allowed kind"), "allowed: "+b.allowedTrees(t))
 		return nil
 	}
 	return textValue(text)
@@ -86,7 +86,8 @@ func (b *binder) own(t *contract.Type, k *contract.Kind, p subject.Pattern, path
 		if certain && i < len(got) && mine != "" && (got[i] == mine || b.holes[got[i]].Type != nil) {
 			continue
 		}
-		b.fail(path, "reaches beyond the holder's own "+k.Name, quote(string(p)), quote(b.ownTree(t, k)), "use the "+strings.Join(t.Own, ", ")+" of the holder")
+		b.fail(path, misfit(string(p), "reaches beyond the holder's own "+k.Name, quote(b.ownTree(t, k))),
+			"use the user's own "+strings.Join(t.Own, ", "))
 		return false
 	}
 	return true

@@ -36,10 +36,10 @@ func (b *binder) checkWithin(p *contract.Param, bound map[string]*value, prefix 
 		}
 		at := fmt.Sprintf("%s%s.%d", prefix, p.Name, i)
 		if w == v.text && field != "" {
-			b.fail(at, "is missing from "+p.Within, quote(v.text), "one of "+strings.Join(limit, ", "), "add it there")
+			b.fail(at, misfit(v.text, "is missing from "+p.Within, "one of "+strings.Join(limit, ", ")), "add it there")
 			continue
 		}
-		b.fail(at, "reaches beyond "+p.Within, quote(v.text)+", which reaches "+quote(w), "what "+p.Within+" covers", "")
+		b.fail(at, "has the value "+quote(v.text)+", which reaches "+quote(w)+", but "+p.Within+" does not cover that", "")
 	}
 }
 
@@ -69,7 +69,8 @@ func (b *binder) needs(p *contract.Param, bound map[string]*value, prefix string
 		c := &p.Needs[i]
 		v := bound[c.Path[0]].at(c.Path[1:])
 		if ok, err := meets(c, v); err != nil || !ok {
-			b.fail(prefix+p.Name, "is true, but "+strings.Join(c.Path, ".")+" "+unmet(c.Kind), showValue(v), describeCond(c), p.Hint)
+			b.fail(prefix+p.Name, "is true, but "+strings.Join(c.Path, ".")+" "+unmet(c.Kind)+"; it has "+showValue(v)+" and needs "+describeCond(c),
+				p.Hint)
 		}
 	}
 }

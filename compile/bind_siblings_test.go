@@ -60,15 +60,15 @@ func TestWhole(t *testing.T) {
 		{"all of it", []string{"run", "cancel"}, true, []string{"run", "cancel"}, "", ""},
 		{"all of it and more", []string{"run", "cancel", "describe"}, true, []string{"cancel", "run"}, "", ""},
 		{"nothing registered", []string{"run", "cancel"}, true, nil,
-			`f:1:0: parameter capabilities.0.whole: is true, but registered lacks an element, got nothing, want "cancel" among them`, enumerate},
+			`f:1:0: parameter capabilities.0.whole is true, but registered lacks an element; it has nothing and needs "cancel" among them`, enumerate},
 		{"no command registered", []string{"run", "cancel"}, true, []string{},
-			`f:1:0: parameter capabilities.0.whole: is true, but registered lacks an element, got nothing, want "cancel" among them`, enumerate},
+			`f:1:0: parameter capabilities.0.whole is true, but registered lacks an element; it has nothing and needs "cancel" among them`, enumerate},
 		{"no cancel", []string{"run", "stop"}, true, []string{"run", "stop"},
-			`f:1:0: parameter capabilities.0.whole: is true, but registered lacks an element, got "run, stop", want "cancel" among them`, enumerate},
+			`f:1:0: parameter capabilities.0.whole is true, but registered lacks an element; it has "run, stop" and needs "cancel" among them`, enumerate},
 		{"a command left out", []string{"run", "cancel"}, true, []string{"run", "stop", "cancel"},
-			`f:3:0: parameter capabilities.0.registered.1: is missing from commands.name, got "stop", want one of run, cancel`, "add it there"},
+			`f:3:0: parameter capabilities.0.registered.1 has the value "stop", which is missing from commands.name; use one of run, cancel`, "add it there"},
 		{"left out of an enumeration", []string{"run"}, false, []string{"stop"},
-			`f:2:0: parameter capabilities.0.registered.0: is missing from commands.name, got "stop", want one of run`, "add it there"},
+			`f:2:0: parameter capabilities.0.registered.0 has the value "stop", which is missing from commands.name; use one of run`, "add it there"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
@@ -136,11 +136,11 @@ func TestJoin(t *testing.T) {
 		{"one", []compile.Input{file("a", "name", "epoch")}, "", []string{"endpoint", "epoch"}},
 		{"two", []compile.Input{file("a", "name"), file("b", "epoch")}, "", []string{"endpoint", "epoch"}},
 		{"unknown keys are for the binder", []compile.Input{file("a", "nmae")}, "", []string{"nmae"}},
-		{"one key twice", []compile.Input{file("a", "epoch"), file("b", "name", "epoch")}, "b:2:1: parameter epoch: is given twice, also at a:1:1, want once", nil},
-		{"both keys", []compile.Input{file("a", "endpoint", "name")}, "a:2:1: parameter endpoint: is given twice, as endpoint and as name, also at a:1:1, want once", nil},
-		{"both keys, the other way", []compile.Input{file("a", "name", "endpoint")}, "a:2:1: parameter endpoint: is given twice, as name and as endpoint, also at a:1:1, want once", nil},
-		{"both keys in two files", []compile.Input{file("a", "endpoint"), file("b", "name")}, "b:1:1: parameter endpoint: is given twice, as endpoint and as name, also at a:1:1, want once", nil},
-		{"an unknown key twice", []compile.Input{file("a", "x"), file("b", "x")}, "b:1:1: parameter x: is given twice, also at a:1:1, want once", nil},
+		{"one key twice", []compile.Input{file("a", "epoch"), file("b", "name", "epoch")}, "b:2:1: parameter epoch is given twice, also at a:1:1", nil},
+		{"both keys", []compile.Input{file("a", "endpoint", "name")}, "a:2:1: parameter endpoint is given twice, as endpoint and as name, also at a:1:1", nil},
+		{"both keys, the other way", []compile.Input{file("a", "name", "endpoint")}, "a:2:1: parameter endpoint is given twice, as name and as endpoint, also at a:1:1", nil},
+		{"both keys in two files", []compile.Input{file("a", "endpoint"), file("b", "name")}, "b:1:1: parameter endpoint is given twice, as endpoint and as name, also at a:1:1", nil},
+		{"an unknown key twice", []compile.Input{file("a", "x"), file("b", "x")}, "b:1:1: parameter x is given twice, also at a:1:1", nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
@@ -171,7 +171,7 @@ func TestJoin(t *testing.T) {
 func TestOwn(t *testing.T) {
 	t.Parallel()
 	c, mine := embedded(t), owner+".alice."+uid
-	hint := "use the owner, actor, uid of the holder"
+	hint := "use the user's own owner, actor, uid"
 	for _, tt := range []struct {
 		subtree string
 		want    string
@@ -183,13 +183,13 @@ func TestOwn(t *testing.T) {
 		{"svc.>", ""},
 		{"svc.build.*.spec", ""},
 		{"cp.build.>", ""},
-		{"goal.>", `reaches beyond the holder's own goal, got "goal.>", want "goal.*.` + mine + `.>"`},
-		{"goal.build.>", `reaches beyond the holder's own goal, got "goal.build.>", want "goal.*.` + mine + `.>"`},
-		{"goal.build.*.alice." + uid + ".>", "reaches beyond the holder's own goal"},
-		{"goal.build." + owner + ".alice.*.>", "reaches beyond the holder's own goal"},
-		{"goal.build." + owner + ".alice.>", "reaches beyond the holder's own goal"},
-		{"goal.build." + owner + ".bob." + uid + ".>", "reaches beyond the holder's own goal"},
-		{"*.build." + mine + ".>", "reaches kind answer"},
+		{"goal.>", `which reaches beyond the holder's own goal; use "goal.*.` + mine + `.>"`},
+		{"goal.build.>", `which reaches beyond the holder's own goal; use "goal.*.` + mine + `.>"`},
+		{"goal.build.*.alice." + uid + ".>", "which reaches beyond the holder's own goal"},
+		{"goal.build." + owner + ".alice.*.>", "which reaches beyond the holder's own goal"},
+		{"goal.build." + owner + ".alice.>", "which reaches beyond the holder's own goal"},
+		{"goal.build." + owner + ".bob." + uid + ".>", "which reaches beyond the holder's own goal"},
+		{"*.build." + mine + ".>", "which reaches kind answer"},
 	} {
 		t.Run(tt.subtree, func(t *testing.T) {
 			t.Parallel()
@@ -202,7 +202,7 @@ func TestOwn(t *testing.T) {
 				switch {
 				case tt.want == "" && len(probs) > 0:
 					t.Errorf("%s: got %v, want none", path, probs)
-				case tt.want != "" && (len(probs) != 1 || !strings.HasPrefix(probs[0].Error(), "parameter "+path+": "+tt.want)):
+				case tt.want != "" && (len(probs) != 1 || !strings.HasPrefix(probs[0].Error(), "parameter "+path+` has the value "`+tt.subtree+`", `+tt.want)):
 					t.Errorf("%s: got %v, want %s", path, probs, tt.want)
 				case strings.Contains(tt.want, "own") && probs[0].Hint != hint:
 					t.Errorf("%s: hint %q, want %q", path, probs[0].Hint, hint)
@@ -248,6 +248,20 @@ func TestFrom(t *testing.T) {
 		tags, err := s.Tags()
 		if want := "principal:" + tt.want; err != nil || !slices.Contains(tags, want) {
 			t.Errorf("tags %v (%v), want %s", tags, err, want)
+		}
+	}
+}
+
+func TestNull(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{
+		"role":  "parameter role cannot be null; omit it instead",
+		"actor": "parameter actor must be text that fits actor, not null",
+	} {
+		in := capable([]string{"run"}, nil, nil)
+		in.Values[name] = problem.Null{}
+		if probs := bindCapable(t, embedded(t), in); probs.Error() != want {
+			t.Errorf("got %v, want %s", probs, want)
 		}
 	}
 }

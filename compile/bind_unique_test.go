@@ -30,7 +30,7 @@ func TestUnique(t *testing.T) {
 	mediator := func(callers ...any) map[string]any {
 		return map[string]any{"endpoint": "build", "instance": uid, "epoch": "0", "callers": callers}
 	}
-	const once = "each name once in the list"
+	const once = `"a" may be the name of only one element`
 	for _, tt := range []struct {
 		name, profile string
 		values        map[string]any
@@ -38,17 +38,17 @@ func TestUnique(t *testing.T) {
 	}{
 		{"served", "endpoint-serve", serve(grantless("a", "ephemeral"), grantless("b", "ephemeral")), ""},
 		{"served in two classes", "endpoint-serve", serve(grantless("a", "ephemeral"), grantless("b", "ephemeral"), grantless("a", "journal")),
-			`f:3:0: parameter commands.2.name: is given twice, also at f:1:0, got "a", want ` + once},
+			`f:3:0: parameter commands.2.name is given twice, also at f:1:0; ` + once},
 		{"served twice as one", "endpoint-serve", serve(grantless("a", "journal"), grantless("a", "journal")),
-			"f:2:0: parameter commands.1: stands twice in the list, got a record, want each element once"},
+			"f:2:0: parameter commands.1 repeats a record, which is already in the list"},
 		{"granted", "agent", agent(capability(grant("a", "ephemeral"), grant("b", "journal"))), ""},
 		{"granted in two classes", "agent", agent(capability(grant("a", "ephemeral"), grant("a", "journal"))),
-			`parameter capabilities.0.commands.1.name: is given twice, got "a", want ` + once},
+			`parameter capabilities.0.commands.1.name is given twice; ` + once},
 		{"granted in two capabilities of one endpoint", "agent", agent(capability(grant("a", "ephemeral")), map[string]any{"endpoint": "build",
 			"commands": []any{map[string]any{"name": "a", "class": "ephemeral", "rails": []any{"inst"}, "instance": uid, "targets": []any{"owner"}}}}), ""},
 		{"callers", "read-mediator", mediator(caller("alice", uid), caller("bob", "b"+uid[1:])), ""},
 		{"callers of one lifecycle", "read-mediator", mediator(caller("alice", uid), caller("bob", uid)),
-			`parameter callers.1.uid: is given twice, got "` + uid + `", want each uid once in the list`},
+			`parameter callers.1.uid is given twice; "` + uid + `" may be the uid of only one element`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()

@@ -91,13 +91,11 @@ func soundClosing(grants []Grant, i int, d subject.Pattern) *problem.Problem {
 }
 
 func closingProblem(g, other *Grant, why string) *problem.Problem {
-	return &problem.Problem{
-		Pos: g.Row.Pos, Row: g.Row.ID,
-		What: "subscribe ends in *, and its closing deny " + why + " of row " + other.Row.ID + " (" + other.Row.Pos.String() + ")",
-		Got:  quote(g.Entry.String()),
-		Want: "no overlap",
-		Hint: "list literal last tokens, use > where the whole subtree is meant, or split the credential: " + strings.TrimSuffix(string(g.Entry.Pattern), "*") + "…",
-	}
+	return &problem.Problem{Pos: g.Row.Pos, Row: g.Row.ID,
+		What: "subscribe " + quote(g.Entry.String()) + " ends in *, and its closing deny " + why + " of row " + other.Row.ID + " (" +
+			other.Row.Pos.String() + ")",
+		Hint: "list literal last tokens, use > where the whole subtree is meant, or split the credential: " +
+			strings.TrimSuffix(string(g.Entry.Pattern), "*") + "…"}
 }
 
 // fold rewrites a.*.> to a.> if another plain grant of the same list covers a.*. The two together match exactly a.>; no other union of

@@ -15,7 +15,7 @@ type GrammarError struct {
 	Hint string
 }
 
-func (e *GrammarError) Error() string { return "want " + e.Want }
+func (e *GrammarError) Error() string { return "the value does not fit its grammar; use " + e.Want }
 
 // CheckGrammar returns nil if text fits g, and the violation otherwise.
 func CheckGrammar(g *contract.Grammar, text string) *GrammarError {
@@ -72,7 +72,7 @@ func grammarName(g *contract.Grammar) string {
 func describe(t *contract.Type) string {
 	switch t.Kind {
 	case contract.TypeList:
-		return "a list of " + describe(t.Elem)
+		return "a list (each item is " + describe(t.Elem) + ")"
 	case contract.TypeRecord:
 		return "a record " + t.Record.Name
 	case contract.TypeEnum:
@@ -84,7 +84,7 @@ func describe(t *contract.Type) string {
 	case contract.TypePattern:
 		return "a subtree of " + t.Of
 	}
-	return cmp.Or(t.Grammar.Name, t.Grammar.Source)
+	return "text that fits " + cmp.Or(t.Grammar.Name, t.Grammar.Source)
 }
 
 func show(v any) string {

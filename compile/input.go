@@ -40,13 +40,13 @@ func ParseSet(p *contract.Profile, flags []string) (map[string]any, error) {
 			if contract.IsName(name) {
 				what += " " + name
 			}
-			probs = append(probs, &problem.Problem{What: what, Got: quote(f),
-				Want: "name=value with name one of " + strings.Join(sorted.Keys(types), ", ")})
+			probs = append(probs, &problem.Problem{What: what + " must be name=value, not " + quote(f) + "; the names are " +
+				strings.Join(sorted.Keys(types), ", ")})
 			continue
 		}
 		v, err := flagValue(t, text)
 		if err != nil {
-			probs = append(probs, &problem.Problem{What: "--set " + name + ": " + err.Error(), Got: quote(text), Want: describe(t)})
+			probs = append(probs, &problem.Problem{What: "--set " + name + " cannot be " + quote(text) + ": " + err.Error()})
 			continue
 		}
 		out[name] = v
@@ -70,11 +70,11 @@ func Join(p *contract.Profile, files ...Input) (Input, error) {
 		for _, key := range keys {
 			name := declaredName(p, key)
 			if first, twice := given[name]; twice {
-				what := "parameter " + name + ": is given twice"
+				what := "parameter " + name + " is given twice"
 				if first.key != key {
 					what += ", as " + first.key + " and as " + key
 				}
-				probs = append(probs, &problem.Problem{Pos: f.Pos[key], What: what + ", also at " + first.pos.String(), Want: "once", Hint: "leave one of them out"})
+				probs = append(probs, &problem.Problem{Pos: f.Pos[key], What: what + ", also at " + first.pos.String(), Hint: "leave one of them out"})
 				continue
 			}
 			given[name], out.Values[name] = source{key, f.Pos[key]}, f.Values[key]
@@ -104,12 +104,12 @@ func flagValue(t *contract.Type, text string) (any, error) {
 	switch t.Kind {
 	case contract.TypeBool:
 		if text != "true" && text != "false" {
-			return nil, fmt.Errorf("is not a boolean")
+			return nil, fmt.Errorf("it must be true or false")
 		}
 		return text == "true", nil
 	case contract.TypeList:
 		if t.Elem.Kind == contract.TypeRecord {
-			return nil, fmt.Errorf("is a list of records, which a flag cannot carry: use -f FILE")
+			return nil, fmt.Errorf("it is a list of records, which a flag cannot contain; use -f FILE")
 		}
 		list := []any{}
 		if text == "" {
@@ -120,7 +120,7 @@ func flagValue(t *contract.Type, text string) (any, error) {
 		}
 		return list, nil
 	case contract.TypeRecord:
-		return nil, fmt.Errorf("is a record, which a flag cannot carry: use -f FILE")
+		return nil, fmt.Errorf("it is a record, which a flag cannot contain; use -f FILE")
 	}
 	return text, nil
 }

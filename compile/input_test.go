@@ -65,8 +65,8 @@ func TestParseSet(t *testing.T) {
 	if !errors.As(err, &probs) || len(probs) != 5 {
 		t.Fatalf("bad flags: got %v, want five problems", err)
 	}
-	for _, want := range []string{`--set nobody`, `--set user`, `loud: is not a boolean, got "yes", want true or false`,
-		`deals: is a list of records`, `aim: is a record`} {
+	for _, want := range []string{`--set nobody`, `--set user`, `loud cannot be "yes": it must be true or false`,
+		`deals cannot be "x": it is a list of records`, `aim cannot be "own": it is a record`} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("bad flags: got %v, want %q in it", err, want)
 		}

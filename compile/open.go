@@ -65,8 +65,8 @@ func (e *Evaluator) Open(p *contract.Profile, space string, stated map[string]st
 			continue
 		}
 		if err := CheckGrammar(t.Grammar, text); err != nil {
-			return nil, &problem.Problem{Kind: problem.Grammar, About: param.Name, What: "parameter " + param.Name + " does not fit its grammar",
-				Want: err.Want, Hint: err.Hint}
+			return nil, &problem.Problem{Kind: problem.Grammar, About: param.Name,
+				What: "parameter " + param.Name + " does not fit its grammar; use " + err.Want, Hint: err.Hint}
 		}
 		late[param.Name], key = token, fmt.Appendf(key, " %s", param.Name)
 	}
@@ -141,7 +141,7 @@ func (e *Evaluator) checkFixed(p *contract.Profile, fixed map[string]string) err
 	b := &binder{c: e.c}
 	for _, param := range parameters(e.c, p) {
 		if text := fixed[param.Name]; strings.Contains(text, "{") && b.value(param.Type, text, param.Name) != nil {
-			b.fail(param.Name, "looks like a placeholder", quote(text), "no braces", "")
+			b.fail(param.Name, misfit(text, "looks like a placeholder", "no braces"), "")
 		}
 	}
 	return b.probs.Err()

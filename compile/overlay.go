@@ -45,7 +45,8 @@ func (s *Scope) checkResourceNames() problem.Problems {
 			return problem.Problems{{Pos: r.Pos, What: fmt.Sprintf("resource %q: %s", r.ID, err)}}
 		}
 		if first := taken[name]; first != nil {
-			probs = append(probs, &problem.Problem{Pos: r.Pos, What: fmt.Sprintf("resource %q has the name of %q (%s)", r.ID, first.ID, first.Pos), Got: quote(name), Want: "a name of its own"})
+			probs = append(probs, &problem.Problem{Pos: r.Pos,
+				What: fmt.Sprintf("resource %q has the name of %q (%s): both are %s", r.ID, first.ID, first.Pos, quote(name))})
 		}
 		taken[name] = r
 	}

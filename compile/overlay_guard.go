@@ -239,6 +239,6 @@ func (g *guard) problem(grant *Grant, what, hit, want string) *problem.Problem {
 	if !grant.Row.Overlay {
 		what = fmt.Sprintf("held by profile %s (%s): %s", g.s.profile.Name, g.s.profile.Pos, what)
 	}
-	return &problem.Problem{Pos: grant.Row.Pos, Row: grant.Row.ID, What: what, Got: got, Want: want,
+	return &problem.Problem{Pos: grant.Row.Pos, Row: grant.Row.ID, What: what + "; the entry is " + got + "; use " + want,
 		Hint: "an overlay adds resources, profiles and rows of its own beside " + g.s.c.Base.Name + "; record kinds are registered, not granted"}
 }

@@ -211,7 +211,7 @@ func TestThirdPartyKind(t *testing.T) {
 		t.Errorf("endpoint-serve (-want +got):\n%s", diff)
 	}
 	top, _ := c.Topology("single")
-	for value, want := range map[string]string{"svc": `got "svc", want one of com.example.build`, "com_example_build": `got "com_example_build"`} {
+	for value, want := range map[string]string{"svc": `"svc", which is not a member of kinds; use one of com.example.build`, "com_example_build": `has the value "com_example_build"`} {
 		serve["kinds"] = []any{value}
 		if _, err := compile.NewScope(c, top, c.Profiles["endpoint-serve"], compile.Input{Values: serve}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("kinds [%s], got %v, want %q", value, err, want)

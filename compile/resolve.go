@@ -59,7 +59,7 @@ func Resolve(s *Scope, account string) ([]Grant, error) {
 		r.row, r.rows, r.from = row, nil, nil
 		if err := s.bindings(row.Each, r.binding); err != nil {
 			if errors.Is(err, errTooMany) {
-				return nil, &problem.Problem{Pos: row.Pos, Row: row.ID, What: "the credential grew too large", Got: fmt.Sprintf("more than %d grants", MaxGrants), Want: "less",
+				return nil, &problem.Problem{Pos: row.Pos, Row: row.ID, What: fmt.Sprintf("the credential has more than %d grants", MaxGrants),
 					Hint: "shorten the lists that the row iterates"}
 			}
 			r.fail(err)
@@ -138,7 +138,7 @@ func (r *resolver) binding(s *Scope) error {
 func (r *resolver) add(dir Dir, text, queue string, stored ...subject.Pattern) error {
 	p, err := subject.ParseStrict(text)
 	if err != nil {
-		return &problem.Problem{What: "subject is not valid: " + err.Error(), Got: quote(text), Want: "tokens, * and a final >"}
+		return &problem.Problem{What: "subject is not valid: " + err.Error() + "; the entry is " + quote(text) + "; use tokens, * and a final >"}
 	}
 	if err := checkBounds(text); err != nil {
 		return err
@@ -179,8 +179,9 @@ func checkBounds(text string) error {
 // checkTail rejects an API subject that ends in "*". It would also admit ">", and no deny can remove only that (broker-facts J1, J4b).
 func checkTail(text string) error {
 	if strings.HasPrefix(text, apiPrefix) && strings.HasSuffix(text, ".*") {
-		return &problem.Problem{What: "API tail ends in *, which also admits every deeper subject and cannot be closed",
-			Got: quote(text), Want: "a literal last token, or >", Hint: "list the names, or use > where the whole subtree is meant"}
+		return &problem.Problem{What: "API tail ends in *, which also admits every deeper subject and cannot be closed; the entry is " + quote(text) +
+			"; use a literal last token, or >",
+			Hint: "list the names, or use > where the whole subtree is meant"}
 	}
 	return nil
 }

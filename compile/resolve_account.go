@@ -122,7 +122,7 @@ func accountFor(t *contract.Topology, p *contract.Profile, account string) (stri
 	case account == "":
 		account = home
 	case account != home && account != contract.SystemAccount && !slices.Contains(t.Accounts, account):
-		return "", fmt.Errorf("account %s is not one of topology %s, want one of %s", quote(account), t.Name, strings.Join(t.Accounts, ", "))
+		return "", fmt.Errorf("account %s is not in topology %s; use one of %s", quote(account), t.Name, strings.Join(t.Accounts, ", "))
 	}
 	return account, nil
 }

@@ -92,6 +92,6 @@ func (r *resolver) create(c consumer, id string) error {
 	case c.unpinned:
 		return r.add(Pub, apiPrefix+"CONSUMER.CREATE."+id, "")
 	}
-	return &problem.Problem{What: "consumer create without a filter", Got: quote(id),
-		Want: "a filter, which the broker pins to the request body", Hint: "give the row or the consumer a filter:"}
+	return &problem.Problem{What: "consumer create on " + quote(id) + " needs a filter, which the broker pins to the request body",
+		Hint: "give the row or the consumer a filter:"}
 }

@@ -77,7 +77,7 @@ func (r *resolver) one(s *Scope, dir Dir, prefix string, t, queue contract.Templ
 // checkToken requires one literal token, as every consumer name and queue in a grant must be.
 func checkToken(what, text string) error {
 	if !literalToken(text) {
-		return &problem.Problem{What: what + " is not one literal token", Got: quote(text), Want: "a token without '.', '*', '>' or spaces"}
+		return &problem.Problem{What: what + " is not one literal token; the value is " + quote(text) + "; use a token without '.', '*', '>' or spaces"}
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (r *resolver) read(s *Scope) error {
 		return r.add(Pub, apiPrefix+"STREAM.MSG.GET."+stream, "")
 	}
 	if op.Key == nil {
-		return &problem.Problem{What: "direct-get without a key reads the whole stream", Got: quote(op.Resource), Want: "key: a subject"}
+		return &problem.Problem{What: "direct-get without a key reads the whole stream " + quote(op.Resource) + "; set key: to a subject"}
 	}
 	key, err := s.Text(*op.Key)
 	if err != nil {

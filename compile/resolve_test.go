@@ -37,35 +37,35 @@ func TestRefusedRows(t *testing.T) {
 	}{
 		{name: "control", op: contract.Op{Kind: contract.OpPublish, Subject: tpl("{P}.x")}},
 		{name: "create without a filter", op: contract.Op{Kind: contract.OpConsume, Consumer: "svcD", Verbs: []string{"create"}},
-			want: `consumer create without a filter, got "TASK_main.svc_boss", want a filter, which the broker pins to the request body`},
+			want: `consumer create on "TASK_main.svc_boss" needs a filter, which the broker pins to the request body`},
 		{name: "direct-get without a key", op: contract.Op{Kind: contract.OpRead, Resource: "CHAT", How: "direct-get"},
-			want: `direct-get without a key reads the whole stream, got "CHAT", want key: a subject`},
+			want: `direct-get without a key reads the whole stream "CHAT"; set key: to a subject`},
 		{name: "name token of two", op: contract.Op{Kind: contract.OpConsume, Resource: "CHAT", Name: tpl("a.b"), Filter: ptr("x"), Verbs: []string{"create"}},
-			want: `consumer name is not one literal token, got "a.b", want a token without '.', '*', '>' or spaces`},
+			want: `consumer name is not one literal token; the value is "a.b"; use a token without '.', '*', '>' or spaces`},
 		{name: "name token star", op: contract.Op{Kind: contract.OpConsume, Resource: "CHAT", Name: tpl("*"), Filter: ptr("x"), Verbs: []string{"create"}},
-			want: `consumer name is not one literal token, got "*", want a token without '.', '*', '>' or spaces`},
+			want: `consumer name is not one literal token; the value is "*"; use a token without '.', '*', '>' or spaces`},
 		{name: "name token with a star inside", op: contract.Op{Kind: contract.OpConsume, Resource: "CHAT", Name: tpl("dm_*"), Verbs: []string{"next"}},
-			want: `consumer name is not one literal token, got "dm_*", want a token without '.', '*', '>' or spaces`},
+			want: `consumer name is not one literal token; the value is "dm_*"; use a token without '.', '*', '>' or spaces`},
 		{name: "watch without a name", op: contract.Op{Kind: contract.OpKV, Resource: "channels", Verbs: []string{"watch"}, Key: ptr("a.>")},
-			want: `consumer name of a watch is not one literal token, got "", want a token without '.', '*', '>' or spaces`},
+			want: `consumer name of a watch is not one literal token; the value is ""; use a token without '.', '*', '>' or spaces`},
 		{name: "watch under a star", op: contract.Op{Kind: contract.OpKV, Resource: "channels", Verbs: []string{"watch"}, Key: ptr("a.*"), Name: tpl("w")},
-			want: "API tail ends in *, which also admits every deeper subject and cannot be closed, got " +
-				`"$JS.API.CONSUMER.CREATE.KV_channels_main.w.$KV.channels_main.a.*", want a literal last token, or >`},
+			want: "API tail ends in *, which also admits every deeper subject and cannot be closed; the entry is " +
+				`"$JS.API.CONSUMER.CREATE.KV_channels_main.w.$KV.channels_main.a.*"; use a literal last token, or >`},
 		{name: "direct-get under a star (J4b)", op: contract.Op{Kind: contract.OpRead, Resource: "channels", How: "direct-get", Key: ptr("d.*")},
-			want: "API tail ends in *, which also admits every deeper subject and cannot be closed, got " +
-				`"$JS.API.DIRECT.GET.KV_channels_main.$KV.channels_main.d.*", want a literal last token, or >`},
+			want: "API tail ends in *, which also admits every deeper subject and cannot be closed; the entry is " +
+				`"$JS.API.DIRECT.GET.KV_channels_main.$KV.channels_main.d.*"; use a literal last token, or >`},
 		{name: "filter that ends in a star (J1)", op: contract.Op{Kind: contract.OpConsume, Consumer: "svcD", Filter: ptr("{P}.svc.*"), Verbs: []string{"create"}},
-			want: "API tail ends in *, which also admits every deeper subject and cannot be closed, got " +
-				`"$JS.API.CONSUMER.CREATE.TASK_main.svc_boss.wire.main.svc.*", want a literal last token, or >`},
+			want: "API tail ends in *, which also admits every deeper subject and cannot be closed; the entry is " +
+				`"$JS.API.CONSUMER.CREATE.TASK_main.svc_boss.wire.main.svc.*"; use a literal last token, or >`},
 		{name: "raw API tail that is a star", op: contract.Op{Kind: contract.OpAPI, Subject: tpl("*")},
-			want: `API tail ends in *, which also admits every deeper subject and cannot be closed, got "$JS.API.*", want a literal last token, or >`},
+			want: `API tail ends in *, which also admits every deeper subject and cannot be closed; the entry is "$JS.API.*"; use a literal last token, or >`},
 		{name: "queue with a star", op: contract.Op{Kind: contract.OpServe, Subject: tpl("{P}.x"), Queue: tpl("*")},
-			want: `queue is not one literal token, got "*", want a token without '.', '*', '>' or spaces`},
+			want: `queue is not one literal token; the value is "*"; use a token without '.', '*', '>' or spaces`},
 		{name: "queue of two words", op: contract.Op{Kind: contract.OpServe, Subject: tpl("{P}.x"), Queue: tpl("a\u00a0b")},
-			want: "queue is not one literal token, got \"a\\u00a0b\", want a token without '.', '*', '>' or spaces"},
+			want: "queue is not one literal token; the value is \"a\\u00a0b\"; use a token without '.', '*', '>' or spaces"},
 		{name: "subject with a wildcard inside a token", op: contract.Op{Kind: contract.OpPublish, Subject: tpl("{P}.dec_*")},
-			want: `subject is not valid: subject "wire.main.dec_*": got a wildcard inside token "dec_*", want it to be the whole token ` +
-				`(the broker reads it as a literal character), got "wire.main.dec_*", want tokens, * and a final >`},
+			want: `subject is not valid: subject "wire.main.dec_*" has a wildcard inside token "dec_*", ` +
+				`where the broker reads it as a literal character; the entry is "wire.main.dec_*"; use tokens, * and a final >`},
 		{name: "subject of 1,024 bytes", op: contract.Op{Kind: contract.OpPublish, Subject: tpl("{P}." + strings.Repeat("x", 1024-len("wire.main.")))}},
 		{name: "subject of 1,025 bytes", op: contract.Op{Kind: contract.OpPublish, Subject: tpl("{P}." + strings.Repeat("x", 1025-len("wire.main.")))},
 			want: "subject is too long, got 1025 bytes, want at most 1024"},
@@ -79,7 +79,7 @@ func TestRefusedRows(t *testing.T) {
 		{name: "unknown consumer verb", op: contract.Op{Kind: contract.OpConsume, Consumer: "dmD", Verbs: []string{"pause"}}, want: `consumer verb "pause" is not known`},
 		{name: "unknown stream verb", op: contract.Op{Kind: contract.OpStream, Resource: "CHAT", Verbs: []string{"shred"}}, want: `stream verb "shred" is not known`},
 		{name: "unknown kv verb", op: contract.Op{Kind: contract.OpKV, Resource: "channels", Key: ptr("a"), Verbs: []string{"purge"}}, want: `kv verb "purge" is not known`},
-		{name: "kv of a stream", op: contract.Op{Kind: contract.OpKV, Resource: "CHAT", Key: ptr("a"), Verbs: []string{"put"}}, want: `resource "CHAT" is a stream, want a bucket`},
+		{name: "kv of a stream", op: contract.Op{Kind: contract.OpKV, Resource: "CHAT", Key: ptr("a"), Verbs: []string{"put"}}, want: `resource "CHAT" is a stream, not a bucket`},
 		{name: "unknown condition", op: contract.Op{Kind: contract.OpPublish, Subject: tpl("{P}.x")}, when: []contract.Cond{{Path: []string{"owner"}, Kind: "less"}},
 			want: `condition "less" is not known`},
 		{name: "each of a scalar", op: contract.Op{Kind: contract.OpPublish, Subject: tpl("{P}.{x}")}, each: []contract.Each{{As: "x", Path: []string{"owner"}}},
@@ -129,7 +129,7 @@ func TestOpenKeyForms(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = compile.Compile(s, "")
-	if want := "placeholder {cT} has no one form: profiles derive it as *.*.* and as *"; err == nil || !strings.Contains(err.Error(), want) {
+	if want := "placeholder {cT} has more than one form: profiles derive it as *.*.* and as *"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }

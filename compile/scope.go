@@ -206,7 +206,7 @@ func (s *Scope) BucketName(resource string) (string, error) {
 		return "", err
 	}
 	if !s.c.Resources[resource].Bucket {
-		return "", fmt.Errorf("resource %q is a stream, want a bucket", resource)
+		return "", fmt.Errorf("resource %q is a stream, not a bucket", resource)
 	}
 	return bucketOf(stream), nil
 }

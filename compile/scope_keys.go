@@ -21,7 +21,7 @@ func (s *Scope) openKey(name string) (*value, error) {
 			own := s.openShape(p, i)
 			joined, ok := joinShapes(shape, own, s.unbound)
 			if !ok {
-				return nil, fmt.Errorf("placeholder {%s} has no one form: profiles derive it as %s and as %s", name, shape, own)
+				return nil, fmt.Errorf("placeholder {%s} has more than one form: profiles derive it as %s and as %s", name, shape, own)
 			}
 			shape = joined
 		}

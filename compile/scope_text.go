@@ -214,8 +214,7 @@ func (s *Scope) missing(path []string) *problem.Problem {
 		at = strings.TrimPrefix(at+"."+name, ".")
 		v := values[name]
 		if v == nil {
-			return &problem.Problem{Kind: problem.Needed, About: at, Pos: pos, What: "parameter " + at + ": missing",
-				Got: "nothing", Want: describe(params[i].Type)}
+			return &problem.Problem{Kind: problem.Needed, About: at, Pos: pos, What: "parameter " + at + " is missing; it must be " + describe(params[i].Type)}
 		}
 		at, params, values = fieldsOf(v, at)
 	}

@@ -29,9 +29,9 @@ func TestAbsent(t *testing.T) {
 	}{
 		{"a field, of a file", in("inst", "x", file), []problem.Problem{{Pos: problem.Pos{File: "b.yaml", Line: 6, Col: 7},
 			Kind: problem.Needed, About: "capabilities.0.commands.0.instance",
-			What: "parameter capabilities.0.commands.0.instance: missing", Got: "nothing", Want: "uid", Hint: "row INSTANCE needs it"}}},
+			What: "parameter capabilities.0.commands.0.instance is missing; it must be text that fits uid", Hint: "row INSTANCE needs it"}}},
 		{"a parameter, of flags", in("one", "optional", flags), []problem.Problem{
-			{Kind: problem.Needed, About: "role", What: "parameter role: missing", Got: "nothing", Want: "actor", Hint: "row OPTIONAL-COND needs it"}}},
+			{Kind: problem.Needed, About: "role", What: "parameter role is missing; it must be text that fits actor", Hint: "row OPTIONAL-COND needs it"}}},
 		{"a sample", in("inst", "x", nil), []problem.Problem{{Pos: problem.Pos{File: "rows.yaml", Line: 9, Col: 3}, Row: "INSTANCE",
 			What: "placeholder {k.instance} has no value: give the parameter, or guard the row with when: {k.instance: present}"}}},
 	} {

@@ -138,9 +138,9 @@ func (t *templater) queues(out *Template) problem.Problems {
 			reported[e.Rows[0]] = true
 			row := out.row[e.Rows[0]]
 			probs = append(probs, &problem.Problem{Pos: row.Pos, Row: row.ID,
-				What: "the broker drops the queue entry, because another entry of its list holds a template",
-				Got:  quote(e.String()) + " beside " + quote(list[at].String()) + " of row " + list[at].Rows[0], Want: "no template in the list",
-				Hint: "mint without a template; or fix every parameter that its list names, so that the template is for one holder: " +
+				What: "the broker drops the queue entry " + quote(e.String()) + ", because " + quote(list[at].String()) + " of row " + list[at].Rows[0] +
+					" in the same list contains a template",
+				Hint: "mint without a template; or fix every parameter that its list names, so that the template is for one user: " +
 					strings.Join(t.names(list), ", ")})
 		}
 	}

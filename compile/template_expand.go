@@ -28,13 +28,13 @@ func (t *Template) UserTags(s *Scope) ([]string, error) {
 		if len(values) == 0 && tag.Required != "" {
 			row := t.row[tag.Required]
 			probs = append(probs, &problem.Problem{Pos: row.Pos, Row: row.ID,
-				What: "the template gives this row to every user, and the user has no tag " + tag.Name,
-				Got:  "no value of " + tag.about(), Want: "at least one", Hint: "give it one, or mint without a template"})
+				What: "the template grants this row to every user, but this user has no tag " + tag.Name + ", because " + tag.about() + " has no value",
+				Hint: "give it one, or mint without a template"})
 		}
 		for _, v := range values {
 			if strings.ContainsAny(v, " \t\r\n\f{}") {
-				probs = append(probs, &problem.Problem{What: "tag " + tag.Name + ": its value would change how the broker reads the template", Got: quote(v),
-					Want: "no white space and no braces"})
+				probs = append(probs, &problem.Problem{What: "tag " + tag.Name + " cannot be " + quote(v) +
+					": white space or braces would change how the broker reads the template"})
 			}
 			tags = append(tags, tag.Name+":"+v)
 		}
@@ -107,8 +107,8 @@ func (t *Template) Expand(tags []string, userKey string) (*PermissionSet, error)
 			}
 		}
 		if n := len(grants) - before; n > MaxExpansions {
-			return nil, &problem.Problem{What: "the template becomes too many entries", Got: fmt.Sprint(n),
-				Want: fmt.Sprintf("at most %d in each list, or the broker refuses the user", MaxExpansions),
+			return nil, &problem.Problem{What: fmt.Sprintf("the template expands to %d entries, but the broker refuses a user with more than %d in one list",
+				n, MaxExpansions),
 				Hint: "shorten the lists, or mint without a template"}
 		}
 	}
@@ -166,8 +166,8 @@ func (t *Template) Same(s *Scope, tags []string, userKey string) error {
 	name := [4]string{"publish allow", "publish deny", "subscribe allow", "subscribe deny"}
 	got, want := set.lists(), flat.lists()
 	for i := range got {
-		probs = append(probs, t.differs("gives this "+name[i]+", which the parameters do not", got[i], want[i])...)
-		probs = append(probs, t.differs("lacks this "+name[i]+" of the parameters", want[i], got[i])...)
+		probs = append(probs, t.differs("has a "+name[i]+" that the parameters do not produce", got[i], want[i])...)
+		probs = append(probs, t.differs("lacks a "+name[i]+" that the parameters produce", want[i], got[i])...)
 	}
 	return probs.Err()
 }
@@ -188,8 +188,7 @@ func (t *Template) differs(what string, list, from []Entry) problem.Problems {
 			continue
 		}
 		row := t.row[e.Rows[0]]
-		probs = append(probs, &problem.Problem{Pos: row.Pos, Row: row.ID, What: "the template " + what, Got: quote(e.String()),
-			Want: "the same authority in both forms",
+		probs = append(probs, &problem.Problem{Pos: row.Pos, Row: row.ID, What: "the template " + what + ": " + quote(e.String()),
 			Hint: "mint without a template"})
 	}
 	return probs

@@ -34,30 +34,30 @@ func TestTemplateRefusals(t *testing.T) {
 	}{
 		{name: "control", row: `each: [allowPublish as ch], publish: "{P}.chat.{owner}.{ch}"`},
 		{name: "a queue beside a template", row: `serve: {subject: "{P}.jobs", queue: "q"}`,
-			want: `row ROW: the broker drops the queue entry, because another entry of its list holds a template, got "wire.main.jobs q" beside "_INBOX_{{subject()}}.>" of row INBOX`},
+			want: `row ROW: the broker drops the queue entry "wire.main.jobs q", because "_INBOX_{{subject()}}.>" of row INBOX in the same list contains a template`},
 		{name: "a queue beside none", row: `serve: {subject: "{P}.jobs", queue: "q"}`, fixed: map[string]any{"connId": "cccccccccccccccccccccccccc"}},
 		{name: "a queue of a tag", row: `serve: {subject: "{P}.jobs", queue: "{actor}"}`, fixed: map[string]any{"connId": "cccccccccccccccccccccccccc"},
 			want: `row ROW: the broker drops the queue entry`},
 		{name: "two lists in one entry", row: `each: [as as a, bs as b], publish: "{P}.{a}.{b}"`, profile: "pair",
-			want: `row ROW: holds two tags that may have several values each, which the broker multiplies, got "wire.main.{{tag(as)}}.{{tag(bs)}}"`},
+			want: `row ROW: "wire.main.{{tag(as)}}.{{tag(bs)}}" contains two tags that may have several values each`},
 		{name: "one of them fixed", row: `each: [as as a, bs as b], publish: "{P}.{a}.{b}"`, profile: "pair", fixed: map[string]any{"bs": []any{"x", "y"}}},
 		{name: "records joined into one tag", row: `each: [capabilities as c, c.commands as k, k.targets as t], publish: "{P}.ep.{c.endpoint}.{k.name}.{t...}.{owner}"`},
 		{name: "records of several subjects", row: `each: [capabilities as c], consume: {stream: CHAT, name: "n_{c.endpoint}", filter: "{P}.chat.>", verbs: [create, info]}`,
-			want: `row ROW: iterates capabilities into several subjects, which one tag cannot stand for, got consume`},
+			want: `row ROW: one tag cannot replace capabilities in a consume row`},
 		{name: "records that no subject names", row: `each: [capabilities as c], publish: "{P}.x.{owner}"`,
-			want: `row ROW: iterates capabilities into several subjects`},
+			want: `row ROW: one tag cannot replace capabilities in a publish row`},
 		{name: "a value asked for", row: `when: {role: boss}, publish: "{P}.x.{role}"`,
-			want: `row ROW: asks for the value of parameter role, in which users of one template differ, got role equal`},
+			want: `row ROW: the condition role equal needs the value of parameter role, which differs between users of one template`},
 		{name: "a value asked for and fixed", row: `when: {role: boss}, publish: "{P}.x.{role}"`, fixed: map[string]any{"role": "boss"}},
-		{name: "absence", row: `when: {role: absent}, publish: "{P}.x.{owner}"`, want: `row ROW: asks for the value of parameter role`},
+		{name: "absence", row: `when: {role: absent}, publish: "{P}.x.{owner}"`, want: `row ROW: the condition role absent needs the value of parameter role`},
 		{name: "absence fixed", row: `when: {role: absent}, publish: "{P}.x.{owner}"`, fixed: map[string]any{"role": problem.Null{}}},
 		{name: "presence in the entry", row: `when: {role: present}, publish: "{P}.x.{role}"`},
 		{name: "a closing deny that a tag could meet", row: `subscribe: "{P}.in.{owner}.*"`},
 		{name: "a closing deny that a channel could meet", row: `subscribe: "{P}.in.*"}` + "\n" +
 			`- {id: OTHER, profile: agent, class: direct, cite: "§9", each: [allowSubscribe as ch], subscribe: "{P}.in.{ch}"`,
-			want: `row ROW: subscribe ends in *, and its closing deny may also take from the subscription "wire.main.in.{{tag(allowsubscribe)}}" of row OTHER`},
+			want: `row ROW: subscribe "wire.main.in.*" ends in *, and its closing deny may also take from the subscription "wire.main.in.{{tag(allowsubscribe)}}" of row OTHER`},
 		{name: "a closing deny over an inbox token", row: `subscribe: "_INBOX_{owner}.*"`,
-			want: `row ROW: subscribe ends in *, and its closing deny may also take from the subscription "_INBOX_{{subject()}}.>" of row INBOX`},
+			want: `row ROW: subscribe "_INBOX_{{tag(owner)}}.*" ends in *, and its closing deny may also take from the subscription "_INBOX_{{subject()}}.>" of row INBOX`},
 	} {
 		name := cmp.Or(tt.profile, "agent")
 		c := rowsContract(t, inboxRow+"- {id: ROW, profile: "+name+", class: direct, cite: \"§9\", "+tt.row+"}\n")
@@ -111,16 +111,16 @@ func TestTemplateUsers(t *testing.T) {
 		want string
 	}{
 		"one value less": {tags[1:], compile.PlaceholderKey, ""},
-		"one value more": {append(append([]string{}, tags...), "allowpublish:c"), compile.PlaceholderKey, `row POST: the template gives this publish allow, which the parameters do not, got "wire.main.chat.local.c"`},
-		"another key":    {tags, "U" + strings.Repeat("B", 55), `row INBOX: the template gives this subscribe allow`},
-		"a wider value":  {append(append([]string{}, tags...), "allowpublish:>"), compile.PlaceholderKey, `got "wire.main.chat.local.>"`},
+		"one value more": {append(append([]string{}, tags...), "allowpublish:c"), compile.PlaceholderKey, `row POST: the template has a publish allow that the parameters do not produce: "wire.main.chat.local.c"`},
+		"another key":    {tags, "U" + strings.Repeat("B", 55), `row INBOX: the template has a subscribe allow`},
+		"a wider value":  {append(append([]string{}, tags...), "allowpublish:>"), compile.PlaceholderKey, `do not produce: "wire.main.chat.local.>"`},
 	} {
 		if err := template.Same(s, tt.tags, tt.key); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: got %v, want an error with %s", name, err, tt.want)
 		}
 	}
 	if _, _, err := use(func(v map[string]any) { delete(v, "allowSubscribe") }); err == nil ||
-		!strings.Contains(err.Error(), "row READ: the template gives this row to every user, and the user has no tag allowsubscribe") {
+		!strings.Contains(err.Error(), "row READ: the template grants this row to every user, but this user has no tag allowsubscribe") {
 		t.Errorf("no channel to read: got %v, want a refusal of row READ", err)
 	}
 	many := []any{}
@@ -131,7 +131,7 @@ func TestTemplateUsers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := template.Same(s, tags, compile.PlaceholderKey); err == nil || !strings.Contains(err.Error(), "too many entries, got") {
+	if err := template.Same(s, tags, compile.PlaceholderKey); err == nil || !strings.Contains(err.Error(), "the template expands to 4099 entries") {
 		t.Errorf("%d channels: got %v, want a refusal", len(many), err)
 	}
 }

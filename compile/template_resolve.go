@@ -79,8 +79,9 @@ func (t *templater) opened(row *contract.Row) (own *contract.Row, guards []strin
 		case cond.Kind == contract.CondPresent && o.op != "" && len(cond.Path) == 1:
 			guards = append(guards, o.op)
 		default:
-			return nil, nil, &problem.Problem{What: "asks for the value of parameter " + o.param.Name + ", in which users of one template differ",
-				Got: strings.Join(cond.Path, ".") + " " + string(cond.Kind), Want: "a value of the template", Hint: fixHint(o.param.Name)}
+			return nil, nil, &problem.Problem{What: "the condition " + strings.Join(cond.Path, ".") + " " + string(cond.Kind) +
+				" needs the value of parameter " + o.param.Name + ", which differs between users of one template",
+				Hint: fixHint(o.param.Name)}
 		}
 	}
 	return own, guards, nil
@@ -95,8 +96,9 @@ func (t *templater) spliced(own *contract.Row, j *joinedRow) error {
 		}
 	}
 	if len(j.span.Parts) == 0 {
-		return &problem.Problem{What: "iterates " + strings.Join(lists, ", ") + " into several subjects, which one tag cannot stand for",
-			Got: string(own.Op.Kind), Want: "publish, subscribe, a kv put or a keyed direct-get", Hint: fixHint(lists...)}
+		return &problem.Problem{What: "one tag cannot replace " + strings.Join(lists, ", ") + " in a " + string(own.Op.Kind) +
+			" row, which has several subjects for each value; only publish, subscribe, a kv put or a keyed direct-get can use a tag",
+			Hint: fixHint(lists...)}
 	}
 	at := opTemplate(&own.Op)
 	parts := slices.Concat(at.Parts[:j.first], []contract.Part{{Lit: tagOperation(j.tag.Name)}}, at.Parts[j.first+len(j.span.Parts):])
@@ -121,7 +123,7 @@ func (t *templater) entry(g *Grant, guards []string) error {
 		}
 	}
 	if len(several) > 1 {
-		return &problem.Problem{What: "holds two tags that may have several values each, which the broker multiplies", Got: quote(text), Want: "one",
+		return &problem.Problem{What: quote(text) + " contains two tags that may have several values each, and the broker would grant every combination",
 			Hint: fixHint(t.tagOf(several[0]).Param)}
 	}
 	for _, op := range guards {

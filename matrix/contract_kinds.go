@@ -51,7 +51,8 @@ func (l *loader) kindKey(n source.Node, key contract.Template) {
 	}
 	for _, part := range key.Parts {
 		if strings.ContainsAny(part.Lit, "*>") {
-			n.Fail("key holds a wildcard", fmt.Sprintf("%q", key.Source), "literal tokens and placeholders", "use a placeholder, and unbound: \"*\" in the row")
+			n.Fail(fmt.Sprintf("key %q contains a wildcard; use only literal tokens and placeholders", key.Source), "", "",
+				"use a placeholder, and unbound: \"*\" in the row")
 			return
 		}
 	}
@@ -66,7 +67,8 @@ func (l *loader) thirdParty(n source.Node) {
 	name := declared(m.Need("name"), l.c.Grammars, "grammar")
 	t := &contract.ThirdParty{Kinds: l.c.Grammars[name], Where: profiles.Flags(m.Get("where"))}
 	if t.Kinds != nil && t.Kinds.AsToken == nil {
-		m.Get("name").Fail(fmt.Sprintf("grammar %q cannot turn a name into one token", name), "", "a dotted grammar with as-token", "a kind is one token of subjects, names and keys")
+		m.Get("name").Fail(fmt.Sprintf("grammar %q cannot turn a name into one token; use a dotted grammar with as-token", name), "", "",
+			"a kind is one token of subjects, names and keys")
 	}
 	l.c.ThirdParty = t
 }
@@ -80,9 +82,12 @@ func (l *loader) thirdPartyName(f source.Field) bool {
 	case t == nil || t.Kinds == nil:
 		f.Key.Fail(fmt.Sprintf("kind %q: contract %s does not allow third-party kinds", f.Name, l.c.Base.Name), "", "", "its contract.yaml would need the key third-party")
 	case !strings.Contains(f.Name, "."):
-		f.Key.Fail(fmt.Sprintf("kind name %q is not reverse-DNS", f.Name), "", "two labels or more joined by '.'", "name it below a domain of your own, such as com.acme."+f.Name)
+		f.Key.Fail(fmt.Sprintf("kind name %q is not reverse-DNS; use two or more labels joined by '.'", f.Name), "", "",
+			"name it below a domain of your own, such as com.acme."+f.Name)
 	case !fitsDotted(t.Kinds, f.Name):
-		f.Key.Fail(fmt.Sprintf("kind name %q does not fit grammar %s", f.Name, t.Kinds.Name), "", t.Kinds.Source+" joined by '.'"+atMost(t.Kinds.Max), t.Kinds.Hint)
+		f.Key.Fail(fmt.Sprintf("kind name %q does not fit grammar %s; use %s joined by '.'%s", f.Name, t.Kinds.Name, t.Kinds.Source,
+			atMost(t.Kinds.Max)), "", "",
+			t.Kinds.Hint)
 	default:
 		return true
 	}
@@ -116,11 +121,11 @@ func (l *loader) thirdPartyKind(f source.Field, m source.Map, k *contract.Kind) 
 		if !at.Given() {
 			at = f.Key
 		}
-		at.Fail(fmt.Sprintf("kind %q lacks the flags that contract %s requires of third-party kinds", k.Name, l.c.Base.Name), fmt.Sprintf("%s: %t", flag, !where[flag]),
-			fmt.Sprintf("%s: %t", flag, where[flag]), "no row of the base covers such a kind, and an overlay's rows may not")
+		at.Fail(fmt.Sprintf("kind %q must have %s: %t, because contract %s requires it of third-party kinds", k.Name, flag, where[flag], l.c.Base.Name), "", "",
+			"no row of the base covers such a kind, and an overlay's rows may not")
 	}
 	if key, token := m.Get("key"), k.Token(); key.IsText() && k.Key.Source != token && !strings.HasPrefix(k.Key.Source, token+".") {
-		key.Fail(fmt.Sprintf("key of kind %q is outside its own prefix", k.Name), fmt.Sprintf("%q", k.Key.Source), fmt.Sprintf("%q as its first token", token), "")
+		key.Fail(fmt.Sprintf("key %q of kind %q must have %q as its first token", k.Key.Source, k.Name, token), "", "", "")
 	}
 }
 
@@ -134,7 +139,8 @@ func (l *loader) kindsApart() {
 				first, second = b, a
 			}
 			if w, ok := l.sharedKey(a, b); ok {
-				l.kindAt[second.Name].Fail(fmt.Sprintf("kinds %q and %q (%s) share a key", second.Name, first.Name, first.Pos), fmt.Sprintf("%q", w), "keys of their own", "")
+				l.kindAt[second.Name].Fail(fmt.Sprintf("kinds %q and %q (%s) share the key %q; give each its own keys", second.Name, first.Name, first.Pos,
+					w), "", "", "")
 			}
 		}
 	}

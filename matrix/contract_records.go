@@ -19,7 +19,7 @@ func (l *loader) records(n, variants source.Node) {
 			continue
 		}
 		if _, taken := l.c.Grammars[f.Name]; taken {
-			f.Key.Fail(fmt.Sprintf("record %q has the name of a grammar", f.Name), "", "another name", "")
+			f.Key.Fail(fmt.Sprintf("record %q has the name of a grammar; use another name", f.Name), "", "", "")
 			continue
 		}
 		l.c.Records[f.Name] = &contract.Record{Name: f.Name, Pos: f.Key.Pos()}
@@ -31,7 +31,7 @@ func (l *loader) records(n, variants source.Node) {
 	}
 	for _, f := range fields {
 		if r := l.c.Records[f.Name]; r != nil && containsRecord(r, r, map[*contract.Record]bool{}) {
-			f.Key.Fail(fmt.Sprintf("record %q holds itself", f.Name), "", "a record of finite depth", "")
+			f.Key.Fail(fmt.Sprintf("record %q contains itself", f.Name), "", "", "")
 			r.Fields, r.Cases = nil, nil // break the cycle, so that later walks end
 		}
 	}
@@ -53,7 +53,7 @@ func (l *loader) record(r *contract.Record, n source.Node) {
 	r.Cases = map[string][]*contract.Param{}
 	for _, f := range n.Map("one-of").Get("one-of").Fields() {
 		if !contract.IsName(f.Name) {
-			f.Key.Fail(fmt.Sprintf("case name %q is not valid", f.Name), "", "a letter, then letters, digits, '-' or '_'", "")
+			f.Key.Fail(fmt.Sprintf("case name %q is not valid; use a letter, then letters, digits, '-' or '_'", f.Name), "", "", "")
 			continue
 		}
 		r.Cases[f.Name] = l.fields(f.Value.Entries())
@@ -64,7 +64,7 @@ func (l *loader) fields(entries []source.Field) []*contract.Param {
 	var out []*contract.Param
 	for _, f := range entries {
 		if !contract.IsName(f.Name) {
-			f.Key.Fail(fmt.Sprintf("field name %q is not valid", f.Name), "", "a letter, then letters, digits, '-' or '_'", "")
+			f.Key.Fail(fmt.Sprintf("field name %q is not valid; use a letter, then letters, digits, '-' or '_'", f.Name), "", "", "")
 			continue
 		}
 		out = append(out, l.types.Param(f.Name, f.Value))
@@ -84,7 +84,7 @@ func (l *loader) siblings(n source.Node, r *contract.Record) {
 	for _, fields := range all {
 		for _, f := range fields {
 			if f.From != "" || f.Also != "" {
-				n.Fail(fmt.Sprintf("field %s of a record uses a key that only parameters may have", f.Name), "", "no also, from or list default", "")
+				n.Fail(fmt.Sprintf("field %s of a record cannot have also, from or a list default; only parameters can", f.Name), "", "", "")
 			}
 		}
 		profiles.Siblings(n, fields)
@@ -149,7 +149,7 @@ func (l *loader) variant(f source.Field) {
 		f.Key.Undeclared(fmt.Sprintf("record %q", f.Name), "", source.Suggest(f.Name, sorted.Keys(l.c.Records)))
 		return
 	case r.Cases == nil:
-		f.Key.Fail(fmt.Sprintf("record %q has no cases", f.Name), "", "a record with one-of", "")
+		f.Key.Fail(fmt.Sprintf("record %q has no cases; a variant needs a record with one-of", f.Name), "", "", "")
 		return
 	case l.c.Variants[f.Name] != nil:
 		again(f.Key, fmt.Sprintf("variant %q is declared twice", f.Name), "another name", l.c.Variants[f.Name].Pos)
@@ -170,7 +170,7 @@ func (l *loader) variant(f source.Field) {
 		}
 	}
 	if len(missing) > 0 && f.Value.IsMap() {
-		f.Value.Fail(fmt.Sprintf("variant %s leaves out cases", f.Name), strings.Join(sorted.Keys(v.Cases), ", "), "also "+strings.Join(missing, ", "), "")
+		f.Value.Fail(fmt.Sprintf("variant %s must also list the cases %s", f.Name, strings.Join(missing, ", ")), "", "", "")
 	}
 	l.c.Variants[f.Name] = v
 }
@@ -185,9 +185,9 @@ func (l *loader) variantTokens(n source.Node, fields []*contract.Param) []contra
 		for _, p := range t.Parts {
 			i := slices.IndexFunc(fields, func(f *contract.Param) bool { return len(p.Path) == 1 && f.Name == p.Path[0] })
 			if p.Splice {
-				item.Fail("splice inside a variant", fmt.Sprintf("%q", t.Source), "plain placeholders", "")
+				item.Fail(fmt.Sprintf("a variant cannot contain a splice, as %q does; use plain placeholders", t.Source), "", "", "")
 			} else if i >= 0 && fields[i].Optional {
-				item.Fail(fmt.Sprintf("field %q of a variant is optional", p.Path[0]), "", "a required field", "")
+				item.Fail(fmt.Sprintf("field %q is optional, but a variant can use only required fields", p.Path[0]), "", "", "")
 			}
 		}
 		malformed(item, samplesOf(t)...)

@@ -72,7 +72,7 @@ func embeddedBundle(name string) (*bundle, error) {
 func parseEmbedded(name string) (*bundle, error) {
 	names := EmbeddedNames()
 	if !slices.Contains(names, name) {
-		return nil, fmt.Errorf("contract %q is not embedded, want one of %s", name, strings.Join(names, ", "))
+		return nil, fmt.Errorf("contract %q is not embedded; use one of %s", name, strings.Join(names, ", "))
 	}
 	profileFiles, err := profiles.FS(name)
 	if err != nil {

@@ -40,7 +40,7 @@ func LoadDir(dir string) (*contract.Contract, error) {
 	if info, err := os.Stat(dir); err != nil {
 		return nil, fmt.Errorf("contract directory: %w", err)
 	} else if !info.IsDir() {
-		return nil, fmt.Errorf("contract %s is a file, want the directory that holds %s", dir, contractFile)
+		return nil, fmt.Errorf("contract %s is a file; name the directory that contains %s", dir, contractFile)
 	}
 	return load(os.DirFS(dir), ".", filepath.ToSlash(dir))
 }
@@ -86,7 +86,7 @@ func (b *bundle) findBase() error {
 		name, names := f.Value.Text(), EmbeddedNames()
 		if !slices.Contains(names, name) {
 			if name != "" {
-				f.Value.Fail(fmt.Sprintf("contract %q does not ship with the tool", name), "", "one of "+strings.Join(names, ", "),
+				f.Value.Fail(fmt.Sprintf("contract %q does not ship with the tool; use one of %s", name, strings.Join(names, ", ")), "", "",
 					source.Suggest(name, OverlayNames()))
 			}
 			return b.r.Err()
@@ -165,7 +165,7 @@ func (b *bundle) profileFiles(fsys fs.FS, dir, label string) {
 		}
 	}
 	if len(names) == 0 && !b.overlay() {
-		b.fail(label, "no profile files", "profiles/*.yaml")
+		b.fail(label, "the contract has no profile files", "profiles/*.yaml")
 	}
 }
 
@@ -198,5 +198,5 @@ func reason(err error) string {
 }
 
 func (b *bundle) fail(file, what, want string) {
-	b.r.Add(source.Error{Pos: problem.Pos{File: file, Line: 1, Col: 1}, What: what, Want: want})
+	b.r.Add(source.Error{Pos: problem.Pos{File: file, Line: 1, Col: 1}, What: strings.TrimSuffix(what+"; use "+want, "; use ")})
 }

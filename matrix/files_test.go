@@ -27,7 +27,7 @@ func TestMisnamedFiles(t *testing.T) {
 		"docs/rows.yaml":        "", // other directories are ignored
 		"ROWS.YAML":             `file "ROWS.YAML" is not part of a contract`,
 		"rows-more.yml":         `file "rows-more.yml" is not part of a contract`,
-		"rows-d.yaml/x":         "file is a directory, want a file",
+		"rows-d.yaml/x":         "file is a directory, not a file",
 		"profiles/More.Yaml":    `file "More.Yaml" is not part of a contract`,
 		"profiles/sub/all.yaml": "a directory among the profiles is not read",
 	} {

@@ -261,7 +261,7 @@ func TestLoadMissingFiles(t *testing.T) {
 		return strings.HasPrefix(name, "c/profiles/") || strings.HasPrefix(name, "c/rows")
 	})
 	_, err := Load(fsys, "c")
-	for _, want := range []string{"c/profiles:1:1: no profile files, want profiles/*.yaml\n", "c/rows.yaml:1:1: file is missing"} {
+	for _, want := range []string{"c/profiles:1:1: the contract has no profile files; use profiles/*.yaml\n", "c/rows.yaml:1:1: file is missing"} {
 		if err == nil || !strings.Contains(err.Error()+"\n", want) {
 			t.Errorf("without profiles and rows, got %v, want %q", err, want)
 		}
@@ -298,7 +298,7 @@ func TestLoadDirRefusesHugeAndOddFiles(t *testing.T) {
 	if err := os.WriteFile(huge, bytes.Repeat([]byte("# comment\n"), source.MaxBytes/10+1), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := LoadDir(dir); err == nil || !strings.Contains(err.Error(), "rows-huge.yaml:1:1: file is too large") {
+	if _, err := LoadDir(dir); err == nil || !strings.Contains(err.Error(), "rows-huge.yaml:1:1: file is larger than the limit") {
 		t.Errorf("huge file, got %v", err)
 	}
 	if err := os.Remove(huge); err != nil {
@@ -335,7 +335,7 @@ func TestEmbedded(t *testing.T) {
 			}
 		}
 	}
-	if _, err := Embedded("nowhere"); err == nil || !strings.Contains(err.Error(), `contract "nowhere" is not embedded, want one of `) {
+	if _, err := Embedded("nowhere"); err == nil || !strings.Contains(err.Error(), `contract "nowhere" is not embedded; use one of `) {
 		t.Errorf("unknown contract, got %v", err)
 	}
 }
@@ -352,7 +352,7 @@ func TestLoadRefusesDoubling(t *testing.T) {
 		symbols += fmt.Sprintf(", S%d: \"{S%d}.{S%d}\"", i+1, i, i)
 	}
 	for _, tt := range []struct{ file, old, new, want string }{
-		{"c/profiles/people.yaml", "  derive: {me: \"{user}\", dash: \"{user}-{me}\"", derive, "d10 is too long, got more than 1024 bytes, want at most 1024"},
+		{"c/profiles/people.yaml", "  derive: {me: \"{user}\", dash: \"{user}-{me}\"", derive, "d10 is longer than the limit of 1024 bytes"},
 		{"c/contract.yaml", "subjects: {P: \"depot.{space}\"", symbols, "S4 has too many tokens, got 32, want at most 16"},
 	} {
 		fsys := base(t)

@@ -95,7 +95,7 @@ const policyHint = "cotalctl explain policy lists every key"
 
 func (p *policy) read(root source.Node) {
 	if root.Has("contract") && !root.Has("policy") {
-		root.Fail("this file is part of a contract directory", "", "a policy", "name the directory instead of the file")
+		root.Fail("this file is part of a contract directory, not a policy", "", "", "name the directory instead of the file")
 		return
 	}
 	if !wantMap(root, "the policy", "begin with policy: NAME, then profiles:") {

@@ -82,12 +82,12 @@ func (c *policyConsumer) readName(n source.Node) bool {
 		}
 	}
 	if written != "" && written != c.name {
-		return phrase{at: n, text: written}.fail("would be shared by holders with different filters",
+		return phrase{at: n, text: written}.fail("would be shared by users with different filters",
 			fmt.Sprintf("write consumer: %q", c.name))
 	}
 	for _, text := range placeholder().FindAllString(c.name, -1) {
 		if p := c.owner.param(c.at, strings.Trim(text, "{}")); p.kind == paramDotted || p.admits(`_/\`) {
-			c.at.Fail(text+" cannot be part of a consumer's name", "", `a parameter without '.', '_', '/' and '\'`,
+			c.at.Fail(text+` cannot be part of a consumer's name, because it can contain '.', '_', '/' or '\'`, "", "",
 				"remove it from params, or narrow its expression")
 			return false
 		}
@@ -99,9 +99,9 @@ func (c *policyConsumer) readName(n source.Node) bool {
 func (c *policyConsumer) creatable() bool {
 	switch {
 	case c.create && len(c.filters) > 1:
-		c.at.Fail("a holder that may create a consumer with several filters can choose any", "", "", "remove create: true; apply makes it")
+		c.at.Fail("a user that may create a consumer with several filters can choose any filter", "", "", "remove create: true; apply creates it")
 	case !c.create && c.perHolder():
-		c.at.Fail("apply cannot make consumer "+c.name+" for each holder", "", "", "write one filter, and leave out create: false")
+		c.at.Fail("apply cannot create consumer "+c.name+" for each user", "", "", "write one filter, and leave out create: false")
 	case !c.create && c.store.domain != "" && len(c.filters) > 0:
 		c.at.Fail("apply cannot set the filter of a consumer in domain "+c.store.domain, "", "",
 			"write one filter without create: false, or name an existing consumer without a filter")
@@ -170,7 +170,7 @@ func (pr *policyProfile) protectConsumers() {
 			}
 			done[c.id()] = true
 			if c.perHolder() {
-				r.item.Fail(fmt.Sprintf("%s of %s would reach every holder's consumer %s (line %d)", r.item.Name(), c.store.name, c.name,
+				r.item.Fail(fmt.Sprintf("%s of %s would reach every user's consumer %s (line %d)", r.item.Name(), c.store.name, c.name,
 					c.at.Pos().Line), "", "", "write consume instead: a consumer that is named by a parameter cannot be denied")
 			} else if verbs := pr.deniedVerbs(c); len(verbs) > 0 {
 				pr.row(r.item, source.Object{"effect": "deny",

@@ -93,7 +93,7 @@ func readWrite(n source.Node) (read, write bool) {
 		case "write":
 			write = true
 		default:
-			item.Fail("do", strconv.Quote(word), "read or write", doHint(word))
+			item.Fail("do must be read or write, not "+strconv.Quote(word), "", "", doHint(word))
 		}
 	}
 	return read || !n.Given(), write
@@ -201,7 +201,7 @@ var manageVerbs = map[string][]string{"purge": {"purge"}, "update": {"create", "
 func (pr *policyProfile) manage(n source.Node) {
 	const form = "write manage: {stream: NAME, do: purge}"
 	if !n.IsMap() {
-		n.Fail("manage does not say what to do", "", "a map", form)
+		n.Fail("manage must be a map that says what to do", "", "", form)
 		return
 	}
 	m := n.Map("stream", "bucket", "object", "do")
@@ -240,8 +240,9 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 			}
 		}
 		if len(reached) == 0 && len(held) > 0 {
-			r.filter.at.Fail(fmt.Sprintf("filter %q matches nothing that stream %s stores", r.filter.text, r.store.name), "",
-				"a part of "+strings.Join(held, ", "), "correct the filter, or add it to the subjects of the stream")
+			r.filter.at.Fail(fmt.Sprintf("filter %q matches nothing that stream %s stores; use a part of %s", r.filter.text, r.store.name,
+				strings.Join(held, ", ")), "", "",
+				"correct the filter, or add it to the subjects of the stream")
 		}
 		for _, deny := range pr.denies {
 			if slices.ContainsFunc(reached, deny.overlaps) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"regexp/syntax"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
@@ -69,7 +68,7 @@ func (pr *policyProfile) readParams() {
 	for _, f := range namedEntries(pr.m.Get("params")) {
 		kind := f.Value.Text()
 		if contract.IsName(kind) && !slices.Contains(paramKinds, kind) {
-			f.Value.Fail("parameter "+f.Name, strconv.Quote(kind), "token, dotted, list or a regular expression",
+			f.Value.Fail(fmt.Sprintf("parameter %s must be token, dotted, list or a regular expression, not %q", f.Name, kind), "", "",
 				source.Suggest(kind, paramKinds))
 		}
 		pr.param(f.Value, f.Name).kind = kind
@@ -134,6 +133,6 @@ func (pr *policyProfile) iterate(row source.Object) []string {
 func (pr *policyProfile) needOwnInbox(s phrase) {
 	private := cmp.Or(textOf(pr.inbox()), inboxPrivate) == inboxPrivate
 	if private && len(s.params) > 0 && !slices.ContainsFunc(sorted.Values(pr.params), (*policyParam).oneToken) {
-		s.fail("differs between holders, but they all have the same inbox", "add user: token to params, which gives each an inbox")
+		s.fail("differs between users, but they all have the same inbox", "add user: token to params, which gives each an inbox")
 	}
 }

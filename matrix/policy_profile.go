@@ -63,7 +63,7 @@ func (p *policy) readProfile(f source.Field) {
 		switch read := policyOps[line.Name]; {
 		case read == nil:
 		case pr.admin:
-			line.Key.Fail(line.Name+" beside admin: true, which grants everything", "", "", "remove one of them")
+			line.Key.Fail(line.Name+" cannot be used with admin: true, which grants everything", "", "", "remove one of them")
 		default:
 			for _, item := range line.Value.OneOrMore() {
 				read(pr, item)

@@ -87,7 +87,7 @@ func (p *policy) storeName(f source.Field, kind *storeKind) bool {
 	case first != nil:
 		what = fmt.Sprintf("is taken by the %s in line %d", first.kind.noun, first.key.Pos().Line)
 	case kind == kindStream && (strings.HasPrefix(f.Name, "KV_") || strings.HasPrefix(f.Name, "OBJ_")):
-		what, hint = "is that of a bucket or an object store", "declare it under buckets: or objects:, without the prefix"
+		what, hint = "has the prefix of a bucket or an object store", "declare it under buckets: or objects:, without the prefix"
 	default:
 		return true
 	}
@@ -119,7 +119,7 @@ func (p *policy) checkAges(c *contract.Contract) {
 		window, _ := c.Resources[st.name].Config["duplicate_window"].(int64)
 		switch what := st.kind.noun + " " + st.name; {
 		case age > 0 && time.Duration(age) < 100*time.Millisecond:
-			st.key.Fail(what+" keeps messages too briefly", time.Duration(age).String(), "100ms or more", "minutes are written 5m")
+			st.key.Fail(what+" must keep messages for 100ms or more, not "+time.Duration(age).String(), "", "", "minutes are written 5m")
 		case age > 0 && window > age:
 			st.key.Fail(what+" has a duplicate_window longer than it keeps messages", "", "", "lower duplicate_window, or remove it")
 		}
@@ -162,10 +162,10 @@ func (pr *policyProfile) open(item, n source.Node, kind *storeKind) *policyStore
 	case st == nil:
 		pr.policy.undeclared(item.Name(), n, kind)
 	case st.kind != kind:
-		n.Fail(fmt.Sprintf("%s is declared under %s", name, st.kind.section), "", "one of the "+kind.section,
+		n.Fail(fmt.Sprintf("%s is declared under %s, not under %s", name, st.kind.section, kind.section), "", "",
 			"consume and read are for streams, kv is for buckets, object for object stores")
 	case st.account != pr.account:
-		n.Fail(fmt.Sprintf("%s %s is in account %s, and the profile in %s", kind.noun, name, st.account, pr.account), "", "",
+		n.Fail(fmt.Sprintf("%s %s is in account %s, but the profile is in %s", kind.noun, name, st.account, pr.account), "", "",
 			"give both the same account")
 	default:
 		pr.accountInfo(item, st.domain)
@@ -191,7 +191,7 @@ func (p *policy) undeclared(op string, n source.Node, kind *storeKind) {
 		written = strconv.Quote(written)
 	}
 	if (op == "consume" || op == "read") && strings.Contains(name, ".") {
-		n.Fail(op+" takes a stream", fmt.Sprintf("the subject %q", name), "",
+		n.Fail(fmt.Sprintf("%s takes a stream, not the subject %q", op, name), "", "",
 			fmt.Sprintf("write %s: {stream: %s, filter: %s}", op, stream, written))
 		return
 	}

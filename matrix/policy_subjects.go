@@ -84,15 +84,15 @@ func (s phrase) spelled() bool {
 	key, words := s.at.Name(), strings.Fields(s.text)
 	switch {
 	case strings.Contains(s.text, ","):
-		return s.fail("holds a comma", fmt.Sprintf("several are written %s: [a, b]", key))
+		return s.fail("contains a comma", fmt.Sprintf("several are written %s: [a, b]", key))
 	case len(words) == 2 && slices.Contains([]string{"serve", "subscribe", "subject"}, key):
-		return s.fail("holds a space", fmt.Sprintf("write %s: %s; it admits every queue group", key, problem.Redact(words[0])))
+		return s.fail("contains a space", fmt.Sprintf("write %s: %s; it admits every queue group", key, problem.Redact(words[0])))
 	case strings.ContainsFunc(s.text, unicode.IsSpace):
-		return s.fail("holds a space", fmt.Sprintf("join tokens with dots; several are written %s: [a, b]", key))
+		return s.fail("contains a space", fmt.Sprintf("join tokens with dots; several are written %s: [a, b]", key))
 	case strings.ContainsAny(s.text, "\"'“”‘’"):
-		return s.fail("holds a quote", `put a plain " at both ends, or at neither`)
+		return s.fail("contains a quote", `put a plain " at both ends, or at neither`)
 	case strings.ContainsFunc(s.text, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return s.fail("holds an invisible character", "type it again")
+		return s.fail("contains an invisible character", "type it again")
 	case strings.HasSuffix(s.text, "/#") || strings.Contains(s.text, "/+") || strings.Contains(s.text, "/{"):
 		return s.fail("is an MQTT topic", "write it as a subject: . for /, * for + and > for #")
 	}
@@ -125,11 +125,11 @@ func (s phrase) ordinary() bool {
 func (s phrase) unreserved() bool {
 	switch first := s.firstToken(); {
 	case first == "$JS":
-		return s.fail("is the JetStream API", "say what for: consume, read, kv, object, inspect or manage; anything else goes below rows:")
+		return s.fail("is the JetStream API", "say what it is for: consume, read, kv, object, inspect or manage; anything else goes below rows:")
 	case first == "$KV":
-		return s.fail("is the inside of a bucket", "write kv: {bucket: NAME, keys: KEYS, do: [read, write]}")
+		return s.fail("is an internal subject of a bucket", "write kv: {bucket: NAME, keys: KEYS, do: [read, write]}")
 	case first == "$O" || first == "$OBJ":
-		return s.fail("is the inside of an object store", "write object: {bucket: NAME, do: [read, write]}")
+		return s.fail("is an internal subject of an object store", "write object: {bucket: NAME, do: [read, write]}")
 	case strings.HasPrefix(first, subject.Inbox) || first == "_R_" || first == "_GR_":
 		return s.fail("is an inbox", "leave it out: every profile gets its own inbox, and serve grants the answers")
 	case slices.Contains([]string{"$MQTT", "$JSC", "$NRG", "$GR", "$LDS"}, first):

@@ -18,11 +18,11 @@ func wantMap(n source.Node, what, hint string) bool {
 	case n.IsMap():
 		return true
 	case n.IsList():
-		n.Fail(what+" is a list", "", "a map", hint)
+		n.Fail(what+" must be a map, not a list", "", "", hint)
 	case n.IsNull():
-		n.Fail(what+" is empty", "", "a map", "indent the lines that belong to it, or remove it")
+		n.Fail(what+" is empty, but must be a map", "", "", "indent the lines that belong to it, or remove it")
 	default:
-		n.Fail(what+" is a single value", "", "a map", "write KEY: VALUE, with a space after the colon")
+		n.Fail(what+" must be a map, not a single value", "", "", "write KEY: VALUE, with a space after the colon")
 	}
 	return false
 }

@@ -66,7 +66,9 @@ func testLine(n source.Node, test contract.Test, c *contract.Contract) contract.
 		n.Fail("test "+test.User+": a line is not text", "", "", "write it without a colon, such as publish orders.created")
 		return test
 	}
-	fail := func(want, hint string) { n.Fail("test "+test.User, strconv.Quote(n.Text()), want, hint) }
+	fail := func(want, hint string) {
+		n.Fail("test "+test.User+": "+strconv.Quote(n.Text())+" must "+want, "", "", hint)
+	}
 	words, length := strings.Fields(n.Text()), 1
 	if len(words) > 1 && words[0] == "kv" {
 		length = 2
@@ -76,10 +78,11 @@ func testLine(n source.Node, test contract.Test, c *contract.Contract) contract.
 	form, ops := testForms[test.Op], sorted.Keys(testForms)
 	switch {
 	case form == "":
-		fail("one of "+strings.Join(ops, ", ")+" first", cmp.Or(source.Suggest(test.Op, ops), "such as publish a.b, or kv read sessions alice.>"))
+		fail("begin with one of "+strings.Join(ops, ", "), cmp.Or(source.Suggest(test.Op, ops),
+			"write a line such as publish a.b, or kv read sessions alice.>"))
 		return test
 	case len(args) == 0 || len(args) > len(strings.Fields(form)):
-		fail(test.Op+" "+form, "write one line for each subject")
+		fail("have the form "+test.Op+" "+form, "write one line for each subject")
 		return test
 	case form == "SUBJECT":
 		test.Subject = args[0]
@@ -87,9 +90,9 @@ func testLine(n source.Node, test contract.Test, c *contract.Contract) contract.
 		test.Resource, test.Subject = testStore(n, test, args[0], c), strings.Join(args[1:], "")
 	}
 	if strings.ContainsAny(test.Subject, "{}") {
-		fail("no placeholder", "write the value itself, such as alice")
+		fail("not contain a placeholder", "write the value itself, such as alice")
 	} else if _, err := subject.ParseStrict(cmp.Or(test.Subject, ">")); err != nil {
-		fail("a valid subject", err.Error())
+		fail("name a valid subject", err.Error())
 	}
 	return test
 }

@@ -89,7 +89,7 @@ func syncOf(n source.Node, config map[string]any) string {
 	sync := n.OneOf(contract.SyncAlways)
 	for _, bad := range [][2]string{{"storage", "memory"}, {"persist_mode", "async"}} {
 		if config[bad[0]] == bad[1] {
-			n.Fail(fmt.Sprintf("sync: always has no effect beside %s: %s", bad[0], bad[1]), "", "one of them", "")
+			n.Fail(fmt.Sprintf("sync: always has no effect with %s: %s; remove one of them", bad[0], bad[1]), "", "", "")
 		}
 	}
 	return sync

@@ -102,7 +102,7 @@ var consumerKeys = []ConfigKey{
 	{Name: "backoff", Kind: KeyFixed, Why: "ack_wait is the one redelivery delay"},
 	{Name: "deliver_group", Kind: KeyFixed, Why: "push consumers are refused"},
 	{Name: "deliver_policy", Kind: KeyFixed, Why: "write start: all, new or after-frontier"},
-	{Name: "deliver_subject", Kind: KeyFixed, Why: "push consumers are refused: the subject is free in the request body"},
+	{Name: "deliver_subject", Kind: KeyFixed, Why: "push consumers are refused: permissions cannot limit the deliver subject"},
 	{Name: "description", Kind: KeyText, Default: ""},
 	{Name: "direct", Kind: KeyFixed, Why: "internal to the broker"},
 	{Name: "durable_name", Kind: KeyFixed, Why: "name: is the template of the consumer"},
@@ -123,8 +123,8 @@ var consumerKeys = []ConfigKey{
 	{Name: "name", Kind: KeyFixed, Why: "name: is the template of the consumer"},
 	{Name: "num_replicas", Kind: KeyInt, Default: int64(0)},
 	{Name: "opt_start_seq", Kind: KeyFixed, Why: "write start: after-frontier"},
-	{Name: "opt_start_time", Kind: KeyFixed, Why: "a contract names no clock time"},
-	{Name: "pause_until", Kind: KeyFixed, Why: "a contract names no clock time"},
+	{Name: "opt_start_time", Kind: KeyFixed, Why: "a contract cannot name a point in time"},
+	{Name: "pause_until", Kind: KeyFixed, Why: "a contract cannot name a point in time"},
 	{Name: "priority_groups", Kind: KeyFixed, Why: "priority groups are not part of a row"},
 	{Name: "priority_policy", Kind: KeyFixed, Why: "priority groups are not part of a row"},
 	{Name: "priority_timeout", Kind: KeyFixed, Why: "priority groups are not part of a row"},
@@ -215,7 +215,7 @@ func settings(m source.Map, table []ConfigKey, aliases map[string]string) map[st
 			continue
 		}
 		if _, twice := cfg[name]; twice {
-			n.Fail(fmt.Sprintf("%s and %s are the same setting", alias, name), "", "one of them", "")
+			n.Fail(fmt.Sprintf("%s and %s are the same setting; remove one of them", alias, name), "", "", "")
 			continue
 		}
 		cfg[name] = setting(n, keyNamed(table, name))

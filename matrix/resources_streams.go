@@ -54,7 +54,7 @@ func (l *loader) origins(r *contract.Resource, m source.Map) {
 	r.Mirror, r.Sources = mirror.Text(), sources.Strings()
 	if r.Mirror != "" {
 		if sources.Given() || m.Has("subjects") {
-			mirror.Fail("mirror beside subjects or sources", "", "mirror alone", "a stream with sources may have subjects too")
+			mirror.Fail("mirror cannot be used with subjects or sources", "", "", "a stream with sources may have subjects too")
 		}
 		if !m.Has("duplicate_window") {
 			r.Config["duplicate_window"] = int64(0) // the server gives a mirror no default
@@ -77,7 +77,7 @@ func (l *loader) checkOrigin(r *contract.Resource, n source.Node) {
 		apart = apart || t.Account(r.ID, r.Home) != t.Account(from.ID, from.Home)
 	}
 	if apart || from == r || from.Bucket || from.Object {
-		n.Fail(fmt.Sprintf("stream %s cannot copy %s", r.ID, from.ID), "", "another stream of the same account and domain", "")
+		n.Fail(fmt.Sprintf("stream %s cannot copy %s; it can copy only another stream of the same account and domain", r.ID, from.ID), "", "", "")
 	}
 }
 
@@ -103,6 +103,6 @@ func (l *loader) formerRetention(r *contract.Resource, n source.Node) {
 	case l.overlay:
 		n.Fail(`key "former-retention" may not be set`, "", "", "in an overlay it would change the replicas of the base's consumers")
 	case r.FormerRetention == r.Config["retention"]:
-		n.Fail("former-retention is the stream's retention", "", "another one", "leave it out")
+		n.Fail("former-retention must differ from the stream's retention", "", "", "leave it out")
 	}
 }

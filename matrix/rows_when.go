@@ -29,7 +29,7 @@ func conditions(n source.Node, envs []*env) []contract.Cond {
 	for _, f := range n.Fields() {
 		path := strings.Split(f.Name, ".")
 		if slices.ContainsFunc(path, func(s string) bool { return !contract.IsName(s) }) {
-			f.Key.Fail("condition", fmt.Sprintf("%q", f.Name), "a path such as c.endpoint", "")
+			f.Key.Fail(fmt.Sprintf("a condition must name a path such as c.endpoint, not %q", f.Name), "", "", "")
 			continue
 		}
 		report(f.Key, "", envs, func(e *env) []templateFault {
@@ -72,7 +72,7 @@ func condition(n source.Node, path []string, envs []*env) (contract.Cond, bool) 
 func test(n source.Node, c contract.Cond, envs []*env) (contract.Cond, bool) {
 	m := n.Map("in", "has", "any")
 	if n.Len() != 1 {
-		n.Fail("condition", fmt.Sprintf("%d tests", n.Len()), "one of in, has, any", "")
+		n.Fail(fmt.Sprintf("a condition must have exactly one of in, has, any, but has %d tests", n.Len()), "", "", "")
 		return c, false
 	}
 	switch in, has, each := m.Get("in"), m.Get("has"), m.Get("any"); {
@@ -137,7 +137,7 @@ func compared(n source.Node, c contract.Cond, boolean bool, envs []*env) bool {
 				if boolean {
 					got = v
 				}
-				return []templateFault{{what: "condition on " + name, got: got, want: want}}
+				return []templateFault{{what: "condition on " + name + " must be " + want + ", not " + got}}
 			}
 		}
 		return nil
@@ -163,12 +163,12 @@ func mismatch(l *loader, t *contract.Type, v string, boolean bool) string {
 		_, fits = l.c.Kinds[v]
 		want = "a declared kind"
 	case contract.TypeList:
-		fits, want = false, "has or any, as it is a list"
+		fits, want = false, "has or any (it is a list)"
 	case contract.TypeRecord:
 		_, fits = t.Record.Cases[v]
 		want = "one of " + strings.Join(sorted.Keys(t.Record.Cases), ", ")
 		if t.Record.Cases == nil {
-			want = "a test of one of its fields, as it is a record"
+			want = "a test of one of its fields (it is a record)"
 		}
 	}
 	if fits && !boolean {

@@ -114,7 +114,7 @@ func emptyDir(dir string) error {
 	case err != nil:
 		return fmt.Errorf("contract directory: %w", err)
 	case len(entries) > 0:
-		return fmt.Errorf("directory %s is not empty, got %q in it, want an empty or a new directory", dir, entries[0].Name())
+		return fmt.Errorf("directory %s is not empty (it contains %q); use an empty or a new directory", dir, entries[0].Name())
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func TestScaffoldRefusesFullDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := Scaffold(dir)
-	if err == nil || !strings.HasSuffix(err.Error(), `is not empty, got "notes" in it, want an empty or a new directory`) {
+	if err == nil || !strings.HasSuffix(err.Error(), `is not empty (it contains "notes"); use an empty or a new directory`) {
 		t.Errorf("error, got %v", err)
 	}
 	if entries, _ := os.ReadDir(dir); len(entries) != 1 {

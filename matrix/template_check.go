@@ -14,8 +14,8 @@ import (
 
 // templateFault is an error in a template or condition within one scope. The same problem in several scopes is reported once.
 type templateFault struct {
-	kind                  problem.Kind
-	what, got, want, hint string
+	kind             problem.Kind
+	what, want, hint string
 }
 
 var none templateFault
@@ -72,7 +72,7 @@ func (e *env) placeholder(part contract.Part, b binding) templateFault {
 	case b.key != nil:
 		return e.kindKeys(name, b.key)
 	case kind == contract.TypeList:
-		return templateFault{what: fmt.Sprintf("placeholder {%s} is a list", name), want: "each, to iterate it"}
+		return templateFault{what: fmt.Sprintf("placeholder {%s} is a list", name), want: "each to iterate it"}
 	case kind == contract.TypeRecord && !oneOf:
 		return templateFault{what: fmt.Sprintf("placeholder {%s} is a record", name), want: "one of its fields"}
 	case kind == contract.TypeBool:
@@ -109,7 +109,7 @@ func (e *env) kindKeys(name string, kinds []*contract.Kind) templateFault {
 	}
 	for _, k := range kinds {
 		for _, p := range e.text(k.Key) {
-			return templateFault{what: fmt.Sprintf("{%s} of kind %s: %s", name, k.Name, p.what), want: `all of its placeholders bound, or unbound: "*"`}
+			return templateFault{what: fmt.Sprintf("{%s} of kind %s: %s", name, k.Name, p.what), want: `unbound: "*", or bind all of its placeholders`}
 		}
 	}
 	return none
@@ -120,7 +120,7 @@ func report(n source.Node, prefix string, envs []*env, problems func(*env) []tem
 	holders := map[templateFault][]string{}
 	for _, e := range envs {
 		for _, p := range problems(e) {
-			key := templateFault{what: p.what, got: p.got, want: p.want} // hints differ by scope
+			key := templateFault{what: p.what, want: p.want} // hints differ by scope
 			if first, ok := sameButHint(holders, key); ok {
 				p = first
 			}
@@ -131,14 +131,14 @@ func report(n source.Node, prefix string, envs []*env, problems func(*env) []tem
 		if inProfiles(names) != "" { // the name may be declared, in another profile
 			p.kind = 0
 		}
-		n.FailAs(p.kind, prefix+p.what+inProfiles(names), p.got, p.want, p.hint)
+		n.FailAs(p.kind, strings.TrimSuffix(prefix+p.what+inProfiles(names)+"; use "+p.want, "; use "), "", "", p.hint)
 	}
 	return len(holders) == 0
 }
 
 func sameButHint(holders map[templateFault][]string, key templateFault) (templateFault, bool) {
 	for p := range holders {
-		if p.what == key.what && p.got == key.got && p.want == key.want {
+		if p.what == key.what && p.want == key.want {
 			return p, true
 		}
 	}
@@ -198,7 +198,7 @@ func notOneToken(n source.Node, t contract.Template, samples []string) bool {
 	if !slices.ContainsFunc(samples, bad) {
 		return false
 	}
-	n.Fail(fmt.Sprintf("%s is not one token", n.Name()), fmt.Sprintf("%q", t.Source), "a name without '.', '*', '>', '/', '\\' or space",
+	n.Fail(fmt.Sprintf(`%s %q is not one token; use a name without '.', '*', '>', '/', '\' or space`, n.Name(), t.Source), "", "",
 		"a dotted name needs a grammar with as-token")
 	return true
 }

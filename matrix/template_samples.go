@@ -121,7 +121,7 @@ func samplesOf(t contract.Template) []string {
 }
 
 func tooLong(n source.Node) {
-	n.Fail(fmt.Sprintf("%s is too long", n.Name()), fmt.Sprintf("more than %d bytes", maxSubjectBytes), fmt.Sprintf("at most %d", maxSubjectBytes), "")
+	n.Fail(fmt.Sprintf("%s is longer than the limit of %d bytes", n.Name(), maxSubjectBytes), "", "", "")
 }
 
 // malformed reports the first sample that is not a subject: an empty token, a wildcard inside a token, ">" before the end, too

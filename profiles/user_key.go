@@ -21,6 +21,6 @@ func userKey(p *contract.Param, m source.Map) {
 // checkUserKey refuses the parameter just read if an earlier one already has "is: user-key".
 func checkUserKey(p *contract.Profile, last source.Field) {
 	if first := contract.KeyParam(p); p.Params[len(p.Params)-1].IsUserKey && first != last.Name {
-		last.Key.Fail("a second parameter is the user's key", "", "one", "use {"+first+"}")
+		last.Key.Fail("only one parameter can be the user's key", "", "", "use {"+first+"}")
 	}
 }

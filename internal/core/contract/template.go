@@ -41,24 +41,24 @@ func ParseTemplate(text string) (Template, error) {
 			break
 		}
 		if rest[open] == '}' {
-			return Template{}, fmt.Errorf("stray %q, got %q, want every brace to open a placeholder", "}", text)
+			return Template{}, fmt.Errorf("stray %q in %q; a brace must belong to a placeholder", "}", text)
 		}
 		if open > 0 {
 			t.Parts = append(t.Parts, Part{Lit: rest[:open]})
 		}
 		body, after, ok := strings.Cut(rest[open+1:], "}")
 		if !ok || strings.Contains(body, "{") {
-			return Template{}, fmt.Errorf("unclosed placeholder, got %q, want {name}", text)
+			return Template{}, fmt.Errorf("unclosed placeholder in %q; write {name}", text)
 		}
 		name, splice := strings.CutSuffix(body, "...")
 		path := strings.Split(name, ".")
 		for _, seg := range path {
 			if !IsName(seg) {
-				return Template{}, fmt.Errorf("placeholder, got {%s}, want {name} or {path.to.field}", body)
+				return Template{}, fmt.Errorf("a placeholder must be {name} or {path.to.field}, not {%s}", body)
 			}
 		}
 		if splice && !wholeToken(text, len(text)-len(rest)+open, len(body)+2) {
-			return Template{}, fmt.Errorf("splice {%s} must be a whole token, got %q", body, text)
+			return Template{}, fmt.Errorf("splice {%s} must be a whole token in %q", body, text)
 		}
 		t.Parts = append(t.Parts, Part{Path: path, Splice: splice})
 		rest = after

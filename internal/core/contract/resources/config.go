@@ -29,7 +29,7 @@ func Unmarshal(data []byte, out any) error {
 		return err
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("more than one JSON value")
+		return errors.New("the configuration has more than one JSON value")
 	}
 	return nil
 }
