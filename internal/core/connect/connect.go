@@ -102,8 +102,8 @@ func NotConnected(what string, err error, line, margin int) error {
 	text := strings.ToLower(err.Error())
 	switch {
 	case strings.Contains(text, "maximum control line exceeded"):
-		return exit.Failed(fmt.Errorf("%s: the CONNECT line is larger than the server's max_control_line, got %d bytes, "+
-			"want a max_control_line of at least %d", what, line, want), hint)
+		return exit.Failed(fmt.Errorf("%s: the CONNECT line is larger than the server's max_control_line: it has %d bytes, "+
+			"so the limit must be at least %d", what, line, want), hint)
 	case strings.Contains(text, "connection reset by peer") || strings.Contains(text, "broken pipe"):
 		return exit.Failed(fmt.Errorf("%s: the server hung up while a CONNECT line of %d bytes was being written: "+
 			"it may be larger than its max_control_line", what, line), hint)
@@ -117,7 +117,7 @@ func Explained(what string, err error) error {
 		return err
 	}
 	if refused := (*url.Error)(nil); errors.As(err, &refused) && refused.Op == "parse" { // the error text may contain the password
-		return exit.Failed(fmt.Errorf("%s: this is no URL", what), "want nats://HOST:PORT; in a name or password write special characters as %XX")
+		return exit.Failed(fmt.Errorf("%s: this is not a URL", what), "use nats://HOST:PORT; in a name or password, write special characters as %XX")
 	}
 	cause := natserr.Of(err)
 	return exit.Failed(&explained{what + ": " + cause.What, err}, cause.Hint)
@@ -168,7 +168,7 @@ func To(ctx context.Context, servers string, options ...nats.Option) (*nats.Conn
 // CheckVersion refuses a server version below the contract's floor.
 func CheckVersion(got, floor string) error {
 	if floor != "" && semver.Compare("v"+got, "v"+floor) < 0 {
-		return exit.Refused(fmt.Errorf("server version, got %s, want at least %s", got, floor),
+		return exit.Refused(fmt.Errorf("the server version must be at least %s, not %s", floor, got),
 			"upgrade nats-server before a space is provisioned on it")
 	}
 	return nil

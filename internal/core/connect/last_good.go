@@ -31,7 +31,7 @@ func LastGood[T any](read func() (T, error)) func() (T, error) {
 			return now, err
 		case !logged:
 			logged = true
-			slog.Error("a file cannot be read again", "error", err, "hint", "the last good version stays in use")
+			slog.Error("cannot reload a file", "error", err, "hint", "the last good version stays in use")
 		}
 		return *last, nil
 	}

@@ -158,7 +158,7 @@ func (c *firstLineConn) Read(p []byte) (int, error) {
 	case bytes.IndexByte(p[:n], '\n') >= 0:
 		c.left = 0
 	case n >= c.left:
-		return 0, fmt.Errorf("what listens there sends no INFO of a nats-server: its first line has more than %d bytes", maxFirstLine)
+		return 0, fmt.Errorf("the program at this address does not send the INFO line of a nats-server: its first line has more than %d bytes", maxFirstLine)
 	default:
 		c.left -= n
 	}

@@ -31,7 +31,7 @@ func (f TLS) Options() ([]nats.Option, error) {
 		opts = append(opts, nats.RootCAs(f.CA))
 	}
 	if (f.Cert == "") != (f.Key == "") {
-		return nil, exit.Usage(errors.New("--tlscert and --tlskey, got one of them, want both or neither"), "")
+		return nil, exit.Usage(errors.New("--tlscert and --tlskey must be given together"), "")
 	}
 	if f.Cert != "" {
 		opts = append(opts, nats.ClientCert(f.Cert, f.Key))

@@ -107,8 +107,8 @@ func gate(judge judgeFunc, profile *contract.Profile, set *compile.PermissionSet
 	}
 	var probs problem.Problems
 	for _, f := range findings {
-		probs = append(probs, &problem.Problem{What: fmt.Sprintf("%s %s: %s", profile.Name, f.Code, f.Message), Got: f.Entry,
-			Want: "only permissions that the invariant allows this profile (" + f.Cite + ")",
+		probs = append(probs, &problem.Problem{What: fmt.Sprintf("%s violates invariant %s (%s): %s", strings.TrimSpace(profile.Name+" "+f.Entry), f.Code,
+			f.Cite, f.Message),
 			Hint: "it comes from row " + strings.Join(f.Rows, ", ") + ": take it out of the parameters"})
 	}
 	return exit.Refused(probs.Err(), "")
@@ -135,7 +135,7 @@ func Unscopable(profile *contract.Profile, account string) error {
 		return &mint.SealedError{Profile: profile.Name, Reason: "trust " + profile.Trust + ", lifetime " + profile.Lifetime.Class}
 	}
 	if account == contract.SystemAccount {
-		return exit.Refused(fmt.Errorf("profile %s stands in the system account, whose signing key is not kept", profile.Name),
+		return exit.Refused(fmt.Errorf("profile %s is in the system account, whose signing key is not kept", profile.Name),
 			"no key of that account can be added")
 	}
 	return nil

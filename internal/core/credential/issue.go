@@ -135,7 +135,7 @@ func (e Minter) IssueTime(after int64) (time.Time, error) {
 		}
 	}
 	until, it := time.Unix(after, 0).UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339)
-	return now, exit.Refused(fmt.Errorf("all users issued until %s are revoked, and it is only %s", until, it),
+	return now, exit.Refused(fmt.Errorf("all users issued until %s are revoked, and the current time is %s", until, it),
 		"mint after that time; if that time is wrong, check the clock of the machine that revoked")
 }
 

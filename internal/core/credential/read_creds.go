@@ -50,7 +50,7 @@ func recordIn(path string, data []byte) (_ keydir.Issued, err error) {
 		if filepath.Ext(path) == ".creds" {
 			err = perr
 		} else {
-			err = errors.New("it holds no user JWT with a valid signature")
+			err = errors.New("it contains no user JWT with a valid signature")
 		}
 		return keydir.Issued{}, fmt.Errorf("%s: %w", show.Path(path), err)
 	}
@@ -75,11 +75,11 @@ func ReadUserKey(path string) (seed []byte, public string, err error) {
 	}
 	var bad *mint.CredsError
 	if _, err := mint.ReadCreds(data); errors.As(err, &bad) && (bad.Fault == mint.FaultTwoUsers || bad.Fault == mint.FaultMismatch) {
-		return nil, "", exit.Failed(fmt.Errorf("%s holds parts of two credentials", show.Path(path)), hint)
+		return nil, "", exit.Failed(fmt.Errorf("%s contains parts of two credentials", show.Path(path)), hint)
 	}
 	kp, err := jwt.ParseDecoratedUserNKey(data)
 	if err != nil {
-		return nil, "", exit.Failed(fmt.Errorf("%s holds no user seed", show.Path(path)), hint)
+		return nil, "", exit.Failed(fmt.Errorf("%s contains no user seed", show.Path(path)), hint)
 	}
 	defer kp.Wipe()
 	if seed, err = kp.Seed(); err != nil {

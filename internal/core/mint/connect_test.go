@@ -11,7 +11,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
@@ -109,7 +108,7 @@ func TestWithoutSeed(t *testing.T) {
 	if c.ConnectBytes("x") != held.ConnectBytes("x") {
 		t.Errorf("connect bytes, got %d, want %d", c.ConnectBytes("x"), held.ConnectBytes("x"))
 	}
-	want := (&problem.Problem{What: "credential of " + c.PublicKey, Got: "no user key", Want: "one that was minted from a seed"}).Error()
+	want := "the credential of " + c.PublicKey + " has no user key, because it was not minted from a seed"
 	if _, err := c.Creds(); fmt.Sprint(err) != want {
 		t.Errorf("creds, got %v, want %s", err, want)
 	}

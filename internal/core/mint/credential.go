@@ -113,5 +113,5 @@ func (c *Credential) ConnectLine(clientName string, nonce []byte) ([]byte, error
 }
 
 func errNoKey(public string) error {
-	return refuse("credential of "+public, "no user key", "one that was minted from a seed", "its holder has the key")
+	return refuse("the credential of "+public+" has no user key, because it was not minted from a seed", "the user has the private key")
 }

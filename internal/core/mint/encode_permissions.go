@@ -21,7 +21,7 @@ type Prepared struct {
 // allow entry), and patterns that jwt/v2 finds invalid or that JSON would rewrite.
 func Prepare(set *compile.PermissionSet) (*Prepared, error) {
 	if set == nil {
-		return nil, refuse("permissions", "none", "a compiled permission set", "")
+		return nil, refuse("the request needs a compiled permission set", "")
 	}
 	b, err := appendPermissions(nil, set)
 	if err != nil {
@@ -48,12 +48,13 @@ func appendList(b []byte, l *compile.List, dir string, queues bool) ([]byte, err
 	case l.Mode == compile.ModeNone && len(l.Allow) == 0:
 		return append(b, `"deny":["\u003e"]`...), nil
 	case l.Mode == compile.ModeNone:
-		return b, refuse(dir+" permissions", "mode none with allow entries", "no allow entry", "")
+		return b, refuse(dir+" permissions of mode none cannot have allow entries", "")
 	case l.Mode != compile.ModePatterns:
-		return b, refuse(dir+" permissions", "mode "+strconv.Quote(string(l.Mode)), "none or patterns", "a credential must not allow everything")
+		return b, refuse(dir+" permissions must have mode none or patterns, not "+strconv.Quote(string(l.Mode)),
+			"a credential must not allow everything")
 	case len(l.Allow) == 0:
-		return b, refuse(dir+" permissions", "no allow entry", "at least one",
-			"an empty list is allow-all at the broker; the mode for no authority is none")
+		return b, refuse(dir+" permissions need at least one allow entry",
+			"the broker reads an empty list as allow-all; use mode none to allow nothing")
 	}
 	b = append(b, `"allow":[`...)
 	b, err := appendEntries(b, l.Allow, dir, queues)
@@ -94,7 +95,7 @@ func badEntry(e *compile.Entry, dir, want string) error {
 	if len(e.Rows) > 0 {
 		row = e.Rows[0]
 	}
-	return &problem.Problem{Row: row, What: dir + " entry", Got: strconv.Quote(e.String()), Want: want,
+	return &problem.Problem{Row: row, What: dir + " entry " + strconv.Quote(e.String()) + " must have " + want,
 		Hint: "the broker would read the entry differently; compile the set again"}
 }
 

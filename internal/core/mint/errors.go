@@ -21,10 +21,8 @@ func (e *SealedError) Error() string { return e.problem().Error() }
 func (e *SealedError) Unwrap() error { return e.problem() }
 
 func (e *SealedError) problem() *problem.Problem {
-	return &problem.Problem{
-		What: fmt.Sprintf("profile %s is not mintable", e.Profile), Got: e.Reason, Want: "a profile whose credentials expire",
-		Hint: "the process that uses this profile creates its credential in memory; it is never written to a file",
-	}
+	return &problem.Problem{What: fmt.Sprintf("profile %s is not mintable, because it has %s", e.Profile, e.Reason),
+		Hint: "the process that uses this profile creates its credential in memory; it is never written to a file"}
 }
 
 // LifetimeError refuses a lifetime above the profile's bound or below one second.
@@ -41,10 +39,8 @@ func (e *LifetimeError) Error() string { return e.problem().Error() }
 func (e *LifetimeError) Unwrap() error { return e.problem() }
 
 func (e *LifetimeError) problem() *problem.Problem {
-	return &problem.Problem{
-		What: fmt.Sprintf("lifetime of profile %s", e.Profile), Got: e.Got.String(), Want: fmt.Sprintf("1s to %s", e.Max),
-		Hint: "ask for a shorter lifetime, or declare lifetime.max in the profile",
-	}
+	return &problem.Problem{What: fmt.Sprintf("lifetime of profile %s must be 1s to %s, not %s", e.Profile, e.Max, e.Got),
+		Hint: "ask for a shorter lifetime, or declare lifetime.max in the profile"}
 }
 
 // RowCost is the number of JWT bytes taken by one row's permission entries. An entry shared by several rows counts for each.
@@ -78,16 +74,16 @@ func (e *GateError) problem() *problem.Problem {
 	}
 	what := fmt.Sprintf("user JWT of profile %s", e.Profile)
 	if len(rows) > 0 {
-		what += ", widest rows " + strings.Join(rows, ", ")
+		what += " (widest rows: " + strings.Join(rows, ", ") + ")"
 	}
-	hint := "name fewer channels, endpoints or commands, or split the holder into two credentials"
+	hint := "name fewer channels, endpoints or commands, or split the permissions over two credentials"
 	if len(e.Ways) > 0 {
 		hint = "smallest change that fits: " + strings.Join(e.Ways, "; or ")
 	}
-	return &problem.Problem{What: what, Got: fmt.Sprintf("%d bytes", e.Size), Want: fmt.Sprintf("at most %d", e.Gate), Hint: hint}
+	return &problem.Problem{What: what + " is too large", Got: fmt.Sprintf("%d bytes", e.Size), Want: fmt.Sprintf("at most %d", e.Gate), Hint: hint}
 }
 
 // refuse returns the error for a request that cannot be minted.
-func refuse(what, got, want, hint string) error {
-	return &problem.Problem{What: what, Got: got, Want: want, Hint: hint}
+func refuse(what, hint string) error {
+	return &problem.Problem{What: what, Hint: hint}
 }

@@ -28,7 +28,8 @@ type Issuer struct {
 func NewIssuer(signingSeed []byte, account string) (*Issuer, error) {
 	i, err := makeIssuer(signingSeed, account)
 	if err == nil && (contract.IsFixtureKey(i.public) || contract.IsFixtureKey(account)) {
-		return nil, refuse("signing key", "a key of the fixtures", "one that is secret", "everybody can sign with it: give the account a new identity and signing key")
+		return nil, refuse("the signing key is a key of the fixtures, so it is not secret",
+			"anyone can sign with it: give the account a new identity and signing key")
 	}
 	return i, err
 }
@@ -58,10 +59,11 @@ func makeIssuer(signingSeed []byte, account string) (*Issuer, error) {
 		return nil, fmt.Errorf("signing seed: %w", err)
 	}
 	if prefix != nkeys.PrefixByteAccount {
-		return nil, refuse("signing seed", prefix.String(), "account", "sign users with a key of their account")
+		return nil, refuse("the signing seed must be of type account, not "+prefix.String(), "sign users with a key of their account")
 	}
 	if !nkeys.IsValidPublicAccountKey(account) {
-		return nil, refuse("account", nkeys.Prefix(account).String(), "a public account key", "give the account's identity key, which begins with A")
+		return nil, refuse("the account must be a public account key, not a key of type "+nkeys.Prefix(account).String(),
+			"give the account's identity key, which begins with A")
 	}
 	key := ed25519.NewKeyFromSeed(raw)
 	public, err := nkeys.Encode(prefix, key[ed25519.SeedSize:])
@@ -96,7 +98,8 @@ func (i *Issuer) Mint(r Request) (*Credential, error) {
 		return nil, err
 	}
 	if r.Scoped && i.account == i.public {
-		return nil, refuse("scoped user of profile "+r.Profile.Name, "the account's identity key", "a signing key with a scope", "an identity key has no scope, and the user would have every permission")
+		return nil, refuse("a scoped user of profile "+r.Profile.Name+" needs a signing key with a scope, not the account's identity key",
+			"an identity key has no scope, and the user would have every permission")
 	}
 	user, err := newUser(r.UserSeed, r.UserPublic)
 	if err != nil {
@@ -147,14 +150,15 @@ type userKey struct {
 func newUser(seed []byte, public string) (userKey, error) {
 	switch {
 	case len(seed) != 0 && public != "":
-		return userKey{}, refuse("user key", "a seed and a public key", "one of them", "")
+		return userKey{}, refuse("the user key must be a seed or a public key, not both", "")
 	case len(seed) == ed25519.SeedSize:
 		key := ed25519.NewKeyFromSeed(seed)
 		return userKey{public: userPublic(ed25519.PublicKey(key[ed25519.SeedSize:])), key: key}, nil
 	case len(seed) != 0:
-		return userKey{}, refuse("user seed", fmt.Sprintf("%d bytes", len(seed)), "32 bytes of raw key material", "give the bytes, not their nkey text")
+		return userKey{}, refuse(fmt.Sprintf("the user seed must be 32 bytes of raw key material, not %d bytes", len(seed)),
+			"give the bytes, not their nkey text")
 	case !nkeys.IsValidPublicUserKey(public):
-		return userKey{}, refuse("user public key", nkeys.Prefix(public).String(), "a public user key", "it begins with U")
+		return userKey{}, refuse("the user's public key must be of type user, not "+nkeys.Prefix(public).String(), "it begins with U")
 	}
 	return userKey{public: public}, nil
 }

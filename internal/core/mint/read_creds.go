@@ -60,18 +60,19 @@ func ReadCreds(data []byte) (*Parsed, error) {
 	}
 	claims, err := jwt.DecodeUserClaims(token)
 	if err != nil { // the cause may quote the claims
-		return nil, fault(FaultJWT, "JWT section", "no user JWT with a valid signature", "one", "mint the credential again")
+		return nil, fault(FaultJWT, "the JWT section has no user JWT with a valid signature", "mint the credential again")
 	}
 	prefix, raw, err := nkeys.DecodeSeed(seed)
 	if err != nil || prefix != nkeys.PrefixByteUser {
-		return nil, fault(FaultSeed, "seed section", "no user seed", "one", "a user seed begins with SU and carries a checksum")
+		return nil, fault(FaultSeed, "the seed section has no user seed", "a user seed begins with SU and carries a checksum")
 	}
 	user, err := newUser(raw, "")
 	if err != nil {
-		return nil, fault(FaultSeed, "seed section", "no user seed", "one", "")
+		return nil, fault(FaultSeed, "the seed section has no user seed", "")
 	}
 	if user.public != claims.Subject {
-		return nil, fault(FaultMismatch, "seed section", "the seed of "+user.public, "of "+claims.Subject, "the file mixes two users; mint the credential again")
+		return nil, fault(FaultMismatch, "the seed belongs to "+user.public+", but the JWT belongs to "+claims.Subject,
+			"the file mixes two users; mint the credential again")
 	}
 	return &Parsed{Claims: claims, JWT: token, PublicKey: user.public}, nil
 }
@@ -91,23 +92,26 @@ func splitCreds(data []byte) (token string, seed []byte, err error) {
 		mark, name := marker(line)
 		switch {
 		case mark == "" && looksSecret(line):
-			return "", nil, fault(FaultStray, "text outside the sections", "what looks like a JWT or seed", "prose", "keep one JWT and one seed between their BEGIN and END lines")
+			return "", nil, fault(FaultStray, "text outside the sections looks like a JWT or seed",
+				"keep one JWT and one seed between their BEGIN and END lines")
 		case mark == "":
 			continue
 		case mark != "BEGIN" || name != sectionJWT && name != sectionSeed:
-			return "", nil, fault(FaultStray, "section", "an unexpected "+mark+" line", "one user JWT and one user seed", "give a user's .creds file")
+			return "", nil, fault(FaultStray, "the file has an unexpected "+mark+" line; it must have one user JWT and one user seed",
+				"give a user's .creds file")
 		case found[name] != nil:
-			return "", nil, fault(FaultTwoUsers, "section "+name, "two", "one", "split the file: one user per .creds file")
+			return "", nil, fault(FaultTwoUsers, "section "+name+" occurs twice", "split the file: one user per .creds file")
 		}
 		body, ok := sectionBody(lines[n+1:], name)
 		if !ok {
-			return "", nil, fault(FaultTruncated, "section "+name, "no END line after one line of content", "a whole file", "copy the file again")
+			return "", nil, fault(FaultTruncated, "section "+name+" has no END line after one line of content", "copy the file again")
 		}
 		found[name] = body
 		n += 2 // content and END line
 	}
 	if len(found) == 0 && bytes.Contains(data, []byte(sectionJWT+"-----\rey")) { // every JWT begins with ey
-		return "", nil, fault(FaultTruncated, "line ends", "CR alone", "LF or CRLF", "save it with other line ends: NATS clients cannot read it either")
+		return "", nil, fault(FaultTruncated, "lines must end in LF or CRLF, not CR alone",
+			"save it with other line ends: NATS clients cannot read it either")
 	}
 	return bothSections(found)
 }
@@ -116,11 +120,11 @@ func bothSections(found map[string][]byte) (string, []byte, error) {
 	token, seed := found[sectionJWT], found[sectionSeed]
 	switch {
 	case token == nil && seed == nil:
-		return "", nil, fault(FaultEmpty, "credentials", "no section", "one user JWT and one user seed", "give a user's .creds file")
+		return "", nil, fault(FaultEmpty, "the credentials have no section; they need one user JWT and one user seed", "give a user's .creds file")
 	case token == nil:
-		return "", nil, fault(FaultNoJWT, "credentials", "no user JWT", "one", "give a user's .creds file, not the key alone")
+		return "", nil, fault(FaultNoJWT, "the credentials have no user JWT", "give a user's .creds file, not the key alone")
 	case seed == nil:
-		return "", nil, fault(FaultNoSeed, "credentials", "no user seed", "one", "a JWT alone does not connect; give the .creds file of its holder")
+		return "", nil, fault(FaultNoSeed, "the credentials have no user seed", "a JWT alone does not connect; give the user's .creds file")
 	}
 	return string(token), seed, nil
 }
@@ -156,8 +160,8 @@ func looksSecret(line []byte) bool {
 	return bytes.HasPrefix(line, []byte("eyJ")) || len(line) >= shortestSeed && line[0] == 'S' && !bytes.ContainsAny(line, " ")
 }
 
-func fault(kind Fault, what, got, want, hint string) error {
-	return &CredsError{Fault: kind, cause: problem.Problem{What: what, Got: got, Want: want, Hint: hint}}
+func fault(kind Fault, what, hint string) error {
+	return &CredsError{Fault: kind, cause: problem.Problem{What: what, Hint: hint}}
 }
 
 // PlaneHead begins a credential file that an authority plane has written.

@@ -52,7 +52,7 @@ type terms struct {
 
 func (r *Request) check() (terms, error) {
 	if r.Profile == nil {
-		return terms{}, refuse("profile", "none", "the profile of the permission set", "")
+		return terms{}, refuse("the request needs the profile of its permission set", "")
 	}
 	if err := mintable(r.Profile); err != nil {
 		return terms{}, err
@@ -69,14 +69,14 @@ func (r *Request) check() (terms, error) {
 	}
 	issued := r.Now.Unix()
 	if issued <= 0 {
-		return terms{}, refuse("issue time", r.Now.UTC().Format(time.RFC3339), "a time after 1970", "check the clock")
+		return terms{}, refuse("the issue time must be after 1970, not "+r.Now.UTC().Format(time.RFC3339), "check the clock")
 	}
 	t := terms{issued: issued, expires: issued + int64(ttl/time.Second), gate: cmp.Or(r.Gate, r.Profile.Gate, DefaultGate), subs: r.Profile.Subs}
 	if !r.NotBefore.IsZero() {
 		t.notBefore = r.NotBefore.Unix()
 	}
 	if t.gate < 0 || t.subs < 0 {
-		return terms{}, refuse("limits", fmt.Sprintf("gate %d, subs %d", t.gate, t.subs), "no negative number", "")
+		return terms{}, refuse(fmt.Sprintf("limits cannot be negative, but gate is %d and subs is %d", t.gate, t.subs), "")
 	}
 	t.subs = cmp.Or(t.subs, noLimit)
 	return t, nil
@@ -89,7 +89,7 @@ func mintable(p *contract.Profile) error {
 	case contract.TrustSealed:
 		return &SealedError{Profile: p.Name, Reason: "trust sealed"}
 	default:
-		return refuse("trust of profile "+p.Name, strconv.Quote(p.Trust), "a trust class", "")
+		return refuse("trust of profile "+p.Name+" must be a trust class, not "+strconv.Quote(p.Trust), "")
 	}
 	switch p.Lifetime.Class {
 	case contract.LifetimeOneShot, contract.LifetimeStanding:
@@ -97,20 +97,21 @@ func mintable(p *contract.Profile) error {
 	case contract.LifetimeNone:
 		return &SealedError{Profile: p.Name, Reason: "lifetime none"}
 	}
-	return refuse("lifetime of profile "+p.Name, strconv.Quote(p.Lifetime.Class), "a lifetime class", "")
+	return refuse("lifetime of profile "+p.Name+" must be a lifetime class, not "+strconv.Quote(p.Lifetime.Class), "")
 }
 
 // checkSet requires that the set was compiled for r.Profile, so that it cannot borrow another profile's lifetime or gate.
 func (r *Request) checkSet() error {
 	if r.Set != nil && r.Prepared != nil {
-		return refuse("permissions", "a set and a prepared set", "one of them", "")
+		return refuse("the request cannot have both a permission set and a prepared set", "")
 	}
 	set := r.set()
 	if set == nil {
-		return refuse("permissions", "none", "a compiled permission set", "")
+		return refuse("the request needs a compiled permission set", "")
 	}
 	if set.Profile != r.Profile.Name {
-		return refuse("permission set", "one of profile "+strconv.Quote(set.Profile), strconv.Quote(r.Profile.Name), "compile the profile that is minted")
+		return refuse(fmt.Sprintf("the permission set belongs to profile %q, not %q", set.Profile, r.Profile.Name),
+			"compile the profile that is minted")
 	}
 	return nil
 }
@@ -125,14 +126,14 @@ func (r *Request) set() *compile.PermissionSet {
 
 func checkTexts(name string, tags []string) error {
 	if !utf8.ValidString(name) {
-		return refuse("name", "bytes that are not UTF-8", "UTF-8", "")
+		return refuse("the name is not valid UTF-8", "")
 	}
 	for n, tag := range tags {
 		if tag == "" || !utf8.ValidString(tag) {
-			return refuse(fmt.Sprintf("tag %d", n+1), "an empty or non-UTF-8 text", "UTF-8", "")
+			return refuse(fmt.Sprintf("tag %d is empty or is not valid UTF-8", n+1), "")
 		}
 		if slices.Contains(tags[:n], tag) {
-			return refuse("tags", strconv.Quote(tag)+" twice", "each once", "")
+			return refuse("tag "+strconv.Quote(tag)+" occurs twice", "")
 		}
 	}
 	return nil
