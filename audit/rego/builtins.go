@@ -30,7 +30,7 @@ func builtins() []builtin {
 		{"subject.covers", two, b, "a matches every subject that b matches", onTwo(func(a, b subject.Pattern) *ast.Term {
 			return ast.BooleanTerm(subject.Covers(a, b))
 		})},
-		{"subject.intersect", two, s, "the pattern of the subjects of both; undefined where there are none", onTwo(func(a, b subject.Pattern) *ast.Term {
+		{"subject.intersect", two, s, "the pattern of the subjects that match both; undefined if there are none", onTwo(func(a, b subject.Pattern) *ast.Term {
 			p, ok := subject.Intersect(a, b)
 			return textOr(string(p), ok)
 		})},
@@ -41,13 +41,13 @@ func builtins() []builtin {
 			return ast.BooleanTerm(subject.Overlaps(a, b))
 		})},
 		{"subject.pairs", []types.Type{list, list}, types.NewArray(nil, types.NewArray(nil, types.N)),
-			"the pairs [i, k] of which a[i] overlaps b[k]: one call for what a loop over both would ask", pairs},
-		{"subject.plain", one, b, "no wildcard stands inside a longer token, and no space or control character", plain},
+			"the pairs [i, k] for which a[i] overlaps b[k]; one call replaces a loop over both", pairs},
+		{"subject.plain", one, b, "the subject has no wildcard inside a longer token, and no space or control character", plain},
 		{"subject.widen", one, s, "what a subscribe allow really admits: a final * also takes >", func(args []*ast.Term) (*ast.Term, error) {
 			p, err := patternOf(args[0])
 			return ast.StringTerm(string(subject.Widen(p))), err
 		}},
-		{"subject.witness", []types.Type{s, some}, s, "a subject of the pattern outside the others; undefined where there is none", witness},
+		{"subject.witness", []types.Type{s, some}, s, "a subject of the pattern outside the others; undefined if there is none", witness},
 	}
 }
 
@@ -123,7 +123,7 @@ func patternsOf(t *ast.Term) ([]subject.Pattern, error) {
 	case ast.Set:
 		list.Foreach(add)
 	default:
-		return nil, fmt.Errorf("got %s, want an array or a set of subjects", ast.ValueName(list))
+		return nil, fmt.Errorf("the argument must be an array or a set of subjects, not %s", ast.ValueName(list))
 	}
 	return out, bad
 }
@@ -138,7 +138,7 @@ func textOr(text string, ok bool) *ast.Term {
 func patternOf(t *ast.Term) (subject.Pattern, error) {
 	s, ok := t.Value.(ast.String)
 	if !ok {
-		return "", fmt.Errorf("got %s, want a subject", ast.ValueName(t.Value))
+		return "", fmt.Errorf("the argument must be a subject, not %s", ast.ValueName(t.Value))
 	}
 	return subject.Parse(string(s))
 }

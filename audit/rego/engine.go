@@ -59,7 +59,7 @@ func New(ctx context.Context, cfg Config) (*Engine, error) {
 		e.rules = append(e.rules, &rule{d.PolicyRule, query})
 	}
 	if len(e.rules) == 0 && len(probs) == 0 && !cfg.Shipped {
-		probs = append(probs, &problem.Problem{What: "rules", Got: "no package with findings", Want: "one or more"})
+		probs = append(probs, &problem.Problem{What: "the rules have no package with findings"})
 	}
 	return e, probs.Err()
 }
@@ -155,11 +155,11 @@ func (r *rule) judge(ctx context.Context, doc ast.Value) ([]audit.RuleFinding, e
 		return nil, err
 	}
 	if len(set) == 0 {
-		return nil, problem.Problems{r.problem("findings is undefined, want a set of findings, empty where there are none")}
+		return nil, problem.Problems{r.problem("findings is undefined; it must be a set, which is empty if there are no findings")}
 	}
 	list, ok := set[0].Expressions[0].Value.([]any)
 	if !ok {
-		return nil, problem.Problems{r.problem(fmt.Sprintf("findings, got %T, want a set of findings", set[0].Expressions[0].Value))}
+		return nil, problem.Problems{r.problem(fmt.Sprintf("findings must be a set, not %T", set[0].Expressions[0].Value))}
 	}
 	var out []audit.RuleFinding
 	var probs problem.Problems

@@ -99,16 +99,16 @@ func TestBadRules(t *testing.T) {
 		{"syntax", header + "\nfindings contains f if {", "r.rego:10:24: unexpected eof token"},
 		{"no package", "findings := []\n", "r.rego:1:1: package expected"},
 		{"reserved package", "package audit.mine\n", "r.rego:1:1: package audit.mine: audit is reserved for cotalctl"},
-		{"no metadata", "package mine\n\nfindings := []\n", "r.rego:1:1: package mine has findings and no metadata"},
-		{"no code", strings.Replace(finding("{}"), "# title: R001\n", "", 1), "metadata: title, got none"},
-		{"no description", strings.Replace(finding("{}"), "# description: a rule of a test\n", "", 1), "metadata: description, got none"},
-		{"severity", strings.Replace(finding("{}"), "warning", "fatal", 1), `metadata: custom.severity, got "fatal", want one of error, warning, note`},
-		{"no severity", strings.Replace(finding("{}"), "# custom:\n#   severity: warning\n", "", 1), `metadata: custom.severity, got ""`},
+		{"no metadata", "package mine\n\nfindings := []\n", "r.rego:1:1: package mine has findings but no metadata"},
+		{"no code", strings.Replace(finding("{}"), "# title: R001\n", "", 1), "metadata: title is missing"},
+		{"no description", strings.Replace(finding("{}"), "# description: a rule of a test\n", "", 1), "metadata: description is missing"},
+		{"severity", strings.Replace(finding("{}"), "warning", "fatal", 1), `metadata: custom.severity must be one of error, warning, note, not "fatal"`},
+		{"no severity", strings.Replace(finding("{}"), "# custom:\n#   severity: warning\n", "", 1), `metadata: custom.severity must be one of error, warning, note, not ""`},
 		{"restates", strings.Replace(finding("{}"), "#   severity", "#   restates: check\n#   severity", 1), "custom.restates is not supported"},
 		{"generic code", strings.Replace(finding("{}"), "R001", "A900", 1), "r.rego:10:1: code A900: codes of the form A001 are reserved for the generic checks"},
-		{"lower code", strings.Replace(finding("{}"), "R001", "r001", 1), `r.rego:10:1: code of the rule, got "r001"`},
+		{"lower code", strings.Replace(finding("{}"), "R001", "r001", 1), `r.rego:10:1: the code of a rule cannot be "r001"`},
 		{"no entry point", header + "\nfinding contains 1\n", "r.rego:8:1: package mine states a severity and has no findings"},
-		{"library alone", "package mine\n\nx := 1\n", `rules, got no package with findings, want one or more`},
+		{"library alone", "package mine\n\nx := 1\n", `the rules have no package with findings`},
 		{"unknown input", header + "\nfindings contains f if some f in input.credentials\n", "undefined ref: input.credentials"},
 		{"unknown key of the input", header + "\nfindings contains f if {\n\tsome p in input.principals\n\tf := p.pub.alow\n}\n", "undefined ref"},
 		{"network", header + "\nfindings contains http.send({\"method\": \"get\", \"url\": \"http://127.0.0.1\"})\n", "r.rego:10:19: undefined function http.send"},
@@ -118,26 +118,26 @@ func TestBadRules(t *testing.T) {
 		{"type", header + "\nfindings contains f if {\n\tf := subject.covers(1, \"a\")\n}\n", "r.rego:11:7: subject.covers: invalid argument(s)"},
 		{"unused variable", header + "\nfindings contains 1 if {\n\tx := 1\n}\n", "assigned var x unused"},
 		{"undefined", header + "\nfindings := [] if input.now > 1\n", "r.rego:10:1: rule R001: findings is undefined"},
-		{"no set", header + "\nfindings := {\"principal\": 0}\n", "r.rego:10:1: rule R001: findings, got map[string]interface {}"},
+		{"no set", header + "\nfindings := {\"principal\": 0}\n", "r.rego:10:1: rule R001: findings must be a set, not map[string]interface {}"},
 		{"no subject", header + "\nfindings contains f if {\n\tf := subject.covers(input.principals[0].name, \"a..b\")\n}\n",
 			`r.rego:11:7: rule failed: subject.covers: subject "a..b": token 2 is empty`},
 		{"division", header + "\nfindings contains f if {\n\tf := 1 / input.now\n}\n", "rule failed: div: divide by zero"},
 		{"conflict", header + "\nfindings := []\n\nfindings := [1] if input.now == 0\n", "r.rego:12:1: rule failed: rule data.mine.findings produced conflicting values"},
-		{"number", header + "\nfindings contains 1\n", "finding: got 1, want an object"},
-		{"empty", finding("{}"), "finding: message, got none"},
+		{"number", header + "\nfindings contains 1\n", "finding: it must be an object, not 1"},
+		{"empty", finding("{}"), "finding: message is missing"},
 		{"neither", finding(`{"message": "m", "severity": p.severity}`), "undefined ref"},
-		{"about nothing", finding(`{"message": p.name}`), "finding: got neither principal nor row"},
-		{"both", finding(`{"message": "m", "principal": p.id, "row": "R"}`), "finding: got principal and row"},
+		{"about nothing", finding(`{"message": p.name}`), "finding: it needs the id of a principal or of a row"},
+		{"both", finding(`{"message": "m", "principal": p.id, "row": "R"}`), "finding: principal and row cannot be used together"},
 		{"foreign key", finding(`{"message": "m", "principal": p.id, "entrie": "x"}`), `finding: key "entrie" is not known`},
-		{"wrong type", finding(`{"message": ["m"], "principal": p.id}`), `finding: key "message", got [m], want a text`},
+		{"wrong type", finding(`{"message": ["m"], "principal": p.id}`), `finding: key "message" must be a string, not [m]`},
 		{"principal", finding(`{"message": "m", "principal": p.name}`), `finding: key "principal" is not known`},
-		{"negative", finding(`{"message": "m", "principal": p.id - 1}`), `finding: key "principal", got -1, want the id of a principal`},
-		{"no such principal", finding(`{"message": "m", "principal": p.id + 7}`), "finding: principal, got 7, want the id of one in the input"},
-		{"no such entry", finding(`{"message": "m", "principal": p.id, "entry": "app.two"}`), `finding: entry, got "app.two"`},
-		{"witness", finding(`{"message": "m", "principal": p.id, "entry": "app.one", "witness": "app.two"}`), `finding: witness, got "app.two"`},
-		{"row", finding(`{"message": p.name, "row": "R"}`), `finding: row, got "R", want one of the contract`},
-		{"finding's severity", finding(`{"message": "m", "principal": p.id, "severity": "fatal"}`), `finding: severity, got "fatal"`},
-		{"finding's code", finding(`{"message": "m", "principal": p.id, "code": "R002"}`), `finding: code, got "R002"`},
+		{"negative", finding(`{"message": "m", "principal": p.id - 1}`), `finding: key "principal" must be the id of a principal, not -1`},
+		{"no such principal", finding(`{"message": "m", "principal": p.id + 7}`), "finding: the input has no principal with the id 7"},
+		{"no such entry", finding(`{"message": "m", "principal": p.id, "entry": "app.two"}`), `finding: principal 0 has no entry "app.two"`},
+		{"witness", finding(`{"message": "m", "principal": p.id, "entry": "app.one", "witness": "app.two"}`), `finding: the witness "app.two" is not a subject`},
+		{"row", finding(`{"message": p.name, "row": "R"}`), `finding: the contract has no row "R"`},
+		{"finding's severity", finding(`{"message": "m", "principal": p.id, "severity": "fatal"}`), `finding: severity must be one of [error warning note], not "fatal"`},
+		{"finding's code", finding(`{"message": "m", "principal": p.id, "code": "R002"}`), `finding: code must be the rule's own code, not "R002"`},
 	}
 	for _, tt := range cases {
 		t.Run(tt.name, func(t *testing.T) {
@@ -162,8 +162,8 @@ func TestBadDirectories(t *testing.T) {
 		files map[string]string
 		want  string
 	}{
-		{"empty", nil, "got no .rego file, want one or more"},
-		{"tests alone", map[string]string{"r_test.rego": "package mine\n"}, "got no .rego file"},
+		{"empty", nil, "has no .rego file"},
+		{"tests alone", map[string]string{"r_test.rego": "package mine\n"}, "has no .rego file"},
 		{"data below", map[string]string{"r.rego": good, "sub/data.json": "{}"}, "data.json:1:1: data below the directory"},
 		{"bad data", map[string]string{"r.rego": good, "data.json": "[1"}, "data.json:1:1: data: "},
 		{"data of what ships", map[string]string{"r.rego": good, "data.json": `{"audit": {}}`}, "data: the key audit is taken"},
@@ -280,7 +280,7 @@ func TestOwnTests(t *testing.T) {
 	if _, err := test("test_error if mine.findings == subject.covers(\"a..b\", \"b\")\n"); !errors.As(err, &problems) || problems[0].Pos.Line != 5 {
 		t.Errorf("failing builtin: got %v, want an error in line 5", err)
 	}
-	if _, err := test("good if count(mine.findings) == 0\n"); err == nil || !strings.Contains(err.Error(), "got no test") {
+	if _, err := test("good if count(mine.findings) == 0\n"); err == nil || !strings.Contains(err.Error(), "have no test") {
 		t.Errorf("no test: got %v, want an error", err)
 	}
 }

@@ -14,7 +14,7 @@ func (r *rule) finding(v any) (audit.RuleFinding, error) {
 	f := audit.RuleFinding{Rule: r.PolicyRule, Code: r.Code, Severity: r.Severity, Principal: -1}
 	object, ok := v.(map[string]any)
 	if !ok {
-		return f, fmt.Errorf("got %v, want an object", v)
+		return f, fmt.Errorf("it must be an object, not %v", v)
 	}
 	texts := map[string]*string{"code": &f.Code, "entry": &f.Entry, "message": &f.Message, "row": &f.Row,
 		"severity": &f.Severity, "witness": &f.Witness}
@@ -23,17 +23,17 @@ func (r *rule) finding(v any) (audit.RuleFinding, error) {
 		switch value := object[key].(type) {
 		case string:
 			if !known {
-				return f, fmt.Errorf("key %q is not known, want principal or row, message, entry, witness, severity", key)
+				return f, fmt.Errorf("key %q is not known; use principal or row, message, entry, witness, severity", key)
 			}
 			*to = value
 		case json.Number:
 			id, err := value.Int64()
 			if key != "principal" || err != nil || id < 0 {
-				return f, fmt.Errorf("key %q, got %s, want %s", key, value, wantOf(key))
+				return f, fmt.Errorf("key %q must be %s, not %s", key, wantOf(key), value)
 			}
 			f.Principal = int(id)
 		default:
-			return f, fmt.Errorf("key %q, got %v, want %s", key, value, wantOf(key))
+			return f, fmt.Errorf("key %q must be %s, not %v", key, wantOf(key), value)
 		}
 	}
 	return f, r.complete(f)
@@ -42,17 +42,17 @@ func (r *rule) finding(v any) (audit.RuleFinding, error) {
 func (r *rule) complete(f audit.RuleFinding) error {
 	switch {
 	case f.Message == "":
-		return fmt.Errorf("message, got none, want what is wrong")
+		return fmt.Errorf("message is missing; it must say what is wrong")
 	case f.Principal < 0 && f.Row == "":
-		return fmt.Errorf("got neither principal nor row, want the id of one of them")
+		return fmt.Errorf("it needs the id of a principal or of a row")
 	case f.Principal >= 0 && f.Row != "":
-		return fmt.Errorf("got principal and row, want one of them")
+		return fmt.Errorf("principal and row cannot be used together")
 	case f.Row != "" && f.Entry != "":
-		return fmt.Errorf("entry, got %q, want none beside a row", f.Entry)
+		return fmt.Errorf("entry %q cannot be used with row", f.Entry)
 	case !slices.Contains(severities, f.Severity):
-		return fmt.Errorf("severity, got %q, want one of %v", f.Severity, severities)
+		return fmt.Errorf("severity must be one of %v, not %q", severities, f.Severity)
 	case f.Code != r.Code:
-		return fmt.Errorf("code, got %q, want that of the rule", f.Code)
+		return fmt.Errorf("code must be the rule's own code, not %q", f.Code)
 	}
 	return nil
 }
@@ -61,5 +61,5 @@ func wantOf(key string) string {
 	if key == "principal" {
 		return "the id of a principal"
 	}
-	return "a text"
+	return "a string"
 }

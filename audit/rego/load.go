@@ -91,8 +91,7 @@ func (s *source) loadDir(dir string, tests bool) {
 	if err != nil {
 		s.unreadable(dir, err)
 	} else if rules == 0 && len(s.probs) == 0 {
-		s.probs = append(s.probs, &problem.Problem{What: "rules " + dir, Got: "no .rego file", Want: "one or more",
-			Hint: "name a directory that holds rules"})
+		s.probs = append(s.probs, &problem.Problem{What: "the rules directory " + dir + " has no .rego file", Hint: "name a directory that holds rules"})
 	}
 }
 
@@ -137,7 +136,7 @@ func (s *source) parse(file string, text []byte) {
 		return
 	}
 	if m == nil {
-		s.fail(problem.Pos{File: file, Line: 1, Col: 1}, "holds no package", "")
+		s.fail(problem.Pos{File: file, Line: 1, Col: 1}, "the file has no package", "")
 		return
 	}
 	if root := packageName(m); file != libraryFile && (root == reservedRoot || strings.HasPrefix(root, reservedRoot+".")) {

@@ -48,7 +48,7 @@ func (s *source) describe() ([]described, problem.Problems) {
 		case p.findings == nil:
 		case len(p.notes) == 0:
 			fail(p.at.Package.Location,
-				"package "+p.name+" has "+entryPoint+" and no metadata, want a title (the code), a description and custom.severity",
+				"package "+p.name+" has "+entryPoint+" but no metadata; it needs a title (the code), a description and custom.severity",
 				"write a # METADATA comment above the package line")
 		default:
 			d, err := ruleOf(p)
@@ -103,11 +103,11 @@ func ruleOf(p *pkg) (described, error) {
 	case err != nil:
 		return d, err
 	case d.Code == "":
-		return d, fmt.Errorf("title, got none, want the code of the rule, such as R001")
+		return d, fmt.Errorf("title is missing; it must be the code of the rule, such as R001")
 	case d.Title == "":
-		return d, fmt.Errorf("description, got none, want what the rule finds")
+		return d, fmt.Errorf("description is missing; it must say what the rule finds")
 	case !slices.Contains(severities, d.Severity):
-		return d, fmt.Errorf("custom.severity, got %q, want one of %s", d.Severity, strings.Join(severities, ", "))
+		return d, fmt.Errorf("custom.severity must be one of %s, not %q", strings.Join(severities, ", "), d.Severity)
 	case restates != "":
 		return d, fmt.Errorf("custom.restates is not supported: remove it")
 	}
@@ -124,7 +124,7 @@ func text(a *ast.Annotations, key string) (string, error) {
 	}
 	s, ok := v.(string)
 	if !ok {
-		return "", fmt.Errorf("custom.%s, got %v, want a text", key, v)
+		return "", fmt.Errorf("custom.%s must be a string, not %v", key, v)
 	}
 	return s, nil
 }

@@ -57,7 +57,7 @@ func Test(ctx context.Context, dirs []string) ([]TestResult, error) {
 		}
 	}
 	if len(out) == 0 && len(probs) == 0 {
-		probs = append(probs, &problem.Problem{What: "rules " + strings.Join(dirs, ", "), Got: "no test", Want: "one or more",
+		probs = append(probs, &problem.Problem{What: "the rules in " + strings.Join(dirs, ", ") + " have no test",
 			Hint: fmt.Sprintf("write rules named test_… in a file that ends in %s", testSuffix)})
 	}
 	return out, probs.Err()

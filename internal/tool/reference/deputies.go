@@ -37,7 +37,7 @@ func (d *document) deputies(list []audit.Deputy) {
 	for _, account := range sorted.Keys(stores) {
 		rows = append(rows, []string{account, codes(stores[account]), codes(free[account])})
 	}
-	d.table([]string{"account", "stores that its holders can make the server write to", "of these, only on subjects without a message"}, rows)
+	d.table([]string{"account", "stores that its users can make the server write to", "of these, only on subjects without a message"}, rows)
 	d.line("")
 	rows = nil
 	for _, deputy := range list {

@@ -20,7 +20,7 @@ var operations = []struct {
 	letter byte
 	means  string
 }{
-	{'w', "write: publish what is stored, or put a key"}, {'p', "publish what nothing stores"}, {'s', "subscribe"},
+	{'w', "write: publish what is stored, or put a key"}, {'p', "publish what no stream stores"}, {'s', "subscribe"},
 	{'q', "subscribe in a queue group only"},
 	{'g', "get by body, from the leader"}, {'d', "get directly, by subject"},
 	{'c', "create a consumer"}, {'i', "a consumer's state"}, {'l', "list consumers"}, {'n', "pull"}, {'a', "acknowledge"}, {'x', "delete a consumer"},

@@ -10,7 +10,7 @@ import (
 
 // residuals writes what a compromised holder can still do, and which rows allow it.
 func (p *matrixPage) residuals() {
-	p.line("What a compromised holder of a row can still do, and what limits the damage.")
+	p.line("What a compromised user with a row can still do, and what limits the damage.")
 	for _, r := range sorted.Values(p.c.Residuals) {
 		p.heading(3, "Residual "+r.ID)
 		p.line("- Who: %s.", escape(r.Who))
@@ -28,9 +28,9 @@ func (p *matrixPage) residuals() {
 			p.line("- No row has it.")
 			continue
 		case slices.Contains(holders, "*"):
-			p.line("- Holders: every profile.")
+			p.line("- Profiles: every profile.")
 		default:
-			p.line("- Holders: %s.", links("Profile", holders))
+			p.line("- Profiles: %s.", links("Profile", holders))
 		}
 		p.line("- Rows (%d): %s.", len(rows), strings.Join(rows, ", "))
 	}

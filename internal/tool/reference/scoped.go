@@ -78,7 +78,7 @@ func leastTemplate(c *contract.Contract, topology *contract.Topology, profile *c
 	if _, err := fix(compile.FixLists); err == nil {
 		why.remedy = "with " + codes(lists(profile, holder)) + " fixed"
 	} else if _, err := fix(compile.FixAll); err == nil {
-		why.remedy = "for one holder, everything fixed"
+		why.remedy = "fix every parameter, for one user"
 	}
 	return nil, why
 }

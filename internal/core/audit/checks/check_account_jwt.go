@@ -29,7 +29,7 @@ var accountChecks = []*Check{{
 		"account (`*`). With `xkey`, the server does not check who signed an encrypted response; the user JWT inside still needs a key " +
 		"of its account.",
 	Fix:    "name the accounts that the callout may put users into, and protect its users and its curve key like signing keys",
-	Limits: "The audit does not see the service's answers. The users in `auth_users` bypass it, and are judged by their own JWTs.",
+	Limits: "The audit does not see the service's answers. The users in `auth_users` bypass it, and are checked by their own JWTs.",
 }, {
 	Code: "A057", Severity: Warning, Title: "message traces are published on a subject of the account", Cite: "nats-server: message tracing",
 	Account: ofAccountJWT(traces),
@@ -126,5 +126,5 @@ func traces(ctx *Context, a *inventory.Account) []Hit {
 	}
 	to := inventory.Pattern(a.JWT.Trace.Destination)
 	return []Hit{about(to, errorIf(ctx.governs(a) || serverFamily(to) != "", Warning),
-		"whoever sends a traceparent header makes the server publish on this subject")}
+		"any client that sends a traceparent header makes the server publish on this subject")}
 }

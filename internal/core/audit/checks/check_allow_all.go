@@ -49,7 +49,7 @@ func allowAll(s *Set) (hits []Hit) {
 		if g.Entry != (subject.Entry{Pattern: ">"}) {
 			continue
 		}
-		why := "its allow list holds >"
+		why := "its allow list contains >"
 		if s.List(g.Dir).Open() {
 			why = "it has no allow list"
 		}
@@ -70,7 +70,7 @@ func rawGrants(s *Set) (hits []Hit) {
 		if s.NoJetStream {
 			h.Brief = "reaches all of $SYS"
 		} else if h.Grant.Dir == subject.Sub {
-			h.Brief = "hears all JetStream requests and bucket writes"
+			h.Brief = "receives all JetStream requests and bucket writes"
 		}
 		h.Says = h.Grant.Dir.Verb() + " reaches " + h.Says
 		hits = append(hits, h)

@@ -17,7 +17,7 @@ var bucketChecks = []*Check{{
 	Limits: "The audit trusts the stream settings in a contract; `cotalctl doctor` compares them with the server. Outside a contract it " +
 		"knows only buckets (`$KV.`) and object stores (`$O.`).",
 }, {
-	Code: "A029", Severity: Warning, Title: "hears every write of a bucket or object store",
+	Code: "A029", Severity: Warning, Title: "receives every write of a bucket or object store",
 	Cite: fact("subscribers-receive-the-writes-of-a-bucket"), Power: true, Set: bucketListeners,
 	Why: "A write is a publish on `$KV.<bucket>.<key>`, so a plain subscription receives every new value without any API grant. A key-value " +
 		"client watches through a consumer and does not need this entry.",
@@ -87,7 +87,7 @@ func bucketListeners(s *Set) (hits []Hit) {
 		}
 		witness, ok := s.Reaches(g, data)
 		hits = append(hits, when(stream != "" && ok && subject.Covers(s.Admits(g), data),
-			Hit{Grant: g, Witness: witness, Says: "hears every write of " + stream + " while it is connected"})...)
+			Hit{Grant: g, Witness: witness, Says: "receives every write of " + stream + " while it is connected"})...)
 	}
 	return hits
 }

@@ -27,7 +27,7 @@ var confLoginChecks = []*Check{{
 	Why: "A client that sends no credentials becomes the `no_auth_user`, so that user's password protects nothing. The `websocket` and " +
 		"`mqtt` blocks have a `no_auth_user` of their own. The finding is a warning if the user has allow lists in both directions.",
 	Fix: "remove no_auth_user, or name a user with minimal permissions",
-	Limits: "The check does not decide which subjects an anonymous client should have. The other checks judge its permissions like those " +
+	Limits: "The check does not decide which subjects an anonymous client should have. The other checks treat its permissions like those " +
 		"of any user.",
 }, {
 	Code: "A064", Severity: Error, Title: "a cluster or gateway listener asks for neither credentials nor certificates",
@@ -36,7 +36,7 @@ var confLoginChecks = []*Check{{
 		"it. An `authorization` block without a user name requires no login. With `tls`, servers always require a certificate of each " +
 		"other.",
 	Fix:    "give the block an authorization of its own, or tls, which then asks for certificates",
-	Limits: "The audit does not see a firewall in front of the port. The strength of a certificate is not judged.",
+	Limits: "The audit does not see a firewall in front of the port. The strength of a certificate is not checked.",
 }, {
 	Code: "A090", Severity: Error, Title: "a user has no password", Cite: confFact("open-doors"), Door: true, Server: noPasswords,
 	Why: "The server compares a missing password with the empty one, so the name alone logs in. This applies to users lists and to the " +
@@ -48,7 +48,7 @@ var confLoginChecks = []*Check{{
 	Code: "A091", Severity: Error, Title: "connections without a JWT become the default sentinel", Cite: confFact("open-doors"), Door: true,
 	Server: sentinel,
 	Why: "The server uses the JWT of `default_sentinel` for every client that sends none. That is meant to lead into an account with an " +
-		"auth callout. In any other account, everybody gets the sentinel's permissions. The finding is a warning if the sentinel has " +
+		"auth callout. In any other account, every client gets the sentinel's permissions. The finding is a warning if the sentinel has " +
 		"allow lists in both directions, or if the JWT of its account was not given.",
 	Fix:    `use a sentinel of an account with an auth callout, and deny it ">" in both directions`,
 	Limits: "The audit does not see which clients the callout service admits.",
@@ -88,7 +88,7 @@ func noLogin(_ *Context, s *inventory.Server) []Hit {
 		h.Says += ", and tls checks only the CA"
 	}
 	h.Says += ": whoever " + who + " may do everything in $G"
-	h.Headline = "Whoever " + strings.Replace(who, "that CA", "the server's CA", 1) + " may do everything."
+	h.Headline = "Anyone who " + strings.Replace(who, "that CA", "the server's CA", 1) + " may do everything."
 	return when(len(open)+len(certified) > 0, h)
 }
 
@@ -106,7 +106,7 @@ func unrestricted(may *inventory.Powers) bool {
 	return false
 }
 
-const anonymous = "Anybody can connect without credentials."
+const anonymous = "Anyone can connect without credentials."
 
 func noAuthUsers(_ *Context, s *inventory.Server) (hits []Hit) {
 	const says = "a connection without credentials becomes this user, "
@@ -139,8 +139,9 @@ func noAuthUsers(_ *Context, s *inventory.Server) (hits []Hit) {
 func openPeers(_ *Context, s *inventory.Server) (hits []Hit) {
 	for _, l := range s.Listeners {
 		hits = append(hits, when(l.Peers() && len(l.Logins) == 0 && !l.Certificates && !l.Unknown, Hit{At: l.Block.At,
-			Says:     "whoever reaches the " + l.Kind + " port joins as a server, and publishes and hears everything in every account",
-			Headline: "Whoever reaches the " + l.Kind + " port joins as a server."})...)
+			Says:     "anyone who reaches the " + l.Kind + " port can join as a server, and publish and receive everything in every account",
+			Was:      "whoever reaches the " + l.Kind + " port joins as a server, and publishes and hears everything in every account",
+			Headline: "Anyone who reaches the " + l.Kind + " port can join as a server."})...)
 	}
 	return hits
 }

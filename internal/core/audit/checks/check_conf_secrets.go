@@ -13,10 +13,10 @@ import (
 )
 
 var confSecretChecks = []*Check{{
-	Code: "A062", Severity: Warning, Title: "a plaintext password, or one token for everybody", Cite: confFact("secrets"), Server: plainLogins,
+	Code: "A062", Severity: Warning, Title: "a plaintext password, or one token for all clients", Cite: confFact("secrets"), Server: plainLogins,
 	Why: "Anyone who reads the file, or a copy in a backup or repository, can connect with the password. A bcrypt hash starts with " +
 		"`$2a$`, `$2b$`, `$2x$` or `$2y$`; the server treats anything else as the password itself. A password from the environment is " +
-		"not reported. The holders of a token cannot be told apart or revoked one by one, and have every permission in `$G`.",
+		"not reported. The clients that share a token cannot be told apart or revoked one by one, and have every permission in `$G`.",
 	Fix:    "use nkeys or JWTs, or write the password as a bcrypt hash (nats server passwd)",
 	Limits: "The audit cannot tell whether a hashed password is weak. A095 reports the passwords that servers use with each other.",
 }, {
@@ -57,7 +57,8 @@ func inPlainText(n *natsconf.Node) bool {
 func plainLogins(_ *Context, s *inventory.Server) (hits []Hit) {
 	for _, u := range s.Users {
 		if u.Login.ID.Name == "token" {
-			hits = append(hits, Hit{At: u.At, Says: "one token for everybody: its holders cannot be told apart, and each may do everything"})
+			hits = append(hits, Hit{At: u.At, Says: "all clients share one token: they cannot be told apart, and each may do everything",
+				Was: "one token for everybody: its holders cannot be told apart, and each may do everything"})
 		} else if inPlainText(u.Login.Secret) {
 			hits = append(hits, Hit{Subject: u.Name, At: u.At, Says: "the password is in plain text: anyone who reads the file can log in",
 				Was: "the password stands in plain text: whoever reads the file connects with it"})

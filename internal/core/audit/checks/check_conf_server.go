@@ -51,7 +51,7 @@ var confServerChecks = []*Check{{
 	Code: "A096", Severity: Note, Title: "variables or files of a configuration are not available here", Cite: confFact("variables-and-files"),
 	Shown: true, Server: unknownValues,
 	Why: "The server takes variables from its environment, and certificates and operator JWTs from its disk. The audit lists the ones " +
-		"that it cannot find and judges the rest. The finding is an error if a missing variable supplies users, permissions or a whole " +
+		"that it cannot find and checks the rest. The finding is an error if a missing variable supplies users, permissions or a whole " +
 		"listener, because they could be anything.",
 	Fix: "provide them here, or audit the file where the server runs",
 	Limits: "The audit cannot tell whether the server has them. While a name or limit is unknown, A068 reports only invalid values, not " +
@@ -181,7 +181,7 @@ func unknownValues(_ *Context, s *inventory.Server) []Hit {
 	}
 	h := Hit{At: s.Unknowns[0].At, Says: "not set or not found here: " + join(all)}
 	if len(decisive) > 0 {
-		h.Headline = "Who may do what depends on variables that are not set here."
+		h.Headline = "The permissions depend on variables that are not set here."
 		h.Severity, h.Says = Error, h.Says+"; who may do what depends on "+join(decisive)+" and was not judged"
 	}
 	return []Hit{h}
@@ -197,7 +197,8 @@ func accountsElsewhere(ctx *Context, s *inventory.Server) []Hit {
 		}
 	}
 	return []Hit{{At: cmp.Or(s.Conf.Root.Get("operator"), s.Conf.Root.Get("trusted")).At,
-		Says: "its accounts are JWTs that are not among the given files: what they allow was not judged"}}
+		Says: "its accounts are JWTs that are not among the given files, so their permissions were not checked",
+		Was:  "its accounts are JWTs that are not among the given files: what they allow was not judged"}}
 }
 
 func unserved(_ *Context, u *inventory.User) []Hit {

@@ -24,14 +24,14 @@ var contractChecks = []*Check{{
 	Code: NotAsCompiled, Severity: Error, Title: "the credential differs from what its profile compiles to",
 	Cite: page("audit-contracts#rows"), Brief: "differs from its profile", FilesOnly: true, Set: notAsCompiled,
 	User: ofJWT(looserLimits),
-	Why: "The credential has an allow entry that no row of its profile gives, lacks a deny that the profile needs, or has a wider " +
+	Why: "The credential has an allow entry that no row of its profile grants, lacks a deny that the profile needs, or has a wider " +
 		"`max_payload` or `source_networks`. It was edited by hand, tampered with, or minted under an earlier contract.",
 	Fix: "mint the credential again from its contract; if it was tampered with, revoke it and rotate the signing key",
 	Limits: "A parameter that is not in the tags may have any value, so an entry for a different channel, for example, is not reported. " +
 		"The contract's invariants still apply.",
 }, {
 	Code: Residual, Severity: Note, Title: "a risk that the contract accepts", Cite: page("audit-contracts#accepted-risks"), Set: residuals,
-	Why: "A residual of the contract describes a risk that remains for the holders of a row. The audit shows it to operators once per " +
+	Why: "A residual of the contract describes a risk that remains for the users that have a row. The audit shows it to operators once per " +
 		"profile and row. It is a warning in the topologies that the residual lists in `warn:`.",
 	Limits: "A residual belongs to a row, so its text may state a condition that this user does not meet. Compare it with the entry in the finding.",
 }}
@@ -46,7 +46,7 @@ func notAsCompiled(s *Set) (hits []Hit) {
 	}
 	for _, g := range s.withoutRow() {
 		hits = append(hits, when(len(expected.Unreached()) == 0, Hit{Grant: g, Witness: g.Pattern.Witness(),
-			Says: fmt.Sprintf("no row of profile %s gives this %s entry", s.Profile.Name, g.Dir)})...)
+			Says: fmt.Sprintf("no row of profile %s grants this %s entry", s.Profile.Name, g.Dir)})...)
 	}
 	if len(s.Contract.AccountsOf(s.Profile)) != 1 {
 		return hits // the credential does not say which of the profile's accounts it is for

@@ -27,7 +27,7 @@ var sharingChecks = []*Check{{
 	Why: "Every account of the operator can import a public export, and then receive the stream or publish to the service under any " +
 		"sender's name. A private export is reported if it covers subjects such as `$JS.API.>`, or if the contract has no share row for it.",
 	Fix: "require activation tokens; under a contract, export only what its share rows name",
-	Limits: "A holder of the account's signing key can activate any importer. An export with `account_token_position` is assumed to " +
+	Limits: "Anyone with the account's signing key can activate any importer. An export with `account_token_position` is assumed to " +
 		"confine each importer, and is only a note.",
 }, {
 	Code: "A042", Severity: Error, Title: "an account imports what it should not", Cite: fact("mappings-and-exports"), Account: imports,
@@ -50,7 +50,7 @@ var sharingChecks = []*Check{{
 	Why: "Any account may import an export that lists no accounts, and the permissions of the exporter's users do not apply to it. An " +
 		"export with a list is reported if it covers subjects such as `$JS.API.>`, or if the contract has no share row for it.",
 	Fix:    "list the accounts that may import it; an empty list admits all",
-	Limits: "The check does not judge what a listed account does with the export, or which data the export carries. A042 checks imports.",
+	Limits: "The check does not cover what a listed account does with the export, or which data the export carries. A042 checks imports.",
 }}
 
 // about returns a hit on a subject that is not a permission entry.
@@ -126,7 +126,7 @@ func bypassedByMapping(ctx *Context, u *inventory.User) (hits []Hit) {
 			}
 			for _, deny := range u.May.Denied(subject.Allow(subject.Pub, m.From)) {
 				denied, _ := subject.Intersect(m.From, deny)
-				try(denied, "the deny "+string(deny)+" does not hold")
+				try(denied, "the deny "+string(deny)+" does not apply")
 			}
 			if ctx.governs(a) {
 				try(m.From, "no grant names this subject")
@@ -186,7 +186,7 @@ func jwtExports(ctx *Context, a *inventory.Account) (hits []Hit) {
 		case x.Public:
 			hits = append(hits, about(x.Subject, Error, "the export is public: every account of the operator "+does))
 		case raw != "":
-			hits = append(hits, about(x.Subject, Error, "whoever imports it "+raw))
+			hits = append(hits, about(x.Subject, Error, "an account that imports it "+raw))
 		}
 		if x.JWT.Latency != nil {
 			to := inventory.Pattern(x.JWT.Latency.Results)
@@ -222,7 +222,8 @@ func confExports(ctx *Context, a *inventory.Account) (hits []Hit) {
 		case x.Public:
 			hits = append(hits, Hit{At: x.At, Says: "every account may import and " + does + what + by})
 		case raw != "":
-			hits = append(hits, Hit{At: x.At, Says: "whoever imports " + what + " " + raw + by})
+			hits = append(hits, Hit{At: x.At, Says: "an account that imports " + what + " " + raw + by,
+				Was: "whoever imports " + what + " " + releasedExport.Replace(raw) + by})
 		}
 	}
 	return hits
@@ -268,7 +269,7 @@ func renamedPower(in inventory.Import) (severity, says string) {
 		return Error, raw
 	}
 	if in.Kind != jwt.Service {
-		return Warning, "hears " + serverFamily(in.Subject)
+		return Warning, "receives " + serverFamily(in.Subject)
 	}
 	for _, v := range managingVerbs {
 		tail := subject.Pattern(v.API + apiArgs[v.API])

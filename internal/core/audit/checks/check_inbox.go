@@ -18,7 +18,7 @@ var inboxChecks = []*Check{{
 		"prefix, or to a wildcard that reaches them, such as `*.x.>`. If profiles share an inbox through their `inbox:` key, the " +
 		"finding is only a warning.",
 	Fix: "give each connection an inbox prefix of its own, _INBOX_<nonce>.>, and connect with it",
-	Limits: "Each credential is judged alone, so two with the same nonce are not reported. Only prefixes that begin with `_INBOX` are " +
+	Limits: "Each credential is checked alone, so two with the same nonce are not reported. Only prefixes that begin with `_INBOX` are " +
 		"known as inboxes.",
 }, {
 	Code: "A010", Severity: Warning, Title: "allow_responses widens publish", Cite: fact("responses"), Brief: "may answer past its denies",
@@ -29,7 +29,7 @@ var inboxChecks = []*Check{{
 	Limits: "The check does not look at which users may send requests to this one. If a service cannot list the inboxes of its clients, " +
 		"restrict who may call it.",
 }, {
-	Code: "A033", Severity: Warning, Title: "can forge an answer to anybody", Cite: fact("an-inbox-is-an-ordinary-subject"), Set: anyInbox,
+	Code: "A033", Severity: Warning, Title: "can forge an answer to any client", Cite: fact("an-inbox-is-an-ordinary-subject"), Set: anyInbox,
 	Why: "This common grant for responders lets the user publish to every inbox with the default prefix, whether it was asked or not. It " +
 		"can forge the answer of another service, or of JetStream.",
 	Fix:    "give its requesters inbox prefixes of their own, and grant only those",
@@ -38,7 +38,7 @@ var inboxChecks = []*Check{{
 
 const (
 	readsAnswers = "reads the answers to every connection whose inbox it matches"
-	foreignInbox = "subscribes the inbox of another connection, its own is "
+	foreignInbox = "subscribes to the inbox of another connection; its own is "
 )
 
 func foreignInboxes(s *Set) (hits []Hit) {
@@ -87,7 +87,7 @@ func (s *Set) declaredInboxes(own subject.Pattern) (hits []Hit) {
 		targets := []target{{subject.Sub, "_INBOX.{}.>", readsAnswers}, {subject.Sub, "_INBOX_{}.>", readsAnswers}}
 		for _, p := range s.inboxesUnder(g.Pattern) {
 			if family := p.InboxFamily(); family != "" {
-				targets = append(targets, target{subject.Sub, family, "reads the answers that holders of profile " + p.Name + " get"})
+				targets = append(targets, target{subject.Sub, family, "reads the answers that users of profile " + p.Name + " get"})
 			}
 		}
 		found := s.reaching([]subject.Grant{g}, targets...)
@@ -119,7 +119,7 @@ func (s *Set) inboxSharing() (says, fix string) {
 	const private = "write inbox: private, and give each client the inbox prefix that mint prints"
 	p := s.Profile
 	if p.Inbox.Source == subject.Inbox {
-		return "inbox: shared lets every holder read the answers that other clients get", private
+		return "inbox: shared lets every user read the answers that other clients get", private
 	}
 	all := func(p *contract.Profile) subject.Pattern { return grantee.Outline(p.Inbox, nil) + ".>" }
 	for _, other := range s.inboxesUnder(all(p)) {
@@ -128,7 +128,7 @@ func (s *Set) inboxSharing() (says, fix string) {
 		}
 	}
 	if len(p.Params) > 0 && !slices.ContainsFunc(p.Inbox.Paths(), func(path []string) bool { return path[0] != s.Contract.Contract.Space }) {
-		return "all holders have the same inbox, whatever their {" + p.Params[0].Name + "}, and can read each other's answers",
+		return "all users of the profile have the same inbox, whatever their {" + p.Params[0].Name + "}, and can read each other's answers",
 			"put a parameter of one token into the inbox, as in inbox: " + p.Inbox.Source + ".{user}"
 	}
 	return "", ""

@@ -31,7 +31,7 @@ var jetStreamChecks = []*Check{{
 		"pull from it, acknowledge, delete, pause, reset or unpin it. With a wildcard as the consumer or stream, a user can stop, " +
 		"drain or redirect the work of others.",
 	Fix:    "write out the names of the stream and of a consumer that only this user has",
-	Limits: "Each credential is judged alone, so two users with the same literal consumer name pass.",
+	Limits: "Each credential is checked alone, so two users with the same literal consumer name pass.",
 }, {
 	Code: "A017", Severity: Error, Title: "can read a whole stream", Cite: fact("a-get-grant-without-a-subject-covers-the-whole-stream"),
 	Power: true, Set: wholeStreams,
@@ -39,7 +39,7 @@ var jetStreamChecks = []*Check{{
 		"`STREAM.MSG.GET` always selects by the body. Denying one key does not help: a request with a wildcard returns it anyway.",
 	Fix: "name the keys or subjects in the DIRECT.GET or the filter; if it may read all, accept it with --write-baseline",
 	Limits: "Only the key `>` and whole buckets are reported, even if another key also covers the stream. A consumer on a bucket is not " +
-		"reported if a row of the contract gives it.",
+		"reported if a row of the contract grants it.",
 }, {
 	Code: "A018", Severity: Warning, Title: "can read metadata of streams or consumers", Cite: fact("stream-info-lists-every-subject"),
 	Power: true, Set: metadata,
@@ -94,8 +94,8 @@ func oldDurables(s *Set) []Hit {
 var foreignCalls = func() (calls []apiCall) {
 	add := func(verb, filter string) {
 		calls = append(calls,
-			apiCall{"CONSUMER." + verb + ".*.{}" + filter, "can send " + verb + " for the consumers of others: the name is left open"},
-			apiCall{"CONSUMER." + verb + ".{}.*" + filter, "can send " + verb + " for consumers of every stream: the stream is left open"})
+			apiCall{"CONSUMER." + verb + ".*.{}" + filter, "can send " + verb + " for the consumers of others: the name is a wildcard"},
+			apiCall{"CONSUMER." + verb + ".{}.*" + filter, "can send " + verb + " for consumers of every stream: the stream is a wildcard"})
 	}
 	for verb := range strings.FieldsSeq("CREATE DURABLE.CREATE MSG.NEXT DELETE PAUSE RESET UNPIN LEADER.STEPDOWN PEER.REMOVE PEER.EVACUATE") {
 		add(verb, "")
@@ -107,7 +107,7 @@ var foreignCalls = func() (calls []apiCall) {
 func foreignConsumers(s *Set) []Hit {
 	hits := s.calling(foreignCalls...)
 	for _, a := range s.acks() {
-		a.Says = "can acknowledge for the consumers of others: the name is left open"
+		a.Says = "can acknowledge for the consumers of others: the name is a wildcard"
 		if a.stream == "*" || a.consumer == "*" {
 			hits = append(hits, a.Hit)
 		} else if witness, ok := s.Reaches(a.Grant, s.family(subject.Ack+"{}.{}.*.*.*.*.*")); ok {
@@ -199,7 +199,7 @@ func metadata(s *Set) []Hit {
 		r, _ := parseRequest(g)
 		witness, ok := s.ReachesAny(g, subject.API+">", s.family("$JS.{}.API.>"), "$JS"+r.below(">")[strings.IndexByte(r.root, '.'):])
 		hits = append(hits, when(ok, Hit{Severity: Error, Grant: g, Witness: witness,
-			Says: "hears what others ask of the JetStream API, with the inbox of each, and can answer before the server does"})...)
+			Says: "receives the JetStream API requests of others, with the inbox of each, and can answer before the server does"})...)
 	}
 	return hits
 }
@@ -258,5 +258,5 @@ func management(s *Set) []Hit { return s.calling(managingCalls...) }
 
 func advisories(s *Set) []Hit {
 	return s.reaching(s.listening(),
-		target{subject.Sub, "$JS.EVENT.ADVISORY.API", "hears each JetStream request of the account: who sent it, its body and its answer"})
+		target{subject.Sub, "$JS.EVENT.ADVISORY.API", "receives each JetStream request of the account: who sent it, its body and its answer"})
 }

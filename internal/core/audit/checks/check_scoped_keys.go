@@ -18,23 +18,23 @@ import (
 var scopedChecks = []*Check{{
 	Code: "A046", Severity: Note, Title: "a signing key without a scope can issue any permission", Cite: "jwt/v2 SigningKeys",
 	Account: ofAccountJWT(unscopedKeys),
-	Why:     "The holder of such a key can issue any user of the account. A scoped key issues only users with the permissions of its template.",
+	Why:     "Anyone with such a key can issue any user of the account. A scoped key issues only users with the permissions of its template.",
 	Fix:     "give the key a scope if it issues one kind of user, and keep the others offline",
 	Limits:  "The account's own key can always sign users without a scope. A scope does not restrict the values of tags (A049).",
 }, {
 	Code: "A048", Severity: Error, Title: "a scope's template loses entries", Cite: fact("templates-can-lose-entries"),
 	User: ofScoped(lostEntries), Account: ofAccountJWT(badTemplates),
-	Why: "In a list that holds a template, the server cannot use a queue entry, or an entry whose tag the user lacks. It drops such an " +
+	Why: "In a list that contains a template, the server cannot use a queue entry, or an entry whose tag the user lacks. It drops such an " +
 		"allow, and refuses the login for such a deny. An unknown template function also fails the login.",
-	Fix:    "keep queue entries out of a list that holds a template, and give each user every tag that its scope names",
+	Fix:    "keep queue entries out of a list that contains a template, and give each user every tag that its scope names",
 	Limits: "Missing tags are found only for the users that were given.",
 }, {
 	Code: "A049", Severity: Error, Title: "a tag or name puts wildcards or tokens into a template",
 	Cite: fact("tags-and-names-can-contain-wildcards"), User: ofScoped(injected),
-	Why: "The server inserts tags and names into a template without escaping, and the holder of the scoped key chooses them. A wildcard " +
+	Why: "The server inserts tags and names into a template without escaping, and the owner of the scoped key chooses them. A wildcard " +
 		"or template in a value widens the entry. A dot in a value shifts the tokens that follow, and is only a warning.",
 	Fix:    "revoke the user, and check tag values wherever users of the key are issued",
-	Limits: "Another tenant's name is a valid value, and passes. The other checks judge the user with the values inserted.",
+	Limits: "Another tenant's name is a valid value, and passes. The other checks examine the user with the values inserted.",
 }, {
 	Code: "A050", Severity: Warning, Title: "tags with several values multiply in a template",
 	Cite: fact("a-template-expands-once-for-each-tag-value"), User: ofScoped(multiplied),
@@ -47,7 +47,7 @@ var scopedChecks = []*Check{{
 	User:   ownPermissions,
 	Why:    "The server refuses such a user, even if the limits are set to unlimited. If the key loses its scope, the user's own permissions apply.",
 	Fix:    "issue it with empty permissions and limits: the server refuses it otherwise",
-	Limits: "The other checks judge the user's own permissions, although it cannot log in today.",
+	Limits: "The other checks examine the user's own permissions, although it cannot log in today.",
 }}
 
 // ofScoped limits a check to users of a scoped signing key, and passes it the tag rules of the user's profile.

@@ -27,7 +27,7 @@ var signerChecks = []*Check{{
 	Code: "A053", Severity: Note, Title: "the signer's JWT was not given", Cite: page("audit#what-is-read"), Estate: missingSigners,
 	Why: "Without the signer's JWT, the audit cannot tell whether the key is trusted, and does not see the account's mappings, defaults and " +
 		"revocations. Each signer is reported once. A missing account is a warning if other accounts were given.",
-	Fix:    "add the JWT of the account or operator, or audit the store that holds both",
+	Fix:    "add the JWT of the account or operator, or audit the store that contains both",
 	Limits: "The given JWTs may be older than those that the server holds.",
 }, {
 	Code: "A054", Severity: Warning, Title: "the operator's keys are used loosely", Cite: "jwt/v2 OperatorClaims.DidSign",
@@ -37,7 +37,7 @@ var signerChecks = []*Check{{
 	Fix:    "set strict signing key usage and a system account, and keep the operator's own key offline",
 	Limits: "Which keys a server trusts is set in its configuration, and is not checked here.",
 }, {
-	Code: "A059", Severity: Error, Title: "anybody can sign with the key", Cite: page("adr/0028-fixtures"), Door: true,
+	Code: "A059", Severity: Error, Title: "anyone can sign with the key", Cite: page("adr/0028-fixtures"), Door: true,
 	User: ofJWT(func(_ *Context, u *inventory.User) []Hit {
 		return append(fixtureKeys("is signed by", u.JWT.Issuer), fixtureKeys("is of account", u.AccountKey())...)
 	}),
@@ -45,7 +45,7 @@ var signerChecks = []*Check{{
 		return append(fixtureKeys("is", a.JWT.Subject), fixtureKeys("trusts signing key", a.JWT.SigningKeys.Keys()...)...)
 	}),
 	Why: "The account key and the signing key of the fixtures are derived from published labels, so that every machine builds the same " +
-		"bytes. Anybody can derive them, and issue users of an account that trusts one.",
+		"bytes. Anyone can derive them, and issue users of an account that trusts one.",
 	Fix:    "remove the key from the account, issue its users again, and keep fixtures out of every space",
 	Limits: "Only these two keys are known. A key derived from other public text looks like any other.",
 }}

@@ -20,7 +20,7 @@ var systemChecks = []*Check{{
 	Why: "A system user that receives requests to the servers can answer before they do, and so forge the state of the cluster. An " +
 		"unrestricted one can also disconnect clients and push account JWTs.",
 	Fix:    "give it the requests that it sends, and an inbox of its own",
-	Limits: "A request that is granted by name, such as `KICK` or `CLAIMS.UPDATE`, is not judged.",
+	Limits: "A request that is granted by name, such as `KICK` or `CLAIMS.UPDATE`, is not checked.",
 }, {
 	Code: "A030", Severity: Error, Title: "a grant reaches the server's own MQTT subjects", Cite: "nats-server 2.15.3 mqtt.go", Power: true,
 	Set: mqttSubjects,
@@ -51,7 +51,7 @@ func systemGrants(s *Set) (hits []Hit) {
 			continue
 		}
 		if g.Dir == subject.Sub {
-			hits = append(hits, s.reaching([]subject.Grant{g}, target{g.Dir, "$SYS.>", "hears subjects of the servers" + doubt})...)
+			hits = append(hits, s.reaching([]subject.Grant{g}, target{g.Dir, "$SYS.>", "receives the servers' messages" + doubt})...)
 		} else if witness, ok := s.Reaches(g, "$SYS.REQ.>", "$SYS.REQ.USER.INFO"); ok {
 			hits = append(hits, Hit{Grant: g, Witness: witness, Says: "can send $SYS requests other than USER.INFO" + doubt})
 		} else if witness, ok := s.Reaches(g, "$SYS.>", "$SYS.REQ.USER.INFO"); ok {
@@ -71,7 +71,7 @@ func systemUsers(s *Set) (hits []Hit) {
 		return nil
 	}
 	for g := range s.Allows(subject.Pub, subject.Sub) {
-		t := target{subject.Sub, "$SYS.REQ.>", "hears requests to the servers, and can answer them before a server does"}
+		t := target{subject.Sub, "$SYS.REQ.>", "receives requests to the servers, and can answer them before a server does"}
 		if g.Entry == (subject.Entry{Pattern: ">"}) {
 			t = target{g.Dir, "$SYS.>", "may " + g.Dir.Verb() + " everything in the system account"}
 		}
@@ -104,21 +104,22 @@ var serverTrees = []struct {
 	inUse             string // the part of the family in use; a leading wildcard must reach it
 	system, jetStream bool   // only in the system account; only with JetStream
 }{
-	{target{subject.Sub, "_R_.>", "hears the answers that services of this account give to other accounts"}, "_R_.{}.{}", false, false},
+	{target{subject.Sub, "_R_.>", "receives the answers that services of this account give to other accounts"}, "_R_.{}.{}", false, false},
 	{target{subject.Pub, "_R_.>", "can answer other accounts in the place of a service, if it learns the reply subject"}, "_R_.{}.{}", false, false},
-	{target{subject.Sub, "_GR_.>", "hears the answers that gateways carry to this account"}, "_GR_.{}.{}.>", false, false},
-	{target{subject.Sub, "$GR.>", "hears the answers that gateways carry to this account"}, "$GR.{}.>", false, false},
-	{target{subject.Sub, "$NRG.>", "hears every message of replicated streams, with cluster_traffic: owner"}, "$NRG.AE.*", false, true},
-	{target{subject.Pub, "$NRG.>", "can speak in the raft groups of JetStream"}, "$NRG.AE.*", true, true},
-	{target{subject.Sub, "$JSC.>", "hears the servers of a JetStream cluster, and what a lagging replica fetches"}, "$JSC.R.>", false, true},
+	{target{subject.Sub, "_GR_.>", "receives the answers that gateways carry to this account"}, "_GR_.{}.{}.>", false, false},
+	{target{subject.Sub, "$GR.>", "receives the answers that gateways carry to this account"}, "$GR.{}.>", false, false},
+	{target{subject.Sub, "$NRG.>", "receives every message of replicated streams, with cluster_traffic: owner"}, "$NRG.AE.*", false, true},
+	{target{subject.Pub, "$NRG.>", "can publish in the raft groups of JetStream"}, "$NRG.AE.*", true, true},
+	{target{subject.Sub, "$JSC.>", "receives the traffic between the servers of a JetStream cluster, and what a lagging replica fetches"},
+		"$JSC.R.>", false, true},
 	{target{subject.Pub, "$JSC.>", "can imitate the servers of a JetStream cluster"}, "$JSC.R.>", true, true},
-	{target{subject.Sub, "$JS.M.>", "hears what mirrors of this account fetch from their streams"}, "", false, true},
-	{target{subject.Sub, "$JS.S.>", "hears what streams of this account fetch from their sources"}, "", false, true},
-	{target{subject.Sub, "$JS.SNAPSHOT.RESTORE.>", "hears the contents of each stream that is restored"}, "", false, true},
-	{target{subject.Sub, "$JS.FC.>", "hears the flow control of other consumers"}, "", false, true},
-	{target{subject.Sub, "$SYS._INBOX.>", "hears what servers answer each other"}, "", true, false},
+	{target{subject.Sub, "$JS.M.>", "receives what mirrors of this account fetch from their streams"}, "", false, true},
+	{target{subject.Sub, "$JS.S.>", "receives what streams of this account fetch from their sources"}, "", false, true},
+	{target{subject.Sub, "$JS.SNAPSHOT.RESTORE.>", "receives the contents of each stream that is restored"}, "", false, true},
+	{target{subject.Sub, "$JS.FC.>", "receives the flow control of other consumers"}, "", false, true},
+	{target{subject.Sub, "$SYS._INBOX.>", "receives the replies between servers"}, "", true, false},
 	{target{subject.Pub, "$SYS._INBOX.>", "can answer a server in the place of another, if it learns the subject"}, "", true, false},
-	{target{subject.Sub, "$SYS._INBOX_.>", "hears what servers answer each other"}, "", true, false},
+	{target{subject.Sub, "$SYS._INBOX_.>", "receives the replies between servers"}, "", true, false},
 }
 
 func serverSubjects(s *Set) []Hit {

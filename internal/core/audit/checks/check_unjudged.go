@@ -18,7 +18,7 @@ import (
 const Unjudged = "A013"
 
 var unjudgedChecks = []*Check{{
-	Code: Unjudged, Severity: Warning, Title: "something could not be judged", Cite: page("audit#what-is-read"), Set: notCompared,
+	Code: Unjudged, Severity: Warning, Title: "something could not be checked", Cite: page("audit#what-is-read"), Set: notCompared,
 	User: unjudgedUser, Server: calloutUsers, Estate: untagged,
 	Why: "The audit lacks something that it needs, and silence would look like a pass. Examples are an unknown profile, a tag with two " +
 		"values, a set of another contract or topology, and the users of an auth callout. No waiver or baseline covers this finding.",
@@ -33,24 +33,25 @@ var unjudgedChecks = []*Check{{
 	Fix:      "audit with a release that knows the field, or issue the JWT without it",
 	Limits:   "At most 16 fields of a JWT are named. Names are compared without regard to case, as the server does.",
 }, {
-	Code: "A056", Severity: Note, Title: "a JWT of a type that is not judged", Cite: "jwt/v2 claim types", Estate: otherJWTs,
+	Code: "A056", Severity: Note, Title: "a JWT of a type that is not checked", Cite: "jwt/v2 claim types", Estate: otherJWTs,
 	Why: "Activations, authorization requests and responses, and generic JWTs are not credentials. In a directory they are skipped with " +
 		"this note. Naming such a file on the command line is an error.",
 	Fix:    "nothing, if the file is there on purpose",
-	Limits: "An activation is judged where an account imports with it (A042). The user JWT inside an authorization response must be given separately.",
+	Limits: "An activation is checked where an account imports with it (A042). The user JWT inside an authorization response must be given separately.",
 }}
 
 // notCompared reports permissions that could not be compared with the contract. These are errors, because the permissions could allow
 // anything.
 func notCompared(s *Set) []Hit {
 	hits := when(s.NamedSpaces > grantee.MaxSpaces,
-		Hit{Severity: Error, Says: fmt.Sprintf("names %d spaces; judged in the first %d", s.NamedSpaces, grantee.MaxSpaces)})
+		Hit{Severity: Error, Says: fmt.Sprintf("names %d spaces; only the first %d were checked", s.NamedSpaces, grantee.MaxSpaces),
+			Was: fmt.Sprintf("names %d spaces; judged in the first %d", s.NamedSpaces, grantee.MaxSpaces)})
 	if !s.WasRead() {
 		return hits
 	}
 	expected, err := s.Expected()
 	if err != nil {
-		return append(hits, Hit{Severity: Error, Says: err.Error()})
+		return append(hits, Hit{Severity: Error, Says: err.Error(), Was: released(err.Error())})
 	}
 	rows := strings.Join(expected.Unreached(), ", ")
 	for _, g := range s.withoutRow() {
@@ -71,7 +72,8 @@ func unjudgedUser(ctx *Context, u *inventory.User) (hits []Hit) {
 	}
 	profile, tags := ctx.Contract.ProfileOf(u), []string{grantee.ProfileTag, compile.SpaceParam}
 	if claimed := grantee.ClaimedProfile(u); ctx.Contract != nil && profile == nil && claimed != "" {
-		hits = append(hits, Hit{Says: fmt.Sprintf("the profile %q is not of contract %s: judged as untrusted", claimed, ctx.Contract.Name)})
+		hits = append(hits, Hit{Says: fmt.Sprintf("the profile %q is not in contract %s, so the user is checked as untrusted", claimed, ctx.Contract.Name),
+			Was: fmt.Sprintf("the profile %q is not of contract %s: judged as untrusted", claimed, ctx.Contract.Name)})
 	} else if profile != nil {
 		for _, param := range profile.Params {
 			if param.Type.Kind != contract.TypeList {
@@ -80,8 +82,9 @@ func unjudgedUser(ctx *Context, u *inventory.User) (hits []Hit) {
 		}
 	}
 	if other := ctx.Contract.OtherContract(u); other != "" {
-		hits = append(hits, Hit{Says: fmt.Sprintf("was minted from contract %q, is judged by %s", other, ctx.Contract.Name),
-			Fix: fmt.Sprintf("its other findings may follow from that: audit it apart with --contract %q, or delete it if it is revoked", other)})
+		hits = append(hits, Hit{Says: fmt.Sprintf("was minted from contract %q, but is checked against %s", other, ctx.Contract.Name),
+			Was: fmt.Sprintf("was minted from contract %q, is judged by %s", other, ctx.Contract.Name),
+			Fix: fmt.Sprintf("its other findings may follow from that: audit it separately with --contract %q, or delete it if it is revoked", other)})
 	}
 	for _, name := range tags {
 		if slices.Contains(u.DoubledTags, name) {
@@ -97,15 +100,18 @@ func unjudgedSet(ctx *Context, u *inventory.User) []Hit {
 	if set == nil {
 		return nil
 	}
-	hits := when(u.Reads > 0, Hit{Says: fmt.Sprintf("the set lists %d reads apart from its permissions: they were not judged", u.Reads),
+	hits := when(u.Reads > 0, Hit{Says: fmt.Sprintf("the set lists %d reads apart from its permissions: they were not checked", u.Reads),
 		Was: fmt.Sprintf("%d reads stand beside the entries, and not in them: they are not judged", u.Reads)})
 	if c == nil {
 		return append(hits, when(ctx.Dropped && set.Contract != "",
-			Hit{Says: fmt.Sprintf("was compiled from contract %q, is judged without one", set.Contract)})...)
+			Hit{Says: fmt.Sprintf("was compiled from contract %q, but is checked without one", set.Contract),
+				Was: fmt.Sprintf("was compiled from contract %q, is judged without one", set.Contract)})...)
 	}
 	return slices.Concat(hits,
-		when(set.Contract != c.Name, Hit{Says: fmt.Sprintf("was compiled from contract %q, is judged by %s", set.Contract, c.Name)}),
-		when(set.Topology != c.Placed.Name, Hit{Says: fmt.Sprintf("was compiled for topology %q, is judged in %s", set.Topology, c.Placed.Name)}))
+		when(set.Contract != c.Name, Hit{Says: fmt.Sprintf("was compiled from contract %q, but is checked against %s", set.Contract, c.Name),
+			Was: fmt.Sprintf("was compiled from contract %q, is judged by %s", set.Contract, c.Name)}),
+		when(set.Topology != c.Placed.Name, Hit{Says: fmt.Sprintf("was compiled for topology %q, but is checked in %s", set.Topology, c.Placed.Name),
+			Was: fmt.Sprintf("was compiled for topology %q, is judged in %s", set.Topology, c.Placed.Name)}))
 }
 
 // untagged returns one note for all users without a profile.
@@ -124,7 +130,8 @@ func untagged(ctx *Context) []Hit {
 		}
 	}
 	return []Hit{{Severity: Note, Subject: names[0], At: users[0].At,
-		Says: fmt.Sprintf("no profile is stated: judged as untrusted (%d credentials: %s)", len(users), textfmt.Some(names, 3))}}
+		Says: fmt.Sprintf("no profile is stated: checked as untrusted (%d credentials: %s)", len(users), textfmt.Some(names, 3)),
+		Was:  fmt.Sprintf("no profile is stated: judged as untrusted (%d credentials: %s)", len(users), textfmt.Some(names, 3))}}
 }
 
 func unknownFields(o inventory.Origin) []Hit {
@@ -135,7 +142,8 @@ func unknownFields(o inventory.Origin) []Hit {
 func otherJWTs(ctx *Context) (hits []Hit) {
 	for _, s := range ctx.Estate.Skipped {
 		hits = append(hits, when(s.JWTType != "",
-			Hit{Subject: filepath.Base(s.File), At: problem.Pos{File: s.File}, Says: fmt.Sprintf("a JWT of type %q is not judged", s.JWTType)})...)
+			Hit{Subject: filepath.Base(s.File), At: problem.Pos{File: s.File}, Says: fmt.Sprintf("a JWT of type %q is not checked", s.JWTType),
+				Was: fmt.Sprintf("a JWT of type %q is not judged", s.JWTType)})...)
 	}
 	return hits
 }

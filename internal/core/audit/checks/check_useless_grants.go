@@ -11,12 +11,12 @@ import (
 
 // These checks find grants that do not work for a client.
 var uselessGrantChecks = []*Check{{
-	Code: "A025", Severity: Warning, Title: "a grant is wholly denied, or its answers cannot be heard", Cite: fact("a-request-needs-an-inbox"),
+	Code: "A025", Severity: Warning, Title: "a grant is wholly denied, or its answers cannot be received", Cite: fact("a-request-needs-an-inbox"),
 	Set: uselessGrants, Samples: policyWarnings,
 	Why: "A deny wins over an allow, so a wholly denied entry grants nothing. A user that may send JetStream or system requests but has " +
 		"no inbox gets no answers. Either that is a mistake, or the user sends the answers elsewhere (A072). In a policy, this check " +
 		"also reports any line that cannot work as written.",
-	Fix:    "grant an inbox, _INBOX_<nonce>.>, that no deny withholds, or remove the entry",
+	Fix:    "grant an inbox, _INBOX_<nonce>.>, that no deny blocks, or remove the entry",
 	Limits: "Inboxes are guessed from their names. Requests to the application's own services are recognised only in a policy.",
 }, {
 	Code: "A026", Severity: Note, Title: "a client needs another grant to use this one", Cite: "nats.go 1.55: the requests behind each call",
@@ -31,7 +31,7 @@ var uselessGrantChecks = []*Check{{
 	Why: "The server accepts the entry, but what clients send does not match it. As an allow it makes calls time out; as a deny it protects " +
 		"nothing.",
 	Fix: "correct the entry, or remove it",
-	Limits: "The check finds only common mistakes, and skips entries that a contract gives. The server's domain is known only from its " +
+	Limits: "The check finds only common mistakes, and skips entries that a contract produces. The server's domain is known only from its " +
 		"configuration.",
 }, {
 	Code: "A037", Severity: Warning, Title: "js_ack_fc_v2 moves acknowledgements out of their grant",
@@ -59,7 +59,7 @@ func uselessGrants(s *Set) (hits []Hit) {
 			_, grants = s.Reaches(g, ">")
 		}
 		if !grants && !s.List(g.Dir).Open() {
-			hits = append(hits, Hit{Grant: g, Says: "grants nothing: the denies of " + g.Dir.Verb() + " withhold all of it"})
+			hits = append(hits, Hit{Grant: g, Says: "grants nothing: the denies of " + g.Dir.Verb() + " block all of it"})
 		}
 		// Clients wait for answers on a subject that ends in a wildcard.
 		hasInbox = hasInbox || grants && g.Dir == subject.Sub && g.Queue == "" && strings.HasSuffix(string(g.Wide()), ">") &&
@@ -70,7 +70,7 @@ func uselessGrants(s *Set) (hits []Hit) {
 			continue
 		}
 		if witness, ok := s.ReachesAny(g, subject.API+">", subject.DomainAPI+">", "$SYS.REQ.>"); ok {
-			return append(hits, Hit{Grant: g, Witness: witness, Says: "sends requests and has no subscription that looks like an inbox: no answer is heard"})
+			return append(hits, Hit{Grant: g, Witness: witness, Says: "sends requests and has no subscription that looks like an inbox: it receives no answer"})
 		}
 	}
 	return hits
@@ -138,7 +138,7 @@ func (s *Set) misspelling(g subject.Grant) (says, fix string) {
 	r, _ := parseRequest(g)
 	switch first, rest, _ := strings.Cut(string(g.Pattern), "."); {
 	case s.lacksDollar(g):
-		return "the entry lacks its $, so it matches nothing of the server",
+		return "the entry lacks its $, so it matches none of the server's subjects",
 			"write $" + first + "." + strings.Split(rest, ".")[0] + "…, in single quotes where a shell reads it"
 	case s.inOwnDomain(g) && s.publishes(subject.API+strings.TrimPrefix(string(g.Pattern), r.root)) == g.Deny:
 		return "the server maps requests to its own domain before it checks them, so none matches", "write $JS.API… without the domain"
@@ -185,7 +185,7 @@ func shortAcks(s *Set) (hits []Hit) {
 func withoutJetStream(s *Set) []Hit {
 	for _, g := range s.server {
 		if s.NoJetStream && g.Dir == subject.Pub && (begins(g, "$JS.") || begins(g, "$KV.") || begins(g, "$O.")) {
-			return []Hit{{Grant: g, Says: "its account has no JetStream, so its JetStream grants do nothing and were not judged"}}
+			return []Hit{{Grant: g, Says: "its account has no JetStream, so its JetStream grants do nothing and were not checked"}}
 		}
 	}
 	return nil

@@ -239,7 +239,7 @@ func TestAccountWithoutJetStream(t *testing.T) {
 			}
 		}
 		if name == "none" {
-			want, says = []string{"A038"}, []string{"warning: its account has no JetStream, so its JetStream grants do nothing and were not judged"}
+			want, says = []string{"A038"}, []string{"warning: its account has no JetStream, so its JetStream grants do nothing and were not checked"}
 		}
 		if diff := cmp.Diff([][]string{want, says}, [][]string{got, Messages(r, "A038")}); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)

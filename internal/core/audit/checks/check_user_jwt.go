@@ -109,7 +109,8 @@ func connectionTypes(ctx *Context, u *inventory.User) []Hit {
 	}
 	for _, t := range u.Types {
 		if !slices.Contains(want, strings.ToUpper(t)) {
-			return []Hit{{Says: fmt.Sprintf("allowed_connection_types holds %q, want %s only", t, strings.Join(want, " and ")) + where}}
+			return []Hit{{Says: fmt.Sprintf("allowed_connection_types contains %q, but may contain only %s", t, strings.Join(want, " and ")) + where,
+				Was: fmt.Sprintf("allowed_connection_types holds %q, want %s only", t, strings.Join(want, " and ")) + where}}
 		}
 	}
 	return when(len(u.Types) == 0, Hit{Says: "may connect as a leaf node: no connection types are set" + where,

@@ -19,7 +19,7 @@ var waiverChecks = []*Check{{
 	Limits: "A clock that is behind keeps a waiver valid. If a library caller passes no clock, no waiver applies and none expires.",
 }, {
 	Code: IdleWaiver, Severity: Warning, Title: "a waiver matches no finding", Cite: citeWaivers,
-	Why: "An unused waiver would hide the next finding with its code before anyone reviews it. Either the finding was fixed, or the " +
+	Why: "An unused waiver would hide the next finding with its code before it is reviewed. Either the finding was fixed, or the " +
 		"waiver's code is wrong or cannot be waived.",
 	Fix: "remove it, or correct its code",
 	Limits: "Only the audit of the contract itself reports this. It skips waivers of checks that need files, and of rows and invariants in " +

@@ -30,7 +30,7 @@ var wildcardChecks = []*Check{{
 	Limits: "A name that contains `*` on purpose is also reported.",
 }, {
 	Code: "A012", Severity: Error, Title: "the server ignores an entry", Cite: fact("p15"), FilesOnly: true, Set: ignoredEntries,
-	Why:    "The server skips an entry that is no valid subject. Such a deny denies nothing, and a list of only such allows admits nothing.",
+	Why:    "The server skips an entry that is not a valid subject. Such a deny denies nothing, and a list of only such allows admits nothing.",
 	Fix:    "correct the entry: an ignored deny denies nothing",
 	Limits: "This is how nats-server 2.15 reads entries. Another version may differ.",
 }}
@@ -67,7 +67,7 @@ func (s *Set) closesTooMuch(g subject.Grant, closing subject.Pattern) []Hit {
 			both, ok := subject.Intersect(other.Pattern, deny.Pattern)
 			sameQueue := deny.Queue == "" || other.Queue != "" && subject.Overlaps(subject.Pattern(deny.Queue), subject.Pattern(other.Queue))
 			if ok && sameQueue && other != g.Entry && subject.Overlaps(both, closing) {
-				return []Hit{{Grant: g, Witness: both.Witness(), Says: fmt.Sprintf("its closing deny %s also withholds what the entry %s grants", deny, other)}}
+				return []Hit{{Grant: g, Witness: both.Witness(), Says: fmt.Sprintf("its closing deny %s also blocks what the entry %s grants", deny, other)}}
 			}
 		}
 	}
@@ -104,7 +104,7 @@ func starsInTokens(s *Set) (hits []Hit) {
 
 func ignoredEntries(s *Set) (hits []Hit) {
 	for _, why := range s.Ignored {
-		hits = append(hits, Hit{Says: why})
+		hits = append(hits, Hit{Says: why, Was: released(why)})
 	}
 	return hits
 }

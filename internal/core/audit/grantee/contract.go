@@ -40,7 +40,8 @@ func NewContract(of *contract.Contract, topology, space string) (*Contract, erro
 	t, ok := of.Topology(topology)
 	if !ok {
 		names := slice.Map(of.Topologies, func(t *contract.Topology) string { return t.Name })
-		return nil, &problem.Problem{What: "topology of contract " + of.Name, Got: strconv.Quote(topology), Want: "one of " + strings.Join(names, ", ")}
+		return nil, &problem.Problem{What: "topology of contract " + of.Name + " must be one of " + strings.Join(names, ", ") + ", not " +
+			strconv.Quote(topology)}
 	}
 	if g := of.Grammars[compile.SpaceParam]; space == "" && g != nil {
 		space = compile.SampleText(g, 0)

@@ -43,7 +43,7 @@ func (c *Contract) Samples(profile *contract.Profile, n int) iter.Seq2[*inventor
 		for _, sample := range compile.Samples(c.Contract, profile, c.SampleSpace, n) {
 			scope, err := compile.NewScope(c.Contract, c.Placed, profile, sample.Input)
 			if err != nil {
-				c.Fail(fmt.Errorf("profile %s: a sample of its parameters does not bind: %w", profile.Name, err))
+				c.Fail(fmt.Errorf("profile %s: its sample parameters are not valid: %w", profile.Name, err))
 				continue
 			}
 			for _, account := range c.AccountsOf(profile) {

@@ -12,7 +12,7 @@ import (
 )
 
 var confined = &Kind{
-	Fix:     "narrow the row that gives the entry, or name its family in the invariant's within:",
+	Fix:     "narrow the row that grants the entry, or name its family in the invariant's within:",
 	title:   confinedTitle,
 	resolve: resolveConfined,
 	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) {

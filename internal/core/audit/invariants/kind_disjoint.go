@@ -35,7 +35,7 @@ var disjoint = &Kind{
 		if first.Witness == "" || second.Witness == "" {
 			return nil
 		}
-		second.Says = "holds this beside " + first.Grant.String() + ", such as " + first.Witness + ": no credential may hold both"
+		second.Says = "has this entry together with " + first.Grant.String() + ", such as " + first.Witness + ": no credential may have both"
 		return []checks.Hit{second}
 	},
 }

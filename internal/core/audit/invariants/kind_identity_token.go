@@ -14,7 +14,7 @@ import (
 )
 
 var identityToken = &Kind{
-	Fix: "pin the token to the holder's own parameter",
+	Fix: "pin the token to the user's own parameter",
 	title: func(inv *contract.Invariant) string {
 		var params []string
 		for _, at := range slices.Sorted(maps.Keys(inv.Tokens)) {
@@ -69,9 +69,9 @@ func foreign(verb, witness string, tokens map[int]string, identity map[string]st
 		case !known || value == "":
 			return fmt.Sprintf("may %s %s %q in token %d, and has no %s of its own", verb, param, text[at], at, param)
 		case !subject.IsToken(value):
-			return fmt.Sprintf("may %s %s %q in token %d; its own %s is no single token", verb, param, text[at], at, param)
+			return fmt.Sprintf("may %s %s %q in token %d; its own %s is not a single token", verb, param, text[at], at, param)
 		case text[at] != value:
-			return fmt.Sprintf("may %s as %s %q in token %d, its own is %q", verb, param, text[at], at, value)
+			return fmt.Sprintf("may %s as %s %q in token %d, but its own is %q", verb, param, text[at], at, value)
 		}
 	}
 	return "may " + verb + " a foreign identity"

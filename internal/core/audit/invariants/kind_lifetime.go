@@ -33,9 +33,9 @@ func livesTooLong(j *run, r *Rule, u *inventory.User) string {
 		return "never expires, which is for " + only(r.By)
 	case r.Max == 0 || j.Profile == nil || j.Profile.Lifetime.Class != r.Class:
 	case forever:
-		return fmt.Sprintf("never expires, want at most %s", r.Max)
+		return fmt.Sprintf("never expires, but the invariant allows at most %s", r.Max)
 	case lives > int64(r.Max.Seconds()):
-		return fmt.Sprintf("lives %d seconds, want at most %s", lives, r.Max)
+		return fmt.Sprintf("lives %d seconds, but the invariant allows at most %s", lives, r.Max)
 	}
 	return ""
 }
@@ -48,9 +48,9 @@ func declaredLifetimes(c *grantee.Contract, r *Rule) (hits []checks.Hit) {
 		case len(r.By) > 0 && !slices.Contains(r.By, p.Name):
 			report("is of lifetime class " + r.Class + ", which is for " + only(r.By))
 		case r.Trust != "" && p.Trust != r.Trust:
-			report(fmt.Sprintf("is of lifetime class %s and of trust %s, want %s", r.Class, p.Trust, r.Trust))
+			report(fmt.Sprintf("is of lifetime class %s and of trust %s, but the invariant requires %s", r.Class, p.Trust, r.Trust))
 		case r.Max > 0 && longest > r.Max:
-			report(fmt.Sprintf("may live %s, want at most %s", longest, r.Max))
+			report(fmt.Sprintf("may live %s, but the invariant allows at most %s", longest, r.Max))
 		}
 	}
 	return hits

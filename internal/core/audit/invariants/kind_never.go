@@ -9,7 +9,7 @@ import (
 )
 
 var never = &Kind{
-	Fix:       "remove the entry, or narrow the row that gives it",
+	Fix:       "remove the entry, or narrow the row that grants it",
 	direction: contract.DirBoth,
 	title: func(inv *contract.Invariant) string {
 		if len(inv.Profiles) == 0 {
@@ -18,6 +18,6 @@ var never = &Kind{
 		return familiesText(inv) + " is closed to " + strings.Join(inv.Profiles, ", ")
 	},
 	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) {
-		return j.ifReached(g, f, g.Dir.Verb()+" reaches a family that is closed to "+cmp.Or(strings.Join(r.Profiles, ", "), "everybody"))
+		return j.ifReached(g, f, g.Dir.Verb()+" reaches a family that is closed to "+cmp.Or(strings.Join(r.Profiles, ", "), "every profile"))
 	},
 }

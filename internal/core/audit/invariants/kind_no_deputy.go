@@ -10,11 +10,11 @@ import (
 
 // noDeputy reports a holder once, with all that it can make the server write into the rule's stores.
 var noDeputy = &Kind{
-	Fix:        "remove the entry, or move the stores to an account in which no such holder has a credential",
+	Fix:        "remove the entry, or move the stores to an account in which no such user has a credential",
 	NoSubjects: true,
 	title: func(inv *contract.Invariant) string {
 		if len(inv.Profiles) == 0 {
-			return "nobody can make the server write into " + some(inv.On, "")
+			return "no user can make the server write into " + some(inv.On, "")
 		}
 		return some(inv.Profiles, "") + " cannot make the server write into " + some(inv.On, "")
 	},

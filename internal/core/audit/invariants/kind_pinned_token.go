@@ -15,7 +15,7 @@ var pinnedToken = &Kind{
 	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) {
 		for _, at := range r.Pinned {
 			if literalAt(at, g.Pattern, f.Pattern) == "" {
-				return j.ifReached(g, f, fmt.Sprintf("%s with token %d open, want a literal", does([]subject.Dir{g.Dir}, 1), at))
+				return j.ifReached(g, f, fmt.Sprintf("%s with a wildcard as token %d, which must be a literal", does([]subject.Dir{g.Dir}, 1), at))
 			}
 		}
 		return "", ""

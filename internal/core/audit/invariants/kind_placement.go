@@ -50,7 +50,8 @@ func resolvePlacement(space *grantee.Space, r *Rule) error {
 func misplaced(c *grantee.Contract, r *Rule) (hits []checks.Hit) {
 	check := func(name, home string, at problem.Pos) {
 		if got := c.Placed.Account(name, home); !slices.Contains(r.Places(), got) {
-			hits = append(hits, checks.Hit{Subject: name, At: at, Says: "stands in account " + got + ", want " + strings.Join(r.Places(), " or ")})
+			hits = append(hits, checks.Hit{Subject: name, At: at, Says: "is placed in account " + got + ", but the invariant requires " +
+				strings.Join(r.Places(), " or ")})
 		}
 	}
 	for _, id := range r.On {

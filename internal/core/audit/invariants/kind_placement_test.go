@@ -96,17 +96,17 @@ func TestDeclaredForms(t *testing.T) {
 	}{
 		{"resource moved", vault, func(c *contract.Contract) { c.Resources["vault"].Home = "main" }, []string{
 			"scanner $JS.API.STREAM.MSG.GET.KV_vault_main: may publish this in account main, which is for account back only",
-			"vault : stands in account main, want back"}},
+			"vault : is placed in account main, but the invariant requires back"}},
 		{"profile moved", writer, func(c *contract.Contract) { c.Profiles["writer"].Home = "back" }, []string{
-			"writer : stands in account back, want main", "writer _INBOX_aaaa.>: may subscribe this in account back, which is for account main only",
+			"writer : is placed in account back, but the invariant requires main", "writer _INBOX_aaaa.>: may subscribe this in account back, which is for account main only",
 			"writer app.main.log.>: may publish this in account back, which is for account main only"}},
 		{"mirror", primary, func(c *contract.Contract) { c.Resources["LOG"].Config["mirror"] = "OTHER" },
-			[]string{"LOG : mirror is OTHER, want none"}},
+			[]string{"LOG : mirror is OTHER, but the invariant requires none"}},
 		{"one subject more", log, func(c *contract.Contract) {
 			c.Resources["LOG"].Subjects = append(c.Resources["LOG"].Subjects, Tmpl(t, "{P}.all.>"))
-		}, []string{"LOG : subjects is {P}.all.> {P}.log.>, want {P}.log.>"}},
+		}, []string{"LOG : subjects is {P}.all.> {P}.log.>, but the invariant requires {P}.log.>"}},
 		{"subjects of a bucket", keys, func(c *contract.Contract) { c.Resources["desk"].Subjects = []contract.Template{Tmpl(t, "x")} },
-			[]string{"desk : subjects is x, want none"}},
+			[]string{"desk : subjects is x, but the invariant requires none"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c := formsContract(t, &tt.inv)

@@ -26,12 +26,12 @@ var setting = &Kind{
 			report := func(says string) { hits = append(hits, checks.Hit{Subject: res.ID, At: res.Pos, Says: says}) }
 			for _, key := range sorted.Keys(r.Settings) {
 				if got, want := res.Setting(key), r.Settings[key]; got != want {
-					report(fmt.Sprintf("%s is %v, want %v", key, cmp.Or[any](got, "none"), cmp.Or[any](want, "none")))
+					report(fmt.Sprintf("%s is %v, but the invariant requires %v", key, cmp.Or[any](got, "none"), cmp.Or[any](want, "none")))
 				}
 			}
 			for _, key := range r.Protect {
 				if !slices.Contains(res.Protect, key) {
-					report(key + " is not protected: nothing refuses that it is weakened")
+					report(key + " is not protected, so provisioning does not refuse to weaken it")
 				}
 			}
 		}

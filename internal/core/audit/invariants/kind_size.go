@@ -10,7 +10,7 @@ import (
 )
 
 var size = &Kind{
-	Fix:        "narrow the profile, or split what it holds over several credentials",
+	Fix:        "narrow the profile, or split its permissions over several credentials",
 	NoSubjects: true,
 	title: func(inv *contract.Invariant) string {
 		return fmt.Sprintf("a JWT of %s has at most %d bytes", some(inv.Profiles, "any profile"), inv.Bytes)
@@ -27,6 +27,6 @@ var size = &Kind{
 		if n <= r.Bytes {
 			return ""
 		}
-		return fmt.Sprintf("the JWT is of %d bytes, want at most %d", n, r.Bytes)
+		return fmt.Sprintf("the JWT has %d bytes, but the invariant allows at most %d", n, r.Bytes)
 	},
 }

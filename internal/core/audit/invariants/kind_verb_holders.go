@@ -15,17 +15,17 @@ import (
 var verbHolders = &Kind{
 	Fix: "remove the grant, or add the profile to the invariant's by: if it needs the verb",
 	title: func(inv *contract.Invariant) string {
-		return may("hold "+some(inv.AllVerbs(), ""), inv.By) + " on " + some(inv.On, "any stream")
+		return may("send "+some(inv.AllVerbs(), ""), inv.By) + " on " + some(inv.On, "any stream")
 	},
 	resolve:     func(space *grantee.Space, r *Rule) error { return r.addVerbs(space, 0, r.AllVerbs(), r.On) },
 	alsoHolders: func(r *Rule) bool { return len(r.Why) > 0 },
 	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) {
 		if !r.heldBy(j.Grantee) {
-			return j.ifReached(g, f, "holds "+f.verb+", which is for "+only(r.By))
+			return j.ifReached(g, f, "may send "+f.verb+", which is for "+only(r.By))
 		}
 		for _, id := range j.Rows[g] {
 			if row := j.Contract.Row[id]; row == nil || !slices.Contains(r.Why, row.Op.Why) {
-				return j.ifReached(g, f, "holds "+f.verb+" by row "+id+", which does not say that it is for "+strings.Join(r.Why, " or "))
+				return j.ifReached(g, f, "may send "+f.verb+" by row "+id+", which does not say that it is for "+strings.Join(r.Why, " or "))
 			}
 		}
 		return "", ""
@@ -48,7 +48,7 @@ func (r *Rule) addVerbs(space *grantee.Space, side int, names, resources []strin
 	for _, name := range names {
 		verbs := contract.Verbs(cmp.Or(verbAliases[name], name))
 		if len(verbs) == 0 {
-			return fmt.Errorf("verb is not known, got %q", name)
+			return fmt.Errorf("verb %q is not known", name)
 		}
 		for _, v := range verbs {
 			like := Family{Dir: subject.Pub, verb: v.Name, side: side}

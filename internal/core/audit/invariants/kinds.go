@@ -87,7 +87,7 @@ func does(dirs []subject.Dir, holders int) string {
 
 func may(what string, by []string) string {
 	if len(by) == 0 {
-		return "nobody may " + what
+		return "no profile may " + what
 	}
 	return "only " + some(by, "") + " may " + what
 }

@@ -121,7 +121,7 @@ func TestInvariantTitles(t *testing.T) {
 		{"a, b subscribe on t.x.> within the listed families alone", contract.Invariant{Kind: audit.KindConfined, Families: on, Within: within,
 			Profiles: []string{"a", "b"}, Direction: contract.DirSubscribe}},
 		{"a publishes nothing on t.x.>", contract.Invariant{Kind: audit.KindConfined, Families: on, Profiles: []string{"a"}}},
-		{"nobody can make the server write into FACTS", contract.Invariant{Kind: audit.KindNoDeputy, On: []string{"FACTS"}}},
+		{"no user can make the server write into FACTS", contract.Invariant{Kind: audit.KindNoDeputy, On: []string{"FACTS"}}},
 		{"a, b cannot make the server write into FACTS", contract.Invariant{Kind: audit.KindNoDeputy, On: []string{"FACTS"},
 			Profiles: []string{"a", "b"}}},
 	} {

@@ -85,7 +85,7 @@ func Resolve(c *grantee.Contract, space string, invariants ...*contract.Invarian
 func resolve(space *grantee.Space, inv *contract.Invariant) (*Rule, error) {
 	r := &Rule{Invariant: inv, kind: Kinds[inv.Kind]}
 	if r.kind == nil {
-		return nil, fmt.Errorf("kind is not known, got %q, want one of %v", inv.Kind, sorted.Keys(Kinds))
+		return nil, fmt.Errorf("kind %q is not known; use one of %v", inv.Kind, sorted.Keys(Kinds))
 	}
 	patterns, err := space.Patterns(inv.Families)
 	if err == nil && !inv.Queue.IsZero() {
@@ -96,7 +96,7 @@ func resolve(space *grantee.Space, inv *contract.Invariant) (*Rule, error) {
 	}
 	r.addStated(patterns...)
 	if err == nil && len(r.Subjects) == 0 && !r.kind.NoSubjects {
-		err = fmt.Errorf("%s names no subjects, want a family or resources", inv.Kind)
+		err = fmt.Errorf("%s names no subjects; give it a family or resources", inv.Kind)
 	}
 	return r, err
 }

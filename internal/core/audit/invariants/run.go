@@ -2,6 +2,7 @@ package invariants
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
@@ -55,12 +56,16 @@ func (rules *Rules) Run(h *grantee.Grantee) (hits []checks.Hit) {
 	return hits
 }
 
+// released turns the message of a hit without a grant into the text that identifies it in baselines: see [checks.Hit.Was].
+var released = strings.NewReplacer(", but the invariant allows ", ", want ", ", but the invariant requires ", ", want ", "the JWT has ", "the JWT is of ",
+	"is placed in account ", "stands in account ", ", so provisioning does not refuse to weaken it", ": nothing refuses that it is weakened")
+
 // RunJWT checks a credential's lifetime and size against the rules.
 func (rules *Rules) RunJWT(h *grantee.Grantee, u *inventory.User) (hits []checks.Hit) {
 	for _, r := range rules.All {
 		if r.kind.jwt != nil && r.Binds(h) {
 			if says := r.kind.jwt(&run{Grantee: h, rules: rules}, r, u); says != "" {
-				hits = append(hits, r.hit(checks.Hit{Says: says}))
+				hits = append(hits, r.hit(checks.Hit{Says: says, Was: released.Replace(says)}))
 			}
 		}
 	}
@@ -72,6 +77,7 @@ func (rules *Rules) RunDeclared(c *grantee.Contract) (hits []checks.Hit) {
 	for _, r := range rules.All {
 		if r.kind.declared != nil {
 			for _, hit := range r.kind.declared(c, r) {
+				hit.Was = released.Replace(hit.Says)
 				hits = append(hits, r.hit(hit))
 			}
 		}

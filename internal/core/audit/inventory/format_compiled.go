@@ -98,7 +98,7 @@ func readSet(text []byte, path string) ([]*User, error) {
 		return nil, fmt.Errorf("%sis not in a form that this release can read: %s", at, source.JSONReason(err))
 	}
 	if d.Schema != compile.DocumentSchema {
-		return nil, fmt.Errorf("%sschema, got %q, want %q", at, d.Schema, compile.DocumentSchema)
+		return nil, fmt.Errorf("%sschema must be %q, not %q", at, compile.DocumentSchema, d.Schema)
 	}
 	for i, list := range []compile.List{d.Pub, d.Sub} {
 		if err := checkMode(list); err != nil {
@@ -106,7 +106,7 @@ func readSet(text []byte, path string) ([]*User, error) {
 		}
 	}
 	if len(d.Accounts) > 0 && strings.Contains(path, "accounts") {
-		return nil, fmt.Errorf("%saccounts, got %d sets within a nested set, want none", at, len(d.Accounts))
+		return nil, fmt.Errorf("%saccounts lists %d sets, but a nested set cannot contain any", at, len(d.Accounts))
 	}
 	u := Compiled(&compile.PermissionSet{Contract: d.Contract, Profile: d.Profile, Space: d.Space, Topology: d.Topology, Account: d.Account,
 		Pub: d.Pub, Sub: d.Sub})
@@ -123,7 +123,7 @@ func checkMode(l compile.List) error {
 		l.Mode == compile.ModeNone && len(l.Allow)+len(l.Deny) == 0:
 		return nil
 	case l.Mode == compile.ModeAll || l.Mode == compile.ModeNone:
-		return fmt.Errorf("mode %s, got %d allow and %d deny entries, want mode patterns", l.Mode, len(l.Allow), len(l.Deny))
+		return fmt.Errorf("mode %s cannot have %d allow and %d deny entries; use mode patterns", l.Mode, len(l.Allow), len(l.Deny))
 	}
-	return fmt.Errorf("mode, got %q, want all, none or patterns", l.Mode)
+	return fmt.Errorf("mode must be all, none or patterns, not %q", l.Mode)
 }

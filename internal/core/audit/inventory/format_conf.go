@@ -96,7 +96,7 @@ func loadConf(o natsconf.Options, f *file) (*natsconf.Config, error) {
 func gluedKey(c *natsconf.Config) error {
 	for _, n := range c.Root.Fields() {
 		if key, _, glued := strings.Cut(n.Key, "{"); glued && natsconf.KnownKey(key) {
-			return &problem.Problem{Pos: n.At, What: "the server reads { as part of the key " + key, Want: "a space before {"}
+			return &problem.Problem{Pos: n.At, What: "the server reads { as part of the key " + key + "; put a space before {"}
 		}
 	}
 	return nil

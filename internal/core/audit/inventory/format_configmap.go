@@ -6,6 +6,7 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"gopkg.in/yaml.v3"
 
@@ -74,7 +75,8 @@ func decodeConfigMaps(name string, text []byte) (out []configMap, err error) {
 			}
 		}
 		if err != nil && (!mistyped || slices.Contains([]string{"", "ConfigMap", "ConfigMapList", "List"}, doc.Kind)) {
-			return nil, &problem.Problem{What: "is no valid Kubernetes manifest", Got: "an error in the YAML " + yamlLine().FindString(err.Error()),
+			return nil, &problem.Problem{What: strings.TrimSuffix("is not a valid Kubernetes manifest: its YAML has an error in "+
+				yamlLine().FindString(err.Error()), " in "),
 				Hint: "give rendered manifests, as helm template or kubectl get -o yaml prints them"}
 		}
 		for _, m := range append(doc.Items, doc) {

@@ -24,7 +24,7 @@ var armour = lazy.Regexp(`(?m)^-----BEGIN NATS ([A-Z_]+) JWT-----\r?\n([\w.=-]+)
 type otherJWT string
 
 func (e otherJWT) Error() string {
-	return fmt.Sprintf("holds a JWT of type %q: %v", string(e), errForeign)
+	return fmt.Sprintf("contains a JWT of type %q: %v", string(e), errForeign)
 }
 func (e otherJWT) Unwrap() error { return errForeign }
 
@@ -70,7 +70,7 @@ func decodeJWT(text []byte) (token string, claims jwt.Claims, err error) {
 	if generic, err := jwt.DecodeGeneric(token); err == nil && jwt.IsGenericClaimType(typeOf(generic)) {
 		return token, generic, nil
 	}
-	return "", nil, &problem.Problem{What: "JWT", Got: "none with a valid signature", Want: "a signed JWT", Hint: "copy the file again, or mint it anew"}
+	return "", nil, &problem.Problem{What: "the file has no JWT with a valid signature", Hint: "copy the file again, or mint it again"}
 }
 
 // typeOf returns the claim type, redacted and shortened for printing.
@@ -85,7 +85,8 @@ func typeOf(claims jwt.Claims) string {
 
 // errSecond returns the error for a second JWT in one file.
 func errSecond(text []byte, at int, what string) error {
-	return &problem.Problem{Pos: source.At("", text, at), What: what, Got: "more text after the first one", Want: "one per file", Hint: "split the file"}
+	return &problem.Problem{Pos: source.At("", text, at), What: "the file has more text after the first " + what + ", but may contain only one",
+		Hint: "split the file"}
 }
 
 func checkVersion(claims jwt.Claims) error {
@@ -101,7 +102,7 @@ func checkVersion(claims jwt.Claims) error {
 		return otherJWT(typeOf(claims))
 	}
 	if version < 2 {
-		return &problem.Problem{What: "JWT", Got: fmt.Sprintf("version %d", version), Want: "version 2", Hint: "sign it anew with a current tool"}
+		return &problem.Problem{What: fmt.Sprintf("the JWT must be version 2, not version %d", version), Hint: "sign it again with a current tool"}
 	}
 	return nil
 }

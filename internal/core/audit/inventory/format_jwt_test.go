@@ -37,19 +37,19 @@ func TestBadJWTs(t *testing.T) {
 		code       string // the expected finding
 	}{
 		{"armoured.txt", "", armoured, "A046"},
-		{"armoured twice.txt", "4:1: JWT, got more text after the first one",
+		{"armoured twice.txt", "4:1: the file has more text after the first JWT",
 			append(bytes.TrimRight(armoured, "\n"), append([]byte("\n"), armoured...)...), ""},
-		{"two.jwt", "2:1: JWT, got more text after the first one", []byte(account + "\n" + account), ""},
-		{"two users.creds", "user, got more text after the first one", append(slices.Clone(good), good...), ""},
-		{"cut.jwt", "JWT, got none with a valid signature", []byte(account[:len(account)-30]), ""},
-		{"wrong.jwt", "JWT, got none with a valid signature", []byte(account[:len(account)-4] + "AAAA"), ""},
-		{"v1 account.jwt", "JWT, got version 1", v1(files["account"], h.OperatorKey), ""},
-		{"v1 operator.jwt", "JWT, got version 1", v1(files["operator"], h.OperatorKey), ""},
-		{"v1 user.jwt", "JWT, got version 1", v1(files["user"], h.SignerKey), ""},
+		{"two.jwt", "2:1: the file has more text after the first JWT", []byte(account + "\n" + account), ""},
+		{"two users.creds", "the file has more text after the first user", append(slices.Clone(good), good...), ""},
+		{"cut.jwt", "the file has no JWT with a valid signature", []byte(account[:len(account)-30]), ""},
+		{"wrong.jwt", "the file has no JWT with a valid signature", []byte(account[:len(account)-4] + "AAAA"), ""},
+		{"v1 account.jwt", "the JWT must be version 2, not version 1", v1(files["account"], h.OperatorKey), ""},
+		{"v1 operator.jwt", "the JWT must be version 2, not version 1", v1(files["operator"], h.OperatorKey), ""},
+		{"v1 user.jwt", "the JWT must be version 2, not version 1", v1(files["user"], h.SignerKey), ""},
 		{"activation.jwt", "skip", activationJWT(t), "A056"},
 		{"generic.jwt", "skip", generic(t), "A056"},
 		{"binary.jwt", "skip", []byte{0, 1, 2, 0xff}, ""},
-		{"huge.jwt", "is too large", []byte("eyJ"), ""},
+		{"huge.jwt", "is larger than the limit", []byte("eyJ"), ""},
 	} {
 		dir := t.TempDir()
 		WriteFile(t, filepath.Join(dir, tt.name), tt.data)

@@ -46,7 +46,7 @@ const (
 
 var (
 	errForeign  = errors.New("is neither a credential nor a compiled set nor a server configuration")
-	errTooLarge = fmt.Errorf("is too large, got more than %d bytes, want a credential or a compiled set", MaxCredential)
+	errTooLarge = fmt.Errorf("is too large for a credential or a compiled set: the limit is %d bytes", MaxCredential)
 )
 
 // decode gives a file to the reader of its format.

@@ -106,10 +106,11 @@ func (o *Options) streamName(path string) string {
 }
 
 func nothingIn(dir string, skipped []Skipped) *problem.Problem {
-	p := &problem.Problem{Kind: problem.Empty, What: "nothing to audit in " + dir, Got: fmt.Sprintf("%d other files", len(skipped)),
-		Want: "credentials or compiled sets", Hint: "name a directory that holds .creds files, JWTs, server configurations or compiled sets"}
+	p := &problem.Problem{Kind: problem.Empty,
+		What: fmt.Sprintf("nothing to audit in %s: it has no credentials or compiled sets, and %d other files", dir, len(skipped)),
+		Hint: "name a directory that contains .creds files, JWTs, server configurations or compiled sets"}
 	if _, err := os.Stat(filepath.Join(dir, "contract.yaml")); err == nil {
-		p.Hint = "it is a contract: judge it with --contract " + dir + " and no path"
+		p.Hint = "it is a contract: audit it with --contract " + dir + " and no path"
 	} else if len(skipped) > 0 {
 		p.Hint += "; skipped: " + textfmt.Some(SkippedFiles(skipped), 5)
 	}
@@ -147,9 +148,9 @@ func (r *reader) visitReal(path, real string, named bool) (held bool) {
 	case info.IsDir():
 		return r.directory(path, real)
 	case !info.Mode().IsRegular():
-		return r.skip(path, named, errors.New("is no regular file"))
+		return r.skip(path, named, errors.New("is not a regular file"))
 	case info.Size() > MaxFile:
-		return r.skip(path, named || Suggestive(path), fmt.Errorf("is too large, got more than %d bytes", MaxFile))
+		return r.skip(path, named || Suggestive(path), fmt.Errorf("is larger than the limit of %d bytes", MaxFile))
 	}
 	data, err := source.ReadFileUpTo(path, MaxFile)
 	if err != nil {

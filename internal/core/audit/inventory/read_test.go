@@ -39,7 +39,7 @@ func TestStdin(t *testing.T) {
 		{"account before its user", files["account"], []string{dir, "-", "-"}, []string{"A046", "A048"}, 2, ""},
 		{"empty", nil, []string{"-"}, nil, 0, "stdin: is empty"},
 		{"two JWTs", append(append(slices.Clone(files["account"]), '\n'), files["user"]...), []string{"-"}, nil, 0,
-			"stdin:2:1: JWT, got more text after the first one"},
+			"stdin:2:1: the file has more text after the first JWT"},
 		{"too large", bytes.Repeat([]byte("x"), inventory.MaxCredential+10), []string{"-"}, nil, 0, "stdin: is too large"},
 	} {
 		r, err := audit.Paths(audit.Config{Now: Now(), Stdin: bytes.NewReader(tt.in)}, tt.paths)
@@ -115,8 +115,8 @@ func TestNamedFiles(t *testing.T) {
 	}{
 		{"good.creds", "", good},
 		{"note.txt", "is neither a credential nor a compiled set", []byte("hello")},
-		{"activation.jwt", `holds a JWT of type "activation": is neither`, activationJWT(t)},
-		{"set.json", "mode, got \"some\"", WorkerJSON(t, c, func(s *compile.PermissionSet) { s.Pub.Mode = "some" })},
+		{"activation.jwt", `contains a JWT of type "activation": is neither`, activationJWT(t)},
+		{"set.json", "mode must be all, none or patterns, not \"some\"", WorkerJSON(t, c, func(s *compile.PermissionSet) { s.Pub.Mode = "some" })},
 		{"cut.json", "compiled set: is not readable JSON", WorkerJSON(t, c, func(*compile.PermissionSet) {})[:200]},
 		{"two.json", "more than one JSON value", append(WorkerJSON(t, c, func(*compile.PermissionSet) {}), "{}"...)},
 		{"huge.jwt", "is too large", bytes.Repeat([]byte("eyJ"), inventory.MaxCredential)},
@@ -153,12 +153,12 @@ func TestNothingToAudit(t *testing.T) {
 		want   string // a part of the error; "" for none
 		judged int    // number of files judged; 0 expects no report
 	}{
-		{[]string{"empty"}, "nothing to audit in DIR/empty, got 0 other files, want credentials or compiled sets", 0},
-		{[]string{"keys"}, "nothing to audit in DIR/keys, got 2 other files, want credentials or compiled sets", 0},
-		{[]string{"loop"}, "nothing to audit in DIR/loop, got 0 other files, want credentials or compiled sets", 0},
+		{[]string{"empty"}, "nothing to audit in DIR/empty: it has no credentials or compiled sets, and 0 other files", 0},
+		{[]string{"keys"}, "nothing to audit in DIR/keys: it has no credentials or compiled sets, and 2 other files", 0},
+		{[]string{"loop"}, "nothing to audit in DIR/loop: it has no credentials or compiled sets, and 0 other files", 0},
 		{[]string{"bad"}, "DIR/bad/a.creds: ", 0},
-		{nil, "nothing to audit, want a contract with profiles, credentials or compiled sets", 0},
-		{[]string{"good", "keys"}, "nothing to audit in DIR/keys, got 2 other files, want credentials or compiled sets", 1},
+		{nil, "nothing to audit: there are no profiles, credentials or compiled sets", 0},
+		{[]string{"good", "keys"}, "nothing to audit in DIR/keys: it has no credentials or compiled sets, and 2 other files", 1},
 		{[]string{"good", "bad"}, "DIR/bad/a.creds: ", 1},
 		{[]string{"good"}, "", 1},
 		{[]string{"good/a.creds", "good"}, "", 1},
@@ -176,7 +176,7 @@ func TestNothingToAudit(t *testing.T) {
 			t.Errorf("%v: report: got %+v, want %d files judged", tt.paths, r, tt.judged)
 		case r != nil:
 			verdict := r.Verdict(audit.Render{})
-			if told := strings.HasSuffix(verdict, "; 1 could not be judged"); told != (err != nil) {
+			if told := strings.HasSuffix(verdict, "; 1 could not be checked"); told != (err != nil) {
 				t.Errorf("%v: got %q, want the verdict to tell of problems", tt.paths, verdict)
 			}
 		}
