@@ -42,7 +42,7 @@ func (d *demo) lateJoiner() error {
 	}
 	watermark := stream.CachedInfo().State.LastSeq
 	d.accepted("carol records the watermark", fmt.Sprintf("CHAT sequence %d", watermark), nil)
-	sub, err := c.join(channel)
+	sub, err := d.joinEverywhere(c, channel)
 	d.accepted("carol joins "+channel, "subscribed", err)
 	if err != nil {
 		return nil

@@ -40,9 +40,9 @@ func (d *demo) connect() error {
 		d.accepted(name+" connects", "server "+c.nc.ConnectedServerVersion()+", inbox "+c.inbox+".>", nil)
 	}
 	answer, err := d.b().trySubscribe(d.a().inbox + ".>")
-	d.refused("bob subscribes alice's inbox", answer, err)
+	d.refused("bob subscribes to alice's inbox", answer, err)
 	answer, err = d.b().trySubscribe("_INBOX.>")
-	d.refused("bob subscribes the account-wide inbox", answer, err)
+	d.refused("bob subscribes to the account-wide inbox", answer, err)
 	return nil
 }
 
@@ -65,7 +65,7 @@ func (d *demo) join() error {
 	answer, err = d.b().trySubscribe(d.version.chat("ops"))
 	d.refused("bob joins ops, outside his read ACL", answer, err)
 	answer, err = d.b().trySubscribe("cotal.main.chat.>")
-	d.refused("bob subscribes all chat", answer, err)
+	d.refused("bob subscribes to all chat", answer, err)
 	return nil
 }
 
@@ -106,10 +106,7 @@ func (d *demo) seePresence(ctx context.Context) (string, error) {
 
 func (d *demo) multicast() error {
 	d.step("4. Alice multicasts on " + channel + "; Bob receives it")
-	sub, err := d.b().join(channel)
-	if err == nil {
-		err = d.awaitInterest("cotal.main.chat." + d.a().id + "." + channel)
-	}
+	sub, err := d.joinEverywhere(d.b(), channel)
 	d.accepted("bob joins "+channel, "subscribed "+d.version.chat(channel), err)
 	if err != nil {
 		return nil
@@ -161,7 +158,7 @@ func (d *demo) unicast() error {
 		d.refused(attempt.tried, answer, err)
 	}
 	answer, err := d.a().trySubscribe("cotal.main.inst." + d.b().id + ".>")
-	d.refused("alice subscribes bob's direct messages", answer, err)
+	d.refused("alice subscribes to bob's direct messages", answer, err)
 	return nil
 }
 
@@ -237,12 +234,12 @@ func (d *demo) provision() error {
 // residual shows a gap that a single account leaves open: the broker publishes an acknowledgement, with its own authority, to any reply
 // subject that the publisher names.
 func (d *demo) residual() error {
-	d.step("Residual REDIRECT-ACK: what a single account does not confine")
+	d.step("Residual REDIRECT-ACK: what permissions cannot prevent within one account")
 	ctx, cancel := context.WithTimeout(d.env.Context, answerWait)
 	defer cancel()
 	row := "$KV." + presence + "." + d.a().id
 	answer, err := d.b().tryPublish(row, []byte("{}"))
-	d.refused("bob writes alice's presence row", answer, err)
+	d.refused("bob writes alice's presence entry", answer, err)
 	kv, err := d.a().js.KeyValue(ctx, presence)
 	if err != nil {
 		return err
@@ -258,12 +255,12 @@ func (d *demo) residual() error {
 	select {
 	case entry := <-watch.Updates():
 		value := string(entry.Value())
-		d.line("residual", "bob sends himself a direct message whose reply subject is alice's presence row",
-			"the row now holds the acknowledgement "+value+"; bound: the account, and readers that close-parse every row",
+		d.line("residual", "bob sends himself a direct message whose reply subject is alice's presence entry",
+			"the entry now holds the acknowledgement "+value+"; this stays within the account, and readers reject a malformed entry",
 			strings.Contains(value, `"stream":"DM_main"`))
 	case <-ctx.Done():
-		d.line("residual", "bob sends himself a direct message whose reply subject is alice's presence row",
-			"the row did not change: the residual is gone, and the contract should say so", false)
+		d.line("residual", "bob sends himself a direct message whose reply subject is alice's presence entry",
+			"the entry did not change: the residual is gone, and the contract should say so", false)
 	}
 	return nil
 }

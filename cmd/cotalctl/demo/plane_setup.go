@@ -30,18 +30,30 @@ var commands = wire.Registry{
 	"com.acme.deploy": {"status": {Class: wire.ClassEphemeral, Rails: []string{"one"}, Targets: []string{"untargeted"}}},
 }
 
-// awaitInterest waits until a subscription has reached every server. A flush proves that only of the subscriber's own.
-func (d *demo) awaitInterest(subject string) error {
-	account, err := d.trust.Account("main", "")
+// joinEverywhere joins a channel and waits until every server knows of the subscription; a flush proves that only for the client's own.
+// The channel's subject cannot show it, because the stream subscribes to it too. A new inbox can: routes keep subscriptions in order.
+func (d *demo) joinEverywhere(c *participant, channel string) (*nats.Subscription, error) {
+	sub, err := c.join(channel)
 	if err != nil || d.cluster == nil {
-		return err
+		return sub, err
 	}
-	for began := time.Now(); !d.cluster.Interested(account.Public, subject); time.Sleep(10 * time.Millisecond) {
+	account, err := d.trust.Account("main", "")
+	if err != nil {
+		return nil, err
+	}
+	marker := c.nc.NewInbox()
+	if d.cluster.Interested(account.Public, marker) {
+		return nil, errors.New("a new inbox already has a subscriber")
+	}
+	if _, err := c.nc.SubscribeSync(marker); err != nil {
+		return nil, err
+	}
+	for began := time.Now(); !d.cluster.Interested(account.Public, marker); time.Sleep(10 * time.Millisecond) {
 		if time.Since(began) > answerWait {
-			return errors.New("the subscription has not reached every server")
+			return nil, errors.New("the subscription has not reached every server")
 		}
 	}
-	return nil
+	return sub, nil
 }
 
 func (d *planeDemo) startCluster() error {
