@@ -202,7 +202,7 @@ func (p *process) read(stdout io.Reader) {
 	for {
 		line, err := lines.ReadSlice('\n')
 		if err == bufio.ErrBufferFull {
-			p.fail(line, tooLarge(ep.Executed))
+			p.fail(line, tooLarge(ep.Unknown))
 			for skipped := 0; err == bufio.ErrBufferFull && skipped < maxOutput; skipped += len(line) {
 				line, err = lines.ReadSlice('\n')
 			}
@@ -225,7 +225,7 @@ func (p *process) deliver(line []byte) {
 		err = errors.New("it has no id")
 	}
 	if err != nil {
-		p.fail(line, ep.Errorf(ep.Internal, ep.Executed, "the program wrote a line that is not an answer: %s", ep.Unreadable(err)))
+		p.fail(line, ep.Errorf(ep.Internal, ep.Unknown, "the program wrote a line that is not an answer: %s", ep.Unreadable(err)))
 		return
 	}
 	if a.Error != nil {
@@ -257,12 +257,12 @@ func (p *process) answer(a answer) {
 var leadingID = regexp.MustCompile(`^\s*\{\s*["']id["']\s*:\s*(\d{1,18})\b`)
 
 // fail fails the request whose id starts the bad line. Without such an id it fails the waiting request, if there is only one.
+// The outcome is always unknown (§13.3): the line may have been a result, a refusal, or progress of work that is still running.
 func (p *process) fail(line []byte, failure *ep.Error) {
 	var id uint64
 	if found := leadingID.FindSubmatch(line[:min(len(line), 64)]); found != nil {
 		id, _ = strconv.ParseUint(string(found[1]), 10, 64) // cannot fail: 18 digits fit in a uint64
 	} else {
-		failure.Outcome = ep.Unknown
 		p.mu.Lock()
 		for only := range p.waiting {
 			if len(p.waiting) == 1 {

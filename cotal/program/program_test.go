@@ -151,8 +151,8 @@ func TestLines(t *testing.T) {
 	line, _, _ := strings.Cut(call(t.Context(), r, "echo", "{\n\"a\": 1}"), `,"deadline":`)
 	want(t, "echo", line, `{"id":1,"command":"echo","args":{"a":1},"caller":"local.alice","key":"k1"`)
 	pid := call(t.Context(), r, "pid", "")
-	for command, result := range map[string]string{"refuse": "not-found not-executed", "broken": "internal executed", "text": "internal unknown",
-		"large": "resource-exhausted executed", "steps": "40"} {
+	for command, result := range map[string]string{"refuse": "not-found not-executed", "broken": "internal unknown", "text": "internal unknown",
+		"large": "resource-exhausted unknown", "steps": "40"} {
 		want(t, command, call(t.Context(), r, command, ""), result)
 	}
 	var pair [2]string
@@ -183,12 +183,16 @@ func TestLinesNameTheFault(t *testing.T) {
 		`{"id": 1, "result": NaN}`:            "not an answer: invalid character 'N'",
 		`{"id": "1", "result": 4}`:            "not an answer: id: the value must be a number, not a string",
 		`{"result": 4}`:                       "not an answer: it has no id",
+		`{"id": 1, "progress": half}`:         "not an answer: invalid character 'h'",
 		`{"id": 1, "error": {"code": "jam"}}`: `its code "jam" is neither`,
 	} {
 		r := start(t, Config{Lines: true, Env: []string{"LINE=" + line}}, `read -r _; echo "$LINE"; read -r _`)
 		result, failure := r.request(t.Context(), request{Args: json.RawMessage("null")}, nil)
 		if failure == nil && string(result) != text || failure != nil && (len(text) < 5 || !strings.Contains(failure.Message, text)) {
 			t.Errorf("%s: got %s and %v, want %s", line, result, failure, text)
+		}
+		if strings.Contains(text, "answer:") && failure != nil && failure.Outcome != ep.Unknown {
+			t.Errorf("%s: got the outcome %s, want unknown: a bad line does not say whether the program has acted", line, failure.Outcome)
 		}
 	}
 }
