@@ -74,14 +74,14 @@ func (r *run) chooseContract(estate *inventory.Estate) (_ *run, err error) {
 	cfg, name := r.cfg, r.Contract.Name
 	evidence := problem.Redact(r.Contract.Evidence(estate))
 	if stated := grantee.StatedContract(estate); stated != name && slices.Contains(matrix.EmbeddedNames(), stated) {
-		name, evidence, cfg.Topology = stated, "the credentials state it", ""
+		name, evidence, cfg.Topology = stated, "the credentials name it", ""
 		if cfg.Contract, err = matrix.Embedded(stated); err != nil {
 			return nil, err
 		}
 	}
-	why := "judged by contract " + name + ": " + clean(evidence) + "; --contract none judges without one"
+	why := "checked against contract " + name + ": " + clean(evidence) + "; use --contract none to audit without a contract"
 	if evidence == "" {
-		why, cfg.Contract = "judged without a contract, by the general checks alone; --contract adds those of a policy or contract", nil
+		why, cfg.Contract = "only the general checks ran; use --contract to add those of a policy or contract", nil
 	}
 	if cfg.Contract != r.cfg.Contract {
 		if r, err = newRun(cfg); err != nil {

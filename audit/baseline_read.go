@@ -28,9 +28,9 @@ func ReadBaseline(file string, rules ...Rule) (*Baseline, error) {
 	info, err := os.Stat(file)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, &problem.Problem{What: "baseline " + file, Got: "no such file", Want: "a baseline", Hint: "--write-baseline " + file + " makes one"}
+		return nil, &problem.Problem{What: "baseline " + file + " does not exist", Hint: "create it with --write-baseline " + file}
 	case err == nil && !info.Mode().IsRegular(): // a pipe has no directory for the relative paths of the entries
-		return nil, &problem.Problem{What: "baseline " + file, Got: "no regular file", Want: "a baseline", Hint: "name a file that --write-baseline wrote"}
+		return nil, &problem.Problem{What: "baseline " + file + " is not a regular file", Hint: "name a file that --write-baseline wrote"}
 	}
 	data, err := source.ReadFileUpTo(file, maxBaseline)
 	if err != nil {
@@ -53,7 +53,7 @@ func BaselineTarget(file string) error {
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular():
-		return &problem.Problem{What: "baseline " + file, Got: "no regular file", Want: "a name that is free, or a baseline to replace"}
+		return &problem.Problem{What: "baseline " + file + " is not a regular file", Hint: "name a new file, or a baseline to replace"}
 	}
 	data, err := source.ReadFileUpTo(file, maxBaseline)
 	if err != nil {
@@ -62,8 +62,7 @@ func BaselineTarget(file string) error {
 	var head struct{ Schema string }
 	text, _ := source.Text(file, data) // invalid text fails as JSON below
 	if err := json.Unmarshal(text, &head); err != nil || !strings.HasPrefix(head.Schema, baselineFamily) {
-		return &problem.Problem{What: "baseline " + file, Got: "a file that holds something else", Want: "a name that is free, or a baseline to replace",
-			Hint: "name another file, or remove it first"}
+		return &problem.Problem{What: file + " exists and is not a baseline", Hint: "name another file, or remove it first"}
 	}
 	return nil
 }
@@ -71,33 +70,33 @@ func BaselineTarget(file string) error {
 const hintBaseline = "write it again with --write-baseline"
 
 func (b *Baseline) read(data []byte, rules []Rule) error {
-	fail := func(at int64, what, got, want string) error {
-		return &problem.Problem{Pos: source.At(b.file, data, int(at)), What: "baseline: " + what, Got: got, Want: want, Hint: hintBaseline}
+	fail := func(at int64, what string) error {
+		return &problem.Problem{Pos: source.At(b.file, data, int(at)), What: "baseline: " + what, Hint: hintBaseline}
 	}
 	var whole json.RawMessage
 	var syntax *json.SyntaxError
 	if err := json.Unmarshal(data, &whole); errors.As(err, &syntax) {
-		return fail(syntax.Offset-1, "is not readable JSON: "+err.Error(), "", "")
+		return fail(syntax.Offset-1, "the file is not valid JSON: "+err.Error())
 	}
 	if err := source.CheckJSON(data); err != nil {
-		return fail(offset(err), source.JSONReason(err), "", "")
+		return fail(offset(err), source.JSONReason(err))
 	}
 	var head struct{ Schema string }
 	if err := json.Unmarshal(data, &head); err != nil {
-		return fail(offset(err), source.JSONReason(err), "", "")
+		return fail(offset(err), source.JSONReason(err))
 	}
 	if head.Schema != BaselineSchema {
-		return fail(0, "schema", fmt.Sprintf("%q", head.Schema), fmt.Sprintf("%q", BaselineSchema))
+		return fail(0, fmt.Sprintf("the schema must be %q, not %q", BaselineSchema, head.Schema))
 	}
 	var top struct {
 		Schema   string            `json:"schema"`
 		Findings []json.RawMessage `json:"findings"`
 	}
 	if err := decodeStrict(data, &top); err != nil {
-		return fail(offset(err), source.JSONReason(err), "", "")
+		return fail(offset(err), source.JSONReason(err))
 	}
 	if top.Findings == nil {
-		return fail(0, `missing key "findings"`, "", "")
+		return fail(0, `the key "findings" is missing`)
 	}
 	first, at, line := map[string]int64{}, int64(0), 1
 	for _, raw := range top.Findings {
@@ -106,14 +105,14 @@ func (b *Baseline) read(data []byte, rules []Rule) error {
 		at += int64(len(gap))
 		e := baselineEntry{Count: 1, line: line + bytes.Count(gap, []byte("\n"))}
 		if err := decodeStrict(raw, &e); err != nil {
-			return fail(at+offset(err), strings.TrimPrefix(source.JSONReason(err), "known."), "", "")
+			return fail(at+offset(err), strings.TrimPrefix(source.JSONReason(err), "known."))
 		}
 		key := strings.Join(slices.Concat(e.fields(), []string{e.Severity}, e.Denies, []string{""}, e.Reach), "\x00")
-		if what, got, want := e.validate(rules); what != "" {
-			return fail(at, what, got, want)
+		if what := e.validate(rules); what != "" {
+			return fail(at, what)
 		}
 		if before, twice := first[key]; twice {
-			return fail(at, "the entry stands twice, also at "+source.At(b.file, data, int(before)).String(), "", "one entry with its count")
+			return fail(at, "this entry repeats the one at "+source.At(b.file, data, int(before)).String()+"; keep one and raise its count")
 		}
 		first[key] = at
 		b.entries = append(b.entries, e)
@@ -122,23 +121,23 @@ func (b *Baseline) read(data []byte, rules []Rule) error {
 	return nil
 }
 
-// validate describes the first problem of an entry. what is "" for a valid entry.
-func (e *baselineEntry) validate(rules []Rule) (what, got, want string) {
+// validate describes the first problem of an entry, or returns "" for a valid entry.
+func (e *baselineEntry) validate(rules []Rule) string {
 	switch {
 	case !acceptable(e.Code):
-		return "entry of " + e.Code, "", "another code: A013 and A080 to A083 cannot be in a baseline"
+		return "an entry has the code " + e.Code + ", but A013 and A080 to A083 cannot be in a baseline"
 	case e.Code == "" || e.Count < 1:
-		return "entry", fmt.Sprintf("code %q, count %d", e.Code, e.Count), "a code, and a count of 1 or more"
+		return fmt.Sprintf("an entry needs a code and a count of 1 or more, but has code %q and count %d", e.Code, e.Count)
 	case rank(e.Severity) < 0:
-		return "entry", fmt.Sprintf("severity %q", e.Severity), "error, warning or note"
+		return fmt.Sprintf("the severity of an entry must be error, warning or note, not %q", e.Severity)
 	case len(rules) > 0 && !slices.ContainsFunc(rules, func(r Rule) bool { return r.Code == e.Code }):
-		return "entry", fmt.Sprintf("code %q", e.Code), "the code of a rule, see --list"
+		return fmt.Sprintf("no check has the code %q; --list shows the codes", e.Code)
 	case e.Dir != "" && e.Dir != "pub" && e.Dir != "sub":
-		return "entry", fmt.Sprintf("dir %q", e.Dir), "pub, sub or none"
+		return fmt.Sprintf("the dir of an entry must be pub, sub or empty, not %q", e.Dir)
 	case e.File == "" && needsFiles(e.Code) && checks.Lookup(e.Code).Set == nil:
-		return "entry of " + e.Code, "no file", "the file that it was found in"
+		return "an entry of " + e.Code + " must name the file in which it was found"
 	}
-	return "", "", ""
+	return ""
 }
 
 // offset returns the byte offset of a JSON error, or 0 if it is not known.

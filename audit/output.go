@@ -45,7 +45,7 @@ func (o Render) shows(f *Finding) bool {
 
 // skipped describes the skipped files, naming up to most of them.
 func (r *Report) skipped(most int) string {
-	return "skipped " + textfmt.Count(r.Skipped, "file") + " of no known format: " + textfmt.Some(r.SkippedFiles, most)
+	return "skipped " + textfmt.Count(r.Skipped, "file") + " of unknown format: " + textfmt.Some(r.SkippedFiles, most)
 }
 
 // Write writes the report.
@@ -60,7 +60,7 @@ func (r *Report) Write(w io.Writer, o Render) error {
 	case FormatText, "":
 		return r.writeText(w, o)
 	}
-	return fmt.Errorf("format, got %q, want one of %s, %s, %s, %s", o.Format, FormatText, FormatJSON, FormatSARIF, FormatJUnit)
+	return fmt.Errorf("the format must be %s, %s, %s or %s, not %q", FormatText, FormatJSON, FormatSARIF, FormatJUnit, o.Format)
 }
 
 // fileURI returns a relative URI for a file below dir, and a file: URI for any other. Without dir, a relative path stays relative.

@@ -19,10 +19,10 @@ func (r *Report) WriteDeputies(w io.Writer) error { return WriteDeputies(w, r.De
 func WriteDeputies(w io.Writer, deputies []Deputy) error {
 	b := bufio.NewWriter(w)
 	if len(deputies) == 0 {
-		fmt.Fprintln(b, "confused deputy: no holder can make the server publish anything")
+		fmt.Fprintln(b, "confused deputy: no user can make the server publish anything")
 		return b.Flush()
 	}
-	fmt.Fprintf(b, "confused deputy%s: what each holder can make the server publish on subjects of its choice\n\n", inTopology(deputies))
+	fmt.Fprintf(b, "confused deputy%s: what each user can make the server publish on subjects of its choice\n\n", inTopology(deputies))
 	reached := storesByAccount(deputies)
 	for _, account := range slices.Sorted(maps.Keys(reached)) {
 		free := ""
@@ -81,14 +81,14 @@ func storesByAccount(deputies []Deputy) map[string]accountStores {
 	return out
 }
 
-// deputies prints how many holders have deputy powers. The table is long, so only --deputies prints it.
+// deputies prints, with -v, how many users can make the server publish for them. The table is long, so only --deputies prints it.
 func (t *textWriter) deputies(r *Report) {
 	holders := map[string]bool{}
 	for i := range r.Deputies {
 		holders[r.Deputies[i].Subject] = true
 	}
-	if len(holders) > 0 && r.Omitted == 0 && (!r.policy || t.Verbose) {
-		fmt.Fprintf(t, "confused deputy%s: %s can make the server publish (--deputies says what and where)\n",
-			inTopology(r.Deputies), textfmt.Count(len(holders), "holder"))
+	if len(holders) > 0 && r.Omitted == 0 && t.Verbose {
+		fmt.Fprintf(t, "confused deputy%s: %s can make the server send its replies to subjects that they may not publish to (see --deputies)\n",
+			inTopology(r.Deputies), textfmt.Count(len(holders), "user"))
 	}
 }

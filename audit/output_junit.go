@@ -102,7 +102,7 @@ func (f *Finding) line() string {
 	case f.Waived != nil:
 		out += "; waived " + f.Waived.term() + ": " + f.Waived.Reason
 	case f.Baselined:
-		out += "; known to the baseline"
+		out += "; in the baseline"
 	}
 	return out
 }

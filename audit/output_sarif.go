@@ -265,7 +265,7 @@ func (f *sarifFinding) sarif(rule int, dir string) sarifResult {
 			sarifSuppression{"inSource", "accepted", clean(f.Waived.Reason) + " (" + f.Waived.term() + ")"})
 	}
 	if f.Baselined {
-		out.Suppressions = append(out.Suppressions, sarifSuppression{"external", "accepted", "known to the baseline"})
+		out.Suppressions = append(out.Suppressions, sarifSuppression{"external", "accepted", "listed in the baseline"})
 	}
 	return out
 }

@@ -49,12 +49,12 @@ func (r *Report) writeText(w io.Writer, o Render) error {
 	t.accepted(r)
 	t.deputies(r)
 	if r.Skipped > 0 && r.policy && !t.Verbose {
-		t.line("", "  ", "skipped "+textfmt.Count(r.Skipped, "file")+" of no known format; -v names them")
+		t.line("", "  ", "skipped "+textfmt.Count(r.Skipped, "file")+" of unknown format; -v lists them")
 	} else if r.Skipped > 0 {
 		t.line("", "  ", r.skipped(t.most(maxNames)))
 	}
 	if r.Omitted > 0 {
-		t.line("", "  ", fmt.Sprintf("%d more consequences of A001 and A004 are left out; the audit of one file lists all of its own", r.Omitted))
+		t.line("", "  ", fmt.Sprintf("%d more consequences of A001 and A004 are not shown; audit a single file to see all of its findings", r.Omitted))
 	}
 	t.summary(r)
 	return t.Flush()
@@ -62,7 +62,7 @@ func (r *Report) writeText(w io.Writer, o Render) error {
 
 // headline returns the first sentence of the report, which states the worst result.
 func (r *Report) headline(groups []*group) string {
-	says, kind := "Nobody may do everything.", "Contract "
+	says, kind := "No user has unrestricted access.", "Contract "
 	if r.policy {
 		kind = "Policy "
 	}
@@ -73,17 +73,19 @@ func (r *Report) headline(groups []*group) string {
 		says = kind + r.Contract + " has errors."
 	case r.whole:
 		says = kind + r.Contract + " has no errors."
-	case r.users.everything > 0:
-		says = fmt.Sprintf("%d of %s may do everything.", r.users.everything, textfmt.Count(len(r.users.seen), "user"))
+	case r.users.everything == 1:
+		says = fmt.Sprintf("1 of %s has unrestricted access.", textfmt.Count(len(r.users.seen), "user"))
+	case r.users.everything > 1:
+		says = fmt.Sprintf("%d of %d users have unrestricted access.", r.users.everything, len(r.users.seen))
 	case len(r.users.seen) == 0:
-		says = "These files hold no user."
+		says = "These files contain no users."
 	case r.users.unknown > 0:
-		says = fmt.Sprintf("What %d of %s may do is not known.", r.users.unknown, textfmt.Count(len(r.users.seen), "user"))
+		says = fmt.Sprintf("The permissions of %d of %s are unknown.", r.users.unknown, textfmt.Count(len(r.users.seen), "user"))
 	}
 	if r.unread > 0 {
 		return says + fmt.Sprintf(" %d of %d files could not be read, so this report is incomplete.", r.unread, r.unread+len(r.files))
 	} else if len(r.problems) > 0 {
-		return says + " Not everything could be judged, so this report is incomplete."
+		return says + " Not everything could be checked, so this report is incomplete."
 	}
 	return says
 }
@@ -226,7 +228,7 @@ func (t *textWriter) finding(f *Finding) {
 func (t *textWriter) summary(r *Report) {
 	c := r.Checked
 	if t.Verbose {
-		fmt.Fprintf(t, "checked %d invariants, %d profiles, %d entries, %d files; judged %s\n",
+		fmt.Fprintf(t, "checked %d invariants, %d profiles, %d entries, %d files and %s\n",
 			c.Invariants, c.Profiles, c.Entries, c.Files, textfmt.Count(r.sets, "permission set"))
 		return
 	}
@@ -234,7 +236,7 @@ func (t *textWriter) summary(r *Report) {
 	if r.whole {
 		what = textfmt.Count(c.Profiles, "profile")
 	}
-	fmt.Fprintf(t, "Checked %s. -v shows every finding and note; cotalctl explain CODE says why.\n", what)
+	fmt.Fprintf(t, "Checked %s. Use -v for every finding and note, and cotalctl explain CODE for details.\n", what)
 }
 
 // Verdict returns one line with the result of the audit and the number of causes of each severity.
@@ -253,7 +255,7 @@ func (r *Report) Verdict(o Render) string {
 	says += textfmt.Count(count[Error], Error) + ", " + textfmt.Count(count[Warning], Warning) + ", " + textfmt.Count(count[Note], Note)
 	for i, n := range []int{len(r.waived()), len(r.baselined()), len(r.problems)} {
 		if n > 0 {
-			says += fmt.Sprintf("; %d %s", n, []string{"waived", "known to the baseline", "could not be judged"}[i])
+			says += fmt.Sprintf("; %d %s", n, []string{"waived", "in the baseline", "could not be checked"}[i])
 		}
 	}
 	return says

@@ -82,7 +82,7 @@ func (t *textWriter) accepted(r *Report) {
 	if len(known) == 0 || !t.Verbose {
 		return
 	}
-	fmt.Fprintf(t, "baseline (%d): known before, and not counted\n", len(known))
+	fmt.Fprintf(t, "baseline (%d): these findings are known and do not fail the audit\n", len(known))
 	for _, f := range known {
 		fmt.Fprintf(t, "  %s %s: %s\n", f.Code, clean(f.Subject), clean(cmp.Or(f.Entry, f.Message)))
 	}

@@ -43,7 +43,7 @@ func newRun(cfg Config) (r *run, err error) {
 
 func newContractRun(what string, cfg Config) (*run, error) {
 	if cfg.Contract == nil {
-		return nil, &problem.Problem{What: what, Got: "no contract", Want: "one"}
+		return nil, &problem.Problem{What: what + " needs a contract"}
 	}
 	return newRun(cfg)
 }
@@ -194,7 +194,7 @@ func (r *run) done() (*Report, error) {
 	}
 	if out.Checked.Files == 0 && out.Checked.Profiles == 0 {
 		if len(out.problems) == 0 {
-			out.problems = problem.Problems{{What: "nothing to audit", Want: "a contract with profiles, credentials or compiled sets"}}
+			out.problems = problem.Problems{{What: "nothing to audit: there are no profiles, credentials or compiled sets"}}
 		}
 		return nil, out.problems.Err()
 	}

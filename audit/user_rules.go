@@ -80,11 +80,11 @@ func checkCodes(cfg Config) error {
 		case r.Twin:
 			continue
 		case !rulesCode().MatchString(r.Code):
-			probs = append(probs, &problem.Problem{Pos: r.Pos, What: "code of the rule", Got: strconv.Quote(r.Code),
-				Want: "upper case letters, digits and -, such as R001"})
+			probs = append(probs, &problem.Problem{Pos: r.Pos, What: "the code of a rule cannot be " + strconv.Quote(r.Code),
+				Hint: "use upper case letters, digits and -, such as R001"})
 		case genericCode().MatchString(r.Code):
 			probs = append(probs, &problem.Problem{Pos: r.Pos, What: "code " + r.Code + ": codes of the form A001 are reserved for the generic checks",
-				Hint: "take another letter, such as R001"})
+				Hint: "use another letter, such as R001"})
 		case taken[r.Code] != "":
 			probs = append(probs, &problem.Problem{Pos: r.Pos, What: "code " + r.Code + " is taken: " + taken[r.Code], Hint: "a code is never reused"})
 		}
@@ -139,7 +139,7 @@ func (r *ruleRun) addFinding(f RuleFinding) (fault string) {
 	switch {
 	case f.Rule.Twin:
 	case f.Principal >= len(r.batch):
-		return fmt.Sprintf("principal, got %d, want the id of one in the input", f.Principal)
+		return fmt.Sprintf("the input has no principal with the id %d", f.Principal)
 	case f.Principal >= 0:
 		o := r.batch[f.Principal]
 		if fault := locate(o, f, &hit); fault != "" {
@@ -147,7 +147,7 @@ func (r *ruleRun) addFinding(f RuleFinding) (fault string) {
 		}
 		r.add(o, newFinding(o.holder, hit))
 	case r.Contract == nil || r.Contract.Row[f.Row] == nil:
-		return fmt.Sprintf("row, got %q, want one of the contract", f.Row)
+		return fmt.Sprintf("the contract has no row %q", f.Row)
 	default:
 		hit.Subject, hit.Rows = strings.Join(r.Contract.Row[f.Row].Profiles, ", "), []string{f.Row}
 		r.add(noOwner, newFinding(nil, hit))
@@ -162,10 +162,10 @@ func locate(o *owner, f RuleFinding, hit *checks.Hit) (fault string) {
 	}
 	grants := slices.AppendSeq(slices.Collect(o.holder.Allows(subject.Pub, subject.Sub)), o.holder.Written())
 	if grants = slices.DeleteFunc(grants, func(g subject.Grant) bool { return g.String() != f.Entry }); len(grants) == 0 {
-		return fmt.Sprintf("entry, got %q, want the text of one that principal %d holds", f.Entry, f.Principal)
+		return fmt.Sprintf("principal %d has no entry %q", f.Principal, f.Entry)
 	}
 	if grants = slices.DeleteFunc(grants, func(g subject.Grant) bool { return f.Witness != "" && !g.Wide().Matches(f.Witness) }); len(grants) == 0 {
-		return fmt.Sprintf("witness, got %q, want a subject that the entry %q admits", f.Witness, f.Entry)
+		return fmt.Sprintf("the witness %q is not a subject that the entry %q allows", f.Witness, f.Entry)
 	}
 	hit.Grant, hit.Rows, hit.At = grants[0], o.holder.Rows[grants[0]], o.places[grants[0]]
 	if slices.ContainsFunc(grants, func(g subject.Grant) bool { return g.Dir != hit.Grant.Dir }) {

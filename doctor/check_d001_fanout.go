@@ -49,7 +49,7 @@ func nonEmpty(in ...string) []string {
 }
 
 const (
-	hintUnprovable = "pass --servers N: nothing that was gathered proves how many servers there are"
+	hintUnprovable = "pass --servers N: the answers do not prove how many servers there are"
 	hintMissing    = "start the missing servers, or remove one that is gone for good from the routes and from JetStream's peers"
 	hintUnnamed    = "start the missing servers; if there are none, correct the stated number or cluster name"
 	hintNamed      = "a server in --server did not answer through this connection: list only servers of one broker, and check their routes"
@@ -61,11 +61,11 @@ func (c *cluster) judge(stated int, faults []string) Result {
 	r := Result{Status: Fail}
 	missing, agreeing := c.missing(), c.agreeing()
 	absent := hintMissing
-	r.Want = "a set of servers on which two sources agree, or a stated number"
+	r.Want = "a list of servers that two sources confirm, or the number in --servers"
 	if stated > 0 {
 		r.Want = textfmt.Count(stated, "server")
 		if unnamed := stated - len(c.members) - len(missing); unnamed > 0 {
-			missing, absent = append(missing, fmt.Sprintf("%d that no source names", unnamed)), hintUnnamed
+			missing, absent = append(missing, fmt.Sprintf("%d whose name is unknown", unnamed)), hintUnnamed
 		}
 	}
 	r.Got = textfmt.Count(len(c.members), "server")
@@ -81,11 +81,11 @@ func (c *cluster) judge(stated int, faults []string) Result {
 			r.Hint = hintNamed
 		}
 	case stated > 0 && len(c.members) > stated:
-		r.Hint = "state the number of servers that the cluster really has, or find out which one is foreign"
+		r.Hint = "state the number of servers that the cluster really has, or find out which one does not belong to it"
 	case stated > 0:
 		r.Status = Pass
 	case len(agreeing) < 2:
-		r.Got, r.Hint = r.Got+fmt.Sprintf("; unprovable: %s", agreed(agreeing)), hintUnprovable
+		r.Got, r.Hint = r.Got+fmt.Sprintf("; the list may be incomplete: %s", agreed(agreeing)), hintUnprovable
 	default:
 		r.Status, r.Got = Pass, r.Got+"; "+agreed(agreeing)
 	}
@@ -110,7 +110,7 @@ func (v *view) faults(c *cluster) []string {
 	named := map[string]string{}
 	for _, m := range c.members {
 		if m.conflict {
-			out = append(out, fmt.Sprintf("%s (%s) gave two differing answers", m.Name, m.ID))
+			out = append(out, fmt.Sprintf("%s (%s) gave two different answers", m.Name, m.ID))
 		}
 		if m.unlinked {
 			out = append(out, m.Name+" answered, but no route, gateway or leaf node connection leads to it")
@@ -165,7 +165,7 @@ func (v *view) connectedFaults() []string {
 		return []string{fmt.Sprintf("the connection's own server %s (%s) has not answered", v.connected.Name, v.connected.ID)}
 	}
 	if m := v.members[i]; m.Server != v.connected && !m.conflict {
-		return []string{fmt.Sprintf("%s answered as %+v, its INFO says %+v", m.Name, m.Server, v.connected)}
+		return []string{fmt.Sprintf("%s answered as %+v, but its INFO says %+v", m.Name, m.Server, v.connected)}
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ func judgeIdentity(j *judging) []Result {
 	if len(j.snap.Identities) == 0 {
 		return nil
 	}
-	const want = "its own address leads to it"
+	const want = "the server is reachable at its own address"
 	var slips []Result
 	for _, name := range j.expect.Named {
 		if !slices.ContainsFunc(j.view.members, func(m *member) bool { return m.Name == name }) {
@@ -39,6 +39,6 @@ func judgeIdentity(j *judging) []Result {
 		case len(silent) > 0:
 			return strings.Join(silent, "; "), Skip, hint + m.Name + "=HOST:PORT"
 		}
-		return "no address was dialed in time", Skip, "raise --timeout, or " + hint + m.Name + "=HOST:PORT"
+		return "there was no time to connect to its address", Skip, "raise --timeout, or " + hint + m.Name + "=HOST:PORT"
 	})...)
 }

@@ -67,10 +67,10 @@ func (f *verdict) room(what string, limit int64, taken uint64, need int64, text 
 	switch {
 	case limit < 0:
 	case need > limit || have > limit:
-		f.fail(fmt.Sprintf("%s: %s taken of %s", what, text(have), text(limit)), "raise "+setting)
+		f.fail(fmt.Sprintf("%s: %s of %s in use", what, text(have), text(limit)), "raise "+setting)
 	case need > 0 && have > limit-need:
-		f.note(fmt.Sprintf("%s: %s taken of %s", what, text(have), text(limit)),
-			fmt.Sprintf("the space needs %s, which fits only if it is already part of the %s taken", text(need), text(have)))
+		f.note(fmt.Sprintf("%s: %s of %s in use", what, text(have), text(limit)),
+			fmt.Sprintf("the space needs %s, which fits only if it is already part of the %s in use", text(need), text(have)))
 	}
 }
 
@@ -127,7 +127,7 @@ func judgeLevel(j *judging) []Result {
 		case level(m) < j.expect.APILevel:
 			return got, Fail, "upgrade this server: it takes streams and consumers of the contract offline"
 		case level(m) < highest:
-			return got, Pass, fmt.Sprintf("another server has level %d: upgrade this one before a stream asks for it", highest)
+			return got, Pass, fmt.Sprintf("another server has level %d: upgrade this one before a stream requires that level", highest)
 		}
 		return got, Pass, ""
 	})

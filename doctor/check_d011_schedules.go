@@ -14,7 +14,7 @@ const (
 
 // judgeSchedules (D011) checks that streams declared with schedules have them enabled, on servers that support them.
 func judgeSchedules(j *judging) []Result {
-	return j.perDeclared("schedules on, at API level 2 or above", func(h *seenAccount) finding {
+	return j.perDeclared("schedules enabled, with API level 2 or above", func(h *seenAccount) finding {
 		var f finding
 		n := 0
 		for _, d := range j.declared(h) {

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	hintLeafs    = "remove the leafnodes block of this server, or have the accounts of the space admit no leaf node (limits.leaf 0)"
+	hintLeafs    = "remove the leafnodes block of this server, or forbid leaf nodes in the accounts of the space (limits.leaf 0)"
 	hintNoLimits = "name the space, so that the doctor can check whether its accounts admit leaf nodes"
 )
 

@@ -29,7 +29,7 @@ func judgeFlags(j *judging) []Result {
 			mixed[flag] = groups
 		}
 	}
-	return j.perServing("none that changes acknowledgements or permissions", func(m *member) (string, Status, string) {
+	return j.perServing("no flag that changes acknowledgements or permissions", func(m *member) (string, Status, string) {
 		var f verdict
 		for _, flag := range slices.Sorted(maps.Keys(harmfulFlags)) {
 			if m.varz.FeatureFlags[flag] {

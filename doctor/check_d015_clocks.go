@@ -43,7 +43,7 @@ func judgeClocks(j *judging) []Result {
 	here := localClockSkew(skews, norm)
 	var out []Result
 	if here != 0 {
-		out = append(out, Result{Status: Fail, Object: "the clock here", Want: within,
+		out = append(out, Result{Status: Fail, Object: "this machine's clock", Want: within,
 			Got:  fmt.Sprintf("the servers agree with each other, and are %s of this machine", distance(here)),
 			Hint: "set the clock of this machine by NTP: credentials minted here take their times from it"})
 	}
@@ -51,7 +51,7 @@ func judgeClocks(j *judging) []Result {
 		d := j.skew(m)
 		var f verdict
 		if by := d.off(0, 0); here == 0 && abs(by) > maxSkew {
-			f.fail(distance(by)+" of here", hintClock)
+			f.fail(distance(by)+" of this machine", hintClock)
 		}
 		if by := d.off(norm.low, norm.high); len(skews) > 1 && abs(by) > maxSkew {
 			f.fail(distance(by)+" of "+norm.m.Name, hintClock)
@@ -60,7 +60,7 @@ func judgeClocks(j *judging) []Result {
 			return fmt.Sprintf("its answer took %v, too long to compare the clocks", took.Round(time.Millisecond)), Skip,
 				"run again; see whether the server is overloaded"
 		}
-		return f.row("no difference above the limit is certain")
+		return f.row("no measurable difference above the limit")
 	})...)
 }
 

@@ -44,10 +44,10 @@ func (u *Connection) excesses(claims *Claims) []string {
 	var out []string
 	publish, subscribe := u.reach(claims)
 	if publish != ReachLimited {
-		out = append(out, "may publish every request")
+		out = append(out, "may publish any system request")
 	}
 	if subscribe != ReachLimited {
-		out = append(out, "may subscribe to every request")
+		out = append(out, "may subscribe to all system requests")
 	}
 	if u.Expires == 0 {
 		out = append(out, "never expires")

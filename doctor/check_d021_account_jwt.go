@@ -16,12 +16,12 @@ func judgeAccountJWT(j *judging) []Result {
 				return "no client of the account has connected to this server yet", Skip,
 					"let the doctor's credential request CONNZ, which makes the server load the account"
 			case a == nil && c.absence() != idAccountJWT:
-				return "the account is not there", Skip, "see " + c.absence()
+				return "the server does not have the account", Skip, "see " + c.absence()
 			case a == nil:
-				return "the account is not there, and the server's resolver cannot find it", Fail,
+				return "the server does not have the account, and its resolver cannot find it", Fail,
 					hintPush + ", or preload it in its configuration and reload"
 			case a.Claims == nil:
-				return "the account, without a JWT", Fail, "run this server with the operator and the resolver of the others"
+				return "the account has no JWT", Fail, "run this server with the operator and the resolver of the others"
 			case a.Claims.SHA256 == c.want.SHA256:
 				return c.label(a.Claims), Pass, ""
 			}

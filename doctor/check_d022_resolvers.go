@@ -15,7 +15,7 @@ func judgeResolvers(j *judging) []Result {
 		if l == nil || strings.HasPrefix(l.Refused, "no server listens") { // no resolver keeps a directory of JWTs
 			continue
 		}
-		r := Result{Object: c.object(), Want: "the same JWT in each"}
+		r := Result{Object: c.object(), Want: "the same JWT in every resolver"}
 		switch {
 		case l.Refused != "":
 			r.Status, r.Got, r.Hint = Skip, l.Refused, hintRefused
@@ -59,7 +59,7 @@ func (j *judging) copies(c *accountCase) (string, Status, string) {
 	if n := j.view.serverCount(); total > n {
 		faults = append(faults, textfmt.Count(total, "answer")+" of "+textfmt.Count(n, "server"))
 	}
-	wanted := "the wanted JWT"
+	wanted := "the expected JWT"
 	if c.want != nil {
 		wanted = c.label(c.want)
 	}

@@ -12,7 +12,7 @@ import (
 // judgeAccountClaims (D023) fails if an account allows more than is declared.
 func judgeAccountClaims(j *judging) []Result {
 	const hint = "find out who added it, and " + hintPush + "; to keep it, declare it in the contract first"
-	return j.perAccount(idAccountClaims, "what is declared, and nothing beyond", func(c *accountCase) bool { return c.expect != nil },
+	return j.perAccount(idAccountClaims, "only the declared claims", func(c *accountCase) bool { return c.expect != nil },
 		func(c *accountCase, _ *member, a *Accountz) (string, Status, string) {
 			if a.Claims == nil {
 				return "no JWT", Skip, "see " + idAccountJWT
@@ -28,7 +28,7 @@ func judgeAccountClaims(j *judging) []Result {
 				return c.verdict(idAccountClaims, a, beyond, hint)
 			}
 			if live := a.unexplained(); len(live) > 0 {
-				return "in force, and in no JWT: " + listed(live), Fail, "restart this server; find out who changed the account there"
+				return "active on the server, but not in the JWT: " + listed(live), Fail, "restart this server; find out who changed the account there"
 			}
 			return fmt.Sprintf("%d mappings, imports and exports", len(a.Claims.Grants)), Pass, ""
 		})
@@ -70,7 +70,7 @@ func (a *Accountz) unexplained() []string {
 
 // judgeRevocations (D024) checks that each server enforces the revocations, and that no revoked user is connected.
 func judgeRevocations(j *judging) []Result {
-	return j.perAccount(idRevocations, "each in force, and no such user connected", anyAccount,
+	return j.perAccount(idRevocations, "all revocations active, and no revoked user connected", anyAccount,
 		func(c *accountCase, m *member, a *Accountz) (string, Status, string) {
 			if a.Claims == nil {
 				return "no JWT", Skip, "see " + idAccountJWT
@@ -95,13 +95,13 @@ func judgeRevocations(j *judging) []Result {
 			case why != "":
 				return why, Skip, hint
 			}
-			return fmt.Sprintf("%d in force", len(inForce)), Pass, ""
+			return fmt.Sprintf("%d active", len(inForce)), Pass, ""
 		})
 }
 
 // judgeSigners (D025) fails on a signing key that the space directory does not know.
 func judgeSigners(j *judging) []Result {
-	return j.perAccount(idSigners, "each known here", (*accountCase).hasExpectedJWT,
+	return j.perAccount(idSigners, "only keys that the directory knows", (*accountCase).hasExpectedJWT,
 		func(c *accountCase, _ *member, a *Accountz) (string, Status, string) {
 			if a.Claims == nil {
 				return "no JWT", Skip, "see " + idAccountJWT
@@ -113,7 +113,7 @@ func judgeSigners(j *judging) []Result {
 			for _, s := range a.Claims.Signers {
 				named := slices.ContainsFunc(c.want.Signers, func(w Signer) bool { return w.Key == s.Key })
 				if named && !slices.Contains(c.expect.Known, s.Key) && !contract.IsFixtureKey(s.Key) {
-					lost = append(lost, "signing key "+s.Key+", whose seed is not kept here")
+					lost = append(lost, "signing key "+s.Key+", whose seed is not in the directory")
 				}
 			}
 			if len(lost) > 0 {
@@ -125,14 +125,14 @@ func judgeSigners(j *judging) []Result {
 
 // judgeUsable (D026) checks that clients can use each account on each server.
 func judgeUsable(j *judging) []Result {
-	out := j.perAccount(idUsable, "in force, complete, JetStream where it is allowed", anyAccount,
+	out := j.perAccount(idUsable, "a valid, complete account, with JetStream if its JWT allows it", anyAccount,
 		func(c *accountCase, m *member, a *Accountz) (string, Status, string) {
 			const renew = "sign the account again and push it: until then its users cannot connect"
 			switch {
 			case a == nil && c.absence() == idUsable && c.notFound(m.ID):
-				return "the account is not there: its JWT expired at " + stamp(c.want.Expires), Fail, renew
+				return "the server does not have the account: its JWT expired at " + stamp(c.want.Expires), Fail, renew
 			case a == nil:
-				return "the account is not there", Skip, "see " + idAccountJWT
+				return "the server does not have the account", Skip, "see " + idAccountJWT
 			case a.Claims != nil && (a.Expired || a.Claims.expired(c.now)):
 				return c.verdict(idUsable, a, []string{"expired at " + stamp(a.Claims.Expires)}, renew)
 			case !a.Complete:
@@ -140,7 +140,7 @@ func judgeUsable(j *judging) []Result {
 			case a.Claims != nil && a.Claims.JetStream && !a.JetStream && m.varz.JetStream != nil:
 				return "JetStream is off for the account", Fail, "its JWT allows JetStream: see the server's log for why it is off"
 			}
-			return "in force, " + textfmt.Count(a.Connections, "connection"), Pass, ""
+			return "valid, " + textfmt.Count(a.Connections, "connection"), Pass, ""
 		})
 	for _, c := range j.accounts() {
 		out = append(out, j.connectionLimit(c)...)
@@ -180,7 +180,7 @@ func (j *judging) connectionLimit(c *accountCase) []Result {
 
 // judgeFixtureKeys (D027) fails if an account trusts one of the public fixture keys.
 func judgeFixtureKeys(j *judging) []Result {
-	return j.perAccount(idFixtureKeys, "none trusted", anyAccount,
+	return j.perAccount(idFixtureKeys, "no fixture key is trusted", anyAccount,
 		func(c *accountCase, m *member, a *Accountz) (string, Status, string) {
 			users, why, hint := c.users(m.ID)
 			var faults []string

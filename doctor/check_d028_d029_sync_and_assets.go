@@ -18,7 +18,7 @@ func judgeSync(j *judging) []Result {
 		case js == nil:
 			return "", "", "" // reported by D006
 		case js.Sync == "":
-			return "the server does not say", Skip, "upgrade this server, or gather again with this release"
+			return "the server does not report it", Skip, "upgrade this server, or take a new snapshot with this release"
 		case js.Sync == contract.SyncAlways:
 			return js.Sync, Pass, ""
 		}

@@ -44,7 +44,7 @@ func judgeStreams(j *judging) []Result {
 // judgeSettings (D031) compares each declared stream's leader with the declaration, and the other replicas with the leader. Disabled
 // schedules are left to D011.
 func judgeSettings(j *judging) []Result {
-	return j.perDeclared("the declared settings (held → declared)", func(h *seenAccount) finding {
+	return j.perDeclared("the declared settings (actual → declared)", func(h *seenAccount) finding {
 		f := finding{unseen: h.unseen}
 		n := 0
 		for _, d := range j.declared(h) {
@@ -67,7 +67,7 @@ func judgeSettings(j *judging) []Result {
 					continue
 				}
 				f.rows = append(f.rows, Result{Object: "stream " + d.Name, Status: Fail, Server: at(c.server), Got: texts(changes, nil),
-					Want: "the settings of its leader" + on(server) + " (held → the leader's)",
+					Want: "the settings of its leader" + on(server) + " (actual → the leader's)",
 					Hint: "this replica is out of date: restart the server, and check that it then matches the leader"})
 			}
 		}

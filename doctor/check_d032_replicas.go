@@ -18,7 +18,7 @@ const (
 	maxSilence = 10 * time.Second // time since the leader last heard from a replica; heartbeats come every second
 )
 
-const hintMoving = "run again: the leadership was moving"
+const hintMoving = "run again: the leader was changing"
 
 // groupState is the health of the Raft group of a stream or consumer.
 type groupState struct {
@@ -49,10 +49,10 @@ func judgeReplicas(j *judging) []Result {
 			}
 		}
 		if len(away) > 0 {
-			f.unseen.why = fmt.Sprintf("%s of %d without a verdict (%s): %s", textfmt.Count(len(away), "stream"), n, list(away, maxPlaces), f.unseen.why)
+			f.unseen.why = fmt.Sprintf("%s of %d could not be checked (%s): %s", textfmt.Count(len(away), "stream"), n, list(away, maxPlaces), f.unseen.why)
 		}
 		if n > 0 { // otherwise D030 reports the missing streams
-			f.got = textfmt.Count(n, "stream") + " led and current"
+			f.got = textfmt.Count(n, "stream") + " with a leader and current replicas"
 		}
 		return f
 	})
@@ -79,7 +79,7 @@ func (h *seenAccount) leaderless(s *seenStream) groupState {
 	}
 	for _, c := range s.copies {
 		if c.Group != nil && c.Group.Leader != "" {
-			return groupState{away: skipReason{c.server + " names " + c.Group.Leader + " as its leader, which does not lead", hintMoving}}
+			return groupState{away: skipReason{c.server + " names " + c.Group.Leader + " as its leader, but that server is not the leader", hintMoving}}
 		}
 	}
 	return groupState{faults: []string{"no leader"}}

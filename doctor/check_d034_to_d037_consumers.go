@@ -13,7 +13,7 @@ import (
 // judgeDurables (D034) checks that the space's standing durables exist, and that each consumer with a declared name matches its
 // declaration. Push consumers are left to D036.
 func judgeDurables(j *judging) []Result {
-	return j.perDeclared("every declared durable, with its settings (held → declared)", func(h *seenAccount) finding {
+	return j.perDeclared("every declared durable, with its settings (actual → declared)", func(h *seenAccount) finding {
 		var f finding
 		n, former := 0, j.expect.Shape.Former(h.account, h.config)
 		f.unseen = h.eachConsumer(j.known(h), func(c seenConsumer) {
@@ -30,7 +30,7 @@ func judgeDurables(j *judging) []Result {
 				return
 			}
 			f.rows = append(f.rows, Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: texts(changes, nil),
-				Want: "what " + d.ID + " declares (held → declared)",
+				Want: "what " + d.ID + " declares (actual → declared)",
 				Hint: "find out who changed it; then delete it, and let its owner or cotalctl provision create it again"})
 		})
 		for _, d := range j.expect.Shape.Durables {
@@ -129,7 +129,7 @@ func (j *judging) excess(h *seenAccount, c seenConsumer) *Result {
 		return nil
 	}
 	return &Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: "delivers " + string(part) + ", which is more than the policy grants",
-		Hint: "cotalctl apply --plan says whose it may be, and how to remove it"}
+		Hint: "cotalctl apply --plan shows who may have created it, and how to remove it"}
 }
 
 // filters describes which subjects a consumer reads.
@@ -201,12 +201,12 @@ func judgeConsumerHealth(j *judging) []Result {
 				f.rows = append(f.rows, Result{Object: c.object(), Status: Pass, Server: at(c.server),
 					Got: fmt.Sprintf("%d messages wait for an acknowledgement, which is its max_ack_pending; %d more are not delivered yet",
 						c.AckPending, c.Pending),
-					Hint: "see whether its holder is alive: nothing more is delivered until it acknowledges"})
+					Hint: "check that its client is running: nothing more is delivered until it acknowledges"})
 			}
 		})
 		f.unseen = cmp.Or(f.unseen, away)
 		f.rows = append(f.rows, j.strandedDurables(h)...)
-		f.got = textfmt.Count(n, "durable") + " led and current"
+		f.got = textfmt.Count(n, "durable") + " with a leader and current replicas"
 		return f
 	})
 }
@@ -244,7 +244,7 @@ func (h *seenAccount) consumerState(c seenConsumer) groupState {
 		return groupState{} // the server is not in a cluster
 	case c.Group.Leader == "" || !c.leads:
 		if state, _ := h.replicas(h.streams[c.stream]); len(state.faults) > 0 || state.away.why != "" {
-			return groupState{away: skipReason{"the stream of " + c.object() + " is not fit", "see " + idReplicas}}
+			return groupState{away: skipReason{"the stream of " + c.object() + " is not healthy", "see " + idReplicas}}
 		}
 		if h.unseen.why != "" {
 			return groupState{away: h.unseen}
@@ -252,7 +252,7 @@ func (h *seenAccount) consumerState(c seenConsumer) groupState {
 		if c.Group.Leader == "" {
 			return groupState{faults: []string{"no leader"}}
 		}
-		return groupState{away: skipReason{c.Group.Leader + " is named as the leader of " + c.object() + ", but does not lead", hintMoving}}
+		return groupState{away: skipReason{c.Group.Leader + " is named as the leader of " + c.object() + ", but is not the leader", hintMoving}}
 	}
 	return h.group(c.Group, resources.Number(c.Config["num_replicas"]))
 }

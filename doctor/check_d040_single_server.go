@@ -22,7 +22,7 @@ func judgeProof(j *judging) []Result {
 	switch {
 	case len(broken) > 0:
 		r.Got = strings.Join(broken, "; ")
-		r.Hint = "on this broker a missing connection does not prove that its client is gone, so decisions that need that proof stay open"
+		r.Hint = "on this broker a missing connection does not prove that its client is gone, so operations that need that proof stay pending"
 		if j.expect.SingleServer {
 			r.Status, r.Hint = Fail, "run the space on one server without gateways or leaf nodes, or omit --single-server"
 		}

@@ -18,7 +18,7 @@ func (j *judging) perFile(want string, judge func(c Credential, now time.Time) (
 	return out
 }
 
-const hintRemint = "mint it again, or remove the file if nobody uses it; system credentials are renewed by cotalctl rotate system"
+const hintRemint = "mint it again, or remove the file if it is unused; system credentials are renewed by cotalctl rotate system"
 
 // judgeExpiry (D041) fails in the last quarter of a credential's lifetime. It should have been renewed by then, and there is still time to find out
 // why it was not.
@@ -85,7 +85,7 @@ func judgeRevoked(j *judging) []Result {
 		case c.Unread != "" || c.Unknown || c.Foreign != "":
 			return "", Skip, ""
 		case c.Revoked:
-			return "its account revokes it", Fail, "mint it again if its holder may still connect, else remove the file"
+			return "it is revoked in its account", Fail, "mint it again if its user should still connect; otherwise remove the file"
 		}
 		return "not revoked", Pass, ""
 	})

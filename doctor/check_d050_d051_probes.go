@@ -13,14 +13,14 @@ func judgeConnects(j *judging) []Result {
 	if p == nil || p.Line == 0 {
 		return nil
 	}
-	return j.perServer(fmt.Sprintf("it takes a CONNECT line of %d bytes", p.Line), func(m *member) (string, Status, string) {
+	return j.perServer(fmt.Sprintf("the server accepts a CONNECT line of %d bytes", p.Line), func(m *member) (string, Status, string) {
 		most, setting := m.varz.connectLine()
 		if most < min(p.Line, j.floors.ControlLine) {
-			return "not judged, since its " + setting + " is too low", Skip, "see D004"
+			return "its " + setting + " is too low", Skip, "see D004"
 		}
 		i := slices.IndexFunc(p.Connects, func(c ConnectProof) bool { return c.Of == m.ID })
 		if i < 0 {
-			return "not tried, since no advertised address leads to it", Skip, "state one with --address " + m.Name + "=HOST:PORT"
+			return "none of its advertised addresses is reachable", Skip, "state one with --address " + m.Name + "=HOST:PORT"
 		}
 		return p.Connects[i].verdict("connected at "+p.Connects[i].Address, "the server's log says why; "+setting+" limits the CONNECT line")
 	})
@@ -32,7 +32,7 @@ func judgeSchedule(j *judging) []Result {
 	}
 	s := j.snap.Proof.Schedule
 	r := Result{Want: "the scheduled message arrives"}
-	r.Got, r.Status, r.Hint = s.verdict(fmt.Sprintf("fired %s after its time", s.Late.Round(time.Millisecond)),
+	r.Got, r.Status, r.Hint = s.verdict(fmt.Sprintf("fired %s after it was due", s.Late.Round(time.Millisecond)),
 		"schedules need JetStream's API level 2 on every server, and a leader of the stream")
 	return []Result{r}
 }

@@ -50,7 +50,7 @@ type Options struct {
 // Gather fails only if it learned nothing, because nc is not connected or ctx ended.
 func Gather(ctx context.Context, nc *nats.Conn, o Options) (*Snapshot, error) {
 	if !nc.IsConnected() {
-		return nil, fmt.Errorf("gather: connection is %s, want CONNECTED", strings.ToUpper(nc.Status().String()))
+		return nil, fmt.Errorf("gather: the connection must be CONNECTED, but is %s", strings.ToUpper(nc.Status().String()))
 	}
 	if o.Timeout <= 0 {
 		o.Timeout = DefaultTimeout

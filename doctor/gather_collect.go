@@ -15,7 +15,7 @@ import (
 
 // errIdle ends a first attempt that has stalled with answers missing. Messages can get lost, especially between clusters, so Gather asks
 // once more. An attempt with conflicting answers is kept as evidence and not retried.
-var errIdle = errors.New("nothing comes any more")
+var errIdle = errors.New("no more replies arrive")
 
 // gathering is the state of one attempt of Gather. One goroutine owns it, and background tasks send their results to that goroutine.
 type gathering struct {
@@ -334,7 +334,7 @@ func (g *gathering) full() bool {
 	if g.count < maxAnswers && g.bytes < maxBytes {
 		return false
 	}
-	g.cutOff(fmt.Sprintf("the replies do not end: %d of them, %d bytes, when they were cut off", g.count, g.bytes))
+	g.cutOff(fmt.Sprintf("replies kept arriving, and were cut off after %d replies and %d bytes", g.count, g.bytes))
 	return true
 }
 

@@ -56,14 +56,14 @@ func (s Scratch) prove(ctx context.Context, nc *nats.Conn) (time.Duration, error
 	defer s.remove(ctx, js) //nolint:errcheck // the next proof removes what stays
 	due := time.Now().UTC()
 	if err := s.arm(ctx, nc, due); err != nil {
-		return 0, fmt.Errorf("arm on %s: %w", s.Armed, err)
+		return 0, fmt.Errorf("schedule a message on %s: %w", s.Armed, err)
 	}
 	m, err := sub.NextMsgWithContext(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("the message of %s: %w", s.Fire, err)
 	}
 	if got := m.Header.Get("Nats-Scheduler"); got != s.Armed {
-		return 0, fmt.Errorf("the message names the scheduler %q, want %q", got, s.Armed)
+		return 0, fmt.Errorf("the message names the scheduler %q instead of %q", got, s.Armed)
 	}
 	return time.Since(due), nil
 }

@@ -86,7 +86,7 @@ func (g *gathering) runProbes(ctx context.Context) {
 		wait.Go(func() {
 			server, err := g.o.Active.Connect(ctx, address)
 			if err == nil && server != m.ID {
-				err = fmt.Errorf("server %s let it in, not %s", server, m.ID)
+				err = fmt.Errorf("the connection reached server %s instead of %s", server, m.ID)
 			}
 			c := ConnectProof{Of: m.ID, Address: address, Tried: tried(err)}
 			mu.Lock()

@@ -103,7 +103,7 @@ func (j *judging) unseen(c check, why string) []Result {
 	}
 	hint := hintCredential
 	if why == j.snap.Interrupted {
-		hint = "run again; the log of the server may say why it hung up"
+		hint = "run again; the log of the server may say why it closed the connection"
 	}
-	return []Result{{Status: Skip, Got: why, Want: "an answer of every server to " + j.snap.Varz.Subject, Hint: hint}}
+	return []Result{{Status: Skip, Got: why, Want: "an answer from every server to " + j.snap.Varz.Subject, Hint: hint}}
 }

@@ -127,7 +127,7 @@ func (j *judging) perAccount(id, want string, asked func(*accountCase) bool, jud
 			case unloaded(err) && m.leafNode(j.view):
 				continue // a leaf node has its own accounts
 			case unloaded(err) && id != idAccountJWT && id != idUsable:
-				r.Got, r.Hint = "the account is not there", "see "+c.absence()
+				r.Got, r.Hint = "the server does not have the account", "see "+c.absence()
 			case err != nil && !unloaded(err):
 				r.Got, r.Hint = fmt.Sprintf("error %d: %s", err.Code, err.Description), "the server answered with an error; its log says why"
 			default:

@@ -94,7 +94,7 @@ func (d *difference) keys(got, want *Claims) {
 		case !named:
 			d.signers = append(d.signers, "signing key "+s.Key)
 		case scope != s.Scope:
-			d.signers = append(d.signers, "another scope of signing key "+s.Key)
+			d.signers = append(d.signers, "a different scope for signing key "+s.Key)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(scopes)) {

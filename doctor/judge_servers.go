@@ -40,9 +40,9 @@ func (j *judging) rows(members []*member, want string, judge serverJudge) []Resu
 func (m *member) unreadable() (why, hint string) {
 	switch {
 	case m.conflict:
-		return "two differing answers", "see " + idFanOut
+		return "the server gave two different answers", "see " + idFanOut
 	case m.unlinked:
-		return "an answer of a server to which no connection leads", "see " + idFanOut
+		return "the answer came from a server that no connection leads to", "see " + idFanOut
 	case m.malformed != "":
 		return "a malformed answer: " + m.malformed, "see " + idFanOut
 	case m.err != nil:

@@ -23,7 +23,7 @@ type seenAccount struct {
 // skipReason says why a check could not see everything, and what to do. The zero value means that it saw everything.
 type skipReason struct{ why, hint string }
 
-var notInSnapshot = skipReason{"the snapshot does not include the account", "gather again with this space's accounts"}
+var notInSnapshot = skipReason{"the snapshot does not include the account", "take a new snapshot with this space's accounts"}
 
 // seenStream is one stream with each server's copy of it.
 type seenStream struct {
@@ -241,7 +241,7 @@ func noAnswer[T any](j *judging, r *Round[T], key string, read func(*T) (disable
 	cut := strings.Join(nonEmpty(s.Interrupted, r.Endless), "; ")
 	switch {
 	case r.Subject == "":
-		return skipReason{"the servers were not asked", "gather again"}
+		return skipReason{"the servers were not asked", "take a new snapshot"}
 	case r.Refused != "":
 		return skipReason{r.Refused, hintRefused}
 	case cut != "":
@@ -291,7 +291,7 @@ type unusableAnswers struct{ missing, odd, erring, silent, off []string }
 func (u unusableAnswers) skipReason() skipReason {
 	switch {
 	case len(u.missing) > 0:
-		return skipReason{strings.Join(u.missing, ", ") + " has not answered", hintFanOut}
+		return skipReason{strings.Join(u.missing, ", ") + " did not answer", hintFanOut}
 	case len(u.odd) > 0:
 		return skipReason{strings.Join(u.odd, "; "), hintFanOut}
 	case len(u.erring) > 0:

@@ -125,5 +125,5 @@ func (r *Report) Write(w io.Writer, o Render) error {
 	case FormatJUnit:
 		return r.junit(w)
 	}
-	return fmt.Errorf("format, got %q, want one of %s, %s, %s", o.Format, FormatText, FormatJSON, FormatJUnit)
+	return fmt.Errorf("the format must be %s, %s or %s, not %q", FormatText, FormatJSON, FormatJUnit, o.Format)
 }

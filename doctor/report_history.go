@@ -91,7 +91,7 @@ func (c Change) word() string {
 	case c.Result.Status == Fail:
 		return "failed"
 	case c.Result.Status == Skip:
-		return "cannot look"
+		return "cannot run"
 	}
 	return "recovered"
 }
@@ -113,7 +113,7 @@ func DescribeChanges(list []Change, most int, since func(time.Time) string) []st
 	for _, c := range list {
 		n := news{id: c.Result.ID, word: c.word()}
 		if c.Was != Pass && !c.Since.IsZero() {
-			n.since = " (" + map[Status]string{Fail: "failed", Skip: "could not look"}[c.Was] + " since " + since(c.Since) + ")"
+			n.since = " (" + map[Status]string{Fail: "failed", Skip: "could not run"}[c.Was] + " since " + since(c.Since) + ")"
 		}
 		if rows[n] == nil {
 			order = append(order, n)

@@ -56,11 +56,11 @@ func (r *Report) Verdict() string {
 	case len(failed) > 0:
 		text := "NOT FIT: " + countChecks(failed) + " failed" + where(failed)
 		if len(skipped) > 0 {
-			text += "; " + countChecks(skipped) + " could not look"
+			text += "; " + countChecks(skipped) + " could not run"
 		}
 		return text
 	case len(skipped) > 0:
-		return "UNKNOWN: " + countChecks(skipped) + " could not look" + where(skipped)
+		return "UNKNOWN: " + countChecks(skipped) + " could not run" + where(skipped)
 	case len(r.Checks) == 0:
 		return "UNKNOWN: nothing was checked"
 	}
@@ -199,36 +199,18 @@ func (t *textWriter) skips(groups []group) {
 		}
 		ids := slice.Map(reason, func(g group) string { return g.rows[0].ID })
 		first := reason[0]
-		t.row("SKIP", " "+strings.Join(ids, " ")+places(first.rows, t.names())+": "+clean(first.rows[0].Got)+first.suffix())
+		t.row("SKIP", " "+strings.Join(ids, " ")+places(first.rows, t.names())+": "+outcome(first.rows[0])+first.suffix())
 		t.hint(first.rows[0].Hint)
 	}
 }
 
-// passes counts the passing rows without a hint, by check. In verbose mode it lists them.
+// passes lists the results that passed without a hint. Without -v the verdict's count is enough.
 func (t *textWriter) passes(r *Report) {
-	var ids []string
-	count := map[string]int{}
-	n := 0
 	for _, c := range r.Checks {
-		if c.Status != Pass || c.Hint != "" {
-			continue
+		if t.o.Verbose && c.Status == Pass && c.Hint == "" {
+			t.row("pass", " "+c.ID+" "+c.Title+places([]Result{c}, 0)+": "+outcome(c))
 		}
-		if t.o.Verbose {
-			t.row("pass", " "+c.ID+" "+c.Title+places([]Result{c}, 0)+": "+clean(c.Got)+", want "+clean(c.Want))
-		}
-		if count[c.ID] == 0 {
-			ids = append(ids, c.ID)
-		}
-		count[c.ID]++
-		n++
 	}
-	if n == 0 || t.o.Verbose {
-		return
-	}
-	for i, id := range ids {
-		ids[i] = id + " " + strconv.Itoa(count[id])
-	}
-	t.row("pass", fmt.Sprintf(" %s of %s (-v lists them): %s", textfmt.Count(n, "result"), textfmt.Count(len(ids), "check"), strings.Join(ids, ", ")))
 }
 
 func (t *textWriter) servers(r *Report) {

@@ -41,7 +41,15 @@ func (r *Report) group(asked func(Result) bool, since func(Result) string) []gro
 // line formats a group as one line, abbreviating the names beyond most.
 func (g group) line(most int) string {
 	c := g.rows[0]
-	return c.ID + " " + c.Title + places(g.rows, most) + ": got " + clean(c.Got) + ", want " + clean(c.Want) + g.suffix()
+	return c.ID + " " + c.Title + places(g.rows, most) + ": " + outcome(c) + g.suffix()
+}
+
+// outcome says what a check found and what it expected, or why it could not run.
+func outcome(c Result) string {
+	if c.Status == Skip {
+		return "not checked: " + clean(c.Got)
+	}
+	return clean(c.Got) + " (expected: " + clean(c.Want) + ")"
 }
 
 func (g group) suffix() string {

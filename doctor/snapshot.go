@@ -53,7 +53,7 @@ func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 		return nil, errors.New("read snapshot: more data follows the JSON value")
 	}
 	if s.Schema != SnapshotSchema {
-		return nil, fmt.Errorf("snapshot schema, got %q, want %q", s.Schema, SnapshotSchema)
+		return nil, fmt.Errorf("the schema of a snapshot must be %q, not %q", SnapshotSchema, s.Schema)
 	}
 	for _, r := range s.rounds() {
 		if err := r.check(); err != nil {
@@ -61,7 +61,7 @@ func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 		}
 	}
 	if s.Taken.IsZero() { // the expiry checks need the time
-		return nil, errors.New("snapshot: the field taken is missing; it must say when the snapshot was gathered")
+		return nil, errors.New("snapshot: the field taken is missing; it must say when the snapshot was taken")
 	}
 	return &s, nil
 }

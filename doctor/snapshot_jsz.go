@@ -122,7 +122,7 @@ func readJsz(s Server, data []byte) (d jszData, why string) {
 		return d, why
 	}
 	if len(d.Accounts) > 1 {
-		return d, fmt.Sprintf("JSZ data is of %d accounts, one was asked for", len(d.Accounts))
+		return d, fmt.Sprintf("JSZ data covers %d accounts instead of one", len(d.Accounts))
 	}
 	for _, a := range d.Accounts {
 		for _, st := range a.Streams {

@@ -60,7 +60,7 @@ func (z *Routez) decode(s Server, data []byte) string {
 	z.Routes = []Peer{}
 	for _, r := range d.Routes {
 		if r.ID == "" {
-			return "ROUTEZ data has a route to no server id"
+			return "ROUTEZ data has a route without a server id"
 		}
 		z.Routes = append(z.Routes, Peer{ID: r.ID, Name: cmp.Or(r.Name, r.ID)})
 	}

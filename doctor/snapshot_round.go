@@ -109,7 +109,7 @@ func (r *Round[T]) check() error {
 			}
 		}
 		if n != 1 {
-			return fmt.Errorf("answer of server %q to %s, got %d kinds of content, want one", a.Server.Name, r.Subject, n)
+			return fmt.Errorf("the answer of server %q to %s has %d kinds of content instead of one", a.Server.Name, r.Subject, n)
 		}
 	}
 	return nil
@@ -224,7 +224,7 @@ func misattributed(what, id string, s Server) string {
 	if id == s.ID {
 		return ""
 	}
-	return fmt.Sprintf("%s data is of server id %q, its envelope of %q", what, id, s.ID)
+	return fmt.Sprintf("%s data has the server id %q, but its envelope has %q", what, id, s.ID)
 }
 
 func sortedSet(in []string) []string {

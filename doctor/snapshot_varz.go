@@ -196,7 +196,7 @@ func (v *Varz) decode(s Server, data []byte) string {
 	}
 	switch {
 	case d.Version != s.Version:
-		return fmt.Sprintf("VARZ data states version %q, its envelope %q", d.Version, s.Version)
+		return fmt.Sprintf("VARZ data states version %q, but its envelope %q", d.Version, s.Version)
 	case d.MaxControlLine <= 0 || d.MaxPayload <= 0:
 		return "VARZ data states no max_control_line or no max_payload"
 	case d.Now.IsZero():

@@ -61,7 +61,7 @@ func (l *loader) baseParts(n source.Node) {
 		l.parts = usual
 	}
 	if l.types.Strict && l.asks(partResiduals) {
-		n.Fail("a strict contract must declare its own residuals", "", "", "write base: [inbox, user-info, duties], or leave out strict")
+		n.Reject("a strict contract must declare its own residuals", "write base: [inbox, user-info, duties], or leave out strict")
 	}
 }
 

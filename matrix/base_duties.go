@@ -19,7 +19,7 @@ const dutyPrefix = "cotalctl-"
 func (l *loader) duties() {
 	for _, d := range l.decls {
 		if strings.HasPrefix(strings.ToLower(d.Name), dutyPrefix) { // names become file names, which may ignore case
-			l.fail(d.Pos, "", fmt.Sprintf("profile name %q is reserved; use a name that does not begin with %s", d.Name, dutyPrefix), "", "", "")
+			l.fail(d.Pos, "", fmt.Sprintf("profile name %q is reserved; use a name that does not begin with %s", d.Name, dutyPrefix), "")
 		}
 	}
 	own, rows := *l.types, len(l.c.Rows)

@@ -30,7 +30,7 @@ func (l *loader) setInbox(d profiles.Decl) {
 	switch n := l.inboxChoice(d); {
 	case l.overlay:
 		if d.Overlay && d.InboxChoice.Given() {
-			n.Fail("an overlay cannot set inbox", "", "", "its profiles have the inbox of "+l.c.Base.Name)
+			n.Reject("an overlay cannot set inbox", "its profiles have the inbox of "+l.c.Base.Name)
 		}
 	case textOf(n) == inboxPrivate, !n.Given() && l.asks(partInbox):
 		d.Inbox = privateInbox(d.Profile)
@@ -89,7 +89,7 @@ func (l *loader) inboxPrefix(n source.Node, e *env) contract.Template {
 		l.checkSubject(n, joinTemplate(t.Source, ".>"), e)
 		return t
 	}
-	n.Fail(fmt.Sprintf("inbox must be private, shared or a prefix such as _INBOX_app, not %q", t.Source), "", "", hint)
+	n.Reject(fmt.Sprintf("inbox must be private, shared or a prefix such as _INBOX_app, not %q", t.Source), hint)
 	return contract.Template{}
 }
 

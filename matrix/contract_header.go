@@ -65,8 +65,9 @@ func (l *loader) broker(n source.Node) {
 		l.c.Broker.Margin = int(n.Int(0, math.MaxInt32))
 	}
 	if n := cmp.Or(broker.Get("max_control_line"), broker.Get("margin")); l.c.Broker.MaxControlLine > 0 && l.c.Broker.MostGate() <= 0 {
-		n.Fail(fmt.Sprintf("max_control_line %d leaves no room for a credential; it must exceed the margin of %d plus the %d bytes of a client",
-			l.c.Broker.MaxControlLine, l.c.Broker.Margin, contract.ConnectOverhead), "", "", "")
+		n.Reject(fmt.Sprintf("max_control_line %d leaves no room for a credential; it must exceed the margin of %d plus the %d bytes of a client",
+			l.c.Broker.MaxControlLine, l.c.Broker.Margin, contract.ConnectOverhead), "")
+
 	}
 	if n := broker.Get("max_payload"); n.Given() {
 		l.c.Broker.MaxPayload = int(n.Int(512, math.MaxInt32))
@@ -81,8 +82,9 @@ func (l *loader) gates() {
 		if p.Gate > most && most > 0 && p.Overlay == l.overlay {
 			l.fail(p.Pos, "",
 				fmt.Sprintf("gate of profile %s must be at most %d, not %d: max_control_line %d less the margin of %d and the %d bytes of a client", p.Name,
-					most, p.Gate, l.c.Broker.MaxControlLine, l.c.Broker.Margin, contract.ConnectOverhead), "", "",
+					most, p.Gate, l.c.Broker.MaxControlLine, l.c.Broker.Margin, contract.ConnectOverhead),
 				"lower the gate, or raise max_control_line in the contract and on every server")
+
 		}
 	}
 }
@@ -100,7 +102,7 @@ func (l *loader) grammars(n source.Node) {
 func (l *loader) symbols(n source.Node) {
 	for _, f := range n.Fields() {
 		if f.Name == spaceName {
-			f.Key.Fail(`symbol "space" would hide the space's name; use another name`, "", "", "")
+			f.Key.Reject(`symbol "space" would hide the space's name; use another name`, "")
 			continue
 		}
 		t, ok := profiles.Template(f.Value)
@@ -161,8 +163,9 @@ func (l *loader) choices(n source.Node) {
 			if i == 0 {
 				first = keys
 			} else if !slices.Equal(first, keys) {
-				v.Value.Fail(fmt.Sprintf("choice %q must bind the same names as the first choice (%s), not %s", v.Name, strings.Join(first, ", "),
-					strings.Join(keys, ", ")), "", "", "")
+				v.Value.Reject(fmt.Sprintf("choice %q must bind the same names as the first choice (%s), not %s", v.Name, strings.Join(first, ", "),
+					strings.Join(keys, ", ")), "")
+
 			}
 			c.Values[v.Name] = names
 		}
@@ -175,13 +178,13 @@ func (l *loader) choiceValues(v source.Field, setting string) map[string]string 
 	names := map[string]string{}
 	for _, e := range v.Value.Fields() {
 		if !contract.IsName(e.Name) {
-			e.Key.Fail(fmt.Sprintf("name %q is not valid; use a letter, then letters, digits, '-' or '_'", e.Name), "", "", "")
+			e.Key.Reject(fmt.Sprintf("name %q is not valid; use a letter, then letters, digits, '-' or '_'", e.Name), "")
 			continue
 		}
 		if owner, taken := l.bound[e.Name]; taken && owner != setting {
-			e.Key.Fail(fmt.Sprintf("name %q is already bound by setting %q", e.Name, owner), "", "", "")
+			e.Key.Reject(fmt.Sprintf("name %q is already bound by setting %q", e.Name, owner), "")
 		} else if l.taken[e.Name] {
-			e.Key.Fail(fmt.Sprintf("name %q is already used by the templates of %s", e.Name, l.c.Base.Name), "", "", "")
+			e.Key.Reject(fmt.Sprintf("name %q is already used by the templates of %s", e.Name, l.c.Base.Name), "")
 		}
 		l.bound[e.Name] = setting
 		names[e.Name] = e.Value.Text()

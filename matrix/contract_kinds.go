@@ -51,8 +51,9 @@ func (l *loader) kindKey(n source.Node, key contract.Template) {
 	}
 	for _, part := range key.Parts {
 		if strings.ContainsAny(part.Lit, "*>") {
-			n.Fail(fmt.Sprintf("key %q contains a wildcard; use only literal tokens and placeholders", key.Source), "", "",
+			n.Reject(fmt.Sprintf("key %q contains a wildcard; use only literal tokens and placeholders", key.Source),
 				"use a placeholder, and unbound: \"*\" in the row")
+
 			return
 		}
 	}
@@ -67,8 +68,9 @@ func (l *loader) thirdParty(n source.Node) {
 	name := declared(m.Need("name"), l.c.Grammars, "grammar")
 	t := &contract.ThirdParty{Kinds: l.c.Grammars[name], Where: profiles.Flags(m.Get("where"))}
 	if t.Kinds != nil && t.Kinds.AsToken == nil {
-		m.Get("name").Fail(fmt.Sprintf("grammar %q cannot turn a name into one token; use a dotted grammar with as-token", name), "", "",
+		m.Get("name").Reject(fmt.Sprintf("grammar %q cannot turn a name into one token; use a dotted grammar with as-token", name),
 			"a kind is one token of subjects, names and keys")
+
 	}
 	l.c.ThirdParty = t
 }
@@ -80,14 +82,16 @@ func (l *loader) thirdPartyName(f source.Field) bool {
 	case l.c.Kinds[f.Name] != nil:
 		again(f.Key, fmt.Sprintf("kind %q is declared twice", f.Name), "another name", l.c.Kinds[f.Name].Pos)
 	case t == nil || t.Kinds == nil:
-		f.Key.Fail(fmt.Sprintf("kind %q: contract %s does not allow third-party kinds", f.Name, l.c.Base.Name), "", "", "its contract.yaml would need the key third-party")
+		f.Key.Reject(fmt.Sprintf("kind %q: contract %s does not allow third-party kinds", f.Name, l.c.Base.Name), "its contract.yaml would need the key third-party")
 	case !strings.Contains(f.Name, "."):
-		f.Key.Fail(fmt.Sprintf("kind name %q is not reverse-DNS; use two or more labels joined by '.'", f.Name), "", "",
+		f.Key.Reject(fmt.Sprintf("kind name %q is not reverse-DNS; use two or more labels joined by '.'", f.Name),
 			"name it below a domain of your own, such as com.acme."+f.Name)
+
 	case !fitsDotted(t.Kinds, f.Name):
-		f.Key.Fail(fmt.Sprintf("kind name %q does not fit grammar %s; use %s joined by '.'%s", f.Name, t.Kinds.Name, t.Kinds.Source,
-			atMost(t.Kinds.Max)), "", "",
+		f.Key.Reject(fmt.Sprintf("kind name %q does not fit grammar %s; use %s joined by '.'%s", f.Name, t.Kinds.Name, t.Kinds.Source,
+			atMost(t.Kinds.Max)),
 			t.Kinds.Hint)
+
 	default:
 		return true
 	}
@@ -121,11 +125,12 @@ func (l *loader) thirdPartyKind(f source.Field, m source.Map, k *contract.Kind) 
 		if !at.Given() {
 			at = f.Key
 		}
-		at.Fail(fmt.Sprintf("kind %q must have %s: %t, because contract %s requires it of third-party kinds", k.Name, flag, where[flag], l.c.Base.Name), "", "",
+		at.Reject(fmt.Sprintf("kind %q must have %s: %t, because contract %s requires it of third-party kinds", k.Name, flag, where[flag], l.c.Base.Name),
 			"no row of the base covers such a kind, and an overlay's rows may not")
+
 	}
 	if key, token := m.Get("key"), k.Token(); key.IsText() && k.Key.Source != token && !strings.HasPrefix(k.Key.Source, token+".") {
-		key.Fail(fmt.Sprintf("key %q of kind %q must have %q as its first token", k.Key.Source, k.Name, token), "", "", "")
+		key.Reject(fmt.Sprintf("key %q of kind %q must have %q as its first token", k.Key.Source, k.Name, token), "")
 	}
 }
 
@@ -139,8 +144,9 @@ func (l *loader) kindsApart() {
 				first, second = b, a
 			}
 			if w, ok := l.sharedKey(a, b); ok {
-				l.kindAt[second.Name].Fail(fmt.Sprintf("kinds %q and %q (%s) share the key %q; give each its own keys", second.Name, first.Name, first.Pos,
-					w), "", "", "")
+				l.kindAt[second.Name].Reject(fmt.Sprintf("kinds %q and %q (%s) share the key %q; give each its own keys", second.Name, first.Name, first.Pos,
+					w), "")
+
 			}
 		}
 	}

@@ -20,7 +20,7 @@ func (l *loader) lifecycles(n source.Node) {
 			Cite: profiles.Cite(m.Get("cite"))}
 		l.c.Lifecycles[f.Name] = c
 		if f.Value.IsMap() && !m.Get("durables").Given() && !m.Get("records").Given() {
-			f.Value.Fail("lifecycle creates nothing; give it durables or records", "", "", "")
+			f.Value.Reject("lifecycle creates nothing; give it durables or records", "")
 		}
 		e, ok := l.envs[c.Profile]
 		if !ok {
@@ -56,13 +56,13 @@ func (l *loader) lifecycleDurable(n source.Node, e *env, known bool) contract.Li
 	}
 	at := m.Get("consumer")
 	if c.Ephemeral || c.Standing {
-		at.Fail(fmt.Sprintf("consumer %q is ephemeral or standing, but must be a durable of one lifecycle", c.ID), "", "", "")
+		at.Reject(fmt.Sprintf("consumer %q is ephemeral or standing, but must be a durable of one lifecycle", c.ID), "")
 	}
 	switch {
 	case c.Filter != nil && filter.Given():
-		filter.Fail(fmt.Sprintf("consumer %q has a filter of its own, so it cannot have one here", c.ID), "", "", "")
+		filter.Reject(fmt.Sprintf("consumer %q has a filter of its own, so it cannot have one here", c.ID), "")
 	case c.Filter == nil && !filter.Given():
-		at.Fail(fmt.Sprintf("consumer %q has no filter of its own, so it needs a filter: key here", c.ID), "", "", "")
+		at.Reject(fmt.Sprintf("consumer %q has no filter of its own, so it needs a filter: key here", c.ID), "")
 	}
 	r.checkConsumer(at, c, true)
 	return d
@@ -73,7 +73,7 @@ func (l *loader) lifecycleRecord(n source.Node, e *env, known bool) contract.Lif
 	m := n.Map("bucket", "key", "value", "added")
 	r := contract.LifecycleRecord{Bucket: declared(m.Need("bucket"), l.c.Resources, "resource")}
 	if res := l.c.Resources[r.Bucket]; res != nil && !res.Bucket {
-		m.Get("bucket").Fail(fmt.Sprintf("resource %q is a stream, not a bucket", r.Bucket), "", "", "")
+		m.Get("bucket").Reject(fmt.Sprintf("resource %q is a stream, not a bucket", r.Bucket), "")
 	}
 	scope := e.with("frontier", binding{stream: true})
 	if key, ok := profiles.Template(m.Need("key")); ok {

@@ -19,7 +19,7 @@ func (l *loader) records(n, variants source.Node) {
 			continue
 		}
 		if _, taken := l.c.Grammars[f.Name]; taken {
-			f.Key.Fail(fmt.Sprintf("record %q has the name of a grammar; use another name", f.Name), "", "", "")
+			f.Key.Reject(fmt.Sprintf("record %q has the name of a grammar; use another name", f.Name), "")
 			continue
 		}
 		l.c.Records[f.Name] = &contract.Record{Name: f.Name, Pos: f.Key.Pos()}
@@ -31,7 +31,7 @@ func (l *loader) records(n, variants source.Node) {
 	}
 	for _, f := range fields {
 		if r := l.c.Records[f.Name]; r != nil && containsRecord(r, r, map[*contract.Record]bool{}) {
-			f.Key.Fail(fmt.Sprintf("record %q contains itself", f.Name), "", "", "")
+			f.Key.Reject(fmt.Sprintf("record %q contains itself", f.Name), "")
 			r.Fields, r.Cases = nil, nil // break the cycle, so that later walks end
 		}
 	}
@@ -53,7 +53,7 @@ func (l *loader) record(r *contract.Record, n source.Node) {
 	r.Cases = map[string][]*contract.Param{}
 	for _, f := range n.Map("one-of").Get("one-of").Fields() {
 		if !contract.IsName(f.Name) {
-			f.Key.Fail(fmt.Sprintf("case name %q is not valid; use a letter, then letters, digits, '-' or '_'", f.Name), "", "", "")
+			f.Key.Reject(fmt.Sprintf("case name %q is not valid; use a letter, then letters, digits, '-' or '_'", f.Name), "")
 			continue
 		}
 		r.Cases[f.Name] = l.fields(f.Value.Entries())
@@ -64,12 +64,12 @@ func (l *loader) fields(entries []source.Field) []*contract.Param {
 	var out []*contract.Param
 	for _, f := range entries {
 		if !contract.IsName(f.Name) {
-			f.Key.Fail(fmt.Sprintf("field name %q is not valid; use a letter, then letters, digits, '-' or '_'", f.Name), "", "", "")
+			f.Key.Reject(fmt.Sprintf("field name %q is not valid; use a letter, then letters, digits, '-' or '_'", f.Name), "")
 			continue
 		}
 		out = append(out, l.types.Param(f.Name, f.Value))
 		if out[len(out)-1].IsUserKey {
-			f.Key.Fail("a field cannot be the user's key", "", "", "make it a parameter of the profile")
+			f.Key.Reject("a field cannot be the user's key", "make it a parameter of the profile")
 		}
 	}
 	return out
@@ -84,7 +84,7 @@ func (l *loader) siblings(n source.Node, r *contract.Record) {
 	for _, fields := range all {
 		for _, f := range fields {
 			if f.From != "" || f.Also != "" {
-				n.Fail(fmt.Sprintf("field %s of a record cannot have also, from or a list default; only parameters can", f.Name), "", "", "")
+				n.Reject(fmt.Sprintf("field %s of a record cannot have also, from or a list default; only parameters can", f.Name), "")
 			}
 		}
 		profiles.Siblings(n, fields)
@@ -107,7 +107,7 @@ func (l *loader) needs(siblings []*contract.Param) {
 		for _, f := range n.Entries() {
 			if name, _, _ := strings.Cut(f.Name, "."); contract.IsName(name) && !slices.Contains(known, name) {
 				e.names[name] = binding{} // hide a resource of the same name
-				f.Key.Fail(fmt.Sprintf("%s needs %q, which is not one of its siblings", p.Name, name), "", "", source.Suggest(name, known))
+				f.Key.Reject(fmt.Sprintf("%s needs %q, which is not one of its siblings", p.Name, name), source.Suggest(name, known))
 			}
 		}
 		p.Needs = conditions(n, []*env{e})
@@ -149,7 +149,7 @@ func (l *loader) variant(f source.Field) {
 		f.Key.Undeclared(fmt.Sprintf("record %q", f.Name), "", source.Suggest(f.Name, sorted.Keys(l.c.Records)))
 		return
 	case r.Cases == nil:
-		f.Key.Fail(fmt.Sprintf("record %q has no cases; a variant needs a record with one-of", f.Name), "", "", "")
+		f.Key.Reject(fmt.Sprintf("record %q has no cases; a variant needs a record with one-of", f.Name), "")
 		return
 	case l.c.Variants[f.Name] != nil:
 		again(f.Key, fmt.Sprintf("variant %q is declared twice", f.Name), "another name", l.c.Variants[f.Name].Pos)
@@ -158,7 +158,7 @@ func (l *loader) variant(f source.Field) {
 	v := &contract.Variant{Name: f.Name, Pos: f.Key.Pos(), Cases: map[string][]contract.Template{}}
 	for _, c := range f.Value.Fields() {
 		if _, known := r.Cases[c.Name]; !known {
-			c.Key.Fail(fmt.Sprintf("case %q is not one of record %s", c.Name, f.Name), "", "", source.Suggest(c.Name, sorted.Keys(r.Cases)))
+			c.Key.Reject(fmt.Sprintf("case %q is not one of record %s", c.Name, f.Name), source.Suggest(c.Name, sorted.Keys(r.Cases)))
 			continue
 		}
 		v.Cases[c.Name] = l.variantTokens(c.Value, r.Cases[c.Name])
@@ -170,7 +170,7 @@ func (l *loader) variant(f source.Field) {
 		}
 	}
 	if len(missing) > 0 && f.Value.IsMap() {
-		f.Value.Fail(fmt.Sprintf("variant %s must also list the cases %s", f.Name, strings.Join(missing, ", ")), "", "", "")
+		f.Value.Reject(fmt.Sprintf("variant %s must also list the cases %s", f.Name, strings.Join(missing, ", ")), "")
 	}
 	l.c.Variants[f.Name] = v
 }
@@ -185,9 +185,9 @@ func (l *loader) variantTokens(n source.Node, fields []*contract.Param) []contra
 		for _, p := range t.Parts {
 			i := slices.IndexFunc(fields, func(f *contract.Param) bool { return len(p.Path) == 1 && f.Name == p.Path[0] })
 			if p.Splice {
-				item.Fail(fmt.Sprintf("a variant cannot contain a splice, as %q does; use plain placeholders", t.Source), "", "", "")
+				item.Reject(fmt.Sprintf("a variant cannot contain a splice, as %q does; use plain placeholders", t.Source), "")
 			} else if i >= 0 && fields[i].Optional {
-				item.Fail(fmt.Sprintf("field %q is optional, but a variant can use only required fields", p.Path[0]), "", "", "")
+				item.Reject(fmt.Sprintf("field %q is optional, but a variant can use only required fields", p.Path[0]), "")
 			}
 		}
 		malformed(item, samplesOf(t)...)

@@ -15,7 +15,7 @@ import (
 func (l *loader) placement(topologies, names source.Node) {
 	if topologies.Given() {
 		if names.Given() {
-			names.Fail("accounts and topologies cannot be used together", "", "", "each topology lists its accounts")
+			names.Reject("accounts and topologies cannot be used together", "each topology lists its accounts")
 		}
 		l.topologies(topologies)
 		return
@@ -41,7 +41,7 @@ func (l *loader) topologies(n source.Node) {
 		t := &contract.Topology{Name: f.Name, Pos: f.Key.Pos(), Default: m.Get("default").Bool(), Accounts: accounts(m.Need("accounts")), Place: map[string]string{}}
 		t.Closed = accountsOf(m.Get("closed"), t)
 		if t.Default && def != "" {
-			m.Get("default").Fail(fmt.Sprintf("topology %q is already the default, and there can be only one", def), "", "", "")
+			m.Get("default").Reject(fmt.Sprintf("topology %q is already the default, and there can be only one", def), "")
 		} else if t.Default {
 			def = f.Name
 		}
@@ -55,9 +55,9 @@ func accounts(n source.Node) []string {
 	for _, item := range n.Elements() {
 		name := textOf(item)
 		if name == contract.SystemAccount {
-			item.Fail(fmt.Sprintf("account %q is already in every topology; list only the accounts of the space", name), "", "", "")
+			item.Reject(fmt.Sprintf("account %q is already in every topology; list only the accounts of the space", name), "")
 		} else if name != "" && !contract.IsName(name) {
-			item.Fail(fmt.Sprintf("account name %q is not valid; use a letter, then letters, digits, '-' or '_'", name), "", "", "")
+			item.Reject(fmt.Sprintf("account name %q is not valid; use a letter, then letters, digits, '-' or '_'", name), "")
 		}
 	}
 	return names
@@ -75,8 +75,9 @@ func accountsOf(n source.Node, t *contract.Topology) []string {
 func accountIn(n source.Node, t *contract.Topology) string {
 	name := n.Text()
 	if name != "" && !slices.Contains(t.Accounts, name) {
-		n.Fail(fmt.Sprintf("account %q is not in topology %s; use one of %s", name, t.Name, strings.Join(t.Accounts, ", ")), "", "",
+		n.Reject(fmt.Sprintf("account %q is not in topology %s; use one of %s", name, t.Name, strings.Join(t.Accounts, ", ")),
 			source.Suggest(name, t.Accounts))
+
 	}
 	return name
 }
@@ -94,7 +95,7 @@ func (l *loader) places(t *contract.Topology, m source.Map) {
 		t.Place[f.Name] = accountIn(f.Value, t)
 	}
 	if _, rest := t.Place["*"]; place.IsMap() && !rest {
-		place.Fail(`place needs the key "*", which names the account for everything that is not listed`, "", "", "")
+		place.Reject(`place needs the key "*", which names the account for everything that is not listed`, "")
 	}
 }
 
@@ -115,8 +116,9 @@ func (l *loader) declaredAccount(n source.Node, in []*contract.Topology) string 
 	}
 	for _, t := range in {
 		if !has(t) {
-			n.Fail(fmt.Sprintf("account %q is not in topology %s; use one of %s", name, t.Name, strings.Join(t.Accounts, ", ")), "", "",
+			n.Reject(fmt.Sprintf("account %q is not in topology %s; use one of %s", name, t.Name, strings.Join(t.Accounts, ", ")),
 				"name the topologies that have it: topologies: […]")
+
 		}
 	}
 	return name

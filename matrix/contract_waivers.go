@@ -47,7 +47,7 @@ func (l *loader) waiverEnd(w *contract.Waiver, n source.Node) {
 	if w.Forever = n.Reporting(&source.Report{}).Text() == "never"; !w.Forever { // discard the error that Text reports for a date
 		w.Until = n.Date()
 	} else if l.overlay || l.c.Document.SupersededBy == "" {
-		n.Fail(`until must be a date, not "never"`, "", "", "a waiver may never expire only in a contract whose document has superseded-by")
+		n.Reject(`until must be a date, not "never"`, "a waiver may never expire only in a contract whose document has superseded-by")
 	}
 }
 
@@ -59,10 +59,11 @@ func (l *loader) waivedAbout(n source.Node) string {
 	case name == "":
 	case profile == nil && resource == nil:
 		known := append(sorted.Keys(l.c.Profiles), sorted.Keys(l.c.Resources)...)
-		n.Fail(fmt.Sprintf("about must name a profile or resource, not %q", name), "", "", source.Suggest(name, known))
+		n.Reject(fmt.Sprintf("about must name a profile or resource, not %q", name), source.Suggest(name, known))
 	case l.overlay && (profile == nil || !profile.Overlay) && (resource == nil || !resource.Overlay):
-		n.Fail(fmt.Sprintf("%q belongs to %s; name a profile or resource of the overlay", name, l.c.Base.Name), "", "",
+		n.Reject(fmt.Sprintf("%q belongs to %s; name a profile or resource of the overlay", name, l.c.Base.Name),
 			"an overlay cannot waive findings of its base")
+
 	}
 	return name
 }

@@ -86,8 +86,9 @@ func (b *bundle) findBase() error {
 		name, names := f.Value.Text(), EmbeddedNames()
 		if !slices.Contains(names, name) {
 			if name != "" {
-				f.Value.Fail(fmt.Sprintf("contract %q does not ship with the tool; use one of %s", name, strings.Join(names, ", ")), "", "",
+				f.Value.Reject(fmt.Sprintf("contract %q does not ship with the tool; use one of %s", name, strings.Join(names, ", ")),
 					source.Suggest(name, OverlayNames()))
+
 			}
 			return b.r.Err()
 		}

@@ -68,7 +68,7 @@ func (l *loader) fixture(n source.Node, byName map[string]*contract.Fixture, nam
 			maps.Copy(f.At, base.At)
 		}
 		if p := m.Get("profile"); p.Given() {
-			p.Fail("profile and like cannot be used together", "", "", "")
+			p.Reject("profile and like cannot be used together", "")
 		}
 	} else {
 		f.Profile = declared(m.Need("profile"), l.c.Profiles, "profile")
@@ -155,7 +155,7 @@ func sizeTable(n source.Node, byName map[string]*contract.Fixture, name func(sou
 func rising(n source.Node, low, high int64) []int {
 	out := slice.Map(n.Items(), func(item source.Node) int { return int(item.Int(low, high)) })
 	if !slices.IsSorted(out) || len(slices.Compact(slices.Clone(out))) != len(out) {
-		n.Fail(n.Name()+" must be in ascending order, without repeats", "", "", "")
+		n.Reject(n.Name()+" must be in ascending order, without repeats", "")
 	}
 	return out
 }

@@ -89,7 +89,7 @@ func (l *loader) invariants(files []source.Node) {
 				Severity: m.Need("severity").OneOf("error", "warning", "note"), Cite: profiles.Cite(l.stated(m, "cite"))}
 			inv.Code = matching(m.Need("code"), ruleCode(), `a letter and three digits, such as "C101"`)
 			if checkCode().MatchString(inv.Code) {
-				m.Get("code").Fail("code "+inv.Code+" is reserved for the generic checks", "", "", "use another letter, as in C101")
+				m.Get("code").Reject("code "+inv.Code+" is reserved for the generic checks", "use another letter, as in C101")
 			}
 			if first, twice := l.ruleAt[inv.Code]; twice && inv.Code != "" {
 				again(m.Get("code"), fmt.Sprintf("invariant code %s is used twice", inv.Code), "another code", first)
@@ -108,7 +108,7 @@ func (l *loader) invariants(files []source.Node) {
 // someOf reports an error if the map has none of the keys.
 func someOf(m source.Map, keys []string) {
 	if len(keys) > 0 && m.IsMap() && !slices.ContainsFunc(keys, func(key string) bool { return m.Get(key).Given() }) {
-		m.Fail(fmt.Sprintf("missing key %q; write %s", keys[0], strings.Join(keys, " or ")), "", "", "")
+		m.Reject(fmt.Sprintf("missing key %q; write %s", keys[0], strings.Join(keys, " or ")), "")
 	}
 }
 
@@ -125,7 +125,7 @@ func (l *loader) invariant(inv *contract.Invariant, m source.Map, k ruleKind) {
 	inv.Classes = knownList(m.Get("classes"), contract.DeputyClasses(), "deputy class")
 	inv.Max, inv.Trust = m.Get("max").Duration(), m.Get("trust").OneOf(trustNames...)
 	if inv.Class == contract.LifetimeNone && m.Get("max").Given() {
-		m.Get("max").Fail("max cannot be set for the lifetime class none, which never expires", "", "", "")
+		m.Get("max").Reject("max cannot be set for the lifetime class none, which never expires", "")
 	}
 	inv.Bytes = int(size(m.Get("bytes")))
 	l.tokensOf(inv, m)
@@ -140,11 +140,11 @@ func (l *loader) families(m source.Map, use famUse) []contract.Template {
 	case use == noFamily:
 		return nil
 	case one.Given() && many.Given():
-		many.Fail("family and families cannot be used together", "", "", "")
+		many.Reject("family and families cannot be used together", "")
 	case one.Given():
 		items = []source.Node{one}
 	case !many.Given() && use == needFamily:
-		m.Fail(`missing key "family"; write family or families`, "", "", "")
+		m.Reject(`missing key "family"; write family or families`, "")
 	}
 	return l.familyList(items)
 }
@@ -177,7 +177,7 @@ func (l *loader) tokens(n source.Node, inv *contract.Invariant) map[int]string {
 	for _, f := range n.Fields() {
 		i, err := strconv.Atoi(f.Name)
 		if err != nil || i < 0 || i > maxRuleToken || strconv.Itoa(i) != f.Name {
-			f.Key.Fail(fmt.Sprintf("a token index must be 0 to %d, not %q", maxRuleToken, f.Name), "", "", "")
+			f.Key.Reject(fmt.Sprintf("a token index must be 0 to %d, not %q", maxRuleToken, f.Name), "")
 			continue
 		}
 		name := f.Value.Text()

@@ -25,7 +25,7 @@ func verbList(n source.Node) []string { return oneOfList(n, contract.VerbNames()
 func (l *loader) verbsOn(names []string, m source.Map) {
 	for _, name := range names {
 		if m.Get("on").Given() && !slices.ContainsFunc(contract.Verbs(name), func(v contract.Verb) bool { return !v.Account }) && len(contract.Verbs(name)) > 0 {
-			m.Get("on").Fail("verb "+name+" acts on a whole account, so it takes no on: key", "", "", "")
+			m.Get("on").Reject("verb "+name+" acts on a whole account, so it takes no on: key", "")
 		}
 	}
 }
@@ -42,12 +42,12 @@ func (l *loader) tokensOf(inv *contract.Invariant, m source.Map) {
 	case inv.Kind != "pinned-token":
 		inv.Tokens = l.tokens(tokens, inv)
 	case one.Given():
-		tokens.Fail("token and tokens cannot be used together", "", "", "")
+		tokens.Reject("token and tokens cannot be used together", "")
 	default:
 		for _, item := range tokens.Items() {
 			at := int(item.Int(0, maxRuleToken))
 			if slices.Contains(inv.Pinned, at) {
-				item.Fail(fmt.Sprintf("tokens lists %d twice", at), "", "", "")
+				item.Reject(fmt.Sprintf("tokens lists %d twice", at), "")
 			}
 			inv.Pinned = append(inv.Pinned, at)
 		}
@@ -69,7 +69,7 @@ func (l *loader) ruleParts(inv *contract.Invariant, m source.Map) {
 			inv.Between = append(inv.Between, l.side(item))
 		}
 		if k := len(inv.Between); k != 2 && n.IsList() {
-			n.Fail(fmt.Sprintf("between must have two sides, not %d", k), "", "", "")
+			n.Reject(fmt.Sprintf("between must have two sides, not %d", k), "")
 		}
 	}
 	l.ruleSettings(inv, m)
@@ -105,7 +105,7 @@ func (l *loader) declaredException(n source.Node) string {
 		}
 	}
 	if name != "" && !known[name] {
-		n.Fail(fmt.Sprintf("no row has the exception %q", name), "", "", source.Suggest(name, sorted.Keys(known)))
+		n.Reject(fmt.Sprintf("no row has the exception %q", name), source.Suggest(name, sorted.Keys(known)))
 	}
 	return name
 }
@@ -124,7 +124,7 @@ func (l *loader) within(inv *contract.Invariant, n source.Node) {
 			text, queue = r.m.Need("family"), r.m.Get("queue")
 			someOf(r.m, []string{"queue", "each", "when"})
 			if queue.Given() && inv.Direction != contract.DirSubscribe {
-				queue.Fail("queue cannot be used in a rule about publishing; it needs direction: subscribe", "", "", "")
+				queue.Reject("queue cannot be used in a rule about publishing; it needs direction: subscribe", "")
 			}
 			r.holdersOfLists()
 			r.eaches()
@@ -145,7 +145,7 @@ func (l *loader) withinVerbs(inv *contract.Invariant, m source.Map) contract.Bou
 	b := contract.Bound{Verbs: verbList(m.Need("verbs")), On: declaredList(m.Get("on"), l.c.Resources, "resource")}
 	l.verbsOn(b.Verbs, m)
 	if inv.Direction == contract.DirSubscribe {
-		m.Get("verbs").Fail("verbs cannot be used in a rule about subscribing; use families", "", "", "API verbs are publish permissions")
+		m.Get("verbs").Reject("verbs cannot be used in a rule about subscribing; use families", "API verbs are publish permissions")
 	}
 	return b
 }
@@ -220,8 +220,9 @@ func (l *loader) wholeTokens(n source.Node, b contract.Bound, t contract.Templat
 			}
 		}
 		if !known {
-			n.Fail("placeholder {"+strings.Join(path, ".")+
-				"} cannot be used in an invariant; a credential states only parameters and derived names", "", "", "")
+			n.Reject("placeholder {"+strings.Join(path, ".")+
+				"} cannot be used in an invariant; a credential states only parameters and derived names", "")
+
 		}
 	}
 }
@@ -233,7 +234,7 @@ func (l *loader) side(n source.Node) contract.Side {
 	s := contract.Side{Publish: l.familyList(m.Get("publish").Items()), Subscribe: l.familyList(m.Get("subscribe").Items()), Verbs: verbList(m.Get("verbs")),
 		On: declaredList(m.Get("on"), l.c.Resources, "resource")}
 	if m.Get("on").Given() && !m.Get("verbs").Given() {
-		m.Get("on").Fail("on cannot be used without verbs", "", "", "")
+		m.Get("on").Reject("on cannot be used without verbs", "")
 	}
 	l.verbsOn(s.Verbs, m)
 	return s

@@ -162,6 +162,6 @@ func (l *loader) roles(n source.Node) {
 }
 
 // fail reports an error in a declaration that has already been read.
-func (l *loader) fail(pos problem.Pos, row, what, got, want, hint string) {
-	l.r.Add(source.Error{Pos: pos, Row: row, What: what, Got: got, Want: want, Hint: hint})
+func (l *loader) fail(pos problem.Pos, row, what, hint string) {
+	l.r.Add(source.Error{Pos: pos, Row: row, What: what, Hint: hint})
 }

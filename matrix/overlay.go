@@ -32,7 +32,7 @@ func (l *loader) extend(b *bundle) {
 	l.c.Base = &contract.Base{Name: l.c.Name, Symbols: sorted.Keys(l.c.Symbols)}
 	l.c.Name = matching(root.Need("contract"), contractName(), `a name such as "acme-v1"`)
 	if slices.Contains(EmbeddedNames(), l.c.Name) {
-		root.Get("contract").Fail(fmt.Sprintf("contract %q ships with the tool; give the overlay another name", l.c.Name), "", "", "")
+		root.Get("contract").Reject(fmt.Sprintf("contract %q ships with the tool; give the overlay another name", l.c.Name), "")
 	}
 	l.overlayNames(root, b.resources, base)
 	l.grammars(root.Get("grammars"))
@@ -49,7 +49,7 @@ func (l *loader) extend(b *bundle) {
 	l.c.Waivers = append(l.c.Waivers, l.waivers(root.Get("waivers"), true)...)
 	l.overlayPlaces(root.Get("topologies"))
 	if b.fixtures.Given() {
-		b.fixtures.Fail("an overlay cannot have fixtures", "", "", "fixtures belong to the contract that it extends")
+		b.fixtures.Reject("an overlay cannot have fixtures", "fixtures belong to the contract that it extends")
 	}
 	l.later(l.gates)
 	l.later(l.kindsApart)
@@ -100,7 +100,7 @@ func (l *loader) baseState() baseState {
 func (l *loader) overlayNames(root source.Map, resources source.Node, base baseState) {
 	taken := func(f source.Field, noun string, same bool) {
 		if base.names[f.Name] && !same { // a duplicate declaration is reported elsewhere
-			f.Key.Fail(fmt.Sprintf("%s %q has a name that templates of %s use; use another name", noun, f.Name, l.c.Base.Name), "", "", "")
+			f.Key.Reject(fmt.Sprintf("%s %q has a name that templates of %s use; use another name", noun, f.Name, l.c.Base.Name), "")
 		}
 	}
 	for _, f := range root.Get("subjects").Entries() {
@@ -109,7 +109,7 @@ func (l *loader) overlayNames(root source.Map, resources source.Node, base baseS
 	}
 	for _, f := range root.Get("grammars").Entries() {
 		if r := l.c.Records[f.Name]; r != nil {
-			f.Key.Fail(fmt.Sprintf("grammar %q has the name of a record (%s); use another name", f.Name, r.Pos), "", "", "")
+			f.Key.Reject(fmt.Sprintf("grammar %q has the name of a record (%s); use another name", f.Name, r.Pos), "")
 		}
 	}
 	for _, key := range []string{"streams", "buckets"} {
@@ -142,14 +142,15 @@ func (l *loader) overlayProfiles(base baseState) {
 		for _, q := range p.Params {
 			_, symbol := l.symbolAt[q.Name]
 			if r := l.c.Resources[q.Name]; symbol || r != nil {
-				l.fail(q.Pos, "", fmt.Sprintf("parameter %q has the name of a symbol or resource; use another name", q.Name), "", "", "")
+				l.fail(q.Pos, "", fmt.Sprintf("parameter %q has the name of a symbol or resource; use another name", q.Name), "")
 			}
 		}
 		for _, d := range p.Derive {
 			_, symbol := l.symbolAt[d.Name]
 			if symbol || l.c.Resources[d.Name] != nil || base.derivable[d.Name] {
 				l.fail(p.Pos, "", fmt.Sprintf("profile %q derives %q, a name that templates of %s use; use another name", p.Name, d.Name,
-					l.c.Base.Name), "", "", "")
+					l.c.Base.Name), "")
+
 			}
 		}
 		for _, row := range base.rows {
@@ -158,8 +159,9 @@ func (l *loader) overlayProfiles(base baseState) {
 			}
 			for _, problem := range l.envs[p.Name].text(row.Op.Subject) {
 				l.fail(p.Pos, "",
-					fmt.Sprintf("profile %q lacks a parameter for row %s, which every profile has (%s): %s", p.Name, row.ID, row.Pos, problem.what), "", "",
+					fmt.Sprintf("profile %q lacks a parameter for row %s, which every profile has (%s): %s", p.Name, row.ID, row.Pos, problem.what),
 					"declare the row's parameters as the profiles of "+l.c.Base.Name+" do")
+
 			}
 		}
 	}
@@ -181,7 +183,8 @@ func (l *loader) overlayResources(base baseState) {
 		if r != nil && !r.Overlay && !slices.Contains(base.consumers, c.ID) {
 			l.fail(c.Pos, "",
 				fmt.Sprintf("consumer %q is on %s, which belongs to %s (%s); use a stream or bucket of the overlay", c.ID, r.ID, l.c.Base.Name,
-					r.Pos), "", "", "")
+					r.Pos), "")
+
 		}
 	}
 }
@@ -191,7 +194,8 @@ func (l *loader) overlaySubject(r *contract.Resource, t contract.Template) {
 	if first, _, _ := strings.Cut(text, "."); first == "*" || first == ">" || strings.HasPrefix(first, "$") || strings.HasPrefix(first, "_") {
 		l.fail(r.Pos, "",
 			fmt.Sprintf("resource %q would store broker subjects or replies with %q; use a literal first token without a leading '$' or '_'", r.ID,
-				t.Source), "", "", "")
+				t.Source), "")
+
 		return
 	}
 	for _, name := range l.c.Base.Symbols {
@@ -201,8 +205,9 @@ func (l *loader) overlaySubject(r *contract.Resource, t contract.Template) {
 				if hit, ok := subject.Intersect(own, theirs); ok {
 					l.fail(r.Pos, "",
 						fmt.Sprintf("resource %q stores subjects of %s, such as %q; move %q outside {%s} (%s)", r.ID, l.c.Base.Name, hit.Witness(), t.Source,
-							name, l.symbolAt[name]), "", "",
+							name, l.symbolAt[name]),
 						"choose a root of your own, such as com_acme.{space}")
+
 					return
 				}
 			}
@@ -246,7 +251,8 @@ func (l *loader) overlayLifecycles(base baseState) {
 			if r := l.c.Resources[id]; r != nil && !r.Overlay {
 				l.fail(c.Pos, "",
 					fmt.Sprintf("lifecycle %q creates something in %s, which belongs to %s (%s); use resources of the overlay", c.Name, id, l.c.Base.Name,
-						r.Pos), "", "", "")
+						r.Pos), "")
+
 			}
 		}
 	}
@@ -256,11 +262,12 @@ func (l *loader) overlayLifecycles(base baseState) {
 func (l *loader) overlayRows() {
 	for _, row := range l.c.Rows {
 		if row.Overlay && row.Exception != "" {
-			l.fail(row.Pos, row.ID, fmt.Sprintf("exception %q is not allowed in an overlay", row.Exception), "", "",
+			l.fail(row.Pos, row.ID, fmt.Sprintf("exception %q is not allowed in an overlay", row.Exception),
 				"only the base may declare exceptions")
+
 		}
 		if row.Overlay && (row.Op.Kind == contract.OpShare || row.Op.Kind == contract.OpSystem) {
-			l.fail(row.Pos, row.ID, fmt.Sprintf("operation %s is not allowed in an overlay", row.Op.Kind), "", "", "only the base may cross accounts")
+			l.fail(row.Pos, row.ID, fmt.Sprintf("operation %s is not allowed in an overlay", row.Op.Kind), "only the base may cross accounts")
 		}
 	}
 }

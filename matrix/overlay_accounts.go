@@ -20,8 +20,9 @@ func (l *loader) overlayPlaces(n source.Node) {
 	for _, f := range n.Fields() {
 		t := known[f.Name]
 		if t == nil {
-			f.Key.Fail(fmt.Sprintf("topology %q is not a topology of %s; use one of %s", f.Name, l.c.Base.Name, strings.Join(sorted.Keys(known), ", ")), "", "",
+			f.Key.Reject(fmt.Sprintf("topology %q is not a topology of %s; use one of %s", f.Name, l.c.Base.Name, strings.Join(sorted.Keys(known), ", ")),
 				source.Suggest(f.Name, sorted.Keys(known)))
+
 			continue
 		}
 		for _, p := range f.Value.Map("place").Need("place").Fields() {
@@ -29,8 +30,9 @@ func (l *loader) overlayPlaces(n source.Node) {
 			account := p.Value.Text()
 			switch {
 			case (r == nil || !r.Overlay) && (q == nil || !q.Overlay):
-				p.Key.Fail(fmt.Sprintf("%q is not a resource or profile of the overlay", p.Name), "", "",
+				p.Key.Reject(fmt.Sprintf("%q is not a resource or profile of the overlay", p.Name),
 					"an overlay cannot move the base's resources or profiles")
+
 			case slices.Contains(t.Accounts, accountIn(p.Value, t)):
 				t.Place[p.Name] = account
 			}
@@ -47,8 +49,9 @@ func (l *loader) overlayAccounts() {
 		open := slices.DeleteFunc(slices.Clone(t.Accounts), func(a string) bool { return slices.Contains(t.Closed, a) })
 		l.fail(pos, row,
 			fmt.Sprintf("%s is in account %s of topology %s, which is closed to overlays; use one of %s", what, account, t.Name,
-				strings.Join(open, ", ")), "", "",
+				strings.Join(open, ", ")),
 			"place it elsewhere: topologies: {"+t.Name+": {place: {…}}}")
+
 	}
 	for _, t := range l.c.Topologies {
 		for _, r := range sorted.Values(l.c.Resources) {

@@ -95,7 +95,7 @@ const policyHint = "cotalctl explain policy lists every key"
 
 func (p *policy) read(root source.Node) {
 	if root.Has("contract") && !root.Has("policy") {
-		root.Fail("this file is part of a contract directory, not a policy", "", "", "name the directory instead of the file")
+		root.Reject("this file is part of a contract directory, not a policy", "name the directory instead of the file")
 		return
 	}
 	if !wantMap(root, "the policy", "begin with policy: NAME, then profiles:") {
@@ -148,7 +148,7 @@ func (p *policy) readExport(n source.Node) {
 		e.to = append(e.to, p.account(to))
 	}
 	if e.from == contract.SystemAccount || slices.Contains(e.to, contract.SystemAccount) {
-		n.Fail("the system account has no exports or imports in a policy", "", "", "give a profile account: system instead")
+		n.Reject("the system account has no exports or imports in a policy", "give a profile account: system instead")
 	}
 	p.exports = append(p.exports, e)
 	share := source.Object{"type": key, "subject": s.at, "from": e.from, "to": asList(m.Get("to"))}

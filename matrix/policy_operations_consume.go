@@ -87,8 +87,9 @@ func (c *policyConsumer) readName(n source.Node) bool {
 	}
 	for _, text := range placeholder().FindAllString(c.name, -1) {
 		if p := c.owner.param(c.at, strings.Trim(text, "{}")); p.kind == paramDotted || p.admits(`_/\`) {
-			c.at.Fail(text+` cannot be part of a consumer's name, because it can contain '.', '_', '/' or '\'`, "", "",
+			c.at.Reject(text+` cannot be part of a consumer's name, because it can contain '.', '_', '/' or '\'`,
 				"remove it from params, or narrow its expression")
+
 			return false
 		}
 	}
@@ -99,12 +100,13 @@ func (c *policyConsumer) readName(n source.Node) bool {
 func (c *policyConsumer) creatable() bool {
 	switch {
 	case c.create && len(c.filters) > 1:
-		c.at.Fail("a user that may create a consumer with several filters can choose any filter", "", "", "remove create: true; apply creates it")
+		c.at.Reject("a user that may create a consumer with several filters can choose any filter", "remove create: true; apply creates it")
 	case !c.create && c.perHolder():
-		c.at.Fail("apply cannot create consumer "+c.name+" for each user", "", "", "write one filter, and leave out create: false")
+		c.at.Reject("apply cannot create consumer "+c.name+" for each user", "write one filter, and leave out create: false")
 	case !c.create && c.store.domain != "" && len(c.filters) > 0:
-		c.at.Fail("apply cannot set the filter of a consumer in domain "+c.store.domain, "", "",
+		c.at.Reject("apply cannot set the filter of a consumer in domain "+c.store.domain,
 			"write one filter without create: false, or name an existing consumer without a filter")
+
 	default:
 		return true
 	}
@@ -119,9 +121,10 @@ func (c *policyConsumer) agrees() bool {
 			continue
 		}
 		if o.name != c.name || o.create != c.create || !slices.Equal(o.filters, c.filters) {
-			c.at.Fail(fmt.Sprintf("consumer %s of stream %s is described differently in line %d", c.name, c.store.name,
-				o.at.Pos().Line), "", "",
+			c.at.Reject(fmt.Sprintf("consumer %s of stream %s is described differently in line %d", c.name, c.store.name,
+				o.at.Pos().Line),
 				"give each its own name with consumer: NAME, or write the same filter and create in both")
+
 			return false
 		}
 	}
@@ -170,8 +173,9 @@ func (pr *policyProfile) protectConsumers() {
 			}
 			done[c.id()] = true
 			if c.perHolder() {
-				r.item.Fail(fmt.Sprintf("%s of %s would reach every user's consumer %s (line %d)", r.item.Name(), c.store.name, c.name,
-					c.at.Pos().Line), "", "", "write consume instead: a consumer that is named by a parameter cannot be denied")
+				r.item.Reject(fmt.Sprintf("%s of %s would reach every user's consumer %s (line %d)", r.item.Name(), c.store.name, c.name,
+					c.at.Pos().Line), "write consume instead: a consumer that is named by a parameter cannot be denied")
+
 			} else if verbs := pr.deniedVerbs(c); len(verbs) > 0 {
 				pr.row(r.item, source.Object{"effect": "deny",
 					"consume": source.Object{"stream": c.store.name, "name": c.name, "verbs": verbs}})

@@ -130,7 +130,7 @@ func (p *policy) checkInboxes(c *contract.Contract) {
 		}
 		pr.warnCommonInbox()
 		if what := pr.inboxOverlap(c); what != "" {
-			pr.inbox().Fail(fmt.Sprintf("inbox %q overlaps %s", textOf(pr.inbox()), what), "", "", "choose a prefix that nothing else uses")
+			pr.inbox().Reject(fmt.Sprintf("inbox %q overlaps %s", textOf(pr.inbox()), what), "choose a prefix that nothing else uses")
 		}
 	}
 }

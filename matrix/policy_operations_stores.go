@@ -93,7 +93,7 @@ func readWrite(n source.Node) (read, write bool) {
 		case "write":
 			write = true
 		default:
-			item.Fail("do must be read or write, not "+strconv.Quote(word), "", "", doHint(word))
+			item.Reject("do must be read or write, not "+strconv.Quote(word), doHint(word))
 		}
 	}
 	return read || !n.Given(), write
@@ -181,7 +181,7 @@ func (pr *policyProfile) inspect(n source.Node) {
 	pr.inspects = append(pr.inspects, name)
 	switch tails, st := inspectWords[name], pr.policy.stores[name]; {
 	case tails != nil && st != nil:
-		n.Fail(fmt.Sprintf("inspect %q could also mean the %s of that name", name, st.kind.noun), "", "", "rename the "+st.kind.noun)
+		n.Reject(fmt.Sprintf("inspect %q could also mean the %s of that name", name, st.kind.noun), "rename the "+st.kind.noun)
 	case tails != nil:
 		pr.accountInfo(n, "")
 		for _, tail := range tails {
@@ -201,7 +201,7 @@ var manageVerbs = map[string][]string{"purge": {"purge"}, "update": {"create", "
 func (pr *policyProfile) manage(n source.Node) {
 	const form = "write manage: {stream: NAME, do: purge}"
 	if !n.IsMap() {
-		n.Fail("manage must be a map that says what to do", "", "", form)
+		n.Reject("manage must be a map that says what to do", form)
 		return
 	}
 	m := n.Map("stream", "bucket", "object", "do")
@@ -240,9 +240,10 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 			}
 		}
 		if len(reached) == 0 && len(held) > 0 {
-			r.filter.at.Fail(fmt.Sprintf("filter %q matches nothing that stream %s stores; use a part of %s", r.filter.text, r.store.name,
-				strings.Join(held, ", ")), "", "",
+			r.filter.at.Reject(fmt.Sprintf("filter %q matches nothing that stream %s stores; use a part of %s", r.filter.text, r.store.name,
+				strings.Join(held, ", ")),
 				"correct the filter, or add it to the subjects of the stream")
+
 		}
 		for _, deny := range pr.denies {
 			if slices.ContainsFunc(reached, deny.overlaps) {

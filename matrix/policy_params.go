@@ -68,8 +68,9 @@ func (pr *policyProfile) readParams() {
 	for _, f := range namedEntries(pr.m.Get("params")) {
 		kind := f.Value.Text()
 		if contract.IsName(kind) && !slices.Contains(paramKinds, kind) {
-			f.Value.Fail(fmt.Sprintf("parameter %s must be token, dotted, list or a regular expression, not %q", f.Name, kind), "", "",
+			f.Value.Reject(fmt.Sprintf("parameter %s must be token, dotted, list or a regular expression, not %q", f.Name, kind),
 				source.Suggest(kind, paramKinds))
+
 		}
 		pr.param(f.Value, f.Name).kind = kind
 	}
@@ -80,7 +81,7 @@ func (pr *policyProfile) param(at source.Node, name string) *policyParam {
 	if pr.params[name] == nil {
 		pr.params[name] = &policyParam{at: at, kind: paramToken}
 		if name == spaceName || name == "profile" || strings.HasSuffix(name, itemSuffix) {
-			at.Fail(fmt.Sprintf("the name {%s} is reserved", name), "", "", "choose another name")
+			at.Reject(fmt.Sprintf("the name {%s} is reserved", name), "choose another name")
 		}
 	}
 	return pr.params[name]

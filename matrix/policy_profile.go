@@ -43,7 +43,7 @@ var serverWords = map[string]string{
 
 func (p *policy) readProfile(f source.Field) {
 	if !contract.IsName(f.Name) || !policyWord().MatchString(f.Name) || len(f.Name) > maxWordBytes {
-		f.Key.Fail(fmt.Sprintf("profile name %q is not valid", f.Name), "", "", "begin with a letter, and use at most 64 "+wordRule)
+		f.Key.Reject(fmt.Sprintf("profile name %q is not valid", f.Name), "begin with a letter, and use at most 64 "+wordRule)
 		return
 	}
 	if !wantMap(f.Value, "profile "+f.Name, "leave out the dashes; several subjects are publish: [a, b]") {
@@ -63,7 +63,7 @@ func (p *policy) readProfile(f source.Field) {
 		switch read := policyOps[line.Name]; {
 		case read == nil:
 		case pr.admin:
-			line.Key.Fail(line.Name+" cannot be used with admin: true, which grants everything", "", "", "remove one of them")
+			line.Key.Reject(line.Name+" cannot be used with admin: true, which grants everything", "remove one of them")
 		default:
 			for _, item := range line.Value.OneOrMore() {
 				read(pr, item)

@@ -67,12 +67,12 @@ func (p *policy) readStore(f source.Field, kind *storeKind) {
 		st.stated[key] = asList(m.Get(key))
 	}
 	if n := m.Get("replicas"); n.Int(1, maxReplicas) > 0 && m.Has("num_replicas") {
-		n.Fail("replicas and num_replicas are the same setting", "", "", "remove one of them")
+		n.Reject("replicas and num_replicas are the same setting", "remove one of them")
 	}
 	st.stated["num_replicas"], st.stated["replicas"] = cmp.Or(m.Get("num_replicas"), m.Get("replicas")), source.Node{}
 	st.account, st.domain = p.account(m.Get("account")), m.Get("domain").Text()
 	if st.account == contract.SystemAccount {
-		m.Get("account").Fail("the system account has no JetStream", "", "", "choose another account")
+		m.Get("account").Reject("the system account has no JetStream", "choose another account")
 	}
 	for _, n := range m.Get("subjects").OneOrMore() {
 		p.capture(st, n)
@@ -91,7 +91,7 @@ func (p *policy) storeName(f source.Field, kind *storeKind) bool {
 	default:
 		return true
 	}
-	f.Key.Fail(fmt.Sprintf("%s name %q %s", kind.noun, f.Name, what), "", "", hint)
+	f.Key.Reject(fmt.Sprintf("%s name %q %s", kind.noun, f.Name, what), hint)
 	return false
 }
 
@@ -119,9 +119,9 @@ func (p *policy) checkAges(c *contract.Contract) {
 		window, _ := c.Resources[st.name].Config["duplicate_window"].(int64)
 		switch what := st.kind.noun + " " + st.name; {
 		case age > 0 && time.Duration(age) < 100*time.Millisecond:
-			st.key.Fail(what+" must keep messages for 100ms or more, not "+time.Duration(age).String(), "", "", "minutes are written 5m")
+			st.key.Reject(what+" must keep messages for 100ms or more, not "+time.Duration(age).String(), "minutes are written 5m")
 		case age > 0 && window > age:
-			st.key.Fail(what+" has a duplicate_window longer than it keeps messages", "", "", "lower duplicate_window, or remove it")
+			st.key.Reject(what+" has a duplicate_window longer than it keeps messages", "lower duplicate_window, or remove it")
 		}
 	}
 }
@@ -162,11 +162,13 @@ func (pr *policyProfile) open(item, n source.Node, kind *storeKind) *policyStore
 	case st == nil:
 		pr.policy.undeclared(item.Name(), n, kind)
 	case st.kind != kind:
-		n.Fail(fmt.Sprintf("%s is declared under %s, not under %s", name, st.kind.section, kind.section), "", "",
+		n.Reject(fmt.Sprintf("%s is declared under %s, not under %s", name, st.kind.section, kind.section),
 			"consume and read are for streams, kv is for buckets, object for object stores")
+
 	case st.account != pr.account:
-		n.Fail(fmt.Sprintf("%s %s is in account %s, but the profile is in %s", kind.noun, name, st.account, pr.account), "", "",
+		n.Reject(fmt.Sprintf("%s %s is in account %s, but the profile is in %s", kind.noun, name, st.account, pr.account),
 			"give both the same account")
+
 	default:
 		pr.accountInfo(item, st.domain)
 		pr.streamVerbs(item, st, "info")
@@ -191,8 +193,9 @@ func (p *policy) undeclared(op string, n source.Node, kind *storeKind) {
 		written = strconv.Quote(written)
 	}
 	if (op == "consume" || op == "read") && strings.Contains(name, ".") {
-		n.Fail(fmt.Sprintf("%s takes a stream, not the subject %q", op, name), "", "",
+		n.Reject(fmt.Sprintf("%s takes a stream, not the subject %q", op, name),
 			fmt.Sprintf("write %s: {stream: %s, filter: %s}", op, stream, written))
+
 		return
 	}
 	hint := cmp.Or(source.Suggest(name, known), "add it to "+kind.section+".")

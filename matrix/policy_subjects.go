@@ -23,7 +23,7 @@ type phrase struct {
 
 // fail reports an error that begins with the key and the phrase, such as `publish "a b" holds a space`. It returns false.
 func (s phrase) fail(what, hint string) bool {
-	s.at.Fail(fmt.Sprintf("%s %q %s", s.at.Name(), s.text, what), "", "", hint)
+	s.at.Reject(fmt.Sprintf("%s %q %s", s.at.Name(), s.text, what), hint)
 	return false
 }
 
@@ -38,12 +38,12 @@ func (s phrase) firstToken() string {
 func phraseText(n source.Node) string {
 	switch {
 	case n.IsFolded():
-		n.Fail(n.Name()+" is empty: a bare > starts a block of text in YAML", "", "", `write ">" in quotes, or name the subjects`)
+		n.Reject(n.Name()+" is empty: a bare > starts a block of text in YAML", `write ">" in quotes, or name the subjects`)
 	case n.IsNull():
-		n.Fail(n.Name()+" is empty", "", "", "give it a value, or remove it")
+		n.Reject(n.Name()+" is empty", "give it a value, or remove it")
 	case n.IsMap() && len(n.Entries()) == 1 && n.Entries()[0].Value.IsNull() && contract.IsName(n.Entries()[0].Name):
 		name := "{" + n.Entries()[0].Name + "}"
-		n.Fail(name+" needs quotes here", "", "", fmt.Sprintf("write %s: %q", n.Name(), name))
+		n.Reject(name+" needs quotes here", fmt.Sprintf("write %s: %q", n.Name(), name))
 	default:
 		return n.Text()
 	}

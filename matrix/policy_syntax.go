@@ -18,11 +18,11 @@ func wantMap(n source.Node, what, hint string) bool {
 	case n.IsMap():
 		return true
 	case n.IsList():
-		n.Fail(what+" must be a map, not a list", "", "", hint)
+		n.Reject(what+" must be a map, not a list", hint)
 	case n.IsNull():
-		n.Fail(what+" is empty, but must be a map", "", "", "indent the lines that belong to it, or remove it")
+		n.Reject(what+" is empty, but must be a map", "indent the lines that belong to it, or remove it")
 	default:
-		n.Fail(what+" must be a map, not a single value", "", "", "write KEY: VALUE, with a space after the colon")
+		n.Reject(what+" must be a map, not a single value", "write KEY: VALUE, with a space after the colon")
 	}
 	return false
 }
@@ -51,7 +51,7 @@ func mapOr(n source.Node, keys ...string) (source.Map, source.Node) {
 func exactlyOne(m source.Map, hint string, keys ...string) (string, bool) {
 	given := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !m.Has(key) })
 	if len(given) != 1 {
-		m.Fail(m.Name()+" needs exactly one of "+strings.Join(keys, ", "), "", "", hint)
+		m.Reject(m.Name()+" needs exactly one of "+strings.Join(keys, ", "), hint)
 		return "", false
 	}
 	return given[0], true

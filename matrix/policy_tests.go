@@ -30,7 +30,7 @@ func policyTests(n source.Node, c *contract.Contract) []contract.Test {
 		}
 		can, cannot := m.Get("can").OneOrMore(), m.Get("cannot").OneOrMore()
 		if len(can)+len(cannot) == 0 && f.Value.IsMap() {
-			f.Key.Fail("test "+f.Name+" tests nothing", "", "", "write can: [publish a.b] or cannot: [subscribe a.>]")
+			f.Key.Reject("test "+f.Name+" tests nothing", "write can: [publish a.b] or cannot: [subscribe a.>]")
 		}
 		for i, line := range append(can, cannot...) {
 			test.Pos, test.Can = line.Pos(), i < len(can)
@@ -53,8 +53,9 @@ func testUser(f source.Field, params source.Node, c *contract.Contract) (contrac
 	var missing []string
 	p := c.Profiles[profile]
 	if test.Values, missing = paramValues(p, name, params.Map(paramNames(p)...)); len(missing) > 0 {
-		f.Key.Fail(fmt.Sprintf("test %s: no value for %s", f.Name, strings.Join(missing, ", ")), "", "",
+		f.Key.Reject(fmt.Sprintf("test %s: no value for %s", f.Name, strings.Join(missing, ", ")),
 			fmt.Sprintf("%s.alice gives one parameter the value alice; write the others as params: {%s: VALUE}", profile, missing[0]))
+
 		return test, false
 	}
 	return test, true
@@ -63,11 +64,11 @@ func testUser(f source.Field, params source.Node, c *contract.Contract) (contrac
 // testLine reads an operation and its target.
 func testLine(n source.Node, test contract.Test, c *contract.Contract) contract.Test {
 	if !n.IsText() {
-		n.Fail("test "+test.User+": a line is not text", "", "", "write it without a colon, such as publish orders.created")
+		n.Reject("test "+test.User+": a line is not text", "write it without a colon, such as publish orders.created")
 		return test
 	}
 	fail := func(want, hint string) {
-		n.Fail("test "+test.User+": "+strconv.Quote(n.Text())+" must "+want, "", "", hint)
+		n.Reject("test "+test.User+": "+strconv.Quote(n.Text())+" must "+want, hint)
 	}
 	words, length := strings.Fields(n.Text()), 1
 	if len(words) > 1 && words[0] == "kv" {

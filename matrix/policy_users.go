@@ -35,14 +35,14 @@ func policyUsers(n source.Node, c *contract.Contract) []contract.User {
 		}
 		for _, f := range listedUsers(group.Value) {
 			if len(out) == maxUsers {
-				f.Key.Fail(fmt.Sprintf("a policy can list at most %d users", maxUsers), "", "", "make the others with cotalctl mint")
+				f.Key.Reject(fmt.Sprintf("a policy can list at most %d users", maxUsers), "make the others with cotalctl mint")
 				return out
 			}
 			u := readUser(f, p)
 			if other, twice := taken[strings.ToLower(u.Name)]; twice {
-				f.Key.Fail(fmt.Sprintf("user %s is listed already, in line %d", other.Name, other.Pos.Line), "", "", "names must differ by more than case")
+				f.Key.Reject(fmt.Sprintf("user %s is listed already, in line %d", other.Name, other.Pos.Line), "names must differ by more than case")
 			} else if other, twice := taken[u.Key]; twice && u.Key != "" {
-				f.Key.Fail("user "+u.Name+" has the key of "+other.Name, "", "", "give each a key of its own: revoking one would revoke both")
+				f.Key.Reject("user "+u.Name+" has the key of "+other.Name, "give each a key of its own: revoking one would revoke both")
 			}
 			taken[strings.ToLower(u.Name)], taken[u.Key], out = u, u, append(out, u)
 		}
@@ -57,7 +57,7 @@ func profileOfUsers(group source.Field, c *contract.Contract) *contract.Profile 
 		group.Key.Undeclared(fmt.Sprintf("users: profile %q", group.Name), "",
 			cmp.Or(source.Suggest(group.Name, contract.DeclaredProfiles(c)), "write users: {PROFILE: [alice, bob]}"))
 	case topology.Account(p.Name, p.Home) == contract.SystemAccount:
-		group.Key.Fail("users: profile "+p.Name+" is in the system account", "", "", "make its credentials with cotalctl mint")
+		group.Key.Reject("users: profile "+p.Name+" is in the system account", "make its credentials with cotalctl mint")
 	default:
 		return p
 	}
@@ -72,7 +72,7 @@ func listedUsers(n source.Node) []source.Field {
 	var out []source.Field
 	for _, item := range anyNumber(n) {
 		if item.IsMap() {
-			item.Fail("a user in a list cannot have settings", "", "", "write all users of the profile as a map: {alice: {key: U…}, bob: {}}")
+			item.Reject("a user in a list cannot have settings", "write all users of the profile as a map: {alice: {key: U…}, bob: {}}")
 			continue
 		}
 		if name := item.Text(); item.IsText() { // Text has reported any other type
@@ -85,7 +85,7 @@ func listedUsers(n source.Node) []source.Field {
 func readUser(f source.Field, p *contract.Profile) contract.User {
 	u := contract.User{Pos: f.Key.Pos(), Name: p.Name + "." + f.Name, Profile: p.Name}
 	if !userName().MatchString(f.Name) || problem.Redact(f.Name) != f.Name {
-		f.Key.Fail(fmt.Sprintf("user name %q is not valid; use a letter or digit, then up to 63 of these or '_', '.', '-'", f.Name), "", "", "")
+		f.Key.Reject(fmt.Sprintf("user name %q is not valid; use a letter or digit, then up to 63 of these or '_', '.', '-'", f.Name), "")
 		return u
 	}
 	if !wantMap(f.Value, "user "+u.Name, "write "+f.Name+": {} or give its parameters") {
@@ -94,13 +94,15 @@ func readUser(f source.Field, p *contract.Profile) contract.User {
 	settings := f.Value.Map(append(paramNames(p), "key")...)
 	var missing []string
 	if u.Values, missing = paramValues(p, f.Name, settings); len(missing) > 0 {
-		f.Key.Fail("user "+u.Name+": no value for "+strings.Join(missing, ", "), "", "",
+		f.Key.Reject("user "+u.Name+": no value for "+strings.Join(missing, ", "),
 			fmt.Sprintf("the name fills one parameter that is not a list; write the others as %s: {%s: VALUE}", f.Name, missing[0]))
+
 	}
 	if _, isParam := u.Values["key"]; settings.Has("key") && !isParam {
 		if u.Key = settings.Get("key").Text(); !userKey().MatchString(u.Key) {
-			settings.Get("key").Fail("user "+u.Name+": key is not a public user key, which has 56 characters and begins with U", "", "",
+			settings.Get("key").Reject("user "+u.Name+": key is not a public user key, which has 56 characters and begins with U",
 				"never write a seed here")
+
 		}
 	}
 	return u

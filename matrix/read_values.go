@@ -16,7 +16,7 @@ import (
 func matching(n source.Node, shape *regexp.Regexp, want string) string {
 	text := n.Text()
 	if text != "" && !shape.MatchString(text) {
-		n.Fail(fmt.Sprintf("%s must be %s, not %q", n.Name(), want, text), "", "", "")
+		n.Reject(fmt.Sprintf("%s must be %s, not %q", n.Name(), want, text), "")
 	}
 	return text
 }
@@ -65,7 +65,7 @@ func declaredList[V any](n source.Node, known map[string]V, noun string) []strin
 func id[V any](f source.Field, known map[string]V, noun string) bool {
 	switch _, twice := known[f.Name]; {
 	case !contract.IsName(f.Name):
-		f.Key.Fail(fmt.Sprintf("%s name %q is not valid; use a letter, then letters, digits, '-' or '_'", noun, f.Name), "", "", "")
+		f.Key.Reject(fmt.Sprintf("%s name %q is not valid; use a letter, then letters, digits, '-' or '_'", noun, f.Name), "")
 		return false
 	case twice:
 		again(f.Key, fmt.Sprintf("%s %q is declared twice", noun, f.Name), "another name", declaredAt(known[f.Name]))
@@ -83,7 +83,7 @@ func again(n source.Node, what, want string, first problem.Pos) {
 			hint = "an overlay adds to its base and redefines nothing"
 		}
 	}
-	n.Fail(what+"; use "+want, "", "", hint)
+	n.Reject(what+"; use "+want, hint)
 }
 
 // rootOf returns the contract directory that file belongs to.

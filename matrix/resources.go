@@ -89,7 +89,7 @@ func syncOf(n source.Node, config map[string]any) string {
 	sync := n.OneOf(contract.SyncAlways)
 	for _, bad := range [][2]string{{"storage", "memory"}, {"persist_mode", "async"}} {
 		if config[bad[0]] == bad[1] {
-			n.Fail(fmt.Sprintf("sync: always has no effect with %s: %s; remove one of them", bad[0], bad[1]), "", "", "")
+			n.Reject(fmt.Sprintf("sync: always has no effect with %s: %s; remove one of them", bad[0], bad[1]), "")
 		}
 	}
 	return sync
@@ -103,7 +103,7 @@ func protect(n source.Node) []string {
 	}
 	for _, item := range n.Elements() {
 		if name := textOf(item); name != "" && !slices.Contains(known, name) {
-			item.Fail(fmt.Sprintf("protected key %q is not a stream configuration key", name), "", "", source.Suggest(name, known))
+			item.Reject(fmt.Sprintf("protected key %q is not a stream configuration key", name), source.Suggest(name, known))
 		}
 	}
 	return keys
@@ -115,7 +115,7 @@ func (l *loader) initial(n source.Node) []contract.Initial {
 	for _, f := range n.Fields() {
 		key, err := contract.ParseTemplate(f.Name)
 		if err != nil {
-			f.Key.Fail(err.Error(), "", "", "")
+			f.Key.Reject(err.Error(), "")
 			continue
 		}
 		out = append(out, contract.Initial{Pos: f.Key.Pos(), Key: key, Value: l.node(f.Value, l.settingsEnv)})

@@ -29,8 +29,9 @@ func (l *loader) consumer(f source.Field) {
 		c.Start = contract.Start(s)
 	}
 	if pull := m.Get("pull"); pull.Given() && !pull.Bool() {
-		pull.Fail("push consumers are not supported; write pull: true", "", "",
+		pull.Reject("push consumers are not supported; write pull: true",
 			"permissions cannot limit a push consumer's deliver subject, which is in the request body")
+
 	}
 	c.Config = settings(m, consumerKeys, nil)
 	c.Config["ack_policy"] = m.Need("ack").OneOf("none", "explicit", "all")
@@ -39,7 +40,7 @@ func (l *loader) consumer(f source.Field) {
 	completeConsumer(c.Config)
 	l.consumerReplicas(c, m)
 	if c.Standing && c.Ephemeral {
-		m.Get("standing").Fail("a consumer cannot be both ephemeral and standing", "", "", "")
+		m.Get("standing").Reject("a consumer cannot be both ephemeral and standing", "")
 	}
 	if c.Standing {
 		l.later(func() {
@@ -58,11 +59,11 @@ func (l *loader) consumerFilters(c *contract.Consumer, m source.Map) {
 	switch {
 	case !n.Given():
 	case c.Filter != nil || !c.Standing:
-		n.Fail("filters cannot be pinned to a create request; use standing: true, and leave out filter", "", "", "")
+		n.Reject("filters cannot be pinned to a create request; use standing: true, and leave out filter", "")
 	case !n.IsList():
 		n.OneOf("all")
 	case n.Len() < 2:
-		n.Fail("filters needs at least two subjects; write filter for one subject, or filters: all for no filter", "", "", "")
+		n.Reject("filters needs at least two subjects; write filter for one subject, or filters: all for no filter", "")
 	default:
 		for _, item := range n.Elements() {
 			if t, ok := profiles.Template(item); ok {
@@ -81,10 +82,11 @@ func (l *loader) consumerReplicas(c *contract.Consumer, m source.Map) {
 	}
 	c.Replicas = int(n.Int(1, maxReplicas))
 	if m.Has("num_replicas") {
-		n.Fail("replicas and num_replicas cannot be used together", "", "", "replicas also fits a space with fewer servers")
+		n.Reject("replicas and num_replicas cannot be used together", "replicas also fits a space with fewer servers")
 	}
 	if r := l.c.Resources[c.Resource]; r != nil && r.Config["retention"] != "limits" {
-		n.Fail(fmt.Sprintf("replicas needs a stream with retention limits, but stream %s has retention %v", r.ID, r.Config["retention"]), "", "",
+		n.Reject(fmt.Sprintf("replicas needs a stream with retention limits, but stream %s has retention %v", r.ID, r.Config["retention"]),
 			"on any other stream the broker gives a consumer as many replicas as the stream has")
+
 	}
 }

@@ -215,7 +215,7 @@ func settings(m source.Map, table []ConfigKey, aliases map[string]string) map[st
 			continue
 		}
 		if _, twice := cfg[name]; twice {
-			n.Fail(fmt.Sprintf("%s and %s are the same setting; remove one of them", alias, name), "", "", "")
+			n.Reject(fmt.Sprintf("%s and %s are the same setting; remove one of them", alias, name), "")
 			continue
 		}
 		cfg[name] = setting(n, keyNamed(table, name))

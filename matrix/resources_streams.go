@@ -39,11 +39,11 @@ func (l *loader) ownership(r *contract.Resource, m source.Map) {
 	r.Unmanaged = m.Get("manage").Given() && !m.Get("manage").Bool()
 	r.Domain = matching(m.Get("domain"), plainToken(), "the name of a JetStream domain, such as hub")
 	if r.Domain != "" && !r.Unmanaged {
-		m.Get("domain").Fail(r.ID+" is in another domain, where cotalctl creates nothing", "", "", "add manage: false")
+		m.Get("domain").Reject(r.ID+" is in another domain, where cotalctl creates nothing", "add manage: false")
 	}
 	for _, key := range []string{"manage", "domain", "mirror", "sources"} {
 		if n := m.Get(key); n.Given() && l.overlay {
-			n.Fail(fmt.Sprintf("key %q may not be set", key), "", "", "in an overlay it could reach a stream of the base")
+			n.Reject(fmt.Sprintf("key %q may not be set", key), "in an overlay it could reach a stream of the base")
 		}
 	}
 }
@@ -54,7 +54,7 @@ func (l *loader) origins(r *contract.Resource, m source.Map) {
 	r.Mirror, r.Sources = mirror.Text(), sources.Strings()
 	if r.Mirror != "" {
 		if sources.Given() || m.Has("subjects") {
-			mirror.Fail("mirror cannot be used with subjects or sources", "", "", "a stream with sources may have subjects too")
+			mirror.Reject("mirror cannot be used with subjects or sources", "a stream with sources may have subjects too")
 		}
 		if !m.Has("duplicate_window") {
 			r.Config["duplicate_window"] = int64(0) // the server gives a mirror no default
@@ -77,7 +77,7 @@ func (l *loader) checkOrigin(r *contract.Resource, n source.Node) {
 		apart = apart || t.Account(r.ID, r.Home) != t.Account(from.ID, from.Home)
 	}
 	if apart || from == r || from.Bucket || from.Object {
-		n.Fail(fmt.Sprintf("stream %s cannot copy %s; it can copy only another stream of the same account and domain", r.ID, from.ID), "", "", "")
+		n.Reject(fmt.Sprintf("stream %s cannot copy %s; it can copy only another stream of the same account and domain", r.ID, from.ID), "")
 	}
 }
 
@@ -101,8 +101,8 @@ func (l *loader) formerRetention(r *contract.Resource, n source.Node) {
 	}
 	switch r.FormerRetention = n.OneOf(keyNamed(streamKeys, "retention").Enum...); {
 	case l.overlay:
-		n.Fail(`key "former-retention" may not be set`, "", "", "in an overlay it would change the replicas of the base's consumers")
+		n.Reject(`key "former-retention" may not be set`, "in an overlay it would change the replicas of the base's consumers")
 	case r.FormerRetention == r.Config["retention"]:
-		n.Fail("former-retention must differ from the stream's retention", "", "", "leave it out")
+		n.Reject("former-retention must differ from the stream's retention", "leave it out")
 	}
 }

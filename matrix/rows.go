@@ -72,7 +72,7 @@ func (r *rowReader) unbound(n source.Node) {
 		return
 	}
 	if r.row.Unbound != "" {
-		n.Fail("unbound is given twice; write it either in the row or inside kv", "", "", "")
+		n.Reject("unbound is given twice; write it either in the row or inside kv", "")
 	}
 	r.row.Unbound = n.OneOf("*")
 }
@@ -81,19 +81,19 @@ func (r *rowReader) unbound(n source.Node) {
 func (r *rowReader) profiles() {
 	n := r.m.Get("profile")
 	if e := r.m.Get("except"); e.Given() && textOf(n) != "*" {
-		e.Fail(`except can be used only with profile: "*"; otherwise list the profiles that have the row`, "", "", "")
+		e.Reject(`except can be used only with profile: "*"; otherwise list the profiles that have the row`, "")
 	}
 	switch {
 	case r.m.Get("share").Given():
 		for _, key := range []string{"profile", "effect", "account"} {
 			if v := r.m.Get(key); v.Given() {
-				v.Fail(key+" cannot be used on a share, which belongs to accounts", "", "", "")
+				v.Reject(key+" cannot be used on a share, which belongs to accounts", "")
 			}
 		}
 		r.envs = []*env{r.l.spaceEnv()}
 		return
 	case textOf(n) == "*" && r.l.overlay:
-		n.Fail(`profile "*" is not allowed in an overlay; name the profiles`, "", "", "it would change every credential of "+r.l.c.Base.Name)
+		n.Reject(`profile "*" is not allowed in an overlay; name the profiles`, "it would change every credential of "+r.l.c.Base.Name)
 		return
 	case textOf(n) == "*":
 		r.row.Profiles = []string{"*"}
@@ -113,7 +113,7 @@ func (r *rowReader) profiles() {
 	}
 	for _, name := range slices.Sorted(slices.Values(r.row.Profiles)) {
 		if name == "*" {
-			n.Fail(`"*" cannot be listed with other profiles`, "", "", "")
+			n.Reject(`"*" cannot be listed with other profiles`, "")
 		}
 		r.open(name)
 	}

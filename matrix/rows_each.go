@@ -23,10 +23,10 @@ func (r *rowReader) eaches() {
 		over, as, err := splitEach(text)
 		switch _, symbol := r.l.c.Symbols[as]; {
 		case err != "":
-			item.Fail(fmt.Sprintf("%s in %q; write %s", err, text, eachForm), "", "", "")
+			item.Reject(fmt.Sprintf("%s in %q; write %s", err, text, eachForm), "")
 			continue
 		case taken[as] || symbol || as == spaceName:
-			item.Fail(fmt.Sprintf("name %q is already taken", as), "", "", "")
+			item.Reject(fmt.Sprintf("name %q is already taken", as), "")
 			continue
 		}
 		taken[as] = true
@@ -59,7 +59,7 @@ func (r *rowReader) each(n source.Node, over, as string) (contract.Each, bool) {
 	}
 	e.Path = strings.Split(over, ".")
 	if slices.ContainsFunc(e.Path, func(s string) bool { return !contract.IsName(s) }) {
-		n.Fail(fmt.Sprintf("an item of each must be %s, not %q", eachForm, over), "", "", "")
+		n.Reject(fmt.Sprintf("an item of each must be %s, not %q", eachForm, over), "")
 		return e, false
 	}
 	report(n, "", r.envs, func(env *env) []templateFault {
@@ -95,7 +95,7 @@ var literal = lazy.Regexp(`^\s*(?:'([^']*)'|"([^"]*)"|([^\s,'"\[\]{}]+))\s*(,|$)
 func (r *rowReader) literals(n source.Node, over string, e *contract.Each) bool {
 	rest, ok := strings.CutSuffix(over[1:], "]")
 	if !ok || strings.TrimSpace(rest) == "" {
-		n.Fail(fmt.Sprintf("an item of each must be %s, not %q", eachForm, over), "", "", "")
+		n.Reject(fmt.Sprintf("an item of each must be %s, not %q", eachForm, over), "")
 		return false
 	}
 	var resources []string
@@ -103,12 +103,12 @@ func (r *rowReader) literals(n source.Node, over string, e *contract.Each) bool 
 	for rest != "" {
 		m := literal().FindStringSubmatch(rest)
 		if m == nil {
-			n.Fail(fmt.Sprintf("an item of each must be %s, not %q", eachForm, over), "", "", "")
+			n.Reject(fmt.Sprintf("an item of each must be %s, not %q", eachForm, over), "")
 			return false
 		}
 		rest = rest[len(m[0]):]
 		if m[4] == "," && strings.TrimSpace(rest) == "" {
-			n.Fail(fmt.Sprintf("the list %q of each ends in a comma; write %s", over, eachForm), "", "", "")
+			n.Reject(fmt.Sprintf("the list %q of each ends in a comma; write %s", over, eachForm), "")
 			return false
 		}
 		if _, resource := r.l.c.Resources[m[3]]; resource {
@@ -135,12 +135,12 @@ func (r *rowReader) literals(n source.Node, over string, e *contract.Each) bool 
 
 func (r *rowReader) literalText(n source.Node, text string) (contract.Template, bool) {
 	if text == "" {
-		n.Fail("a list of each cannot contain an empty text", "", "", "")
+		n.Reject("a list of each cannot contain an empty text", "")
 		return contract.Template{}, false
 	}
 	t, err := contract.ParseTemplate(text)
 	if err != nil {
-		n.Fail(err.Error(), "", "", "")
+		n.Reject(err.Error(), "")
 		return t, false
 	}
 	return t, r.l.checkText(n, t, r.envs...)

@@ -32,7 +32,7 @@ func (r *rowReader) operation() {
 		}
 	}
 	if len(given) != 1 {
-		r.m.Fail("a row must have exactly one of "+strings.Join(opKeys, ", ")+", but has ["+strings.Join(given, ", ")+"]", "", "", "")
+		r.m.Reject("a row must have exactly one of "+strings.Join(opKeys, ", ")+", but has ["+strings.Join(given, ", ")+"]", "")
 	}
 	if len(given) == 0 {
 		return
@@ -71,7 +71,7 @@ func (r *rowReader) consume(n source.Node) {
 		t := r.subject(f, "")
 		op.Filter = &t
 		if slices.Contains(op.Verbs, "create-any") {
-			f.Fail("filter cannot be used with create-any, which admits every filter; use the verb create, or remove the filter", "", "", "")
+			f.Reject("filter cannot be used with create-any, which admits every filter; use the verb create, or remove the filter", "")
 		}
 	}
 	durable := m.Get("durable")
@@ -83,7 +83,7 @@ func (r *rowReader) consume(n source.Node) {
 	}
 	for _, key := range []string{"stream", "name", "unnamed"} {
 		if v := m.Get(key); v.Given() {
-			v.Fail(key+" cannot be used with durable; write durable alone, or stream and name", "", "", "")
+			v.Reject(key+" cannot be used with durable; write durable alone, or stream and name", "")
 		}
 	}
 	op.Consumer = declared(durable, r.l.c.Consumers, "consumer")
@@ -104,16 +104,16 @@ func (r *rowReader) consumerName(m source.Map) {
 	case !op.Unnamed:
 		op.Name = r.name(m.Need("name"))
 	case m.Get("name").Given():
-		m.Get("name").Fail("name and unnamed cannot be used together", "", "", "")
+		m.Get("name").Reject("name and unnamed cannot be used together", "")
 	case slices.Contains(op.Verbs, "ack") || slices.Contains(op.Verbs, "ack-v2"):
-		m.Get("verbs").Fail("ack of an unnamed consumer reaches every consumer of the stream; name the consumer, or remove ack", "", "", "")
+		m.Get("verbs").Reject("ack of an unnamed consumer reaches every consumer of the stream; name the consumer, or remove ack", "")
 	}
 }
 
 // needFilter refuses a create without a filter. The server enforces only a filter that appears in the request's subject.
 func (r *rowReader) needFilter(n source.Node, filter *contract.Template) {
 	if filter == nil && slices.Contains(r.row.Op.Verbs, "create") {
-		n.Fail("consumer create needs a filter: in the row or in the consumer", "", "", "")
+		n.Reject("consumer create needs a filter: in the row or in the consumer", "")
 	}
 }
 
@@ -133,10 +133,10 @@ func (r *rowReader) target(m source.Map) string {
 	stream, bucket := m.Get("stream"), m.Get("bucket")
 	switch {
 	case stream.Given() && bucket.Given():
-		bucket.Fail("bucket and stream cannot be used together", "", "", "")
+		bucket.Reject("bucket and stream cannot be used together", "")
 	case !stream.Given() && !bucket.Given():
 		if m.IsMap() {
-			m.Fail("the operation needs a stream or a bucket", "", "", "")
+			m.Reject("the operation needs a stream or a bucket", "")
 		}
 		return ""
 	}
@@ -146,7 +146,7 @@ func (r *rowReader) target(m source.Map) string {
 	}
 	id := declared(n, r.l.c.Resources, "resource")
 	if res := r.l.c.Resources[id]; res != nil && res.Bucket != isBucket {
-		n.Fail(fmt.Sprintf("resource %q is a %s; write %s: %s", id, other, other, id), "", "", "")
+		n.Reject(fmt.Sprintf("resource %q is a %s; write %s: %s", id, other, other, id), "")
 		return ""
 	}
 	return id
@@ -161,9 +161,9 @@ func (r *rowReader) read(n source.Node) {
 	key := m.Get("key")
 	switch {
 	case op.How == "direct-get" && !key.Given():
-		n.Fail("direct-get without a key reads the whole stream; set key: to a subject, or to a key of the bucket", "", "", "")
+		n.Reject("direct-get without a key reads the whole stream; set key: to a subject, or to a key of the bucket", "")
 	case op.How == "msg-get" && key.Given():
-		key.Fail("msg-get cannot have a key, because a message get reaches the whole stream", "", "", "")
+		key.Reject("msg-get cannot have a key, because a message get reaches the whole stream", "")
 	case key.Given():
 		prefix := ""
 		if m.Get("bucket").Given() {
@@ -179,7 +179,7 @@ func (r *rowReader) kv(n source.Node) {
 	op := &r.row.Op
 	op.Resource = declared(m.Need("bucket"), r.l.c.Resources, "resource")
 	if res := r.l.c.Resources[op.Resource]; res != nil && !res.Bucket {
-		m.Get("bucket").Fail(fmt.Sprintf("resource %q is a stream, not a bucket", op.Resource), "", "", "")
+		m.Get("bucket").Reject(fmt.Sprintf("resource %q is a stream, not a bucket", op.Resource), "")
 	}
 	r.unbound(m.Get("unbound"))
 	for _, verb := range []string{"put", "get", "watch"} {
@@ -190,14 +190,14 @@ func (r *rowReader) kv(n source.Node) {
 		}
 	}
 	if len(op.Verbs) != 1 && m.IsMap() {
-		n.Fail("kv must have exactly one of put, get, watch, but has ["+strings.Join(op.Verbs, ", ")+"]", "", "", "")
+		n.Reject("kv must have exactly one of put, get, watch, but has ["+strings.Join(op.Verbs, ", ")+"]", "")
 	}
 	name, watch := m.Get("name"), m.Get("watch").Given()
 	switch {
 	case watch && !name.Given():
-		n.Fail(`missing key "name"; a watch needs a literal consumer name`, "", "", "a name of * would reach the durables of other users")
+		n.Reject(`missing key "name"; a watch needs a literal consumer name`, "a name of * would reach the durables of other users")
 	case !watch && name.Given():
-		name.Fail("name can be used only with watch", "", "", "")
+		name.Reject("name can be used only with watch", "")
 	default:
 		op.Name = r.name(name)
 	}
@@ -214,7 +214,7 @@ func (r *rowReader) stream(n source.Node) {
 	}
 	for verb, allowed := range map[string]bool{"update": res.Update, "delete": res.Delete} {
 		if slices.Contains(op.Verbs, verb) && !allowed {
-			m.Get("verbs").Fail(fmt.Sprintf("verb %s needs a resource with %[1]s: true, which %s does not have", verb, op.Resource), "", "", "")
+			m.Get("verbs").Reject(fmt.Sprintf("verb %s needs a resource with %[1]s: true, which %s does not have", verb, op.Resource), "")
 		}
 	}
 }
@@ -225,7 +225,7 @@ func (r *rowReader) system(n source.Node) {
 	op := &r.row.Op
 	switch {
 	case request.Given() && subscribe.Given(), n.IsMap() && !request.Given() && !subscribe.Given():
-		n.Fail("system must have exactly one of request and subscribe", "", "", "")
+		n.Reject("system must have exactly one of request and subscribe", "")
 	case request.Given():
 		op.Verbs, op.Subject = []string{"request"}, r.subject(request, sysPrefix+"REQ.")
 	case subscribe.Given():
@@ -242,7 +242,7 @@ func (r *rowReader) share(n source.Node) {
 	op.To = m.Need("to").Strings()
 	for _, item := range m.Get("to").Elements() {
 		if textOf(item) == op.From && op.From != "" {
-			item.Fail(fmt.Sprintf("account %q cannot share with itself", op.From), "", "", "")
+			item.Reject(fmt.Sprintf("account %q cannot share with itself", op.From), "")
 			continue
 		}
 		if item.IsText() {

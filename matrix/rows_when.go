@@ -29,7 +29,7 @@ func conditions(n source.Node, envs []*env) []contract.Cond {
 	for _, f := range n.Fields() {
 		path := strings.Split(f.Name, ".")
 		if slices.ContainsFunc(path, func(s string) bool { return !contract.IsName(s) }) {
-			f.Key.Fail(fmt.Sprintf("a condition must name a path such as c.endpoint, not %q", f.Name), "", "", "")
+			f.Key.Reject(fmt.Sprintf("a condition must name a path such as c.endpoint, not %q", f.Name), "")
 			continue
 		}
 		report(f.Key, "", envs, func(e *env) []templateFault {
@@ -72,7 +72,7 @@ func condition(n source.Node, path []string, envs []*env) (contract.Cond, bool) 
 func test(n source.Node, c contract.Cond, envs []*env) (contract.Cond, bool) {
 	m := n.Map("in", "has", "any")
 	if n.Len() != 1 {
-		n.Fail(fmt.Sprintf("a condition must have exactly one of in, has, any, but has %d tests", n.Len()), "", "", "")
+		n.Reject(fmt.Sprintf("a condition must have exactly one of in, has, any, but has %d tests", n.Len()), "")
 		return c, false
 	}
 	switch in, has, each := m.Get("in"), m.Get("has"), m.Get("any"); {

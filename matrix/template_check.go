@@ -198,8 +198,9 @@ func notOneToken(n source.Node, t contract.Template, samples []string) bool {
 	if !slices.ContainsFunc(samples, bad) {
 		return false
 	}
-	n.Fail(fmt.Sprintf(`%s %q is not one token; use a name without '.', '*', '>', '/', '\' or space`, n.Name(), t.Source), "", "",
+	n.Reject(fmt.Sprintf(`%s %q is not one token; use a name without '.', '*', '>', '/', '\' or space`, n.Name(), t.Source),
 		"a dotted name needs a grammar with as-token")
+
 	return true
 }
 

@@ -121,7 +121,7 @@ func samplesOf(t contract.Template) []string {
 }
 
 func tooLong(n source.Node) {
-	n.Fail(fmt.Sprintf("%s is longer than the limit of %d bytes", n.Name(), maxSubjectBytes), "", "", "")
+	n.Reject(fmt.Sprintf("%s is longer than the limit of %d bytes", n.Name(), maxSubjectBytes), "")
 }
 
 // malformed reports the first sample that is not a subject: an empty token, a wildcard inside a token, ">" before the end, too
@@ -133,7 +133,7 @@ func malformed(n source.Node, samples ...string) bool {
 			return true
 		}
 		if _, err := subject.ParseStrict(strings.TrimSuffix(s, emptySplice)); err != nil {
-			n.Fail(fmt.Sprintf("%s is not a subject: %v", n.Name(), err), "", "", "")
+			n.Reject(fmt.Sprintf("%s is not a subject: %v", n.Name(), err), "")
 			return true
 		}
 		if tokens := strings.Count(s, ".") + 1; tokens > maxSubjectTokens && !strings.HasPrefix(s, "$") {

@@ -24,24 +24,24 @@ func grammar(name string, m source.Map) *contract.Grammar {
 	token, dotted := m.Get("token"), m.Get("dotted")
 	switch {
 	case token.Given() && dotted.Given():
-		dotted.Fail("token and dotted exclude each other", "", "", "")
+		dotted.Reject("token and dotted exclude each other", "")
 	case dotted.Given():
 		g.Dotted = true
 		g.Source, g.Token = expression(dotted)
 		wildcards(g, m.Get("wildcards"))
 		g.AsToken = asToken(m.Get("as-token"))
 		if g.AsToken != nil && (g.Star != contract.StarNone || g.Tail) {
-			m.Get("wildcards").Fail("wildcards and as-token exclude each other", "", "", "a wildcard inside one token is a literal character")
+			m.Get("wildcards").Reject("wildcards and as-token exclude each other", "a wildcard inside one token is a literal character")
 		}
 	case token.Given():
 		g.Source, g.Token = expression(token)
 		for _, key := range []string{"wildcards", "as-token"} {
 			if v := m.Get(key); v.Given() {
-				v.Fail(key+" belongs to a dotted grammar; write dotted instead of token", "", "", "")
+				v.Reject(key+" belongs to a dotted grammar; write dotted instead of token", "")
 			}
 		}
 	case m.IsMap():
-		m.Fail("a grammar needs an expression in token or dotted", "", "", "")
+		m.Reject("a grammar needs an expression in token or dotted", "")
 	}
 	return g
 }
@@ -63,16 +63,17 @@ func expression(n source.Node) (string, *regexp.Regexp) {
 		re, err = regexp.Compile(whole)
 	}
 	if err != nil {
-		n.Fail("regular expression is not valid: "+err.Error(), "", "", "")
+		n.Reject("regular expression is not valid: "+err.Error(), "")
 		return "", nil
 	}
 	if r, bad := unsafe(parsed); bad {
-		n.Fail(fmt.Sprintf("grammar %q admits %s; a token may have only printable ASCII without space, '.', '*' and '>'", text, describeRune(r)), "", "",
+		n.Reject(fmt.Sprintf("grammar %q admits %s; a token may have only printable ASCII without space, '.', '*' and '>'", text, describeRune(r)),
 			"write a character class such as [a-z0-9-]{1,32}")
+
 		return text, re
 	}
 	if re.MatchString("") {
-		n.Fail(fmt.Sprintf("grammar %q admits the empty token; it must require at least one character", text), "", "", "")
+		n.Reject(fmt.Sprintf("grammar %q admits the empty token; it must require at least one character", text), "")
 	}
 	return text, re
 }
@@ -155,12 +156,12 @@ func asToken(n source.Node) map[string]string {
 	for _, f := range n.Fields() {
 		to := f.Value.Text()
 		if strings.ContainsAny(to, ".*> \t\r\n") {
-			f.Value.Fail(fmt.Sprintf("as-token replacement %q cannot contain '.', '*', '>' or a space", to), "", "", "")
+			f.Value.Reject(fmt.Sprintf("as-token replacement %q cannot contain '.', '*', '>' or a space", to), "")
 		}
 		out[f.Name] = to
 	}
 	if _, ok := out["."]; n.IsMap() && !ok {
-		n.Fail(`as-token must have a replacement for ".", but has only the keys `+strings.Join(sorted.Keys(out), ", "), "", "", "")
+		n.Reject(`as-token must have a replacement for ".", but has only the keys `+strings.Join(sorted.Keys(out), ", "), "")
 	}
 	return out
 }

@@ -31,7 +31,7 @@ func sourceNetworks(n source.Node) (blocks []string) {
 			if address, err := netip.ParseAddr(text); err == nil {
 				hint = fmt.Sprintf("for this one address write %s/%d", address, address.BitLen())
 			}
-			item.Fail(fmt.Sprintf("a source network must be a CIDR block such as 10.0.0.0/8, not %q", text), "", "", hint)
+			item.Reject(fmt.Sprintf("a source network must be a CIDR block such as 10.0.0.0/8, not %q", text), hint)
 		}
 	}
 	return blocks

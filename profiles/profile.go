@@ -31,7 +31,7 @@ func Parse(root source.Node, scope *Scope) []Decl {
 	var out []Decl
 	for _, f := range root.Fields() {
 		if !contract.IsName(f.Name) {
-			f.Key.Fail(fmt.Sprintf("profile name %q is not valid; use a letter, then letters, digits, '-' or '_'", f.Name), "", "", "")
+			f.Key.Reject(fmt.Sprintf("profile name %q is not valid; use a letter, then letters, digits, '-' or '_'", f.Name), "")
 			continue
 		}
 		out = append(out, profile(f, scope))
@@ -109,9 +109,9 @@ func also(params source.Node, list []*contract.Param, names map[string]bool) {
 		case p.Also == "":
 			continue
 		case !contract.IsName(p.Also):
-			params.Fail(fmt.Sprintf("parameter %s: also %q is not a valid name; use a letter, then letters, digits, '-' or '_'", p.Name, p.Also), "", "", "")
+			params.Reject(fmt.Sprintf("parameter %s: also %q is not a valid name; use a letter, then letters, digits, '-' or '_'", p.Name, p.Also), "")
 		case taken[p.Also]:
-			params.Fail(fmt.Sprintf("parameter %s: also %q is already taken in this profile", p.Name, p.Also), "", "", "")
+			params.Reject(fmt.Sprintf("parameter %s: also %q is already taken in this profile", p.Name, p.Also), "")
 		}
 		taken[p.Also] = true
 	}
@@ -128,17 +128,18 @@ func Siblings(n source.Node, params []*contract.Param) {
 			if !slices.ContainsFunc(params, func(q *contract.Param) bool {
 				return q.Name == p.From && q != p && q.From == "" && q.Type.Kind == contract.TypeScalar
 			}) {
-				n.Fail(fmt.Sprintf("%s refers to %q, which must be another scalar beside it that has no from itself", p.Name, p.From), "", "", "")
+				n.Reject(fmt.Sprintf("%s refers to %q, which must be another scalar beside it that has no from itself", p.Name, p.From), "")
 			}
 		case p.From == p.Name || !coveredBy(params, p.From, false):
-			n.Fail(fmt.Sprintf("%s refers to %q, which must be another list of scalars beside it", p.Name, p.From), "", "", "")
+			n.Reject(fmt.Sprintf("%s refers to %q, which must be another list of scalars beside it", p.Name, p.From), "")
 		}
 		if field := p.Type.Unique; field != "" && !hasScalar(p.Type.Elem, field) {
-			n.Fail(fmt.Sprintf("%s is unique in %q, which must be a required scalar field of the records that it lists", p.Name, field), "", "", "")
+			n.Reject(fmt.Sprintf("%s is unique in %q, which must be a required scalar field of the records that it lists", p.Name, field), "")
 		}
 		if p.Within != "" && (p.Within == p.Name || !coveredBy(params, p.Within, true)) {
-			n.Fail(fmt.Sprintf(`%s refers to %q, which must be another list of scalars beside it, or "LIST.FIELD" of a list of records`, p.Name,
-				p.Within), "", "", "")
+			n.Reject(fmt.Sprintf(`%s refers to %q, which must be another list of scalars beside it, or "LIST.FIELD" of a list of records`, p.Name,
+				p.Within), "")
+
 		}
 	}
 }
@@ -170,10 +171,10 @@ func hasField(t *contract.Type, name string, is func(*contract.Param) bool) bool
 func claim(names map[string]bool, e source.Field) bool {
 	switch {
 	case !contract.IsName(e.Name):
-		e.Key.Fail(fmt.Sprintf("name %q is not valid; use a letter, then letters, digits, '-' or '_'", e.Name), "", "", "")
+		e.Key.Reject(fmt.Sprintf("name %q is not valid; use a letter, then letters, digits, '-' or '_'", e.Name), "")
 		return false
 	case names[e.Name]:
-		e.Key.Fail(fmt.Sprintf("name %q is already taken in this profile", e.Name), "", "", "")
+		e.Key.Reject(fmt.Sprintf("name %q is already taken in this profile", e.Name), "")
 		return false
 	}
 	names[e.Name] = true
@@ -198,7 +199,7 @@ func lifetime(n source.Node) contract.Lifetime {
 	if n.IsText() {
 		l := contract.Lifetime{Class: contract.LifetimeStanding, Default: n.Duration()}
 		if l.Default == 0 && strings.HasPrefix(n.Text(), "0") { // Duration has reported other text that yields 0
-			n.Fail("lifetime must be more than zero", "", "", "")
+			n.Reject("lifetime must be more than zero", "")
 		}
 		return l
 	}
@@ -208,13 +209,13 @@ func lifetime(n source.Node) contract.Lifetime {
 	l.Default, l.Max = def.Duration(), most.Duration()
 	switch {
 	case l.Class == contract.LifetimeNone && (def.Given() || most.Given()):
-		n.Fail("lifetime none cannot have default or max", "", "", "")
+		n.Reject("lifetime none cannot have default or max", "")
 	case l.Class != "" && l.Class != contract.LifetimeNone && !def.Given():
-		n.Fail("missing key \"default\"; lifetime class "+l.Class+" needs a duration", "", "", "")
+		n.Reject("missing key \"default\"; lifetime class "+l.Class+" needs a duration", "")
 	case l.Class != contract.LifetimeNone && def.IsText() && l.Default == 0:
-		def.Fail("default lifetime must be more than zero", "", "", "")
+		def.Reject("default lifetime must be more than zero", "")
 	case most.Given() && l.Max < l.Default:
-		most.Fail("max lifetime "+most.Text()+" is below the default of "+def.Text(), "", "", "")
+		most.Reject("max lifetime "+most.Text()+" is below the default of "+def.Text(), "")
 	}
 	return l
 }
@@ -222,7 +223,7 @@ func lifetime(n source.Node) contract.Lifetime {
 func family(n source.Node) *contract.Family {
 	fields := n.Fields()
 	if len(fields) > 1 {
-		n.Fail(fmt.Sprintf("family must have exactly one parameter, not %d", len(fields)), "", "", "")
+		n.Reject(fmt.Sprintf("family must have exactly one parameter, not %d", len(fields)), "")
 	}
 	if len(fields) == 0 {
 		return nil
@@ -239,7 +240,7 @@ func Template(n source.Node) (contract.Template, bool) {
 	}
 	t, err := contract.ParseTemplate(text)
 	if err != nil {
-		n.Fail(err.Error(), "", "", "")
+		n.Reject(err.Error(), "")
 		return contract.Template{}, false
 	}
 	return t, true
@@ -252,7 +253,7 @@ func Cite(n source.Node) string {
 	text := n.Text()
 	bad := len(text) > 300 || strings.TrimSpace(text) != text || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' })
 	if text != "" && (bad || !clause.MatchString(text)) {
-		n.Fail(fmt.Sprintf(`cite must be one line such as "§9 item 4", "App. B" or "D15", not %q`, text), "", "", "")
+		n.Reject(fmt.Sprintf(`cite must be one line such as "§9 item 4", "App. B" or "D15", not %q`, text), "")
 	}
 	return text
 }

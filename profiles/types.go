@@ -53,7 +53,7 @@ func (s *Scope) Param(name string, n source.Node) *contract.Param {
 	}
 	i := slices.IndexFunc(forms, n.Has)
 	if i < 0 {
-		n.Fail(name+" has no type; give it one of the keys "+strings.Join(forms, ", "), "", "", "")
+		n.Reject(name+" has no type; give it one of the keys "+strings.Join(forms, ", "), "")
 		return p
 	}
 	s.form(p, forms[i], n)
@@ -126,7 +126,7 @@ func (s *Scope) boolean(p *contract.Param, m source.Map) {
 	if needs.Given() {
 		s.need(p, needs)
 	} else if hint.Given() {
-		hint.Fail("a boolean can have hint only together with needs", "", "", "")
+		hint.Reject("a boolean can have hint only together with needs", "")
 	}
 }
 
@@ -134,13 +134,13 @@ func (s *Scope) boolean(p *contract.Param, m source.Map) {
 func (s *Scope) element(n source.Node) *contract.Type {
 	e := s.Param("element", n)
 	if e.Optional || (e.Default != nil && e.Type.Kind != contract.TypeBool) {
-		n.Fail("an element of a list cannot be optional or have a default", "", "", "")
+		n.Reject("an element of a list cannot be optional or have a default", "")
 	}
 	if _, needs := s.Needs(e); needs || e.Also != "" {
-		n.Fail("an element of a list cannot have needs or also", "", "", "")
+		n.Reject("an element of a list cannot have needs or also", "")
 	}
 	if e.Type.Kind == contract.TypeList {
-		n.Fail("a list cannot contain lists, only scalars or records", "", "", "")
+		n.Reject("a list cannot contain lists, only scalars or records", "")
 		return &contract.Type{}
 	}
 	return e.Type
@@ -152,7 +152,7 @@ func scalarExtras(p *contract.Param, m source.Map) {
 	d, from := m.Get("default"), m.Get("from")
 	p.From = from.Text()
 	if d.Given() && from.Given() {
-		from.Fail("default and from exclude each other", "", "", "")
+		from.Reject("default and from exclude each other", "")
 	}
 	if !d.Given() {
 		return
@@ -171,7 +171,7 @@ func scalarExtras(p *contract.Param, m source.Map) {
 		segments = segments[:last]
 	}
 	if slices.ContainsFunc(segments, func(s string) bool { return !g.Token.MatchString(s) }) {
-		d.Fail(fmt.Sprintf("default %q does not fit its grammar, %s", text, g.Source), "", "", "")
+		d.Reject(fmt.Sprintf("default %q does not fit its grammar, %s", text, g.Source), "")
 	}
 }
 
@@ -205,14 +205,15 @@ func (s *Scope) own(n source.Node, t *contract.Type) {
 				continue
 			}
 			if found[name] = true; !certain && k.Admitted(t) {
-				n.Fail(fmt.Sprintf("own %q has no fixed position in the key %q of kind %s", name, k.Key.Source, k.Name), "", "",
+				n.Reject(fmt.Sprintf("own %q has no fixed position in the key %q of kind %s", name, k.Key.Source, k.Name),
 					"up to it, use only one-token placeholders, each named after its grammar")
+
 			}
 		}
 	}
 	for _, name := range t.Own {
 		if !found[name] {
-			n.Fail(fmt.Sprintf("own %q is not a placeholder in the key of any kind", name), "", "", "")
+			n.Reject(fmt.Sprintf("own %q is not a placeholder in the key of any kind", name), "")
 		}
 	}
 }
@@ -258,7 +259,7 @@ func enum(n source.Node) []string {
 	words := n.Strings()
 	for i, item := range n.Elements() {
 		if i < len(words) && strings.ContainsAny(words[i], ".*> \t\r\n{}") {
-			item.Fail(fmt.Sprintf("enumeration word %q is not one token; it cannot contain '.', '*', '>', a brace or a space", words[i]), "", "", "")
+			item.Reject(fmt.Sprintf("enumeration word %q is not one token; it cannot contain '.', '*', '>', a brace or a space", words[i]), "")
 		}
 	}
 	return words
@@ -282,7 +283,7 @@ func where(n source.Node) *contract.Filter {
 	f := &contract.Filter{Of: "kinds", Where: map[string]bool{}}
 	for _, e := range n.Fields() {
 		if !slices.Contains(flags, e.Name) {
-			e.Key.Fail(fmt.Sprintf("unknown flag %q; use one of %s", e.Name, strings.Join(flags, ", ")), "", "", source.Suggest(e.Name, flags))
+			e.Key.Reject(fmt.Sprintf("unknown flag %q; use one of %s", e.Name, strings.Join(flags, ", ")), source.Suggest(e.Name, flags))
 			continue
 		}
 		f.Where[e.Name] = e.Value.Bool()
@@ -302,8 +303,9 @@ func filter(n source.Node) *contract.Filter {
 		want, words = false, slices.Delete(words, 2, 3)
 	}
 	if len(words) != 3 || words[0] != "kinds" || words[1] != "where" || !slices.Contains(flags, words[2]) {
-		n.Fail(fmt.Sprintf(`%s must be "kinds where FLAG" or "kinds where not FLAG", not %q; FLAG is one of %s`, n.Name(), text,
-			strings.Join(flags, ", ")), "", "", "")
+		n.Reject(fmt.Sprintf(`%s must be "kinds where FLAG" or "kinds where not FLAG", not %q; FLAG is one of %s`, n.Name(), text,
+			strings.Join(flags, ", ")), "")
+
 		return nil
 	}
 	return &contract.Filter{Of: words[0], Where: map[string]bool{words[2]: want}}

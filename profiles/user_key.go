@@ -13,7 +13,7 @@ func userKey(p *contract.Param, m source.Map) {
 	}
 	is.OneOf(contract.DefaultUserKey)
 	if p.Default != nil || p.From != "" || p.Optional {
-		is.Fail(`"is" excludes default, from and optional`, "", "", "remove them: the value is always the user's key")
+		is.Reject(`"is" excludes default, from and optional`, "remove them: the value is always the user's key")
 	}
 	p.Default, p.IsUserKey = contract.DefaultUserKey, true
 }
@@ -21,6 +21,6 @@ func userKey(p *contract.Param, m source.Map) {
 // checkUserKey refuses the parameter just read if an earlier one already has "is: user-key".
 func checkUserKey(p *contract.Profile, last source.Field) {
 	if first := contract.KeyParam(p); p.Params[len(p.Params)-1].IsUserKey && first != last.Name {
-		last.Key.Fail("only one parameter can be the user's key", "", "", "use {"+first+"}")
+		last.Key.Reject("only one parameter can be the user's key", "use {"+first+"}")
 	}
 }

@@ -78,7 +78,9 @@ func (s *CheckpointStatus) Extend(to Timer, now time.Time) *Error {
 	case to == s.Timer:
 	case s.State != CheckpointWaiting || now.UnixMilli() >= s.Timer.Deadline:
 		return Refuse(Expired, "checkpoint %s is no longer waiting", s.Timer.ID)
-	case to.ID != s.Timer.ID || to.Generation != s.Timer.Generation+1:
+	case to.ID != s.Timer.ID:
+		return Refuse(Conflict, "the timer must be %s, not %.80q", s.Timer.ID, to.ID)
+	case to.Generation != s.Timer.Generation+1:
 		return Refuse(Conflict, "the generation must be %d, not %d", s.Timer.Generation+1, to.Generation)
 	case to.Deadline <= 0 || to.Deadline > now.Add(MaxWait).UnixMilli():
 		return Refuse(BadRequest, "the deadline must be within a year")

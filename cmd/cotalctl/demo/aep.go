@@ -171,7 +171,7 @@ func status(err error) int {
 }
 
 func (d *aepDemo) resume(ctx context.Context) (err error) {
-	d.step("3. An instance and the broker go away")
+	d.step("3. An instance and the broker stop")
 	before, after := d.events(50), d.events(50)
 	if err := d.as("coder", d.b).Post(ctx, before); err != nil {
 		return err

@@ -131,7 +131,7 @@ func (d *aepDemo) approve(ctx context.Context) error {
 	atA, errA := awaitRequest(ctx, onCall, path, true)
 	atB, errB := awaitRequest(ctx, dbOwner, path, true)
 	d.accepted("both look at the request again", "A and B say that the answer of "+first+" counts",
-		check(errors.Join(errA, errB), errA == nil && errB == nil && atA.Outcome.By == first && *atA.Outcome == *atB.Outcome, "they name another"))
+		check(errors.Join(errA, errB), errA == nil && errB == nil && atA.Outcome.By == first && *atA.Outcome == *atB.Outcome, "they name another answer"))
 	return nil
 }
 
@@ -156,7 +156,7 @@ func madeUpAgents() []madeUpAgent {
 
 // stay runs the agents against instance B until ctx ends. Instance A serves the page.
 func (d *aepDemo) stay(ctx context.Context) error {
-	fmt.Fprintf(d.text, "\nOpen the page as on-call. The token in the link is of this throw-away space, and ends with it:\n\n  %s/#token=%s\n\n"+
+	fmt.Fprintf(d.text, "\nOpen the page as on-call. The token in the link works only while this demo runs:\n\n  %s/#token=%s\n\n"+
 		"The agents are made up, and execute nothing. Ctrl-C ends the demo.\n\n", d.a.URL, d.tokens["on-call"])
 	var printing sync.Mutex
 	agents, working := errgroup.WithContext(ctx)

@@ -51,7 +51,7 @@ func (d *cbqsDemo) refusedBy(want cbqs.Code, tried string, err error) {
 // stored checks that an append got the next sequence.
 func (d *cbqsDemo) stored(sequence uint64, err error) error {
 	if d.last++; err == nil && sequence != d.last {
-		return fmt.Errorf("got the sequence %d, want %d", sequence, d.last)
+		return fmt.Errorf("the sequence is %d instead of %d", sequence, d.last)
 	}
 	return err
 }

@@ -22,7 +22,7 @@ func (d *cbqsDemo) fetch(ctx context.Context, from *client.Session) error {
 }
 
 func (d *cbqsDemo) audit(context.Context) error {
-	d.step("5. With the provider stopped, an auditor checks the saved file by the chain's keys")
+	d.step("5. With the provider stopped, an auditor checks the saved file with the keys on the chain")
 	d.standby.Stop()
 	s, err := d.chain.Snapshot(d.stream)
 	if err != nil {
@@ -33,7 +33,7 @@ func (d *cbqsDemo) audit(context.Context) error {
 		return err
 	}
 	if r.Verdict != cbqs.Valid || r.Records != d.last {
-		return fmt.Errorf("got the verdict %s for %d of %d records: %s", r.Verdict, r.Records, d.last, r.Reason)
+		return fmt.Errorf("the verdict is %s for %d of %d records: %s", r.Verdict, r.Records, d.last, r.Reason)
 	}
 	d.accepted("the file as it was saved", fmt.Sprintf("%s: %d records under %d receipts, without a gap", r.Verdict, r.Records, r.Receipts), nil)
 

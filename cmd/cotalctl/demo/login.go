@@ -70,7 +70,7 @@ func (m *member) tell(other *member, text string) (string, error) {
 		return "", err
 	}
 	if string(msg.Data) != text {
-		return "", fmt.Errorf("%s got %q, want %q", other.actor, msg.Data, text)
+		return "", fmt.Errorf("%s received %q instead of %q", other.actor, msg.Data, text)
 	}
 	return fmt.Sprintf("%s reads on %s: %q", other.actor, msg.Subject, msg.Data), nil
 }
@@ -91,7 +91,7 @@ func (d *loginDemo) talk() (err error) {
 }
 
 func (d *loginDemo) forge() error {
-	d.step("3. Forgeries and strangers are refused")
+	d.step("3. Forgeries and unknown users are refused")
 	answer, err := d.bob.tryPublish("chat.alice", []byte("I will pay."))
 	d.refused("bob writes as alice", answer, err)
 	answer, err = d.bob.trySubscribe(d.alice.inbox + ".>")
@@ -108,12 +108,12 @@ func (d *loginDemo) forge() error {
 func (d *loginDemo) refusedLogin(tried, token, want string) {
 	_, denial := d.logIn("stranger", nats.Token(token))
 	if !errors.Is(denial, nats.ErrAuthorization) {
-		d.refused(tried, "", fmt.Errorf("got the error %v, want an authorization violation", denial))
+		d.refused(tried, "", fmt.Errorf("the error is not an authorization violation: %v", denial))
 		return
 	}
 	reason, err := d.log.refusal()
 	if err == nil && reason != want {
-		err = fmt.Errorf("got the reason %s, want %s", reason, want)
+		err = fmt.Errorf("the reason is %s instead of %s", reason, want)
 	}
 	d.refused(tried, fmt.Sprintf("%v; the service logs %s", denial, reason), err)
 }
@@ -142,7 +142,7 @@ func (d *loginDemo) renew() error {
 	case <-d.env.Context.Done():
 		return d.env.Context.Err()
 	}
-	d.accepted("the broker ends that login, and the phone sends a new token", "reconnected", err)
+	d.accepted("that login expires, and the phone sends a new token", "reconnected", err)
 	answer, err := d.alice.tell(phone, "At the corner.")
 	d.accepted("the phone's subscription still works", answer, err)
 	d.refusedLogin("the old token is used again", first, login.Expired)

@@ -125,7 +125,7 @@ func (d *planeDemo) waiting(tried string, c *participant, want ...uint64) {
 		for i, of := range [][2]string{{"DM_main", "dm_"}, {"DLV_main", "dlv_"}} {
 			consumer, err := c.js.Consumer(ctx, of[0], c.durable(of[1]))
 			if err != nil {
-				d.accepted(tried, "", fmt.Errorf("got %v, want %v: %w", got, want, err))
+				d.accepted(tried, "", fmt.Errorf("%v messages wait instead of %v: %w", got, want, err))
 				return
 			}
 			got[i] = consumer.CachedInfo().NumPending
@@ -143,14 +143,14 @@ func (d *planeDemo) retire() error {
 	if _, err := api.Retire.Call(d.env.Context, d.operator, api.Operation{Who: api.Who{Name: "bob"}}); err != nil {
 		return err
 	}
-	d.accepted("retire bob", fmt.Sprintf("in force after %.1f s", time.Since(began).Seconds()), nil)
+	d.accepted("retire bob", fmt.Sprintf("took effect after %.1f s", time.Since(began).Seconds()), nil)
 	d.countBob(func(counts []int) bool { return slices.Max(counts) == 0 })
 	for i, url := range d.urls {
-		d.keptOut(fmt.Sprintf("bob returns to server %d with his unexpired bearer", i+1), url, d.bearers["bob"])
+		d.keptOut(fmt.Sprintf("bob returns to server %d with his unexpired login token", i+1), url, d.bearers["bob"])
 	}
-	d.keptOut("bob returns with the bearer of his handle", d.urls[0], d.redeemed)
+	d.keptOut("bob returns with the login token of his handle", d.urls[0], d.redeemed)
 	_, err := ask(d, api.Exchange, d.proofs["bob"], api.Login{})
-	d.declined("bob asks for a new bearer with his valid OIDC token", err, api.Expired)
+	d.declined("bob asks for a new login token with his valid OIDC token", err, api.Expired)
 	d.writeToBob(8, "alice, still connected, writes to the vacant name")
 	return nil
 }
@@ -160,16 +160,16 @@ func (d *planeDemo) keptOut(tried, url string, bearer api.Bearer) {
 	_, options := bearer.Login()
 	nc, denial := nats.Connect(url, append(options, nats.Timeout(answerWait))...)
 	if nc.Close(); !errors.Is(denial, nats.ErrAuthorization) {
-		d.refused(tried, "", fmt.Errorf("got the error %v, want an authorization violation", denial))
+		d.refused(tried, "", fmt.Errorf("the error is not an authorization violation: %v", denial))
 		return
 	}
 	reason, err := d.log.refusal()
-	d.refused(tried, fmt.Sprintf("%v; the callout logs %s", denial, reason), check(err, reason == "row_mismatch", "got the reason "+reason))
+	d.refused(tried, fmt.Sprintf("%v; the callout logs %s", denial, reason), check(err, reason == "row_mismatch", "the reason is "+reason))
 }
 
 func (d *planeDemo) declined(tried string, err error, code string) {
 	failure, ok := errors.AsType[*api.Error](err)
-	d.refused(tried, fmt.Sprint(err), check(nil, ok && failure.Code == code, fmt.Sprintf("got the error %v, want %s", err, code)))
+	d.refused(tried, fmt.Sprint(err), check(nil, ok && failure.Code == code, fmt.Sprintf("the error is not %s: %v", code, err)))
 }
 
 func (d *planeDemo) succeed() error {
@@ -187,7 +187,7 @@ func (d *planeDemo) succeed() error {
 	d.refused("he pulls his predecessor's backlog", answer, err)
 	_, err = ask(d, api.Redeem, d.bearers["bob"].Token, d.handle)
 	d.declined("he redeems his predecessor's handle", err, api.Expired)
-	d.keptOut("the old bearer is tried again, now that the name is active", d.urls[0], old)
+	d.keptOut("the old login token is tried again, now that the name is active", d.urls[0], old)
 	d.writeToBob(9, "alice sends the new bob a direct message")
 	got, err := heir.pull("DM_main", heir.durable("dm_"), answerWait)
 	d.accepted("it is the first that he gets", described(got, err), check(err, got.Message.ID == messageID(9), "an older message"))

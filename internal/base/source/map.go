@@ -34,7 +34,7 @@ func (n Node) MapRefusing(why map[string]string, keys ...string) Map {
 		case slices.Contains(keys, f.Name):
 			m.fields[f.Name] = f.Value
 		case refused:
-			f.Key.Fail(fmt.Sprintf("key %q may not be set", f.Name), "", "", reason)
+			f.Key.Reject(fmt.Sprintf("key %q may not be set", f.Name), reason)
 		default:
 			f.Key.FailAs(problem.UnknownKey, strings.TrimSuffix(fmt.Sprintf("unknown key %q; use %s", f.Name, Known(keys)), "; use "), "", "",
 				Suggest(f.Name, keys))
@@ -55,7 +55,7 @@ func Known(words []string) string {
 // Fields reads an open mapping in the order written. It must not be empty.
 func (n Node) Fields() []Field {
 	if n.IsMap() && len(n.y.Content) == 0 {
-		n.Fail(n.label()+" cannot be an empty map", "", "", "")
+		n.Reject(n.label()+" cannot be an empty map", "")
 	}
 	return n.Entries()
 }
@@ -131,7 +131,7 @@ func (m Map) Get(key string) Node { return m.fields[key] }
 func (m Map) Need(key string) Node {
 	v, ok := m.fields[key]
 	if !ok && m.IsMap() {
-		m.Fail(fmt.Sprintf("missing key %q", key), "", "", "")
+		m.Reject(fmt.Sprintf("missing key %q", key), "")
 	}
 	return v
 }

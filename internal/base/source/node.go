@@ -50,7 +50,10 @@ func (n Node) InRow(id string) Node {
 	return n
 }
 
-// Fail reports an error at the value's position. got, want and hint may be empty.
+// Reject reports an error at the value's position. what is a sentence, and hint may be empty.
+func (n Node) Reject(what, hint string) { n.FailAs(0, what, "", "", hint) }
+
+// Fail is [Node.Reject] for a measured value, got, that is beyond its limit, want.
 func (n Node) Fail(what, got, want, hint string) { n.FailAs(0, what, got, want, hint) }
 
 // FailAs is [Node.Fail] for an error of a certain kind.
@@ -95,7 +98,7 @@ func (n Node) Wrong(want string) {
 	if n.bare {
 		got = "a single value"
 	}
-	n.Fail(n.label()+" must be "+want+", not "+got, "", "", "")
+	n.Reject(n.label()+" must be "+want+", not "+got, "")
 }
 
 func (n Node) label() string {
@@ -118,7 +121,7 @@ func (n Node) Text() string {
 		n.Wrong(want)
 		return ""
 	case n.y.Value == "":
-		n.Fail(n.label()+" cannot be an empty string", "", "", "")
+		n.Reject(n.label()+" cannot be an empty string", "")
 	}
 	return n.y.Value
 }
@@ -127,7 +130,7 @@ func (n Node) Text() string {
 func (n Node) Bool() bool {
 	if n.y != nil && !n.IsBool() {
 		if n.y.Kind != yaml.AliasNode { // Parse has reported an alias
-			n.Fail(n.label()+" must be true or false, not "+describe(n.y), "", "", meantBool(n.y.Value))
+			n.Reject(n.label()+" must be true or false, not "+describe(n.y), meantBool(n.y.Value))
 		}
 		return false
 	}
@@ -147,7 +150,7 @@ func (n Node) Int(low, high int64) int64 {
 	}
 	v, err := strconv.ParseInt(n.y.Value, 10, 64)
 	if err != nil || v < low || v > high {
-		n.Fail(fmt.Sprintf("%s must be %d to %d, not %s", n.label(), low, high, n.y.Value), "", "", "")
+		n.Reject(fmt.Sprintf("%s must be %d to %d, not %s", n.label(), low, high, n.y.Value), "")
 		return 0
 	}
 	return v
@@ -164,7 +167,7 @@ func (n Node) Duration() time.Duration {
 	}
 	d, ok := ParseDuration(n.y.Value)
 	if !ok {
-		n.Fail(n.label()+` must be a duration such as "60s", "24h" or "30d", not `+quote(n.y.Value), "", "", "")
+		n.Reject(n.label()+` must be a duration such as "60s", "24h" or "30d", not `+quote(n.y.Value), "")
 	}
 	return d
 }
@@ -191,7 +194,7 @@ func (n Node) Date() time.Time {
 	}
 	day, err := time.Parse(time.DateOnly, n.y.Value)
 	if err != nil {
-		n.Fail(n.label()+" must be "+want+", not "+quote(n.y.Value), "", "", "")
+		n.Reject(n.label()+" must be "+want+", not "+quote(n.y.Value), "")
 	}
 	return day
 }
@@ -200,7 +203,11 @@ func (n Node) Date() time.Time {
 func (n Node) OneOf(words ...string) string {
 	s := n.Text()
 	if s != "" && !slices.Contains(words, s) {
-		n.Fail(n.label()+" must be one of "+strings.Join(words, ", ")+", not "+quote(s), "", "", Suggest(s, words))
+		want := "one of " + strings.Join(words, ", ")
+		if len(words) == 1 {
+			want = words[0]
+		}
+		n.Reject(n.label()+" must be "+want+", not "+quote(s), Suggest(s, words))
 		return ""
 	}
 	return s
@@ -209,7 +216,7 @@ func (n Node) OneOf(words ...string) string {
 // Items reads a list that is not empty.
 func (n Node) Items() []Node {
 	if n.IsList() && len(n.y.Content) == 0 {
-		n.Fail(n.label()+" cannot be an empty list", "", "", "")
+		n.Reject(n.label()+" cannot be an empty list", "")
 	}
 	return n.Elements()
 }
@@ -238,7 +245,7 @@ func (n Node) Strings() []string {
 		switch {
 		case s == "":
 		case slices.Contains(out, s):
-			item.Fail(n.label()+" lists "+quote(s)+" twice", "", "", "")
+			item.Reject(n.label()+" lists "+quote(s)+" twice", "")
 		default:
 			out = append(out, s)
 		}

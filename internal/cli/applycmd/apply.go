@@ -19,7 +19,7 @@ import (
 type ApplyCmd struct {
 	File     string   `arg:"" optional:"" help:"Policy file. With --previous it only names the policy." placeholder:"FILE"`
 	Yes      bool     `short:"y" help:"Apply without asking."`
-	Force    bool     `help:"With --yes: also make changes that can lose messages, widen access unseen, delete an adopted password or revoke most users."`
+	Force    bool     `help:"With --yes: also make changes that can lose messages, widen access in ways that the plan cannot show, delete an adopted password or revoke most users."`
 	Out      string   `default:"creds" help:"Directory for the credentials of the listed users." placeholder:"DIR"`
 	Renew    []string `help:"Replace the credential of a listed user, or of all of a profile (with --force also the revoked ones); repeatable." placeholder:"NAME"`
 	Adopt    []string `help:"Take over a declared stream, bucket or STREAM/CONSUMER that this policy did not make; repeatable." placeholder:"NAME"`
@@ -83,13 +83,13 @@ func (c *ApplyCmd) suggest(a *app.App, policy *contract.Contract) {
 func (c *ApplyCmd) noServer(a *app.App) string {
 	switch {
 	case c.Offline || c.Nsc != "":
-		return "no server was told: run it again with --server URL"
+		return "No server was updated. To update one, run apply again with --server URL"
 	case c.Conf != "":
-		return "no server was told: start it, then run apply again"
+		return "No server was updated. Start it, then run apply again."
 	case a.Given["dir"]:
-		return "no server was told: cotalctl broker run --dir " + show.Arg(c.Dir) + " starts one"
+		return "No server is running. Start one with: cotalctl broker run --dir " + show.Arg(c.Dir)
 	}
-	return "no server was told: cotalctl broker run starts one"
+	return "No server is running. Start one with: cotalctl broker run"
 }
 
 // stillAdmitted warns, if err refuses a whole run, that its revocations were not made, and says how to make them. It returns err.
@@ -97,11 +97,11 @@ func (c *ApplyCmd) stillAdmitted(a *app.App, revokes bool, err error) error {
 	if err == nil || c.Plan || !revokes || app.CodeOf(err) != exit.CodeFindings {
 		return err
 	}
-	how := "cotalctl revoke NAME shuts one out now"
+	how := "to revoke one now, run cotalctl revoke NAME"
 	if c.Nsc != "" || c.Conf != "" {
 		how = "cotalctl revoke needs a space directory, so to revoke one now, apply the last policy with only that user removed"
 	}
-	fmt.Fprintln(a.Stderr, "cotalctl: warning: the credentials that this run would end are still valid; "+how)
+	fmt.Fprintln(a.Stderr, "cotalctl: warning: the credentials that this run would revoke are still valid; "+how)
 	return err
 }
 

@@ -14,7 +14,7 @@ import (
 
 type confFlags struct {
 	Conf       string        `group:"Other targets:" help:"Apply to this nats-server configuration, which uses no JWTs." placeholder:"FILE"`
-	Account    string        `group:"Other targets:" help:"With --conf: the account that takes the users, where there are several." placeholder:"NAME"`
+	Account    string        `group:"Other targets:" help:"With --conf: the account for the users, if the configuration has several." placeholder:"NAME"`
 	AdoptLogin []string      `group:"Other targets:" sep:"none" help:"With --conf: take over a login with its password; repeatable." placeholder:"LOGIN[=USER]"`
 	Without    []string      `group:"Other targets:" help:"With --conf: apply the policy without its max_payload, max_subscriptions, source_networks or expires." placeholder:"KEY"`
 	Wait       time.Duration `group:"Other targets:" default:"1m" help:"With --conf: longest wait for you to reload the servers." placeholder:"DURATION"`
@@ -22,7 +22,7 @@ type confFlags struct {
 
 func (c *ApplyCmd) confTarget() (target.Target, error) {
 	if c.Wait < 0 {
-		return nil, exit.Usage(fmt.Errorf("--wait, got %s, want 0 or more", c.Wait), "")
+		return nil, exit.Usage(fmt.Errorf("--wait must be 0 or more, not %s", c.Wait), "")
 	}
 	path := show.Path(kong.ExpandPath(c.Conf))
 	return conf.Target{Path: path, Account: c.Account, AdoptLogins: c.AdoptLogin, Without: c.Without, Wait: c.Wait}, nil

@@ -50,7 +50,7 @@ func CheckTargetFlags(a *app.App, chosen string) error {
 		switch targets := targetsOfFlag[flag]; {
 		case !a.Given[flag] || slices.Contains(targets, chosen):
 		case flag == targets[0]:
-			return exit.Usage(errors.New("want one target"), "give one of --dir D, --nsc ACCOUNT and --conf FILE, with its value")
+			return exit.Usage(errors.New("apply needs exactly one target"), "give one of --dir D, --nsc ACCOUNT and --conf FILE, with its value")
 		default:
 			return exit.Usage(fmt.Errorf("--%s is only for --%s", flag, strings.Join(targets, " and --")), "")
 		}
@@ -62,7 +62,7 @@ func CheckTargetFlags(a *app.App, chosen string) error {
 func TargetRequest(f flags.ServerFlags, a *app.App, out string) (target.Request, error) {
 	servers, err := f.Request("", "")
 	if err == nil && (out == "" || out == "-") {
-		err = exit.Usage(fmt.Errorf("--out, got %q, want a directory", out), "credentials are never printed")
+		err = exit.Usage(fmt.Errorf("--out must be a directory, not %q", out), "credentials are never printed")
 	}
 	env := a.Env()
 	return target.Request{Out: target.Out(show.Path(kong.ExpandPath(out))), Server: f.Server, Offline: f.Offline, Options: servers.Options,

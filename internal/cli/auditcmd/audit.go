@@ -41,7 +41,7 @@ func (AuditCmd) Help() string {
 
 func (c *AuditCmd) Run(a *app.App) error {
 	if c.ControlLine < 0 {
-		return exit.Usage(fmt.Errorf("--control-line, got %d, want a number of bytes", c.ControlLine), "")
+		return exit.Usage(fmt.Errorf("--control-line must be a number of bytes, not %d", c.ControlLine), "")
 	}
 	if c.TestRules {
 		return c.test(a)

@@ -26,7 +26,7 @@ func (c *AuditCmd) list(a *app.App, rules []audit.Rule) error {
 	case c.Output == audit.FormatJSON:
 		return app.WriteJSON(a.Stdout, rulesDocument{"cotalctl/rules/v1", rules})
 	case c.Output != audit.FormatText:
-		return exit.Usage(fmt.Errorf("--list goes with text and json, got -o %s", c.Output), "sarif and junit list every rule beside its findings")
+		return exit.Usage(fmt.Errorf("--list can print text or json, not %s", c.Output), "sarif and junit list every rule beside its findings")
 	}
 	w := tabwriter.NewWriter(a.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "CODE\tSEVERITY\tTITLE\tSEE")

@@ -31,7 +31,7 @@ func (f ruleFlags) ruler(a *app.App) (audit.Ruler, error) {
 	dirs := f.dirs(a)
 	switch {
 	case f.PrintInput && len(f.Rules) > 0:
-		return nil, exit.Usage(errors.New("--print-input runs no rules, so it does not go with --rules"), "leave one of them out")
+		return nil, exit.Usage(errors.New("--print-input runs no rules, so it cannot be used with --rules"), "leave one of them out")
 	case f.PrintInput:
 		return &audit.Collector{}, nil
 	case len(dirs) == 0:
@@ -48,7 +48,7 @@ func (f ruleFlags) ruler(a *app.App) (audit.Ruler, error) {
 func (f ruleFlags) test(a *app.App) error {
 	dirs := f.dirs(a)
 	if len(dirs) == 0 {
-		return exit.Usage(errors.New("--test-rules, got no directory of rules"), "name one with --rules DIR")
+		return exit.Usage(errors.New("--test-rules needs a directory of rules"), "name one with --rules DIR")
 	}
 	results, err := rego.Test(a.Ctx, dirs)
 	if err != nil {

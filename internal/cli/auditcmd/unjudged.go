@@ -23,17 +23,16 @@ const (
 )
 
 // subject describes an audit without paths, which checks only the contract. It lists the credentials and configurations in the working
-// directory, so that a clean result is not mistaken for theirs.
+// directory, except the tool's own, so that a clean result is not mistaken for theirs.
 func (c *AuditCmd) subject(cfg audit.Config) string {
-	said := fmt.Sprintf("judged: contract %s, topology %s, and no file", cfg.Contract.Name, cfg.Topology)
-	here := unjudged(".")
+	said := fmt.Sprintf("Auditing contract %s with topology %s.", cfg.Contract.Name, cfg.Topology)
 	if cfg.Contract.Policy {
-		said = fmt.Sprintf("judged: policy %s as recorded in %s", cfg.Contract.Name, show.Path(c.Dir))
-		own := kong.ExpandPath(c.Dir) + string(filepath.Separator)
-		here = slices.DeleteFunc(here, func(path string) bool { return strings.HasPrefix(kong.ExpandPath(path), own) })
+		said = fmt.Sprintf("Auditing policy %s as recorded in %s.", cfg.Contract.Name, show.Path(c.Dir))
 	}
+	own := kong.ExpandPath(c.Dir) + string(filepath.Separator)
+	here := slices.DeleteFunc(unjudged("."), func(path string) bool { return strings.HasPrefix(kong.ExpandPath(path), own) })
 	if len(here) > 0 {
-		said += fmt.Sprintf("\nnot judged: %s; to judge them, run: cotalctl audit .", textfmt.Some(here, unjudgedShown))
+		said += fmt.Sprintf("\nNot checked: %s. To check them, run: cotalctl audit .", textfmt.Some(here, unjudgedShown))
 	}
 	return said
 }

@@ -81,9 +81,9 @@ func RefusedContext(name string, read *natscontext.Context, err error) error {
 	var file *fs.PathError
 	switch known := natscontext.KnownContexts(); {
 	case errors.Is(err, natscontext.ErrNotFound) && len(known) == 0:
-		return exit.Failed(fmt.Errorf("%s: it does not exist, and there is no other context", what), "make it with nats context add, or see that XDG_CONFIG_HOME is that of the nats command")
+		return exit.Failed(fmt.Errorf("%s: it does not exist, and there is no other context", what), "make it with nats context add, or set XDG_CONFIG_HOME as for the nats command")
 	case errors.Is(err, natscontext.ErrNotFound):
-		return exit.Failed(fmt.Errorf("%s: it does not exist, want one of: %s", what, strings.Join(known, ", ")), "")
+		return exit.Failed(fmt.Errorf("%s: it does not exist; the contexts are %s", what, strings.Join(known, ", ")), "")
 	case errors.As(err, &file):
 		err = exit.Failed(fmt.Errorf("%s: %w", what, file), "see what it names with nats context edit "+name)
 	default:

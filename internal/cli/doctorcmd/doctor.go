@@ -183,7 +183,7 @@ func (c *DoctorCmd) connect(a *app.App, ct *contract.Contract) (*nats.Conn, erro
 	}
 	if has, err := credential.Credential(creds); err == nil && has.Expires <= a.Now().Unix() {
 		return nil, exit.Failed(fmt.Errorf("%s: the credential expired at %s", show.Path(creds), textfmt.Stamp(time.Unix(has.Expires, 0))),
-			"make the system credentials anew: cotalctl rotate system")
+			"renew the system credentials with cotalctl rotate system")
 	}
 	url, err := c.URL(a)
 	if err != nil {
@@ -238,7 +238,7 @@ func (c *DoctorCmd) URL(a *app.App) (string, error) {
 		return "", err
 	}
 	if running == nil {
-		return "", exit.Failed(errors.Join(fmt.Errorf("no broker runs on %s", show.Path(c.Dir)), lock.Release()),
+		return "", exit.Failed(errors.Join(fmt.Errorf("no broker is running on %s", show.Path(c.Dir)), lock.Release()),
 			"start it with cotalctl broker run, or name one with --server URL")
 	}
 	return running.URL, nil

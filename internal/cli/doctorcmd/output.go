@@ -21,7 +21,7 @@ func (c *DoctorCmd) check(a *app.App) error {
 	live := a.FirstGiven("server", "creds", "context", "tlsca", "tlscert", "tlskey", "tlsfirst", "timeout", "save", "watch", "every",
 		"address", "active", "active-creds")
 	if c.From != "" && live != "" {
-		return exit.Usage(fmt.Errorf("--from does not go with --%s: a snapshot is checked without a connection", live), "leave one of them out")
+		return exit.Usage(fmt.Errorf("--from cannot be used with --%s: a snapshot is checked without a connection", live), "leave one of them out")
 	}
 	if err := flags.CheckCounts(a.Given["servers"], c.Servers, c.Cluster); err != nil {
 		return err
@@ -33,11 +33,11 @@ func (c *DoctorCmd) check(a *app.App) error {
 	}
 	switch {
 	case a.Given["every"] && !c.Watch:
-		return exit.Usage(errors.New("--every without --watch"), "add --watch")
+		return exit.Usage(errors.New("--every needs --watch"), "add --watch")
 	case c.Every < LeastEvery:
-		return exit.Usage(fmt.Errorf("--every, got %s, want at least %s", c.Every.Duration(), LeastEvery.Duration()), "")
+		return exit.Usage(fmt.Errorf("--every must be at least %s, not %s", LeastEvery.Duration(), c.Every.Duration()), "")
 	case c.Watch && c.Output == doctor.FormatJUnit:
-		return exit.Usage(errors.New("--watch does not go with -o junit, which is a single report; use -o text or -o json"), "")
+		return exit.Usage(errors.New("--watch cannot be used with -o junit, which is a single report; use -o text or -o json"), "")
 	}
 	return nil
 }

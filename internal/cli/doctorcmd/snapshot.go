@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/doctor"
@@ -37,7 +36,7 @@ func readSnapshot(a *app.App, path string) (*doctor.Snapshot, error) {
 	}
 	var head struct{ Schema string }
 	if json.Unmarshal(data, &head) == nil && head.Schema != doctor.SnapshotSchema {
-		return nil, &problem.Problem{What: show.Path(path) + ": schema", Got: strconv.Quote(head.Schema), Want: strconv.Quote(doctor.SnapshotSchema), Hint: hintSnapshot}
+		return nil, &problem.Problem{What: fmt.Sprintf("%s: the schema must be %q, not %q", show.Path(path), doctor.SnapshotSchema, head.Schema), Hint: hintSnapshot}
 	}
 	s, err := doctor.ReadSnapshot(bytes.NewReader(data))
 	if err == nil {
@@ -88,7 +87,7 @@ func snapshotTarget(path string) error {
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular():
-		return &problem.Problem{What: what, Got: "no regular file", Want: "a new file, or a snapshot to replace", Hint: "name another file"}
+		return &problem.Problem{What: what + " is not a regular file", Hint: "name a new file, or a snapshot to replace"}
 	}
 	data, err := source.ReadFileUpTo(path, MaxSnapshot)
 	if err != nil {
@@ -97,8 +96,7 @@ func snapshotTarget(path string) error {
 	data, _ = source.Text(path, data) // a file that is not text is refused below
 	var head struct{ Schema string }
 	if err := json.Unmarshal(data, &head); err != nil || !strings.HasPrefix(head.Schema, "cotalctl/snapshot/") {
-		return &problem.Problem{What: what, Got: "a file that is no snapshot", Want: "a new file, or a snapshot to replace",
-			Hint: "name another file, or remove it first"}
+		return &problem.Problem{What: what + " exists and is not a snapshot", Hint: "name another file, or remove it first"}
 	}
 	return nil
 }
@@ -110,7 +108,7 @@ func (c *DoctorCmd) writeSnapshot(a *app.App, s *doctor.Snapshot) error {
 		return err
 	}
 	if text.Len() > MaxSnapshot {
-		return exit.Failed(fmt.Errorf("snapshot, got %d bytes, want at most %d, which --from reads", text.Len(), MaxSnapshot), "the report is complete, but the snapshot was not saved")
+		return exit.Failed(fmt.Errorf("the snapshot has %d bytes, but --from reads at most %d", text.Len(), MaxSnapshot), "the report is complete, but the snapshot was not saved")
 	}
 	if err := files.Replace(c.Snapshot, text.Bytes()); err != nil {
 		return err

@@ -33,7 +33,7 @@ func (DiffCmd) Help() string {
 
 func (c *DiffCmd) Run(a *app.App) error {
 	if c.Git != (c.Path != "") {
-		return exit.Usage(errors.New("want two paths, or --git with two revisions and a path"), "cotalctl diff --git main HEAD policy.yaml")
+		return exit.Usage(errors.New("diff needs two paths, or --git with two revisions and a path"), "cotalctl diff --git main HEAD policy.yaml")
 	}
 	if c.Before == source.StdinPath && c.After == source.StdinPath {
 		return exit.Usage(errors.New("only one of the two versions can be standard input"), "")
@@ -42,7 +42,7 @@ func (c *DiffCmd) Run(a *app.App) error {
 		return c.outline(a)
 	}
 	if c.Output == "markdown" {
-		return exit.Usage(errors.New("-o markdown goes with --view outline"), "access is listed as text or json")
+		return exit.Usage(errors.New("-o markdown needs --view outline"), "access is listed as text or json")
 	}
 	old, err := c.read(a, c.Before)
 	if err != nil {
@@ -63,7 +63,7 @@ func (c *DiffCmd) Run(a *app.App) error {
 		return err
 	}
 	if report.Partial {
-		return exit.Failed(fmt.Errorf("the comparison is partial: %d unknown", len(report.Unknown)), "fix what is listed as unknown")
+		return exit.Failed(fmt.Errorf("the comparison is incomplete: %d listed as unknown", len(report.Unknown)), "fix what is listed as unknown")
 	}
 	return app.FindingsIf(c.NoNewAccess && len(report.Gained) > 0)
 }

@@ -27,7 +27,7 @@ func (c *DiffCmd) wantsOutline() bool {
 
 func (c *DiffCmd) outline(a *app.App) error {
 	if c.NoNewAccess {
-		return exit.Usage(errors.New("--no-new-access goes with --view access"), "an outline does not compare access")
+		return exit.Usage(errors.New("--no-new-access needs --view access"), "an outline does not compare access")
 	}
 	var both [2]*contract.Contract
 	for i, version := range []string{c.Before, c.After} {

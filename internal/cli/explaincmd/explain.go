@@ -17,7 +17,7 @@ import (
 )
 
 type ExplainCmd struct {
-	What []string `arg:"" optional:"" help:"An error (- is standard input), a call, a .creds file, a code or a page. Default: piped text, else a list of pages." placeholder:"ERROR|CALL|FILE|CODE|PAGE"`
+	What []string `arg:"" optional:"" help:"An error (- is standard input), a call, a .creds file, a code or a page. Default: piped text, else the table of contents." placeholder:"ERROR|CALL|FILE|CODE|PAGE"`
 
 	Tried       string            `help:"The call that ended in the error, such as 'kv get BUCKET KEY'." placeholder:"CALL"`
 	Creds       string            `help:"Credential of the user who makes the call." placeholder:"FILE"`
@@ -26,7 +26,7 @@ type ExplainCmd struct {
 	Set         map[string]string `help:"Parameter, where --user names a profile; repeatable." placeholder:"k=v" mapsep:"none"`
 	Client      string            `help:"Client that makes the call: go, go-legacy, cli or js. Default: go." placeholder:"NAME"`
 	Queue       string            `help:"Queue group of the subscription." placeholder:"NAME"`
-	InboxPrefix string            `help:"Inbox prefix that the client sets. Default: the one that the user may hear." placeholder:"PREFIX"`
+	InboxPrefix string            `help:"Inbox prefix that the client sets. Default: the one that the user may subscribe to." placeholder:"PREFIX"`
 	borderFlags
 	Live   bool   `help:"Log in with --creds and compare the server's view with the files. The call is not made."`
 	Server string `group:"Connection:" help:"Server URLs for --live." placeholder:"URL[,URL…]"`
@@ -116,5 +116,5 @@ func (c *ExplainCmd) namesPages(pages manual.Manual) bool {
 
 // refuseFor returns a usage error if one of the flags was given. what names the mode that does not use them.
 func refuseFor(a *app.App, what string, flags ...string) error {
-	return a.RefuseFlags("does not go with "+what, "leave it out; cotalctl explain --help has examples", flags...)
+	return a.RefuseFlags("cannot be used with "+what, "leave it out; cotalctl explain --help has examples", flags...)
 }

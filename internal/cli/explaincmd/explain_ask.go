@@ -61,13 +61,13 @@ func (c *ExplainCmd) parseCall(words []string) (call calls.Call, err error) {
 	prefix, badPrefix := subject.Parse(cmp.Or(c.InboxPrefix, subject.Inbox))
 	switch {
 	case !known:
-		err = fmt.Errorf("--client: got %q, want go, go-legacy, cli or js", c.Client)
+		err = fmt.Errorf("--client must be go, go-legacy, cli or js, not %q", c.Client)
 	case c.Queue != "" && (call.Op != "subscribe" || call.Queue != ""):
-		err = errors.New("--queue goes only with subscribe SUBJECT")
+		err = errors.New("--queue can only be used with subscribe SUBJECT")
 	case c.Queue != "" && badQueue != nil:
 		err = fmt.Errorf("--queue: %w", badQueue)
 	case badPrefix != nil || !prefix.IsLiteral():
-		err = fmt.Errorf("--inbox-prefix: got %q, want a subject without wildcards", c.InboxPrefix)
+		err = fmt.Errorf("--inbox-prefix must be a subject without wildcards, not %q", c.InboxPrefix)
 	}
 	call.Client, call.Queue, call.Inbox = client, cmp.Or(c.Queue, call.Queue), c.InboxPrefix
 	return call, err
@@ -121,7 +121,7 @@ func (c *ExplainCmd) explainUser(a *app.App) error {
 
 func questionExit(u *explain.User, d decision.Decision) error {
 	if u.Incomplete() || d.Verdict == decision.NotKnown {
-		return exit.Failed(errors.New("the answer is partial"), "")
+		return exit.Failed(errors.New("the answer is incomplete"), "")
 	}
 	return app.FindingsIf(d.Verdict != decision.Allow)
 }
@@ -142,7 +142,7 @@ func (c *ExplainCmd) asked(a *app.App) (*explain.User, error) {
 		return nil, err
 	}
 	if c.Live != (c.Server != "") {
-		return nil, exit.Usage(errors.New("--live and --server go together"), "write --live --server URL")
+		return nil, exit.Usage(errors.New("--live and --server must be used together"), "write --live --server URL")
 	}
 	data, err := source.ReadFile(c.Creds)
 	if err != nil {

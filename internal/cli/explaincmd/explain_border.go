@@ -49,7 +49,7 @@ func (c *ExplainCmd) explainBorder(a *app.App) error {
 		return err
 	}
 	if len(plan.Partial) > 0 {
-		return exit.Failed(errors.New("the answer is partial"), "name readable files of both sides with --in")
+		return exit.Failed(errors.New("the answer is incomplete"), "name readable files of both sides with --in")
 	}
 	return app.FindingsIf(plan.Fails())
 }
@@ -63,10 +63,10 @@ func (c *ExplainCmd) borderQuestion(a *app.App) (q crossaccount.Question, err er
 			"--domain, --api-prefix, --deliver, --long-acks and --nsc need both; "+borderHint)
 	}
 	if c.Live && c.Server == "" || !c.Live && a.Given["server"] {
-		return q, exit.Usage(errors.New("--live and --server go together"), "name the server that the caller connects to")
+		return q, exit.Usage(errors.New("--live and --server must be used together"), "name the server that the caller connects to")
 	}
 	if c.User != "" && (len(c.In) == 0 || c.Creds != "") {
-		return q, exit.Usage(errors.New("--user needs --in, and does not go with --creds"), borderHint)
+		return q, exit.Usage(errors.New("--user needs --in, and cannot be used with --creds"), borderHint)
 	}
 	words := c.What
 	if len(words) == 1 {
@@ -110,7 +110,7 @@ func (c *ExplainCmd) readBorderFiles(a *app.App, q *crossaccount.Question) error
 		return u.Label != c.User || !q.OnCallingSide(u)
 	})
 	if len(found) != 1 {
-		return exit.Failed(fmt.Errorf("%q matches %d users of %q, want one", cmp.Or(c.User, c.Creds), len(found), c.From),
+		return exit.Failed(fmt.Errorf("%q matches %d users of %q, but must match exactly one", cmp.Or(c.User, c.Creds), len(found), c.From),
 			"cotalctl users PATH lists them")
 	}
 	q.User = found[0]
@@ -155,7 +155,7 @@ func judgeProbe(probe string, data []byte) *crossaccount.Live {
 	case err == nil && reply.Error != nil && !slices.Contains(expected, reply.Error.ErrorCode):
 		return &crossaccount.Live{Text: fmt.Sprintf("JetStream answers on %s with an error: %s.", probe, reply.Error.Description)}
 	case err != nil || !strings.HasPrefix(reply.Type, "io.nats.jetstream."):
-		return &crossaccount.Live{Text: "What answers on " + probe + " is not JetStream."}
+		return &crossaccount.Live{Text: "Something other than JetStream answers on " + probe + "."}
 	}
 	return &crossaccount.Live{OK: true, Text: "JetStream answers on " + probe + ". No other subject was tried."}
 }

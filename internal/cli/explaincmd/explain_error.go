@@ -41,7 +41,7 @@ func (c *ExplainCmd) explainError(a *app.App, text io.Reader) error {
 	if err := c.printAnswers(a, distinctAnswers(answers)); err != nil || !partial {
 		return err
 	}
-	return exit.Failed(errors.New("the answer is partial"), "")
+	return exit.Failed(errors.New("the answer is incomplete"), "")
 }
 
 // errorFlags checks --client and --inbox-prefix, and returns them in a call.

@@ -28,7 +28,7 @@ type ReportCmd struct {
 }
 
 func (ReportCmd) Help() string {
-	return app.ExamplesInSpace("cotalctl report alice.creds -o report.html") + "\n\nExit 1 if the report is partial. Findings do not change the " +
+	return app.ExamplesInSpace("cotalctl report alice.creds -o report.html") + "\n\nExit 1 if the report is incomplete. Findings do not change the " +
 		"exit code."
 }
 
@@ -61,7 +61,7 @@ func (c *ReportCmd) earlier(a *app.App) (*report.Data, error) {
 	if c.Since == "" {
 		return nil, nil
 	}
-	hint := "name a page as cotalctl report wrote it, or leave out --since for a first report"
+	hint := "name an unchanged file that cotalctl report wrote, or leave out --since for a first report"
 	page, err := a.Files.Read(c.Since, report.MaxBytes)
 	if err != nil {
 		return nil, cmp.Or(a.Ctx.Err(), exit.Failed(fmt.Errorf("--since: %v", err), hint))
@@ -71,7 +71,7 @@ func (c *ReportCmd) earlier(a *app.App) (*report.Data, error) {
 	case errors.Is(err, report.ErrNewer):
 		hint = "update cotalctl, or leave out --since"
 	case err == nil && data.Time.After(a.Now()):
-		err = fmt.Errorf("this report is of %s, which is later than now", data.Time.Format(time.RFC3339))
+		err = fmt.Errorf("this report was made at %s, which is in the future", data.Time.Format(time.RFC3339))
 		hint = "name an earlier report, or check --now and the clock"
 	}
 	if err != nil {
@@ -83,7 +83,7 @@ func (c *ReportCmd) earlier(a *app.App) (*report.Data, error) {
 // checkOut refuses to replace anything but a report or an empty file.
 func (c *ReportCmd) checkOut(a *app.App) error {
 	if c.Out == "" || c.Out == "json" || c.Out == "text" { // in other commands, -o names a format
-		return exit.Usage(fmt.Errorf("--out, got %q, want a file such as report.html", c.Out), "for text or JSON, use cotalctl users or who-can")
+		return exit.Usage(fmt.Errorf("--out must be a file such as report.html, not %q", c.Out), "for text or JSON, use cotalctl users or who-can")
 	}
 	if slices.Contains([]string{".pdf", ".json", ".csv"}, strings.ToLower(filepath.Ext(c.Out))) {
 		return exit.Usage(fmt.Errorf("--out %s: a report is HTML", c.Out), "name a .html file; a browser can print it as PDF")

@@ -21,7 +21,7 @@ type UsersCmd struct {
 }
 
 func (UsersCmd) Help() string {
-	return app.ExamplesInSpace("cotalctl users alice.creds") + "\n\nExit 1 if the list is partial. Findings do not change the exit code."
+	return app.ExamplesInSpace("cotalctl users alice.creds") + "\n\nExit 1 if the list is incomplete. Findings do not change the exit code."
 }
 
 func (c *UsersCmd) Run(a *app.App) error {

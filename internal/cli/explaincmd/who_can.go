@@ -11,7 +11,7 @@ import (
 
 type WhoCanCmd struct {
 	Op       string   `arg:"" enum:"publish,subscribe,read,write" help:"publish, subscribe, read or write."`
-	Thing    string   `arg:"" help:"A subject. For read and write also STREAM, BUCKET or BUCKET/KEY; stream:, kv: or object: in front says which."`
+	Thing    string   `arg:"" help:"A subject. For read and write also STREAM, BUCKET or BUCKET/KEY; put stream:, kv: or object: in front to say which."`
 	Paths    []string `arg:"" optional:"" help:"A policy file, credentials, nsc stores, server configurations. Default: the contract." placeholder:"PATH"`
 	Account  string   `help:"Account that has the subject, stream or bucket. Default: each one." placeholder:"NAME"`
 	Subjects []string `help:"Subjects of the stream, where no policy declares them." placeholder:"SUBJECT"`
@@ -21,7 +21,7 @@ type WhoCanCmd struct {
 }
 
 func (WhoCanCmd) Help() string {
-	return app.ExamplesInSpace("cotalctl who-can publish 'cotal.main.>' alice.creds") + "\n\nExit 1 if the answer is partial."
+	return app.ExamplesInSpace("cotalctl who-can publish 'cotal.main.>' alice.creds") + "\n\nExit 1 if the answer is incomplete."
 }
 
 func (c *WhoCanCmd) Run(a *app.App) error {

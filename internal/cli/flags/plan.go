@@ -1,13 +1,15 @@
 package flags
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
@@ -65,9 +67,7 @@ func (f PlanFlags) print(w io.Writer, plan planDocument) error {
 		return app.WriteJSON(w, plan)
 	}
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	count := map[string]int{}
-	for _, act := range plan.Actions {
-		count[act.Action]++
+	for _, act := range plan.listed() {
 		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\n", act.Action, act.Kind, act.Name, act.Reason)
 		for _, d := range act.Diff {
 			fmt.Fprintf(tw, "\t\t  %s\n", d) // no trailing tab, so a long line widens no column
@@ -76,21 +76,13 @@ func (f PlanFlags) print(w io.Writer, plan planDocument) error {
 	if err := tw.Flush(); err != nil {
 		return err
 	}
-	verb := "planned"
-	if plan.Applied {
-		verb = "applied"
-	}
 	of := "system account"
 	if plan.Space != "" {
 		of = "space " + plan.Space
 	}
-	fmt.Fprintf(w, "%s: %s %s", of, textfmt.Count(len(plan.Actions), "action"), verb)
-	for _, k := range sorted.Keys(count) {
-		fmt.Fprintf(w, ", %d %s", count[k], k)
-	}
-	fmt.Fprintln(w)
+	fmt.Fprintf(w, "%s: %s\n", of, plan.summary())
 	switch {
-	case !plan.Applied:
+	case !plan.Applied, plan.Pending() == 0 && len(plan.Servers) == 0:
 	case len(plan.Servers) == 0:
 		fmt.Fprintln(w, "The change is saved in the directory. No running server has it yet.")
 	default:
@@ -98,6 +90,50 @@ func (f PlanFlags) print(w io.Writer, plan planDocument) error {
 	}
 	return nil
 }
+
+// listed returns the actions that get a line: all of a plan that was not applied. Otherwise the summary is enough for what was right
+// already, and for the parts of a new space, unless the action has a remark.
+func (p planDocument) listed() []provision.Action {
+	if !p.Applied {
+		return p.Actions
+	}
+	newSpace := slices.ContainsFunc(p.Actions, func(a provision.Action) bool { return a.Kind == provision.KindAccount }) &&
+		!slices.ContainsFunc(p.Actions, func(a provision.Action) bool { return a.Action != provision.Create })
+	return slices.DeleteFunc(slices.Clone(p.Actions), func(a provision.Action) bool {
+		return (newSpace || a.Action == provision.None) && a.Reason == "" && len(a.Diff) == 0
+	})
+}
+
+// summary counts the actions by kind: "created 2 streams, 1 bucket; 30 unchanged".
+func (p planDocument) summary() string {
+	var parts []string
+	for _, verb := range []string{provision.Create, provision.Update, provision.Delete, provision.Refuse} {
+		var kinds []string
+		count := map[string]int{}
+		for _, a := range p.Actions {
+			if kind := cmp.Or(kindNouns[a.Kind], a.Kind); a.Action == verb {
+				kinds, count[kind] = slice.AppendNew(kinds, kind), count[kind]+1
+			}
+		}
+		what := strings.Join(slice.Map(kinds, func(kind string) string { return textfmt.Count(count[kind], kind) }), ", ")
+		switch {
+		case what == "":
+		case p.Applied || verb == provision.Refuse:
+			parts = append(parts, verb+"d "+what)
+		default:
+			parts = append(parts, "would "+verb+" "+what)
+		}
+	}
+	if len(parts) == 0 {
+		return "nothing to change"
+	}
+	if n := len(p.Actions) - p.Pending() - len(p.Refused()); n > 0 {
+		parts = append(parts, fmt.Sprintf("%d unchanged", n))
+	}
+	return strings.Join(parts, "; ")
+}
+
+var kindNouns = map[string]string{provision.KindKV: "bucket", provision.KindConfig: "configuration file"}
 
 // Rollout returns how a run with these flags prints and asks. With -o json it prints nothing: the command writes the plan at its end.
 func (f PlanFlags) Rollout(a *app.App, yes bool, question string) rollout.Options {

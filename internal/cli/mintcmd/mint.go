@@ -45,7 +45,7 @@ func (c *MintCmd) Run(a *app.App) error {
 		return err
 	}
 	if a.Given["key"] && c.Key == "" {
-		return exit.Usage(errors.New("--key, got nothing, want a file"), "leave it out to mint a new user")
+		return exit.Usage(errors.New("--key needs a file"), "leave it out to mint a new user")
 	}
 	if err := flags.CheckCredsFile(c.Out); err != nil {
 		return err
@@ -95,7 +95,7 @@ func (c *MintCmd) checkServer(a *app.App) error {
 		return err
 	}
 	if a.Given["server"] { // probably an unset shell variable, which must not skip the doctor
-		return exit.Usage(errors.New("--server, got nothing, want a URL"), "leave it out to mint without checking servers")
+		return exit.Usage(errors.New("--server needs a URL"), "leave it out to mint without checking servers")
 	}
 	return a.RefuseFlags("needs --server", "name a server with --server URL, or leave it out",
 		"servers", "cluster", "skip-doctor", "timeout", "tlsca", "tlscert", "tlskey")

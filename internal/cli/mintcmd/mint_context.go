@@ -36,9 +36,9 @@ func (c *MintCmd) checkContext(a *app.App) error {
 	case !a.Given["context-out"]:
 		return nil
 	case c.NoContext:
-		return exit.Usage(errors.New("--context-out and --no-context, got both, want one"), "")
+		return exit.Usage(errors.New("--context-out cannot be used with --no-context"), "")
 	case !strings.HasSuffix(c.ContextOut, ".json") || kong.ExpandPath(c.ContextOut) == kong.ExpandPath(c.Out):
-		return exit.Usage(fmt.Errorf("--context-out, got %q, want a file of its own that ends in .json", c.ContextOut), "")
+		return exit.Usage(fmt.Errorf("--context-out must be a separate file that ends in .json, not %q", c.ContextOut), "")
 	}
 	if _, err := os.Stat(filepath.Dir(c.ContextOut)); err != nil {
 		return err
@@ -98,7 +98,7 @@ func (c *MintCmd) contextText(m *space.Minted) ([]byte, error) {
 		url = cmp.Or(earlier, nats.DefaultURL)
 	}
 	if url == "" {
-		return nil, exit.Refused(fmt.Errorf("profile %s connects only as %s, and no such server is known to take the nats command", m.Profile,
+		return nil, exit.Refused(fmt.Errorf("profile %s connects only as %s, and no server address of that kind is known for the nats command", m.Profile,
 			strings.ToLower(strings.Join(m.Of.ConnTypes, " or "))), "for websocket, name one with --server ws://HOST:PORT")
 	}
 	if settings["creds"], err = filepath.Abs(c.Out); err != nil {

@@ -53,7 +53,7 @@ func (c *MintCmd) report(a *app.App, m *space.Minted) {
 // reportNext names the commands that the credential still needs, or else the one that shows what it allows.
 func (c *MintCmd) reportNext(a *app.App, m *space.Minted) {
 	for _, other := range m.Others {
-		fmt.Fprintf(a.Stderr, "cotalctl: note: %s also holds rows in account %s: mint a second credential with --account %s\n", m.Profile, other, other)
+		fmt.Fprintf(a.Stderr, "cotalctl: note: %s also has permissions in account %s: mint a second credential with --account %s\n", m.Profile, other, other)
 	}
 	if lifecycle := m.ToProvision(); lifecycle != "" {
 		a.Next("its %s is the user key; create its durables with cotalctl provision %s --set %[1]s=%[3]s and the same parameters",

@@ -15,7 +15,7 @@ type RevokeCmd struct {
 
 func (RevokeCmd) Help() string {
 	return app.ExamplesInSpace("cotalctl revoke alice.creds --plan") + "\n\n" +
-		"It ends all credentials that the user has been issued so far, up to and including a given file, and drops their connections. A " +
+		"It revokes all credentials that the user has been issued so far, including a given file, and closes their connections. A " +
 		"credential that is minted later works."
 }
 

@@ -40,7 +40,7 @@ func (f TrustFlags) open(a *app.App, restart bool) (*space.Space, error) {
 // Request returns the space and the servers that the flags name.
 func (f TrustFlags) Request() (space.Request, error) {
 	if f.Servers < 0 {
-		return space.Request{}, exit.Usage(fmt.Errorf("--servers, got %d, want a number of servers", f.Servers), "")
+		return space.Request{}, exit.Usage(fmt.Errorf("--servers must be a number of servers, not %d", f.Servers), "")
 	}
 	req, err := f.ServerFlags.Request(f.Dir, f.Space)
 	req.Creds, req.PlanOnly = f.Creds, f.Plan
@@ -49,7 +49,7 @@ func (f TrustFlags) Request() (space.Request, error) {
 
 type RotateSigningKeyCmd struct {
 	Account   string `help:"Account of the topology. Default: all of the space." placeholder:"NAME"`
-	RemoveOld bool   `help:"Remove the old key: its users are disconnected and stay out."`
+	RemoveOld bool   `help:"Remove the old key: its users are disconnected and cannot reconnect."`
 	Abandon   bool   `help:"With --remove-old: even if a user has no new credential yet."`
 	TrustFlags
 }
@@ -58,7 +58,7 @@ func (RotateSigningKeyCmd) Help() string {
 	return app.ExamplesInSpace("cotalctl rotate signing-key", "cotalctl mint agent "+app.ExampleAgent+" -o alice.creds", "cotalctl rotate "+
 		"signing-key --remove-old") + "\n\n" +
 		"Give every user a new credential between the two steps. Until then both keys are valid, and mint uses the new one. --remove-old is " +
-		"refused while a credential of the old key has not been replaced, and ends once every server has the change. After an interruption, " +
+		"refused while a credential of the old key has not been replaced, and finishes once every server has the change. After an interruption, " +
 		"run it again."
 }
 

@@ -43,7 +43,7 @@ func (c *deprovisionEndpointCmd) Run(a *app.App) error {
 	err := c.deprovision(a, lifecycle)
 	if err == nil && !c.Plan {
 		fmt.Fprintln(a.Stderr, "cotalctl: note: credentials minted for it stay valid until they expire; "+
-			"stored facts and work stay, and are delivered again to durables made anew")
+			"stored facts and work stay, and are delivered again to new durables")
 	}
 	return err
 }

@@ -21,7 +21,7 @@ type ProvisionSpaceCmd struct {
 	Deployment string `help:"Deployment profile, which sets the default delivery class (§7): local or public. Default: local." placeholder:"local|public"`
 	Replicas   *int   `help:"Replicas of every stream and bucket, new or existing, 1 to 5. Default: unchanged, else 1." placeholder:"N"`
 	Creds      string `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
-	CutFrom    string `help:"Move the space from this contract to that of --contract, for good. See cotalctl cutover plan." placeholder:"CONTRACT"`
+	CutFrom    string `help:"Move the space from this contract to that of --contract. This cannot be undone. See cotalctl cutover plan." placeholder:"CONTRACT"`
 	flags.LimitFlags
 	flags.DirFlag
 	flags.ContractFlags
@@ -64,7 +64,7 @@ func (c *ProvisionSpaceCmd) SpaceRequest(a *app.App) (req space.Request, err err
 	replicas := 0
 	if c.Replicas != nil {
 		if replicas = *c.Replicas; replicas < 1 || replicas > 5 {
-			return req, exit.Usage(fmt.Errorf("--replicas, got %d, want 1 to 5", replicas), "")
+			return req, exit.Usage(fmt.Errorf("--replicas must be 1 to 5, not %d", replicas), "")
 		}
 	}
 	if err := c.FitFlags.Check(a); err != nil {

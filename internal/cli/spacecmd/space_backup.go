@@ -55,7 +55,7 @@ func (f backupFlags) request(name string) (space.Request, error) {
 func (f backupFlags) choose(place string, list func() ([]string, error)) ([]string, error) {
 	switch {
 	case f.Name != "" && f.All:
-		return nil, exit.Usage(errors.New("a name and --all, got both, want one"), "")
+		return nil, exit.Usage(errors.New("give the name of a space or --all, not both"), "")
 	case f.Name != "":
 		return []string{f.Name}, nil
 	}
@@ -108,7 +108,7 @@ func (f *spaceFailures) err(of int, what string) error {
 type spaceBackupCmd struct {
 	To        string   `required:"" help:"Folder, or s3://BUCKET/PREFIX with endpoint, region and key from the AWS_* variables and files." placeholder:"LOCATION"`
 	Recipient []string `required:"" sep:"none" help:"Who can restore: an age or SSH public key, or a file of them; repeatable." placeholder:"KEY|FILE"`
-	Keep      int      `help:"After a backup has succeeded, drop all but the newest N that this operator made of the space." placeholder:"N"`
+	Keep      int      `help:"After a backup has succeeded, delete all but the newest N that this operator made of the space." placeholder:"N"`
 	backupFlags
 	flags.OutputFlag
 }
@@ -127,7 +127,7 @@ type madeBackup struct {
 
 func (c *spaceBackupCmd) Run(a *app.App) error {
 	if a.Given["keep"] && c.Keep < 1 {
-		return exit.Usage(fmt.Errorf("--keep, got %d, want at least 1", c.Keep), "without --keep no backup is dropped")
+		return exit.Usage(fmt.Errorf("--keep must be at least 1, not %d", c.Keep), "without --keep no backup is deleted")
 	}
 	recipients, err := backup.Recipients(c.Recipient, a.ReadFile)
 	if err != nil {
@@ -215,7 +215,7 @@ func (c *spaceBackupCmd) conclude(a *app.App, store backup.Store, made *madeBack
 		app.PrintLines(a.Stdout, "  dropped "+textfmt.Some(dropped, 3))
 	}
 	if err != nil {
-		return fmt.Errorf("space %s is backed up, but its old backups were not all dropped: %w", made.Space, err)
+		return fmt.Errorf("space %s is backed up, but its old backups were not all deleted: %w", made.Space, err)
 	}
 	return nil
 }

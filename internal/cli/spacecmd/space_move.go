@@ -22,12 +22,12 @@ type SpaceMoveCmd struct {
 	Name     string         `arg:"" help:"Name of the space."`
 	To       string         `type:"path" help:"The target: the space directory of the new broker." placeholder:"DIR"`
 	ToServer string         `help:"Server URLs of the target. Default: the one that runs on that directory." placeholder:"URL[,URL…]"`
-	URL      string         `help:"What clients connect to: a DNS name that you switch, else the target's own URL. The move goes on when it leads to the target." placeholder:"URL[,URL…]"`
+	URL      string         `help:"What clients connect to: a DNS name that you switch, else the target's own URL. The move continues once it points to the target." placeholder:"URL[,URL…]"`
 	Switch   string         `help:"Shell command that points --url at the target. Default: you are asked to do it." placeholder:"COMMAND"`
 	Via      string         `type:"path" help:"Folder for the encrypted copy. Default: in the space directory." placeholder:"FOLDER"`
 	Replicas int            `help:"Replicas of every stream at the target, 1 to 5. Default: as they are." placeholder:"N"`
 	Wait     flags.WaitFlag `default:"10m" help:"Longest wait for --url, and for a plane. Default: ${default}." placeholder:"DURATION"`
-	Undo     bool           `xor:"verb" help:"Open the source again. Refused once --url was seen to lead to the target."`
+	Undo     bool           `xor:"verb" help:"Open the source again. Refused once --url has pointed to the target."`
 	Drop     bool           `xor:"verb" help:"Delete the old streams and keys of a space that has moved."`
 	flags.DirFlag
 	Server  string         `group:"Connection:" help:"Server URLs of the source. Default: the one that runs on the directory." placeholder:"URL[,URL…]"`
@@ -74,8 +74,8 @@ func (c *SpaceMoveCmd) RunIn(a *app.App, env *space.Env) error {
 	if err := change.Apply(); err != nil {
 		return err
 	}
-	app.PrintLines(a.Stdout, fmt.Sprintf("space %s has moved to %s, and is in force on %s", c.Name, show.Path(c.To), strings.Join(change.Told(), ", ")),
-		fmt.Sprintf("its old streams and keys stay until: cotalctl space move %s --drop --dir %s", c.Name, show.Arg(c.Dir)))
+	app.PrintLines(a.Stdout, fmt.Sprintf("space %s has moved to %s, and is active on %s", c.Name, show.Path(c.To), strings.Join(change.Told(), ", ")),
+		fmt.Sprintf("its old streams and keys are kept until you run: cotalctl space move %s --drop --dir %s", c.Name, show.Arg(c.Dir)))
 	return nil
 }
 
@@ -90,13 +90,13 @@ func (c *SpaceMoveCmd) request(a *app.App) (r move.Request, err error) {
 	const hint = "cotalctl space move --help"
 	switch {
 	case c.Drop && c.To != "":
-		return r, exit.Usage(errors.New("--drop and --to, got both, want one"), "the old copy is in --dir")
+		return r, exit.Usage(errors.New("--drop cannot be used with --to"), "the old copy is in --dir")
 	case !c.Drop && !c.Undo && c.To == "":
 		return r, exit.Usage(errors.New("--to is missing"), hint)
 	case c.To != "" && holdsSpaceDir(c.To):
-		return r, exit.Usage(fmt.Errorf("--to, got %s, want the space directory in it", show.Path(c.To)), "--to "+show.Arg(filepath.Join(c.To, ".cotal")))
+		return r, exit.Usage(fmt.Errorf("--to must be a space directory, but %s is the folder above one", show.Path(c.To)), "--to "+show.Arg(filepath.Join(c.To, ".cotal")))
 	case a.Given["replicas"] && (c.Replicas < 1 || c.Replicas > 5):
-		return r, exit.Usage(fmt.Errorf("--replicas, got %d, want 1 to 5", c.Replicas), "")
+		return r, exit.Usage(fmt.Errorf("--replicas must be 1 to 5, not %d", c.Replicas), "")
 	case c.URL != "":
 		_, err = move.Hosts(c.URL)
 	case !c.Drop && !c.Undo:

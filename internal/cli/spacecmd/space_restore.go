@@ -37,7 +37,7 @@ func (spaceRestoreCmd) Help() string {
 	return app.ExamplesInSpace("cotalctl space key backup.key > backup.pub", "cotalctl space backup main --to backups --recipient backup.pub",
 		"cotalctl space restore main --from backups --dir restored --plan",
 		"cotalctl space restore main --from backups --dir restored --identity backup.key --yes") + "\n\n" +
-		"A missing directory is made. A restore that was interrupted goes on when it is run again. " +
+		"A missing directory is made. A restore that was interrupted continues when it is run again. " +
 		"Exit code 3 for a backup that is damaged or another operator's. See cotalctl explain backup."
 }
 
@@ -62,9 +62,9 @@ func (c *spaceRestoreCmd) check(a *app.App) error {
 	case c.Identity == "" && !c.Plan:
 		return exit.Usage(errors.New("--identity is missing"), "name the private key of a recipient; --plan needs none")
 	case c.All && a.Given["id"]:
-		return exit.Usage(errors.New("--id and --all, got both, want one"), "an id names a backup of one space")
+		return exit.Usage(errors.New("--id cannot be used with --all"), "an id names a backup of one space")
 	case a.Given["replicas"] && (c.Replicas < 1 || c.Replicas > 5):
-		return exit.Usage(fmt.Errorf("--replicas, got %d, want 1 to 5", c.Replicas), "")
+		return exit.Usage(fmt.Errorf("--replicas must be 1 to 5, not %d", c.Replicas), "")
 	case slices.ContainsFunc(c.Operator, func(key string) bool { return !nkeys.IsValidPublicOperatorKey(key) }):
 		return exit.Usage(errors.New("--operator is not the public key of an operator"), "it begins with O, and space backup prints it")
 	}
@@ -148,7 +148,7 @@ func (c *spaceRestoreCmd) confirm(a *app.App, found []*restoration) error {
 	for _, r := range found {
 		lines = append(lines, r.lines()...)
 	}
-	lines = append(lines, "What happened after a backup is lost:",
+	lines = append(lines, "Everything that happened after the backup is lost:",
 		"  later messages, records, keys and principals are gone",
 		"  users revoked and principals retired since then are valid again",
 		"  messages acknowledged since then are delivered again")
@@ -174,7 +174,7 @@ func (c *spaceRestoreCmd) warnOfOperators(a *app.App, found []*restoration) {
 	for _, r := range found {
 		if !slices.Contains(known, r.Operator) {
 			known = append(known, r.Operator)
-			fmt.Fprintf(a.Stderr, "cotalctl: warning: operator %s is not this directory's, and whoever can write to the store can "+
+			fmt.Fprintf(a.Stderr, "cotalctl: warning: operator %s is not this directory's operator, and anyone who can write to the store can "+
 				"forge a backup: name the key that you expect with --operator\n", r.Operator)
 		}
 	}
@@ -182,8 +182,8 @@ func (c *spaceRestoreCmd) warnOfOperators(a *app.App, found []*restoration) {
 
 func (r *restoration) lines() []string {
 	lines := []string{
-		fmt.Sprintf("space %s: backup %s is whole and %s old", r.Space, r.ID, backupAge(time.Duration(r.Age)*time.Second)),
-		fmt.Sprintf("  state of %s, contract %s", r.Began.Format(time.RFC3339), r.Contract),
+		fmt.Sprintf("space %s: backup %s is intact and %s old", r.Space, r.ID, backupAge(time.Duration(r.Age)*time.Second)),
+		fmt.Sprintf("  taken at %s, contract %s", r.Began.Format(time.RFC3339), r.Contract),
 		"  signed by operator " + r.Operator,
 	}
 	for _, account := range r.Accounts {
@@ -231,9 +231,9 @@ func (c *spaceRestoreCmd) restore(a *app.App, r *restoration) error {
 		if err := change.Apply(); err != nil {
 			return err
 		}
-		r.Restored, result = true, "is restored into "+show.Path(c.Dir)+"; no running server knows of it yet"
+		r.Restored, result = true, "is restored into "+show.Path(c.Dir)+"; no running server has it yet"
 		if told := change.Told(); len(told) > 0 {
-			result = "is restored, and in force on " + strings.Join(told, ", ")
+			result = "is restored, and active on " + strings.Join(told, ", ")
 		}
 	}
 	if !c.JSON() {
@@ -258,7 +258,7 @@ func (c *spaceRestoreCmd) undo(a *app.App) error {
 		err = space.GiveUpImport(a.Env(), req)
 	}
 	if errors.Is(err, space.ErrNoImport) {
-		return exit.Refused(err, "--undo removes no space that is in use")
+		return exit.Refused(err, "--undo cannot remove a space that is in use")
 	}
 	if err == nil {
 		fmt.Fprintf(a.Stderr, "cotalctl: removed the unfinished restore of space %s\n", c.Name)

@@ -15,7 +15,7 @@ import (
 func (p *Plan) Lines() []string {
 	var out []string
 	if p.Pending() {
-		out = append(out, p.Policy+" into "+p.Target)
+		out = append(out, "Plan for policy "+p.Policy+" in "+p.Target+":")
 	}
 	items, width := p.folded(), 0
 	for _, item := range items {
@@ -149,8 +149,10 @@ func (p *Plan) Outcome(noServer string) string {
 	} else if n > 0 {
 		line = "applied on " + Names(p.Servers) + "; there may be other servers"
 	}
-	if !p.Pending() {
-		line = p.Policy + ": nothing to do, " + line
+	if !p.Pending() && len(p.Servers) == 0 {
+		return p.Policy + ": nothing to do. " + line
+	} else if !p.Pending() {
+		return p.Policy + ": nothing to do, " + line
 	}
 	return line
 }

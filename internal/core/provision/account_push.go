@@ -51,7 +51,7 @@ func Push(ctx context.Context, nc *nats.Conn, accountJWT string, servers []strin
 }
 
 // ErrNotCached is the error of a push that every server skipped, also after it tried to load the account. No user of the account can connect.
-var ErrNotCached = errors.New("every server has a resolver of type cache, which takes no new account")
+var ErrNotCached = errors.New("every server has a resolver of type cache, which does not accept new accounts")
 
 // sendJWT sends the JWT to the servers. It counts those with a cache resolver, and those that skipped the update.
 func sendJWT(ctx context.Context, nc *nats.Conn, account, accountJWT string, servers []string) (caches, skipped int, err error) {
@@ -76,7 +76,7 @@ func awaitJWT(ctx context.Context, nc *nats.Conn, claims *jwt.AccountClaims, acc
 		same, left := 0, servers
 		err := broadcast(ctx, nc, fmt.Sprintf(claimsLookup, claims.Subject), nil, func(msg *nats.Msg) (bool, error) {
 			if got, err := jwt.DecodeAccountClaims(string(msg.Data)); err == nil && got.IssuedAt > claims.IssuedAt {
-				return false, fmt.Errorf("a server holds a newer JWT, got iat %d, want %d", got.IssuedAt, claims.IssuedAt)
+				return false, fmt.Errorf("a server has a newer JWT: its iat is %d, and that of the pushed JWT is %d", got.IssuedAt, claims.IssuedAt)
 			}
 			if string(msg.Data) == accountJWT {
 				same++
@@ -101,7 +101,7 @@ func nameSilent(err error, missing []string) error {
 	if err == nil || len(missing) == 0 || !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
-	return fmt.Errorf("no answer of server %s: %w", strings.Join(missing, ", "), err)
+	return fmt.Errorf("server %s did not answer: %w", strings.Join(missing, ", "), err)
 }
 
 // parseUpdate reads a server's answer to a claims update: the server's id, and what it says of the update.
@@ -129,7 +129,7 @@ func parseUpdate(reply []byte, account string) (server, said string, err error) 
 	case r.Data == nil || r.Data.Code != 200:
 		err = errors.New("the answer has neither code 200 nor an error")
 	case r.Data.Account != account:
-		err = fmt.Errorf("answer, got account %s, want %s", r.Data.Account, account)
+		err = fmt.Errorf("the answer is about account %s instead of %s", r.Data.Account, account)
 	default:
 		said = r.Data.Message
 	}

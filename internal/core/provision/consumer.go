@@ -128,7 +128,7 @@ func writeConsumer(ctx context.Context, c *Conn, verb, stream, name string, decl
 		}
 	}
 	if left := resources.DiffConsumer(made.Config, declared); len(left) > 0 {
-		return fmt.Errorf("the broker stored other settings than were sent: %v", left)
+		return fmt.Errorf("the settings that the broker stored differ from those sent: %v", left)
 	}
 	return nil
 }

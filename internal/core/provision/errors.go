@@ -44,7 +44,7 @@ func (e *DeniedError) Hint() string {
 var remedies = map[int]string{
 	jsapi.CodeNoStorage: hintSpace,
 	jsapi.CodeNoResources: "free space where the broker keeps its stores, or raise max_ha_assets in the limits of its jetstream block where that " +
-		"is reached; then run it again: the steps before it were done",
+		"is reached; then run it again: finished steps are kept",
 	jsapi.CodeNoMemory:      "raise max_memory_store in the server's jetstream block, or the memory of the account; then run it again",
 	jsapi.CodeAccountFull:   "the account is at its limit of stored bytes: cotalctl provision space NAME brings its limits up to date",
 	jsapi.CodeMostStreams:   "the account is at its limit of streams: cotalctl provision space NAME brings its limits up to date",
@@ -54,7 +54,7 @@ var remedies = map[int]string{
 }
 
 const (
-	hintSpace     = "free space where the broker keeps its stores, then run it again: the steps before it were done"
+	hintSpace     = "free space where the broker keeps its stores, then run it again: finished steps are kept"
 	hintTooOld    = "the server is too old for this setting: upgrade it, or remove the setting from the contract; see cotalctl explain D010"
 	hintLimits    = "raise it in the limits of the server's jetstream block, or ask for less in the contract; see cotalctl explain D008"
 	hintConsumers = "cotalctl provision space NAME brings the account's limit up to date; where the stream has one of its own, raise its max_consumers in the contract"

@@ -165,7 +165,7 @@ func (l *lifecycle) record(ctx context.Context, r *contract.LifecycleRecord, fro
 	}
 	if l.decl.Once && existing != nil && existing.deleted {
 		// A successor must use a new identity, so that the retired holder's credentials and durables do not apply to it.
-		a.Action, a.Reason = Refuse, "this lifecycle was retired and cannot be reused: take a new identity"
+		a.Action, a.Reason = Refuse, "this lifecycle was retired and cannot be reused: use a new identity"
 		return a, nil
 	}
 	if existing.exists() {

@@ -65,7 +65,7 @@ func (c *Conn) full(ctx context.Context, stream string, more int64) (string, err
 	if most <= 0 || info.State.Consumers+more <= most {
 		return "", nil
 	}
-	return fmt.Sprintf("stream %s has %d consumers, and takes %d: %s", stream, info.State.Consumers, most, hintConsumers), nil
+	return fmt.Sprintf("stream %s has %d consumers, and its limit is %d: %s", stream, info.State.Consumers, most, hintConsumers), nil
 }
 
 // consumerLimit returns the effective consumer limit of a stream whose own limit is own. Like the server, it takes the lower of own and the

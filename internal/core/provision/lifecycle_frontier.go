@@ -79,15 +79,15 @@ func (l *lifecycle) recorded(ctx context.Context, r *contract.LifecycleRecord, f
 	}
 	var v any
 	if err := resources.Unmarshal(existing.value, &v); err != nil {
-		return fmt.Errorf("row %s/%s is not JSON: %w; deprovision it, or restore it", bucket, key, err)
+		return fmt.Errorf("entry %s/%s is not JSON: %w; deprovision it, or restore it", bucket, key, err)
 	}
 	found := map[string]uint64{}
 	if err := readFrontiers(r.Value, v, found); err != nil {
-		return fmt.Errorf("row %s/%s: %w; deprovision it, or restore it", bucket, key, err)
+		return fmt.Errorf("entry %s/%s: %w; deprovision it, or restore it", bucket, key, err)
 	}
 	for stream, seq := range found {
 		if now, ok := frontiers[stream]; ok && seq > now {
-			return fmt.Errorf("row %s/%s: frontier %d of %s is beyond the stream's last sequence %d", bucket, key, seq, stream, now)
+			return fmt.Errorf("entry %s/%s: frontier %d of %s is beyond the stream's last sequence %d", bucket, key, seq, stream, now)
 		}
 		frontiers[stream] = seq
 	}

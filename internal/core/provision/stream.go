@@ -208,7 +208,7 @@ func writeStream(ctx context.Context, c *Conn, verb, name string, declared resou
 		return err
 	}
 	if left := resources.Diff(made.Config, declared); len(left) > 0 {
-		return fmt.Errorf("the broker stored other settings than were sent: %v", left)
+		return fmt.Errorf("the settings that the broker stored differ from those sent: %v", left)
 	}
 	return nil
 }

@@ -111,7 +111,7 @@ func (p *planner) orderUpdates(declared map[string]resources.Config) {
 			})
 		})
 		if next < 0 {
-			rest[0].Action, rest[0].Reason = Refuse, "streams exchange subjects: apply it in two steps, and first take them from one stream"
+			rest[0].Action, rest[0].Reason = Refuse, "these streams swap subjects: apply the change in two steps, and first remove the subjects from one stream"
 			return
 		}
 		rest[0], rest[next] = rest[next], rest[0]
@@ -135,7 +135,7 @@ func (p *planner) policyResource(r *contract.Resource, declared resources.Config
 		a := p.streamAction(r, declared, actual)
 		a.Store, a.Risks = store, store.risks()
 		if conflict := resources.Conflict(declared); conflict != "" && a.Action != None {
-			a.Action, a.Reason = Refuse, "the server takes no stream with "+conflict
+			a.Action, a.Reason = Refuse, "the server does not accept a stream with "+conflict
 		} else if actual == nil && declared["sealed"] == true {
 			a.Action, a.Reason = Refuse, "the server seals only a stream that exists: apply it without sealed first"
 		} else if store.Actual["sealed"] == true && declared["sealed"] != true {
@@ -143,7 +143,7 @@ func (p *planner) policyResource(r *contract.Resource, declared resources.Config
 		}
 		want, have := resources.Number(declared[replicas]), int64(p.space.Servers)
 		if have > 0 && want > have && want > resources.Number(store.Actual[replicas]) {
-			a.Action, a.Reason = Refuse, fmt.Sprintf("%d replicas need as many servers, got %d: lower replicas, or add servers", want, have)
+			a.Action, a.Reason = Refuse, fmt.Sprintf("%d replicas need as many servers, but there are %d: lower replicas, or add servers", want, have)
 		}
 		p.actions = append(p.actions, a)
 	}

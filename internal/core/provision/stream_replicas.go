@@ -151,7 +151,7 @@ func (g *growth) next(ctx context.Context) (done, progress bool, err error) {
 		return false, progress, nil
 	}
 	if changes := resources.Diff(info.Config, g.declared); len(changes) > 0 {
-		return false, false, fmt.Errorf("the broker stored other settings than were sent: %v", changes)
+		return false, false, fmt.Errorf("the settings that the broker stored differ from those sent: %v", changes)
 	}
 	return true, true, nil
 }
@@ -183,7 +183,7 @@ func (e *LaggingError) Error() string {
 
 // Hint says what to do next.
 func (e *LaggingError) Hint() string {
-	return "the servers go on copying: run it again to wait for the rest, or with a longer --timeout"
+	return "the servers are still copying: run it again to wait for the rest, or with a longer --timeout"
 }
 
 // timedOut reports whether a request timed out. It may still take effect: servers answer nothing else while they place the replicas of a

@@ -25,17 +25,17 @@ func (l *loader) issuer(f source.Field) identity.Issuer {
 	case n.Has("bearers"):
 		is.Kind, is.Bearers = identity.Bearers, bearers(n.Map("bearers").Get("bearers"))
 	default:
-		n.Fail("issuer "+f.Name+" needs one of oidc, kubernetes, certificate, bearers", "", "", "write {oidc: URL, audience: NAME}")
+		n.Reject("issuer "+f.Name+" needs one of oidc, kubernetes, certificate, bearers", "write {oidc: URL, audience: NAME}")
 	}
 	if err := is.Check(l.rules.Issuers...); err != nil && l.report.Err() == nil { // after an earlier error, this one is probably a duplicate
-		f.Key.Fail("issuer "+is.Name+": "+err.Error(), "", "", "")
+		f.Key.Reject("issuer "+is.Name+": "+err.Error(), "")
 	}
 	return is
 }
 
 func checkName(at source.Node, what, name string) {
 	if name != "" && !contract.IsName(name) {
-		at.Fail(what+" "+strconv.Quote(name)+" must start with a letter and contain only letters, digits, - or _", "", "", "")
+		at.Reject(what+" "+strconv.Quote(name)+" must start with a letter and contain only letters, digits, - or _", "")
 	}
 }
 
@@ -47,7 +47,7 @@ func (l *loader) tokenIssuer(is *identity.Issuer, n source.Node, kind identity.K
 	}
 	is.KeysURL, is.Keys, is.CA = m.Get("jwks_url").Text(), l.file(m.Get("jwks_file")), l.file(m.Get("ca_file"))
 	if is.KeysURL != "" && n.Has("jwks_file") {
-		m.Get("jwks_file").Fail("jwks_url and jwks_file cannot both be set", "", "", "")
+		m.Get("jwks_file").Reject("jwks_url and jwks_file cannot both be set", "")
 	}
 	if kind == identity.Kubernetes {
 		is.TokenFile = l.path(m.Get("token_file").Text())
@@ -62,9 +62,9 @@ func (l *loader) file(n source.Node) []byte {
 	l.rules.Files = append(l.rules.Files, path)
 	data, err := source.ReadFile(path)
 	if err != nil {
-		n.Fail(err.Error(), "", "", "a path is relative to the logins file")
+		n.Reject(err.Error(), "a path is relative to the logins file")
 	} else if len(data) == 0 {
-		n.Fail(n.Name()+" names an empty file", "", "", "")
+		n.Reject(n.Name()+" names an empty file", "")
 	}
 	return data
 }
@@ -80,11 +80,11 @@ func bearers(n source.Node) (out []identity.Bearer) {
 		switch {
 		case text == "":
 		case err != nil || len(sum) != sha256.Size: // do not quote the value: it may be the secret itself
-			m.Get("sha256").Fail("sha256 must be 64 hexadecimal digits", "", "", howToHash)
+			m.Get("sha256").Reject("sha256 must be 64 hexadecimal digits", howToHash)
 		case b.SHA256 == sha256.Sum256(nil):
-			m.Get("sha256").Fail("sha256 is the hash of an empty secret", "", "", howToHash)
+			m.Get("sha256").Reject("sha256 is the hash of an empty secret", howToHash)
 		case slices.ContainsFunc(out, func(o identity.Bearer) bool { return o.SHA256 == b.SHA256 }):
-			m.Get("sha256").Fail("two bearers have the same secret", "", "", "give each its own")
+			m.Get("sha256").Reject("two bearers have the same secret", "give each its own")
 		}
 		b.Claims, _ = values(m.Get("claims"))
 		out = append(out, b)

@@ -100,8 +100,9 @@ func (l *loader) contract(name source.Node, o Options) error {
 	case o.Contract == "" && slices.Contains(matrix.EmbeddedNames(), r.Name):
 		o.Contract = r.Name
 	case o.Contract == "":
-		name.Fail("contract "+strconv.Quote(r.Name)+" is neither a space in "+show.Path(o.Dir)+" nor an embedded contract", "", "",
+		name.Reject("contract "+strconv.Quote(r.Name)+" is neither a space in "+show.Path(o.Dir)+" nor an embedded contract",
 			"name its file with contract: FILE, or apply the policy first")
+
 		return l.report.Err()
 	}
 	choice := space.Choice{Contract: o.Contract, Topology: o.Topology}
@@ -128,11 +129,11 @@ func (l *loader) checkSpace(m source.Map) {
 	}
 	switch bad := compile.CheckGrammar(r.Contract.Grammars[compile.SpaceParam], r.Space); {
 	case r.Name != r.Contract.Name && r.Name != r.Space:
-		name.Fail("the logins are for contract "+strconv.Quote(r.Name)+", not "+strconv.Quote(r.Contract.Name), "", "", "correct the name or the contract")
+		name.Reject("the logins are for contract "+strconv.Quote(r.Name)+", not "+strconv.Quote(r.Contract.Name), "correct the name or the contract")
 	case r.Space == "":
-		name.Fail("the space is not known", "", "", "add space: NAME")
+		name.Reject("the space is not known", "add space: NAME")
 	case bad != nil:
-		cmp.Or(m.Get("space"), name).Fail("space name "+strconv.Quote(r.Space)+" does not meet the rule for names: "+bad.Want, "", "", "")
+		cmp.Or(m.Get("space"), name).Reject("space name "+strconv.Quote(r.Space)+" does not meet the rule for names: "+bad.Want, "")
 	}
 }
 
@@ -144,8 +145,9 @@ func (l *loader) connection(n source.Node) {
 			param := login.InboxParam(p)
 			return param != nil && param.Name == f.Name && !param.IsUserKey
 		}) {
-			f.Key.Fail("a client cannot choose "+strconv.Quote(f.Name)+": it may only choose its inbox id, a parameter that defaults to the user's key", "", "",
+			f.Key.Reject("a client cannot choose "+strconv.Quote(f.Name)+": it may only choose its inbox id, a parameter that defaults to the user's key",
 				"fill it from a claim, under params of a rule")
+
 		}
 		f.Value.OneOf(connectUser)
 		l.chosen = append(l.chosen, f.Name)

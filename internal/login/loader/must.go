@@ -20,7 +20,7 @@ const mostRows = 8
 func (l *loader) must(n source.Node) (list []*login.Must) {
 	items := n.Items()
 	if len(items) > mostRows {
-		n.Fail("must lists "+strconv.Itoa(len(items))+" entries, but the limit is "+strconv.Itoa(mostRows), "", "", "")
+		n.Reject("must lists "+strconv.Itoa(len(items))+" entries, but the limit is "+strconv.Itoa(mostRows), "")
 	}
 	for _, item := range items {
 		m := item.Map("resource", "key", "where", "until")
@@ -31,7 +31,7 @@ func (l *loader) must(n source.Node) (list []*login.Must) {
 		if text := m.Get("until").Text(); text != "" {
 			var err error
 			if row.Until, err = login.ParsePath(text); err != nil {
-				m.Get("until").Fail("until must name a field of the entry, such as exp, not "+strconv.Quote(text), "", "", "")
+				m.Get("until").Reject("until must name a field of the entry, such as exp, not "+strconv.Quote(text), "")
 			}
 		}
 		list = append(list, row)
@@ -47,14 +47,14 @@ func (l *loader) bucket(n source.Node) string {
 	case name == "":
 	case r == nil || !r.Bucket:
 		names := slices.DeleteFunc(sorted.Keys(c.Resources), func(id string) bool { return !c.Resources[id].Bucket })
-		n.Fail(strings.TrimSuffix(c.Name+" has no bucket "+strconv.Quote(name)+"; use "+source.Known(names), "; use "), "", "", source.Suggest(name, names))
+		n.Reject(strings.TrimSuffix(c.Name+" has no bucket "+strconv.Quote(name)+"; use "+source.Known(names), "; use "), source.Suggest(name, names))
 	case r.Domain != "" || r.Mirror != "" || len(r.Sources) > 0:
-		n.Fail("bucket "+name+" is a mirror, has sources, or is in another domain", "", "", hint)
+		n.Reject("bucket "+name+" is a mirror, has sources, or is in another domain", hint)
 	case r.Config["storage"] == "memory" || slices.ContainsFunc([]string{"max_age", "max_msgs", "max_bytes"}, func(key string) bool {
 		limit, _ := r.Config[key].(int64)
 		return limit > 0
 	}):
-		n.Fail("bucket "+name+" can lose or refuse a revocation", "", "", hint)
+		n.Reject("bucket "+name+" can lose or refuse a revocation", hint)
 	}
 	return name
 }
@@ -63,9 +63,9 @@ func rowKey(n source.Node) login.Template {
 	text := n.Text()
 	t, err := login.ParseTemplate(text)
 	if err != nil {
-		n.Fail("key "+strconv.Quote(text)+" is invalid", "", "", err.Error())
+		n.Reject("key "+strconv.Quote(text)+" is invalid", err.Error())
 	} else if text != "" && !login.ValidKey(strings.Join(t.Texts, "x")) {
-		n.Fail("key "+strconv.Quote(text)+" may only contain letters, digits, claims and - _ / = between dots", "", "", "name one entry, without wildcards")
+		n.Reject("key "+strconv.Quote(text)+" may only contain letters, digits, claims and - _ / = between dots", "name one entry, without wildcards")
 	}
 	return t
 }
@@ -77,12 +77,12 @@ func where(row *login.Must, f source.Field) {
 		return
 	}
 	if c.Kind != contract.CondIn || len(c.Values) > 1 {
-		f.Value.Fail("a field can only be compared with one claim", "", "", "write "+f.Name+`: "{claim}"`)
+		f.Value.Reject("a field can only be compared with one claim", "write "+f.Name+`: "{claim}"`)
 		return
 	}
 	t, err := login.ParseTemplate(c.Values[0].(string))
 	if err != nil {
-		f.Value.Fail("field "+f.Name, "", "", err.Error())
+		f.Value.Reject("field "+f.Name, err.Error())
 	}
 	row.Bound = append(row.Bound, login.Binding{Field: c.Claim, Value: t})
 }
@@ -104,7 +104,7 @@ func (l *loader) reader(n source.Node) {
 	}
 	scope, err := compile.NewScope(r.Contract, r.Topology, profile, compile.Input{Values: map[string]any{compile.SpaceParam: r.Space}})
 	if err != nil {
-		n.Fail("reader "+profile.Name+" needs parameters", "", "", "name a profile without parameters that only reads")
+		n.Reject("reader "+profile.Name+" needs parameters", "name a profile without parameters that only reads")
 		return
 	}
 	r.Reader = &login.Rule{ID: "reader", Pos: n.Pos(), Profile: profile, Account: scope.Account(rows[0].Resource)}
@@ -113,7 +113,7 @@ func (l *loader) reader(n source.Node) {
 		g, err = r.Apply(r.Reader, nil, login.Connection{})
 	}
 	if refusal, ok := errors.AsType[*identity.Refusal](err); ok {
-		n.Fail(refusal.Detail, "", "", "")
+		n.Reject(refusal.Detail, "")
 		return
 	}
 	for _, row := range rows {

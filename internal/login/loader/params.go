@@ -40,7 +40,7 @@ func (l *loader) params(r *login.Rule, m source.Map) {
 	for _, item := range m.Get("wildcards").Items() {
 		name := item.OneOf(sorted.Keys(r.Params)...)
 		if name != "" && !login.TakesWildcards(r.Profile.TypeOf(name)) {
-			item.Fail("parameter "+name+" does not allow wildcards", "", "", "remove it from wildcards")
+			item.Reject("parameter "+name+" does not allow wildcards", "remove it from wildcards")
 		}
 		r.Wildcards = append(r.Wildcards, name)
 	}

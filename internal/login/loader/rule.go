@@ -32,10 +32,10 @@ func (l *loader) rule(n source.Node) *login.Rule {
 		MaxBytes: cmp.Or(int(m.Get("max_bytes").Int(1, largestBound)), login.DefaultMaxBytes)}
 	checkName(m.Get("id"), "id", r.ID)
 	if r.ID != "" && slices.ContainsFunc(l.rules.List, func(o *login.Rule) bool { return o.ID == r.ID }) {
-		m.Get("id").Fail("two rules have the id "+r.ID, "", "", "rename one")
+		m.Get("id").Reject("two rules have the id "+r.ID, "rename one")
 	}
 	if at := m.Get("lifetime"); at.Given() && r.Lifetime < time.Second {
-		at.Fail("lifetime must be at least one second", "", "", "leave it out for the profile's default")
+		at.Reject("lifetime must be at least one second", "leave it out for the profile's default")
 	}
 	var issuers []string
 	for _, is := range l.rules.Issuers {
@@ -56,7 +56,7 @@ func (l *loader) rule(n source.Node) *login.Rule {
 	}
 	accounts := compile.Accounts(l.rules.Contract, l.rules.Topology, r.Profile)
 	if r.Account = cmp.Or(m.Get("account").OneOf(accounts...), accounts[0]); r.Account == contract.SystemAccount {
-		cmp.Or(m.Get("account"), m.Get("profile")).Fail("no login can be in the system account", "", "", "choose another profile or account")
+		cmp.Or(m.Get("account"), m.Get("profile")).Reject("no login can be in the system account", "choose another profile or account")
 		return r
 	}
 	l.params(r, m)
@@ -70,12 +70,12 @@ func refuses(m source.Map) bool {
 		return false
 	}
 	if !n.Bool() && n.IsBool() {
-		n.Fail("refuse cannot be false", "", "", "leave it out in a rule with a profile")
+		n.Reject("refuse cannot be false", "leave it out in a rule with a profile")
 		return false
 	}
 	for _, key := range grantKeys {
 		if at := m.Get(key); at.Given() {
-			at.Fail("a rule that refuses cannot have "+key, "", "", "remove "+key+" or refuse")
+			at.Reject("a rule that refuses cannot have "+key, "remove "+key+" or refuse")
 		}
 	}
 	return true
@@ -87,11 +87,11 @@ func (l *loader) profile(n source.Node) *contract.Profile {
 	case name == "":
 	case p == nil:
 		names := contract.DeclaredProfiles(c)
-		n.Fail(strings.TrimSuffix(c.Name+" has no profile "+strconv.Quote(name)+"; use "+source.Known(names), "; use "), "", "", source.Suggest(name, names))
+		n.Reject(strings.TrimSuffix(c.Name+" has no profile "+strconv.Quote(name)+"; use "+source.Known(names), "; use "), source.Suggest(name, names))
 	case p.Trust == contract.TrustSealed || p.Lifetime.Class == contract.LifetimeNone:
-		n.Fail("profile "+name+" is sealed or never expires, so no login can have it", "", "", "choose another profile")
+		n.Reject("profile "+name+" is sealed or never expires, so no login can have it", "choose another profile")
 	case p.Builtin || slices.Contains(sorted.Values(c.Roles), name) && p.Trust == contract.TrustProvisioning:
-		n.Fail("profile "+name+" is reserved for cotalctl itself, so no login can have it", "", "", "declare a profile with what the login needs")
+		n.Reject("profile "+name+" is reserved for cotalctl itself, so no login can have it", "declare a profile with what the login needs")
 	default:
 		return p
 	}
@@ -101,17 +101,17 @@ func (l *loader) profile(n source.Node) *contract.Profile {
 func condition(f source.Field) login.Condition {
 	path, err := login.ParsePath(f.Name)
 	if err != nil {
-		f.Key.Fail("claim "+strconv.Quote(f.Name)+" is invalid", "", "", err.Error())
+		f.Key.Reject("claim "+strconv.Quote(f.Name)+" is invalid", err.Error())
 	}
 	c, n := login.Condition{Claim: path, Kind: contract.CondIn}, f.Value
 	items := []source.Node{n}
 	if word := n.Reporting(&source.Report{}).Text(); word == "present" || word == "absent" {
-		n.Fail("the condition "+strconv.Quote(word)+" is ambiguous", "", "", "write {is: "+word+"} or {equals: "+word+"}")
+		n.Reject("the condition "+strconv.Quote(word)+" is ambiguous", "write {is: "+word+"} or {equals: "+word+"}")
 	}
 	if n.IsMap() {
 		switch m := n.Map("is", "equals", "in", "has", "word"); {
 		case n.Len() != 1:
-			n.Fail("a condition must have one test (is, equals, in, has or word), not "+strconv.Itoa(n.Len()), "", "", "")
+			n.Reject("a condition must have one test (is, equals, in, has or word), not "+strconv.Itoa(n.Len()), "")
 			return c
 		case n.Has("is"):
 			c.Kind, items = contract.CondKind(m.Get("is").OneOf("present", "absent")), nil
@@ -120,7 +120,7 @@ func condition(f source.Field) login.Condition {
 		case n.Has("word"):
 			word := m.Get("word").Text()
 			if c.Kind, c.Values, items = login.CondWord, []any{word}, nil; strings.Contains(word, " ") {
-				m.Get("word").Fail("word must be one word, not "+strconv.Quote(word), "", "", "")
+				m.Get("word").Reject("word must be one word, not "+strconv.Quote(word), "")
 			}
 		case n.Has("equals"):
 			items[0] = m.Get("equals")

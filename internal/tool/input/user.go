@@ -105,17 +105,22 @@ func (u *User) Holder() *grantee.Grantee {
 func (u *User) Rows(g subject.Grant) []string { return u.Holder().Rows[g] }
 
 // Refused returns why every server would refuse the user's login now, or "".
-func (u *User) Refused() string {
+func (u *User) Refused() string { return strings.TrimPrefix(u.refusal().Says, "cannot log in: ") }
+
+// Revoked reports whether the user's account has revoked it.
+func (u *User) Revoked() bool { return u.refusal().Revoked }
+
+func (u *User) refusal() (why checks.Hit) {
 	if u.JWT == nil {
-		return ""
+		return why
 	}
 	// Skip the per-server checks: one server may refuse a long CONNECT line that the others accept.
-	alone, ctx, why := *u.User, checks.Context{Estate: u.given.Estate, Now: u.given.Now}, ""
+	alone, ctx := *u.User, checks.Context{Estate: u.given.Estate, Now: u.given.Now}
 	alone.Servers = nil
 	for _, hit := range ctx.Run(&alone) {
 		// A revocation is checked last and overrides other reasons. A user outside its login hours still has access.
-		if hit.Ended || hit.LocksOut && why == "" && !hit.OffHours {
-			why = strings.TrimPrefix(hit.Says, "cannot log in: ")
+		if hit.Ended || hit.LocksOut && why.Says == "" && !hit.OffHours {
+			why = hit
 		}
 	}
 	return why

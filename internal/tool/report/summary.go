@@ -42,7 +42,7 @@ func (r *Report) openDoor() (says string) {
 	ctx := checks.Context{Estate: s.Estate, Now: s.Now}
 	for _, server := range s.Estate.Servers {
 		for _, hit := range ctx.Run(server) {
-			if strings.HasPrefix(hit.Headline, "Anyone who reaches the client") {
+			if hit.NoLogin {
 				return anybody
 			}
 			says = cmp.Or(says, hit.Headline)
@@ -146,7 +146,7 @@ func (r *Report) source() string {
 	}
 	says := "Read from " + strings.Join(read, " and ") + "."
 	if s.Estate == nil {
-		says += "These files do not show whether it is applied."
+		says += " These files do not show whether it is applied."
 	}
 	if slices.ContainsFunc(r.Groups, func(g *Group) bool { return g.Profile }) {
 		says += " A profile is a kind of user. It is shown for sample values; with others it may reach other streams."

@@ -42,6 +42,7 @@ type Row struct {
 	Files   []string   `json:"files"`
 
 	identity string
+	revoked  bool
 }
 
 // Finding is a user's most severe finding.
@@ -60,6 +61,7 @@ func List(s *input.Input, findings []audit.Finding) *Users {
 	for _, u := range s.Users {
 		r := &Row{User: u.Called, Account: names[u.AccountID], Profile: problem.Redact(u.Profile), Refused: u.Refused(), Login: login(u),
 			Known: u.Known(), Writes: []string{}, Denies: []string{}, Reads: []string{}, Files: filesOf(u), identity: identity(u)}
+		r.revoked = r.Refused != "" && u.Revoked()
 		if u.JWT != nil && u.JWT.Expires != 0 {
 			const lastSecond = 253402300799 // end of the year 9999, the latest time that JSON can encode
 			r.Expires = new(time.Unix(min(max(u.JWT.Expires, 0), lastSecond), 0).UTC())
@@ -221,8 +223,6 @@ func (l *Users) Expiring(d time.Duration) {
 	for _, r := range l.Users {
 		renewed[r.identity] = renewed[r.identity] || lasts(r) && r.Refused == ""
 	}
-	l.Users = slices.DeleteFunc(l.Users, func(r *Row) bool { return lasts(r) || renewed[r.identity] || r.revoked() })
+	l.Users = slices.DeleteFunc(l.Users, func(r *Row) bool { return lasts(r) || renewed[r.identity] || r.revoked })
 	slices.SortStableFunc(l.Users, func(a, b *Row) int { return a.Expires.Compare(*b.Expires) })
 }
-
-func (r *Row) revoked() bool { return strings.HasPrefix(r.Refused, "the account revoked") }

@@ -160,7 +160,7 @@ func (r *Row) powers(list []string, everything string) cell {
 func (r *Row) expiry(now time.Time) cell {
 	const day = 24 * time.Hour
 	switch {
-	case r.revoked():
+	case r.revoked:
 		return newCell(textfmt.Plain, "revoked")
 	case r.Expires != nil && !r.Expires.After(now):
 		return newCell(textfmt.Plain, "expired")

@@ -66,7 +66,7 @@ func (c *BatchCmd) Run(a *app.App) error {
 	tally := r.report.Tally()
 	fmt.Fprintf(a.Stderr, "cotalctl: %s\n", tally.Summary(time.Since(began)))
 	if tally.Untold {
-		fmt.Fprintln(a.Stderr, "cotalctl: note: only the directory was changed: no running server knows of it yet")
+		fmt.Fprintln(a.Stderr, "cotalctl: note: the changes are saved in the directory, but no running server has them yet")
 	}
 	return cmp.Or(a.Ctx.Err(), tally.Err, tally.Exit())
 }

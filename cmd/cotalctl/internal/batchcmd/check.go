@@ -83,16 +83,16 @@ func (l *batchLine) check() error {
 	switch c := l.cmd.(type) {
 	case *mintcmd.RevokeCmd:
 		if c.User == jwt.All || nkeys.IsValidPublicAccountKey(c.User) {
-			return l.problem("user", "use cotalctl revoke for that", "a batch revokes single users, neither all nor a signing key")
+			return l.problem("user", "use cotalctl revoke for that", "a batch can revoke only single users, not all users or a signing key")
 		}
 	case *cotalcmd.EndpointAddCmd:
 		if c.File == "-" {
-			return l.problem("file", "", "file, got -, want a file name")
+			return l.problem("file", "", "file must be a file name, not -")
 		}
 	}
 	for key, file := range l.outputs() {
 		if file == "-" {
-			return l.problem(key, "", "%s, got -, want a file name", key)
+			return l.problem(key, "", "%s must be a file name, not -", key)
 		}
 	}
 	return nil
@@ -132,7 +132,7 @@ func (f *fileCheck) files(l *batchLine) error {
 // notEnded rejects a line that creates something which an earlier line revokes or retires.
 func (f *fileCheck) notEnded(l *batchLine, key, kind, name string) error {
 	if earlier := f.ends[ending{l.result.Space, kind, name}]; earlier != 0 {
-		return l.problem(key, "put the two lines into two files", "line %d ends this %s, and a second run would end the new one too", earlier, kind)
+		return l.problem(key, "put the two lines into two files", "line %d revokes or retires this %s, so a second run would do the same to the new one", earlier, kind)
 	}
 	return nil
 }

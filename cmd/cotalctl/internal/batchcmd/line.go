@@ -111,7 +111,7 @@ func parseBatchLine(line batch.Line) (*batchLine, error) {
 func (l *batchLine) read(root source.Node) {
 	names := sorted.Keys(batchCommands)
 	if !root.Has("command") {
-		root.Fail(`key "command" is missing`, "", source.Known(names), "see cotalctl explain batch")
+		root.Reject(`key "command" is missing; it must be `+source.Known(names), "see cotalctl explain batch")
 	}
 	for _, f := range root.Entries() {
 		if l.at[f.Name] = f.Value.Pos(); f.Name == "command" {
@@ -158,7 +158,7 @@ func readValue(n source.Node, to any) {
 	case encoding.TextUnmarshaler:
 		if text := n.Text(); text != "" {
 			if err := to.UnmarshalText([]byte(text)); err != nil {
-				n.Fail(n.Name()+", "+err.Error(), "", "", "")
+				n.Reject(n.Name()+", "+err.Error(), "")
 			}
 		}
 	}

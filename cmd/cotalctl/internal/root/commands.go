@@ -35,12 +35,12 @@ type cli struct {
 	Provision spacecmd.ProvisionCmd `cmd:"" group:"Provision, check, mint" brief:"create accounts and streams" help:"Create or verify a space, or what one principal or endpoint owns in it."`
 	Audit     auditcmd.AuditCmd     `cmd:"" group:"Provision, check, mint" brief:"find dangerous permissions" next:"explain,who-can,report" help:"Find what a policy, contract, credential or server configuration allows and should not."`
 	Broker    serve.BrokerCmd       `cmd:"" group:"Provision, check, mint" brief:"run or configure a server" help:"Run a broker on a space directory, or print its configuration."`
-	Doctor    doctorcmd.DoctorCmd   `cmd:"" group:"Provision, check, mint" brief:"check running servers" next:"explain,broker config" help:"Check that running servers are fit for a policy or contract."`
+	Doctor    doctorcmd.DoctorCmd   `cmd:"" group:"Provision, check, mint" brief:"check running servers" next:"explain,broker config" help:"Check that running servers can enforce a policy or contract."`
 	Mint      mintcmd.MintCmd       `cmd:"" group:"Provision, check, mint" brief:"make a credential" next:"explain,revoke" help:"Make a credential for a profile of a policy or contract."`
 	Fixtures  policycmd.FixturesCmd `cmd:"" group:"Provision, check, mint" brief:"verify sample credentials" help:"Verify or write the sample credentials of a contract, which are reproducible to the byte."`
 
-	Revoke  mintcmd.RevokeCmd   `cmd:"" group:"Manage users and spaces" brief:"end a user's credentials" next:"users,mint" help:"Revoke the credentials of a user, and disconnect it."`
-	Callout logincmd.CalloutCmd `cmd:"" group:"Manage users and spaces" brief:"admit by token, certificate" help:"Let clients log in with an OIDC token, a service account, a certificate or a bearer."`
+	Revoke  mintcmd.RevokeCmd   `cmd:"" group:"Manage users and spaces" brief:"revoke a user's credentials" next:"users,mint" help:"Revoke the credentials of a user, and disconnect it."`
+	Callout logincmd.CalloutCmd `cmd:"" group:"Manage users and spaces" brief:"log in by token or cert" help:"Let clients log in with an OIDC token, a service account, a certificate or a static token."`
 	Login   logincmd.LoginCmd   `cmd:"" group:"Manage users and spaces" brief:"list or revoke such logins" help:"List the logins through a callout, revoke one, or audit them."`
 	Batch   batchcmd.BatchCmd   `cmd:"" group:"Manage users and spaces" brief:"mint or revoke in bulk" next:"audit,principal show" help:"Make many spaces, principals, endpoints, credentials and revocations from JSON lines."`
 	Rotate  mintcmd.RotateCmd   `cmd:"" group:"Manage users and spaces" brief:"replace signing keys" help:"Replace the signing key of a space, of the system account or of the operator."`
@@ -48,15 +48,15 @@ type cli struct {
 
 	Init    policycmd.InitCmd    `cmd:"" group:"State a policy" brief:"write a first policy" next:"matrix check,apply,learn" help:"Write a policy file to start from, or a contract directory."`
 	Learn   learncmd.LearnCmd    `cmd:"" group:"State a policy" brief:"add what a program needs" next:"diff,apply" help:"Watch a program, or read a server's log, and write the policy lines that it needs."`
-	Apply   applycmd.ApplyCmd    `cmd:"" group:"State a policy" brief:"put a policy into force" next:"mint,broker run,audit" help:"Put a policy file into force: plan, confirm, apply."`
+	Apply   applycmd.ApplyCmd    `cmd:"" group:"State a policy" brief:"apply a policy" next:"mint,broker run,audit" help:"Apply a policy file, after showing the plan and asking for confirmation."`
 	Probe   probecmd.ProbeCmd    `cmd:"" group:"State a policy" brief:"test it on a real broker" next:"apply,explain" help:"Try what profiles may and may not do on a real broker, and compare with the prediction."`
-	Compile policycmd.CompileCmd `cmd:"" group:"State a policy" brief:"list a profile's permissions" next:"mint,probe" help:"Print the permissions of a profile, each with the rows that give it."`
+	Compile policycmd.CompileCmd `cmd:"" group:"State a policy" brief:"list a profile's permissions" next:"mint,probe" help:"Print the permissions of a profile, each with the rows that grant it."`
 
 	Explain explaincmd.ExplainCmd `cmd:"" group:"See what is allowed" brief:"explain an error or a call" next:"learn,apply" help:"Explain an error, what a call needs, a credential, a rule or a page of the documentation."`
 	WhoCan  explaincmd.WhoCanCmd  `cmd:"" group:"See what is allowed" brief:"list who may use a subject" next:"explain,revoke" help:"List who can publish or subscribe to a subject, or read or write a stream or bucket."`
 	Users   explaincmd.UsersCmd   `cmd:"" group:"See what is allowed" brief:"list users and their expiry" next:"audit,mint,revoke" help:"List users with their expiry, what they write and read, and their worst finding."`
 	Diff    explaincmd.DiffCmd    `cmd:"" group:"See what is allowed" brief:"compare two versions" next:"apply,audit" help:"Show what access is gained and lost between two versions."`
-	Report  explaincmd.ReportCmd  `cmd:"" group:"See what is allowed" brief:"write it as one HTML page" next:"audit,diff" help:"Write one HTML page that shows who may do what, for people who use no terminal."`
+	Report  explaincmd.ReportCmd  `cmd:"" group:"See what is allowed" brief:"write it as one HTML page" next:"audit,diff" help:"Write one HTML page that shows who may do what, to share with reviewers."`
 
 	Deprovision spacecmd.DeprovisionCmd `cmd:"" group:"Wire contracts" help:"Remove what one principal or endpoint owns in a space."`
 	Cutover     cutovercmd.CutoverCmd   `cmd:"" group:"Wire contracts" help:"Move from an old contract to its successor, and check what old credentials still reach."`

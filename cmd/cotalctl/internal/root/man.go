@@ -28,7 +28,7 @@ func writeManual(w io.Writer, root *kong.Node, version string) {
 		".B cotalctl\n.I command\n[flags]\n.SH DESCRIPTION\n", roff(version))
 	manualText(w, "cotalctl compiles who may do what on your NATS into credentials, and shows what existing credentials allow. "+
 		"Start with a policy:\n\n"+app.Indented(app.PolicyStart)+"\n\n"+
-		"A contract is the long form of a policy. A space is a policy or contract in force, with its keys in ./.cotal.")
+		"A contract is the long form of a policy. A space is one deployment of a policy or contract; its keys are in ./.cotal.")
 	for _, g := range commandGroups(root) {
 		fmt.Fprintf(w, ".SH %s\n", strings.ToUpper(g.title))
 		for _, command := range g.commands {

@@ -164,11 +164,11 @@ func (f *folder) policyAdvice(a *app.App) (why, command string) {
 		if f.usersConfig != "" {
 			return "See what the policy would change in the configuration", apply + " --conf " + fileArgs(f.usersConfig) + " --plan"
 		}
-		return "Put the policy in force; it shows its plan and asks first", apply
+		return "Apply the policy; the command shows its plan and asks first", apply
 	}
 	applied, _, _, err := space.Choice{}.LoadFor(space.Place{Dir: localSpaceDir, Space: policy.Name}, space.MustExist)
 	if err != nil || !flags.SameStatements(policy, applied) {
-		return file + " has changed since it was applied. Put it in force", apply
+		return file + " has changed since it was applied. Apply it again", apply
 	}
 	if f.usersConfig != "" {
 		return "The policy is applied in " + localSpaceDir + ", which " + f.usersConfig + " does not use. See what that server allows",
@@ -197,19 +197,19 @@ func (f *folder) spaceAdvice(a *app.App, name string) (why, command string) {
 	servers, err := f.dir.Servers()
 	switch running := f.dir.Announced(a.Ctx); {
 	case running != nil && record.Plane:
-		return "A broker runs at " + running.URL + ". See who is in the space", "principal show" + which
+		return "A broker is running at " + running.URL + ". See who is in the space", "principal show" + which
 	case running != nil:
-		return "A broker runs at " + running.URL + ", and clients can connect. To check it at any time", "doctor" + which
+		return "A broker is running at " + running.URL + ", and clients can connect. To check it at any time", "doctor" + which
 	case len(servers) > 0 || err != nil || record.Contract == "":
-		return "Check that your servers are fit", "doctor" + which
+		return "Check your servers", "doctor" + which
 	case record.Contract == "aep-0.1":
-		return "No broker runs. Start one with the AEP endpoint", "aep serve" + which
+		return "No broker is running. Start one with the AEP endpoint", "aep serve" + which
 	case record.Contract == "cbqs-v2":
-		return "No broker runs. Start one with the CBQS provider", "cbqs serve" + which
+		return "No broker is running. Start one with the CBQS provider", "cbqs serve" + which
 	case record.Plane:
-		return "No broker runs. Start one with the plane and the services", "up" + which
+		return "No broker is running. Start one with the plane and the services", "up" + which
 	}
-	return "No broker runs. Start the built-in one", "broker run"
+	return "No broker is running. Start the built-in one", "broker run"
 }
 
 // fileArgs returns file names as arguments that a shell passes on unchanged and that no command takes for flags.

@@ -87,7 +87,9 @@ func noLogin(_ *Context, s *inventory.Server) []Hit {
 		h.Fix = "set verify_and_map, and list a user with permissions for each certificate"
 		h.Says += ", and tls checks only the CA"
 	}
-	h.Says += ": whoever " + who + " may do everything in $G"
+	h.Was = cmp.Or(h.Was, h.Says+": whoever "+who+" may do everything in $G")
+	h.Says += ": anyone who " + who + " may do everything in $G"
+	h.NoLogin = slices.Contains(open, client.Kind)
 	h.Headline = "Anyone who " + strings.Replace(who, "that CA", "the server's CA", 1) + " may do everything."
 	return when(len(open)+len(certified) > 0, h)
 }

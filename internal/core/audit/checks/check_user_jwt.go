@@ -224,8 +224,8 @@ func revoked(ctx *Context, u *inventory.User) (hits []Hit) {
 		switch at, ok := u.Account.JWT.Revocations[r.key]; {
 		case !ok:
 		case u.JWT.IssuedAt <= at:
-			return append(hits, Hit{Ended: true, Says: "cannot log in: the account revoked " + r.of + " at " + clock(at), Fix: "delete the credential",
-				Was: "revoked by " + r.of + " since " + clock(at) + ": the broker refuses it"})
+			return append(hits, Hit{Ended: true, Revoked: true, Says: "cannot log in: the account revoked " + r.of + " at " + clock(at),
+				Fix: "delete the credential", Was: "revoked by " + r.of + " since " + clock(at) + ": the broker refuses it"})
 		case ctx.future(u.JWT.IssuedAt):
 			hits = append(hits, Hit{Severity: Error, Says: "the revocation of " + r.of + " at " + clock(at) + " misses it: its iat is in the future",
 				Was: "its iat is in the future, so that the revocation of " + r.of + " at " + clock(at) + " does not meet it"})

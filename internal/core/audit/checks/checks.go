@@ -61,8 +61,10 @@ type Hit struct {
 	Grant    subject.Grant // zero if the hit is not about an entry
 	Witness  string        // an example subject that shows the problem
 	Ended    bool          // the credential has expired or is revoked
+	Revoked  bool          // Ended is true because the credential is revoked
 	LocksOut bool          // the server now refuses every login of the user, for a reason other than Ended
 	OffHours bool          // LocksOut is true only because it is outside the user's login hours
+	NoLogin  bool          // the client port admits every client, without a login or a certificate
 	Headline string        // first sentence of the report; set for a Door check or a server that was not judged
 
 	// If these fields are empty, they are taken from the check and from the thing that was checked.

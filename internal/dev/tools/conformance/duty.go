@@ -17,7 +17,7 @@ func (a *Answer) parseDuty(m source.Map) {
 	if kinds[a.Kind].group != groupClient {
 		for _, key := range []string{"of", "stranger"} {
 			if v := m.Get(key); v.Given() {
-				v.Fail(fmt.Sprintf("%s has no %s", a.Kind, key), "", "", "")
+				v.Reject(fmt.Sprintf("%s has no %s", a.Kind, key), "")
 			}
 		}
 		return

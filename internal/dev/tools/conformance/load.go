@@ -78,7 +78,7 @@ func (b *Book) parseSheet(r *source.Report, file string, data []byte) *Sheet {
 	case s.Section != strings.TrimSuffix(path.Base(file), ".yaml"):
 		m.Get("section").Fail(fmt.Sprintf("section %q stands in %s", s.Section, path.Base(file)), "", s.Section+".yaml", "")
 	case h == nil || !h.Accounted:
-		m.Get("section").Fail(fmt.Sprintf("section %q is not accounted for", s.Section), "", "", "mark it in "+outlineFile+": accounted: true")
+		m.Get("section").Reject(fmt.Sprintf("section %q is not accounted for", s.Section), "mark it in "+outlineFile+": accounted: true")
 	case s.Title != h.Title:
 		m.Get("title").Fail("title", fmt.Sprintf("%q", s.Title), fmt.Sprintf("%q", h.Title), "")
 	}
@@ -107,7 +107,7 @@ func parseEntry(n source.Node, section string, ordinal int) Entry {
 	for _, a := range m.Need("answers").Items() {
 		if got, ok := parseAnswer(a.InRow(want)); ok {
 			if slices.ContainsFunc(e.Answers, func(o Answer) bool { return o.same(got) }) {
-				a.Fail(fmt.Sprintf("answer %s %s is given twice", got.Kind, got.Ref), "", "", "")
+				a.Reject(fmt.Sprintf("answer %s %s is given twice", got.Kind, got.Ref), "")
 			}
 			e.Answers = append(e.Answers, got)
 		}
@@ -143,12 +143,12 @@ func parseAnswer(n source.Node) (Answer, bool) {
 	}
 	if v := m.Get("setting"); v.Given() {
 		if a.Setting = v.Text(); !k.setting {
-			v.Fail(fmt.Sprintf("%s has no setting", a.Kind), "", "", "")
+			v.Reject(fmt.Sprintf("%s has no setting", a.Kind), "")
 		}
 	}
 	if v := m.Get("issue"); v.Given() {
 		if a.Issue = int(v.Int(1, 99999)); !k.issue {
-			v.Fail(fmt.Sprintf("%s has no issue", a.Kind), "", "", "")
+			v.Reject(fmt.Sprintf("%s has no issue", a.Kind), "")
 		}
 	}
 	if n := len(strings.Fields(a.Ref)); k.words > 0 && n > k.words {

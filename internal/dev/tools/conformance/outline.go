@@ -49,7 +49,7 @@ func parseOutline(r *source.Report, file string, data []byte) *Outline {
 		case !sectionID.MatchString(h.ID):
 			f.Get("id").Fail(fmt.Sprintf("section id %q", h.ID), "", `a number such as "13.9", or a letter of an appendix`, "")
 		case o.heading(h.ID) != nil:
-			f.Get("id").Fail(fmt.Sprintf("section %s is listed twice", h.ID), "", "", "")
+			f.Get("id").Reject(fmt.Sprintf("section %s is listed twice", h.ID), "")
 		}
 		o.Sections = append(o.Sections, h)
 	}

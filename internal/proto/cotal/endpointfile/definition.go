@@ -42,7 +42,7 @@ func locateFaults(def ep.Definition, root source.Node, m source.Map) {
 	builds := func(d ep.Definition, at source.Node) bool {
 		_, _, err := d.Build()
 		if refusal, ok := errors.AsType[*ep.Error](err); ok {
-			at.Fail(refusal.Message, "", "", "see cotalctl explain cotal/endpoints")
+			at.Reject(refusal.Message, "see cotalctl explain cotal/endpoints")
 		}
 		return err == nil
 	}

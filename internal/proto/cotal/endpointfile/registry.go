@@ -55,7 +55,7 @@ func registryEndpoint(reg wire.Registry, n source.Node) {
 	name, own := m.Get("endpoint"), m.Get("name")
 	switch {
 	case own.Given() && name.Given():
-		own.Fail("the keys endpoint and name cannot be used together", "", "", "")
+		own.Reject("the keys endpoint and name cannot be used together", "")
 	case own.Given():
 		name = own
 	case !name.Given():
@@ -63,10 +63,10 @@ func registryEndpoint(reg wire.Registry, n source.Node) {
 	}
 	endpoint := name.Text()
 	if endpoint != "" && !wire.ValidEndpoint(endpoint) {
-		name.Fail(fmt.Sprintf("endpoint must be a core name such as manager, or reverse-DNS such as com.acme.deploy, not %q", endpoint), "", "", "")
+		name.Reject(fmt.Sprintf("endpoint must be a core name such as manager, or reverse-DNS such as com.acme.deploy, not %q", endpoint), "")
 	}
 	if _, twice := reg[endpoint]; twice && endpoint != "" {
-		name.Fail(fmt.Sprintf("endpoint %s is registered twice", endpoint), "", "", "")
+		name.Reject(fmt.Sprintf("endpoint %s is registered twice", endpoint), "")
 	}
 	if !m.Get("commands").Given() {
 		registryMissing(m, "commands")
@@ -80,7 +80,7 @@ func registryEndpoint(reg wire.Registry, n source.Node) {
 
 func registryMissing(m source.Map, key string) {
 	if m.IsMap() {
-		m.Fail(fmt.Sprintf("missing key %q", key), "", "", "use a serve file, or write "+registryShape)
+		m.Reject(fmt.Sprintf("missing key %q", key), "use a serve file, or write "+registryShape)
 	}
 }
 
@@ -95,15 +95,15 @@ func registryCommand(commands map[string]wire.EndpointCommand, n source.Node) {
 	switch _, twice := commands[command]; {
 	case command == "":
 	case !wire.ValidCommand(command):
-		name.Fail(fmt.Sprintf("command %q must be 1 to 32 characters from a-z 0-9 -", command), "", "", "")
+		name.Reject(fmt.Sprintf("command %q must be 1 to 32 characters from a-z 0-9 -", command), "")
 	case twice:
-		name.Fail(fmt.Sprintf("command %s is registered twice", command), "", "", "")
+		name.Reject(fmt.Sprintf("command %s is registered twice", command), "")
 	}
 	c := wire.EndpointCommand{Class: m.Need("class").OneOf(wire.ClassEphemeral, wire.ClassJournal), Action: m.Get("action").Bool()}
 	c.Rails = registryRails(m.Get("rails"), c.Class)
 	c.Targets = registryTargets(m.Get("targets"))
 	if c.Action && c.Class == wire.ClassEphemeral { // §13.6: an action command's submissions are class: journal
-		m.Get("action").Fail("an action must have the class journal, not ephemeral", "", "", "")
+		m.Get("action").Reject("an action must have the class journal, not ephemeral", "")
 	}
 	commands[command] = c
 }
@@ -112,7 +112,7 @@ func registryCommand(commands map[string]wire.EndpointCommand, n source.Node) {
 func registryRails(n source.Node, class string) []string {
 	switch {
 	case class == wire.ClassJournal && n.Given():
-		n.Fail("a journaled command cannot have rails", "", "", "remove rails; submissions use subjects of their own")
+		n.Reject("a journaled command cannot have rails", "remove rails; submissions use subjects of their own")
 		return nil
 	case class == wire.ClassJournal:
 		return nil
@@ -123,7 +123,7 @@ func registryRails(n source.Node, class string) []string {
 	for _, item := range n.Items() {
 		rail := item.OneOf("one", "all", "inst")
 		if slices.Contains(out, rail) {
-			item.Fail("rails lists "+rail+" twice", "", "", "")
+			item.Reject("rails lists "+rail+" twice", "")
 		}
 		out = append(out, rail)
 	}
@@ -142,9 +142,9 @@ func registryTargets(n source.Node) []string {
 		form := registryTarget(item)
 		switch {
 		case form == wire.Untargeted && len(items) > 1:
-			item.Fail("targets cannot list both untargeted and modes", "", "", "write targets: [untargeted], or only the modes (§13.7)")
+			item.Reject("targets cannot list both untargeted and modes", "write targets: [untargeted], or only the modes (§13.7)")
 		case form != "" && slices.Contains(out, form):
-			item.Fail("targets lists "+form+" twice", "", "", "")
+			item.Reject("targets lists "+form+" twice", "")
 		}
 		out = append(out, form)
 	}
@@ -153,7 +153,7 @@ func registryTargets(n source.Node) []string {
 
 func registryTarget(n source.Node) string {
 	if n.IsText() && n.Text() == "any" {
-		n.Fail("a handle never grants the mode any", "", "", "leave it out of targets")
+		n.Reject("a handle never grants the mode any", "leave it out of targets")
 		return ""
 	}
 	return n.OneOf(targetForms...)

@@ -39,9 +39,10 @@ func checkKeywords(schema source.Node) {
 				checkKeywords(named.Value)
 			}
 		case !slices.Contains(valueKeywords, f.Name) && !strings.HasPrefix(f.Name, "x-"):
-			f.Key.Fail(fmt.Sprintf("%.80q is not a keyword of JSON Schema 2020-12, and would check nothing", f.Name), "", "",
+			f.Key.Reject(fmt.Sprintf("%.80q is not a keyword of JSON Schema 2020-12, and would check nothing", f.Name),
 				cmp.Or(source.Suggest(f.Name, slices.Concat(valueKeywords, namingKeywords, schemaKeywords)),
 					"the fields of an object belong under properties; a note of your own begins with x-"))
+
 		}
 	}
 }

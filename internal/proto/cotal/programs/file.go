@@ -61,7 +61,7 @@ func Load(ctx context.Context, path string) ([]Program, error) {
 	for _, f := range source.Parse(&report, path, text).Map("programs").Need("programs").Entries() {
 		p := readProgram(f, dir)
 		if i := slices.IndexFunc(list, func(q Program) bool { return q.Endpoint == p.Endpoint && q.Instance == p.Instance }); i >= 0 && p.Endpoint != "" {
-			f.Key.Fail("the programs "+list[i].Name+" and "+p.Name+" run the same instance", "", "", "name another instance with the key instance")
+			f.Key.Reject("the programs "+list[i].Name+" and "+p.Name+" run the same instance", "name another instance with the key instance")
 		}
 		list = append(list, p)
 	}
@@ -72,7 +72,7 @@ func Load(ctx context.Context, path string) ([]Program, error) {
 func readProgram(f source.Field, dir string) Program {
 	p := Program{Program: manager.Program{Name: f.Name}, Dir: dir, Run: runSelf}
 	if !validName(f.Name) {
-		f.Key.Fail("the program name "+quoted(f.Name)+" must be 1 to 64 characters from A-Z a-z 0-9 _", "", "", "")
+		f.Key.Reject("the program name "+quoted(f.Name)+" must be 1 to 64 characters from A-Z a-z 0-9 _", "")
 	}
 	var m source.Map
 	switch agent, endpoint := f.Value.Has("agent"), f.Value.Has("endpoint"); {
@@ -84,13 +84,13 @@ func readProgram(f source.Field, dir string) Program {
 		p.readInstance(m)
 	default:
 		f.Value.Map("command", "env", "agent", "calls", "max", "endpoint", "instance", "run", "idle") // reports a misspelt key
-		f.Key.Fail("a program needs exactly one of the keys agent and endpoint", "", "", "an agent without grants has agent: {}")
+		f.Key.Reject("a program needs exactly one of the keys agent and endpoint", "an agent without grants has agent: {}")
 		return p
 	}
 	p.readCommand(m.Need("command"))
 	for _, variable := range m.Get("env").Entries() {
 		if variable.Name == "" || strings.Contains(variable.Name, "=") {
-			variable.Key.Fail(quoted(variable.Name)+" is not a valid name for an environment variable", "", "", "a name cannot be empty or contain =")
+			variable.Key.Reject(quoted(variable.Name)+" is not a valid name for an environment variable", "a name cannot be empty or contain =")
 		}
 		p.Env = append(p.Env, variable.Name+"="+variable.Value.Text())
 	}
@@ -109,7 +109,7 @@ func (p *Program) readCommand(n source.Node) {
 		p.Command[0] = filepath.Join(p.Dir, name)
 	}
 	if _, err := exec.LookPath(p.Command[0]); err != nil {
-		words[0].Fail("command "+quoted(words[0].Text())+" is not an executable file", "", "", "a path is relative to this file; a bare name is looked up in PATH")
+		words[0].Reject("command "+quoted(words[0].Text())+" is not an executable file", "a path is relative to this file; a bare name is looked up in PATH")
 	}
 }
 
@@ -126,10 +126,10 @@ func (p *Program) readAgent(m source.Map) {
 func (p *Program) readInstance(m source.Map) {
 	p.Endpoint = readEndpoint(m.Get("endpoint"))
 	if wire.ValidEndpoint(p.Endpoint) && registration.Reserved(p.Endpoint) {
-		m.Get("endpoint").Fail("endpoint must be a name such as com.acme.dice, not "+quoted(p.Endpoint), "", "", "names of one label are reserved")
+		m.Get("endpoint").Reject("endpoint must be a name such as com.acme.dice, not "+quoted(p.Endpoint), "names of one label are reserved")
 	}
 	if p.Instance = cmp.Or(m.Get("instance").Text(), registration.FirstInstance); !wire.ValidCommand(p.Instance) {
-		m.Get("instance").Fail("instance "+quoted(p.Instance)+" must be 1 to 25 characters from a-z 0-9 -", "", "", "")
+		m.Get("instance").Reject("instance "+quoted(p.Instance)+" must be 1 to 25 characters from a-z 0-9 -", "")
 	}
 	p.Run = cmp.Or(m.Get("run").OneOf(runServe, runLines, runSelf), runServe)
 	p.Idle = cmp.Or(m.Get("idle").Duration(), defaultIdle)
@@ -138,7 +138,7 @@ func (p *Program) readInstance(m source.Map) {
 func readEndpoint(n source.Node) string {
 	name := n.Text()
 	if n.IsText() && !wire.ValidEndpoint(name) {
-		n.Fail("endpoint must be a name such as com.acme.dice, not "+quoted(name), "", "", "")
+		n.Reject("endpoint must be a name such as com.acme.dice, not "+quoted(name), "")
 	}
 	return name
 }
