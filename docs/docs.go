@@ -5,5 +5,5 @@ import "embed"
 
 // Files are the pages, by their path below this directory, and the hooks that they tell of.
 //
-//go:embed *.md adr/*.md aep/*.md backup/*.md callout/*.md cbqs/*.md cotal/*.md doctor/*.md hooks invariants/*.md learn/*.md plane/*.md
+//go:embed *.md */*.md hooks
 var Files embed.FS
