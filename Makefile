@@ -15,7 +15,7 @@ absolute = $(if $1,$(if $(filter /%,$(firstword $1)),,$(CURDIR)/)$1)
 PAGE := internal/tool/report/testdata/browser
 
 .DEFAULT_GOAL := build
-.PHONY: build tour test test-integration test-race test-long doctor-faults lint release installed fuzz bench mutants demo interop clients browser fixtures drift api check clean
+.PHONY: build tour test test-integration test-race test-long doctor-faults lint release installed fuzz bench mutants demo interop clients browser pictures fixtures drift api check clean
 
 # Leaves out the debugger's symbols, which are a quarter of the size. Stack traces and profiles keep their function names.
 build:
@@ -117,6 +117,10 @@ browser: $(PAGE)/node_modules
 %/node_modules: %/package-lock.json
 	cd $* && npm ci
 	touch $@
+
+# Draws the pictures of docs/images from their sources and from what the program prints. It needs Graphviz and Chromium.
+pictures:
+	$(GO) test -tags integration -count=1 ./cmd/cotalctl/internal/root -run '^TestPicture' -pictures
 
 # Rewrites fixtures/jwt after a change of the contract or the compiler; the diff says by how many bytes.
 fixtures:

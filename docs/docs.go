@@ -3,7 +3,7 @@ package docs
 
 import "embed"
 
-// Files are the pages, by their path below this directory, and the hooks that they tell of.
+// Files are the pages, by their path below this directory, the hooks that they describe, and the table of old page names.
 //
-//go:embed *.md */*.md hooks
+//go:embed *.md */*.md hooks moved.txt
 var Files embed.FS

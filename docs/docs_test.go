@@ -22,7 +22,7 @@ var (
 func TestLinks(t *testing.T) {
 	repo := os.DirFS("..")
 	pages, anchors := map[string]string{}, map[string][]string{}
-	for _, pattern := range []string{"*.md", "examples/*.md", "docs/*.md", "docs/*/*.md"} {
+	for _, pattern := range []string{"*.md", "examples/*.md", "conformance/*.md", "docs/*.md", "docs/*/*.md"} {
 		names, _ := fs.Glob(repo, pattern)
 		for _, name := range names {
 			data, err := fs.ReadFile(repo, name)
@@ -51,5 +51,23 @@ func TestLinks(t *testing.T) {
 				t.Errorf("%s: %s: no such heading", name, m[1])
 			}
 		}
+	}
+}
+
+// TestSize keeps the manual short enough to be read in an afternoon. The reference and the pages of single checks are for look-up.
+func TestSize(t *testing.T) {
+	const mostPages, mostWords = 50, 66000
+	pages, words := 0, 0
+	err := fs.WalkDir(Files, ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || path.Ext(name) != ".md" || slices.Contains([]string{"reference", "invariants", "doctor"}, path.Dir(name)) {
+			return err
+		}
+		text, err := Files.ReadFile(name)
+		pages, words = pages+1, words+len(strings.Fields(string(text)))
+		return err
+	})
+	t.Logf("%d pages, %d words", pages, words)
+	if err != nil || pages == 0 || pages > mostPages || words > mostWords {
+		t.Errorf("got %d pages with %d words (%v), want at most %d with %d", pages, words, err, mostPages, mostWords)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
-	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/tool/manual"
 )
@@ -25,7 +24,7 @@ type explainDocument struct {
 	Pages  []pageDocument `json:"pages"`
 }
 
-// explainPages prints the named pages, or the list of all.
+// explainPages prints the named pages. Without a name it prints the table of contents, and in JSON the list of all pages and rules.
 func (c *ExplainCmd) explainPages(a *app.App, pages manual.Manual) error {
 	doc := explainDocument{Schema: "cotalctl/explain/v1", Pages: []pageDocument{}}
 	for _, word := range c.What {
@@ -39,7 +38,7 @@ func (c *ExplainCmd) explainPages(a *app.App, pages manual.Manual) error {
 		doc.Pages = append(doc.Pages, pageDocument{page.Name, page.Title, pages.Text(page)})
 	}
 	if len(c.What) == 0 {
-		for _, page := range pages {
+		for _, page := range pages.Pages {
 			doc.Pages = append(doc.Pages, pageDocument{Name: page.Name, Title: page.Title})
 		}
 	}
@@ -47,7 +46,7 @@ func (c *ExplainCmd) explainPages(a *app.App, pages manual.Manual) error {
 	case c.JSON():
 		return app.WriteJSON(a.Stdout, doc)
 	case len(c.What) == 0:
-		return listPages(a, doc.Pages)
+		return printContents(a, pages)
 	}
 	for i, page := range doc.Pages {
 		if i > 0 {
@@ -60,18 +59,16 @@ func (c *ExplainCmd) explainPages(a *app.App, pages manual.Manual) error {
 
 // noPage returns the error for an unknown page, with a suggestion.
 func noPage(pages manual.Manual, word string) error {
-	names := slice.Map(pages, func(page manual.Page) string { return page.Name })
+	names := slice.Map(pages.Pages, func(page manual.Page) string { return page.Name })
 	hint := source.Suggest(word, names)
 	if hint == "" {
 		hint = source.Suggest(strings.ToUpper(word), names)
 	}
-	return exit.Usage(fmt.Errorf("%q is no code or page", word), strings.TrimSpace(hint+" cotalctl explain lists them"))
+	return exit.Usage(fmt.Errorf("%q is not a code or a page", word), strings.TrimSpace(hint+" cotalctl explain lists the pages"))
 }
 
-func listPages(a *app.App, pages []pageDocument) error {
+func printContents(a *app.App, pages manual.Manual) error {
 	w := tabwriter.NewWriter(a.Stdout, 0, 0, 2, ' ', 0)
-	for _, page := range pages {
-		fmt.Fprintf(w, "%s\t%s\n", page.Name, textfmt.Shorten(page.Title, 2*app.ListedTitle))
-	}
+	fmt.Fprintf(w, "%s\nRead a page with: %sPAGE. The code of a check, such as A001 or D004, is a page too.\n", pages.Contents(), manual.Command)
 	return w.Flush()
 }

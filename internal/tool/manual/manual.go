@@ -1,5 +1,5 @@
-// Package manual finds documentation pages by name or rule code (manual.go), and renders them for a terminal without a checkout (text.go).
-// The pages themselves are in docs.
+// Package manual finds documentation pages by name or rule code (manual.go) or by the name that they had in an earlier release (moved.go),
+// and renders them for a terminal without a checkout (text.go). The pages themselves are in docs.
 package manual
 
 import (
@@ -14,7 +14,7 @@ import (
 
 // Page is a whole page, or the section of a page that describes one rule.
 type Page struct {
-	Name  string // the lookup key: "A001", "contract-format", "adr/0007"
+	Name  string // the lookup key: "A001", "contract-format", "design/keys"
 	Title string
 	file  string
 	text  string
@@ -24,22 +24,30 @@ var (
 	ruleFile    = regexp.MustCompile(`^(?:invariants|doctor)/([A-Z][0-9]{3})\.md$`)
 	ruleSection = regexp.MustCompile(`(?m)^## ([A-Z][0-9]{3})$`)
 	ruleCode    = regexp.MustCompile(`^[A-Z][0-9]{3}$`)
-	heading     = regexp.MustCompile(`(?m)^# (?:[0-9]+\. )?(.+)$`)
+	heading     = regexp.MustCompile(`(?m)^# (.+)$`)
 	escape      = regexp.MustCompile(`\\([*_|])`)
 	decision    = regexp.MustCompile(`^(adr/[0-9]{4})-.*\.md$`)
 )
 
-// Manual holds all pages: the rules sorted by code, then the others by name.
-type Manual []Page
+// Manual is the documentation.
+type Manual struct {
+	Pages    []Page // the rules sorted by code, then the others by name
+	oldNames string // the text of movedFile
+}
 
 // Read reads the pages from the directory of the documentation.
 func Read(docs fs.FS) (Manual, error) {
-	var rules, others Manual
+	var m Manual
+	var rules, others []Page
 	err := fs.WalkDir(docs, ".", func(file string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
 		data, err := fs.ReadFile(docs, file)
+		if file == movedFile {
+			m.oldNames = string(data)
+			return err
+		}
 		page := Page{Name: nameOf(file), file: file, text: string(data)}
 		page.Title = titleOf(page.text, page.Name)
 		if ruleFile.MatchString(file) {
@@ -47,27 +55,37 @@ func Read(docs fs.FS) (Manual, error) {
 			return err
 		}
 		others = append(others, page)
-		if path.Dir(file) == "invariants" {
+		if strings.HasPrefix(file, "reference/invariants-") {
 			rules = append(rules, sections(page)...)
 		}
 		return err
 	})
-	for _, pages := range []Manual{rules, others} {
+	for _, pages := range [][]Page{rules, others} {
 		slices.SortFunc(pages, func(a, b Page) int { return cmp.Compare(a.Name, b.Name) })
 	}
-	return append(rules, others...), err
+	m.Pages = append(rules, others...)
+	return m, err
 }
 
 // section reports whether the page is only a part of its file.
 func (p *Page) section() bool { return strings.HasPrefix(p.text, "## ") }
 
-// Find returns the named page, ignoring case, or nil.
+// Find returns the page that has the name or had it, ignoring case, or nil.
 func (m Manual) Find(name string) *Page {
-	at := slices.IndexFunc(m, func(p Page) bool { return strings.EqualFold(p.Name, name) })
+	at := slices.IndexFunc(m.Pages, func(p Page) bool { return strings.EqualFold(p.Name, name) })
+	if at < 0 {
+		return m.moved(name)
+	}
+	return &m.Pages[at]
+}
+
+// inFile returns the page that is the whole file, or nil.
+func (m Manual) inFile(file string) *Page {
+	at := slices.IndexFunc(m.Pages, func(p Page) bool { return p.file == file && !p.section() })
 	if at < 0 {
 		return nil
 	}
-	return &m[at]
+	return &m.Pages[at]
 }
 
 // Cited is [Manual.Find] that also accepts citations: "docs/ci.md#anchor", a published URL or "ADR 8".
@@ -77,7 +95,7 @@ func (m Manual) Cited(text string) *Page {
 	}
 	file, anchor, _ := strings.Cut(strings.TrimPrefix(text, published), "#")
 	file = strings.TrimPrefix(path.Clean(file), "docs/")
-	if rule := m.Find(anchor); rule != nil && rule.file == file {
+	if rule := m.Find(anchor); rule != nil && rule.section() {
 		return rule
 	}
 	return cmp.Or(m.Find(nameOf(file)), m.Find(file+"/README"))
@@ -95,7 +113,7 @@ func nameOf(file string) string {
 	return strings.TrimSuffix(file, ".md")
 }
 
-// titleOf returns a page's first heading, or a script's first comment, without a leading code or number.
+// titleOf returns a page's first heading, or a script's first comment, without a leading code.
 func titleOf(text, name string) string {
 	m := heading.FindStringSubmatch(text)
 	if m == nil {
@@ -108,8 +126,8 @@ func titleOf(text, name string) string {
 func plain(line string) string { return escape.ReplaceAllString(line, "$1") }
 
 // sections splits a page into one Page per rule. The line below a rule's heading becomes its title.
-func sections(p Page) Manual {
-	var out Manual
+func sections(p Page) []Page {
+	var out []Page
 	at := ruleSection.FindAllStringSubmatchIndex(p.text, -1)
 	for i, m := range at {
 		end := len(p.text)

@@ -60,20 +60,20 @@ func TestLinksLead(t *testing.T) {
 	t.Parallel()
 	pages := shipped(t)
 	checked := 0
-	for i := range pages {
-		text := pages.Text(&pages[i])
+	for _, page := range pages.Pages {
+		text := pages.Text(&page)
 		if m := relative.FindString(text); m != "" {
-			t.Errorf("%s: %s leads nowhere", pages[i].Name, m)
+			t.Errorf("%s: %s leads nowhere", page.Name, m)
 		}
 		_, also, _ := strings.Cut(text, "\n## See also\n")
 		for line := range strings.Lines(also) {
 			_, to, _ := strings.Cut(strings.TrimSpace(line), ": ")
 			if name, ok := strings.CutPrefix(to, manual.Command); ok && pages.Find(name) == nil {
-				t.Errorf("%s: %s is no page", pages[i].Name, to)
+				t.Errorf("%s: %s is no page", page.Name, to)
 			}
 			if file, ok := strings.CutPrefix(to, "https://github.com/cotalctl/cotalctl/blob/main/docs/"); ok {
 				if _, err := fs.Stat(docs.Files, file); err == nil {
-					t.Errorf("%s: %s is a page of the command", pages[i].Name, to)
+					t.Errorf("%s: %s is a page of the command", page.Name, to)
 				}
 			}
 			checked++
@@ -89,29 +89,29 @@ func TestText(t *testing.T) {
 	pages, err := manual.Read(fstest.MapFS{
 		"invariants/A001.md": {Data: []byte("# A001: open\n\nSee [the\nformat](../format.md#lists), [A002](A002.md), [below](#why), [the code](../../audit/a.go)\nand [jwt](https://jwt.io).\n\n" +
 			"```\n[x](y.md)\n```\n")},
-		"invariants/A002.md":  {Data: []byte("# A002: shut\n")},
-		"invariants/depot.md": {Data: []byte("# Depot\n\n## C100\n\na \\* is closed.\n\n## C101\n\nnext.\n")},
-		"format.md":           {Data: []byte("<!-- made -->\n# The format\n\n[why](adr/0001-why.md), [C100](invariants/depot.md#c100), [first](https://github.com/cotalctl/cotalctl/blob/main/docs/invariants/A001.md#why)\n")},
-		"adr/0001-why.md":     {Data: []byte("# 1. Why\n")},
-		"hooks/before":        {Data: []byte("#!/bin/sh\n# Runs [it](it)\n")},
+		"invariants/A002.md":            {Data: []byte("# A002: shut\n")},
+		"reference/invariants-depot.md": {Data: []byte("# Depot\n\n## C100\n\na \\* is closed.\n\n## C101\n\nnext.\n")},
+		"format.md":                     {Data: []byte("<!-- made -->\n# The format\n\n![why](design/why.md), [C100](reference/invariants-depot.md#c100), [first](https://github.com/cotalctl/cotalctl/blob/main/docs/invariants/A001.md#why)\n")},
+		"design/why.md":                 {Data: []byte("# Why\n")},
+		"hooks/before":                  {Data: []byte("#!/bin/sh\n# Runs [it](it)\n")},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	got := map[string][2]string{}
-	for i := range pages {
-		got[pages[i].Name] = [2]string{pages[i].Title, pages.Text(&pages[i])}
+	for _, page := range pages.Pages {
+		got[page.Name] = [2]string{page.Title, pages.Text(&page)}
 	}
 	want := map[string][2]string{
 		"A001": {"open", "# A001: open\n\nSee the\nformat, A002, below, the code\nand jwt.\n\n```\n[x](y.md)\n```\n\n## See also\n\n" +
 			"- the format: cotalctl explain format\n- the code: https://github.com/cotalctl/cotalctl/blob/main/audit/a.go\n- jwt: https://jwt.io\n"},
-		"A002":             {"shut", "# A002: shut\n"},
-		"C100":             {"a * is closed", "## C100\n\na * is closed.\n\n"},
-		"C101":             {"next", "## C101\n\nnext.\n"},
-		"invariants/depot": {"Depot", "# Depot\n\n## C100\n\na * is closed.\n\n## C101\n\nnext.\n"},
-		"format":           {"The format", "# The format\n\nwhy, C100, first\n\n## See also\n\n- why: cotalctl explain adr/0001\n- first: cotalctl explain A001\n"},
-		"adr/0001":         {"Why", "# 1. Why\n"},
-		"hooks/before":     {"Runs [it](it)", "#!/bin/sh\n# Runs [it](it)\n"},
+		"A002":                       {"shut", "# A002: shut\n"},
+		"C100":                       {"a * is closed", "## C100\n\na * is closed.\n\n"},
+		"C101":                       {"next", "## C101\n\nnext.\n"},
+		"reference/invariants-depot": {"Depot", "# Depot\n\n## C100\n\na * is closed.\n\n## C101\n\nnext.\n"},
+		"format":                     {"The format", "# The format\n\nwhy, C100, first\n\n## See also\n\n- why: cotalctl explain design/why\n- first: cotalctl explain A001\n"},
+		"design/why":                 {"Why", "# Why\n"},
+		"hooks/before":               {"Runs [it](it)", "#!/bin/sh\n# Runs [it](it)\n"},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

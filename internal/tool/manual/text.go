@@ -14,7 +14,7 @@ const Command = "cotalctl explain "
 const published = "https://github.com/cotalctl/cotalctl/blob/main/"
 
 var (
-	link    = regexp.MustCompile(`\[([^\]]+)\]\(([^)\s]+)\)`)
+	link    = regexp.MustCompile(`!?\[([^\]]+)\]\(([^)\s]+)\)`)
 	fence   = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
 	comment = regexp.MustCompile(`(?s)<!--.*?-->\n*`)
 )
@@ -52,6 +52,24 @@ func (m Manual) Text(p *Page) string {
 	return strings.TrimRight(out.String(), "\n") + "\n\n## See also\n\n" + strings.Join(also, "")
 }
 
+// contentsLine matches a heading of the manual's first page, or a line of a table that begins with a link to a page.
+var contentsLine = regexp.MustCompile(`(?m)^## (.+)$|^\| \[[^\]]+\]\(([^).]+)\.md\) \| (.+) \|$`)
+
+// Contents returns the table of contents, as the first page of the manual has it. A tab separates each name from its description.
+func (m Manual) Contents() string {
+	var out strings.Builder
+	heading := ""
+	for _, line := range contentsLine.FindAllStringSubmatch(m.Find("README").text, -1) {
+		if line[1] != "" {
+			heading = line[1] + "\n"
+			continue
+		}
+		out.WriteString(heading + "  " + line[2] + "\t" + line[3] + "\n")
+		heading = ""
+	}
+	return out.String()
+}
+
 // leads returns the command or URL that shows the target of a link on page p.
 func (m Manual) leads(p *Page, target string) string {
 	address, anchor, _ := strings.Cut(target, "#")
@@ -66,8 +84,8 @@ func (m Manual) leads(p *Page, target string) string {
 	if rule := m.Find(anchor); rule != nil && rule.file == file {
 		return Command + rule.Name
 	}
-	if at := slices.IndexFunc(m, func(p Page) bool { return p.file == file && !p.section() }); at >= 0 {
-		return Command + m[at].Name
+	if page := m.inFile(file); page != nil {
+		return Command + page.Name
 	}
 	return published + path.Join("docs", file)
 }

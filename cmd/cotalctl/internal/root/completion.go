@@ -131,8 +131,8 @@ func complete(node *kong.Node, words []string) []candidate {
 // pageNames are the arguments of explain.
 func pageNames() []candidate {
 	pages, _ := manual.Read(docs.Files) // completion cannot show errors; explain reports this one
-	out := make([]candidate, len(pages))
-	for i, page := range pages {
+	out := make([]candidate, len(pages.Pages))
+	for i, page := range pages.Pages {
 		out[i] = candidate{page.Name, textfmt.Shorten(page.Title, app.ListedTitle)}
 	}
 	return out

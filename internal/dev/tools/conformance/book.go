@@ -64,7 +64,6 @@ const (
 	groupShown
 	groupChecked
 	groupDecided
-	groupService
 	groupClient
 	groupStates
 	groupOpen
@@ -75,8 +74,7 @@ var groups = []struct{ head, means string }{
 	groupData:    {"contract", "a row, grammar, record kind, resource, consumer, invariant, profile or residual of the contract"},
 	groupShown:   {"shown", "a Go test or a script test shows it, on a live broker where the broker decides"},
 	groupChecked: {"checked", "`audit` finds the violation in a credential, or `doctor` in a cluster"},
-	groupDecided: {"decided", "a decision record in [docs/adr](adr/README.md)"},
-	groupService: {"service", "a broker-side service that is to be built; nothing here enforces it until then"},
+	groupDecided: {"decided", "a section of the manual, or a [departure](departures.md), gives the decision and its reason"},
 	groupClient:  {"client", "a duty of a caller, an endpoint or a trusted service at run time: whose, and what"},
 	groupStates:  {"states", "the sentence asserts nothing of its own: a definition, a description, a reason"},
 	groupOpen:    {"open", "nothing answers it yet, or not all of it"},
@@ -110,8 +108,7 @@ var kinds = map[string]kind{
 	"script":    {group: groupShown, label: "script"},
 	"check":     {group: groupChecked, label: "doctor"},
 	"hygiene":   {group: groupChecked, label: "audit"},
-	"decision":  {group: groupDecided, label: "ADR"},
-	"plugin":    {group: groupService, label: "service to be built:", words: 8, issue: true},
+	"decision":  {group: groupDecided, label: "decided:"},
 	"client":    {group: groupClient, label: "client:", words: 8},
 	"states":    {group: groupStates, label: "states:", words: 6},
 	"open":      {group: groupOpen, label: "open:", words: 30, issue: true},

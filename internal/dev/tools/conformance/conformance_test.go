@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-const sampleDir = "docs/conformance/depot"
+const sampleDir = "conformance/depot"
 
 // judge runs the checks of TestShipped on any tree: load, references and lock.
 func judge(tree fstest.MapFS, c *contract.Contract) error {
@@ -84,7 +84,7 @@ func TestBrokenFixtures(t *testing.T) {
 		{"party of a row", keys, "{row: KEY-PUT}", "{row: KEY-PUT, of: caller}", "row has no of"},
 		{"long stranger", grants, "of: caller", "of: caller, stranger: a b c d e f g h i j k l m", "stranger, got 13 words"},
 		{"duties grow", keys, "{states: a description}", "{client: looks, of: service}", "neither a test nor stranger, got 2, want at most 1"},
-		{"duty shown", grants, "{plugin: ledger, issue: 6}", "{script: drift}", "duties without a test, got 1, want 0"},
+		{"duty shown", grants, "of: caller}", "of: caller}, {script: drift}", "duties without a test, got 1, want 0"},
 		{"duty of a stranger", grants, "of: caller", "of: caller, stranger: theirs", "duties without a test, got 1, want 0"},
 		{"states with more", keys, "{states: a description}", "{states: x}, {row: KEY-PUT}", "states beside another answer"},
 		{"setting of a row", keys, "{row: KEY-PUT}", "{row: KEY-PUT, setting: x}", "row has no setting"},
@@ -99,7 +99,7 @@ func TestBrokenFixtures(t *testing.T) {
 		{"script", grants, "script: drift", "script: drifts", `script "drifts" does not exist`},
 		{"check", "docs/doctor/D001.md", "D001", "D002", `check "D001" does not exist`},
 		{"hygiene", "internal/core/audit/checks/codes.go", "A001", "A002", `hygiene "A001" does not exist`},
-		{"decision", grants, `"0001"`, `"0009"`, `decision "0009" does not exist`},
+		{"decision", grants, "#who-reads", "#who-writes", `decision "docs/design/depot.md#who-writes" does not exist`},
 		{"section of another file", keys, `section: "2.1"`, "section: A", `section "A" stands in 2.1.yaml`},
 		{"section not accounted for", outline, "title: Grants, accounted: true", "title: Grants", `section "A" is not accounted for`},
 		{"section without a sheet", outline, "title: Depot", "title: Depot, accounted: true", "there is no 2.yaml"},
@@ -244,12 +244,12 @@ func TestPage(t *testing.T) {
 	got := string(Page([]*Book{b}, map[string]*Known{"depot": known}))
 	for _, want := range []string{
 		"## depot: Depot Protocol 1\n",
-		"| §2.1 Keys | 4 | 2 | 1 | 1 | 0 | 0 | 0 | 1 | 1 |\n| Appendix A: Grants | 2 | 1 | 1 | 0 | 1 | 1 | 1 | 0 | 0 |\n" +
-			"| **all** | **6** | **3** | **2** | **1** | **1** | **1** | **1** | **1** | **1** |\n",
+		"| §2.1 Keys | 4 | 2 | 1 | 1 | 0 | 0 | 1 | 1 |\n| Appendix A: Grants | 2 | 1 | 1 | 0 | 1 | 1 | 0 | 0 |\n" +
+			"| **all** | **6** | **3** | **2** | **1** | **1** | **1** | **1** | **1** |\n",
 		"| 2.1-001 | MUST | a\\|b &lt;c> \\* | row `KEY-PUT`; invariant `C101` |\n",
 		"| 2.1-002 | never | no reuse | resource `shelf` `deny_delete`; test `depot.TestKeys` |\n",
-		"| A-001 | SHALL | the keeper | script `drift`; [ADR 1](adr/0001-readers.md); consumer `pullD` `filter` |\n",
-		"| A-002 | REQUIRED | others | client: readers compare digests (caller); service to be built: ledger (issue 6) |\n",
+		"| A-001 | SHALL | the keeper | script `drift`; decided: [Who reads](../docs/design/depot.md#who-reads); consumer `pullD` `filter` |\n",
+		"| A-002 | REQUIRED | others | client: readers compare digests (caller) |\n",
 		"| caller | 1 | 0 | 0 | 1 |\n| endpoint | 0 | 0 | 0 | 0 |\n",
 		"### Open\n\n| sentence | in words | why | issue |\n|---|---|---|---|\n| 2.1-004 | writers | nobody looks | 4 |\n",
 	} {

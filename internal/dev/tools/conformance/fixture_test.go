@@ -49,23 +49,23 @@ sentences:
 const sampleGrants = `section: A
 title: Grants
 sentences:
-  - {id: "A-001", digest: "DIGEST5", must: SHALL, words: the keeper, answers: [{script: drift}, {decision: "0001"}, {consumer: pullD, setting: filter}]}
-  - {id: "A-002", digest: "DIGEST6", must: REQUIRED, words: others, answers: [{client: readers compare digests, of: caller}, {plugin: ledger, issue: 6}]}
+  - {id: "A-001", digest: "DIGEST5", must: SHALL, words: the keeper, answers: [{script: drift}, {decision: "docs/design/depot.md#who-reads"}, {consumer: pullD, setting: filter}]}
+  - {id: "A-002", digest: "DIGEST6", must: REQUIRED, words: others, answers: [{client: readers compare digests, of: caller}]}
 `
 
 // sample returns the files of the made-up tree with the digests filled in, after one replacement in one file.
 func sample(t *testing.T, file, from, to string) fstest.MapFS {
 	t.Helper()
 	files := map[string]string{
-		"docs/conformance/depot/sections.yaml":  sampleOutline,
-		"docs/conformance/depot/2.1.yaml":       sampleKeys,
-		"docs/conformance/depot/A.yaml":         sampleGrants,
-		"docs/conformance/depot/sentences.lock": sampleLock(t),
-		"docs/adr/0001-readers.md":              "",
-		"depot/keys_test.go":                    "func TestKeys(t *testing.T) {\n",
-		"testdata/script/drift.txtar":           "",
-		"internal/core/audit/checks/codes.go":   "const a = \"A001\"\n",
-		"docs/doctor/D001.md":                   "# D001 fan-out complete\n",
+		"conformance/depot/sections.yaml":     sampleOutline,
+		"conformance/depot/2.1.yaml":          sampleKeys,
+		"conformance/depot/A.yaml":            sampleGrants,
+		"conformance/depot/sentences.lock":    sampleLock(t),
+		"docs/design/depot.md":                "# Depot\n\n## Who reads\n",
+		"depot/keys_test.go":                  "func TestKeys(t *testing.T) {\n",
+		"testdata/script/drift.txtar":         "",
+		"internal/core/audit/checks/codes.go": "const a = \"A001\"\n",
+		"docs/doctor/D001.md":                 "# D001 fan-out complete\n",
 	}
 	out := fstest.MapFS{}
 	hit := file == ""

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/tool/manual"
 )
 
 // Known lists the references that exist, by kind of answer.
@@ -108,13 +109,13 @@ func addAll[V any](k *Known, kind string, m map[string]V) {
 }
 
 var (
-	testFunc  = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)[A-Za-z0-9_]+)\(\w+ \*testing\.`)
-	codeText  = regexp.MustCompile(`(?:=|Code:) "(A\d{3})"`)
-	checkHead = regexp.MustCompile(`\A# (D\d{3}) `)
-	adrFile   = regexp.MustCompile(`^(\d{4})-.*\.md$`)
+	testFunc   = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)[A-Za-z0-9_]+)\(\w+ \*testing\.`)
+	codeText   = regexp.MustCompile(`(?:=|Code:) "(A\d{3})"`)
+	checkHead  = regexp.MustCompile(`\A# (D\d{3}) `)
+	subheading = regexp.MustCompile(`(?m)^##+ (.*)$`)
 )
 
-// tree finds Go tests, scripts, codes of the audit and of the doctor, and decision records.
+// tree finds Go tests, scripts, codes of the audit and of the doctor, and the headings that can give the reason for a decision.
 func (k *Known) tree(tree fs.FS) error {
 	return fs.WalkDir(tree, ".", func(file string, d fs.DirEntry, err error) error {
 		switch name := d.Name(); {
@@ -132,8 +133,8 @@ func (k *Known) tree(tree fs.FS) error {
 			return k.grep(tree, file, checkHead, func(m string) { k.add("check", m, file) })
 		case strings.HasPrefix(file, "testdata/script/") && path.Ext(name) == ".txtar":
 			k.add("script", strings.TrimSuffix(name, ".txtar"), file)
-		case path.Dir(file) == "docs/adr" && adrFile.MatchString(name):
-			k.add("decision", adrFile.FindStringSubmatch(name)[1], file)
+		case path.Ext(name) == ".md" && (path.Dir(file) == "docs" || path.Dir(file) == "docs/design" || file == "conformance/departures.md"):
+			return k.grep(tree, file, subheading, func(m string) { k.add("decision", file+"#"+manual.Anchor(m), m) })
 		}
 		return nil
 	})

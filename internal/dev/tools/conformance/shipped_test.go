@@ -24,7 +24,7 @@ var names = []string{"aep-0.1", "cbqs-v2", "cotal-v0.5"}
 
 func shipped(t *testing.T, name string) (*conformance.Book, *contract.Contract) {
 	t.Helper()
-	b, err := conformance.Load(os.DirFS(root), "docs/conformance/"+name)
+	b, err := conformance.Load(os.DirFS(root), "conformance/"+name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,18 +58,18 @@ func TestShipped(t *testing.T) {
 		}
 		books, known[name] = append(books, b), k
 	}
-	page, err := os.ReadFile(path.Join(root, "docs/conformance.md"))
+	page, err := os.ReadFile(path.Join(root, "conformance/README.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(page), string(conformance.Page(books, known))); diff != "" {
-		t.Errorf("docs/conformance.md is not the data's: go generate ./internal/dev/tools/conformance\n%s", diff)
+		t.Errorf("conformance/README.md is not the data's: go generate ./internal/dev/tools/conformance\n%s", diff)
 	}
 }
 
 func holdToLock(t *testing.T, b *conformance.Book) {
 	t.Helper()
-	file := path.Join("docs/conformance", b.Name, conformance.LockFile)
+	file := path.Join("conformance", b.Name, conformance.LockFile)
 	data, err := os.ReadFile(path.Join(root, file))
 	if err != nil {
 		t.Fatal(err)

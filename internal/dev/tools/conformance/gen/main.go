@@ -1,4 +1,4 @@
-// Command gen writes docs/conformance.md from the data below docs/conformance, renews the lock of a book, and compares a book with
+// Command gen writes conformance/README.md from the data below conformance, renews the lock of a book, and compares a book with
 // the text of its specification.
 //
 // Exit codes: 0 done, 1 could not run, 2 usage, 3 the data contradicts the tree, the lock or the text.
@@ -57,9 +57,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
-// books loads the directories below docs/conformance that match a pattern; each has the name of an embedded contract.
+// books loads the directories below conformance that match a pattern; each has the name of an embedded contract.
 func books(tree fs.FS, pattern string) ([]*conformance.Book, error) {
-	pattern = "docs/conformance/" + pattern + "/sections.yaml"
+	pattern = "conformance/" + pattern + "/sections.yaml"
 	dirs, err := fs.Glob(tree, pattern)
 	if err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func write(root string, relock bool) error {
 			}
 		}
 	}
-	return os.WriteFile(path.Join(root, "docs/conformance.md"), conformance.Page(all, known), 0o644)
+	return os.WriteFile(path.Join(root, "conformance/README.md"), conformance.Page(all, known), 0o644)
 }
 
 // verify checks that every answer refers to something that exists.
@@ -139,7 +139,7 @@ func unshown(root, book, file string, stdout io.Writer) error {
 
 // renew writes a book's lock, unless the book has regressed from the current lock.
 func renew(root string, b *conformance.Book) error {
-	file := path.Join("docs/conformance", b.Name, conformance.LockFile)
+	file := path.Join("conformance", b.Name, conformance.LockFile)
 	data, err := os.ReadFile(path.Join(root, file))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -26,7 +26,7 @@ const text = "2. Keys\nA key MUST be unique. A key is never reused.\n"
 func TestRun(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
-	dir := filepath.Join(root, "docs", "conformance", "cotal-v0.5")
+	dir := filepath.Join(root, "conformance", "cotal-v0.5")
 	put := func(file, text string) {
 		t.Helper()
 		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
@@ -68,8 +68,8 @@ func TestRun(t *testing.T) {
 			t.Errorf("%s: exit %d, %q; want %d, %q", tt.name, code, got, tt.code, tt.want)
 		}
 	}
-	for file, want := range map[string]string{"docs/conformance.md": "| 2-002 | never | no reuse | **open:** nobody looks |",
-		"docs/conformance/cotal-v0.5/sentences.lock": "2 open 1\n2-001 25a3878975ab\n2-002 0123456789ab\n"} {
+	for file, want := range map[string]string{"conformance/README.md": "| 2-002 | never | no reuse | **open:** nobody looks |",
+		"conformance/cotal-v0.5/sentences.lock": "2 open 1\n2-001 25a3878975ab\n2-002 0123456789ab\n"} {
 		data, err := os.ReadFile(filepath.Join(root, file))
 		if err != nil || !strings.Contains(string(data), want) {
 			t.Errorf("%s: %v, lacks %q:\n%s", file, err, want, data)

@@ -1,0 +1,66 @@
+package manual
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+)
+
+// movedFile has a line for each page name of an earlier release: the name, and then the places that have its text today.
+const movedFile = "moved.txt"
+
+var (
+	anyHeading  = regexp.MustCompile(`(?m)^(#+) (.*)$`)
+	notInAnchor = regexp.MustCompile(`[^\pL\pN _-]`)
+)
+
+// Anchor returns the name by which a link refers to a heading.
+func Anchor(heading string) string {
+	return strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
+}
+
+// moved returns a page with the text that an old name had, or nil if the name is not an old one.
+func (m Manual) moved(name string) *Page {
+	for line := range strings.Lines(m.oldNames) {
+		fields := strings.Fields(line)
+		if len(fields) < 2 || !strings.EqualFold(fields[0], name) {
+			continue
+		}
+		parts := slice.Map(fields[1:], func(place string) string { return m.excerpt(fields[0], place) })
+		return &Page{Name: fields[0], Title: "moved to " + fields[1], file: movedFile, text: strings.Join(parts, "\n")}
+	}
+	return nil
+}
+
+// excerpt renders the text at a place, such as "apply.md#limits", below a line that says where it is.
+func (m Manual) excerpt(old, place string) string {
+	file, anchor, _ := strings.Cut(place, "#")
+	page := m.inFile(file)
+	if page == nil {
+		return fmt.Sprintf("(%s is not part of the manual any more. It is in the source and the release archive: %s)\n", old,
+			published+path.Join("docs", place))
+	}
+	part := *page
+	part.text = under(page.text, anchor)
+	return fmt.Sprintf("(%s has moved. This text is from: %s)\n\n%s\n", old, Command+page.Name, strings.TrimRight(m.Text(&part), "\n"))
+}
+
+// under returns a heading with its text and subsections. Without such a heading it returns the whole text.
+func under(text, anchor string) string {
+	code := fence.FindAllStringIndex(text, -1)
+	start, level := 0, 0
+	for _, h := range anyHeading.FindAllStringSubmatchIndex(text, -1) {
+		switch depth := h[3] - h[2]; {
+		case slices.ContainsFunc(code, func(c []int) bool { return c[0] < h[0] && h[0] < c[1] }): // a comment in an example
+		case depth <= level:
+			return text[start:h[0]]
+		case level == 0 && Anchor(text[h[4]:h[5]]) == anchor:
+			start, level = h[0], depth
+		}
+	}
+	return text[start:]
+}

@@ -1,0 +1,94 @@
+package manual_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/tool/manual"
+)
+
+// Every name that explain listed in the release 90d63bd0 still leads to a text.
+func TestReleasedNames(t *testing.T) {
+	t.Parallel()
+	pages := shipped(t)
+	names := strings.Fields(string(must.Get(os.ReadFile("testdata/names-90d63bd0.txt"))))
+	if len(names) < 800 {
+		t.Fatalf("got %d names, want more", len(names))
+	}
+	for _, name := range names {
+		if p := pages.Cited(name); p == nil || p.Name != name || len(strings.Fields(pages.Text(p))) < 8 {
+			t.Errorf("%s: got %+v, want a page with text", name, p)
+		}
+	}
+}
+
+// Each place in the table of old names is a file, or a heading of one, and no old name hides behind a page of today.
+func TestMovedPlacesExist(t *testing.T) {
+	t.Parallel()
+	const docs = "../../../docs"
+	pages, heading := shipped(t), regexp.MustCompile(`(?m)^#+ (.*)$`)
+	for line := range strings.Lines(string(must.Get(os.ReadFile(docs + "/moved.txt")))) {
+		fields := strings.Fields(line)
+		if len(fields) < 2 || slices.ContainsFunc(pages.Pages, func(p manual.Page) bool { return p.Name == fields[0] }) {
+			t.Errorf("%q: want a name that no page has, and its places", line)
+			continue
+		}
+		for _, place := range fields[1:] {
+			file, anchor, _ := strings.Cut(place, "#")
+			text, err := os.ReadFile(filepath.Join(docs, file))
+			named := func(m []string) bool { return manual.Anchor(m[1]) == anchor }
+			if err != nil || anchor != "" && !slices.ContainsFunc(heading.FindAllStringSubmatch(string(text), -1), named) {
+				t.Errorf("%s: there is no %s", fields[0], place)
+			}
+		}
+	}
+}
+
+func TestMoved(t *testing.T) {
+	t.Parallel()
+	pages := must.Get(manual.Read(fstest.MapFS{
+		"a.md":      {Data: []byte("# A\n\n## One\n\n```sh\n# Two\n```\n\n### Below\n\nmore\n\n## Two\n\nlast\n")},
+		"moved.txt": {Data: []byte("first a.md#one\nboth a.md#two a.md#below\nwhole a.md\nout ../CONTRIBUTING.md#layers\n")},
+	}))
+	from := func(old string) string { return "(" + old + " has moved. This text is from: cotalctl explain a)\n\n" }
+	for name, want := range map[string]string{
+		"FIRST": from("first") + "## One\n\n```sh\n# Two\n```\n\n### Below\n\nmore\n",
+		"both":  from("both") + "## Two\n\nlast\n\n" + from("both") + "### Below\n\nmore\n",
+		"whole": from("whole") + pages.Text(pages.Find("a")),
+		"out": "(out is not part of the manual any more. It is in the source and the release archive: " +
+			"https://github.com/cotalctl/cotalctl/blob/main/CONTRIBUTING.md#layers)\n",
+	} {
+		if diff := cmp.Diff(want, pages.Text(pages.Find(name))); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+	if p := pages.Find("moved.txt"); p != nil {
+		t.Errorf("the table is the page %+v", p)
+	}
+}
+
+// The table of contents names every page once, except the pages of single checks, and nothing else.
+func TestContents(t *testing.T) {
+	t.Parallel()
+	pages := shipped(t)
+	var want, got []string
+	for _, page := range pages.Pages {
+		if !regexp.MustCompile(`^([A-Z]\d{3}|README|hooks/.*)$`).MatchString(page.Name) {
+			want = append(want, page.Name)
+		}
+	}
+	for _, m := range regexp.MustCompile(`(?m)^  (\S+)\t.`).FindAllStringSubmatch(pages.Contents(), -1) {
+		got = append(got, m[1])
+	}
+	if diff := cmp.Diff(want, slices.Sorted(slices.Values(got))); diff != "" {
+		t.Errorf("docs/README.md (-pages +contents):\n%s", diff)
+	}
+}
