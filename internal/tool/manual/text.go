@@ -53,7 +53,7 @@ func (m Manual) Text(p *Page) string {
 }
 
 // contentsLine matches a heading of the manual's first page, or a line of a table that begins with a link to a page.
-var contentsLine = regexp.MustCompile(`(?m)^## (.+)$|^\| \[[^\]]+\]\(([^).]+)\.md\) \| (.+) \|$`)
+var contentsLine = regexp.MustCompile(`(?m)^## (.+)$|^\| \[[^\]]+\]\(([^)]+)\.md\) \| (.+) \|$`)
 
 // Contents returns the table of contents, as the first page of the manual has it. A tab separates each name from its description.
 func (m Manual) Contents() string {
