@@ -66,7 +66,7 @@ bench: $(PAGE)/node_modules
 	@mkdir -p bin
 	{ $(BENCHMARK) ./internal/dev/test/bench ./internal/tool/report ./cotal/bench ./broker/aep/bench ./broker/cbqs/bench && \
 		cd interop && $(BENCHMARK) . || echo FAIL; } | tee bin/bench.txt
-	$(GO) run ./internal/dev/tools/bench $(if $(QUICK),-n) docs/performance.md < bin/bench.txt
+	$(GO) run ./internal/dev/tools/bench $(if $(QUICK),-n) docs/reference/performance.md < bin/bench.txt
 
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
 # MUTANTS takes flags, such as MUTANTS='-class token-widened -v'.

@@ -24,7 +24,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// deployPage reads the examples of docs/callout/deploy.md.
+// deployPage reads the examples under "Deploy" in docs/services.md.
 type deployPage struct{ *testing.T }
 
 // deployed is how an example runs the service.
@@ -49,9 +49,11 @@ func (p deployPage) want(what string, ok bool) {
 }
 
 func (p deployPage) block(language string) string {
-	data, err := os.ReadFile("../docs/callout/deploy.md")
+	data, err := os.ReadFile("../docs/services.md")
 	p.check(err)
-	blocks := regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(string(data), -1)
+	_, section, _ := strings.Cut(string(data), "\n### Deploy\n")
+	section, _, _ = strings.Cut(section, "\n##")
+	blocks := regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(section, -1)
 	p.want("one block of "+language, len(blocks) == 1)
 	return blocks[0][1]
 }

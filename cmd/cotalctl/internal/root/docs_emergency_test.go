@@ -14,20 +14,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// emergencySection is a heading of docs/emergency.md with the commands below it.
-var emergencySection = regexp.MustCompile("(?ms)^## ([^\n]+)\n(?:[^#]*?)^```sh\n(.*?)^```")
+// emergencySection is the heading of an emergency in docs/rotation.md, with the commands below it.
+var emergencySection = regexp.MustCompile("(?ms)^### ([^\n]+)\n(?:[^#]*?)^```sh\n(.*?)^```")
 
-// TestEmergencyPage runs the commands of each section of docs/emergency.md, with or without a running broker. Afterwards the stolen
+// TestEmergencyPage runs the commands of each emergency in docs/rotation.md, with or without a running broker. Afterwards the stolen
 // credential must fail and the current one must work.
 func TestEmergencyPage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../../docs/emergency.md")
-	natstest.OK(t, err)
+	_, page, _ := strings.Cut(readText(t, "../../../../docs/rotation.md"), "\n## In an emergency\n")
 	blocks := map[string]string{}
-	for _, m := range emergencySection.FindAllStringSubmatch(string(page), -1) {
+	for _, m := range emergencySection.FindAllStringSubmatch(page, -1) {
 		blocks[m[1]] = m[2]
 	}
-	if n := strings.Count(string(page), "```sh"); len(blocks) != n || n != 6 {
+	if n := strings.Count(page, "```sh"); len(blocks) != n || n != 6 {
 		t.Fatalf("found %d sections with commands, want all %d", len(blocks), n)
 	}
 	base, _ := provisioned(t, "main")
