@@ -412,19 +412,23 @@ func TestTextIsSafeForATerminal(t *testing.T) {
 	}
 }
 
+// docs/reference/doctor-checks.md must list every check.
+func TestCheckTable(t *testing.T) {
+	var b bytes.Buffer
+	b.WriteString("# The doctor's checks\n\n<!-- Generated: go test ./doctor -run TestCheckTable -update -->\n\n" +
+		"The [doctor](../doctor.md) runs these checks. `cotalctl explain CODE` prints the page of one.\n\n| Code | Check |\n|---|---|\n")
+	for _, c := range doctor.Checks() {
+		fmt.Fprintf(&b, "| [%s](../doctor/%s.md) | %s |\n", c.ID, c.ID, c.Title)
+	}
+	golden(t, filepath.Join("..", "..", "docs", "reference", "doctor-checks.md"), b.Bytes())
+}
+
 func TestEveryCheckHasAPage(t *testing.T) {
 	docs := filepath.Join("..", "docs")
-	index, err := os.ReadFile(filepath.Join(docs, "doctor.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, c := range doctor.Checks() {
 		page, err := os.ReadFile(filepath.Join(docs, "doctor", c.ID+".md"))
 		if err != nil || !strings.HasPrefix(string(page), "# "+c.ID+" "+c.Title+"\n") {
 			t.Errorf("docs/doctor/%s.md: got %v, want it to begin with %q", c.ID, err, "# "+c.ID+" "+c.Title)
-		}
-		if row := fmt.Sprintf("| [%s](doctor/%s.md) | %s |\n", c.ID, c.ID, c.Title); !strings.Contains(string(index), row) {
-			t.Errorf("docs/doctor.md: no row %q", row)
 		}
 	}
 	pages, err := filepath.Glob(filepath.Join(docs, "doctor", "D*.md"))

@@ -9,13 +9,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// docs/contract-format.md names every key that the loader knows.
+// docs/contract-format.md and its reference page name every key that the loader knows.
 func TestDocNamesEveryKey(t *testing.T) {
-	data, err := os.ReadFile("../docs/contract-format.md")
-	if err != nil {
-		t.Fatal(err)
+	page := ""
+	for _, name := range []string{"contract-format.md", "reference/contract-keys.md"} {
+		data, err := os.ReadFile("../docs/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		page += string(data)
 	}
-	page := string(data)
 	words := slices.Concat(rowKeys, streamOwn, bucketOwn, consumerOwn, consumeVerbs, streamVerbs, sorted.Keys(ruleKinds),
 		writable(streamKeys), writable(consumerKeys))
 	for _, k := range streamKeys {
@@ -33,7 +36,7 @@ func TestDocNamesEveryKey(t *testing.T) {
 	}
 	for _, w := range words {
 		if !known[w] {
-			t.Errorf("docs/contract-format.md does not mention %q", w)
+			t.Errorf("neither docs/contract-format.md nor docs/reference/contract-keys.md mentions %q", w)
 		}
 	}
 }

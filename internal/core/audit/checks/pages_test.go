@@ -63,11 +63,11 @@ func TestPages(t *testing.T) {
 }
 
 func TestKindsAreDocumented(t *testing.T) {
-	text, err := os.ReadFile(docsDir + "audit-contracts.md")
+	text, err := os.ReadFile(docsDir + "reference/contract-keys.md")
 	Must(t, err)
 	for kind := range invariants.Kinds {
 		if !strings.Contains(string(text), "\n| `"+kind+"` |") {
-			t.Errorf("docs/audit-contracts.md has no row for the kind %s", kind)
+			t.Errorf("docs/reference/contract-keys.md has no row for the kind %s", kind)
 		}
 	}
 }
