@@ -20,7 +20,6 @@ var nodeModules = flag.String("node-modules", "", "absolute path of a node_modul
 
 const (
 	walkThroughPage = "callout.md"
-	clientsPage     = "callout/clients.md"
 	operatorSection = "Operator mode"
 )
 
@@ -78,13 +77,13 @@ func (s *loginShop) takeOrders(t *testing.T) {
 	check(t, orders.Flush())
 }
 
-// testCalloutPages runs the examples of the two pages, except the programs of TestScriptClients.
+// testCalloutPages runs the examples of docs/callout.md, except the programs of TestScriptClients.
 func testCalloutPages(t *testing.T, built programs) {
 	t.Run("Keycloak", func(t *testing.T) {
 		inBothModes(t, built, func(t *testing.T, s *loginShop) {
 			s.walkThrough(t)
 			s.takeOrders(t)
-			equal(t, "commands", s.follow(t, pageSection(t, clientsPage, "The nats command")), 1)
+			equal(t, "commands", s.follow(t, pageSection(t, walkThroughPage, "Clients")), 1)
 			s.enter(t, "nats --timeout 1s kv get sessions alice.cart # exit 1", "")
 			s.jobs["nats-server"].await(t, `Subscription Violation.*"_INBOX\.`, 1)
 		})
@@ -97,7 +96,7 @@ func testCalloutPages(t *testing.T, built programs) {
 		})
 	})
 	t.Run("Go", func(t *testing.T) {
-		program := filepath.Join(saveSnippet(t, built, "Go"), "client")
+		program := filepath.Join(copyClient(t, "client.go"), "client")
 		if r := finish(t, exec.Command("go", "build", "-o", program, program+".go")); r.code != 0 {
 			t.Fatal(r.stderr)
 		}
@@ -105,14 +104,14 @@ func testCalloutPages(t *testing.T, built programs) {
 	})
 }
 
-// TestScriptClients runs the JavaScript and Python programs of docs/callout/clients.md.
+// TestScriptClients runs the JavaScript and Python programs in examples/callout.
 func TestScriptClients(t *testing.T) {
 	if *nodeModules == "" {
 		t.Skip("needs -node-modules: run make clients")
 	}
 	built := build(t)
 	t.Run("JavaScript", func(t *testing.T) {
-		dir := saveSnippet(t, built, "JavaScript")
+		dir := copyClient(t, "client.mjs")
 		check(t, os.Symlink(*nodeModules, filepath.Join(dir, "node_modules")))
 		testRenewingClient(t, built, "node '"+filepath.Join(dir, "client.mjs")+"'")
 	})
@@ -120,7 +119,7 @@ func TestScriptClients(t *testing.T) {
 		if _, err := exec.LookPath("python3"); err != nil {
 			t.Skip("not checked: python3 is not installed")
 		}
-		file := filepath.Join(saveSnippet(t, built, "Python"), "client.py")
+		file := filepath.Join(copyClient(t, "client.py"), "client.py")
 		if r := finish(t, exec.Command("python3", "-m", "py_compile", file)); r.code != 0 {
 			t.Fatal(r.stderr)
 		}
@@ -134,11 +133,11 @@ func TestScriptClients(t *testing.T) {
 	})
 }
 
-// saveSnippet returns a folder with the program of one language.
-func saveSnippet(t *testing.T, built programs, language string) string {
-	m := newTerminal(t, built)
-	m.follow(t, pageSection(t, clientsPage, language))
-	return m.home
+// copyClient returns a folder with one program of examples/callout.
+func copyClient(t *testing.T, name string) string {
+	dir := t.TempDir()
+	check(t, os.WriteFile(filepath.Join(dir, name), must(os.ReadFile("../examples/callout/"+name))(t), 0o600))
+	return dir
 }
 
 // testRenewingClient lets a program's token expire while the service is down. After three refusals the service restarts, and the

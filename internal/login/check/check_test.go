@@ -119,9 +119,11 @@ func TestLargestToken(t *testing.T) {
 }
 
 func TestDocumentedFilesPass(t *testing.T) {
-	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(must.Get(os.ReadFile("../../../docs/callout/logins.md")), -1)
-	if len(blocks) == 0 {
-		t.Fatal("no examples")
+	// The example with a reader needs a policy of its own. TestCalloutServeWithRows runs it.
+	example := regexp.MustCompile("(?s)```yaml\n(logins: \\S+\n(?:contract|space): .*?)```")
+	blocks := example.FindAllSubmatch(must.Get(os.ReadFile("../../../docs/callout/logins.md")), -1)
+	if len(blocks) < 2 {
+		t.Fatalf("got %d examples, want that of the shop and that of Cotal", len(blocks))
 	}
 	for _, block := range blocks {
 		report := must.Get(Run(must.Get(loader.Parse("../../../examples/logins.yaml", block[1], loader.Options{}))))

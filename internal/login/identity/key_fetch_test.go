@@ -130,7 +130,7 @@ func TestBadIssuers(t *testing.T) {
 }
 
 func TestReasonsAreDocumented(t *testing.T) {
-	page := string(must.Get(os.ReadFile("../../../docs/callout/issuers.md")))
+	page := string(must.Get(os.ReadFile("../../../docs/reference/callout.md")))
 	for _, name := range identity.Reasons() {
 		equal(t, "row for "+name, strings.Contains(page, "| `"+name+"` |"), true)
 	}

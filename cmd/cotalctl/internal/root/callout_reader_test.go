@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,12 +17,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// TestCalloutServeWithRows runs the example of docs/callout/must.md, with a static bearer in place of the OIDC issuer.
+// TestCalloutServeWithRows runs "Required entries" of docs/callout/logins.md, with a static bearer in place of the OIDC issuer.
 func TestCalloutServeWithRows(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../../docs/callout/must.md")
+	page, err := os.ReadFile("../../../../docs/callout/logins.md")
 	natstest.OK(t, err)
-	dir, blocks := t.TempDir(), regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(page), 2)
+	_, section, _ := strings.Cut(string(page), "\n## Required entries\n")
+	dir, blocks := t.TempDir(), regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(section, 2)
 	issuer := fmt.Sprintf(`{bearers: [{name: alice, sha256: "%x"}]}`, sha256.Sum256([]byte(servedBearer)))
 	paste(t, dir, fmt.Sprintf(`echo '%s' > shop.yaml
 echo '%s' > logins.yaml

@@ -7,12 +7,12 @@ import (
 	"testing"
 )
 
-// TestDiffWorkflow runs the shell steps of the workflow in docs/diff.md, with a gh that keeps the comment in a file.
+// TestDiffWorkflow runs the shell steps of examples/github/access.yml, with a gh that keeps the comment in a file.
 func TestDiffWorkflow(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip(err)
 	}
-	steps, dir := workflowSteps(t, "diff.md", "```yaml\n", "access"), t.TempDir()
+	steps, dir := workflowSteps(t, "../examples/github/access.yml", "# .github/workflows/access.yml\n", "access"), t.TempDir()
 	t.Chdir(dir)
 	for name, value := range map[string]string{"RUNNER_TEMP": dir, "GITHUB_STEP_SUMMARY": "summary", "PR": "7",
 		"PATH": dir + ":" + os.Getenv("PATH"), "GIT_CONFIG_GLOBAL": os.DevNull} {

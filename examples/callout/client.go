@@ -1,0 +1,49 @@
+//go:build ignore
+
+// This client of the shop in docs/callout.md places an order as Alice, and then prints her invoices.
+// It reads NATS_URL, the file "token" and, in operator mode, NATS_CREDS (the path of sentinel.creds).
+// You can call your OIDC library instead of reading the file.
+// The connect timeout is longer than the two seconds that the server waits for the callout service.
+package main
+
+import (
+	"log"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+func token() string {
+	data, err := os.ReadFile("token")
+	if err != nil {
+		log.Print(err)
+	}
+	return strings.TrimSpace(string(data))
+}
+
+func main() {
+	options := []nats.Option{
+		nats.CustomInboxPrefix("_INBOX_web.alice"),
+		nats.TokenHandler(token),
+		nats.IgnoreAuthErrorAbort(), nats.MaxReconnects(-1),
+		nats.ReconnectWait(500 * time.Millisecond), nats.Timeout(5 * time.Second),
+	}
+	if sentinel := os.Getenv("NATS_CREDS"); sentinel != "" {
+		options = append(options, nats.UserCredentials(sentinel))
+	}
+	nc, err := nats.Connect(os.Getenv("NATS_URL"), options...)
+	if err != nil {
+		log.Fatal(err)
+	}
+	if _, err := nc.Subscribe("billing.events.alice.>", func(m *nats.Msg) { log.Printf("%s", m.Data) }); err != nil {
+		log.Fatal(err)
+	}
+	answer, err := nc.Request("orders.create", []byte("socks"), 5*time.Second)
+	if err != nil {
+		log.Fatal(err)
+	}
+	log.Printf("%s", answer.Data)
+	select {}
+}
