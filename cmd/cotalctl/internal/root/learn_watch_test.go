@@ -70,7 +70,7 @@ func watchedStep(nc *nats.Conn, step string) (err error) {
 	return err
 }
 
-// TestLearnDoc runs the first commands of docs/learn.md, and compares the output that the page shows.
+// TestLearnDoc runs the commands above the first heading of docs/learn.md, and compares their output. TestManual runs the rest.
 func TestLearnDoc(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("bash"); err != nil {
@@ -81,8 +81,8 @@ func TestLearnDoc(t *testing.T) {
 	dir := t.TempDir()
 	const billing = "#!/bin/sh\nexec watched pub=billing.17.invoiced pub=billing.18.invoiced ${1:+pub=billing.17.refunded}\n"
 	natstest.OK(t, os.WriteFile(filepath.Join(dir, "text"), []byte(billing), 0o600))
-	paste(t, dir, "install text billing")                    // a file that this process wrote may be held open by a parallel fork (ETXTBSY)
-	introduction, _, _ := strings.Cut(string(page), "\n## ") // TestManual runs the rest
+	paste(t, dir, "install text billing") // a file that this process wrote may be held open by a parallel fork (ETXTBSY)
+	introduction, _, _ := strings.Cut(string(page), "\n## ")
 	steps := regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`].*\n)*)").FindAllStringSubmatch(introduction, -1)
 	if len(steps) < 2 {
 		t.Fatalf("found %d commands", len(steps))
