@@ -1,6 +1,7 @@
 package root
 
 import (
+	"io/fs"
 	"regexp"
 	"strings"
 	"testing"
@@ -16,11 +17,11 @@ import (
 func TestAEPPagesAreComplete(t *testing.T) {
 	entry, err := docs.Files.ReadFile("aep.md")
 	natstest.OK(t, err)
-	pages, err := docs.Files.ReadDir("aep")
+	pages, err := fs.Glob(docs.Files, "aep/*")
 	natstest.OK(t, err)
-	for _, page := range pages {
-		if !strings.Contains(string(entry), "(aep/"+page.Name()+") |") {
-			t.Errorf("the table of aep.md lacks %s", page.Name())
+	for _, page := range append(pages, "reference/aep.md", "design/aep.md") {
+		if !strings.Contains(string(entry), "("+page+")") {
+			t.Errorf("aep.md does not link to %s", page)
 		}
 	}
 	serve, err := docs.Files.ReadFile("aep/serve.md")

@@ -12,9 +12,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-func TestCBQSClientsPageCompiles(t *testing.T) {
+func TestCBQSReferenceProgramCompiles(t *testing.T) {
 	t.Parallel()
-	_, program, _ := strings.Cut(cbqsPage(t, "clients.md"), "```go\n")
+	_, program, _ := strings.Cut(cbqsReference(t), "```go\n")
 	program, _, _ = strings.Cut(program, "```")
 	file := filepath.Join(t.TempDir(), "main.go")
 	natstest.OK(t, os.WriteFile(file, []byte(program), 0o600))

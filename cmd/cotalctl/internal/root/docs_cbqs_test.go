@@ -10,14 +10,14 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-func cbqsPage(t *testing.T, name string) string {
+func cbqsReference(t *testing.T) string {
 	t.Helper()
-	page, err := docs.Files.ReadFile("cbqs/" + name)
+	page, err := docs.Files.ReadFile("reference/cbqs.md")
 	natstest.OK(t, err)
 	return string(page)
 }
 
-func TestCBQSFramesPageHasEveryTagDomainAndCode(t *testing.T) {
+func TestCBQSReferenceHasEveryTagDomainAndCode(t *testing.T) {
 	wanted := []string{
 		cbqs.DomainGrant, cbqs.DomainProof, cbqs.DomainReceipt, cbqs.DomainGenesis, cbqs.DomainRecord, cbqs.DomainRecordsDigest,
 	}
@@ -29,7 +29,7 @@ func TestCBQSFramesPageHasEveryTagDomainAndCode(t *testing.T) {
 			wanted = append(wanted, fmt.Sprintf("%d `%s`", uint16(code), name))
 		}
 	}
-	page := cbqsPage(t, "frames.md")
+	page := cbqsReference(t)
 	for _, text := range wanted {
 		if !strings.Contains(page, text) {
 			t.Errorf("the page lacks %q", text)
