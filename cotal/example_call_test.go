@@ -86,7 +86,7 @@ func ExampleConn_Serve() {
 }
 
 func TestGoPageShowsTheExamples(t *testing.T) {
-	page, examples := must.Get(os.ReadFile("../docs/cotal/go.md")), must.Get(os.ReadFile("example_call_test.go"))
+	page, examples := must.Get(os.ReadFile("../docs/reference/cotal-go.md")), must.Get(os.ReadFile("example_call_test.go"))
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(page, -1)
 	words := func(code []byte) string { return strings.Join(strings.Fields(string(code)), " ") }
 	for _, block := range blocks {

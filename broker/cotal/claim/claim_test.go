@@ -194,7 +194,7 @@ func TestReleaseOrder(t *testing.T) {
 	r.want(next.Release(t.Context()), nats.ErrConnectionClosed, "may still be held")
 }
 
-// repaired is the row that docs/plane/claim.md tells the operator to store.
+// repaired is the row that docs/reference/cotal-plane.md tells the operator to store.
 const repaired = `{"v":1,"generation":1,"claimId":"repair","state":"released","openedAt":0,
   "ledger":{"serverId":"-","cid":1,"userNkey":"-"},"records":{"serverId":"-","cid":1,"userNkey":"-"}}`
 

@@ -15,7 +15,7 @@ import (
 
 // The schemas are canonical, describe the Go types, and have the documented digests.
 func TestSchemas(t *testing.T) {
-	page := string(must.Get(os.ReadFile("../../../docs/plane/eviction.md")))
+	page := string(must.Get(os.ReadFile("../../../docs/reference/cotal-plane.md")))
 	h, c := target{alice, []string{"uid:x"}}, claim{absent(), absent()}
 	for schema, value := range map[string]any{holderSchema: h, claimSchema: c, evictedSchema: evicted{h, 1},
 		holderStateSchema: holderState{h, Live, scan{}}, claimStateSchema: claimState{c, Gone, Unknown, scan{}},

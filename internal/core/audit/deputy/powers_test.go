@@ -16,10 +16,10 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// suspects maps the columns of the table in ADR 17 to profiles.
+// suspects maps the columns of the table in docs/reference/cotal-plane.md to profiles.
 var suspects = map[string]string{"agent": "agent", "endpoint, all": "endpoint-serve", "canonicalizer": "canonicalizer", "delivery": "delivery"}
 
-// The computed stores equal those that ADR 17 lists as overwritten (O) or squatted (S). TestBlastRadius measures that table.
+// The computed stores equal those that the page lists as overwritten (O) or squatted (S). TestBlastRadius measures that table.
 func TestDeputiesAsMeasured(t *testing.T) {
 	c, err := matrix.Embedded("cotal-v0.5")
 	Must(t, err)
@@ -49,12 +49,12 @@ func TestDeputiesAsMeasured(t *testing.T) {
 	}
 }
 
-// measuredCells returns the first two letters of each cell of ADR 17's table, by title and store. at selects the topology in a cell.
+// measuredCells returns the first two letters of each cell of the documented table, by title and store. at selects the topology in a cell.
 func measuredCells(t *testing.T, at int) map[string]map[string]string {
 	t.Helper()
-	adr, err := os.ReadFile("../../../../docs/adr/0017-split-topology.md")
+	page, err := os.ReadFile("../../../../docs/reference/cotal-plane.md")
 	Must(t, err)
-	_, table, _ := strings.Cut(string(adr), "\n| store |")
+	_, table, _ := strings.Cut(string(page), "\n| store |")
 	table, _, _ = strings.Cut(table, "\n\n")
 	lines := strings.Split("| store |"+table, "\n")
 	titles := strings.Split(lines[0], "|")
@@ -78,7 +78,7 @@ func measuredCells(t *testing.T, at int) map[string]map[string]string {
 		}
 	}
 	if len(out) != len(suspects) {
-		t.Fatalf("ADR 17 has columns %v, want %v", sorted.Keys(out), sorted.Keys(suspects))
+		t.Fatalf("the page has columns %v, want %v", sorted.Keys(out), sorted.Keys(suspects))
 	}
 	return out
 }

@@ -201,7 +201,7 @@ func (b *blast) take(h *thief, store string, got []*nats.Msg) {
 	}
 }
 
-// TestBlastRadius checks the table of ADR 17 on a broker: it attacks every store with each profile's credentials, in both topologies.
+// TestBlastRadius checks the documented table on a broker: it attacks every store with each profile's credentials, in both topologies.
 func TestBlastRadius(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
@@ -229,21 +229,21 @@ func TestBlastRadius(t *testing.T) {
 	}
 	got := table(cells)
 	t.Logf("\n%s", got)
-	adr, err := os.ReadFile("../../../../docs/adr/0017-split-topology.md")
+	page, err := os.ReadFile("../../../../docs/reference/cotal-plane.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	start := strings.Index(string(adr), "| store |")
+	start := strings.Index(string(page), "| store |")
 	if start < 0 {
-		t.Fatal("ADR 17 has no table of stores")
+		t.Fatal("the page has no table of stores")
 	}
-	want, _, _ := strings.Cut(string(adr)[start:], "\n\n")
+	want, _, _ := strings.Cut(string(page)[start:], "\n\n")
 	if d := cmp.Diff(want+"\n", got); d != "" {
-		t.Errorf("the table of ADR 17 (-documented +measured):\n%s", d)
+		t.Errorf("the documented table (-documented +measured):\n%s", d)
 	}
 }
 
-// order lists the stores as ADR 17 does: authority, then ingress, then messaging.
+// order lists the stores as the page does: authority, then ingress, then messaging.
 var order = append(append([]string{}, authority...), "EPJ", "EPR", "EPT_REQ", "EPE", "CHAT", "DM", "TASK", "INBOX", "DLV", "presence",
 	"channels",
 	"membership", "deliveryLease")
