@@ -2,7 +2,7 @@
 // severity, a cause and, if it is about a permission, an example subject (the witness).
 //
 // It checks the permissions that the server would read, not the rows that they came from, so it also catches bugs in the compiler. Input
-// that it cannot judge is a finding (A013). An unreadable file is an error with a position, and the other files are still audited. It
+// that it cannot check is a finding (A013). An unreadable file is an error with a position, and the other files are still audited. It
 // never prints a seed or a JWT.
 //
 // This package has the API (start in audit.go), waivers, baselines and the output formats. The checks and their messages are elsewhere:

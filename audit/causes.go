@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// findCauses sets the cause of each finding of one permission set, and reports whether the set allows everything. If it does, that causes
-// all findings. Otherwise the most severe finding about an entry is the cause of the others about that entry.
+// findCauses sets the cause of each finding of one permission set, and reports whether the set allows everything. If it does, that is the
+// cause of all findings. Otherwise the most severe finding about an entry is the cause of the others about that entry.
 func findCauses(found []Finding) (everything bool) {
 	roots := map[subject.Grant]*Finding{}
 	for i := range found {
@@ -44,7 +44,7 @@ func graver(a, b *Finding) bool {
 	return cmp.Or(rank(a.Severity)-rank(b.Severity), slices.Index(first, b.Code)-slices.Index(first, a.Code), strings.Compare(a.Code, b.Code)) < 0
 }
 
-// causeUnderEverything returns the cause of a finding whose user may do everything.
+// causeUnderEverything returns the cause of a finding about a user with unrestricted access.
 func causeUnderEverything(f *Finding) string {
 	check := checks.Lookup(f.Code)
 	if invariant := check.Code == ""; invariant || f.explains() && !f.grant.Deny {
@@ -64,7 +64,7 @@ type group struct {
 	consequences []*Finding
 }
 
-// groups groups the findings that count by cause, and sorts the groups by risk.
+// groups groups by cause the findings that are neither waived nor in a baseline, and sorts the groups by risk.
 func (r *Report) groups() (groups []*group) {
 	type key struct{ code, severity, hint, everything, follows string }
 	byKey := map[key]*group{}

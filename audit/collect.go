@@ -83,7 +83,7 @@ type findingKey struct {
 // maxConsequences limits how many consequences of A001 and A004 a report lists. Under a large contract, one unrestricted user has hundreds.
 const maxConsequences = 20_000
 
-// addVerdict reports the findings of a permission set for one of its holders.
+// addVerdict reports the findings of a permission set for one of the users that have it.
 func (l *findings) addVerdict(o *owner, v *verdict, mask grantee.Mask) {
 	o.everything, o.follows = v.everything, v.follows
 	full := l.consequences >= maxConsequences
@@ -159,7 +159,7 @@ func (l *findings) add(o *owner, f Finding) {
 		}
 		return
 	}
-	// A row gives a sample many entries that differ only in made-up values. Report the first, and count the rest once.
+	// For a sample, one row can produce many entries that differ only in made-up values. Report the first, and only count the others.
 	if o.sample && len(f.Rows) > 0 {
 		if first := l.remember(findingKey{code: f.Code, subject: f.Subject, about: strings.Join(f.Rows, " "), dir: key.dir, line: -1}, &f); first != nil {
 			first.more += oneIf(!o.repeat)

@@ -18,8 +18,8 @@ import (
 // Study has the data about one invariant for the reference page of a contract.
 type Study struct {
 	*contract.Invariant
-	Holders []Holding // the profiles that it applies to and that reach its subjects
-	Example *Example  // nil where no single entry violates it
+	Holders []Holding // the profiles that the invariant applies to and that have access to its subjects
+	Example *Example  // nil if no single entry can violate the invariant
 }
 
 // OfEntries reports whether the invariant is about subjects.

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 )
 
-// WriteDeputies writes the whole table of deputies: the stores of each account, then every holder with its classes of messages.
+// WriteDeputies writes the whole table of deputies: the stores of each account, then every user with its classes of messages.
 func (r *Report) WriteDeputies(w io.Writer) error { return WriteDeputies(w, r.Deputies) }
 
 // WriteDeputies writes a table of deputies as text.
@@ -68,7 +68,7 @@ func orNoStore(stores []string) string {
 	return strings.Join(stores, ", ")
 }
 
-// accountStores lists the stores that any holder of one account reaches.
+// accountStores lists the stores that any user of one account can reach.
 type accountStores struct{ stores, free []string }
 
 func storesByAccount(deputies []Deputy) map[string]accountStores {

@@ -15,7 +15,7 @@ import (
 // junitInput names the suite for input that could not be audited.
 const junitInput = "input"
 
-// writeJUnit writes one suite per family of rules. A rule that passed is one case, and a rule that failed is one case per holder. Findings
+// writeJUnit writes one suite per family of rules. A rule that passed is one case, and a rule that failed is one case per user. Findings
 // that are not failures go to the suite's output.
 func (r *Report) writeJUnit(w io.Writer, failOn string) error {
 	by := map[string][]*Finding{}

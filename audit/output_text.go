@@ -124,7 +124,7 @@ func (t *textWriter) group(g *group) {
 func (t *textWriter) who(found []*Finding, most int) string {
 	owners := distinct(found, func(f *Finding) [2]string { return [2]string{cmp.Or(f.who().label, f.Subject), f.who().account} })
 	n := 0
-	for width := 0; n < min(len(owners), t.most(most)) && width < t.most(8*most); n++ { // long names count for several
+	for width := 0; n < min(len(owners), t.most(most)) && width < t.most(8*most); n++ { // a long name counts as several names
 		width += len(owners[n][0])
 	}
 	shown := owners[:n]

@@ -28,7 +28,7 @@ func (r *Report) byResidual() map[string][]*Finding {
 	return by
 }
 
-// residuals prints each risk that the contract accepts once, with its rows and holders.
+// residuals prints each risk that the contract accepts once, with its rows and users.
 func (t *textWriter) residuals(r *Report) {
 	by := r.byResidual()
 	ids := sorted.Keys(by)

@@ -24,14 +24,14 @@ const (
 	Note    = checks.Note
 )
 
-// Finding is one violation, one thing that could not be judged, or one accepted risk.
+// Finding is one violation, one thing that could not be checked, or one accepted risk.
 type Finding struct {
 	Code     string   `json:"code"`
 	Severity string   `json:"severity"` // Error, Warning or Note
 	Subject  string   `json:"subject"`  // a profile, or the name of a user, account or operator
 	Entry    string   `json:"entry"`    // the permission entry as the server reads it, or ""
 	Dir      string   `json:"dir"`      // direction of the entry: "pub", "sub", or "" for neither or both
-	Rows     []string `json:"rows"`     // sorted ids of the rows that give the entry, if known
+	Rows     []string `json:"rows"`     // sorted ids of the rows that produce the entry, if known
 	Cite     string   `json:"cite"`
 	Message  string   `json:"message"`
 	Witness  string   `json:"witness"` // a concrete subject that the entry admits, or ""
@@ -58,7 +58,7 @@ type Finding struct {
 	was                      string
 	profile, identity, nonce string
 	denies                   []subject.Pattern // the denies that overlap the entry
-	reach                    []string          // the classes and stores from the field writes
+	reach                    []string          // the deputy classes and stores, taken from the field named writes
 }
 
 // Counts reports whether a finding is neither waived nor in a baseline.
@@ -95,9 +95,9 @@ type Waiver struct {
 // Checked counts what an audit covered.
 type Checked struct {
 	Invariants int `json:"invariants"` // generic checks and contract invariants
-	Profiles   int `json:"profiles"`   // distinct known profiles judged
-	Entries    int `json:"entries"`    // permission entries judged
-	Files      int `json:"files"`      // files judged; each compiled set of a file that holds several counts as one
+	Profiles   int `json:"profiles"`   // distinct known profiles that were audited
+	Entries    int `json:"entries"`    // permission entries that were audited
+	Files      int `json:"files"`      // files that were audited; if a file holds several compiled sets, each counts as one
 }
 
 // Report is the outcome of an audit.
@@ -117,11 +117,11 @@ type Report struct {
 	problems  problem.Problems
 	rules     []Rule
 	policy    bool            // the contract is a policy file
-	whole     bool            // the contract itself was judged
+	whole     bool            // the contract itself was audited
 	files     map[string]bool // the files that were read
 	unread    int             // how many files could not be read
 	users     userCount
-	sets      int // how many permission sets were judged
+	sets      int // how many permission sets were audited
 	now       time.Time
 	residuals map[string]*contract.Residual
 }

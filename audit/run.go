@@ -21,7 +21,7 @@ type run struct {
 	report   Report
 	rules    map[string]*invariants.Rules // keyed by space
 	verdicts map[grantee.Class]*verdict
-	profiles map[string]bool // the profiles that were judged
+	profiles map[string]bool // the profiles that were audited
 	deputies deputyTable
 	ruler    *ruleRun // nil without Config.Rules
 }
@@ -48,7 +48,7 @@ func newContractRun(what string, cfg Config) (*run, error) {
 	return newRun(cfg)
 }
 
-// estate judges everything that was read.
+// estate audits everything that was read.
 func (r *run) estate(e *inventory.Estate) (*Report, error) {
 	r.Estate = e
 	for _, o := range e.Operators {
@@ -72,7 +72,7 @@ func (r *run) estate(e *inventory.Estate) (*Report, error) {
 	return r.done()
 }
 
-// defaults judges the default permissions of an account like those of a user.
+// defaults audits the default permissions of an account like those of a user.
 func (r *run) defaults(a *inventory.Account) {
 	u := &inventory.User{Origin: a.Origin, May: a.Defaults}
 	u.Name += " default permissions"
@@ -90,7 +90,7 @@ func (r *run) user(u *inventory.User) {
 	h := grantee.New(r.Contract, u)
 	mask, class := h.Mask(u)
 	v := r.verdicts[class]
-	if h.Callout { // a callout service is judged differently, so bypass the cache
+	if h.Callout { // a callout service is audited differently, so bypass the cache
 		v = r.judge(mask.Apply(h))
 	} else if v == nil {
 		if len(r.verdicts) >= maxVerdicts {

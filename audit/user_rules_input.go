@@ -3,7 +3,7 @@ package audit
 // InputSchema is the schema name of [Input].
 const InputSchema = "cotalctl/audit-input/v1"
 
-// Input is the document that rules judge: the contract, and the principals as the server reads them. Arrays are present even when empty.
+// Input is the document that rules check: the contract, and the principals as the server reads them. Arrays are present even when empty.
 // Later versions only add fields.
 type Input struct {
 	Schema     string           `json:"schema"`
@@ -122,7 +122,7 @@ type InputPrincipal struct {
 	Sub     InputDirection `json:"sub"`
 }
 
-// InputMember is a space in which a principal is judged, and its parameters there.
+// InputMember is a space in which a principal is audited, and its parameters there.
 type InputMember struct {
 	Space    string            `json:"space"`
 	Identity map[string]string `json:"identity"`

@@ -89,7 +89,7 @@ func describeRule(r *invariants.Rule) InputInvariant {
 	return inv
 }
 
-// describe adds a user to the input, with the spaces that it is judged in.
+// describe adds a user to the input, with the spaces that it is audited in.
 func (r *ruleRun) describe(o *owner, u *inventory.User) {
 	h := o.holder
 	p := InputPrincipal{shown: o.Server.Hide, ID: len(r.batch), Name: o.Name, File: o.At.File, Profile: o.profile, Trust: h.Trust(),

@@ -72,7 +72,7 @@ func kindTrees(k *contract.Kind) []subject.Pattern {
 }
 
 // own checks that a subtree belongs to the holder. For each placeholder of the key listed in t.Own, the subtree must have the holder's
-// value or be too short to match a key. A profile without that parameter acts for other holders and is exempt.
+// value or be too short to match a key. A profile without that parameter acts on behalf of other users and is exempt.
 func (b *binder) own(t *contract.Type, k *contract.Kind, p subject.Pattern, path string) bool {
 	got, certain := p.Tokens(), true
 	for i, token := range k.Tokens() {

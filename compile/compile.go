@@ -33,7 +33,7 @@ func Compile(s *Scope, account string) (*PermissionSet, error) {
 	return s.smallest(set)
 }
 
-// Tags returns the sorted "name:value" tags of a user JWT of this scope. They inform people and audits, and grant nothing.
+// Tags returns the sorted "name:value" tags of a user JWT of this scope. They are information for people and audits, and grant nothing.
 func (s *Scope) Tags() ([]string, error) {
 	if s.profile == nil {
 		return nil, fmt.Errorf("tags need a profile")

@@ -47,10 +47,10 @@ func (e *Evaluator) Compares(p *contract.Profile, param string) bool {
 	return e.compared[param] || e.symbols || slices.ContainsFunc(p.Derive, func(d contract.Derive) bool { return e.compared[d.Name] })
 }
 
-// Open returns the grants that a profile's rows can give, in all accounts, when only the stated parameters are known. stated has raw values
+// Open returns the grants that a profile's rows produce, in all accounts, when only the stated parameters are known. stated has raw values
 // by name and may be nil. A value that does not fit its parameter is an error.
 func (e *Evaluator) Open(p *contract.Profile, space string, stated map[string]string) (*OpenSet, error) {
-	// A value that only fills a token is put in afterwards, so that many holders share one compilation.
+	// A value that only fills a token is substituted after compiling, so that many users share one compilation.
 	late, fixed := map[string]string{}, map[string]string{SpaceParam: space}
 	key := fmt.Appendf(nil, "%q %q", p.Name, space)
 	for _, param := range p.Params {
@@ -136,7 +136,7 @@ func (e *Evaluator) resolve(p *contract.Profile, from sampler, hs holes) ([]Gran
 	return grants, nil
 }
 
-// checkFixed refuses a value that could be read as a hole, even if its grammar admits it: the holder could widen its own rows.
+// checkFixed refuses a value that could be read as a hole, even if its grammar admits it: a user could then widen its own permissions.
 func (e *Evaluator) checkFixed(p *contract.Profile, fixed map[string]string) error {
 	b := &binder{c: e.c}
 	for _, param := range parameters(e.c, p) {
@@ -147,7 +147,7 @@ func (e *Evaluator) checkFixed(p *contract.Profile, fixed map[string]string) err
 	return b.probs.Err()
 }
 
-// sampled returns the function that gives a sampler holes in place of texts. They are named after their grammar.
+// sampled returns a function that makes a sampler produce holes instead of texts. Each hole is named after its grammar.
 func (hs holes) sampled() func(g *contract.Grammar, i, of int) string {
 	types := map[*contract.Grammar]*contract.Type{}
 	return func(g *contract.Grammar, i, of int) string {

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// OpenSet holds the grants that rows can give one holder, with holes for unknown parameters. It is immutable.
+// OpenSet holds the grants that rows can produce for one user, with holes for unknown parameters. It is immutable.
 type OpenSet struct {
 	grants    []openGrant
 	byToken   map[string][]int // indexes of grants, by indexKey
@@ -121,7 +121,7 @@ func (s *OpenSet) filled(values map[string]string) *OpenSet {
 	return out
 }
 
-// Unreached returns the ids of the profile's rows that gave no grant, such as one whose condition asks for a particular name. An
+// Unreached returns the ids of the profile's rows that produced no grant, such as one whose condition asks for a particular name. An
 // entry without rows may come from one of them.
 func (s *OpenSet) Unreached() []string { return slices.Clone(s.unreached) }
 
@@ -157,7 +157,7 @@ func (s *OpenSet) Gives(dir Dir, e subject.Entry, by func(*contract.Row) bool) (
 	return found
 }
 
-// Rows returns the sorted ids of the rows that give exactly this entry, else of those that cover it. A deny that no row gives gets
+// Rows returns the sorted ids of the rows that produce exactly this entry, else of those that cover it. A deny that no row produces gets
 // the rows whose denies it covers, because large sets are written with fewer, wider denies.
 func (s *OpenSet) Rows(dir Dir, deny bool, e subject.Entry) []string {
 	rows := s.folded(dir, deny, e)

@@ -53,7 +53,7 @@ func (s *Scope) checkResourceNames() problem.Problems {
 	return probs
 }
 
-// CheckOverlay rejects an overlay that reaches too far, before it is used. It compiles the samples of every profile that the overlay
+// CheckOverlay rejects an overlay that grants too much, before it is used. It compiles the samples of every profile that the overlay
 // declares or extends, in every account of every topology. A contract without a base always passes.
 func CheckOverlay(c *contract.Contract, space string) error {
 	var probs problem.Problems

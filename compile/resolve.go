@@ -24,7 +24,7 @@ const apiTokens = 6
 // MaxGrants limits the grants of one credential, to stop work on hostile input early. The size gate is about a hundred times lower.
 const MaxGrants = 20000
 
-// errTooMany ends a resolution that grew beyond any credential.
+// errTooMany stops a resolution that has produced more grants than any credential can hold.
 var errTooMany = errors.New("too many grants")
 
 // Dir is the direction of a grant.
@@ -69,7 +69,7 @@ func Resolve(s *Scope, account string) ([]Grant, error) {
 	return r.grants, r.probs.Err()
 }
 
-// appliesTo reports whether a row can give a profile grants. Share rows configure accounts and give none.
+// appliesTo reports whether a row can grant anything to a profile. Share rows configure accounts and grant nothing.
 func appliesTo(row *contract.Row, profile, topology string) bool {
 	return row.In(topology) && row.Holds(profile) && row.Op.Kind != contract.OpShare
 }

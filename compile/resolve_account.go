@@ -14,7 +14,7 @@ func Accounts(c *contract.Contract, t *contract.Topology, p *contract.Profile) [
 	return accounts(c, t, p, func(*contract.Row) bool { return true })
 }
 
-// accounts is Accounts for the rows that some accepts.
+// accounts is like Accounts, but considers only the rows for which some returns true.
 func accounts(c *contract.Contract, t *contract.Topology, p *contract.Profile, some func(*contract.Row) bool) []string {
 	home := t.Account(p.Name, p.Home)
 	var rest []string

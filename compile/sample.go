@@ -85,7 +85,7 @@ func widen(p *contract.Profile, full Input) (Input, bool) {
 	return Input{Values: values}, found
 }
 
-// widensByAbsence reports whether a row of the profile makes wildcards of the fields that the elements of a list leave out.
+// widensByAbsence reports whether a row of the profile uses a wildcard for a field that is missing from a list element.
 func widensByAbsence(c *contract.Contract, p *contract.Profile) bool {
 	return slices.ContainsFunc(c.Rows, func(row *contract.Row) bool {
 		return row.Unbound != "" && row.Holds(p.Name) && slices.ContainsFunc(row.Each, func(e contract.Each) bool { return e.Path != nil })
@@ -303,7 +303,7 @@ func (s sampler) subtree(t *contract.Type, pick int) any {
 	return string(trees[len(trees)-1])
 }
 
-// Idle reports whether a row can never give the profile anything, because it iterates over kinds of which the contract has none. An example
+// Idle reports whether a row can never grant the profile anything, because it iterates over kinds of which the contract has none. An example
 // is third-party kinds without an overlay that registers any.
 func Idle(c *contract.Contract, p *contract.Profile, row *contract.Row) bool {
 	s := sampler{c: c}

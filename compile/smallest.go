@@ -12,7 +12,7 @@ import (
 // jwtOverhead is an upper bound for the bytes of a JWT outside its permission lists: header, signature, claims and tags.
 const jwtOverhead = 2048
 
-// worthFreeing is the shortest token of a deny that is replaced by "*". Replacing shorter ones saves little and makes the deny harder to
+// worthFreeing is the minimum length for a deny's token to be replaced by "*". Replacing shorter ones saves little and makes the deny harder to
 // read.
 const worthFreeing = 5
 

@@ -187,7 +187,7 @@ const subjectOperation = "{{subject()}}"
 
 func tagOperation(name string) string { return "{{tag(" + name + ")}}" }
 
-// Fix says how many parameters of a profile a template fixes. What it does not fix is left to the tags of its users.
+// Fix says how many parameters of a profile a template fixes. The other parameters come from the tags of its users.
 type Fix string
 
 // The values of Fix, from the required minimum to a template for a single holder.

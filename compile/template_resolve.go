@@ -17,7 +17,7 @@ type templater struct {
 	s        *Scope
 }
 
-// resolve is Resolve with open parameters. A row that depends on one gives a single entry with a template. The server drops that entry for
+// resolve is Resolve with open parameters. A row that depends on one yields a single entry with a template. The server drops that entry for
 // a user without the tag, which implements the row's condition.
 func (t *templater) resolve(account string) ([]Grant, error) {
 	r := &resolver{account: account}

@@ -23,7 +23,7 @@ type gate struct {
 	definitions sync.Map // maps a digest to the bytes of a trait's definition
 }
 
-// checkGate refuses to start a service that could not keep its governed traits.
+// checkGate refuses to start a service that could not enforce its governed traits.
 func (s *Service) checkGate() error {
 	for _, name := range s.Contract.Names() {
 		if s.Contract.Commands[name].Priced && s.gate.payments == nil {
@@ -60,7 +60,7 @@ func (s *Service) admit(ctx context.Context, r *Request) *Error {
 		refusal = ep.Refuse(failure.Code, "%s", failure.Message)
 	}
 	if r.Attempt > 1 && !transient(refusal) {
-		refusal.Outcome = ep.Unknown // an earlier run may have passed
+		refusal.Outcome = ep.Unknown // an earlier run may have passed the checks
 	}
 	return refusal
 }
@@ -145,7 +145,7 @@ func (s *Service) verifyHandle(ctx context.Context, r *Request, chain ep.Chain) 
 	return err
 }
 
-// reauthorize ends a goal at a checkpoint if its command asks for that and its caller could not submit it now (§13.6).
+// reauthorize fails a goal at a checkpoint if its command requires reauthorization and its caller may no longer submit it (§13.6).
 func (r *Request) reauthorize(ctx context.Context) error {
 	if !r.Command.Reauthorize {
 		return nil
@@ -182,8 +182,8 @@ func (r *Request) authorized(ctx context.Context) error {
 	return nil
 }
 
-// admitItem runs the gate for an item that a worker has just leased, and reports whether the worker may have it. Otherwise it ends
-// the lease in the worker's name: with the refusal as the item's result, or for another attempt.
+// admitItem runs the admission checks for an item that a worker has just leased, and reports whether the worker may have it. If not, it ends
+// the lease on the worker's behalf: the refusal becomes the item's result, or the item is released for another attempt.
 func (j *journal) admitItem(m *store.Delivery, item *ep.Item, tuple ep.LeaseTuple, worker ep.Caller) bool {
 	ctx, cancel := rail.Bounded(j.work) // not the worker's context: a short deadline there must not time out the guard
 	defer cancel()

@@ -108,7 +108,7 @@ func horizon(state ep.ChannelState) int64 {
 		return 0
 	}
 	n, err := strconv.ParseUint(window[:len(window)-1], 10, 32)
-	if err != nil { // longer than any history
+	if err != nil { // the window is longer than any history
 		return 0
 	}
 	unit := map[byte]time.Duration{'s': time.Second, 'm': time.Minute, 'h': time.Hour, 'd': 24 * time.Hour}[window[len(window)-1]]

@@ -28,7 +28,7 @@ func Auth(slot string) CallOption { return func(c *rail.Call) { c.Auth = slot } 
 // OnInstance sends a call to that instance, whatever its epoch. It needs a grant of its own, and is faster than the class rail.
 func OnInstance(id string) CallOption { return func(c *rail.Call) { c.Rail, c.Instance = ep.Inst, id } }
 
-// Bind makes any other incarnation refuse the call before its effect. [Endpoint.By] is the one that has described the endpoint.
+// Bind makes any other incarnation refuse the call before its effect. [Endpoint.By] is the incarnation that answered describe.
 func Bind(to ep.Incarnation) CallOption { return func(c *rail.Call) { c.Bind = &to } }
 
 // Repeat sends a call again after unavailable or resource-exhausted, with growing pauses, until its deadline. A command that

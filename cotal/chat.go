@@ -53,10 +53,10 @@ func (c *Conn) messaging() *chat {
 	return ch
 }
 
-// listsGrants reports whether the JWT lists its permissions. That of a login, or of a user of a scoped key, does not.
+// listsGrants reports whether the JWT lists its permissions. The JWT of a login, or of a scoped key's user, does not.
 func (c *Conn) listsGrants() bool { return len(c.agent.Publish) > 0 }
 
-// mayBind asks the broker whether the principal reads its direct messages itself.
+// mayBind asks the broker whether the principal may bind the durable of its direct messages.
 func (c *Conn) mayBind() bool {
 	ctx, cancel := context.WithTimeout(c.life, stepWait)
 	defer cancel()
@@ -105,7 +105,7 @@ func (c *Conn) role(ctx context.Context) string {
 	return ch.role
 }
 
-// readMessages reads a channel, direct messages or tasks: on the principal's own connection if it may, else by [Conn.Read].
+// readMessages reads a channel, direct messages or tasks. It uses the principal's own connection if permitted, and otherwise [Conn.Read].
 func (c *Conn) readMessages(ctx context.Context, q ep.Query) (page ep.Page, err error) {
 	ch, wait := c.messaging(), time.Duration(q.WaitMs)*time.Millisecond
 	ctx, cancel := rail.Bounded(ctx)

@@ -65,7 +65,7 @@ func (e *Endpoint) resolve(ctx context.Context) (err error) {
 	return nil
 }
 
-// Effect says whether a command is safe to run twice: [ep.Read] or [ep.Write]. Under discovery protocol 1 none is (§13.7).
+// Effect says whether a command is safe to run twice: [ep.Read] or [ep.Write]. Under discovery protocol 1, it is always Write (§13.7).
 func (e *Endpoint) Effect(command string) string {
 	if c := e.Contract.Commands[command]; c != nil && c.Effect == ep.Read && e.Descriptor.Protocol.V == 2 {
 		return ep.Read

@@ -123,7 +123,7 @@ func effectEnd(data []byte) (ep.Result, error) {
 	return end, err
 }
 
-// Status returns what the work is doing now. Only a goal has states between accepted and its end.
+// Status returns what the work is doing now. Only a goal has intermediate states.
 func (s *Submission) Status(ctx context.Context) (ep.GoalStatus, error) {
 	c, status := s.endpoint.conn, ep.GoalStatus{State: ep.GoalAccepted}
 	page, err := c.Read(ctx, s.terminal())
@@ -156,7 +156,7 @@ func (s *Submission) Progress(ctx context.Context) iter.Seq2[Event, error] {
 }
 
 // Cancel asks to cancel the goal, in the mode [ep.Graceful] or [ep.Terminate]. A graceful cancel may still lose to the result.
-// A goal that has ended is failed-precondition, with the detail [ep.CachedOutcome].
+// If the goal has already ended, the error is failed-precondition, with the detail [ep.CachedOutcome].
 func (s *Submission) Cancel(ctx context.Context, mode string) error {
 	if s.GoalID == "" {
 		return declined(ep.FailedPrecondition, "only an action can be cancelled")

@@ -95,7 +95,7 @@ func (s *Service) askGuard(ctx context.Context, r *Request, q ep.GuardQuestion) 
 func (s *Service) obey(ctx context.Context, r *Request) error {
 	for _, a := range r.Obligations {
 		apply := s.gate.obeyed[a.Kind]
-		if apply == nil || r.leased { // a worker gets the item as it was accepted
+		if apply == nil || r.leased { // a pool worker gets the item unchanged, so no obligation can be applied
 			return ep.Refuse(ep.PermissionDenied, "guard %s has set the obligation %.64q, which this instance cannot apply", r.Command.Guard, a.Kind)
 		} else if err := apply(ctx, r, a.Value); err != nil {
 			return ep.Refuse(ep.PermissionDenied, "obligation %.64q of guard %s: %v", a.Kind, r.Command.Guard, err)

@@ -91,7 +91,7 @@ func (c *Conn) RegisterHandle(ctx context.Context, chain ep.Chain) error {
 	return c.askPlane(ctx, "/v1/handle/register", chainBody{Chain: chain}, nil)
 }
 
-// RevokeHandle revokes the last handle of a chain, and returns when all that was redeemed through it is disconnected.
+// RevokeHandle revokes the last handle of a chain, and returns when all connections redeemed through it are closed.
 // Its key must belong to this principal.
 func (c *Conn) RevokeHandle(ctx context.Context, chain ep.Chain) error {
 	h, err := leaf(chain)
@@ -157,7 +157,7 @@ func (r *Redeemed) Endpoint(ctx context.Context, name string) (*Endpoint, error)
 // Done is closed when the connection has ended for good.
 func (r *Redeemed) Done() <-chan struct{} { return r.conn.Done() }
 
-// Close ends the connection. The holder's own goes on.
+// Close closes the redeemed connection. The holder's own connection stays open.
 func (r *Redeemed) Close() { r.conn.Close(); r.conn.nc.Close() }
 
 // root returns the connection to use for the services and the plane. A redeemed handle has access to neither.
@@ -176,7 +176,7 @@ func (r *Redeemed) present(c *ep.Command, call *rail.Call) {
 	}
 }
 
-// WithHandle presents a handle with a request. That only narrows: the credential and the handle must both allow the request.
+// WithHandle presents a handle with a request. A handle can only restrict: the credential and the handle must both allow the request.
 func WithHandle(chain ep.Chain) CallOption {
 	return inSlot(func(s *ep.Slot) { s.Handles = append(ep.Chain{}, chain...) }) // an empty chain is sent too, and refused
 }

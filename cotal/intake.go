@@ -227,7 +227,7 @@ func (a *activity) idleFor() time.Duration {
 	return max(time.Since(a.since), 0)
 }
 
-// Idle returns nil once the running instance has had no call, no accepted work and no leased item for that long, or the error
+// Idle returns nil once the running instance has had no call, no accepted work and no leased item for the duration d, or the error
 // of ctx. A virtual endpoint then ends the context of [Service.Run].
 func (s *Service) Idle(ctx context.Context, d time.Duration) error {
 	d = max(d, time.Millisecond)

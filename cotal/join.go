@@ -43,7 +43,7 @@ type Membership struct {
 // JoinOption changes a join.
 type JoinOption func(*Membership)
 
-// NoReplay leaves out the channel's history, also where the channel replays it.
+// NoReplay leaves out the channel's history, even if the channel is configured to replay it.
 func NoReplay() JoinOption { return func(m *Membership) { m.noReplay = true } }
 
 // Durable reports whether the space keeps the channel's messages for the principal while it is away.
@@ -86,7 +86,7 @@ func (c *Conn) Join(ctx context.Context, channel string, opts ...JoinOption) (*M
 		opt(m)
 	}
 	m.life, m.end = context.WithCancelCause(c.life)
-	err := m.readState(ctx) // the watermark comes before the subscription
+	err := m.readState(ctx) // read the watermark before subscribing
 	if refusal := m.subscribe(ctx); refusal != nil {
 		m.end(refusal)
 		return nil, refusal

@@ -15,7 +15,7 @@ import (
 )
 
 // Login replaces a credential file, and needs the option [Plane]. identity returns an agent's secret or a person's OIDC token, which the
-// plane exchanges for a bearer. identity is called again whenever the bearer expires.
+// plane exchanges for a login token. identity is called again whenever the login token expires.
 func Login(space string, identity func() (string, error)) Option {
 	return func(o *options) error {
 		o.login = &login{space: space, identity: identity, id: rand.Text()}
@@ -23,7 +23,7 @@ func Login(space string, identity func() (string, error)) Option {
 	}
 }
 
-// login keeps the bearer of one lifecycle.
+// login keeps the login token of one lifecycle.
 type login struct {
 	space    string
 	identity func() (string, error)
@@ -49,7 +49,7 @@ func (l *login) user(plane exchange.Client) (creds.User, error) {
 		Tags: []string{"profile:agent", "space:" + l.space, "principal:" + b.Principal, "uid:" + b.UID}}, nil
 }
 
-// fresh returns a current bearer. On an error it also returns the previous one.
+// fresh returns a current login token. On an error it also returns the previous one.
 func (l *login) fresh() (exchange.Bearer, error) {
 	const margin = 10 * time.Second
 	l.mu.Lock()
@@ -84,7 +84,7 @@ func (l *login) Authorize(route string, body []byte) (string, error) {
 
 func (l *login) option() nats.Option {
 	return nats.UserInfoHandler(func() (string, string) {
-		b, _ := l.fresh() // on an error the broker refuses the old bearer, which ends the connection
+		b, _ := l.fresh() // on an error the broker refuses the old login token, which ends the connection
 		return l.id, b.Token
 	})
 }

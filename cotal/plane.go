@@ -36,7 +36,7 @@ func (c *Conn) askPlane(ctx context.Context, route string, in, out any) error {
 	return c.exchange().Call(ctx, exchange.Prover{User: c.agent, Now: time.Now}, route, in, out)
 }
 
-// dialBearer connects with a bearer of the plane. The caller closes the connection, and c outlives it.
+// dialBearer connects with a login token of the plane. The caller closes the connection, and c outlives it.
 func (c *Conn) dialBearer(b exchange.Bearer) (*nats.Conn, error) {
 	_, login := b.Login()
 	nc, err := nats.Connect(c.url, slices.Concat([]nats.Option{nats.Name("cotal bearer"), nats.ReconnectBufSize(-1),

@@ -135,8 +135,8 @@ func (r *receiver) notify(err error) {
 	}
 }
 
-// admit returns the message, or nil for junk and duplicates. The reader's verdict is sent to the durable copy, whether the copy or the live
-// message arrives first (§4).
+// admit returns the message, or nil for junk and duplicates. The durable copy is acknowledged or rejected as the reader decided, whether
+// the copy or the live message arrives first (§4).
 func (r *receiver) admit(item durableItem) *Message {
 	m, err := r.conn.open(item.Stored)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Causes of the end of a journal handler's context, by [context.Cause]. A service that stops ends it with [context.Canceled].
+// The values of [context.Cause] for a journal handler's context. If the service stops, the cause is [context.Canceled].
 var (
 	ErrCancelled = fmt.Errorf("the caller has cancelled the goal: %w", context.Canceled)
 	ErrEnded     = errors.New("the work has ended, or belongs to another run")

@@ -16,7 +16,7 @@ import (
 // maxStrays bounds each list of answers that do not count.
 const maxStrays = 1024
 
-// Answer is what one incarnation has said to a scatter: a result, or an error.
+// Answer is one incarnation's reply to a scatter: a result, or an error.
 type Answer struct {
 	By    ep.Incarnation  `json:"by"`
 	Data  json.RawMessage `json:"data,omitzero"`
@@ -37,7 +37,7 @@ type Gathered struct {
 // Complete reports whether every expected instance has answered. An answer may still be an error.
 func (g *Gathered) Complete() bool { return len(g.Missing)+len(g.Churned) == 0 }
 
-// Scatter calls every instance, and waits for those that the registry has as ready. It keeps the last tenth of its deadline, at
+// Scatter calls every instance, and waits for those that the registry lists as ready. It keeps the last tenth of its deadline, at
 // most a second, to read the registry again; if that fails, it returns what it has gathered together with an error.
 func (e *Endpoint) Scatter(ctx context.Context, command string, args any, opts ...CallOption) (*Gathered, error) {
 	call, c, err := e.prepareCall(command, args, opts)

@@ -24,10 +24,10 @@ type Destination struct {
 // Channel addresses all subscribers of a channel.
 func Channel(name string) Destination { return Destination{wire.KindChat, name} }
 
-// Peer is one principal: owner.actor, or the bare name that an agent was activated by.
+// Peer addresses one principal: owner.actor, or the bare name that an agent was activated by.
 func Peer(id string) Destination { return Destination{wire.KindInst, id} }
 
-// Role is one of the agents that have a role.
+// Role addresses one of the agents that have a role.
 func Role(name string) Destination { return Destination{wire.KindSvc, name} }
 
 // SendOption adds to a message.

@@ -124,7 +124,7 @@ func (e *Endpoint) own(id string) ep.Work {
 	return ep.Work{Space: e.conn.space, Endpoint: e.Name, Caller: e.conn.self, ID: id}
 }
 
-// factName is the subject of a fact as the command read takes it.
+// factName converts the subject of a fact into the name that the command read expects.
 func (c *Conn) factName(subject string) string {
 	return strings.TrimPrefix(subject, c.space.Subject("epf", ""))
 }

@@ -18,11 +18,11 @@ type Lease struct {
 	length   time.Duration
 }
 
-// Lease waits for the next item of one of the endpoint's pools, and leases it for that long: 30 s if 0, and a minute at most.
+// Lease waits for the next item of one of the endpoint's pools, and leases it for the given length of time: 30 s if 0, and a minute at most.
 // An item that is not committed in time goes to the next worker.
 func (e *Endpoint) Lease(ctx context.Context, pool string, length time.Duration) (*Lease, error) {
 	for {
-		// The owner must answer before ctx ends: an item in a lost answer waits for the end of its lease.
+		// The pool's owner must answer before ctx ends. If the answer is lost, the item is blocked until its lease expires.
 		wait := rail.DefaultDeadline / 3
 		if deadline, ok := ctx.Deadline(); ok {
 			wait = max(min(wait, time.Until(deadline)/2), time.Millisecond)
@@ -49,7 +49,7 @@ func milliseconds(d time.Duration) uint64 {
 // Decode reads the item's arguments into v.
 func (l *Lease) Decode(v any) error { return (&Request{Request: *l.Item.Request}).Decode(v) }
 
-// Renew starts the lease's time again. After an error the item may be another worker's.
+// Renew restarts the lease's timer. After an error the item may be another worker's.
 func (l *Lease) Renew(ctx context.Context) error {
 	var got ep.Leased
 	err := l.endpoint.Call(ctx, ep.LeaseWork, ep.LeaseArgs{Renew: &l.LeaseTuple, LeaseMs: milliseconds(l.length)}, &got)

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
-// judgeFanOut (D001) returns one row for each cluster that answered or that the operator named, the connected cluster first. It compares
+// judgeFanOut (D001) returns one result for each cluster that answered or that the operator named, the connected cluster first. It compares
 // sets of (server id, cluster), not counts, because an answer from another cluster could make up for a server that is down.
 func judgeFanOut(j *judging) []Result {
 	s, v, e := j.snap, j.view, j.expect

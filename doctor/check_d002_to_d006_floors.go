@@ -56,7 +56,7 @@ func judgePayload(j *judging) []Result {
 	return j.atLeast(j.floors.Payload, func(v *Varz) (int, string) { return v.MaxPayload, "max_payload" })
 }
 
-// atLeast compares a size of VARZ, in bytes, with its floor; read also names the setting.
+// atLeast compares a size of VARZ, in bytes, with its minimum. read returns the size and the name of the setting.
 func (j *judging) atLeast(floor int, read func(*Varz) (int, string)) []Result {
 	if floor <= 0 {
 		return nil

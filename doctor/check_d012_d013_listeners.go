@@ -48,7 +48,7 @@ func (j *judging) leafzHint() string {
 	return "run again; the server gave no answer to LEAFZ"
 }
 
-// leafIn judges one connection by the account that it is bound to.
+// leafIn checks one connection by the account that it is bound to.
 func (j *judging) leafIn(f *verdict, m *member, account, what string) {
 	switch {
 	case account == m.varz.SystemAccount, slices.Contains(j.expect.LeafDeclared, account):
@@ -61,7 +61,7 @@ func (j *judging) leafIn(f *verdict, m *member, account, what string) {
 	}
 }
 
-// leafListener judges a listener by the accounts that could use it.
+// leafListener checks a listener by the accounts that could use it.
 func (j *judging) leafListener(f *verdict, port int) {
 	what := fmt.Sprintf("a leaf node listener on port %d", port)
 	accounts := j.spaceAccounts()

@@ -88,7 +88,7 @@ func judgeAgreement(j *judging) []Result {
 	return out
 }
 
-// odd returns a failure for each server that differs from the norm, sorted by name.
+// odd returns a failure for each server that differs from the most common value, sorted by name.
 func (s setting) odd(groups []valueGroup, want string) []Result {
 	var out []Result
 	for _, g := range groups[1:] {

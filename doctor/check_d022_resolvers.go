@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 )
 
-// judgeResolvers (D022) returns one row for each account whose LOOKUP some resolver listens for.
+// judgeResolvers (D022) returns one result for each account whose LOOKUP some resolver listens for.
 func judgeResolvers(j *judging) []Result {
 	var out []Result
 	for _, c := range j.accounts() {

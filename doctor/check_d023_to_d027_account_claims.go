@@ -171,7 +171,7 @@ func (j *judging) connectionLimit(c *accountCase) []Result {
 	case n >= most:
 		r.Status, r.Hint = Fail, hint
 	case !all:
-		return nil // other rows, or D001, already name the silent servers
+		return nil // other results, or D001, already name the silent servers
 	case n*10 >= most*9:
 		r.Hint = hint
 	}

@@ -85,7 +85,7 @@ func on(server string) string {
 	return " on " + server
 }
 
-// drift returns a failing row if a stream's settings differ from its declaration.
+// drift returns a failing result if a stream's settings differ from its declaration.
 func (j *judging) drift(d resources.Stream, actual resources.Config) (Result, bool) {
 	changes := slices.DeleteFunc(j.expect.Shape.StreamDiff(d, actual), func(c resources.Change) bool { return c.Field == schedules && c.New == true })
 	if len(changes) == 0 {

@@ -85,7 +85,7 @@ func (h *seenAccount) leaderless(s *seenStream) groupState {
 	return groupState{faults: []string{"no leader"}}
 }
 
-// group judges a Raft group by its leader's report. want is the expected number of servers, or 0 for any.
+// group checks a Raft group by its leader's report. want is the expected number of servers, or 0 for any.
 func (h *seenAccount) group(g *Group, want int64) groupState {
 	var state groupState
 	if g == nil {

@@ -71,7 +71,7 @@ func (j *judging) differs(d *resources.Consumer, actual resources.Config) []reso
 	})
 }
 
-// missingDurable returns a row if the standing durable d is missing.
+// missingDurable returns a result if the standing durable d is missing.
 func (h *seenAccount) missingDurable(d resources.Consumer) []Result {
 	r := Result{Object: "consumer " + d.Stream + "/" + d.Name, Status: Skip}
 	s := h.streams[d.Stream]
@@ -120,7 +120,7 @@ func judgeUndeclaredConsumers(j *judging) []Result {
 	})
 }
 
-// excess returns a result if a consumer gives a user of a policy more than its lines grant. D034 compares a pull consumer that a line
+// excess returns a result if a consumer allows a user more than the policy's lines grant. D034 checks the pull consumers that a line
 // names.
 func (j *judging) excess(h *seenAccount, c seenConsumer) *Result {
 	existing := resources.Existing{Account: h.account, Stream: h.config(c.stream), Config: c.Config}
@@ -155,7 +155,7 @@ func judgePush(j *judging) []Result {
 			switch {
 			case to == "", j.keptForMQTT(h, c.stream) && strings.HasPrefix(to, "$MQTT."):
 			case j.expect.Shape.Unmanaged(h.account, c.stream) && len(j.expect.Shape.Recognize(h.account, c.stream, c.Name)) == 0 &&
-				!slices.Contains(j.open, c.stream): // no profile can have made it
+				!slices.Contains(j.open, c.stream): // no profile is allowed to create such a consumer
 			case j.expect.Shape.IsInbox(to) && (slices.Contains(j.open, c.stream) && !c.durable() || j.mayPush(h, c)):
 				n++
 			default:

@@ -8,7 +8,7 @@ type Check struct {
 	Title string
 }
 
-// check is one entry of the list of checks. judge returns no rows if the check is disabled or does not apply.
+// check is one entry of the list of checks. judge returns no results if the check is disabled or does not apply.
 type check struct {
 	id, title string
 	judge     func(j *judging) []Result
@@ -16,7 +16,7 @@ type check struct {
 
 // checks returns every check, sorted by ID. An ID is never reused.
 //
-// To add a check, add a row here, its function in a check_*.go file named after the ID, its page in docs/doctor and a row in docs/doctor.md.
+// To add a check, add an entry here, its function in a check_*.go file named after the ID, its page in docs/doctor and a line in docs/doctor.md.
 // The function usually calls perServer, perAccount or perDeclared from the judge_*.go files.
 func checks() []check {
 	return []check{

@@ -41,7 +41,7 @@ type Expect struct {
 	HAAssets      int             // replicated streams and consumers of the space that may be on one server
 	APILevel      int             // JetStream API level that the contract needs
 	AuthTimeout   time.Duration   // time that the auth callout may need to answer
-	LeafAccounts  map[string]bool // whether an account, by public key, admits leaf nodes; an unlisted account is assumed to
+	LeafAccounts  map[string]bool // whether an account, by public key, admits leaf nodes; true is assumed for an unlisted account
 	SystemAccount string          // public key
 	Operator      string          // public key of the only operator to trust
 	EqualConfig   bool            // every server is meant to have one and the same configuration file

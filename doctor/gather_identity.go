@@ -106,7 +106,7 @@ func hostPort(address string) string {
 	return address
 }
 
-// connect reads the INFO at the address and disconnects. If the server requires TLS, ask also verifies its certificate.
+// connect reads the INFO at the address and disconnects. If the server requires TLS, it also verifies its certificate.
 func (id *Identity) connect(ctx context.Context, way greeting.Way) error {
 	conn, err := way.Open(ctx, id.Address)
 	if err != nil {

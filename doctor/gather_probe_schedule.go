@@ -53,7 +53,7 @@ func (s Scratch) prove(ctx context.Context, nc *nats.Conn) (time.Duration, error
 	if err := s.create(ctx, js, inbox); err != nil {
 		return 0, fmt.Errorf("scratch stream %s: %w", s.Stream, err)
 	}
-	defer s.remove(ctx, js) //nolint:errcheck // the next proof removes what stays
+	defer s.remove(ctx, js) //nolint:errcheck // the next probe removes a leftover stream
 	due := time.Now().UTC()
 	if err := s.arm(ctx, nc, due); err != nil {
 		return 0, fmt.Errorf("schedule a message on %s: %w", s.Armed, err)

@@ -94,7 +94,7 @@ const (
 		"and run cotalctl rotate system"
 )
 
-// unseen returns c's skip row for a snapshot without answers. To learn whether c is enabled, it runs c against one placeholder server.
+// unseen returns c's skip result for a snapshot without answers. To learn whether c is enabled, it runs c against one placeholder server.
 func (j *judging) unseen(c check, why string) []Result {
 	nobody := &view{clusters: map[string]*cluster{}, members: []*member{{err: &APIError{}}}}
 	probe := &judging{snap: j.snap, view: nobody, floors: j.floors, expect: j.expect}

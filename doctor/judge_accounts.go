@@ -102,10 +102,10 @@ func (v *view) trusts(c *accountCase, issuer string) bool {
 	return false
 }
 
-// accountJudge judges one server's view of one account.
+// accountJudge checks one server's view of one account.
 type accountJudge func(c *accountCase, m *member, a *Accountz) (got string, status Status, hint string)
 
-// perAccount returns a check's rows, one for each account and server. A server that lacks the account is left to D021 or D026.
+// perAccount returns a check's results, one for each account and server. A server that lacks the account is left to D021 or D026.
 func (j *judging) perAccount(id, want string, asked func(*accountCase) bool, judge accountJudge) []Result {
 	var out []Result
 	for _, c := range j.accounts() {
@@ -190,7 +190,7 @@ func (c *accountCase) absence() string {
 	return idAccountJWT
 }
 
-// maxListed limits the number of items that one row lists.
+// maxListed limits the number of items that one result lists.
 const maxListed = 6
 
 func listed(lines []string) string {
@@ -200,11 +200,11 @@ func listed(lines []string) string {
 	return strings.Join(lines, "; ")
 }
 
-// verdict turns faults in a server's JWT into a row of check id. The row fails if the JWT is the expected one or differs only in this
+// verdict turns faults in a server's JWT into a result of check id. The result fails if the JWT is the expected one or differs only in this
 // check's concern. Otherwise it skips and points to the responsible check.
 func (c *accountCase) verdict(id string, a *Accountz, faults []string, hint string) (string, Status, string) {
 	if a.Claims.SHA256 != c.want.SHA256 {
-		soleCheck := idAccountJWT // without the directory's JWT, there is no telling which of two is right
+		soleCheck := idAccountJWT // without the directory's JWT, it is not known which of two JWTs is right
 		if c.hasExpectedJWT() {
 			soleCheck = compare(a.Claims, c.want, c.now).soleCheck()
 		}

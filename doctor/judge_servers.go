@@ -9,10 +9,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
-// serverJudge judges one server with a usable VARZ answer. An empty status means that the check does not apply to it.
+// serverJudge checks one server with a usable VARZ answer. An empty status means that the check does not apply to it.
 type serverJudge func(m *member) (got string, status Status, hint string)
 
-// perServer returns a check's row for each server. A server with an unusable answer gets a skip.
+// perServer returns a check's result for each server. A server with an unusable answer gets a skip.
 func (j *judging) perServer(want string, judge serverJudge) []Result {
 	return j.rows(j.view.members, want, judge)
 }

@@ -10,12 +10,12 @@ import (
 // finding is a check's outcome for one account.
 type finding struct {
 	rows   []Result
-	got    string     // text of the passing row, used if no other row fails or skips
+	got    string     // text of the passing result, used if no other result fails or skips
 	unseen skipReason // why the check could not see everything
 }
 
-// perSpaceAccount returns a check's rows for each account of the space: the rows from judge, then a skip if something was unseen, or else a pass
-// if nothing is wrong. An empty finding gives no rows.
+// perSpaceAccount returns a check's results for each account of the space: those from judge, then a skip if data is missing, or else a pass
+// if nothing is wrong. An empty finding gives no results.
 func (j *judging) perSpaceAccount(want string, judge func(h *seenAccount) finding) []Result {
 	if j.expect.Shape == nil {
 		return nil

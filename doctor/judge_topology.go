@@ -26,7 +26,7 @@ type malformedReply struct {
 	*Malformed
 }
 
-// member is a server that answered VARZ, with everything that it said.
+// member is a server that answered VARZ, with all its answers.
 type member struct {
 	Server
 	roundTrip time.Duration // time until its first answer to VARZ

@@ -21,7 +21,7 @@ const (
 	Skip Status = "skip"
 )
 
-// Report is the judgement of a snapshot.
+// Report holds the results of the checks on a snapshot.
 type Report struct {
 	Schema          string         `json:"schema"` // ReportSchema
 	Checks          []Result       `json:"checks"` // sorted by check id, then server name
@@ -31,12 +31,12 @@ type Report struct {
 	Taken           string         `json:"taken"`            // when the snapshot was gathered, in RFC 3339; "" if unknown
 }
 
-// Result is one row of a report: the outcome of one check for one server or object.
+// Result is the outcome of one check for one server or object.
 type Result struct {
 	ID     string  `json:"id"`
 	Title  string  `json:"title"`
 	Status Status  `json:"status"`
-	Server *string `json:"server"` // server name; nil if the row is not about one server
+	Server *string `json:"server"` // server name; nil if the result is not about one server
 	Object string  `json:"object"` // such as "stream ORDERS"; may be empty
 	Got    string  `json:"got"`
 	Want   string  `json:"want"`
@@ -101,13 +101,13 @@ const (
 	FormatJUnit = "junit"
 )
 
-// Render says how a report is written. The zero value is text for a pipe: one row a line, without colours.
+// Render says how a report is written. The zero value is text for a pipe: one result a line, without colours.
 type Render struct {
 	Format  string              // one of the Format constants; "" means text
 	OneLine bool                // JSON: without line breaks, for a stream of reports
 	Color   bool                // use terminal colours in the text format
 	Width   int                 // wrap the text format at this column; 0 turns wrapping off
-	Verbose bool                // list every passing row and every name in the text format
+	Verbose bool                // list every passing result and every name in the text format
 	Bare    bool                // the text format omits the verdict, the passes, the server list and the pointer to explain
 	Since   func(Result) string // optional, for the text format; says since when a result has been failing or skipped, or returns ""
 }

@@ -105,7 +105,7 @@ func (h *History) Since(c Result) time.Time {
 }
 
 // DescribeChanges returns one line for each check and kind of change. since formats the time at which an earlier failure or skip began. A
-// line names at most most servers or objects; 0 means all.
+// line lists no more servers or objects than the argument most; 0 means no limit.
 func DescribeChanges(list []Change, most int, since func(time.Time) string) []string {
 	type news struct{ id, word, since string }
 	var order []news

@@ -71,7 +71,7 @@ func (r *Report) Verdict() string {
 	return text
 }
 
-// countChecks counts distinct checks, not rows: a setting that is too low on nine servers is one thing to fix.
+// countChecks counts distinct checks, not results: a setting that is too low on nine servers is one thing to fix.
 func countChecks(rows []Result) string {
 	ids := map[string]bool{}
 	for _, c := range rows {
@@ -86,7 +86,7 @@ const maxPlaces = 3
 // whole is the location of a result without a server or object, such as a missing server.
 const whole = "the deployment as a whole"
 
-// where lists the servers of the rows, or the object for a row without a server.
+// where lists the servers of the results, or the object for a result without a server.
 func where(rows []Result) string {
 	var places []string
 	seen := map[string]bool{}
@@ -115,10 +115,10 @@ type textWriter struct {
 	o Render
 }
 
-// sgr maps the first word of a row to its ANSI colour.
+// sgr maps the first word of a line to its ANSI colour.
 var sgr = map[string]string{"FAIL": "1;31", "NOT FIT": "1;31", "SKIP": "1;33", "UNKNOWN": "1;33", "note": "1;36", "pass": "32", "FIT": "1;32"}
 
-// row writes one row, wrapped, that begins with a word in its colour.
+// row writes one line, wrapped, that begins with a word in its colour.
 func (t *textWriter) row(word, rest string) {
 	line := wrap(word+rest, t.o.Width, "     ")
 	if t.o.Color && sgr[word] != "" {
@@ -141,7 +141,7 @@ func (t *textWriter) verdict(r *Report) {
 	t.row(word, ":"+rest)
 }
 
-// Limits for non-verbose text: names per row, and rows per check.
+// Limits for non-verbose text: names per line, and lines per check.
 const (
 	maxNames = 12
 	maxRows  = 20
@@ -154,7 +154,7 @@ func (t *textWriter) names() int {
 	return maxNames
 }
 
-// groups writes a row for each group, and a hint once below the rows of a check that share it.
+// groups writes a line for each group. A hint that several lines of a check share is written once, below them.
 func (t *textWriter) groups(word string, groups []group) {
 	for len(groups) > 0 {
 		n := 1
@@ -184,7 +184,7 @@ func (t *textWriter) check(word string, groups []group) {
 	}
 }
 
-// skips writes one row for all checks that were skipped in the same places for one reason.
+// skips writes one line for all checks that were skipped in the same places for one reason.
 func (t *textWriter) skips(groups []group) {
 	all := reasons(groups)
 	for i, reason := range all {

@@ -161,7 +161,7 @@ var (
 	errOversized = errors.New("has a server id, name, version or cluster that is too long")
 )
 
-// maxName limits the bytes of a server's id, name, version and cluster. They appear in every row, and a forged answer could make them
+// maxName limits the bytes of a server's id, name, version and cluster. They appear in every result, and a forged answer could make them
 // huge.
 const maxName = 512
 

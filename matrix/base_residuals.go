@@ -44,7 +44,7 @@ func (l *loader) declares(row *contract.Row, class string) bool {
 	})
 }
 
-// redirected lists the classes of replies that a holder of the row may be able to redirect. It omits stream configuration and snapshots: a
+// redirected lists the classes of replies that a user with the row may be able to redirect. It omits stream configuration and snapshots: a
 // contract that grants these must declare the risk itself.
 func (l *loader) redirected(row *contract.Row) []string {
 	op, store := &row.Op, l.c.Resources[row.Op.Resource]

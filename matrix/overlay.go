@@ -21,7 +21,7 @@ type baseState struct {
 }
 
 // extend reads an overlay, which adds to the contract already loaded and changes none of its declarations. It refuses anything that would
-// change the meaning of the base's templates, and features that no overlay needs. The compiler, which knows the subjects, judges what the
+// change the meaning of the base's templates, and features that no overlay needs. The compiler, which knows the subjects, checks what the
 // overlay's rows grant.
 func (l *loader) extend(b *bundle) {
 	root := b.contract.Map("contract", "extends", "subjects", "topologies", "grammars", "records", "variants", "kinds", "residuals",

@@ -18,7 +18,7 @@ type policyConsumer struct {
 	store   *policyStore
 	name    string   // WORD, then __{param} for each parameter
 	filters []string // sorted; empty means the whole stream
-	create  bool     // true if the holder creates it; otherwise it is created with the space
+	create  bool     // true if the user creates it; otherwise it is created with the space
 	raw     bool     // named below "rows"
 }
 
@@ -69,7 +69,7 @@ func (c *policyConsumer) longForm() source.Object {
 	return op
 }
 
-// readName names the consumer so that holders with different filters never share it.
+// readName names the consumer so that users with different filters never share it.
 func (c *policyConsumer) readName(n source.Node) bool {
 	written := phraseText(n)
 	c.name = cmp.Or(written, c.owner.name)
@@ -96,7 +96,7 @@ func (c *policyConsumer) readName(n source.Node) bool {
 	return true
 }
 
-// creatable reports whether the holder or apply can create the consumer with exactly its filters.
+// creatable reports whether the user or apply can create the consumer with exactly its filters.
 func (c *policyConsumer) creatable() bool {
 	switch {
 	case c.create && len(c.filters) > 1:

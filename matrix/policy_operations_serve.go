@@ -135,7 +135,7 @@ func (p *policy) checkInboxes(c *contract.Contract) {
 	}
 }
 
-// warnCommonInbox warns if a custom prefix omits a parameter, so that different holders share one inbox.
+// warnCommonInbox warns if a custom prefix omits a parameter, so that different users share one inbox.
 func (pr *policyProfile) warnCommonInbox() {
 	s := phrase{at: pr.inbox(), text: textOf(pr.inbox())}
 	for _, name := range sorted.Keys(pr.params) {

@@ -130,7 +130,7 @@ func (pr *policyProfile) iterate(row source.Object) []string {
 	return slices.Compact(each)
 }
 
-// needOwnInbox refuses a line whose replies differ between holders if all holders share one private inbox.
+// needOwnInbox refuses a line whose replies differ from user to user, if all users of the profile share one private inbox.
 func (pr *policyProfile) needOwnInbox(s phrase) {
 	private := cmp.Or(textOf(pr.inbox()), inboxPrivate) == inboxPrivate
 	if private && len(s.params) > 0 && !slices.ContainsFunc(sorted.Values(pr.params), (*policyParam).oneToken) {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
-// connectionTypes reads how a holder may connect, and spells it as a JWT does.
+// connectionTypes reads how a user may connect, and spells it as a JWT does.
 func connectionTypes(n source.Node) (types []string) {
 	for _, item := range n.OneOrMore() {
 		name := strings.ToUpper(item.OneOf("standard", "websocket", "mqtt", "mqtt_ws", "leafnode", "leafnode_ws"))
@@ -20,7 +20,7 @@ func connectionTypes(n source.Node) (types []string) {
 	return types
 }
 
-// sourceNetworks reads the CIDR blocks from which a holder may connect.
+// sourceNetworks reads the CIDR blocks from which a user may connect.
 func sourceNetworks(n source.Node) (blocks []string) {
 	for _, item := range n.OneOrMore() {
 		text := item.Text()

@@ -33,7 +33,7 @@ type Anchor struct {
 	Roles              []string
 	Ceiling            []HandleGrant       // scope.handles: the most that a handle signed by this key may grant
 	Attests            map[string][]string // the scope of every other role: endpoints, and domains such as "com.acme.>"
-	ValidFrom, ValidTo int64               // epoch milliseconds; ValidTo is the first instant outside
+	ValidFrom, ValidTo int64               // epoch milliseconds; ValidTo is exclusive
 	Revoked            bool                // taken from the record's status; ParseAnchor leaves it false
 }
 

@@ -108,7 +108,7 @@ func (c *conferrer) grant(g HandleGrant, at string) {
 	}
 }
 
-// places maps the parameters of one command to the handle.
+// places records the handle path of each parameter of one command.
 func (c *conferrer) places(param, path string, hc HandleCommand) {
 	c.from(param, path)
 	c.from(param+".name", path+".name")
@@ -211,8 +211,8 @@ func (ec EndpointCommand) shapes(authz string) string {
 	return strings.Join(out, ", or ")
 }
 
-// record adds a subtree of record keys. The contract checks its kind against the pattern of all keys below it, which is never in a kind
-// that excludes the subtree itself.
+// record adds a subtree of record keys. The contract checks the kind of record against the pattern of all keys below the subtree. That pattern
+// never belongs to a kind that excludes the subtree itself.
 func (c *conferrer) record(endpoint, subtree, path string) {
 	c.out.Reads = append(c.out.Reads, ConferredRead{endpoint, subtree})
 	below := strings.TrimSuffix(subtree, ".>") + ".>"

@@ -118,7 +118,7 @@ func within(endpoint, ceiling string) bool {
 	return subject.Covers(subject.Pattern(ceiling), subject.Pattern(endpoint))
 }
 
-// reads compares subtrees entry by entry: a subtree is granted beside its endpoint, not for every endpoint.
+// reads compares subtrees entry by entry: a subtree is granted only for the endpoint of its entry, not for every endpoint.
 func (s subjects) reads(ceiling []HandleGrant, g HandleGrant, at string) []Widening {
 	var have []subject.Pattern
 	for _, p := range ceiling {
@@ -144,7 +144,7 @@ func (s subjects) reads(ceiling []HandleGrant, g HandleGrant, at string) []Widen
 	return out
 }
 
-// recordPrefix stands in for the bucket before a record key, because only the contract knows the bucket's name.
+// recordPrefix is a placeholder for the bucket before a record key, because only the contract knows the bucket's name.
 const recordPrefix = "records."
 
 func (s subjects) readPatterns(endpoint, subtree string) []subject.Pattern {

@@ -52,7 +52,7 @@ type Holder struct {
 // HandleGrant is one grant entry: commands of one endpoint, or of one instance of it, and read subtrees.
 type HandleGrant struct {
 	Endpoint string
-	Instance string // "" grants the class
+	Instance string // "" grants every instance (the class rails)
 	Commands []HandleCommand
 	Reads    []string // literal record keys or event topics, each with everything below it; a final ">" excludes the key itself
 }

@@ -12,7 +12,7 @@ const (
 	maxToken    = 64
 )
 
-// OpenOwner is the literal owner of open development mode (§2). It is no principal owner in an authenticated deployment.
+// OpenOwner is the literal owner of open development mode (§2). It is not a principal owner in an authenticated deployment.
 const OpenOwner = "local"
 
 // Principal is the wire identity of an instance (§2): an owner and one of its actors. The zero value is invalid.
@@ -30,7 +30,7 @@ func (p Principal) Dash() string { return p.Owner + "-" + p.Actor }
 // String is the dot-form.
 func (p Principal) String() string { return p.Dot() }
 
-// Validate checks both tokens: [A-Za-z0-9_], 1 to 64 bytes, the form separators "." and "-" reserved (§2). It does not ask
+// Validate checks both tokens: [A-Za-z0-9_], 1 to 64 bytes, the form separators "." and "-" reserved (§2). It does not check
 // whether the owner is a principal owner; see [ValidOwner].
 func (p Principal) Validate() error {
 	if err := checkPrincipalToken("owner", p.Owner); err != nil {
@@ -42,7 +42,7 @@ func (p Principal) Validate() error {
 // ParsePrincipal reads the dot-form <owner>.<actor>.
 func ParsePrincipal(s string) (Principal, error) { return parsePrincipal(s, ".") }
 
-// ParseDashPrincipal reads the dash-form <owner>-<actor>. It is unambiguous because no token holds "-" (§2).
+// ParseDashPrincipal reads the dash-form <owner>-<actor>. It is unambiguous because no token contains "-" (§2).
 func ParseDashPrincipal(s string) (Principal, error) { return parsePrincipal(s, "-") }
 
 func parsePrincipal(s, sep string) (Principal, error) {

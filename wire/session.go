@@ -78,7 +78,7 @@ func (r *handleReader) sessionParties(g *SessionGrant, m map[string]*jsonNode) {
 	g.Target = r.holder(r.object(m["target"], "id", "lifecycleUid"))
 }
 
-// sessionSubjects checks that the signed subjects are those that follow from the other claims, if these could be read.
+// sessionSubjects checks that the signed subjects match those derived from the other claims, if those claims were valid.
 func (r *handleReader) sessionSubjects(g *SessionGrant, m map[string]*jsonNode) {
 	known := len(r.faults) == 0
 	check := func(n *jsonNode, want string) {

@@ -16,7 +16,7 @@ const maxJSONDepth = 16
 // jsonKind is the kind of a JSON value.
 type jsonKind string
 
-// The kinds of values, in the words of a message.
+// The kinds of values, as error messages name them.
 const (
 	jsonObject jsonKind = "an object"
 	jsonArray  jsonKind = "an array"
@@ -47,13 +47,13 @@ type jsonMember struct {
 type jsonReader struct {
 	data      []byte
 	tokens    *jsontext.Decoder
-	at        int // the offset that line and col are of
+	at        int // the offset that line and col refer to
 	line, col int
 }
 
 // parseJSON reads one document.
 func parseJSON(data []byte) (*jsonNode, *Fault) {
-	// members reports duplicate names, with the line of the first.
+	// Allow duplicate names here: the method members reports them, with the line of the first.
 	r := &jsonReader{data: data, tokens: jsontext.NewDecoder(bytes.NewBuffer(data), jsontext.AllowDuplicateNames(true)), line: 1, col: 1}
 	if !utf8.Valid(data) || bytes.HasPrefix(data, []byte("\uFEFF")) {
 		return nil, r.faultAt(firstInvalid(data), "not plain UTF-8", "", "UTF-8 without a byte order mark")

@@ -82,7 +82,7 @@ func (s Subject) String() string {
 }
 
 // ParseSubject splits a delivery subject by prefix, kind and per-kind arity (§3). It splits only: the tokens are whatever
-// stood between the dots, and trust comes from the broker's grant and the surfacing boundary ([Surfaceable]). Every other
+// is between the dots, and trust comes from the broker's grant and the surfacing boundary ([Surfaceable]). Every other
 // subject, the retired control rail "ctl" (§13.11) and the endpoint rails among them, is an error that wraps [ErrNoSender].
 func ParseSubject(subject string) (Subject, error) {
 	tokens, err := splitSubject(subject)

@@ -11,7 +11,7 @@ type Reason string
 
 // The rejection reasons of §5.
 const (
-	MalformedSubject Reason = "malformed-subject" // the subject does not parse, or its owner is no principal owner (§3, §12)
+	MalformedSubject Reason = "malformed-subject" // the subject does not parse, or its owner is not a principal owner (§3, §12)
 	SenderMismatch   Reason = "sender-mismatch"   // "from" is missing, or from.id is not the sender in the subject
 	MalformedJSON    Reason = "malformed-json"    // the payload is not a UTF-8 JSON message
 )
@@ -25,7 +25,7 @@ type Rejection struct {
 // Error is "<reason>: <detail>".
 func (r *Rejection) Error() string { return string(r.Reason) + ": " + r.Err.Error() }
 
-// Unwrap gives the detail.
+// Unwrap returns the detail.
 func (r *Rejection) Unwrap() error { return r.Err }
 
 // Boundary decides which received messages a reader may show, or "surface" (§3, §9, §12). The zero value is for an authenticated
@@ -52,7 +52,7 @@ func Receive(subject string, payload []byte) (Delivery, error) {
 }
 
 // Surfaceable decides whether a message on subject whose payload claims fromID may be shown, and returns the subject, split.
-// Refusals are [*Rejection]: a subject without a sender or with an unsanitized token, an owner that is no principal owner,
+// Refusals are [*Rejection]: a subject without a sender or with an unsanitized token, an owner that is not a principal owner,
 // a fromID that is missing or differs from the subject sender (§5, §12).
 func (b Boundary) Surfaceable(subject, fromID string) (Subject, error) {
 	s, err := b.parse(subject)

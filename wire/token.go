@@ -21,7 +21,7 @@ func (g tokenGrammar) fits(s string) bool {
 
 const label = `[a-z0-9]([a-z0-9-]*[a-z0-9])?`
 
-// The grammars of a handle. Their contract declares the same ones: a test compares them.
+// The grammars of a handle. The contract declares the same grammars, and a test compares the two.
 var (
 	ownerGrammar    = tokenGrammar{"owner", lazy.Regexp(`^(local|u_[a-z2-7]{26})$`), 0, "u_ and 26 characters from a-z 2-7, or local in open mode"}
 	actorGrammar    = tokenGrammar{"actor", lazy.Regexp(`^[A-Za-z0-9_]{1,64}$`), 0, "1 to 64 characters from A-Z a-z 0-9 _"}

@@ -90,7 +90,7 @@ func checkUserKey(whose, id string) error {
 }
 
 // ReceiveV03 is [Receive] for an authenticated deployment of v0.3 (§4, §5). Refusals are [*Rejection]. A control request is refused
-// too, because it is no delivery.
+// too, because it is not a delivery.
 func ReceiveV03(subject string, payload []byte) (DeliveryV03, error) {
 	s, err := ParseSubjectV03(subject)
 	if err == nil {

@@ -39,7 +39,7 @@ func gateClosed(key string, g rows.Gate) error {
 	return refuse(Conflict, "%s is frozen by %s %s", key, g.Op.Kind, g.Op.ID).hint("try again when that operation has finished")
 }
 
-// errStale is the error for a read that is older than a known write. A deposed leader can return such a row.
+// errStale is the error for a read that is older than a known write. A deposed leader can return such an entry.
 func errStale(key string) error {
 	return refuse(Unavailable, "%s: the broker returned a stale entry", key).hint("try again")
 }
@@ -109,7 +109,7 @@ func (o *operation) retireGate(ctx context.Context) error {
 	return o.leaveGate(ctx, func(g *rows.Gate) { g.State = rows.Retired })
 }
 
-// revokeFamily revokes every credential behind the frozen gate and evicts its holders. It lists again after the eviction,
+// revokeFamily revokes every credential behind the frozen gate and evicts its connections. It lists again after the eviction,
 // because the first list may have come from a deposed leader.
 func (o *operation) revokeFamily(ctx context.Context) error {
 	done := map[string]bool{}
@@ -118,7 +118,7 @@ func (o *operation) revokeFamily(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		// Read after the list: while the gate is still frozen, no listed row belongs to a successor.
+		// Read after the list: while the gate is still frozen, no listed entry belongs to a successor.
 		g, _, err := get[rows.Gate](ctx, o.p.auth, o.family().Gate)
 		if err != nil {
 			return err

@@ -15,10 +15,10 @@ import (
 
 const (
 	clockAge  = 10 * time.Second // how long a reading of the broker's clock is used
-	rowMargin = 5 * time.Minute  // how long a row outlives its credential, to allow for clock skew between servers
+	rowMargin = 5 * time.Minute  // how long an entry outlives its credential, to allow for clock skew between servers
 )
 
-// brokerClock tracks the broker's time, by which credentials and rows expire. Between readings it uses the local monotonic clock.
+// brokerClock tracks the broker's time, by which credentials and entries expire. Between readings it uses the local monotonic clock.
 type brokerClock struct {
 	nc      *nats.Conn
 	bucket  string
@@ -62,8 +62,8 @@ func (p *Plane) now(ctx context.Context) (time.Time, error) {
 	return now, nil
 }
 
-// retention returns the TTL that keeps a row until its credential has expired by the broker's clock. A bearer root gets no TTL: if its
-// revoked row expired, the next exchange would create it again.
+// retention returns the TTL that keeps an entry until its credential has expired by the broker's clock. A BearerRoot gets no TTL: if its
+// revoked entry expired, the next exchange would create it again.
 func (p *Plane) retention(ctx context.Context, c rows.Cred) []ledger.Option {
 	if c.BearerRoot() {
 		return nil

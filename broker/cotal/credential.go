@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Credential is a row of the ledger. It holds no secret.
+// Credential is an entry of the ledger. It holds no secret.
 type Credential struct {
 	ID           string    `json:"credentialId"`
 	Principal    string    `json:"holderPrincipal"`
@@ -38,8 +38,8 @@ func (c Credential) key() (string, error) {
 	return rows.Cred{ID: c.ID, UID: c.LifecycleUID, Endpoint: c.Endpoint}.Key(), nil
 }
 
-// MintRoot records the credential that the lifecycle's bearers must name, valid at least until expires. Its id stays the same until the
-// next takeover (SPEC 10). Hand out a bearer only after MintRoot has succeeded.
+// MintRoot records the credential that the lifecycle's login tokens must name, valid at least until expires. Its id stays the same until the
+// next takeover (SPEC 10). Hand out a login token only after MintRoot has succeeded.
 func (p *Plane) MintRoot(ctx context.Context, h wire.Holder, epoch uint64, expires time.Time) (Credential, error) {
 	seen, err := p.observeAt(ctx, h, epoch)
 	if err != nil {
@@ -108,8 +108,8 @@ func (p *Plane) mintStatic(ctx context.Context, seen observed, userJWT string, t
 	return credentialOf(c), nil
 }
 
-// Verify checks a bearer's claims against the ledger, as a login does (SPEC 10), and returns the row. It uses only ID, Principal,
-// LifecycleUID and Endpoint. The caller must verify the bearer's signature.
+// Verify checks a login token's claims against the ledger, as a login does (SPEC 10), and returns the entry. It uses only ID, Principal,
+// LifecycleUID and Endpoint. The caller must verify the login token's signature.
 func (p *Plane) Verify(ctx context.Context, claimed Credential) (Credential, error) {
 	key, err := claimed.key()
 	if err != nil {
@@ -130,7 +130,7 @@ func (p *Plane) Verify(ctx context.Context, claimed Credential) (Credential, err
 
 func (p *Plane) checkInForce(ctx context.Context, c rows.Cred) error {
 	if c.Endpoint == "" {
-		who, _ := wire.ParsePrincipal(c.Holder) // validated when the row was parsed
+		who, _ := wire.ParsePrincipal(c.Holder) // validated when the entry was parsed
 		if h, err := p.current(ctx, wire.Holder{Principal: who, LifecycleUID: c.UID}); err != nil {
 			return err
 		} else if c.BearerRoot() && h.Root != c.ID {

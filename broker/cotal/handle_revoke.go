@@ -54,7 +54,7 @@ const staleReads = time.Second
 // revokeSource freezes the source gate of the handle <issuerKeyId>.<id>, then revokes and evicts all credentials derived from it. Like
 // revokeFamily, it lists again until it finds nothing new.
 func (p *Plane) revokeSource(ctx context.Context, handle string) error {
-	var unused bool // a mint creates the gate before its rows
+	var unused bool // a mint creates the gate before its entries
 	_, err := update(ctx, p, "srcgate."+handle, func(g *rows.SourceGate, revision uint64) (bool, error) {
 		was := g.State
 		g.State, unused = rows.Frozen, revision == 0

@@ -96,7 +96,7 @@ func (o *operation) beginInstance(ctx context.Context) error {
 
 func (o *operation) outcomeKey() string { return "stage." + o.id + ".outcome" }
 
-// checkNoOutcome rejects the id of a finished operation. Its outcome row remains after its intent has expired.
+// checkNoOutcome rejects the id of a finished operation. Its outcome entry remains after its intent has expired.
 func (o *operation) checkNoOutcome(ctx context.Context) error {
 	_, revision, err := get[rows.Outcome](ctx, o.p.auth, o.outcomeKey())
 	if err == nil && revision != 0 {
@@ -125,7 +125,7 @@ func (o *operation) instanceRetirement() []ledger.Step {
 	}
 }
 
-// stageOutcome stores the coordinates at which the gate will reopen; the first write wins. An open gate names no operation, so this row is
+// stageOutcome stores the coordinates at which the gate will reopen; the first write wins. An open gate names no operation, so this entry is
 // also the later proof that this operation held the gate.
 func (o *operation) stageOutcome(ctx context.Context, change func(*rows.Coordinates) error) (rows.Outcome, error) {
 	return update(ctx, o.p, o.outcomeKey(), func(out *rows.Outcome, revision uint64) (bool, error) {

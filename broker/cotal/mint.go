@@ -56,14 +56,14 @@ func (p *Plane) observeAt(ctx context.Context, who wire.Holder, epoch uint64) (o
 	return seen, err
 }
 
-// cred returns the row for a new credential of the observed lifecycle or instance.
+// cred returns the entry for a new credential of the observed lifecycle or instance.
 func (seen observed) cred(id string, expires time.Time, sources ...string) rows.Cred {
 	return rows.Cred{ID: id, Holder: seen.principal, UID: seen.uid, Endpoint: seen.endpoint, Sources: sources,
 		State: rows.Active, Expires: expires.Unix()}
 }
 
-// mint runs the protocol of SPEC 13.1: observe the gate, write the rows, CAS the gate, release. The caller observes the gate first, and may
-// release the credential only if the error is nil. Minting an id again returns the stored row, with its stored expiry.
+// mint runs the protocol of SPEC 13.1: observe the gate, write the entries, CAS the gate, release. The caller observes the gate first, and may
+// release the credential only if the error is nil. Minting an id again returns the stored entry, with its stored expiry.
 func (p *Plane) mint(ctx context.Context, seen observed, c rows.Cred) (rows.Cred, error) {
 	if err := p.checkMint(ctx, c); err != nil {
 		return rows.Cred{}, err
@@ -84,7 +84,7 @@ func (p *Plane) mint(ctx context.Context, seen observed, c rows.Cred) (rows.Cred
 	return stored, nil
 }
 
-// checkMint validates a credential before its row is written. It also checks that the source gates are open, and creates the missing ones.
+// checkMint validates a credential before its entry is written. It also checks that the source gates are open, and creates the missing ones.
 func (p *Plane) checkMint(ctx context.Context, c rows.Cred) error {
 	now, err := p.now(ctx)
 	if err != nil {
@@ -144,8 +144,8 @@ func (p *Plane) writeCred(ctx context.Context, c rows.Cred) (rows.Cred, error) {
 	}, p.retention(ctx, c)...)
 }
 
-// finish confirms that each source gate and then the family's gate is still open. If a gate has closed, it revokes the row. After any other
-// error the row stays active: an earlier mint of the same id may have been released, and the next barrier revokes it anyway.
+// finish confirms that each source gate and then the family's gate is still open. If a gate has closed, it revokes the entry. After any other
+// error the entry stays active: an earlier mint of the same id may have been released, and the next barrier revokes it anyway.
 func (p *Plane) finish(ctx context.Context, seen observed, c rows.Cred) (err error) {
 	for _, handle := range c.Handles() {
 		if err = p.auth.Gate("srcgate."+handle).Finish(ctx, 0); err != nil {

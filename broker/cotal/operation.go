@@ -27,7 +27,7 @@ type request struct {
 	UID        string `json:"lifecycleUid,omitempty"`
 	Endpoint   string `json:"endpoint,omitempty"`
 	Instance   string `json:"instanceId,omitempty"`
-	Credential string `json:"credential,omitempty"` // the key of its row
+	Credential string `json:"credential,omitempty"` // the key of its entry
 	Handle     string `json:"handle,omitempty"`     // <issuerKeyId>.<id>
 	Grants     Params `json:"grants,omitempty"`
 }
@@ -179,7 +179,7 @@ func (p *Plane) Resume(ctx context.Context) error {
 	})
 }
 
-// eachRow calls do for all rows concurrently, and joins the errors. A failure does not stop the other calls.
+// eachRow calls do for all entries concurrently, and joins the errors. A failure does not stop the other calls.
 func eachRow(all []ledger.Row, do func(ledger.Row) error) error {
 	errs := make([]error, len(all))
 	var g errgroup.Group

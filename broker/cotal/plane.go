@@ -53,13 +53,13 @@ type Config struct {
 // Claim is the right to be the one plane of a space, with the sealed scanners that come with it (SPEC 13.13).
 type Claim interface {
 	Space() string
-	// Row is the claim row as this process wrote it. Every write of an intent is fenced by its revision.
+	// Row is the claim entry as this process wrote it. Every write of an intent is fenced by its revision.
 	Row() ledger.Row
 	// Err is nil until the claim is lost or released. It must not block.
 	Err() error
 	// Fence ends the claim. The plane calls it when the broker refuses a fenced write.
 	Fence(cause error)
-	// ScanLedger returns all rows of the auth bucket whose keys match a pattern, or an error; never a partial result. A deletion marker
+	// ScanLedger returns all entries of the auth bucket whose keys match a pattern, or an error; never a partial result. A deletion marker
 	// causes [ledger.ErrMarker].
 	ScanLedger(ctx context.Context, pattern string) ([]ledger.Row, error)
 	// ScanRecords does the same for keys below "oblig." in the records bucket.
@@ -74,7 +74,7 @@ type Evictor interface {
 	PrincipalLiveness(ctx context.Context, principal string, only ...string) (evictor.Verdict, error)
 }
 
-// Provisioner manages the durables and the ACL row of a lifecycle. params are those of the profile agent. All methods must be idempotent.
+// Provisioner manages the durables and the ACL entry of a lifecycle. params are those of the profile agent. All methods must be idempotent.
 type Provisioner interface {
 	Check(params Params) error // rejects parameters that give no valid credential or durable
 	Provision(ctx context.Context, params Params) error

@@ -18,7 +18,7 @@ const (
 	maxRedeemed     = time.Hour
 )
 
-// Access is a recorded credential and what it may do. Hand it out as a bearer whose login reads the credential's row: a plain
+// Access is a recorded credential and what it may do. Hand it out as a login token whose login reads the credential's entry: a plain
 // user JWT would survive its revocation.
 type Access struct {
 	Credential Credential
@@ -77,7 +77,7 @@ func (p *Plane) mintRedeemed(ctx context.Context, seen observed, c rows.Cred) (r
 	return stored, cmp.Or(p.checkSources(ctx, c.Handles()...), err)
 }
 
-// confer verifies the chain and returns the row and the parameters of its credential. It writes nothing.
+// confer verifies the chain and returns the entry and the parameters of its credential. It writes nothing.
 func (p *Plane) confer(ctx context.Context, who presented, r Redemption) (rows.Cred, Params, error) {
 	v, err := p.verifier(ctx)
 	if err != nil {
@@ -102,7 +102,7 @@ func (p *Plane) confer(ctx context.Context, who presented, r Redemption) (rows.C
 	delete(conferral.Params, "space")
 	for _, name := range []string{"capabilities", "reads"} {
 		if list, _ := conferral.Params[name].([]any); len(list) == 0 {
-			conferral.Params[name] = []any{} // a nil list would be null in a bearer
+			conferral.Params[name] = []any{} // a nil list would be null in a login token
 		}
 	}
 	conferral.Params["credential"] = c.ID

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Retire ends a lifecycle for good and frees its alias. While the lifecycle's obligations cannot be settled it stops after the
+// Retire retires a lifecycle permanently and frees its alias. If the lifecycle's obligations cannot be settled yet, it stops after the
 // eviction, with [ErrUnfinished]. If another operation has retired the lifecycle, the error wraps [ErrRetired].
 func (p *Plane) Retire(ctx context.Context, op Op, h wire.Holder) error {
 	if err := checkHolder(h); err != nil {

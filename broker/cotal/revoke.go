@@ -14,8 +14,8 @@ import (
 )
 
 // Revoke revokes one credential and evicts its connections. Only LifecycleUID, ID and, for an endpoint's credential,
-// Endpoint are read. A session's credential takes the session with it. After its root is revoked, an incarnation gets no
-// more bearers: a takeover begins the next one.
+// Endpoint are read. Revoking a session's credential also ends the session. After its root is revoked, an incarnation gets no
+// more login tokens. A takeover starts the next incarnation.
 func (p *Plane) Revoke(ctx context.Context, op Op, c Credential) error {
 	key, err := c.key()
 	if err != nil {
@@ -42,7 +42,7 @@ func (o *operation) revocation() []ledger.Step {
 	}}}
 }
 
-// existing reads credentials by key. It skips keys without a row: such a credential was never released, or has expired.
+// existing reads credentials by key. It skips keys without an entry: such a credential was never released, or has expired.
 func (p *Plane) existing(ctx context.Context, keys ...string) (creds []rows.Cred, err error) {
 	for _, key := range keys {
 		if c, revision, err := get[rows.Cred](ctx, p.auth, key); err != nil {
@@ -54,7 +54,7 @@ func (p *Plane) existing(ctx context.Context, keys ...string) (creds []rows.Cred
 	return creds, nil
 }
 
-// revocation lists what one call of revoke ends.
+// revocation lists the credentials, sessions and connections that one call of revoke acts on.
 type revocation struct {
 	creds        []rows.Cred
 	sessions     []string // session ids, in addition to the sessions that creds derive from
@@ -67,8 +67,8 @@ type eviction struct {
 	only      []string
 }
 
-// revoke is the only path by which credentials end. In order, it ends sessions, revokes rows and keys, evicts connections, and marks the
-// sessions as revoked. It is idempotent. Rows that are already revoked are included, since their eviction may not have finished.
+// revoke is the only function that revokes credentials. In order, it ends sessions, revokes entries and keys, evicts connections, and marks the
+// sessions as revoked. It is idempotent. Entries that are already revoked are included, since their eviction may not have finished.
 func (p *Plane) revoke(ctx context.Context, r revocation) error {
 	for _, c := range r.creds {
 		r.sessions = append(r.sessions, c.Sessions()...)
@@ -110,7 +110,7 @@ func (p *Plane) revokeRow(ctx context.Context, c rows.Cred) error {
 	return err
 }
 
-// revokeKeys revokes static credentials in their accounts. Revoking the row is not enough, because they connect without the callout.
+// revokeKeys revokes static credentials in their accounts. Revoking the entry is not enough, because they connect without the callout.
 func (p *Plane) revokeKeys(ctx context.Context, creds []rows.Cred) error {
 	var keys []UserKey
 	for _, c := range creds {

@@ -45,7 +45,7 @@ func (p *Plane) OpenSession(ctx context.Context, presenter Credential, grant []b
 
 const hintNewGrant = "ask the endpoint for a new grant"
 
-// createSession stores the session's row, which uses up the grant.
+// createSession stores the session's entry, which uses up the grant.
 func (p *Plane) createSession(ctx context.Context, g *wire.SessionGrant) (rows.Session, error) {
 	return update(ctx, p, "session."+g.ID, func(s *rows.Session, revision uint64) (bool, error) {
 		if revision != 0 {
@@ -62,7 +62,7 @@ func (p *Plane) createSession(ctx context.Context, g *wire.SessionGrant) (rows.S
 }
 
 // issueSession records both credentials, confirms both gates after that, and makes the session active. A barrier that freezes a
-// gate later finds a credential of the session, and through it ends the pair.
+// gate later finds a credential of the session, and revokes both credentials through it.
 func (p *Plane) issueSession(ctx context.Context, s rows.Session, holder, serving observed) (rows.Cred, error) {
 	key, expires := "session."+s.ID, time.Unix(s.Expires, 0)
 	c, err := p.mint(ctx, holder, holder.cred(s.CallerCred, expires, key))
@@ -87,8 +87,8 @@ func (p *Plane) issueSession(ctx context.Context, s rows.Session, holder, servin
 	return c, err
 }
 
-// abandonSession ends a session that could not be opened, and revokes its rows; the sweep evicts later. It ignores the revocation marks,
-// because a concurrent close may have set them before the credentials had rows.
+// abandonSession ends a session that could not be opened, and revokes its entries; the sweep evicts later. It ignores the revocation marks,
+// because a concurrent close may have set them before the credentials had entries.
 func (p *Plane) abandonSession(ctx context.Context, s rows.Session) error {
 	if _, err := p.endSession(ctx, s.ID, rows.Closed); err != nil {
 		return err
@@ -178,7 +178,7 @@ func (p *Plane) session(ctx context.Context, id string) (rows.Session, error) {
 }
 
 func sessionAccess(s rows.Session, c Credential) Access {
-	who, _ := wire.ParsePrincipal(c.Principal) // validated when the row was parsed
+	who, _ := wire.ParsePrincipal(c.Principal) // validated when the entry was parsed
 	params := Params{"endpoint": s.Endpoint, "sessionId": s.ID, "epoch": strconv.FormatUint(s.Epoch, 10),
 		"owner": who.Owner, "actor": who.Actor, "credential": c.ID}
 	if c.Endpoint != "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Status is what the plane has stored for the latest lifecycle of an alias. Its rows are read one after another.
+// Status is what the plane has stored for the latest lifecycle of an alias. Its entries are read one after another.
 type Status struct {
 	Principal    string            `json:"principal"`
 	LifecycleUID string            `json:"lifecycleUid"`
@@ -75,7 +75,7 @@ func (p *Plane) ShowInstance(ctx context.Context, i Instance) (InstanceStatus, e
 	return InstanceStatus{g.Principal, g.Epoch, Revisions{g.Registration, g.NameAuthority}, gateStatus(g), creds}, err
 }
 
-// Credential reads the row cred.<lifecycleUid>.<id> or epcred.<endpoint>.<instanceId>.<id>, in any state.
+// Credential reads the entry cred.<lifecycleUid>.<id> or epcred.<endpoint>.<instanceId>.<id>, in any state.
 func (p *Plane) Credential(ctx context.Context, key string) (Credential, error) {
 	if !strings.HasPrefix(key, "cred.") && !strings.HasPrefix(key, "epcred.") {
 		return Credential{}, refuse(BadRequest, "%.200q is not the ledger key of a credential", key)

@@ -59,7 +59,7 @@ func (p *Plane) storeSigner(ctx context.Context, spec rows.Signer) error {
 }
 
 // RevokeSigner makes every later verification refuse the key. Credentials that were already redeemed last until they expire;
-// [Plane.RevokeHandle] and [Plane.CloseSession] end them sooner.
+// [Plane.RevokeHandle] and [Plane.CloseSession] revoke them sooner.
 func (p *Plane) RevokeSigner(ctx context.Context, keyID string) error {
 	if err := checkID("keyId", keyID); err != nil {
 		return err

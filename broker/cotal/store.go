@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// get reads and parses a row. The revision of an absent row is 0.
+// get reads and parses an entry. The revision of an absent entry is 0.
 func get[T rows.Value](ctx context.Context, s *ledger.Store, key string) (v T, revision uint64, err error) {
 	r, err := s.Get(ctx, key)
 	if errors.Is(err, ledger.ErrAbsent) {
@@ -25,7 +25,7 @@ func get[T rows.Value](ctx context.Context, s *ledger.Store, key string) (v T, r
 	return v, r.Revision, err
 }
 
-// require is get for a row that must exist. A missing row is [ledger.ErrCorrupt].
+// require is get for an entry that must exist. A missing entry is [ledger.ErrCorrupt].
 func require[T rows.Value](ctx context.Context, s *ledger.Store, key string) (T, error) {
 	v, revision, err := get[T](ctx, s, key)
 	if err == nil && revision == 0 {
@@ -34,7 +34,7 @@ func require[T rows.Value](ctx context.Context, s *ledger.Store, key string) (T,
 	return v, err
 }
 
-// list reads all rows that match, in the order of their keys. One damaged row fails the whole list.
+// list reads all entries that match, in the order of their keys. One damaged entry fails the whole list.
 func list[T rows.Value](ctx context.Context, s *ledger.Store, pattern string) (all []T, err error) {
 	found := map[string]T{}
 	for r, err := range s.List(ctx, pattern) {
@@ -51,7 +51,7 @@ func list[T rows.Value](ctx context.Context, s *ledger.Store, pattern string) (a
 	return all, nil
 }
 
-// edit changes a row in place and reports whether to write it. An absent row is the zero value at revision 0.
+// edit changes an entry in place and reports whether to write it. An absent entry is the zero value at revision 0.
 type edit[T rows.Value] func(v *T, revision uint64) (write bool, err error)
 
 func (e edit[T]) apply(r ledger.Row, v *T) (next []byte, err error) {
@@ -66,7 +66,7 @@ func (e edit[T]) apply(r ledger.Row, v *T) (next []byte, err error) {
 	return json.Marshal(v)
 }
 
-// ifAbsent creates a row and leaves an existing one as it is.
+// ifAbsent creates an entry and leaves an existing one as it is.
 func ifAbsent[T rows.Value](value T) edit[T] {
 	return func(v *T, revision uint64) (bool, error) {
 		if revision == 0 {
@@ -76,7 +76,7 @@ func ifAbsent[T rows.Value](value T) edit[T] {
 	}
 }
 
-// update edits a row of the auth bucket by compare-and-set, and returns the row as stored afterwards.
+// update edits an entry of the auth bucket by compare-and-set, and returns the entry as stored afterwards.
 func update[T rows.Value](ctx context.Context, p *Plane, key string, e edit[T], options ...ledger.Option) (v T, err error) {
 	_, err = p.auth.Update(ctx, key, func(r ledger.Row) ([]byte, error) {
 		if err := p.checkClaim(); err != nil {
@@ -87,7 +87,7 @@ func update[T rows.Value](ctx context.Context, p *Plane, key string, e edit[T], 
 	return v, err
 }
 
-// writer is a profile that may write a row of the records bucket.
+// writer is a profile that may write an entry of the records bucket.
 type writer struct {
 	profile string
 	params  Params
@@ -101,7 +101,7 @@ func minter(h wire.Holder, retirement bool) writer {
 func updateRecord[T rows.Value](ctx context.Context, p *Plane, w writer, key string, e edit[T]) (v T, err error) {
 	const attempts = 3
 	for range attempts {
-		// Update only reads the row and serializes callers. Its connection cannot write, so putRecord does.
+		// Update only reads the entry and serializes callers. Its connection cannot write, so putRecord does.
 		_, err = p.records.Update(ctx, key, func(r ledger.Row) (_ []byte, err error) {
 			if r.Value, err = e.apply(r, &v); r.Value == nil {
 				return nil, err

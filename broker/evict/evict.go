@@ -3,7 +3,7 @@
 // The servers that must answer are the members of JetStream's meta group, because a frozen or dead server stays a member. If one is
 // silent, the result is an error. A connection is identified by the tags of its user JWT, never by a name that the client chose.
 //
-// Eviction does not keep a client out. Revoke its credential first.
+// Eviction does not stop a client from reconnecting. Revoke its credential first.
 package evict
 
 import (

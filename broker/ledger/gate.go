@@ -6,12 +6,12 @@ import (
 	"fmt"
 )
 
-// Gate is a row with the fields "state" and, optionally, "generation". It is open while its state is "open", and its
+// Gate is an entry with the fields "state" and, optionally, "generation". It is open while its state is "open", and its
 // family must allow the move from "open" to "open".
 //
-// An issuer calls [Gate.Observe], writes its rows, calls [Gate.Finish], and hands out a credential only if that succeeds.
-// A barrier closes the gate with [Store.Update] and then lists the rows. Both write the same key, so the barrier sees
-// the rows of every credential that is handed out.
+// An issuer calls [Gate.Observe], writes its entries, calls [Gate.Finish], and hands out a credential only if that succeeds.
+// A barrier closes the gate with [Store.Update] and then lists the entries. Both write the same key, so the barrier sees
+// the entries of every credential that is handed out.
 type Gate struct {
 	store *Store
 	key   string

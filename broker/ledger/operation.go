@@ -18,7 +18,7 @@ const (
 	Lost    = "lost"
 )
 
-// Intent is the row that records an operation. It is the operation's first write, and its change of state is the last.
+// Intent is the entry that records an operation. It is the operation's first write, and its change of state is the last.
 type Intent struct {
 	ID     string          `json:"opId"`
 	State  string          `json:"state"`
@@ -33,7 +33,7 @@ func Intents(pattern string) Family {
 	return Family{Pattern: pattern, Born: []string{Running}, Moves: map[string][]string{Running: {Done, Lost}}, Expires: true}
 }
 
-// Step is one part of an operation. Progress is not recorded: every attempt runs all steps in order, and each step checks the rows to see
+// Step is one part of an operation. Progress is not recorded: every attempt runs all steps in order, and each step checks the entries to see
 // whether its work is already done.
 type Step struct {
 	Name string

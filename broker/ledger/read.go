@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
-// Get reads a row from the leader. With [ErrAbsent] it returns a row that has only its key, ready to be created.
-// With [ErrMarker] and [ErrCorrupt] the row has key and revision.
+// Get reads an entry from the leader. With [ErrAbsent] it returns an entry that has only its key, ready to be created.
+// With [ErrMarker] and [ErrCorrupt] the entry has key and revision.
 func (s *Store) Get(ctx context.Context, key string) (Row, error) {
 	if err := checkKey(key, false); err != nil {
 		return Row{}, err
@@ -18,15 +18,15 @@ func (s *Store) Get(ctx context.Context, key string) (Row, error) {
 	return s.read(ctx, key, jsapi.Query{LastFor: s.prefix + key})
 }
 
-// List reads the rows that match a pattern from the leader, oldest write first, with one request for each.
+// List reads the entries that match a pattern from the leader, oldest write first, with one request for each.
 //
-// It yields every row that exists throughout the listing. A row that is rewritten meanwhile, even by the loop itself, may be yielded again.
+// It yields every entry that exists throughout the listing. An entry that is rewritten meanwhile, even by the loop itself, may be yielded again.
 // The iteration continues after [ErrMarker] and [ErrCorrupt], and ends after any other error.
 func (s *Store) List(ctx context.Context, pattern string) iter.Seq2[Row, error] {
 	return s.ListAfter(ctx, pattern, 0)
 }
 
-// ListAfter is [Store.List] for the rows that were written after a revision.
+// ListAfter is [Store.List] for the entries that were written after a revision.
 func (s *Store) ListAfter(ctx context.Context, pattern string, revision uint64) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		if err := checkKey(pattern, true); err != nil {

@@ -29,7 +29,7 @@ type streamConfig struct {
 	AllowTTL      bool       `json:"allow_msg_ttl"`
 }
 
-// Prove checks that the bucket is the primary copy, on disk and writable, and that no limit removes or blocks rows. The store repeats the
+// Prove checks that the bucket is the primary copy, on disk and writable, and that no limit removes or blocks entries. The store repeats the
 // check after its reader has reconnected. After [ErrShape] every read and write fails until the bucket's configuration is fixed.
 func (s *Store) Prove(ctx context.Context) error {
 	epoch := s.reader.Stats().Reconnects + 1

@@ -22,7 +22,7 @@ type Store struct {
 type bucket struct {
 	reader    *nats.Conn
 	name      string
-	prefix    string // the subject prefix of rows
+	prefix    string // the subject prefix of entries
 	table     Table
 	noDirect  bool
 	patience  time.Duration
@@ -72,7 +72,7 @@ func Open(ctx context.Context, nc *nats.Conn, name string, t Table, options ...O
 // credentials that may write a few keys and read nothing, and costs no request.
 func (s *Store) Writer(nc *nats.Conn) *Store { return &Store{s.bucket, nc} }
 
-// client sends a request again until the server accepts or rejects it, or the patience runs out.
+// client returns a client that retries a request until the server accepts or rejects it, or the patience runs out.
 func (b *bucket) client(nc *nats.Conn) jsapi.Client {
 	return jsapi.Client{Send: nc.RequestMsgWithContext, Wait: b.patience / 5, Resend: true, Patience: b.patience}
 }

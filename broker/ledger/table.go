@@ -9,15 +9,15 @@ import (
 	"strings"
 )
 
-// Table lists the rows that a store may write. The first family that matches a key applies. Keys of no family can be
+// Table lists the entries that a store may write. The first family that matches a key applies. Keys of no family can be
 // read but not written, so a nil table makes a reader.
 type Table []Family
 
-// Family describes the rows whose keys match a pattern. A row without a state has the state "".
+// Family describes the entries whose keys match a pattern. An entry without a state has the state "".
 type Family struct {
 	Pattern string              // such as "cred.*.*"; * is one token, a final > is one or more
 	Field   string              // the field that holds the state; "state" if empty
-	Born    []string            // the states in which a row may be created; only "" if there are none
+	Born    []string            // the states in which an entry may be created; only "" if there are none
 	Moves   map[string][]string // the states that may follow each state; list the state itself to allow a rewrite
 	Expires bool                // whether a write may carry a [TTL]
 	// Check, if set, can refuse a write that the states allow. old is nil for a create.

@@ -28,17 +28,17 @@ type writeOptions struct {
 	ttl   *time.Duration
 }
 
-// TTL makes the row expire after d, rounded up to seconds. A later write without TTL makes it permanent. An expired row can be created
-// again, so d must outlast whatever the row forbids.
+// TTL makes the entry expire after d, rounded up to seconds. A later write without TTL makes it permanent. An expired entry can be created
+// again, so d must outlast whatever the entry forbids.
 func TTL(d time.Duration) Option { return func(o *writeOptions) { o.ttl = &d } }
 
-// Fence makes a write succeed only while another row of the same bucket is still at its revision.
+// Fence makes a write succeed only while another entry of the same bucket is still at its revision.
 //
-// The server compares only one revision per write. So the store checks the written row's revision itself, by a read, and serializes fenced
-// writes. This is safe if every write of that row is fenced and only one store holds the fence.
+// The server compares only one revision per write. So the store checks the written entry's revision itself, by a read, and serializes fenced
+// writes. This is safe if every write of that entry is fenced and only one store holds the fence.
 func Fence(r Row) Option { return func(o *writeOptions) { o.fence = &r } }
 
-// Put creates the row if its Revision is 0, and otherwise replaces exactly that revision. It returns the stored row. A write that gets no
+// Put creates the entry if its Revision is 0, and otherwise replaces exactly that revision. It returns the stored entry. A write that gets no
 // answer is retried; if its outcome stays unknown, the error is [ErrUnknown].
 func (s *Store) Put(ctx context.Context, r Row, options ...Option) (Row, error) {
 	var o writeOptions
@@ -58,8 +58,8 @@ func (s *Store) Put(ctx context.Context, r Row, options ...Option) (Row, error) 
 	return stored, result
 }
 
-// Update reads a row, calls change for its next value and writes that. It retries if another write came first. An absent row has Revision
-// 0. If change returns nil, Update writes nothing and returns the stored row.
+// Update reads an entry, calls change for its next value and writes that. It retries if another write came first. An absent entry has Revision
+// 0. If change returns nil, Update writes nothing and returns the stored entry.
 //
 // Within a store, Update and [Gate.Finish] on one key are serialized, so a busy gate cannot starve a freeze. For the same reason change
 // must not update its own key.

@@ -45,7 +45,7 @@ type pull struct {
 	done   chan struct{}
 }
 
-// NewQueue returns the queue of a kind such as [ep.OfDirect], or nil if the ACL row gives the lifecycle no such durable.
+// NewQueue returns the queue of a kind such as [ep.OfDirect], or nil if the ACL entry grants the lifecycle no such durable.
 func NewQueue(nc *nats.Conn, space ep.Space, who ep.Caller, acl *ep.ACL, of string) *Queue {
 	durables := durablesOf(nc, space, who, acl, of)
 	if len(durables) == 0 {

@@ -41,7 +41,7 @@ type User struct {
 // String returns the public key only, to keep the secrets out of logs.
 func (u User) String() string { return "user " + u.Key }
 
-// GoString is String.
+// GoString returns the same text as String.
 func (u User) GoString() string { return u.String() }
 
 // Tag returns the value of a tag such as "profile", or "".

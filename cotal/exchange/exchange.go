@@ -1,4 +1,4 @@
-// Package exchange is the client of the authority plane: JSON over HTTPS, authenticated by a bearer or by a proof signed with a
+// Package exchange is the client of the authority plane: JSON over HTTPS, authenticated by a login token or by a proof signed with a
 // credential's seed (proof.go). Package cotal and the manager use it.
 package exchange
 
@@ -27,7 +27,7 @@ const (
 	maxWait   = time.Minute
 )
 
-// Bearer is all that a holder needs to connect.
+// Bearer has everything that a user needs to connect.
 type Bearer struct {
 	Token        string    `json:"token"`
 	Expires      time.Time `json:"expires"`
@@ -37,14 +37,14 @@ type Bearer struct {
 	Sentinel     string    `json:"sentinel"` // the text of a .creds file that permits nothing
 }
 
-// Login returns the options of one connection with the bearer, and its inbox prefix (§10).
+// Login returns the options of one connection with the login token, and its inbox prefix (§10).
 func (b Bearer) Login() (inbox string, options []nats.Option) {
 	id := rand.Text()
 	inbox = "_INBOX_" + id
 	return inbox, []nats.Option{nats.UserCredentialBytes([]byte(b.Sentinel)), nats.UserInfo(id, b.Token), nats.CustomInboxPrefix(inbox)}
 }
 
-// Authorize presents the bearer.
+// Authorize returns the Authorization header with the login token.
 func (b Bearer) Authorize(string, []byte) (string, error) { return "Bearer " + b.Token, nil }
 
 // Identity produces the Authorization header of a request. It is a [Bearer] or a [Prover].

@@ -18,7 +18,7 @@ const ProofScheme = "Cotal-Proof"
 // ProofAge is how far a proof's timestamp may differ from the plane's clock.
 const ProofAge = 30 * time.Second
 
-// Proof shows that the sender of one request has the seed of a user. The other fields say where the user's row is in the ledger.
+// Proof shows that the sender of one request has the seed of a user. The other fields say where the user's entry is in the ledger.
 type Proof struct {
 	User      string `json:"user"` // the public key
 	Principal string `json:"principal"`

@@ -113,7 +113,7 @@ func (d *Driver) publish(ctx context.Context, data []byte, moved error) error {
 	ack, err := jsapi.Client{Send: d.conn.RequestMsgWithContext, Patience: jsapi.Forever}.Publish(ctx, d.run.stream(), msg)
 	refusal, refused := errors.AsType[*jsapi.Error](err)
 	switch {
-	case jsapi.Unanswered(err), jsapi.Transient(err), err != nil && !refused: // a transient error is the last only if ctx has ended
+	case jsapi.Unanswered(err), jsapi.Transient(err), err != nil && !refused: // a transient error is returned here only if ctx has ended
 		return fmt.Errorf("record %d has no acknowledgement: %w", d.next, err)
 	case refused && refusal.Code == jsapi.CodeWrongSequence:
 		return moved

@@ -133,7 +133,7 @@ func (s *Records) start(ctx context.Context, id string, pins Pins) (*Run, error)
 	return r, nil
 }
 
-// Resume reads a run's spec. It returns [ErrPins] if want has another language version, or another value that is not zero.
+// Resume reads a run's spec. It returns [ErrPins] if want has another language version, or if one of its non-zero values differs.
 func (s *Records) Resume(ctx context.Context, id string, want Pins) (*Run, error) {
 	if !idForm.MatchString(id) {
 		return nil, fmt.Errorf("%.80q is not a run id", id)

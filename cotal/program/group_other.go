@@ -6,5 +6,5 @@ import "os/exec"
 
 func ownGroup(*exec.Cmd) {}
 
-// Kill kills a started [Config.Command]. This system has no process groups, so its children go on.
+// Kill kills a started [Config.Command]. This system has no process groups, so its children keep running.
 func Kill(cmd *exec.Cmd) error { return cmd.Process.Kill() }

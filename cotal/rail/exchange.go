@@ -113,7 +113,7 @@ func read(data []byte, id string, by ep.Incarnation, bind *ep.Incarnation) (Answ
 	return answer, nil
 }
 
-// Replayed reports whether a Direct Get has sent the message. The server publishes those on any subject that the asker names.
+// Replayed reports whether a Direct Get has sent the message. The server publishes those on any subject that the requester names.
 func Replayed(msg *nats.Msg) bool {
 	return msg.Header.Get(nats.JSStream) != "" || msg.Header.Get(nats.JSSequence) != ""
 }

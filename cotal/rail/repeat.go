@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Backoff is the pause after so many attempts, counted from 0: base 250 ms, factor 2, cap 15 s, full jitter (§13.8).
+// Backoff is the pause after the given attempt, counted from 0: base 250 ms, factor 2, cap 15 s, full jitter (§13.8).
 func Backoff(attempt int) time.Duration {
 	return mathrand.N(min(250*time.Millisecond<<min(attempt, 6), 15*time.Second))
 }

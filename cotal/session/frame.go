@@ -53,7 +53,7 @@ func (f Frame) valid() bool {
 		has.Cols == f.Cols && has.Rows == f.Rows && has.Reason == f.Reason && has.Bytes == f.Bytes
 }
 
-// parseFrame returns the zero value for a frame that is degenerate or unreadable.
+// parseFrame returns the zero value for a frame that is invalid or unreadable.
 func parseFrame(payload []byte) (f Frame) {
 	if len(payload) > 2*MaxData || ep.Unmarshal(payload, &f) != nil || !f.valid() {
 		return Frame{}

@@ -29,10 +29,10 @@ func (g *Grant) UnmarshalJSON(data []byte) error { g.signed = append([]byte(nil)
 
 func (g Grant) String() string { return "session grant" }
 
-// GoString is String.
+// GoString returns the same text as String.
 func (g Grant) GoString() string { return g.String() }
 
-// LogValue is String.
+// LogValue returns the same text as String.
 func (g Grant) LogValue() slog.Value { return slog.StringValue(g.String()) }
 
 // Claims reads the grant, and does not check its signature.

@@ -22,13 +22,13 @@ const (
 
 // Authority is what one side of a session needs from the authority plane.
 type Authority interface {
-	// Redeem returns this side's bearer. The serving side asks again after not-found.
+	// Redeem returns this side's login token. The serving side asks again after not-found.
 	Redeem(ctx context.Context, id string) (exchange.Bearer, error)
-	// Dial connects with the bearer.
+	// Dial connects with the login token.
 	Dial(b exchange.Bearer) (*nats.Conn, error)
 	// Close returns when both sides are revoked.
 	Close(ctx context.Context, b exchange.Bearer, id string) error
-	// Reason is "" while the session lasts.
+	// Reason returns why the session has ended, or "" while it is open.
 	Reason(ctx context.Context, b exchange.Bearer, id string) (string, error)
 }
 
@@ -45,7 +45,7 @@ type Side struct {
 	bearer exchange.Bearer
 }
 
-// Open returns when both sides hear each other. It waits for 30 s at most.
+// Open returns when each side has received a message from the other. It waits for 30 s at most.
 func (side Side) Open(ctx context.Context) (*Session, error) {
 	ctx, cancel := context.WithTimeout(ctx, meetWait)
 	defer cancel()
@@ -95,14 +95,14 @@ func (s *Session) connect() (err error) {
 		defer s.side.Running.RUnlock()
 		defer close(s.released)
 		s.watch(msgs)
-		_ = s.nc.FlushTimeout(flushWait) // without the end frame the other side asks the plane
+		_ = s.nc.FlushTimeout(flushWait) // if the end frame is lost, the other side asks the plane
 		s.nc.Close()
 		s.closeErr = s.closeAtPlane(s.side.Life)
 	}()
 	return nil
 }
 
-// watch runs until the session has a reason to end.
+// watch runs until the session must end.
 func (s *Session) watch(msgs chan *nats.Msg) {
 	away, ticks := s.nc.StatusChanged(nats.RECONNECTING, nats.CLOSED), time.NewTicker(beat)
 	defer ticks.Stop()
@@ -150,18 +150,18 @@ func (s *Session) beat() {
 	s.publish(Frame{})
 }
 
-// askReason returns "" if the session lasts, or the plane does not answer.
+// askReason returns "" if the session is still open, or if the plane does not answer.
 func (s *Session) askReason(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	reason, err := s.side.Authority.Reason(ctx, s.side.bearer, s.claims.ID)
 	if ep.CodeOf(err) == ep.Expired {
-		return wire.EndExpired // the bearer lasts as long as the session
+		return wire.EndExpired // the login token lasts as long as the session
 	}
 	return reason
 }
 
-// closeAtPlane also succeeds if the bearer is refused because the session has ended there.
+// closeAtPlane also succeeds if the login token is refused because the session has ended there.
 func (s *Session) closeAtPlane(ctx context.Context) error {
 	err := s.side.Authority.Close(ctx, s.side.bearer, s.claims.ID)
 	if code := ep.CodeOf(err); (code == ep.PermissionDenied || code == ep.Expired) && s.askReason(ctx) != "" {

@@ -110,7 +110,7 @@ func (d *Durable) giveBack(ctx context.Context, info *nats.ConsumerInfo) error {
 	if info.NumAckPending == 0 {
 		return nil
 	}
-	// The info does not say which sequences are pending. The server ignores the others.
+	// The info does not say which sequences are pending. The server ignores those that are not pending.
 	last := info.Delivered.Stream
 	first := max(info.AckFloor.Stream+1, last-min(last-1, maxGiveBack))
 	if info.Config.MaxAckPending == 1 {
@@ -174,13 +174,13 @@ func (d *Durable) fetch(ctx context.Context, limit int, wait time.Duration, chan
 	limit, reply := min(limit, MaxBatch), d.inbox+strconv.FormatUint(d.pulls, 10)
 	size := max(cmp.Or(d.BatchBytes, maxBatchBytes), 2*d.Conn.MaxPayload())
 	if limit == 1 {
-		size = 0 // no limit: with one, the server sends a status after each full batch
+		size = 0 // no byte limit: with a limit, the server sends a status after each full batch
 	}
 	body := fmt.Appendf(nil, `{"batch":%d,"max_bytes":%d,"no_wait":true,"expires":%d}`, limit, size, wait)
 	if err := d.Conn.PublishRequest(d.api("MSG.NEXT"), reply, body); err != nil && !jsapi.Transient(err) {
 		return nil, d.fail(err)
 	}
-	silence := time.NewTimer(wait + firstWait) // the consumer has no leader, or the request was lost
+	silence := time.NewTimer(wait + firstWait) // fires if the consumer has no leader, or the request was lost
 	defer silence.Stop()
 	for len(batch) < limit {
 		select {

@@ -21,7 +21,7 @@ type Mirror[T any] struct {
 	rows map[string]T
 }
 
-// Rows reads the changes since the last call, and returns all rows that the leader had during this call.
+// Rows reads the changes since the last call, and returns all entries that the leader had during this call.
 func (m *Mirror[T]) Rows(ctx context.Context) (map[string]T, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

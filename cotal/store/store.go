@@ -1,4 +1,4 @@
-// Package store reads and writes the streams and buckets of a space with no more grants than the contract gives: reads from
+// Package store reads and writes the streams and buckets of a space with no more grants than the contract allows: reads from
 // the leader, writes that are create-only or compare-and-set, and durables that are only bound. The jetstream package of
 // nats.go would also ask for STREAM.INFO, and read from followers.
 package store
@@ -82,7 +82,7 @@ type Store struct {
 	prefix string // subject prefix, for a bucket
 }
 
-// Stream returns the stream of that name. It asks nothing of the broker.
+// Stream returns the stream of that name. It does not contact the broker.
 func Stream(nc *nats.Conn, name string) Store { return Store{nc, name, ""} }
 
 // Bucket returns the bucket of that name.

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 )
 
-// Path names a claim. A dot always descends into an object, so that a claim named "a.b" cannot stand in for the field b of a.
+// Path names a claim. A dot always descends into an object, so that a claim named "a.b" is not mistaken for the field b of a.
 type Path []string
 
 const segmentExpr = `\[[^\[\]{}]+\]|[^\[\]{}.\s]+`

@@ -103,7 +103,7 @@ func (g *Grant) outsideInbox(id string) bool {
 		slices.ContainsFunc(slices.Concat(g.Set.Sub.Allow, g.Set.Sub.Deny), beside)
 }
 
-// EndBy shortens the grant so that it ends no later than a required row. The zero time changes nothing.
+// EndBy shortens the grant so that it expires no later than a required row. The zero time changes nothing.
 func (g *Grant) EndBy(end time.Time) {
 	if end = end.Truncate(time.Second); !end.IsZero() && end.Before(g.Expires) {
 		g.TTL, g.Expires = g.TTL-g.Expires.Sub(end), end

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// Must is a stored row that a rule requires at each login.
+// Must is a stored row (an entry of a key-value bucket) that a rule requires at each login.
 type Must struct {
 	Pos      problem.Pos
 	Resource string // the contract's name of the bucket

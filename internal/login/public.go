@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 )
 
-// Unbounded reports a rule that admits strangers without saying so: anybody can get a token from its issuer, and neither a condition nor
+// Unbounded reports a rule that admits third parties without saying so: anybody can get a token from its issuer, and neither a condition nor
 // a required row ties the token to an owner. It returns empty texts for any other rule.
 func (r *Rules) Unbounded(rule *Rule) (message, hint string) {
 	issuer := r.Issuers[slices.IndexFunc(r.Issuers, func(is identity.Issuer) bool { return is.Name == rule.Issuer })]

@@ -33,7 +33,7 @@ type Rules struct {
 	cache  cache
 }
 
-// Rule gives a profile to the identities of one issuer that meet its conditions, or refuses them.
+// Rule grants a profile to the identities of one issuer that meet its conditions, or refuses them.
 type Rule struct {
 	ID        string
 	Pos       problem.Pos
@@ -41,7 +41,7 @@ type Rule struct {
 	Kind      identity.Kind // the issuer's kind
 	When      []Condition
 	Refuses   bool // if set, Profile, Account and Params are empty
-	Anyone    bool // the rule is meant to admit every holder of a public issuer's tokens
+	Anyone    bool // the rule is meant to admit any client with a token from a public issuer
 	Profile   *contract.Profile
 	Account   string
 	Params    map[string]any // values are [Template], string, bool, []any or map[string]any

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	tokenSuffix = "|token"  // as a template has it
+	tokenSuffix = "|token"  // as written in a template
 	tokenStep   = "{token}" // the last step of such a claim's Path; no name of a claim has braces
 )
 
@@ -19,8 +19,8 @@ const TokenBytes = 48
 type tokenForm string
 
 // toToken encodes a text, or each text of a list, in lower-case letters, digits and single underscores inside. Each other byte becomes "_"
-// and two hexadecimal digits. If the result would be too long or start with "_", it is a part of the text's SHA-256 after "h_x", which no
-// escape gives.
+// and two hexadecimal digits. If the result would be too long or start with "_", it is "h_x" and a part of the text's SHA-256 instead. No
+// escape sequence can produce that prefix.
 func (p Path) toToken(v any) (_ any, err error) {
 	switch v := v.(type) {
 	case nil:

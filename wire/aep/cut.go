@@ -12,9 +12,9 @@ import (
 
 // Cut returns the event as a reader with this ceiling may see it (AEP-0001 §8.2): e itself if it is not above the ceiling.
 //
-// Otherwise the result is at metadata or none, because only a Redactor can make an event redacted. Fields above metadata go,
+// Otherwise the result is at metadata or none, because only a Redactor can make an event redacted. Fields above metadata are removed,
 // the prompt of a request is synthesized, labels become ids, and the values of a form keep their numbers and booleans.
-// What cannot be classified goes too: the payload of a type without a schema, and a value that has not its schema's shape.
+// Anything that cannot be classified is removed too: the payload of a type without a schema, and a value that does not fit its schema.
 // All other attributes stay, in their order.
 func (e *Event) Cut(ceiling Capture) *Event {
 	if e.Capture <= ceiling {

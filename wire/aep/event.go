@@ -46,7 +46,7 @@ func isCore(name string) bool {
 }
 
 // New encodes e and checks it as Parse does. It writes seq wherever the type needs one, so Sequenced may be left out.
-// It leaves out an epoch of 0 and the severity info. Bytes that are no UTF-8 become U+FFFD.
+// It leaves out an epoch of 0 and the severity info. Bytes that are not UTF-8 become U+FFFD.
 func New(e Event) (*Event, error) {
 	line := appendMember([]byte{'{'}, "aep", quote(Version))
 	for i, text := range e.texts() {
@@ -99,7 +99,7 @@ func (e *Event) IsCommand() bool {
 	return strings.HasPrefix(e.Type, "x.") && e.Category() == "control"
 }
 
-// IsForeign reports whether another party than the session's owner may emit the event (AEP-0001 §5.2).
+// IsForeign reports whether a party other than the session's owner may emit the event (AEP-0001 §5.2).
 func (e *Event) IsForeign() bool { return e.IsCommand() || e.Type == "attention.routed" }
 
 // Category returns the first token of the type, or of a vendor's type the token after the vendor.

@@ -46,7 +46,7 @@ func (f Form) Structural(id string, answer []byte) bool {
 	return !field.text && field.offers(value)
 }
 
-// Allows reports false for an answer that a select without other does not offer (AEP-0002 §5.3).
+// Allows reports false for an answer that is not among the choices of a select without "other" (AEP-0002 §5.3).
 func (f Form) Allows(id string, answer []byte) bool {
 	field := f.fields[sha256.Sum256([]byte(id))]
 	return !field.closed || field.offers(answer)

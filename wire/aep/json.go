@@ -118,7 +118,7 @@ func textOf(object []byte, name string) string {
 	return ""
 }
 
-// rewriteObject returns the object with the values that rewrite gives, in the same order. A nil drops the member.
+// rewriteObject returns the object with the values that rewrite returns, in the same order. A nil drops the member.
 func rewriteObject(object []byte, rewrite func(name string, value jsontext.Value) []byte) []byte {
 	out := []byte{'{'}
 	for name, value := range members(object) {

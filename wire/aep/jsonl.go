@@ -59,7 +59,7 @@ func (r *Reader) Offset() int64 { return r.offset }
 
 // Next returns the next event, a *LineError, io.EOF, or an error of the input.
 //
-// The first line of another version gives a LineError with ErrVersion; later ones are skipped in silence.
+// The first line of another version gives a LineError with ErrVersion; later ones are skipped silently.
 // A last line that is cut off gives ErrTorn once. If the input grows after that or after io.EOF, Next goes on where it was.
 func (r *Reader) Next() (*Event, error) {
 	for {

@@ -21,8 +21,8 @@ func invalid(attribute, why string) error {
 	return fmt.Errorf("attribute %s %s", brief(attribute), why)
 }
 
-// Parse reads an event and checks its envelope (AEP-0001 §5); package check looks at payloads.
-// The event has a copy of the bytes, without the white space around them. White space inside goes only if it has a line break.
+// Parse reads an event and checks its envelope (AEP-0001 §5); package check validates payloads.
+// The event has a copy of the bytes, without the white space around them. The JSON is compacted only if it contains a line break.
 func Parse(line []byte) (*Event, error) {
 	line = bytes.Clone(trimSpace(line))
 	if bytes.IndexByte(line, '\n') >= 0 || bytes.IndexByte(line, '\r') >= 0 {

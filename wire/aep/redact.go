@@ -16,7 +16,7 @@ const (
 )
 
 // Redactor is the pipeline of AEP-0003 §9 item 4: secrets, listed values, home directories, personal data.
-// The zero value does all but the listed values. Its time is linear in the length of the text.
+// The zero value redacts everything except listed values. Its time is linear in the length of the text.
 type Redactor struct {
 	Secrets []string // values that the operator lists as secret
 	Homes   []string // home directories to replace with ~; if empty, every directory in /home, /Users and C:\Users

@@ -118,7 +118,7 @@ var (
 	pemLines  = lazy.Regexp(`^(?:(?:\s|\\[rn])+[A-Za-z0-9+/=]{16,})+`)
 )
 
-// findPEM finds blocks from BEGIN to END. Of a block that was cut off it takes the lines of base64, and not the rest of the text.
+// findPEM finds blocks from BEGIN to END. For a truncated block it matches only the lines of base64, not the rest of the text.
 func findPEM(text string) (spans []span) {
 	if !strings.Contains(text, "-----BEGIN ") {
 		return nil

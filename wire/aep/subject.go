@@ -98,7 +98,7 @@ func (s Space) CutSubject(subject string) string {
 	return s.Format(a)
 }
 
-// Read parses a message and holds it to its subject. The broker checks subjects alone, so every reader has to do this.
+// Read parses a message and checks that it matches its subject. The broker checks only subjects, so every reader has to do this.
 func (s Space) Read(subject string, body []byte) (*Event, Address, error) {
 	a, ok := s.Address(subject)
 	if !ok {

@@ -49,7 +49,7 @@ func (in *UpdateProvider) codeInstruction(c *coder) {
 }
 
 // CreateStream makes a stream that the caller owns, and burns the creation charge. The caller's account must be funded first.
-// StreamID gives the stream's id.
+// StreamID returns the stream's id.
 type CreateStream struct {
 	OwnerNonce uint64
 	Provider   Address

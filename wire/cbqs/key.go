@@ -48,5 +48,5 @@ func (k Key) String() string { return "0x01" + hex.EncodeToString(k[:]) }
 // MarshalText returns the text form.
 func (k Key) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 
-// UnmarshalText reads the text form. It does not ask whether the key is Valid.
+// UnmarshalText reads the text form. It does not check whether the key is Valid.
 func (k *Key) UnmarshalText(text []byte) error { return readHex(k[:], text, "0x01") }

@@ -53,7 +53,7 @@ type Handshake struct {
 }
 
 // NewHandshake verifies the grant of an OpenSession, which must not change afterwards, and that the account is serviceable (§7).
-// The caller first asks Snapshot.CheckAge, and draws sessionID and challenge at random.
+// The caller first calls Snapshot.CheckAge, and draws sessionID and challenge at random.
 func NewHandshake(open *OpenSession, s *Snapshot, nowMS uint64, sessionID, challenge ID) (*Handshake, error) {
 	if err := cmp.Or(open.Grant.Verify(s, nowMS), s.CheckAccount()); err != nil {
 		return nil, err
@@ -97,7 +97,7 @@ type Session struct {
 }
 
 // TrustedSession opens a session without a handshake, for a transport that has already verified the grant's signature and the holder's
-// key. It makes all other checks of NewHandshake. The caller first asks Snapshot.CheckAge.
+// key. It makes all other checks of NewHandshake. The caller first calls Snapshot.CheckAge.
 func TrustedSession(g *Grant, s *Snapshot, nowMS uint64) (*Session, error) {
 	if err := cmp.Or(g.checkContext(s), g.checkTerms(s, nowMS), s.CheckAccount()); err != nil {
 		return nil, err

@@ -105,7 +105,7 @@ func (s *StreamSettings) code(c *coder) {
 	c.u64(&s.MaxDeliveredBytesPerSec)
 }
 
-// Settings returns the settings of a stream that has set none, which are also their ceilings.
+// Settings returns the settings for a stream that has none of its own. They are also the ceilings.
 func (p Params) Settings() StreamSettings {
 	return StreamSettings{p.RetentionMS, p.MaxRetainedBytesPerStream, uint32(p.MaxMessageBytes), p.MaxAppendBytesPerSec, p.MaxDeliveredBytesPerSec}
 }

@@ -11,7 +11,7 @@ type ACL struct {
 	AllowSubscribe []string          `json:"allowSubscribe"`
 	AllowPublish   []string          `json:"allowPublish"`
 	Role           string            `json:"role,omitzero"`
-	Capabilities   []Capability      `json:"capabilities,omitzero"` // nil in a row that is older than this list
+	Capabilities   []Capability      `json:"capabilities,omitzero"` // nil in an entry that predates capability lists
 	Readers        []json.RawMessage `json:"readers,omitzero"`      // each a map from its kind to a [Reader]
 }
 

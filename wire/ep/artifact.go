@@ -21,7 +21,7 @@ type Fetch func(digest string) ([]byte, error)
 // Artifacts are documents in canonical form, by digest.
 type Artifacts map[string][]byte
 
-// Fetch is a [Fetch].
+// Fetch returns the document with that digest. It has the signature of [Fetch].
 func (a Artifacts) Fetch(digest string) ([]byte, error) {
 	if a[digest] == nil {
 		return nil, Refuse(ContractInvalid, "artifact %.80s is missing", digest)

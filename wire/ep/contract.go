@@ -234,7 +234,7 @@ func (c *Command) check() error {
 		return fmt.Errorf("the names %s are reserved", strings.Join(reservedNames, ", "))
 	case !journal && c.Class != wire.ClassEphemeral:
 		return fmt.Errorf("class must be ephemeral or journal, not %.32q", c.Class)
-	case c.Effect != Read && c.Effect != Write && c.Effect != "": // protocol 1 has none
+	case c.Effect != Read && c.Effect != Write && c.Effect != "": // discovery protocol 1 declares no effect
 		return fmt.Errorf("effect must be read or write, not %.32q", c.Effect)
 	case c.Targeted != (len(c.Modes) > 0) || slices.ContainsFunc(c.Modes, func(m Mode) bool { _, ok := m.pinned(); return !ok }):
 		return errors.New("authz must list some of self, owner, any, child, ledger and handle for a targeted command, and nothing for any other")

@@ -23,7 +23,7 @@ type Definition struct {
 }
 
 // CommandDefinition is a command with its schemas. A schema that is left out admits any JSON. The class is ephemeral unless
-// the command is an action, has a pool or is priced. The effect is write.
+// the command is an action, has a pool or is priced. The default effect is write.
 type CommandDefinition struct {
 	Declaration
 	Input  json.RawMessage `json:"input,omitzero"`

@@ -21,7 +21,7 @@ func Fingerprint(a Address, body []byte) (string, error) {
 		return "", err
 	}
 	var op map[string]json.RawMessage
-	_ = Unmarshal(in.Op, &op) // an op that is no object carries no digests
+	_ = Unmarshal(in.Op, &op) // an op that is not an object carries no digests
 	object := map[string]any{"endpoint": a.Endpoint, "command": a.Command, "caller": a.Caller}
 	for name, value := range map[string]json.RawMessage{"id": in.ID, "class": in.Class, "target": in.Target, "args": in.Args,
 		"goalId": in.GoalID, "inputDigest": op["inputDigest"], "outputDigest": op["outputDigest"]} {

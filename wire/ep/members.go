@@ -19,7 +19,7 @@ type Membership struct {
 	LeaveCursor *uint64 `json:"leaveCursor,omitzero"`
 }
 
-// Memberships is the row of a lifecycle in the members bucket, oldest first, and the answer to leave and list.
+// Memberships is the entry of a lifecycle in the members bucket, oldest first, and the answer to leave and list.
 type Memberships struct {
 	Memberships []Membership `json:"memberships"`
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// States of an [Obligation], beside [Accepted] and [Rejected]. A row goes from provisional to rejected, or to accepted and
+// States of an [Obligation], beside [Accepted] and [Rejected]. An entry goes from provisional to rejected, or to accepted and
 // then to terminal.
 const (
 	Provisional = "provisional"
@@ -19,13 +19,13 @@ const (
 // Classes of an [Obligation]: where it is decided.
 const (
 	ByFact = "epf"  // decided on the subject of the decision fact
-	BySelf = "self" // decided on the row itself
+	BySelf = "self" // decided on the entry itself
 )
 
 // NoTarget replaces the lifecycle UID in the key of an untargeted obligation.
 const NoTarget = "ep"
 
-// Obligation is the row that orders an admission against a concurrent retirement or policy change (§13.8). It is never deleted.
+// Obligation is the entry that orders an admission against a concurrent retirement or policy change (§13.8). It is never deleted.
 type Obligation struct {
 	State           string `json:"state"`
 	Decision        string `json:"decision"`
@@ -52,7 +52,7 @@ type CommitValue struct {
 	Key   string `json:"key,omitzero"`
 }
 
-// Open reports whether the row's state can still change.
+// Open reports whether the entry's state can still change.
 func (o Obligation) Open() bool { return o.State == Provisional || o.State == Accepted }
 
 // Pool returns the pool that the work is routed to, or "".
@@ -74,7 +74,7 @@ func ParseObligationKey(space Space, key string) (w Work, target string, err err
 	return w, target, nil
 }
 
-// ParseObligation reads a row closed. target is the token of its key.
+// ParseObligation parses an entry and refuses unknown fields. target is the target token of the entry's key.
 func ParseObligation(target string, data []byte) (o Obligation, err error) {
 	err = UnmarshalClosed(data, &o)
 	fact := o.Fingerprint != "" || o.SourceSeq != 0 || o.Route != ""

@@ -32,14 +32,14 @@ type Query struct {
 	Offset int    `json:"offset,omitzero"` // where to continue an item that is too large for one answer
 	Since  int64  `json:"since,omitzero"`  // skip a channel's messages before this time, in epoch milliseconds
 
-	// Answers to items of durables, by their receipts. A query that has answers or Release takes no items unless it sets Max.
+	// Acknowledgements for items of durables, by receipt. A query with Ack, Nak, Term or Release returns no items unless it sets Max.
 	Ack     []string `json:"ack,omitempty"`
 	Nak     []string `json:"nak,omitempty"`    // items to deliver again
 	Term    []string `json:"term,omitempty"`   // invalid, and never to be delivered again
 	Release bool     `json:"release,omitzero"` // end the waiting reads, and redeliver all unacknowledged items
 }
 
-// OnlyAnswers reports whether the query takes no items.
+// OnlyAnswers reports whether the query asks for no items.
 func (q Query) OnlyAnswers() bool {
 	return q.Max == 0 && (q.Release || len(q.Ack)+len(q.Nak)+len(q.Term) > 0)
 }
@@ -71,9 +71,9 @@ type Stored struct {
 // Granted is the answer to a read of [OfGrants] with a name.
 type Granted struct {
 	Commands []string `json:"commands"`     // the commands that the named caller may send to the instance's endpoint
-	Any      bool     `json:"any,omitzero"` // the caller may use the whole endpoint, or its ACL row predates capability lists
+	Any      bool     `json:"any,omitzero"` // the caller may use the whole endpoint, or its ACL entry predates capability lists
 
-	Unlisted bool `json:"unlisted,omitzero"` // the ACL row predates capability lists, so the grants are unknown
+	Unlisted bool `json:"unlisted,omitzero"` // the ACL entry predates capability lists, so the grants are unknown
 }
 
 // Covers reports whether every subject that name matches is also matched by pattern. Both may have wildcards.

@@ -51,7 +51,7 @@ func (d *Decision) ReceiptFact(space Space, endpoint string) string {
 	return d.Work(space, endpoint).Fact("receipt", strconv.FormatUint(d.SourceSeq, 10))
 }
 
-// Receipt derives all of a receipt but its instance, its time and its signature. end has the terminal fact, and for an effect
+// Receipt derives a receipt without its instance, time and signature. end has the terminal fact, and for an effect
 // that ran also the claim with its outcome.
 func (d *Decision) Receipt(space Space, endpoint string, end Settled) Receipt {
 	r := Receipt{Seal: Seal{V: 1, Space: space}, RequestID: d.ID, SourceSeq: d.SourceSeq, Endpoint: endpoint, Command: d.Request.Op.Command,
@@ -70,7 +70,7 @@ func (d *Decision) Receipt(space Space, endpoint string, end Settled) Receipt {
 	return r
 }
 
-// The codes of terminal facts that are no success and have no error.
+// The codes of terminal facts that are not a success and have no error.
 var (
 	stateCodes       = map[State]Code{GoalFailed: Internal, GoalCancelled: Cancelled, GoalExpired: Expired, GoalUncertain: DeadlineExceeded}
 	dispositionCodes = map[string]Code{WorkExpired: Expired, WorkRetired: Cancelled}

@@ -101,7 +101,7 @@ type Govern struct {
 	ClusterDigests []string            `json:"clusterDigests"`     // the clusters that all instances serve; empty until a registration has finished
 	Bindings       map[string][]string `json:"bindings,omitempty"` // the governed traits of each command; they only grow
 
-	Traits map[string]Governance `json:"traits,omitempty"` // the traits in force, with their values; only an operator's revision can weaken them
+	Traits map[string]Governance `json:"traits,omitempty"` // the enforced traits, with their values; only an operator's revision can weaken them
 
 	EnforcedPolicyKey      string `json:"enforcedPolicyKey,omitzero"` // an endpoint has a policy if it has a pool
 	EnforcedPolicyRevision uint64 `json:"enforcedPolicyRevision,omitzero"`

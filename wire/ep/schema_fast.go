@@ -108,7 +108,7 @@ type plainReader struct {
 
 var plainReaders = sync.Pool{New: func() any { return new(plainReader) }}
 
-// admits reports whether the payload surely fits.
+// admits reports whether the payload certainly fits the schema.
 func (p *plain) admits(payload []byte) bool {
 	r := plainReaders.Get().(*plainReader)
 	defer plainReaders.Put(r)
@@ -117,7 +117,7 @@ func (p *plain) admits(payload []byte) bool {
 	return p.next(&r.Decoder) && len(bytes.Trim(payload[r.InputOffset():], " \t\r\n")) == 0
 }
 
-// anything has no bounds.
+// anything returns a plain schema without bounds.
 func anything() *plain {
 	inf := math.Inf(1)
 	return &plain{kinds: `ntf0"[{`, minimum: -inf, maximum: inf, maxLength: inf, maxItems: inf}

@@ -29,7 +29,7 @@ const Superseded = "ai.cotal.ep.superseded"
 // CachedOutcome is the kind of [Detail] that carries the terminal fact when a command arrives after the work has ended.
 const CachedOutcome = "ai.cotal.ep.cached-outcome"
 
-// FactRoom is how many bytes of the broker's max_payload a terminal fact keeps beside its data or error.
+// FactRoom is how many bytes of the broker's max_payload a terminal fact reserves for fields other than its data or error.
 const FactRoom = 4096
 
 // Settle is the arguments of the command settle, by which an instance reports to the commit service. Every step is idempotent.
@@ -135,7 +135,7 @@ type LeaseArgs struct {
 // MaxLeaseMs is the longest lease: the ack_wait of a pool, which a retirement may have to wait for.
 const MaxLeaseMs = 60_000
 
-// Leased is the answer to lease. It is empty if the pool is, and a renewal has no item.
+// Leased is the answer to lease. It is empty if the pool is empty. The answer to a renewal has no item.
 type Leased struct {
 	Lease         LeaseTuple `json:"lease,omitzero"`
 	LeaseDeadline int64      `json:"leaseDeadline,omitzero"`

@@ -31,7 +31,7 @@ type Signer struct {
 	Key   nkeys.KeyPair // a user key
 }
 
-// Seal is that of the artifacts which s signs.
+// Seal returns the seal for the artifacts that s signs.
 func (s Signer) Seal() Seal { return Seal{V: 1, Space: s.Space, Signer: Key{s.KeyID}} }
 
 // Sign returns an artifact in canonical form, with its signature.

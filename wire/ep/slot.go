@@ -53,7 +53,7 @@ func (t *Trust) Handle(chain Chain, u Use) (*wire.Handle, error) {
 		} else if slices.ContainsFunc(g.Commands, u.coveredBy) {
 			return leaf, nil
 		} else if slices.ContainsFunc(g.Commands, func(c wire.HandleCommand) bool { return c.Name == u.Command && c.Mode() == wire.ModeHandle }) {
-			code = Expired // §13.6: a signed triple that is not the request's target
+			code = Expired // §13.6: the signed target (owner, actor and UID) is not the request's target
 		}
 	}
 	return nil, Refuse(code, "handle %s.%s does not cover %s of %s with this target", leaf.Issuer, leaf.ID, u.Command, u.Endpoint)

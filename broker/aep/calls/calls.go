@@ -21,9 +21,9 @@ import (
 )
 
 const (
-	maxAttempts = 3   // attempts per call
-	maxCalls    = 32  // concurrent calls
-	maxRouted   = 200 // requests of one party that a call can cover
+	maxAttempts = 3   // attempts per notification
+	maxCalls    = 32  // concurrent notifications
+	maxRouted   = 200 // requests of one party that a notification can cover
 )
 
 // Request is a request that is waiting for an answer.
@@ -32,7 +32,7 @@ type Request struct {
 	Key       string    // identifies the request in the page's URL
 	Expires   time.Time // zero if the request never expires
 	Dangerous func() bool
-	Called    []string // people who were already called, from the attention.routed events
+	Called    []string // people who were already notified, from the attention.routed events
 }
 
 // Inbox lists the waiting requests.
@@ -41,15 +41,15 @@ type Inbox interface {
 	CatchUp(context.Context) error
 }
 
-// Config says who is called and when. All instances must have the same. A zero time selects the default.
+// Config says who is notified and when. All instances must use the same Config. A zero duration selects the default.
 type Config struct {
 	People    []Person
 	PublicURL string        // URL of the approval page
-	After     time.Duration // delay before the first call for a request that is not dangerous; default 20s
-	Every     time.Duration // minimum time between two calls to a person about one party; default 1m; one attempt may take a twelfth of this
+	After     time.Duration // delay before the first notification for a request that is not dangerous; default 20s
+	Every     time.Duration // minimum time between a person's notifications about one party; default 1m; an attempt may take 1/12 of it
 }
 
-// Caller makes the calls of one instance.
+// Caller sends the notifications of one instance.
 type Caller struct {
 	Config
 	log    *eventlog.Log
@@ -61,17 +61,17 @@ type Caller struct {
 	running   sync.WaitGroup
 	mu        sync.Mutex
 	busy      map[line]bool
-	notBefore map[line]time.Time // earliest time of each line's next call
+	notBefore map[line]time.Time // earliest time of each line's next notification
 }
 
-// line is the unit of rate limiting: it gets at most one call per Config.Every. Dangerous requests have separate lines, so that they do not
-// wait behind an ordinary call.
+// line is the unit of rate limiting: it gets at most one notification per Config.Every. Dangerous requests have separate lines, so that they
+// do not wait behind an ordinary notification.
 type line struct {
 	person, party string
 	urgent        bool
 }
 
-// Start polls the inbox and makes calls until Close.
+// Start polls the inbox and sends notifications until Close.
 func Start(c Config, log *eventlog.Log, inbox Inbox, logger *slog.Logger) *Caller {
 	c.After, c.Every = cmp.Or(c.After, 20*time.Second), cmp.Or(c.Every, time.Minute)
 	ctx, stop := context.WithCancel(context.Background())
@@ -87,7 +87,7 @@ func Start(c Config, log *eventlog.Log, inbox Inbox, logger *slog.Logger) *Calle
 	return caller
 }
 
-// Close cancels the calls in progress.
+// Close cancels the notifications in progress.
 func (c *Caller) Close() {
 	c.stop()
 	c.running.Wait()
@@ -103,8 +103,8 @@ func byParty(waiting []Request) map[string][]Request {
 	return of
 }
 
-// due returns the requests about which p must be called now. The first person is called after Config.After, or at once for a dangerous
-// request. The second is called when half of the request's time has passed, the third after half of the rest, and so on.
+// due returns the requests about which p must be notified now. The first person is notified after Config.After, or at once for a dangerous
+// request. The second is notified when half of the request's time has passed, the third after half of the rest, and so on.
 func (c *Caller) due(p Person, rank int, waiting []Request) (due []Request, urgent bool) {
 	for _, r := range waiting {
 		early := rank > 0 && (r.Expires.IsZero() || time.Until(r.Expires) > r.Expires.Sub(r.At)>>rank)
@@ -118,7 +118,7 @@ func (c *Caller) due(p Person, rank int, waiting []Request) (due []Request, urge
 	return due, urgent
 }
 
-// startDueCalls starts the calls about a party that are due.
+// startDueCalls starts the notifications about a party that are due.
 func (c *Caller) startDueCalls(ctx context.Context, party string, waiting []Request) {
 	people := slices.DeleteFunc(slices.Clone(c.People), func(p Person) bool { return !p.isFor(party) })
 	for rank, p := range people {
@@ -153,7 +153,7 @@ func (c *Caller) release(l line, until time.Time) {
 	c.notBefore[l] = until
 }
 
-// call makes the line's next call, unless another instance does. It returns when to check the line again.
+// call sends the line's next notification, unless another instance does. It returns when to check the line again.
 func (c *Caller) call(ctx context.Context, l line, p Person, rank int) (time.Time, error) {
 	soon := time.Now().Add(c.Every / 12)
 	if err := c.inbox.CatchUp(ctx); err != nil {
@@ -170,7 +170,7 @@ func (c *Caller) call(ctx context.Context, l line, p Person, rank int) (time.Tim
 	} else if !mine {
 		return until, nil
 	}
-	if l.urgent { // an urgent call also covers the ordinary requests
+	if l.urgent { // an urgent notification also covers the ordinary requests
 		_, _, _ = c.claim(ctx, line{l.person, l.party, false})
 	}
 	for try := 1; ; try++ {
@@ -187,9 +187,9 @@ func (c *Caller) call(ctx context.Context, l line, p Person, rank int) (time.Tim
 	return until, c.record(ctx, p, due[:min(len(due), maxRouted)])
 }
 
-// claim reports whether this instance makes the line's next call, and returns the earliest time for the call after it. Time is divided into
-// slots of Config.Every, and the first instance to write its time into a slot wins. The previous slot is read too, or sealed with 0, so
-// that calls on both sides of a slot boundary are still Config.Every apart.
+// claim reports whether this instance sends the line's next notification, and returns the earliest time for the one after it. Time is divided
+// into slots of Config.Every, and the first instance to write its time into a slot wins. The previous slot is read too, or sealed with 0, so
+// that notifications on both sides of a slot boundary are still Config.Every apart.
 func (c *Caller) claim(ctx context.Context, l line) (mine bool, until time.Time, err error) {
 	now := time.Now()
 	slot, me := now.UnixNano()/int64(c.Every), fmt.Sprint(now.UnixMilli(), " ", rand.Text())
@@ -220,7 +220,7 @@ func (c *Caller) message(l line, waiting []Request) message {
 	return m
 }
 
-// record stores an attention.routed event in each request's session, naming the person called (AEP-0002 §7 item 3).
+// record stores an attention.routed event in each request's session, naming the person notified (AEP-0002 §7 item 3).
 func (c *Caller) record(ctx context.Context, p Person, requests []Request) error {
 	for _, r := range requests {
 		e, err := aep.New(aep.Event{ID: rand.Text(), Type: "attention.routed", Time: time.Now().UTC().Format(time.RFC3339Nano),

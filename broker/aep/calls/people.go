@@ -11,13 +11,13 @@ import (
 
 // The kinds of webhook.
 const (
-	Slack = "slack" // JSON with the member text, as Slack, Mattermost, Rocket.Chat and Google Chat take it
+	Slack = "slack" // JSON with the member text, which Slack, Mattermost, Rocket.Chat and Google Chat accept
 	Ntfy  = "ntfy"  // posts plain text to the URL of a topic
 )
 
 const maxPeople = 100
 
-// Person is the recipient of calls.
+// Person is the recipient of notifications.
 type Person struct {
 	Name    string   // appears in attention.routed and in the log
 	Kind    string   // Slack or Ntfy
@@ -32,7 +32,7 @@ func (p Person) isFor(party string) bool {
 	return len(p.Parties) == 0 || slices.Contains(p.Parties, party)
 }
 
-// ParsePeople reads a file with one "NAME KIND URL [PARTY…]" on each line, in the order of calling. Its errors quote nothing,
+// ParsePeople reads a file with one "NAME KIND URL [PARTY…]" on each line, in the order in which people are notified. Its errors quote nothing,
 // because any word may be a misplaced secret.
 func ParsePeople(file string, text []byte) (people []Person, err error) {
 	name := regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,47}$`)

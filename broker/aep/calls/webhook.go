@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// message is the content of a call. It may appear on a lock screen, so it contains no text from an agent.
+// message is the content of a notification. It may appear on a lock screen, so it contains no text from an agent.
 type message struct {
 	party   string
 	count   int

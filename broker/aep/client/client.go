@@ -25,7 +25,7 @@ import (
 // Client talks to one endpoint.
 type Client struct {
 	URL   string       // the base URL, without /events
-	Token string       // a bearer, or ""
+	Token string       // a bearer token, or ""
 	HTTP  *http.Client // nil means http.DefaultClient
 	// Patience is how long to retry a failing endpoint. Zero means 30 s.
 	Patience time.Duration

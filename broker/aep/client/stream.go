@@ -39,7 +39,7 @@ type Item struct {
 // Limits of a stream.
 const (
 	silence      = 90 * time.Second // three missed pings (§3.3 item 4)
-	maxPositions = 100              // sessions that are resumed by triples
+	maxPositions = 100              // limit on the sessions that are resumed by (session, epoch, seq)
 )
 
 // Stream yields each event of a subscription once, and ends after a replay or with an error. After a lost connection it resumes from the

@@ -113,7 +113,7 @@ func (r *Router) askAll() {
 	r.callRoll(aep.AskAll)
 }
 
-// callRoll requests a group's claims. It needs no retry: while claims are missing, each heartbeat of the group triggers another ask.
+// callRoll requests a group's claims. It needs no retry: while claims are missing, each heartbeat of the group triggers another request.
 func (r *Router) callRoll(group string) { _ = r.cfg.Conn.Publish(r.cfg.Space.Who(), []byte(group)) }
 
 func (r *Router) onClaim(m *nats.Msg) {

@@ -213,7 +213,7 @@ func programWords(words []string) int {
 	return need
 }
 
-// sign is a row of the danger table. A command matches if it has one of the verbs and one of the flags. An empty list always matches.
+// sign is an entry of the danger table. A command matches if it has one of the verbs and one of the flags. An empty list always matches.
 type sign struct {
 	kind                   Kind
 	programs, verbs, flags string

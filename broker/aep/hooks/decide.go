@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// claimDelay is how long a holder's claim may take to reach this instance.
+// claimDelay is how long the claim of a request's holder may take to reach this instance.
 const claimDelay = 2 * time.Second
 
 // rejection is the payload of control.rejected.

@@ -19,7 +19,7 @@ type shown struct {
 	shell             bool
 	whole             bool // the prompt shows everything that the tool acts on
 	widens            bool // the command asks to leave the agent's sandbox, or for the network
-	mayWiden          bool // the request does not show that the command stays within the sandbox, so only a person answers it
+	mayWiden          bool // the command might leave the sandbox, so only a person may answer the request
 }
 
 // show returns what a permission request shows at a level.
@@ -47,7 +47,7 @@ func (c capture) show(h *hook) shown {
 	return s
 }
 
-// Members of a shell tool's input. Codex has none of the widening ones: it sends the same for a run within and outside its sandbox.
+// Members of a shell tool's input. Codex sends none of those in widening: its input is the same inside and outside its sandbox.
 var (
 	harmless = []string{"command", "description", "timeout", "run_in_background", "dir_path", "is_background", "delay_ms"}
 	widening = []string{"dangerouslyDisableSandbox", "allowed_domains", "additional_permissions"}
@@ -90,7 +90,7 @@ func showCommand(r aep.Redactor, command string) (prompt string, whole bool) {
 	if !slices.ContainsFunc(replaced, isPlaceholder) {
 		return prompt, true
 	}
-	// After token=reboot, $token runs what the placeholder hides.
+	// For example, after token=reboot, $token runs the text that the placeholder hides.
 	expands := strings.ContainsAny(prompt, "$`")
 	return prompt, !expands && !slices.ContainsFunc(replaced, hidesCode) && !asProgram().MatchString(header().ReplaceAllString(prompt, ""))
 }
@@ -120,7 +120,7 @@ func showInput(r aep.Redactor, input jsontext.Value) (prompt string, whole bool)
 	}
 }
 
-// hidesInValue reports whether redacting was into is could hide code. A value that was redacted because of its key counts as one
+// hidesInValue reports whether redacting the value "was" to "is" could hide code. A value that was redacted because of its key counts as one
 // replacement.
 func hidesInValue(r aep.Redactor, was, is string) bool {
 	explained, replaced := r.Explain(was)

@@ -206,7 +206,7 @@ type History struct {
 	Owners   []string `json:"owners,omitempty"`   // choices for the filter party: the parties that asked
 }
 
-// Rules lists the rules in force, newest first.
+// Rules lists the active rules, newest first.
 type Rules struct {
 	Time    int64  `json:"time"`
 	List    []Rule `json:"list,omitempty"`
@@ -302,8 +302,8 @@ type Sent struct {
 
 // Problem is the body of every failure.
 type Problem struct {
-	// Code is, with 400: invalid. 401: unauthorized. 403: forbidden, or a Request.Limit, or tick, alone, no-rule. 404: unknown.
-	// 409: closed (read the request again for who was faster), changed (Seen is of another text), no-route (the agent is gone),
+	// Code depends on the HTTP status. 400: invalid. 401: unauthorized. 403: forbidden, a Request.Limit, tick, alone or no-rule. 404: unknown.
+	// 409: closed (read the request again to see who answered first), changed (Seen does not match the command), no-route (the agent is gone),
 	// unsupported, ambiguous. 429: busy. 503: unavailable.
 	Code   string `json:"error"`
 	Detail string `json:"detail"` // human-readable message

@@ -2,7 +2,7 @@
 // Its state comes from the log alone, so all instances agree. All checks are made here, not in the page.
 // Start in inbox.go, which has the routes.
 //
-// Every route needs "Authorization: Bearer TOKEN", unless the instance has an anonymous login, which only looks.
+// Every route needs "Authorization: Bearer TOKEN", unless the instance has an anonymous login, which is read-only.
 // A POST needs "Content-Type: application/json". A failure is a [Problem]. Times are milliseconds since 1970 by the server's clock.
 // Members that are false, 0 or empty are left out, lists too. A key is opaque, safe in a path, and the same on all instances.
 //

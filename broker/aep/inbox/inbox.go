@@ -76,7 +76,7 @@ func (h *Inbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.mux.ServeHTTP(w, r)
 }
 
-// Waiting returns the requests that wait for a person, in stored order, for the calls.
+// Waiting returns the requests that wait for a person, in stored order, for package calls.
 func (h *Inbox) Waiting() (list []calls.Request) {
 	now := time.Now()
 	for _, r := range h.requests(func(r *request) bool { return r.waits(now) }) {

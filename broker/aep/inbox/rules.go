@@ -17,7 +17,7 @@ import (
 
 var errNoRule = &Problem{"no-rule", "Your login cannot make this rule from this request."}
 
-// rules returns the rules in force that the login may see, oldest first.
+// rules returns the active rules that the login may see, oldest first.
 func (v *view) rules() []rules.Rule {
 	return slices.DeleteFunc(v.c.Rules.InForce(""), func(r rules.Rule) bool { return !v.knows(r.Entry) })
 }
@@ -103,7 +103,7 @@ func (v *view) offer(r *request) (Offer, error) {
 	return offer, nil
 }
 
-// addRule stores a rule, and approves the request that it is made from. It succeeds only if the book has taken the rule.
+// addRule stores a rule, and approves the request that it is made from. It succeeds only if the book has accepted the rule.
 func (v *view) addRule(ctx context.Context, r *request, n NewRule) (key string, err error) {
 	if n.Seconds < 1 || n.Seconds > int64(rules.MaxLife/time.Second) {
 		return "", &Problem{"invalid", "A rule must last between a second and 7 days."}

@@ -115,7 +115,7 @@ func (s *session) apply(e *eventlog.Entry) bool {
 	return s.phase != was && (s.phase == "ended" || s.phase == "paused" || was == "paused")
 }
 
-// name takes the session's label as its title, else its first prompt.
+// name sets the session's title to its label or, if it has none, to its first prompt.
 func (s *session) name(e *eventlog.Entry) {
 	if e.Capture < aep.Redacted || e.Type != "session.started" && (e.Type != "run.started" || s.title != "") {
 		return
@@ -153,7 +153,7 @@ func (s *session) count(e *eventlog.Entry) {
 	}
 }
 
-// sessions returns copies of the sessions that pass accepts.
+// sessions returns copies of the sessions for which pass returns true.
 func (h *Inbox) sessions(pass func(*session) bool) (list []session) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()

@@ -185,7 +185,7 @@ func largest(taken map[string]int) string {
 	return slices.MaxFunc(slices.Sorted(maps.Keys(taken)), func(a, b string) int { return cmp.Compare(taken[a], taken[b]) })
 }
 
-// requests returns copies of the requests that pass accepts, in stored order. Copies let the caller run the slow danger analysis outside
+// requests returns copies of the requests for which pass returns true, in stored order. The caller can then run the slow danger analysis outside
 // the lock.
 func (h *Inbox) requests(pass func(*request) bool) (list []*request) {
 	h.mu.RLock()

@@ -131,7 +131,7 @@ func (v *view) outcome(r *request) *Outcome {
 	return o
 }
 
-// ruleOf returns the rule that the agent names for its approval, if that rule was in force and covers the request.
+// ruleOf returns the rule that the agent names for its approval, if that rule was active and covers the request.
 func (h *Inbox) ruleOf(r *request) (rules.Rule, bool) {
 	end := r.closing()
 	if end == nil || end.data.Answer.Option != allow {
@@ -164,7 +164,7 @@ func (v *view) mayRule(r *request) bool {
 	return v.limit(r) == "" && r.offers(allow) && r.verdict().Alone == "" && v.maySend(refOf(r.Entry, ""), rules.Add)
 }
 
-// request returns all of a request but the steps before it.
+// request returns a request's details, without the steps that preceded it.
 func (v *view) request(r *request) Request {
 	out := Request{Row: v.row(r), Time: millis(v.now), Kind: "other", Tool: line(r.Subject), Agent: line(r.Agent),
 		Started: millis(r.about.started), Limit: v.limit(r), May: v.orders(refOf(r.Entry, "")), Alone: "The command is not shown"}

@@ -41,11 +41,11 @@ type Grant struct {
 	// Holds, if not nil, is a cheap check that the token is still accepted. Review runs it first, so that a revocation does not wait while
 	// other logins' permissions are computed.
 	Holds func(context.Context) error
-	// Sign runs the checks that need the broker, such as required rows, and then mints the user JWT.
+	// Sign runs the checks that need the broker, such as required ledger entries, and then mints the user JWT.
 	Sign func(context.Context) (userJWT string, expires time.Time, err error)
 }
 
-// Decide returns the grant for a user's public key. Its errors and those of Sign wrap [ErrRefused] if the answer is no.
+// Decide returns the grant for a user's public key. Its errors and those of Sign wrap [ErrRefused] if the login is refused.
 // They are logged, so they must not quote a token.
 type Decide func(ctx context.Context, userKey string) (Grant, error)
 
@@ -232,8 +232,8 @@ func (l *Logins) failed(err error) error {
 	return err
 }
 
-// Review decides every login again, after the rules have changed. When it returns, those that the rules refuse or give other
-// permissions have ended. Required rows are read afterwards, so that a broker that hangs delays no revocation.
+// Review checks every login again after the rules have changed. When it returns, the logins that are refused or would get other
+// permissions have ended. Required ledger entries are read afterwards, so that a broker that hangs does not delay a revocation.
 func (l *Logins) Review() {
 	l.mu.Lock()
 	l.reviews++
@@ -245,7 +245,7 @@ func (l *Logins) Review() {
 		}
 	}
 	for _, login := range logins {
-		_, _ = login.review(login.life) // keep retries after a temporary error
+		_, _ = login.review(login.life) // Login.keep retries after a temporary error
 	}
 	for _, login := range logins {
 		login.wake()

@@ -94,7 +94,7 @@ func (b *Book) Match(ctx context.Context, r Request) (Rule, bool) {
 	return Rule{}, false
 }
 
-// InForce returns the rules for a party's requests, oldest first; for "" those of all parties.
+// InForce returns the active rules for a party's requests, oldest first. If owner is "", it returns the rules of all parties.
 func (b *Book) InForce(owner string) []Rule {
 	return slices.DeleteFunc(b.running(owner), func(r Rule) bool {
 		_, stands := b.maker(r)

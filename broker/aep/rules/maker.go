@@ -13,7 +13,7 @@ const MakerExtension = "cotalctlmaker"
 type Maker interface {
 	MayPublish(subject string) bool
 	MaySubscribe(subject string) bool
-	// HasRows asks the broker whether the login's required rows are still valid.
+	// HasRows asks the broker whether the login's required ledger entries are still valid.
 	HasRows(context.Context) bool
 }
 

@@ -103,7 +103,7 @@ func (r *Rule) endBy(t time.Time) {
 	}
 }
 
-// Covers reports whether the rule's command and scope fit a request with this verdict. It does not look at the time.
+// Covers reports whether the rule's command and scope fit a request with this verdict. It does not check the time.
 func (r Rule) Covers(q Request, v *danger.Verdict) bool {
 	switch {
 	case !q.Shell || !q.Whole || v.Alone != "" || q.Owner != r.Owner || r.Host != "" && q.Host != r.Host:

@@ -91,7 +91,7 @@ func isUnknownCommand(kind string) bool {
 	return strings.HasPrefix(kind, "control.") && !e.IsCommand() && kind != "control.accepted" && kind != "control.rejected"
 }
 
-// refusal returns the code and detail for an error, and nothing for nil.
+// refusal returns the code and detail for an error, or empty strings for nil.
 func refusal(err error) (code, detail string) {
 	if r, ok := errors.AsType[*control.Refusal](err); ok {
 		return r.Code, r.Detail

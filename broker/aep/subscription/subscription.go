@@ -68,7 +68,7 @@ type replay struct {
 	from  *aep.Position
 }
 
-// Open fixes where the replay ends. Every event that was acknowledged before belongs to the replay, and every later one comes live.
+// Open fixes where the replay ends. Every event that was acknowledged before belongs to the replay, and every later one is delivered live.
 func (s Source) Open(ctx context.Context, r eventlog.Reader, request Request) (*Subscription, error) {
 	if len(request.From) > MaxFrom {
 		return nil, ErrLimit

@@ -114,7 +114,7 @@ func (c *Cache) Close() {
 }
 
 // Get returns the last snapshot of a stream. Only the first use of a stream asks the chain. It fails with StreamUnknownToBroker if
-// neither the chain nor the Keeper gives a snapshot of this broker's provider, or with the error of ctx.
+// neither the chain nor the Keeper has a snapshot of this broker's provider, or with the error of ctx.
 func (c *Cache) Get(ctx context.Context, stream cbqs.ID) (*cbqs.Snapshot, error) {
 	if s := c.Latest(stream); s != nil {
 		return s, nil

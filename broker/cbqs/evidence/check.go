@@ -121,7 +121,7 @@ func (c *checker) take(l line) error {
 	}
 	c.floor = max(c.floor, l.Floor)
 	if next := c.last.FirstSequence + c.records; next <= c.last.LastSequence && next < c.floor {
-		*c.verifier, c.records = c.unfilled, 0 // retention overtook the fetch inside this batch
+		*c.verifier, c.records = c.unfilled, 0 // retention dropped records of this batch during the fetch
 	}
 	return nil
 }

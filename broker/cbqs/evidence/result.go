@@ -5,7 +5,7 @@ import "github.com/cotalctl/cotalctl/wire/cbqs"
 // maxGaps limits Result.Gaps. The counts in a Result stay exact.
 const maxGaps = 32
 
-// A Result is the judgement of one evidence file.
+// A Result is the outcome of checking one evidence file.
 type Result struct {
 	Verdict cbqs.Verdict `json:"verdict"`
 	Stream  cbqs.ID      `json:"stream"`

@@ -20,7 +20,7 @@ type Secret [64]byte
 //	 8 bytes  HMAC-SHA-256 of those and the holder's key
 //	 8 bytes  HMAC-SHA-256 of all before
 //
-// The last part tells a handle that was never issued from that of another holder.
+// The last part distinguishes a handle that was never issued from another holder's handle.
 type Handles struct {
 	block cipher.Block
 	mac   hash.Hash

@@ -73,7 +73,7 @@ func Compile(g *cbqs.Grant, s *cbqs.Snapshot, now time.Time) (*Order, error) {
 
 // maxPayload returns the payload limit for the JWT, which applies to all requests. The Service enforces the exact limit for appends.
 func maxPayload(g *cbqs.Grant) int64 {
-	n := int64(1) // 0 is no limit
+	n := int64(1) // a limit of 0 would mean unlimited
 	if g.Verbs&cbqs.VerbAppend != 0 {
 		n = max(n, int64(min(g.MaxMessageBytes, cbqs.MaxPayloadBytes)))
 	}

@@ -30,7 +30,7 @@ func (se *session) withSource(open *cbqs.OpenSubscription, use func(*queue.Sourc
 	return nil
 }
 
-// take waits for records. It returns an error instead if the grant has ended meanwhile.
+// take waits for records. It returns an error instead if the grant has expired or been revoked meanwhile.
 func (se *session) take(ctx context.Context, source *queue.Source, maxBytes uint64) ([]cbqs.Delivery, error) {
 	records, err := source.Take(ctx, maxBytes)
 	if _, ended := se.check(); ended != nil {

@@ -23,7 +23,7 @@ type session struct {
 	grant          *cbqs.Grant
 	calls, answers chan *call // each has room for all pending calls
 
-	ctx context.Context // bounds reads, leases and feeds; cancelled when the grant ends
+	ctx context.Context // bounds reads, leases and feeds; cancelled when the grant becomes invalid
 	end context.CancelFunc
 
 	// Only run writes these. admitted and queue are set once, before any other goroutine starts.
@@ -116,7 +116,7 @@ func (se *session) check() (*cbqs.Snapshot, error) {
 	return s, se.admitted.Check(s, se.service.nowMS())
 }
 
-// guard cancels waiting requests and feeds when the grant ends, so that they take no more leases and use none of the stream's rate.
+// guard cancels waiting requests and feeds when the grant becomes invalid, so that they take no more leases and use none of the stream's rate.
 func (se *session) guard() {
 	for se.ctx.Err() == nil {
 		changed, now := se.service.cfg.Chain.Changed(se.grant.StreamID), se.service.nowMS()

@@ -158,7 +158,7 @@ func (q *Queue) settle(g *group.Group) {
 	}
 }
 
-// after runs f without the lock, when all that is written is durable or the journal has failed.
+// after runs f without the lock, once all earlier writes are durable or the journal has failed.
 func (q *Queue) after(f func(error)) {
 	journal := q.journal
 	journal.After(func(err error) {

@@ -38,7 +38,7 @@ type Config struct {
 	Now   func() time.Time     // nil means time.Now
 	Log   *slog.Logger         // nil turns logging off
 
-	// Upkeep is how often retention runs, and how long a stream writes no state after a failure. 0 is 1 s.
+	// Upkeep is how often retention runs, and how long a stream stops writing state after a failure. 0 is 1 s.
 	Upkeep time.Duration
 }
 

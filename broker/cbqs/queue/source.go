@@ -128,7 +128,7 @@ func (s *Source) Progress() cbqs.CursorProgress {
 	return p
 }
 
-// Blocked says why a group would give this source no lease now: AccountSuspended, Backpressure or HolderInFlightLimitExceeded.
+// Blocked returns why the group cannot lease to this source now: AccountSuspended, Backpressure or HolderInFlightLimitExceeded.
 func (s *Source) Blocked() error {
 	if s.member == nil {
 		return nil

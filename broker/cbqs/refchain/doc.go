@@ -1,4 +1,4 @@
-// Package refchain is a small reference chain for tests, the demo and trying out. Do not use it for anything of value.
+// Package refchain is a small reference chain for tests, the demo and experiments. Do not use it for anything of value.
 //
 // It runs the eight instructions of CIP-39 version 2 as a pure state machine: the same calls give the same state, gas and
 // events. It has no consensus and no signatures, so it trusts the caller that a transaction names. Its state grows with

@@ -170,11 +170,11 @@ func (h *Handler) admit(c *conn) (refusal string) {
 	return ""
 }
 
-// One address can have a quarter of the connections without a session, or leastShare. Beyond that, or if all are in use, a new one replaces
-// the oldest of the address that has most, unless that is younger than handshakeGrace. So idle peers cannot keep out others.
+// One address may hold a quarter of the connection slots without a session, or leastShare. Beyond that, or if all slots are in use, a new
+// connection replaces the oldest of the address with the most, if that one is at least handshakeGrace old. So idle peers cannot block others.
 const leastShare, handshakeGrace = 16, time.Second
 
-// know takes a connection from those without a session.
+// know removes a connection from the list of connections that have had no session.
 func (h *Handler) know(c *conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

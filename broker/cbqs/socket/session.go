@@ -77,13 +77,13 @@ func (c *conn) dropExpiredChallenges() {
 	}
 }
 
-// dropChallenge needs c.mu.
+// dropChallenge must be called with c.mu held.
 func (c *conn) dropChallenge(id cbqs.ID) {
 	delete(c.challenges, id)
 	c.sessions.give()
 }
 
-// completeSession opens a session, or returns the refusal. Either uses the challenge up.
+// completeSession opens a session, or returns the refusal. In both cases the challenge is used up.
 func (c *conn) completeSession(f *cbqs.CompleteSession, weight int64) error {
 	c.mu.Lock()
 	open := c.challenges[f.Proof.SessionID]
@@ -175,7 +175,7 @@ func (c *conn) endSession(s *session, why error) {
 	c.sendLast(s)
 }
 
-// sendLast queues the last frames of a session that has ended, once no request of it runs. It needs c.mu.
+// sendLast queues the last frames of a session that has ended, once none of its requests is running. It needs c.mu.
 func (c *conn) sendLast(s *session) {
 	if s.ended && s.running == 0 {
 		c.send(s.last...)
@@ -183,7 +183,7 @@ func (c *conn) sendLast(s *session) {
 	}
 }
 
-// dropSession needs c.mu.
+// dropSession must be called with c.mu held.
 func (c *conn) dropSession(s *session) {
 	c.sessions.give()
 	delete(c.bySession, s.ID)

@@ -92,7 +92,7 @@ func (s *Store) ping(ctx context.Context, wait time.Duration) error {
 	return err
 }
 
-// checkFormat is rule 4 of §18.
+// checkFormat checks the store's format version (§18 rule 4).
 func (s *Store) checkFormat(ctx context.Context, space string) error {
 	m, err := s.getFrom(ctx, "KV_meta_"+space, jsapi.Query{LastFor: "$KV.meta_" + space + ".cbqs/store-format"})
 	switch {

@@ -95,7 +95,7 @@ func (j *Journal) Due() bool {
 	return j.since > 2*j.base+256<<10
 }
 
-// After calls f from another goroutine, when all that is staged is durable or the journal has failed. Calls keep their order.
+// After calls f from another goroutine, once all staged entries are durable or the journal has failed. Calls keep their order.
 func (j *Journal) After(f func(error)) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

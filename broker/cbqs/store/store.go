@@ -44,7 +44,7 @@ type Config struct {
 	Space    string
 	Takeover time.Duration // how long a writer may be silent before a standby takes over; 3 s if 0
 	Log      *slog.Logger  // may be nil
-	Standby  func()        // called once, if another writer lives; may be nil
+	Standby  func()        // called once, if another writer is alive; may be nil
 }
 
 // Store is the only writer of a space, until Done closes.
@@ -65,7 +65,7 @@ type Store struct {
 	last   uint64        // the stream's last sequence; used only by the committing goroutine
 
 	claiming sync.Mutex
-	claim    uint64 // where the last message of the subject "writer" is stored
+	claim    uint64 // JetStream sequence of the last message on the subject "writer"
 
 	committing              atomic.Pointer[time.Time]
 	unwritable, unreachable atomic.Pointer[error]
@@ -94,7 +94,7 @@ func (s *Store) Done() <-chan struct{} { return s.life.Done() }
 // Err returns ErrFenced or ErrClosed after Done has closed, and nil before.
 func (s *Store) Err() error { return context.Cause(s.life) }
 
-// Ready returns why the store cannot take records (§17).
+// Ready returns nil if the store can take records, and otherwise the reason (§17).
 func (s *Store) Ready() error {
 	if err := s.stalled(); err != nil {
 		return err

@@ -1,8 +1,8 @@
 // Package claim makes one process the authority plane of a Cotal space (§13.13) and gives it the two sealed scanners (§13.9). Start in
 // take.go.
 //
-// The claim is a row that names the scanners' connections. It has no TTL and no heartbeat: a successor takes it when it was released, or
-// when the evictor proves that both connections are gone. A holder that loses a connection or the row is fenced permanently.
+// The claim is an entry that names the scanners' connections. It has no TTL and no heartbeat: a successor takes it when it was released, or
+// when the evictor proves that both connections are gone. A plane that loses a connection or the entry is fenced permanently.
 package claim
 
 import (
@@ -65,7 +65,7 @@ func (c *Claim) stop(cause error) {
 
 func (c *Claim) scanners() []*scanner { return []*scanner{c.ledger, c.records} }
 
-// Check reads the claim from the leader, and fences the holder if the row has changed. A failed read does not fence.
+// Check reads the claim from the leader, and fences this plane if the entry has changed. A failed read does not fence.
 func (c *Claim) Check(ctx context.Context) error {
 	if err := c.Err(); err != nil {
 		return err
@@ -115,8 +115,8 @@ func (c *Claim) watch(every time.Duration) {
 	}
 }
 
-// Release closes the scanners, moves the row to released, and closes the other connections, in this order. A row that has changed is
-// left alone. After an error the row may still be held, and the next plane asks the evictor. Later calls return the first result.
+// Release closes the scanners, moves the entry to released, and closes the other connections, in this order. An entry that has changed is
+// left alone. After an error the entry may still be held, and the next plane asks the evictor. Later calls return the first result.
 func (c *Claim) Release(ctx context.Context) error {
 	c.release.Do(func() {
 		c.stop(ErrReleased)

@@ -21,7 +21,7 @@ const (
 	retryPause = 5 * time.Millisecond
 )
 
-// consumerConfig has every setting that changes which rows a consumer delivers, where to, or how long it lives.
+// consumerConfig has every setting that changes which entries a consumer delivers, where to, or how long it lives.
 type consumerConfig struct {
 	Name     string            `json:"name"`
 	Filter   string            `json:"filter_subject"`
@@ -92,7 +92,7 @@ func (s *scanner) create(ctx context.Context, config consumerConfig) error {
 	return err
 }
 
-// verify returns the number of pending rows. It fails if the consumer's configuration has changed, or if it has delivered rows that this
+// verify returns the number of pending entries. It fails if the consumer's configuration has changed, or if it has delivered entries that this
 // scan did not receive.
 func (s *scanner) verify(ctx context.Context, want consumerConfig, received uint64) (pending uint64, err error) {
 	a, err := s.request(ctx, s.subject("INFO"), nil)

@@ -27,10 +27,10 @@ type scan struct {
 	config   consumerConfig
 	rows     map[string]ledger.Row
 	received uint64 // number of deliveries so far
-	last     uint64 // revision of the last delivered row
+	last     uint64 // revision of the last delivered entry
 }
 
-// enumerate deletes any consumer left by an earlier scan, reads the rows through a new one, and always deletes that too.
+// enumerate deletes any consumer left by an earlier scan, reads the entries through a new one, and always deletes that too.
 func (s *scanner) enumerate(ctx context.Context, pattern string) ([]ledger.Row, error) {
 	run := scan{scanner: s, config: s.forced(pattern), rows: map[string]ledger.Row{}}
 	// Wait for requests that change the consumer even if ctx ends. A late one would disturb the next scan.
@@ -89,7 +89,7 @@ func (s *scan) pull(ctx context.Context) error {
 	}
 	for range batchRows {
 		msg, err := inbox.NextMsgWithContext(ctx)
-		if err != nil || msg.Subject == inbox.Subject { // a status ends the batch; rows keep their own subject
+		if err != nil || msg.Subject == inbox.Subject { // a status ends the batch; entries keep their own subject
 			return err
 		}
 		if err := s.accept(msg); err != nil {
@@ -99,7 +99,7 @@ func (s *scan) pull(ctx context.Context) error {
 	return nil
 }
 
-// accept stores a delivered row. A gap in the sequence means that a row was lost or went to another reader.
+// accept stores a delivered entry. A gap in the sequence means that an entry was lost or went to another reader.
 func (s *scan) accept(msg *nats.Msg) error {
 	meta, err := msg.Metadata()
 	key, inBucket := strings.CutPrefix(msg.Subject, s.prefix())
@@ -119,8 +119,8 @@ func (s *scan) accept(msg *nats.Msg) error {
 	return nil
 }
 
-// catchUp reads the rows after the last delivery from the leader. The consumer may have run on a lagging replica, and its pending count can
-// briefly be zero while a row is being replaced.
+// catchUp reads the entries after the last delivery from the leader. The consumer may have run on a lagging replica, and its pending count can
+// briefly be zero while an entry is being replaced.
 func (s *scan) catchUp(ctx context.Context, pattern string) error {
 	for row, err := range s.store.ListAfter(ctx, pattern, s.last) {
 		if err != nil {

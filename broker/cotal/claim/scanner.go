@@ -75,8 +75,8 @@ func (s *scanner) seal(o *nats.Options) error {
 	return nil
 }
 
-// ScanLedger returns the current rows of the auth bucket that match a pattern below cred, epcred, bysrc, stage or session, sorted by
-// key. It returns all of them or an error. A row that is rewritten during the scan is never missing. A deletion marker is
+// ScanLedger returns the current entries of the auth bucket that match a pattern below cred, epcred, bysrc, stage or session, sorted by
+// key. It returns all of them or an error. An entry that is rewritten during the scan is never missing. A deletion marker is
 // [ledger.ErrMarker]. Values are not validated.
 func (c *Claim) ScanLedger(ctx context.Context, pattern string) ([]ledger.Row, error) {
 	return c.scan(ctx, c.ledger, pattern)

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// maxAttempts bounds how often Take reads the row again because another plane wrote first.
+// maxAttempts bounds how often Take reads the entry again because another plane wrote first.
 const maxAttempts = 4
 
 // Oracle reports whether the two connections of a held claim still exist. [evictor.Client] implements it.
@@ -28,7 +28,7 @@ type Oracle interface {
 type Config struct {
 	Space  string
 	Oracle Oracle
-	Watch  time.Duration // how often the holder checks its claim in the background; 1 s if 0
+	Watch  time.Duration // how often the plane checks its claim in the background; 1 s if 0
 
 	// Dial opens a new connection with a credential of the profile, applying the options after its own. The claim owns the
 	// connection. The credentials of auth-scanner and records-scanner must not expire or leave the process. Those of auth-barrier

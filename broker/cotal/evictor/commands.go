@@ -69,7 +69,7 @@ func (s *Service) planeLiveness(ctx context.Context, c claim, o *Outcome) (any, 
 
 func (c Connection) is(conn evict.Conn) bool { return c.ServerID == conn.ServerID && c.CID == conn.CID }
 
-// verdict follows §13.13: a bad page "poisons the whole observation (every verdict unknown)".
+// verdict returns Unknown after any error. §13.13: a bad page "poisons the whole observation (every verdict unknown)".
 func verdict(seen bool, err error) Verdict {
 	switch {
 	case err != nil:

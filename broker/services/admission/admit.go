@@ -22,7 +22,7 @@ type Claim struct {
 	Under func(policy ep.Policy, revision uint64) error
 }
 
-// Proof shows that an obligation's lifecycle and policy were still current after its row was stored. Only the mediator creates proofs.
+// Proof shows that an obligation's lifecycle and policy were still current after its entry was stored. Only the mediator creates proofs.
 type Proof struct {
 	row     Row
 	expires time.Time
@@ -67,7 +67,7 @@ func (m *Mediator) admit(ctx context.Context, c Claim, id string, want ep.Obliga
 	return &Proof{r, expires}, nil
 }
 
-// pin checks the target and the policy, and records their revisions in r. It runs before the row is created, so a refusal leaves no row.
+// pin checks the target and the policy, and records their revisions in r. It runs before the entry is created, so a refusal leaves no entry.
 func (m *Mediator) pin(ctx context.Context, c Claim, r *Row) error {
 	if c.Target != nil {
 		head, err := m.Current(ctx, *c.Target)
@@ -86,7 +86,7 @@ func (m *Mediator) pin(ctx context.Context, c Claim, r *Row) error {
 	return c.Under(policy, revision)
 }
 
-// join creates the row, or returns the existing row if it is for the same work.
+// join creates the entry, or returns the existing entry if it is for the same work.
 func (m *Mediator) join(ctx context.Context, want Row) (Row, error) {
 	want.State, want.OpID = ep.Provisional, rand.Text()
 	data, err := ep.Marshal(want.Obligation)
@@ -112,7 +112,7 @@ func (m *Mediator) join(ctx context.Context, want Row) (Row, error) {
 	return r, nil
 }
 
-// recheck verifies that the target and the policy are unchanged since pin. A drain that missed the new row has changed one of them.
+// recheck verifies that the target and the policy are unchanged since pin. A drain that missed the new entry has changed one of them.
 func (m *Mediator) recheck(ctx context.Context, c Claim, r Row) error {
 	if c.Target != nil {
 		pinned := *c.Target
@@ -131,8 +131,8 @@ func (m *Mediator) recheck(ctx context.Context, c Claim, r Row) error {
 	return err
 }
 
-// Settle rejects a provisional row, unless its writer has already stored an acceptance. In that case (class epf) it returns the acceptance
-// and leaves the row provisional. The caller advances the row once the work is in its pool, so an accepted row always implies enqueued
+// Settle rejects a provisional entry, unless its writer has already stored an acceptance. In that case (class epf) it returns the acceptance
+// and leaves the entry provisional. The caller advances the entry once the work is in its pool, so an accepted entry always implies enqueued
 // work.
 func (m *Mediator) Settle(ctx context.Context, r *Row, why *ep.Error) (*ep.Decision, error) {
 	if r.State != ep.Provisional {
@@ -156,7 +156,7 @@ func (m *Mediator) Settle(ctx context.Context, r *Row, why *ep.Error) (*ep.Decis
 	return nil, m.Advance(ctx, r, ep.Rejected)
 }
 
-// bind returns the stored decision if it accepts the row's work, and nil if it is a rejection or is for other work.
+// bind returns the stored decision if it accepts the entry's work, and nil if it is a rejection or is for other work.
 func (m *Mediator) bind(r Row, e store.Entry) (*ep.Decision, error) {
 	d, err := ep.ParseDecision(m.space, m.endpoint, e.Key, e.Data)
 	switch {
@@ -177,7 +177,7 @@ func targetOf(d *ep.Decision) string {
 	return d.Target.UID
 }
 
-// Acceptance reads the decision of an accepted row of the class epf.
+// Acceptance reads the decision of an accepted entry of the class epf.
 func (m *Mediator) Acceptance(ctx context.Context, r Row) (*ep.Decision, error) {
 	e, err := m.facts.Get(ctx, r.Work.Fact("dec"))
 	if err != nil {

@@ -73,7 +73,7 @@ func (m *Mediator) Recover(ctx context.Context, writer ep.Caller, apply Apply) e
 	return nil
 }
 
-// Finish moves an accepted row of the class self to terminal, and reports whether the record has the row's value. If apply is nil, a commit
+// Finish moves an accepted entry of the class self to terminal, and reports whether the record has the entry's value. If apply is nil, a commit
 // that has not been written yet stays open.
 func (m *Mediator) Finish(ctx context.Context, r *Row, apply Apply) (landed bool, err error) {
 	if _, err := CommitClass(m.endpoint, r.CommitKey); err != nil {
@@ -103,7 +103,7 @@ func (m *Mediator) Finish(ctx context.Context, r *Row, apply Apply) (landed bool
 	}
 }
 
-// resolve returns the value that a row commits, after checking its digest.
+// resolve returns the value that an entry commits, after checking its digest.
 func (m *Mediator) resolve(ctx context.Context, r Row) ([]byte, error) {
 	value, _ := base64.RawURLEncoding.DecodeString(r.CommitValue.Bytes) // a decoding error fails the digest check
 	if key := r.CommitValue.Key; key != "" {
@@ -137,7 +137,7 @@ var commitClasses = map[string][]string{
 }
 
 // CommitClass converts a key into the parameter commit of the profile drain-applier. It rejects keys of other endpoints and of other kinds,
-// so that a forged row cannot overwrite a head or a policy.
+// so that a forged entry cannot overwrite a head or a policy.
 func CommitClass(endpoint, key string) (map[string]any, error) {
 	refusal := errors.New("a commit may write only a lease or the status of a svc, goal or cp, and only for its own endpoint")
 	tokens := strings.Split(key, ".")

@@ -133,7 +133,7 @@ func PoolDurable(nc *nats.Conn, space ep.Space, endpoint, pool string) *store.Du
 	return &store.Durable{Conn: nc, Stream: space.Stream("EPW"), Name: "pool_" + token + "_" + pool, Filter: space.Subject("epw", token, pool, ">")}
 }
 
-// MissingItem is the predicate of §13.6: it returns the item of an acceptance if that is neither in its pool nor has ended.
+// MissingItem is the predicate of §13.6: it returns the item of an acceptance if the item is not in its pool and has not ended.
 // The pool is read first, because an item leaves it only after its terminal fact is stored. nc has the profile canonicalizer.
 func MissingItem(ctx context.Context, nc *nats.Conn, w ep.Work, d *ep.Decision) ([]byte, error) {
 	item, err := d.Item()

@@ -1,5 +1,5 @@
-// Package admission is the mediator of §13.8. Work that is bound to a lifecycle, or admitted under a policy, first gets an obligation row.
-// A retirement or a policy change finds the work by that row, and settles it. Start in admit.go.
+// Package admission is the mediator of §13.8. Work that is bound to a lifecycle, or admitted under a policy, first gets an obligation entry.
+// A retirement or a policy change finds the work by that entry, and settles it. Start in admit.go.
 //
 // A refusal is an [*ep.Error]. After any other error the call can be retried.
 package admission
@@ -20,7 +20,7 @@ import (
 // Profile is the profile of a mediator's connection, in the authority's account. Its parameter is endpoint.
 const Profile = "admission-mediator"
 
-// ErrDamaged marks a deletion marker, or a row or fact that a conforming writer cannot have written. Retrying does not help.
+// ErrDamaged marks a deletion marker, or an entry or fact that a conforming writer cannot have written. Retrying does not help.
 var ErrDamaged = errors.New("damaged")
 
 func damaged(key string, why any) error { return fmt.Errorf("%.400s is %w: %v", key, ErrDamaged, why) }
@@ -112,7 +112,7 @@ type Row struct {
 	Revision uint64
 }
 
-// Key is the row's key.
+// Key is the entry's key.
 func (r Row) Key() string { return r.Work.ObligationKey(r.Target) }
 
 // Parse reads a stored obligation.
@@ -126,7 +126,7 @@ func Parse(space ep.Space, e store.Entry) (r Row, err error) {
 	return r, nil
 }
 
-// load reads a row that must exist.
+// load reads an entry that must exist.
 func (m *Mediator) load(ctx context.Context, key string) (Row, error) {
 	e, err := m.get(ctx, key)
 	if err != nil {
@@ -137,7 +137,7 @@ func (m *Mediator) load(ctx context.Context, key string) (Row, error) {
 	return Parse(m.space, e)
 }
 
-// Advance moves a row to state, if that is a legal next state. It leaves the stored row in r, which another writer may have moved
+// Advance moves an entry to state, if that is a legal next state. It leaves the stored entry in r, which another writer may have moved
 // elsewhere.
 func (m *Mediator) Advance(ctx context.Context, r *Row, state string) error {
 	from := ep.Provisional

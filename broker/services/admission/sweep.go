@@ -13,13 +13,13 @@ import (
 // Bounds of a sweep.
 const (
 	sweepPause   = time.Second // between two rounds
-	rowsPerRound = 1024        // limit per round for new rows, and again for revisited rows
+	rowsPerRound = 1024        // limit per round for new entries, and again for revisited entries
 	rowsIfBusy   = 128         // the lower limit while work is being admitted, so that callers are not delayed
-	maxWaiting   = 16_384      // limit of open rows in memory; listing pauses beyond it
-	longestWait  = 32          // most rounds between two checks of an open row
+	maxWaiting   = 16_384      // limit of open entries in memory; listing pauses beyond it
+	longestWait  = 32          // most rounds between two checks of an open entry
 )
 
-// waiting is an open row that the sweeper will check again. It omits the row's value, which can be large for a commit.
+// waiting is an open entry that the sweeper will check again. It omits the entry's value, which can be large for a commit.
 type waiting struct {
 	key        string
 	revision   uint64
@@ -30,7 +30,7 @@ type waiting struct {
 // Sweeper closes the obligations of an endpoint whose work has ended. It is not needed for safety; it keeps drains short.
 type Sweeper struct {
 	Mediator *Mediator
-	Damaged  func(error) // called for each damaged row, which is skipped
+	Damaged  func(error) // called for each damaged entry, which is skipped
 
 	after uint64 // the last revision that was listed
 	round int
@@ -47,7 +47,7 @@ func (s *Sweeper) Run(ctx context.Context) error {
 	return nil
 }
 
-// Round checks the open rows that are due, and the rows written since the last round.
+// Round checks the open entries that are due, and the entries written since the last round.
 func (s *Sweeper) Round(ctx context.Context) error {
 	budget := rowsPerRound
 	if s.round++; s.Mediator.busy.Swap(false) {
@@ -69,7 +69,7 @@ func (s *Sweeper) Round(ctx context.Context) error {
 	return nil
 }
 
-// revisit takes rows from the front of the queue, and puts those that stay open at its end.
+// revisit takes entries from the front of the queue, and puts those that stay open at its end.
 func (s *Sweeper) revisit(ctx context.Context, budget int) error {
 	for left := len(s.open); left > 0 && budget > 0; left-- {
 		if w := s.open[0]; w.due > s.round {
@@ -124,8 +124,8 @@ func (s *Sweeper) visit(ctx context.Context, e store.Entry, marker error, wait i
 	return err
 }
 
-// moveOn advances a row as far as the stored facts and records imply. It makes no decisions: only its writer or a drain decides a
-// provisional row. If the row waits for a fact, moveOn returns the fact's subject.
+// moveOn advances an entry as far as the stored facts and records imply. It makes no decisions: only its writer or a drain decides a
+// provisional entry. If the entry waits for a fact, moveOn returns the fact's subject.
 func (m *Mediator) moveOn(ctx context.Context, r *Row) (completion string, err error) {
 	switch {
 	case r.State == ep.Accepted && r.Decision == ep.BySelf:
@@ -136,7 +136,7 @@ func (m *Mediator) moveOn(ctx context.Context, r *Row) (completion string, err e
 		if err != nil {
 			return "", err
 		}
-		if end, err := m.End(ctx, d); err != nil || end != Ended { // retired work stays open: the retirement finds its pools by the open rows
+		if end, err := m.End(ctx, d); err != nil || end != Ended { // retired work stays open: the retirement finds its pools by the open entries
 			return Completion(m.space, m.endpoint, d), err
 		}
 		return "", m.Advance(ctx, r, ep.Terminal)

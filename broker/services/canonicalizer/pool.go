@@ -67,7 +67,7 @@ func (c *canonicalizer) enqueue(ctx context.Context, d *ep.Decision, fresh bool)
 }
 
 // expire ends work that expired before it reached its pool, where no worker would ever see it. This is rare, so it opens a commit login
-// only for the occasion.
+// only when it is needed.
 func (c *canonicalizer) expire(ctx context.Context, d *ep.Decision) error {
 	nc, err := c.Connect(ctx, duty.Login{Profile: "commit", Account: duty.InAuthority, Params: duty.Params{"endpoint": c.endpoint}})
 	if err != nil {

@@ -136,7 +136,7 @@ func (s *submission) check() (*ep.Request, *ep.Error) {
 		return nil, refusal
 	}
 	if mode := s.address.Mode; mode == ep.Child || mode == ep.Ledger {
-		// A grant for these modes only allows asking (§13.2), and no record shows who spawned whom or who may escalate.
+		// A grant for these modes only allows sending the request (§13.2), and no record shows who spawned whom or who may escalate.
 		return nil, ep.Refuse(ep.PermissionDenied, "the mode %s cannot be verified: no record shows the relation between caller and target", mode)
 	}
 	return r, nil

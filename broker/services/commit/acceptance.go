@@ -42,7 +42,7 @@ func (e *endpoint) retiring(ctx context.Context, d *ep.Decision) (bool, error) {
 	return err == nil && m.Current(d.Target.Caller().Target()) != nil, err
 }
 
-// leftToRetirement reports whether the request reports unexecuted work whose target is retiring. The retirement records the end of such
+// leftToRetirement reports whether the request is about unexecuted work whose target is retiring. The retirement records the end of such
 // work.
 func (e *endpoint) leftToRetirement(ctx context.Context, r *request) (bool, error) {
 	if r.Error == nil || r.Error.Outcome != ep.NotExecuted {

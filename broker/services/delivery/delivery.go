@@ -64,7 +64,7 @@ func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 	return nil
 }
 
-// parse returns nil for a row that was never written. For a deleted or damaged row it returns the zero value, which allows nothing.
+// parse returns nil for an entry that was never written. For a deleted or damaged entry it returns the zero value, which allows nothing.
 func parse[T any](e store.Entry) *T {
 	row := new(T)
 	if e.Seq == 0 {
@@ -99,7 +99,7 @@ func (s *service) upkeep(ctx context.Context) error {
 	return nil
 }
 
-// renewLease writes the row that shows agents that the backstop is ready. The row is only informational, and expires by itself.
+// renewLease writes the entry that shows agents that the backstop is ready. The entry is only informational, and expires by itself.
 func (s *service) renewLease(ctx context.Context) error {
 	type lease struct {
 		ep.Incarnation
@@ -110,7 +110,7 @@ func (s *service) renewLease(ctx context.Context) error {
 	if err != nil && !errors.Is(err, store.ErrMarker) {
 		return err
 	} else if ep.Unmarshal(old.Data, &other) == nil && other.Instance == s.Self.UID && other.Epoch > s.Epoch {
-		return nil // a successor has written the row
+		return nil // a successor has written the entry
 	}
 	data, _ := ep.Marshal(lease{ep.Incarnation{Instance: s.Self.UID, Epoch: s.Epoch}, s.Now().UnixMilli()}) // cannot fail: a string and numbers
 	if _, err := leases.Update(ctx, "lease", data, old.Seq); !errors.Is(err, store.ErrLost) {

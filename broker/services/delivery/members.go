@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// maxMemberships limits the row of a lifecycle. At the limit, the oldest ended membership is dropped.
+// maxMemberships limits the entry of a lifecycle. At the limit, the oldest ended membership is dropped.
 const maxMemberships = 256
 
 // change is a join or a leave.
@@ -25,7 +25,7 @@ type change struct {
 	frontier uint64
 }
 
-// command returns a handler that runs apply on the caller's row. apply returns the answer, and whether it has changed the row.
+// command returns a handler that runs apply on the caller's entry. apply returns the answer, and whether it has changed the entry.
 func (s *service) command(apply func(*ep.Memberships, change) (any, bool, error)) rail.Handler {
 	return func(ctx context.Context, r *rail.Request) (answer any, err error) {
 		var c change
@@ -58,7 +58,7 @@ func (s *service) command(apply func(*ep.Memberships, change) (any, bool, error)
 	}
 }
 
-// row reads the memberships of a lifecycle. A row that is deleted or damaged has none, and the next join replaces it.
+// row reads the memberships of a lifecycle. An entry that is deleted or damaged has none, and the next join replaces it.
 func (s *service) row(ctx context.Context, key string) (ep.Memberships, uint64, error) {
 	e, err := s.members.Store.Get(ctx, key)
 	if member, ok := s.members.Parse(e); ok && err == nil {
@@ -113,7 +113,7 @@ func (s *service) list(ctx context.Context, r *rail.Request) (any, error) {
 	return row.Open(), duty.Refusal(err)
 }
 
-// sweep deletes the memberships of lifecycles whose ACL row was deleted. A retired lifecycle never returns (§13.1).
+// sweep deletes the memberships of lifecycles whose ACL entry was deleted. A retired lifecycle never returns (§13.1).
 func (s *service) sweep(ctx context.Context) error {
 	members, err := s.members.Rows(ctx)
 	if err = errors.Join(err, s.acls.Refresh(ctx)); err != nil {

@@ -1,7 +1,7 @@
 // Package drain settles obligations for the authority plane: those bound to a retiring lifecycle (§13.1), and those admitted under an
 // endpoint's old policy (§13.6). Start in drain.go.
 //
-// It keeps no state. Every write is create-only or a compare-and-set, and each attempt finds its work in the obligation rows.
+// It keeps no state. Every write is create-only or a compare-and-set, and each attempt finds its work in the obligation entries.
 package drain
 
 import (
@@ -23,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// parallel limits how many rows are settled at once, and so how many logins are open.
+// parallel limits how many entries are settled at once, and so how many logins are open.
 const parallel = 16
 
 // The roles of a drain. Each connects as the principal local.<role>_<hash of the operation's id>.
@@ -40,7 +40,7 @@ type Drainer struct {
 	Space ep.Space
 	// Dial connects with a new credential of a profile, in the account of the records. It must apply the options.
 	Dial func(ctx context.Context, profile string, params map[string]any, options ...nats.Option) (*nats.Conn, error)
-	// Scan is the sealed scanner of the records: it returns all rows that match, or an error.
+	// Scan is the sealed scanner of the records: it returns all entries that match, or an error.
 	Scan func(ctx context.Context, pattern string) ([]ledger.Row, error)
 	// Revoke revokes the credentials of closed connections from Dial, and returns when every server refuses them.
 	Revoke func(ctx context.Context, conns []*nats.Conn) error
@@ -78,7 +78,7 @@ func (o *operation) retire(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Derive the principals to evict from the rows, not from this attempt's logins: an earlier attempt may still be connected.
+	// Derive the principals to evict from the entries, not from this attempt's logins: an earlier attempt may still be connected.
 	var repairs, cleaners []string
 	for _, r := range rows {
 		switch {
@@ -112,7 +112,7 @@ func (d *Drainer) Policy(ctx context.Context, endpoint string) error {
 	return forPlane(err)
 }
 
-// quiesce scans and settles repeatedly until a scan finds nothing to settle, and returns the rows of that scan.
+// quiesce scans and settles repeatedly until a scan finds nothing to settle, and returns the entries of that scan.
 func (o *operation) quiesce(ctx context.Context) ([]admission.Row, error) {
 	for pause := time.Duration(0); ; pause = 50 * time.Millisecond {
 		stored, err := o.Scan(ctx, o.pattern)
@@ -149,10 +149,10 @@ func (o *operation) unsettled(r admission.Row) bool {
 // mediator is an endpoint's mediator, plus a connection that can look into the endpoint's pools.
 type mediator struct {
 	*admission.Mediator
-	probe *nats.Conn // profile canonicalizer, used only for reads; nil if no row has a pool
+	probe *nats.Conn // profile canonicalizer, used only for reads; nil if no entry has a pool
 }
 
-// eachEndpoint groups the rows by endpoint, and calls do for each group in turn.
+// eachEndpoint groups the entries by endpoint, and calls do for each group in turn.
 func (o *operation) eachEndpoint(ctx context.Context, rows []admission.Row, do func(*mediator, []admission.Row) error) error {
 	byEndpoint := map[string][]admission.Row{}
 	for _, r := range rows {

@@ -26,7 +26,7 @@ const (
 )
 
 // cleanPools settles the target's pool work, removes the items from the pools, and then revokes the logins that it used. It touches only
-// the pools that the rows name.
+// the pools that the entries name.
 func (o *operation) cleanPools(ctx context.Context, rows []admission.Row) error {
 	var used []*nats.Conn
 	err := o.eachEndpoint(ctx, rows, func(m *mediator, rows []admission.Row) error {
@@ -68,7 +68,7 @@ type cleanup struct {
 	executor, cleaner *nats.Conn
 }
 
-// clean settles and removes the items of one pool. It finds them by their rows, not by deliveries, so it never waits for the owner or for
+// clean settles and removes the items of one pool. It finds them by their entries, not by deliveries, so it never waits for the owner or for
 // other work.
 func (c cleanup) clean(ctx context.Context, endpoint, pool string, rows []admission.Row) error {
 	var mu sync.Mutex
@@ -93,7 +93,7 @@ func (c cleanup) clean(ctx context.Context, endpoint, pool string, rows []admiss
 	return err
 }
 
-// end settles a row's item as the executor, and verifies the terminal fact as the cleaner. It returns the item's sequence, or 0 if it is
+// end settles an entry's item as the executor, and verifies the terminal fact as the cleaner. It returns the item's sequence, or 0 if it is
 // not in the pool.
 func (c cleanup) end(ctx context.Context, r admission.Row) (uint64, error) {
 	d, err := c.mediator.Acceptance(ctx, r)

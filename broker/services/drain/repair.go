@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// settle advances one row as far as the drain requires. The next scan verifies the result.
+// settle advances one entry as far as the drain requires. The next scan verifies the result.
 func (o *operation) settle(ctx context.Context, m *mediator, r admission.Row) error {
 	d, err := m.Settle(ctx, &r, o.why)
 	if err == nil && d != nil { // the writer accepted it first, and may have crashed before enqueueing it
@@ -79,7 +79,7 @@ func (o *operation) reconcile(ctx context.Context, m *mediator, w ep.Work, d *ep
 
 // cancel ends accepted work on the route effects, unless it has ended.
 func (o *operation) cancel(ctx context.Context, m *mediator, r admission.Row) error {
-	d, err := m.Acceptance(ctx, r) // also verifies that the work has the row's target
+	d, err := m.Acceptance(ctx, r) // also verifies that the work has the entry's target
 	if err != nil {
 		return err
 	}

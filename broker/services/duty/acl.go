@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// ACL reads the ACL row of a lifecycle from the leader. It returns nil if the row is absent or deleted.
+// ACL reads the ACL entry of a lifecycle from the leader. It returns nil if the entry is absent or deleted.
 func ACL(ctx context.Context, acls store.Store, who ep.Caller) (*ep.ACL, error) {
 	row := new(ep.ACL)
 	if revision, err := Read(ctx, acls, who.Dash(), row); errors.Is(err, store.ErrMarker) {
@@ -19,8 +19,8 @@ func ACL(ctx context.Context, acls store.Store, who ep.Caller) (*ep.ACL, error) 
 	return row, nil
 }
 
-// Authorize returns the ACL row of a caller, and refuses if its lifecycle is not current. For an alias that the plane has never activated,
-// the ACL row alone decides.
+// Authorize returns the ACL entry of a caller, and refuses if its lifecycle is not current. For an alias that the plane has never activated,
+// the ACL entry alone decides.
 func (r *Registry) Authorize(ctx context.Context, acls store.Store, who ep.Caller) (*ep.ACL, error) {
 	current := make(chan error, 1)
 	go func() {

@@ -38,7 +38,7 @@ type Env struct {
 	Self     ep.Caller // the lifecycle of the services; its UID is also the instance id of delivery and manager
 	Epoch    uint64
 	Connect  Connect
-	Redeemed func(exchange.Bearer) (*nats.Conn, error) // connects with a bearer that is not renewed, such as a session's
+	Redeemed func(exchange.Bearer) (*nats.Conn, error) // connects with a login token that is not renewed, such as a session's
 	Plane    Plane
 	Log      *slog.Logger
 	Now      func() time.Time
@@ -53,7 +53,7 @@ type Env struct {
 // Plane has the calls that the services may make to the authority plane. Each is idempotent, and is refused once the copy is superseded. A
 // refusal is an [*ep.Error]; after any other error the outcome is unknown.
 //
-// Takeover names the epoch to end. If that epoch has already ended, it only issues a credential file for the next one.
+// Takeover names the epoch to supersede. If that epoch is already superseded, it only issues a credential file for the next one.
 type Plane interface {
 	Takeover(ctx context.Context, who ep.Caller, epoch uint64) (Issued, error)
 	Retire(ctx context.Context, who ep.Caller) error

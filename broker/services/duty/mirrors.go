@@ -24,14 +24,14 @@ func Roster(nc *nats.Conn, space ep.Space) *store.Mirror[Peer] {
 		Stale: func(p Peer) bool { return time.Since(p.Entry.Time) > wire.LivenessWindow }}
 }
 
-// Member is a row of the members bucket.
+// Member is an entry of the members bucket.
 type Member struct {
 	ep.Caller
 	ep.Memberships
 	Revision uint64
 }
 
-// Members returns a mirror of the members bucket. It ignores damaged rows.
+// Members returns a mirror of the members bucket. It ignores damaged entries.
 func Members(nc *nats.Conn, space ep.Space) *store.Mirror[Member] {
 	return &store.Mirror[Member]{Store: store.Bucket(nc, space.Bucket("members")), Parse: func(e store.Entry) (m Member, ok bool) {
 		m.Caller, ok = ep.ParseDash(e.Key)

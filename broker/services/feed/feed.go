@@ -66,7 +66,7 @@ func Start(ctx context.Context, g *duty.Group, _ *duty.Delivery) error {
 	return nil
 }
 
-// observe builds the current rows from live subscriptions and durable memberships.
+// observe builds the current entries from live subscriptions and durable memberships.
 func (f *feed) observe(ctx context.Context) (map[string]*Row, error) {
 	live, err := f.evictor.LiveChannels(ctx)
 	if err != nil && !f.blind && ctx.Err() == nil {
@@ -93,7 +93,7 @@ func (f *feed) observe(ctx context.Context) (map[string]*Row, error) {
 	return rows, err
 }
 
-// write stores the changed rows, or all rows if full is set, and deletes rows that no longer apply.
+// write stores the changed entries, or all entries if full is set, and deletes entries that no longer apply.
 func (f *feed) write(ctx context.Context, full bool) error {
 	rows, err := f.observe(ctx)
 	if full && err == nil {

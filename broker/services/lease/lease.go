@@ -1,4 +1,4 @@
-// Package lease elects the copy of a space's services that works. The lease does not fence: a copy that takes an unreleased lease must have
+// Package lease elects the active copy of a space's services. The lease does not fence: a copy that takes an unreleased lease must have
 // the plane take over the services' lifecycle before it starts working. See ADR 69.
 package lease
 
@@ -18,7 +18,7 @@ import (
 const (
 	key = "lease"
 
-	// The bucket drops a row 10 s after its last write.
+	// The bucket drops an entry 10 s after its last write.
 	renewInterval = time.Second
 	pollInterval  = 100 * time.Millisecond
 )
@@ -31,7 +31,7 @@ type row struct {
 	Released ep.Incarnation `json:"released,omitzero"` // set once the holder has closed all connections of this incarnation
 }
 
-// Lease is one copy's view of the row. It is not safe for concurrent use. Its methods take a connection of the profile supervisor.
+// Lease is one copy's view of the entry. It is not safe for concurrent use. Its methods take a connection of the profile supervisor.
 type Lease struct {
 	Space  ep.Space
 	Holder string        // must be unique among running copies
@@ -42,7 +42,7 @@ type Lease struct {
 
 func (l *Lease) bucket(nc *nats.Conn) store.Store { return store.Bucket(nc, l.Space.Bucket("manager")) }
 
-// read returns the stored row. A value that no copy can have written, such as a redirected acknowledgement, counts as having no holder.
+// read returns the stored entry. A value that no copy can have written, such as a redirected acknowledgement, counts as having no holder.
 func (l *Lease) read(ctx context.Context, nc *nats.Conn) (r row, revision uint64, err error) {
 	e, err := l.bucket(nc).Get(ctx, key)
 	if errors.Is(err, store.ErrMarker) || err == nil && ep.UnmarshalClosed(e.Data, &r) != nil {
@@ -85,7 +85,7 @@ func (l *Lease) Take(ctx context.Context, nc *nats.Conn, waiting func(holder str
 	}
 }
 
-// Confirm renews the lease, and fails with [ErrLost] if another copy can have had it since this copy's last write.
+// Confirm renews the lease, and fails with [ErrLost] if another copy may have held it since this copy's last write.
 func (l *Lease) Confirm(ctx context.Context, nc *nats.Conn) error {
 	err := l.write(ctx, nc, ep.Incarnation{}, l.revision)
 	if errors.Is(err, store.ErrLost) {
@@ -121,7 +121,7 @@ func (l *Lease) set(ctx context.Context, nc *nats.Conn, released ep.Incarnation)
 		if err != nil {
 			return err
 		}
-		// A release must not overwrite a row that is not this copy's: its first attempt may have succeeded, and a successor may have worked
+		// A release must not overwrite an entry that is not this copy's: its first attempt may have succeeded, and a successor may have worked
 		// since.
 		if mine := r.Holder == l.Holder; !mine && (r.Holder != "" || released != ep.Incarnation{}) {
 			return ErrLost

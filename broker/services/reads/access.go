@@ -49,7 +49,7 @@ func (s *service) mayReadRecord(ctx context.Context, c *call) (bool, error) {
 	return false, nil
 }
 
-// subtrees returns the record patterns that the ACL row grants. Provisioning has already limited them to the readable kinds.
+// subtrees returns the record patterns that the ACL entry grants. Provisioning has already limited them to the readable kinds.
 func subtrees(acl *ep.ACL) (patterns []string) {
 	for _, granted := range acl.Capabilities {
 		patterns = append(patterns, granted.Reads...)
@@ -90,7 +90,7 @@ func (s *service) ownsCheckpoint(ctx context.Context, who ep.Caller, endpoint, t
 	return err == nil && (spec.Caller == who || spec.Holder == who), err
 }
 
-// grants returns the caller's own ACL row. If an instance names another lifecycle, as owner.actor.uid, it returns the commands that this
+// grants returns the caller's own ACL entry. If an instance names another lifecycle, as owner.actor.uid, it returns the commands that this
 // lifecycle may call on the instance's endpoints.
 func (s *service) grants(ctx context.Context, c *call) error {
 	if c.Name == "" {

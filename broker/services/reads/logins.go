@@ -33,7 +33,7 @@ type logins struct {
 
 type loginKey struct {
 	who          ep.Caller
-	account, acl string // acl is the digest of the ACL row: a changed row needs a new credential
+	account, acl string // acl is the digest of the ACL entry: a changed entry needs a new credential
 }
 
 type login struct {

@@ -1,5 +1,5 @@
 // Package reads serves the command read (§13.9 Mediated reads). It reads for callers that have no JetStream permissions, checks each call
-// against the ACL row of the caller's lifecycle, and answers on the caller's own reply rail. Start at fill in reads.go.
+// against the ACL entry of the caller's lifecycle, and answers on the caller's own reply rail. Start at fill in reads.go.
 package reads
 
 import (

@@ -46,7 +46,7 @@ func errForeignDomain(domain ep.Govern, owner string) error {
 		"the domain %s belongs to %s, not to %s", domain.Endpoint, domain.Owner, owner)
 }
 
-// Transfer gives a domain to an owner. It refuses while another owner has an instance there, so no credential outlives its claim.
+// Transfer assigns a domain to an owner. It refuses while another owner has an instance there, so no credential outlives its claim.
 func (r *Registrar) Transfer(ctx context.Context, domain, owner string) (changed bool, err error) {
 	if !wire.ValidEndpoint(domain) || Reserved(domain) || Domain(domain) != domain {
 		return false, refuse(ep.BadRequest, "", "a domain must be two labels such as com.acme, not %.80q", domain)

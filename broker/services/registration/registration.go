@@ -29,7 +29,7 @@ import (
 // Services is the principal of the trusted services. It serves the endpoints whose names have one label.
 var Services = wire.Principal{Owner: wire.OpenOwner, Actor: "manager"}
 
-// Durables creates and removes the durables of a holder of the profile endpoint-serve. All methods must be idempotent.
+// Durables creates and removes the durables of a user with the profile endpoint-serve. All methods must be idempotent.
 type Durables interface {
 	Check(params cotal.Params) error
 	Provision(ctx context.Context, params cotal.Params) error

@@ -29,7 +29,7 @@ type Options struct {
 	Processes bool // the servers are stock ones in processes of their own, which a test can kill
 }
 
-// Space is a provisioned space with a logins file. All of it ends with the test.
+// Space is a provisioned space with a logins file. All of it is removed when the test ends.
 type Space struct {
 	*testspace.Space
 	LoginsFile string

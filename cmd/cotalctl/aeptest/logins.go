@@ -47,7 +47,7 @@ func (s *Space) Token(name string) string {
 	return s.tokens[name]
 }
 
-// Add adds a login, or changes the one of that name, and returns its token. It is in force at every instance when Add returns.
+// Add adds a login, or changes the one of that name, and returns its token. Every instance has applied it when Add returns.
 // params are those of the profile beside party, as the inside of a YAML map: "views: [{party: coder, capture: full}]".
 // more are further keys of the rule, such as "lifetime: 2s".
 func (s *Space) Add(name, profile, params string, more ...string) string {
@@ -59,7 +59,7 @@ func (s *Space) Add(name, profile, params string, more ...string) string {
 	return s.Token(name)
 }
 
-// Revoke removes a login from the file. It has ended at every instance when Revoke returns.
+// Revoke removes a login from the file. Every instance has revoked it when Revoke returns.
 func (s *Space) Revoke(name string) {
 	s.t.Helper()
 	s.change(func() { s.remove(name) })
@@ -98,7 +98,7 @@ func (s *Space) change(edit func()) {
 		fmt.Fprintf(&bearers, "    - {name: %q, sha256: \"%x\"}\n", e.name, sha256.Sum256([]byte(s.tokens[e.name])))
 		party := e.name
 		if strings.Contains(e.more, "must:") {
-			party = "{sub}" // cotalctl login revoke finds the row only if the party and the row's key come from the same claim
+			party = "{sub}" // cotalctl login revoke finds the entry only if its key and the party come from the same claim
 		}
 		fmt.Fprintf(&rules, "- {id: R%d, issuer: site, when: {sub: %q}, profile: %s, params: {party: %q, %s}, %s}\n",
 			n, e.name, e.profile, party, e.params, e.more)

@@ -43,7 +43,7 @@ type Options struct {
 	Processes bool // the servers are stock ones in processes of their own, which a test can kill
 }
 
-// Space is a provisioned space with a chain. All of it ends with the test.
+// Space is a provisioned space with a chain. All of it is removed when the test ends.
 //
 // It also has URL, Dir, Processes, Resident, Context, StopServer, StartServer, Creds and Dial. The accounts are "store" and "front".
 type Space struct {
@@ -108,7 +108,7 @@ func New(t testing.TB, o Options) *Space {
 
 // Start starts an instance on a free port, and does not wait for it. The edits may change its configuration.
 //
-// The instance takes a block for one second. It does not ask the servers for their settings, unless an edit sets Servers.Check.
+// The instance assumes a block time of one second. It does not ask the servers for their settings, unless an edit sets Servers.Check.
 // When it becomes the writer, its endpoint becomes the provider's on the chain.
 func (s *Space) Start(edit ...func(*Config)) *Instance {
 	s.t.Helper()

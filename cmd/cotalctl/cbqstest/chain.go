@@ -68,7 +68,7 @@ func (s *Space) snapshot(id cbqs.ID) (*cbqs.Snapshot, error) {
 	return snapshot, err
 }
 
-// step makes a change and a block, and lets the instances see both.
+// step applies a change, adds a block, and lets the instances see both.
 func (s *Space) step(change func()) {
 	s.chainMu.Lock()
 	change()
@@ -86,7 +86,7 @@ func (s *Space) Now() time.Time { return time.Now().Add(time.Duration(s.shift.Lo
 // Advance moves the clock of all instances forward, and adds one block. Snapshots age only if the chain is silent.
 func (s *Space) Advance(d time.Duration) { s.step(func() { s.shift.Add(int64(d)) }) }
 
-// SetParam changes a parameter for all streams, such as "cbqs.commit_batch_max_ms". It is in force when SetParam returns.
+// SetParam changes a parameter for all streams, such as "cbqs.commit_batch_max_ms". The change has taken effect when SetParam returns.
 func (s *Space) SetParam(name string, value uint64) {
 	s.t.Helper()
 	natstest.OK(s.t, s.Chain.SetParam(name, value))

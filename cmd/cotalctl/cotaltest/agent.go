@@ -37,7 +37,7 @@ func (s *Space) Retire(name string) error {
 	return err
 }
 
-// Secret activates a principal, and returns its secret and the URL of the plane that takes it.
+// Secret activates a principal, and returns its secret and the URL of the plane that accepts it.
 func (s *Space) Secret(name string, params map[string]any) (secret, plane string) {
 	s.t.Helper()
 	in := api.Activation{Operation: api.Operation{Who: api.Who{Name: name}, Secret: true}, Grants: api.Grants{Params: params}}

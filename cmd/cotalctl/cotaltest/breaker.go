@@ -14,7 +14,7 @@ import (
 // Breaker is a proxy between a process and the servers. It stops all of the process's connections just before a chosen write, so that the
 // process looks killed or frozen to the servers.
 //
-// A write is any publish but a JetStream read, an answer to a call, and a -NAK or +WPI. An acknowledgement counts as a write.
+// A write is any publish except a JetStream read, an answer to a call, or a -NAK or +WPI. An acknowledgement counts as a write.
 type Breaker struct {
 	mu      sync.Mutex
 	conns   []net.Conn
@@ -94,7 +94,7 @@ type breakerConn struct {
 	b *Breaker
 }
 
-// Write relies on nats.go, which writes whole operations.
+// Write assumes that data contains whole protocol operations, as nats.go writes them.
 func (c *breakerConn) Write(data []byte) (int, error) {
 	n, err := c.b.pass(c.Conn, data)
 	if err != nil || n == len(data) {

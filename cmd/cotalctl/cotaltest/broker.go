@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Broker is stock servers in processes of their own, with many spaces of one directory. No plane and no service runs.
+// Broker is a set of stock servers, each in its own process, that host many spaces of one directory. It runs no plane and no service.
 type Broker struct {
 	URL       string // lists all servers; a restart does not change it
 	Dir       string

@@ -30,7 +30,7 @@ type Options struct {
 	Topology string // "split" if empty
 }
 
-// Space is a provisioned space with its evictor and its plane. All of it ends with the test.
+// Space is a provisioned space with its evictor and its plane. All of it is removed when the test ends.
 type Space struct {
 	URL string // lists all servers
 	Dir string
@@ -81,7 +81,7 @@ func (s *Space) startPlane(options ...nats.Option) {
 	s.plane = Must(plane.Start(plane.Config{Env: s.env, Space: request, Web: plane.Web{Address: "127.0.0.1:0"}, Log: testspace.Warnings(s.t)}))(s.t)
 }
 
-// RestartPlane ends the plane and starts another, whose connections get the options.
+// RestartPlane stops the plane and starts another, whose connections get the options.
 func (s *Space) RestartPlane(options ...nats.Option) {
 	s.t.Helper()
 	_ = s.plane.Close() // a plane that a breaker has killed cannot release its claim

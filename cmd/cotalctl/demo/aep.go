@@ -43,7 +43,7 @@ type aepDemo struct {
 	next   func() (client.Item, error, bool) // reads the next item of the reader's stream
 }
 
-// RunAEP is [Run] for the Agent Event Protocol. With page it goes on until the context ends, unless a step has failed.
+// RunAEP is [Run] for the Agent Event Protocol. If page is true, it keeps running until the context ends, unless a step has failed.
 func RunAEP(env *space.Env, text io.Writer, serve Serve, page bool) (*Document, error) {
 	return play(env, text, func(base *demo) error {
 		d := &aepDemo{demo: base, serve: serve, tokens: map[string]string{}}
@@ -81,7 +81,7 @@ func (d *aepDemo) startBoth() (err error) {
 		return err
 	}
 	d.cleanups = append(d.cleanups, func() {
-		for _, i := range []Instance{d.b, d.a} { // A has the broker
+		for _, i := range []Instance{d.b, d.a} { // stop A last, because it runs the broker
 			if i.Stop != nil {
 				_ = i.Stop() // the store is removed next
 			}

@@ -21,7 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
-// call posts JSON, or gets if in is nil. A status other than 2xx is a *client.Refusal.
+// call sends a POST with JSON, or a GET if in is nil. A status other than 2xx is a *client.Refusal.
 func call(ctx context.Context, c *client.Client, path string, in, out any) error {
 	method, body := http.MethodGet, []byte(nil)
 	if in != nil {
@@ -179,7 +179,7 @@ func (d *aepDemo) stay(ctx context.Context) error {
 	return nil
 }
 
-// work asks for the agent's commands in turn, until a person stops it.
+// work requests approval for each of the agent's commands in turn, until a person stops it.
 func (a madeUpAgent) work(ctx context.Context, c *client.Client, answered func(string, decision)) error {
 	if _, err := a.hook(ctx, c, "UserPromptSubmit", map[string]any{"prompt": a.task}); err != nil {
 		return err

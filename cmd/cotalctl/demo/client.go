@@ -50,14 +50,14 @@ const (
 // durable is the name of one of the principal's own consumers.
 func (p *principal) durable(prefix string) string { return prefix + p.durableID }
 
-// participant is a connected principal that hears the broker's denials.
+// participant is a connected principal that collects the broker's permission errors.
 type participant struct {
 	principal
 	nc      *nats.Conn
 	js      jetstream.JetStream
 	version version
 	denied  chan error
-	seen    map[string]bool // message ids that were surfaced
+	seen    map[string]bool // ids of the messages that were shown to the user
 }
 
 // enroll mints a principal's credential and provisions its durables. Minting comes first, because the id may be the new user key.
@@ -88,7 +88,7 @@ func (d *demo) client(name string) (*participant, error) {
 	return d.dial(d.enrolled[name], d.enrolled[name].login)
 }
 
-// dial connects a participant until the end of the demo, each to the next server.
+// dial connects a participant until the end of the demo. Each call uses the next server.
 func (d *demo) dial(p principal, opts []nats.Option) (c *participant, err error) {
 	c = &participant{principal: p, version: d.version, denied: make(chan error, 64), seen: map[string]bool{}}
 	listen := nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
@@ -107,8 +107,8 @@ func (d *demo) dial(p principal, opts []nats.Option) (c *participant, err error)
 	return c, err
 }
 
-// denial waits for the broker to deny an operation on subject. The denial arrives apart from the operation; none within the
-// wait is an error, because silence is not a denial.
+// denial waits for the broker to deny an operation on subject. The denial arrives asynchronously. If none arrives in time,
+// that is an error, because silence does not prove a denial.
 func (c *participant) denial(op, subject string) (string, error) {
 	if err := c.nc.Flush(); err != nil {
 		return "", err

@@ -18,7 +18,7 @@ type surfaced struct {
 	historical bool
 }
 
-// lateJoiner follows §7: watermark, subscribe, history up to the watermark, one surfacing per id.
+// lateJoiner follows §7: it takes the watermark, subscribes, reads the history up to the watermark, and shows each id once.
 func (d *demo) lateJoiner() error {
 	d.step("7. A late joiner sees the history up to its watermark, and no message twice")
 	for n := 4; n <= 5; n++ {
@@ -82,7 +82,7 @@ func (d *demo) lateRefusals(c *participant) {
 	d.refused("carol asks for another filter than her grant's", answer, err)
 }
 
-// history reads one channel through the pinned single-filter consumer, up to the watermark, and deletes it.
+// history reads one channel through the pinned single-filter consumer, up to the watermark, and then deletes the consumer.
 func (c *participant) history(ctx context.Context, watermark uint64) ([]surfaced, error) {
 	name := c.durable("chathist_")
 	cons, err := c.js.CreateConsumer(ctx, "CHAT_main", jetstream.ConsumerConfig{Name: name, FilterSubject: c.version.chat(channel),
@@ -134,7 +134,7 @@ func (c *participant) tail(sub *nats.Subscription, last string) (out []surfaced,
 	}
 }
 
-// pinned asks for a consumer whose body names another filter than the subject that carries the request.
+// pinned asks for a consumer with a filter in the request's body that differs from the filter in its subject.
 func (c *participant) pinned(name string) (string, error) {
 	body := fmt.Sprintf(`{"stream_name":"CHAT_main","config":{"name":%q,"filter_subject":"cotal.main.chat.>","ack_policy":"none"}}`, name)
 	reply, err := c.nc.Request("$JS.API.CONSUMER.CREATE.CHAT_main."+name+"."+c.version.chat(channel), []byte(body), answerWait)

@@ -89,7 +89,7 @@ func (d *demo) seePresence(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// Not stopped: Appendix B grants no consumer delete on the bucket, so the watch ends with the connection.
+	// The watcher is not stopped: Appendix B grants no consumer delete on the bucket, so the watch ends with the connection.
 	found := map[string]bool{}
 	for len(found) < 2 {
 		select {

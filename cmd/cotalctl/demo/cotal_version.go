@@ -21,7 +21,7 @@ type version struct {
 	receive  func(subject string, payload []byte) (delivery, error)
 }
 
-// delivery is a message that passed the surfacing boundary of its version.
+// delivery is a message that passed the checks that its protocol version requires before a message is shown.
 type delivery struct {
 	Kind    wire.DeliveryKind
 	Message wire.CotalMessage

@@ -27,7 +27,7 @@ type Step struct {
 	Lines []Line `json:"lines"`
 }
 
-// Line is one attempt: what was tried, what must come of it, what the broker answered.
+// Line is one attempt: what was tried, the expected result, and the broker's answer.
 type Line struct {
 	Tried  string `json:"tried"`
 	Expect string `json:"expect"` // "accepted", "refused" or "residual"

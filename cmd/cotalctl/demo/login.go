@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 )
 
-// shortLifetime is that of the token whose expiry the demo waits for.
+// shortLifetime is the lifetime of the token whose expiry the demo waits for.
 const shortLifetime = 3 * time.Second
 
 // loginDemo is a chat whose members log in through the auth callout.
@@ -49,7 +49,7 @@ func (d *loginDemo) token(user, role string, lifetime time.Duration) string {
 	return token
 }
 
-// logIn connects and subscribes to the chat. The options bring the token.
+// logIn connects and subscribes to the chat. The options supply the token.
 func (d *loginDemo) logIn(user string, options ...nats.Option) (*member, error) {
 	inbox := "_INBOX_member." + user
 	c, err := d.dial(principal{actor: user, inbox: inbox},

@@ -20,7 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// planeDemo is §12 on a cluster whose clients all log in through the authority plane, and then a retirement.
+// planeDemo runs the scenario of §12 on a cluster whose clients all log in through the authority plane, and then retires a principal.
 type planeDemo struct {
 	*demo
 	space    space.Request
@@ -30,7 +30,7 @@ type planeDemo struct {
 	log      serviceLog
 
 	proofs   map[string]string     // each actor's OIDC token or secret
-	bearers  map[string]api.Bearer // each actor's latest bearer
+	bearers  map[string]api.Bearer // each actor's latest login token
 	handle   api.Redemption        // held by the first Bob
 	redeemed api.Bearer
 }
@@ -98,7 +98,7 @@ func (d *planeDemo) writeToBob(n int, tried string) {
 	d.accepted(tried, stored(ack), err)
 }
 
-// leaveBacklog also stands in for the delivery service, which stores a copy of a channel's message for each member.
+// leaveBacklog also does the work of the delivery service, which stores a copy of a channel's message for each member.
 func (d *planeDemo) leaveBacklog() error {
 	d.writeToBob(7, "alice sends bob a direct message")
 	host, err := space.Reside(d.env, d.space)
@@ -155,7 +155,7 @@ func (d *planeDemo) retire() error {
 	return nil
 }
 
-// keptOut records a login that the callout must refuse because of its row.
+// keptOut records a login that the callout must refuse because of its ledger entry.
 func (d *planeDemo) keptOut(tried, url string, bearer api.Bearer) {
 	_, options := bearer.Login()
 	nc, denial := nats.Connect(url, append(options, nats.Timeout(answerWait))...)

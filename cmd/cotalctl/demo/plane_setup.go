@@ -126,7 +126,7 @@ func (d *planeDemo) startPlane() (err error) {
 	return nil
 }
 
-// activate gives a principal its owner, its UID and a bearer. The reviewers are managed agents, the others people.
+// activate gives a principal its owner, its UID and a login token. The reviewers are managed agents, the others people.
 func (d *planeDemo) activate(p principal) error {
 	var in api.Activation
 	in.Params = map[string]any{"allowSubscribe": append([]any{}, p.read...), "allowPublish": append([]any{}, p.post...)}
@@ -154,7 +154,7 @@ func (d *planeDemo) activate(p principal) error {
 	return err
 }
 
-// ask calls the plane as the holder of a token.
+// ask calls the plane and authenticates with a token.
 func ask[In any](d *planeDemo, route api.Route[In, api.Bearer], token string, in In) (api.Bearer, error) {
 	client, err := api.Holder(d.plane.URL(), token, nil)
 	if err != nil {
@@ -163,7 +163,7 @@ func ask[In any](d *planeDemo, route api.Route[In, api.Bearer], token string, in
 	return route.Call(d.env.Context, client, in)
 }
 
-// with returns the principal, ready for one connection with a bearer.
+// with returns the principal, ready for one connection with a login token.
 func (p principal) with(bearer api.Bearer) principal {
 	p.inbox, p.login = bearer.Login()
 	p.login = append(p.login, nats.NoReconnect(), nats.Timeout(answerWait))

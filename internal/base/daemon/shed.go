@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// maxWaiting is the most connections of a server that may be without a request.
+// maxWaiting limits how many connections of a server may be waiting for a request.
 const maxWaiting = 2048
 
 // Shed returns a ConnState hook for a server that accepts the given number of connections. If too many wait for a request, it closes the

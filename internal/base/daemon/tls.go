@@ -39,7 +39,7 @@ func ServerTLS(certFile, keyFile, flags string, log *slog.Logger) (*tls.Config, 
 	}}, nil
 }
 
-// loadPair also refuses a chain that ends inside a certificate, which crypto/tls would serve without that one.
+// loadPair loads a certificate and its key. It refuses a chain whose last certificate is cut off, which crypto/tls would just drop.
 func loadPair(certFile, keyFile string) (tls.Certificate, error) {
 	chain, _ := os.ReadFile(certFile) // LoadX509KeyPair reports an error
 	if bytes.Count(chain, []byte("-----BEGIN")) != bytes.Count(chain, []byte("-----END")) {

@@ -91,8 +91,8 @@ func leafOf(config *tls.Config) *x509.Certificate {
 	return nil
 }
 
-// Serve answers requests until stop, which waits a little for those under way. It sets no timeout for writing: streams and sockets
-// bound each of their writes.
+// Serve answers requests until stop is called, which waits briefly for running requests. It sets no write timeout: streams and sockets
+// set a deadline for each of their writes.
 func (w *Web) Serve(handler http.Handler, log *slog.Logger) (stop func()) {
 	requests, cancel := context.WithCancel(context.Background())
 	web := &http.Server{TLSConfig: w.tls, MaxHeaderBytes: headerBytes, ConnState: Shed(w.most),

@@ -141,7 +141,7 @@ func Create(path string, data []byte) error {
 	return SyncDir(filepath.Dir(path))
 }
 
-// Remove deletes a file. One that does not exist is no error.
+// Remove deletes a file. A missing file is not an error.
 func Remove(path string) error {
 	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -1,5 +1,5 @@
 // Package lategc delays the first garbage collection until the heap has 16 MB. Most commands end before that, and would otherwise spend
-// a quarter of their time collecting. After the first collection the usual pace applies. A GOGC of the user wins.
+// a quarter of their time collecting. After the first collection the usual pace applies. Setting GOGC overrides this.
 //
 // It is a package with an init because main would be too late: the libraries' own initialization already triggers two collections.
 package lategc

@@ -18,12 +18,12 @@ type Problem struct {
 	Want string // the value required, or ""
 	Hint string // what to do next, or ""
 
-	// For code, which never reads the texts above.
+	// Code tests the following fields, never the texts above.
 	Kind  Kind   `json:"-"`
 	About string `json:"-"` // the parameter (by its path), profile or test that has the problem; else ""
 }
 
-// Kind tells apart the problems that some caller treats in a way of its own.
+// Kind identifies the problems that some caller handles specially.
 type Kind int
 
 // The kinds. All other problems have the zero Kind.

@@ -1,4 +1,4 @@
-// Package retry waits and repeats: a sleep that a context ends, a pause that doubles, and a loop of attempts with a timeout.
+// Package retry provides a sleep that a context can cancel, an exponential backoff, and a retry loop with a timeout.
 package retry
 
 import (
@@ -31,7 +31,7 @@ func (b *Backoff) Next() time.Duration {
 // Sleep takes the next pause.
 func (b *Backoff) Sleep(ctx context.Context) error { return Sleep(ctx, b.Next()) }
 
-// Reset makes the next pause the first again.
+// Reset sets the pause back to its initial length.
 func (b *Backoff) Reset() { b.next = b.first }
 
 // For calls try until it succeeds or returns again == false. After the timeout it returns the last error. The pause between calls

@@ -1,4 +1,4 @@
-// Package sorted reads maps in key order and lists as sets, so that no accidental order reaches an output.
+// Package sorted reads maps in key order and lists as sets, so that output never depends on an accidental order.
 package sorted
 
 import (
@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Values returns the values of m in key order, so that no map order reaches an output.
+// Values returns the values of m in key order, so that output does not depend on the map's iteration order.
 func Values[V any](m map[string]V) []V {
 	out := make([]V, 0, len(m))
 	for _, k := range Keys(m) {

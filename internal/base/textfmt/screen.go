@@ -1,4 +1,4 @@
-// Package textfmt prepares text for people: it wraps, escapes and colors it, and words lists and counts.
+// Package textfmt prepares text for people: it wraps, escapes and colors it, and formats lists and counts.
 package textfmt
 
 import (

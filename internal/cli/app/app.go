@@ -1,4 +1,4 @@
-// Package app is what every command runs in: its streams, clock and signals, and the printing of results, errors and questions.
+// Package app is the environment of every command: its streams, clock and signals, and the printing of results, errors and questions.
 package app
 
 import (

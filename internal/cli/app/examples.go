@@ -36,7 +36,7 @@ func Examples(lines ...string) string {
 	return "Example:\n\n" + Indented(lines)
 }
 
-// InSpaceHeading stands above the examples of [ExamplesInSpace].
+// InSpaceHeading is the heading above the examples of [ExamplesInSpace].
 const InSpaceHeading = "Example, in the space that \"cotalctl help help\" sets up:"
 
 // ExamplesInSpace are examples that run after ExampleStart.

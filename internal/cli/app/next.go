@@ -47,7 +47,7 @@ func (a *App) NextOnServers(name string, told []string) {
 	}
 }
 
-// MintCommand mints a credential of a profile, with NAME for each value that the user must choose.
+// MintCommand returns the command line that mints a credential of a profile, with NAME for each value that the user must choose.
 func MintCommand(p *contract.Profile) string {
 	command := "mint " + p.Name
 	for _, param := range p.Params {

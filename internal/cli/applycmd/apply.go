@@ -1,4 +1,4 @@
-// Package applycmd has the commands that put a policy into force: apply and sign.
+// Package applycmd has the commands that deploy a policy: apply and sign.
 package applycmd
 
 import (
@@ -92,7 +92,7 @@ func (c *ApplyCmd) noServer(a *app.App) string {
 	return "No server is running. Start one with: cotalctl broker run"
 }
 
-// stillAdmitted warns, if err refuses a whole run, that its revocations were not made, and says how to make them. It returns err.
+// stillAdmitted returns err. If err rejects the whole run, it first warns that nothing was revoked, and says how to revoke.
 func (c *ApplyCmd) stillAdmitted(a *app.App, revokes bool, err error) error {
 	if err == nil || c.Plan || !revokes || app.CodeOf(err) != exit.CodeFindings {
 		return err

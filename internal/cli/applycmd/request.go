@@ -103,7 +103,7 @@ func readPolicy(a *app.App, file string) (*contract.Contract, []byte, error) {
 	return policy, text, err
 }
 
-// previousFile is the target's earlier version of the policy that the file names, or of its only policy.
+// previousFile returns the target's previous version of the policy in c.File. Without a file, it uses the target's only policy.
 func (c *ApplyCmd) previousFile(a *app.App, home string) (string, error) {
 	if c.File != "" {
 		policy, _, err := readPolicy(a, c.File)

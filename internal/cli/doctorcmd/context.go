@@ -35,7 +35,7 @@ func (c *DoctorCmd) chooseContext(a *app.App) error {
 	return nil
 }
 
-// connectContext connects as the nats command does with a context: the same package reads it.
+// connectContext connects with a context of the nats command. It reads the context with the same package as that command.
 func (c *DoctorCmd) connectContext(a *app.App, more []nats.Option) (*nats.Conn, error) {
 	var read *natscontext.Context
 	nc, err := connect.Interruptible(a.Ctx, func() (*nats.Conn, error) {

@@ -107,7 +107,7 @@ var (
 	ruleCode  = regexp.MustCompile(`^[A-Za-z]\d+$`)
 )
 
-// namesPages reports whether the words are meant as codes and pages, mistyped ones too.
+// namesPages reports whether the words are meant as codes or page names, even if they are mistyped.
 func (c *ExplainCmd) namesPages(pages manual.Manual) bool {
 	return !slices.ContainsFunc(c.What, func(word string) bool { return pages.Cited(word) == nil && !ruleCode.MatchString(word) }) ||
 		len(c.What) == 1 && !errorWord.MatchString(c.What[0]) ||

@@ -194,7 +194,7 @@ func (f *ContractFlags) ImplyContract(a *app.App, dir, name string) {
 	app.PrintLines(a.Stderr, "cotalctl: note: using "+what)
 }
 
-// SameStatements reports whether two contracts state the same.
+// SameStatements reports whether two contracts have the same statements.
 func SameStatements(a, b *contract.Contract) bool {
 	return a.Name == b.Name && slices.Equal(a.Statements, b.Statements)
 }

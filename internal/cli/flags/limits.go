@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// LimitFlags choose how much a space keeps. The space's record remembers them.
+// LimitFlags limit how much data a space keeps. The values are saved in the space's record.
 type LimitFlags struct {
 	MaxBytes sizeFlag `help:"Size of the log of events, such as 512MiB. Default: the space's, else the contract's." placeholder:"SIZE"`
 	MaxAge   ageFlag  `help:"How long events are kept, such as 30d. Default: the space's, else the contract's." placeholder:"AGE"`

@@ -81,7 +81,7 @@ func copyLog(to io.Writer, path string, from io.Reader) error {
 	return err
 }
 
-// refuseLog fails if the logs give nothing to learn, or would join the rights of several users by accident.
+// refuseLog fails if the logs contain nothing to learn, or would merge the permissions of several users by accident.
 func (c *LearnCmd) refuseLog(s tracelog.Summary, seen record.Seen) error {
 	switch {
 	case s.Logged == 0:

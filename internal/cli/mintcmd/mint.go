@@ -1,4 +1,4 @@
-// Package mintcmd has the commands that make and end credentials: mint, revoke and rotate.
+// Package mintcmd has the commands that issue and revoke credentials: mint, revoke and rotate.
 package mintcmd
 
 import (

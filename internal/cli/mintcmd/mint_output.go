@@ -17,7 +17,7 @@ const inboxLines = `  Go          nats.CustomInboxPrefix(%[1]q)
   Python      inbox_prefix=%[1]q
 `
 
-// report prints what was minted and how its holder connects.
+// report prints what was minted and how to connect with it.
 func (c *MintCmd) report(a *app.App, m *space.Minted) {
 	file, expires := show.Path(c.Out), textfmt.Stamp(time.Unix(m.Expires, 0))
 	if m.Policy {

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Process is what a long-running command gets to work with.
+// Process holds the log and other resources of a long-running command.
 type Process struct {
 	Log    *slog.Logger      // JSON on standard error; see [Process.ForPeople]
 	Buffer *daemon.LogBuffer // behind Log, so that logging never blocks
@@ -49,7 +49,7 @@ func (p *Process) Hangups() <-chan os.Signal {
 	return p.hangups
 }
 
-// ForPeople switches to the log of a service that a person watches, and returns it: text, and only warnings unless verbose.
+// ForPeople switches to a text log for a person to read, and returns it. Unless verbose is set, it omits lines below warnings.
 func (p *Process) ForPeople(verbose bool) *slog.Logger {
 	level := slog.LevelWarn
 	if verbose {

@@ -29,7 +29,7 @@ type Host struct {
 // ErrHostGone restarts the setup, so that this process can take over the NATS server or chain of a process that has ended.
 var ErrHostGone = errors.New("another process has stopped serving")
 
-// NewHost returns a host without a broker. Its Life ends with a signal, with a broker that can store no more, or with Close.
+// NewHost returns a host without a broker. Its Life is canceled by a signal, by a storage failure of the broker, or by Close.
 func NewHost(a *app.App) *Host {
 	h := &Host{App: a}
 	h.Life, h.end = context.WithCancelCause(a.Ctx)

@@ -155,7 +155,7 @@ func (c *spaceBackupCmd) Run(a *app.App) error {
 		}
 	}
 	if c.JSON() {
-		_ = app.WriteJSON(a.Stdout, spacesDocument{"cotalctl/space-backup/v1", all, failures.Failed}) // output.complete reports a failed write
+		_ = app.WriteJSON(a.Stdout, spacesDocument{"cotalctl/space-backup/v1", all, failures.Failed}) // Output.Complete reports a failed write
 	}
 	if err := failures.err(len(names), "failed"); err != nil {
 		return err

@@ -109,7 +109,7 @@ func (c *spaceRestoreCmd) Run(a *app.App) (err error) {
 		}
 	}
 	if c.JSON() {
-		_ = app.WriteJSON(a.Stdout, spacesDocument{"cotalctl/space-restore/v1", found, failures.Failed}) // output.complete reports a failed write
+		_ = app.WriteJSON(a.Stdout, spacesDocument{"cotalctl/space-restore/v1", found, failures.Failed}) // Output.Complete reports a failed write
 	}
 	return failures.err(len(names), "cannot be restored")
 }

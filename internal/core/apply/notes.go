@@ -82,8 +82,8 @@ func clientFilters(c *contract.Contract) map[string]string {
 	return out
 }
 
-// place identifies the account of a target with JWTs into which an account of a policy goes. The first goes by its position, and its
-// place is ""; the others go by their names.
+// place identifies the account that a policy's account maps to, in a target with JWTs. The first account is matched by position, and its
+// place is ""; the others are matched by name.
 func place(c *contract.Contract, account string) string {
 	if account == c.Topologies[0].Accounts[0] {
 		return ""

@@ -42,8 +42,8 @@ const (
 	Repair  Effect = "repair"  // the target differs from the policy as it was last applied
 	Deletes Effect = "deletes" // a change that can lose stored messages, or that cannot be undone
 	Widens  Effect = "widens"  // a change that gives access which no line of the policy shows
-	Revokes Effect = "revokes" // more than half of the users are taken out, or a user loses a password for good
-	Unmet   Effect = "unmet"   // apply cannot change it, and the policy is not in force while it lasts
+	Revokes Effect = "revokes" // more than half of the users are removed, or a user permanently loses a password
+	Unmet   Effect = "unmet"   // apply cannot change it, and the policy is not fully enforced until it is fixed
 	Refused Effect = "refused" // impossible; see LeaveStores
 )
 
@@ -94,7 +94,7 @@ type Plan struct {
 	Written   []Credential   `json:"written"`
 	Undone    []string       `json:"undone"` // the stores and consumers whose changes the run leaves out
 	Applied   bool           `json:"applied"`
-	Servers   []string       `json:"servers"` // the servers on which the policy is in force
+	Servers   []string       `json:"servers"` // the servers that enforce the policy
 	Counted   bool           `json:"counted"` // true if Servers is known to be complete
 }
 
@@ -144,7 +144,7 @@ func (i Item) Work() bool { return i.Effect != Note && i.Effect != Unmet }
 // Pending reports whether the target differs from the policy.
 func (p *Plan) Pending() bool { return slices.ContainsFunc(p.Items, Item.Work) || len(p.Reissue) > 0 }
 
-// Revokes reports whether the plan ends a credential.
+// Revokes reports whether the plan revokes a credential.
 func (p *Plan) Revokes() bool {
 	return slices.ContainsFunc(p.Reissue, func(r Reissue) bool { return r.Ended }) ||
 		slices.ContainsFunc(p.Items, func(i Item) bool {
@@ -152,7 +152,7 @@ func (p *Plan) Revokes() bool {
 		})
 }
 
-// Urgent reports whether the plan has work that no store may hold up: it ends or renews a credential, or repairs something other than a
+// Urgent reports whether the plan has work that no store may delay: it revokes or renews a credential, or repairs something other than a
 // store, such as a server that lacks a revocation.
 func (p *Plan) Urgent() bool {
 	return p.Revokes() || slices.ContainsFunc(p.Items, func(i Item) bool {

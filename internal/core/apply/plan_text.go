@@ -141,7 +141,7 @@ func (p *Plan) users() []string {
 	return append(out, line)
 }
 
-// Outcome is the last line of a run: where the policy is in force. noServer is the text for a target without a running server.
+// Outcome is the last line of a run, which says where the policy is enforced. noServer is the text for a target without a running server.
 func (p *Plan) Outcome(noServer string) string {
 	line := noServer
 	if n := len(p.Servers); n > 0 && p.Counted {

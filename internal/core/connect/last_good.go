@@ -39,7 +39,7 @@ func LastGood[T any](read func() (T, error)) func() (T, error) {
 
 // Rereading is nats.UserCredentials with [LastGood].
 func Rereading(path string) nats.Option {
-	var key nkeys.KeyPair // of the JWT that was asked for last
+	var key nkeys.KeyPair // the key of the most recently requested JWT
 	read := LastGood(func() ([]byte, error) {
 		text, err := source.ReadFile(path)
 		if _, bad := nkeys.ParseDecoratedUserNKey(text); err == nil && bad != nil { // the seed is at the file's end

@@ -45,7 +45,7 @@ func (p *Pings) watch(nc *nats.Conn, patience time.Duration) {
 	}
 }
 
-// awaitDoubt takes its turns to ping a server. It returns true when any ping fails, and false when the connection's status changes.
+// awaitDoubt pings a server whenever it is this connection's turn. It returns true if any ping fails, false if its status changes.
 func (p *Pings) awaitDoubt(nc *nats.Conn, id string, changed <-chan nats.Status) bool {
 	server, leave := p.join(id)
 	defer leave()

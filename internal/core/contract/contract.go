@@ -148,7 +148,7 @@ func (c *Contract) Topology(name string) (*Topology, bool) {
 	return nil, false
 }
 
-// Residual says in words what a compromised holder of a row can still do, and what bounds it.
+// Residual says in words what a compromised user with a row can still do, and what bounds it.
 type Residual struct {
 	ID              string
 	Pos             problem.Pos

@@ -1,6 +1,6 @@
 package contract
 
-// Deputy classes. A holder can make the server publish on a subject of the holder's choice, through a reply subject or a subject in a
+// Deputy classes. A user can make the server publish on a subject of the user's choice, through a reply subject or a subject in a
 // request body (docs/broker-facts.md#redirected-replies). Each class names the content that can be placed this way.
 const (
 	DeputyAck      = "ack"      // the acknowledgement of a publish that a stream captures, or the text of its refusal

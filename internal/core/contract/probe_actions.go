@@ -2,15 +2,15 @@ package contract
 
 // Actions with which the probe demonstrates a residual. Deputy classes and some API verbs are actions too.
 const (
-	ActionDeliver     = "deliver"        // a subscriber receives the holder's bytes
-	ActionReceive     = "receive"        // the holder receives another client's message
-	ActionStore       = "store"          // a stream stores the holder's bytes
-	ActionOverwrite   = "overwrite"      // the holder replaces and deletes a key without its revision
+	ActionDeliver     = "deliver"        // a subscriber receives the user's bytes
+	ActionReceive     = "receive"        // the user receives another client's message
+	ActionStore       = "store"          // a stream stores the user's bytes
+	ActionOverwrite   = "overwrite"      // the user replaces and deletes a key without its revision
 	ActionWildcard    = "store-wildcard" // a stream stores a message with a literal * in its subject
 	ActionDuplicate   = "take-id"        // another client's message is dropped as a duplicate
 	ActionLastID      = "learn-id"       // a refusal reveals the id of another client's message
-	ActionAnyFilter   = "any-filter"     // the holder creates a consumer of the whole stream
-	ActionAnyConsumer = "any-consumer"   // the holder deletes or uses another client's consumer
+	ActionAnyFilter   = "any-filter"     // the user creates a consumer of the whole stream
+	ActionAnyConsumer = "any-consumer"   // the user deletes or uses another client's consumer
 	ActionServerState = "server-state"   // a system request is answered with data
 )
 

@@ -62,7 +62,7 @@ func DeclaredProfiles(c *Contract) []string {
 	return slices.DeleteFunc(sorted.Keys(c.Profiles), func(name string) bool { return c.Profiles[name].Builtin })
 }
 
-// InboxFamily returns a pattern that covers the inboxes of all holders, such as "_INBOX_web.>". It returns "" if the profile has no Inbox,
+// InboxFamily returns a pattern that covers the inboxes of all its users, such as "_INBOX_web.>". It returns "" if the profile has no Inbox,
 // or its first token is not fixed.
 func (p *Profile) InboxFamily() string {
 	fixed, _, _ := strings.Cut(p.Inbox.Source+".", "{")
@@ -108,13 +108,13 @@ type LifecycleDurable struct {
 	Keep     bool
 }
 
-// LifecycleRecord is a KV row of a lifecycle. The name "frontier.<stream id>" is bound in its templates to the stream's last
+// LifecycleRecord is a KV entry of a lifecycle. The name "frontier.<stream id>" is bound in its templates to the stream's last
 // sequence at activation.
 type LifecycleRecord struct {
 	Bucket string
 	Key    Template
 	Value  Node
-	Added  []string // lists in Value that rows written by an earlier edition of the contract lack
+	Added  []string // lists in Value that are missing from entries written under an earlier edition of the contract
 }
 
 // KeyParam returns the name of the parameter that must be the user's public key, or "". A profile has at most one.

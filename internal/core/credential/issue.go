@@ -40,7 +40,7 @@ type Order struct {
 	After    int64             // users issued up to this Unix time are revoked
 	Name     string            // if "", the name is made from the profile and its values
 	Key      string            // the user's public key; "" generates a new key
-	Seed     []byte            // Key's raw seed; nil if only the holder has it
+	Seed     []byte            // Key's raw seed; nil if only the user has it
 	Marks    []string          // further tags, which no template reads
 	Judge    *Judge            // if nil, the invariants are resolved for this one credential
 	Sample   bool              // Input may be generated, so parameters that grant nothing are no error
@@ -49,7 +49,7 @@ type Order struct {
 // Window is the time in which a credential is valid. Fractions of a second are dropped.
 type Window struct{ NotBefore, Expires time.Time }
 
-// NewUserKey draws the raw seed of a user.
+// NewUserKey generates the raw seed of a user.
 func (e Minter) NewUserKey() (seed []byte, public string, err error) {
 	seed = make([]byte, 32)
 	if _, err := io.ReadFull(e.Rand, seed); err != nil {
@@ -82,7 +82,7 @@ func (e Minter) Issue(o Order, issuer *mint.Issuer) (_ *mint.Credential, err err
 	r := mint.Request{Set: sets[0], Profile: o.Profile, Name: cmp.Or(o.Name, o.UserName()), UserSeed: o.Seed, Now: now, TTL: o.TTL,
 		Gate: cmp.Or(o.Gate, o.Contract.GateOf(o.Profile)), Scoped: o.Template != nil}
 	if w := o.Window; !w.Expires.IsZero() {
-		// A window that has ended must not give 0, which is the profile's default.
+		// An expired window must not result in a TTL of 0, which would select the profile's default.
 		r.NotBefore, r.TTL = w.NotBefore, cmp.Or(time.Duration(w.Expires.Unix()-now.Unix())*time.Second, -time.Second)
 	}
 	if o.Seed == nil {

@@ -63,7 +63,7 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 		if r := d.Announced(ctx); r != nil {
 			return nil, r, nil
 		}
-		if r, err := d.findStockServer(ctx); err == nil && r != nil { // the lock's holder may be only checking, like this process
+		if r, err := d.findStockServer(ctx); err == nil && r != nil { // the process that has the lock may only be checking, like this one
 			return nil, r, nil
 		}
 		return nil, nil, exit.WithHint(fmt.Errorf("%s: %w: another process runs its broker at an unknown address", d.path, ErrLocked),

@@ -27,7 +27,7 @@ type threeWay struct {
 // merged is the outcome of a three-way merge.
 type merged struct {
 	entries   entries
-	diff      []string // how it differs from the claims in force
+	diff      []string // how it differs from the claims in inForce
 	others    []string // positions of other writers' entries, sorted
 	conflicts []Conflict
 }

@@ -17,13 +17,13 @@ type Roster struct {
 	Ended []Issued           `json:"ended"` // credentials of former users and former keys, which must be revoked
 	InUse bool               `json:"-"`     // the space has a roster, or needs one
 
-	// Leaving contains, during a run, the users whose credentials a policy change ends. Their credentials are in Ended too.
+	// Leaving contains, during a run, the users whose credentials a policy change revokes. Their credentials are in Ended too.
 	Leaving map[string]*Member `json:"leaving,omitempty"`
 }
 
 // Member is one listed user.
 type Member struct {
-	Seed    []byte            `json:"seed,omitempty"`   // the raw seed; empty if the holder keeps it
+	Seed    []byte            `json:"seed,omitempty"`   // the raw seed; empty if the user keeps it
 	Stored  bool              `json:"stored,omitempty"` // the seed is in the key store of nsc
 	Values  map[string]string `json:"values"`           // the parameters that the credential was issued with
 	Issued  []Issued          `json:"issued"`           // one per signing key, the newest last
@@ -110,7 +110,7 @@ func (d *Dir) Roster(space string) (*Roster, error) {
 	return r, nil
 }
 
-// WriteRoster replaces the roster, without the ended credentials that have expired.
+// WriteRoster replaces the roster, and drops the expired credentials from Ended.
 func (d *Dir) WriteRoster(space string, r *Roster, now time.Time) error {
 	if err := checkName("space", space); err != nil || !r.InUse {
 		return err

@@ -60,7 +60,7 @@ func (d *Dir) BeginRotation(s AccountSpec) (*Rotation, error) {
 		case a.Claims.SigningKeys.Contains(r.New):
 			return nil, lostSeed(a, r.New)
 		}
-		// Killed between the note and the seed: nothing refers to that key.
+		// A run was killed after it recorded the rotation and before it stored the seed. Nothing refers to that key.
 	}
 	if keys := a.plainSigners(); len(keys) != 1 {
 		return nil, fmt.Errorf("account %s must have one signing key without a scope, not %d", a.Name, len(keys))

@@ -22,7 +22,7 @@ func (d *Dir) RotateOperator(now time.Time, rand io.Reader) error {
 }
 
 // RotateOperatorKeeping is [Dir.RotateOperator] that keeps the revocations in held, the JWTs that servers have. It keeps nothing else of
-// those, because whoever stole the old key may have signed them.
+// those, because an attacker with the old key may have signed them.
 func (d *Dir) RotateOperatorKeeping(now time.Time, rand io.Reader, held []string) error {
 	if !d.held.Load() {
 		return ErrNotLocked

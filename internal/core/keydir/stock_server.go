@@ -15,7 +15,7 @@ import (
 // findStockServer looks for a stock nats-server on the directory, which takes no lock. It returns the server if it is identified and
 // answers, ErrLocked if one may be running, and nil, nil otherwise.
 //
-// It judges the pid and ports files by their process's start time, command line and configuration, where /proc has them, and by the INFO at
+// It checks the pid and ports files by their process's start time, command line and configuration, where /proc has them, and by the INFO at
 // their URL. It misses a server whose process and listener are both hidden, as in a container, or whose configuration has no pid_file.
 func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 	claims, err := d.claims()
@@ -79,11 +79,11 @@ func (c claim) dial(ctx context.Context) (r *Running, name string) {
 }
 
 // blockStockServer creates a directory at the pid file's path, so that a stock server exits before it opens a store. An existing pid file
-// is moved aside, judged again now that no server can write it, and removed if stale.
+// is moved aside, checked again now that no server can write it, and removed if stale.
 func (d *Dir) blockStockServer() error {
 	path, aside := d.join(pidFile), d.join(files.TmpPrefix+pidFile+files.TmpSuffix)
 	if isDir(path) {
-		return nil // left by a killed holder of the lock
+		return nil // left by a process that was killed while it had the lock
 	}
 	err := os.Rename(path, aside)
 	moved := err == nil

@@ -15,13 +15,13 @@ const (
 	headerOperation = "KV-Operation"
 )
 
-// put writes a KV row if it is still as it was read in over (nil for no row), and waits for the bucket's acknowledgement. If another writer
+// put writes a KV entry if its current version is still over (nil for none), and waits for the bucket's acknowledgement. If another writer
 // came first, the broker refuses with error 10071.
 func (c *Conn) put(ctx context.Context, bucket, key string, value []byte, over *row) error {
 	return c.write(ctx, bucket, key, value, nats.Header{headerExpected: {over.sequence()}})
 }
 
-// del marks a KV row as deleted, on the same condition as put.
+// del marks a KV entry as deleted, on the same condition as put.
 func (c *Conn) del(ctx context.Context, bucket, key string, over *row) error {
 	return c.write(ctx, bucket, key, nil, nats.Header{headerExpected: {over.sequence()}, headerOperation: {"DEL"}})
 }
@@ -34,17 +34,17 @@ func (c *Conn) write(ctx context.Context, bucket, key string, value []byte, head
 	return refusedOn(m.Subject, err)
 }
 
-// row is a KV row as read through STREAM.MSG.GET.
+// row is a KV entry as read through STREAM.MSG.GET.
 type row struct {
 	value   []byte
 	deleted bool
 	seq     uint64
 }
 
-// exists reports whether there is a row, and not only its deletion marker.
+// exists reports whether there is an entry, and not only its deletion marker.
 func (r *row) exists() bool { return r != nil && !r.deleted }
 
-// sequence returns the row's stream sequence, or "0" for no row.
+// sequence returns the entry's stream sequence, or "0" if there is no entry.
 func (r *row) sequence() string {
 	if r == nil {
 		return "0"
@@ -52,7 +52,7 @@ func (r *row) sequence() string {
 	return strconv.FormatUint(r.seq, 10)
 }
 
-// get reads the last value of a KV row; a missing one is (nil, nil).
+// get reads the last value of a KV entry; a missing one is (nil, nil).
 func (c *Conn) get(ctx context.Context, bucket, key string) (*row, error) {
 	m, err := c.client().Get(ctx, "KV_"+bucket, jsapi.Query{LastFor: "$KV." + bucket + "." + key})
 	if err != nil || m.Seq == 0 {

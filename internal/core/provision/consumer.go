@@ -110,7 +110,7 @@ func decideConsumer(a *Action, changes []resources.Change) {
 }
 
 // writeConsumer creates or updates a durable and verifies the result. After an update it reads the consumer back, because the first answer
-// after a broker restart does not show the configuration in force (measured).
+// after a broker restart does not show the effective configuration (measured).
 func writeConsumer(ctx context.Context, c *Conn, verb, stream, name string, declared resources.Config) error {
 	body := map[string]any{"stream_name": stream, "config": declared, "action": verb}
 	made := &ConsumerInfo{}
@@ -153,7 +153,7 @@ func (s *Session) consumerRole(usual string) string {
 	return usual
 }
 
-// WithConsumerGrants returns a policy whose provisioner may inspect all streams and their consumers and, with deletes, delete those. Consumers
+// WithConsumerGrants returns a policy whose provisioner may inspect all streams and their consumers and, with deletes, delete consumers. These
 // outlive the lines of a policy, so its own rows cannot name them all.
 func WithConsumerGrants(policy *contract.Contract, deletes bool) *contract.Contract {
 	requests, out := []string{"CONSUMER.LIST.>", "STREAM.INFO.>"}, *policy

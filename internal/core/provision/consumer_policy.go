@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
-// narrowedMark is the metadata key for the last stream sequence that a consumer delivered under wider filters, followed by those.
+// narrowedMark is a metadata key. Its value is the last stream sequence that a consumer delivered under wider filters, then those filters.
 const narrowedMark = "cotalctl.narrowed"
 
 // ConsumerInfo is an answer to CONSUMER.INFO.

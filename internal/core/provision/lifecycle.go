@@ -180,7 +180,7 @@ func (l *lifecycle) record(ctx context.Context, r *contract.LifecycleRecord, fro
 	return a, nil
 }
 
-// recordValue encodes the row. It always writes the lists in r.Added, even if empty, so only older rows lack them.
+// recordValue encodes the entry. It always writes the lists in r.Added, even if empty, so only older entries lack them.
 func (l *lifecycle) recordValue(r *contract.LifecycleRecord, frontiers map[string]uint64) ([]byte, error) {
 	v, err := l.scope.WithNumbers(frontierName, frontiers).Node(r.Value)
 	if err != nil {
@@ -196,7 +196,7 @@ func (l *lifecycle) recordValue(r *contract.LifecycleRecord, frontiers map[strin
 	return json.Marshal(v)
 }
 
-// recordDiff lists what a write would change. It returns nothing if the stored row only lacks the lists in r.Added.
+// recordDiff lists what a write would change. It returns nothing if the stored entry only lacks the lists in r.Added.
 func recordDiff(r *contract.LifecycleRecord, stored, data []byte) ([]string, error) {
 	var old, want resources.Config
 	if err := resources.Unmarshal(stored, &old); err != nil {

@@ -50,7 +50,7 @@ func (a *Action) newDurable() (stream string, ok bool) {
 	return stream, a.Kind == KindConsumer && a.Action == Create
 }
 
-// full returns why a stream has no room for more additional consumers, or "".
+// full returns why a stream has no room for the given number of additional consumers, or "".
 func (c *Conn) full(ctx context.Context, stream string, more int64) (string, error) {
 	info, err := c.stream(ctx, stream)
 	if err != nil || info == nil { // a missing stream fails in a later step

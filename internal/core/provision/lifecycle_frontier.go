@@ -66,7 +66,7 @@ func (l *lifecycle) lastSequence(ctx context.Context, resource string) (uint64, 
 	return info.State.Last, nil
 }
 
-// recorded overwrites frontiers with those in an existing record. Any client that can publish to the row's subject may have written it, so
+// recorded overwrites frontiers with those in an existing record. Any client that can publish to its subject may have written it, so
 // it is parsed strictly (D16): a frontier must be a sequence that the stream has reached.
 func (l *lifecycle) recorded(ctx context.Context, r *contract.LifecycleRecord, frontiers map[string]uint64) error {
 	bucket, key, conn, err := l.locate(ctx, r)

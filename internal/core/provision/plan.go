@@ -48,7 +48,7 @@ type Action struct {
 // Risk is harm that a step can do, and that the user must agree to.
 type Risk struct {
 	Text     string
-	Widens   bool    // it gives somebody more access; otherwise it can lose messages
+	Widens   bool    // true if the step grants more access; false if it can lose messages
 	Messages *uint64 // the number of messages at stake, or nil
 }
 

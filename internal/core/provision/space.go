@@ -159,7 +159,7 @@ func (p *planner) nothing() bool {
 
 func (p *planner) here(id string) bool { return p.scope.Account(id) == p.account }
 
-// records plans the first rows of buckets. A row that exists is left alone: from then on it belongs to its writers.
+// records plans the initial entries of buckets. An entry that exists is left alone: from then on it belongs to its writers.
 func (p *planner) records(ctx context.Context) error {
 	for _, r := range sorted.Values(p.space.Contract.Resources) {
 		if !p.here(r.ID) {

@@ -128,7 +128,7 @@ func (r *Rollout) keepAccounts() error {
 	return nil
 }
 
-// noteOthers warns that other spaces stay in force, in case the user has renamed a policy.
+// noteOthers warns that other spaces stay active, in case the user has renamed a policy.
 func (r *Rollout) noteOthers() error {
 	s := r.s
 	if s.provisioned() || s.dir == nil {

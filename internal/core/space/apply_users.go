@@ -32,7 +32,7 @@ func (r *Rollout) planProfiles() error {
 	return err
 }
 
-// readAccounts finds the credentials that are in force, and drops the keys that a killed run left without a record.
+// readAccounts finds the credentials that are still valid, and drops the keys that a killed run left without a record.
 func (r *Rollout) readAccounts() error {
 	s, p := r.s, r.planner
 	if s.dir == nil {

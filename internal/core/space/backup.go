@@ -171,7 +171,7 @@ func (s *Space) Export(w *backup.Writer) (backup.Manifest, error) {
 		return backup.Manifest{}, err
 	}
 	m := backup.Manifest{Space: s.name, ID: w.ID, Contract: s.contract.Name}
-	if all.Bundle, m.Accounts, err = s.bundle(all.Streams); err != nil { // last, to include revocations and keys from while the streams were copied
+	if all.Bundle, m.Accounts, err = s.bundle(all.Streams); err != nil { // read last, to include revocations and keys added during the copy
 		return m, err
 	}
 	text, err := json.Marshal(all)

@@ -143,7 +143,7 @@ func (r *calloutRollout) planConfig() error {
 	return err
 }
 
-// Apply implements calloutsetup.Rollout. A new account is first made empty, because the files of the service name it.
+// Apply implements calloutsetup.Rollout. It first creates a new account empty, because the service's files must refer to it.
 func (r *calloutRollout) Apply() error {
 	if own := r.accounts[len(r.accounts)-1]; own.change == keydir.Create {
 		own.spec.Claims = nil

@@ -19,7 +19,7 @@ import (
 // Is reports whether the space uses the named contract.
 func (r Record) Is(name string) bool { return r.named() == name }
 
-// cutAt checks a change of contract, and returns the time of the space's cut in Unix seconds, or 0.
+// cutAt checks a change of contract, and returns the time of the space's cutover in Unix seconds, or 0.
 func (s *Space) cutAt(old Record) (int64, error) {
 	from, cut := s.req.CutFrom, s.contract.Cutover
 	switch {
@@ -28,7 +28,7 @@ func (s *Space) cutAt(old Record) (int64, error) {
 	case cut == nil || cut.From != from:
 		return 0, exit.Refused(fmt.Errorf("contract %s declares no cutover from %s", s.contract.Name, from),
 			"name the new contract with --contract")
-	case old.CutAt != 0 && !old.Is(from): // the cut was already made
+	case old.CutAt != 0 && !old.Is(from): // the cutover was already made
 		return old.CutAt, s.sameContract(old)
 	case !old.Is(from):
 		return 0, exit.Refused(fmt.Errorf("there is no space %s of contract %s", s.name, from), "check the name, or leave --cut-from out")
@@ -39,10 +39,10 @@ func (s *Space) cutAt(old Record) (int64, error) {
 	return s.env.Now().Unix(), nil
 }
 
-// InTheWay is the reason given for refusing a cut while an old durable exists.
+// InTheWay is the reason given for refusing a cutover while an old durable exists.
 const InTheWay = "of the old contract: run cotalctl cutover delete first"
 
-// cutRefusals returns a refusal for each old durable that blocks a cut in place.
+// cutRefusals returns a refusal for each old durable that blocks an in-place cutover.
 func (s *Space) cutRefusals() ([]provision.Action, error) {
 	if s.req.CutFrom == "" {
 		return nil, nil
@@ -54,7 +54,7 @@ func (s *Space) cutRefusals() ([]provision.Action, error) {
 	return actions, err
 }
 
-// DeleteOld deletes the durables that block a cut. The space must be opened with the old contract.
+// DeleteOld deletes the durables that block a cutover. The space must be opened with the old contract.
 func (s *Space) DeleteOld(cut *contract.Cutover) (*Change, error) {
 	if err := s.checkStreamsAreLocal(); err != nil {
 		return nil, err

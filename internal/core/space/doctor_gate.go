@@ -97,7 +97,7 @@ func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 	return f, nil
 }
 
-// Fit runs the checks that precede mint. unfit names the checks that a server fails. unsure says why some server could not be judged.
+// Fit runs the checks that precede mint. unfit names the checks that a server fails. unsure says why some server could not be checked.
 func (r *Resident) Fit(ctx context.Context, req FitRequest) (unfit, unsure error) {
 	if req.SkipDoctor != "" {
 		skipped, _ := r.dialer(ctx).askDoctor(req) // a skip cannot fail
@@ -163,7 +163,7 @@ func (s *Space) begin(plan *provision.Plan) error {
 	return err
 }
 
-// consult gathers the doctor's facts once, and returns a function that judges them against given floors.
+// consult gathers the doctor's facts once, and returns a function that checks them against given floors.
 func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect) (func(doctor.Floors) *doctor.Report, error) {
 	ctx, cancel := context.WithTimeout(env.Context, 2*wait)
 	defer cancel()
@@ -279,7 +279,7 @@ func truncate(s string, most int) string {
 	return strings.ToValidUTF8(s, "")
 }
 
-// checkConnectSize judges the servers again if a credential is larger than the floors assumed, and fails if a server would reject it.
+// checkConnectSize checks the servers again if a credential is larger than the floors assumed, and fails if a server would reject it.
 func (f *Fitness) checkConnectSize(cred *mint.Credential) error {
 	if f == nil || f.judge == nil {
 		return nil

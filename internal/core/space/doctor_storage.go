@@ -22,7 +22,7 @@ const storageWait = 5 * time.Second
 // CheckStorage fails if the servers' sync interval or max_payload do not meet the contract. A service calls it before it acknowledges
 // anything. nc uses the doctor role's credential.
 //
-// Only servers that answer are judged, so a service can start while one server of a cluster is down.
+// Only servers that answer are checked, so a service can start while one server of a cluster is down.
 func CheckStorage(ctx context.Context, nc *nats.Conn, c *contract.Contract) error {
 	floors := doctor.Floors{Payload: c.Broker.MaxPayload, Sync: syncs(c)}
 	if floors == (doctor.Floors{}) {

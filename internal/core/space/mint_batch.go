@@ -63,7 +63,7 @@ func (m *minting) accountsByKey() (map[string]*keydir.Account, error) {
 	return out, nil
 }
 
-// RevokedError reports a file with a revoked credential. A batch does not replace the file, because that would admit its holder again.
+// RevokedError reports a file with a revoked credential. A batch does not replace the file, because that would admit its user again.
 type RevokedError struct{ File, User string }
 
 func (e *RevokedError) Error() string {

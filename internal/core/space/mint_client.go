@@ -90,7 +90,7 @@ func (m *minting) consumers(in compile.Input) ([]Consumer, error) {
 	return sorted.Values(found), err
 }
 
-// ClientURL returns the URLs for the holder's NATS client: the named servers, or the broker that runs on the directory, or its recorded
+// ClientURL returns the URLs for the user's NATS client: the named servers, or the broker that runs on the directory, or its recorded
 // servers. It returns "" if none suits the profile's connection types.
 func (m *Minted) ClientURL() (string, error) {
 	urls, err := m.from.serverURLs()

@@ -110,7 +110,7 @@ func (r *Resident) Sign(ctx context.Context, d Duty) (*mint.Credential, error) {
 	return cred, err
 }
 
-// Mint mints a credential for a holder and records it in the directory.
+// Mint mints a credential for a user and records it in the directory.
 func (r *Resident) Mint(ctx context.Context, d Duty) (*Minted, error) {
 	cred, issuer, err := r.sign(ctx, d, "")
 	if err != nil {

@@ -49,7 +49,7 @@ func (s *Space) keyAction(k *keyRotation) provision.Action {
 	return provision.Action{Kind: provision.KindKey, Name: s.accountLabel(k.name) + " signing key", Account: k.name, Action: provision.None}
 }
 
-// refresh makes the rotations in progress the edit, and inspects the accounts again.
+// refresh sets o.edit to the rotations in progress, and inspects the accounts again.
 func (o *rotation) refresh(dropOld bool) error {
 	o.edit = accountEdit{rotations: map[string]*keydir.Rotation{}, dropOld: dropOld}
 	for _, k := range o.keys {
@@ -187,7 +187,7 @@ func (s *Space) removal(k *keyRotation, abandon bool) (provision.Action, error) 
 	return act, s.addEndedCredentials(k, &act, abandon)
 }
 
-// addEndedCredentials lists the credentials that end with the old key, and refuses the action if a holder has no other.
+// addEndedCredentials lists the credentials that stop working without the old key, and refuses the action if a holder has no other.
 func (s *Space) addEndedCredentials(k *keyRotation, act *provision.Action, abandon bool) error {
 	records, err := s.issued(k.account, !abandon)
 	if err != nil {

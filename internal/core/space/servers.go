@@ -106,7 +106,7 @@ func (s *Space) missedServers() ([]string, error) {
 	var wait sync.WaitGroup
 	var lock sync.Mutex
 	for _, k := range known {
-		at := address(k.Address) // an earlier version kept tls://
+		at := address(k.Address) // a record from an older release may start with tls://
 		host, _, err := net.SplitHostPort(at)
 		if err != nil || net.ParseIP(host).IsUnspecified() { // a wildcard address names no machine
 			continue

@@ -69,7 +69,7 @@ type Space struct {
 	brokerLink
 }
 
-// brokerLink is a space's way to its servers, and what it has learned about them.
+// brokerLink has a space's connections to its servers, and what it has learned about them.
 type brokerLink struct {
 	broker  *embedded.Server // nil unless it runs in this process
 	dialer  *dialer
@@ -77,7 +77,7 @@ type brokerLink struct {
 	session *provision.Session
 
 	servers  []doctor.ReportServer // servers that must accept a push; if empty, any one will do
-	unproven error                 // why servers may be incomplete
+	unproven error                 // why the list in servers may be incomplete
 	uncached error                 // set when no server knows or accepts a pushed account
 	fitness  *Fitness              // nil if the doctor did not run
 	logged   bool                  // the doctor's result is in the log
@@ -87,7 +87,7 @@ type brokerLink struct {
 // provisioned reports whether the space existed before this run.
 func (s *Space) provisioned() bool { return s.was != "" }
 
-// newSigningKey draws a key that is wiped when the space is closed.
+// newSigningKey generates a key that is wiped when the space is closed.
 func (s *Space) newSigningKey() (key nkeys.KeyPair, public string, err error) {
 	if key, public, err = keydir.NewSigningKey(s.env.Rand); err == nil {
 		s.drawn = append(s.drawn, key)
@@ -283,7 +283,7 @@ func (s *Space) space() *provision.Space {
 	}
 	sp := &provision.Space{Contract: Limited(s.contract, s.info.Limits), Topology: s.topology, Name: s.name, Settings: settings,
 		Replicas: s.info.Replicas}
-	if !s.applied() { // only provision has run here, so the policy's consumers are its own
+	if !s.applied() { // apply has never run here, so provision made the policy's unmarked consumers
 		sp.MadeUnmarked = func(string, resources.Config) bool { return true }
 	}
 	if s.dialer != nil {

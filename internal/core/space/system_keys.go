@@ -180,7 +180,7 @@ func (s *Space) signedBySystemKey(i keydir.Issued) bool {
 }
 
 // revokeInSystem plans to revoke users of the space's scoped system keys. "*" revokes each known user by key, because a wildcard revocation
-// would also end the directory's own credentials.
+// would also revoke the directory's own credentials.
 func (s *Space) revokeInSystem(users []string, account string, known []keydir.Issued) (*systemEdit, error) {
 	all := slices.Contains(users, jwt.All) && account == ""
 	known = slices.DeleteFunc(slices.Clone(known), func(i keydir.Issued) bool {

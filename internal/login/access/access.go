@@ -1,5 +1,5 @@
 // Package access implements login list, audit and revoke, each in the file of that name. It compares the live connections with the rows
-// that a logins file requires.
+// (key-value entries) that a logins file requires.
 package access
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
-// The kinds of [Holder].
+// The kinds of [Identity].
 const (
 	kindLogin  = "login"  // admitted by the callout, or by a service that holds its key
 	kindStatic = "static" // has a credential of its own
@@ -31,7 +31,7 @@ type Identity struct {
 	Profile string      `json:"profile,omitempty"`
 	UserKey string      `json:"user_key,omitempty"`
 	Rule    string      `json:"rule,omitempty"`
-	Rows    []login.Ref `json:"rows,omitempty"` // the holder's own row comes first
+	Rows    []login.Ref `json:"rows,omitempty"` // the user's own row comes first
 
 	// The remaining fields are set only for a connection.
 	Server   string    `json:"server,omitempty"`
@@ -118,7 +118,7 @@ func (s *Session) holderOf(c evict.Conn) Identity {
 	return h
 }
 
-// isService reports whether a holder is a static user of a service, and so needs no row. Its profile is one that no login rule grants, or
+// isService reports whether h is a static user of a service, and so needs no row. Its profile is one that no login rule grants, or
 // one of the plane's service profiles.
 func (s *Session) isService(h Identity) bool {
 	if h.Kind != kindStatic || s.Rules.Contract.Profiles[h.Profile] == nil {

@@ -99,7 +99,7 @@ func (h Identity) answersTo(name string) bool {
 	return name == h.Name || h.UserKey != "" && name == h.UserKey || h.Profile != "" && name == "profile:"+h.Profile
 }
 
-// resolve returns nil if the holder has rows and all of them are still valid.
+// resolve returns nil if the user has rows and all of them are still valid.
 func (a *auditor) resolve(ctx context.Context, h Identity) *Problem {
 	if len(h.Rows) == 0 {
 		return new(withoutRow(h))

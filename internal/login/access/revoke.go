@@ -73,7 +73,7 @@ func (s *Session) Revoke(ctx context.Context, name string, keys []string) (*Revo
 	return r, nil
 }
 
-// reportOtherAccess reports a holder that the revoked rows do not keep out, once for each credential.
+// reportOtherAccess reports a user that can still connect although the rows are revoked, once for each credential.
 func (r *Revocation) reportOtherAccess(h Identity) {
 	p := withoutRow(h)
 	if h.Kind == kindLogin && len(h.Rows) > 0 {

@@ -46,7 +46,7 @@ func (c *checker) tryTokens(rule *login.Rule) error {
 	result := Result{Rule: rule.ID, Issuer: rule.Issuer, Profile: rule.Profile.Name, Account: rule.Account,
 		Gate: c.Contract.GateOf(rule.Profile)}
 	tokens, static := c.bearers(rule)
-	if static && len(tokens) == 0 { // all its bearers are refused by earlier rules: audit it as if they were not
+	if static && len(tokens) == 0 { // earlier rules refuse all its static secrets, so audit it without those rules
 		granting := checker{Rules: &login.Rules{Issuers: c.Issuers, List: c.Granting()}}
 		tokens, _ = granting.bearers(rule)
 	}
@@ -75,7 +75,7 @@ func (c *checker) tryTokens(rule *login.Rule) error {
 	return nil
 }
 
-// bearers returns the static bearers that meet the rule, and whether its issuer is a list of them.
+// bearers returns the static secrets that match the rule, and whether the rule's issuer is a list of static secrets.
 func (c *checker) bearers(rule *login.Rule) (tokens []token, static bool) {
 	issuer := c.Issuers[slices.IndexFunc(c.Issuers, func(is identity.Issuer) bool { return is.Name == rule.Issuer })]
 	for _, b := range issuer.Bearers {

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// clockSkew is how far an issuer's clock may be ahead. Expiry has no such allowance, because a login ends with its token.
+	// clockSkew is how far an issuer's clock may be ahead. Expiry has no such allowance, because a login expires with its token.
 	clockSkew = time.Minute
 	// lastSecond is the end of the year 9999.
 	lastSecond = 253402300799

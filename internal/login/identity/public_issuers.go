@@ -3,7 +3,7 @@ package identity
 import "strings"
 
 // publicIssuers are the issuers from which anybody can get a token, each with the claims that name one owner, the stable ones first. A
-// claim that a stranger can set in a project of their own, such as the audience or the branch, is not among them. With a further path,
+// claim that a third party can set in a project of their own, such as the audience or the branch, is not among them. With a further path,
 // such a URL belongs to one customer.
 var publicIssuers = map[string]string{
 	"token.actions.githubusercontent.com": "repository_owner_id repository_id enterprise_id repository_owner repository enterprise workflow_ref",

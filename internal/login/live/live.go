@@ -25,7 +25,7 @@ type Config struct {
 	Log      *slog.Logger
 }
 
-// Rules are the rules in force. They are safe for concurrent use.
+// Rules are the current rules. They are safe for concurrent use.
 type Rules struct {
 	config  Config
 	current atomic.Pointer[ruleset]
@@ -107,7 +107,7 @@ func (r *Rules) Decide(ctx context.Context, p identity.Presented, conn login.Con
 	return DecideFor(set.rules, who, conn)
 }
 
-// Match is the first part of [Rules.Decide]: it fails if the identity is not proven, or if no rule gives it a profile.
+// Match is the first part of [Rules.Decide]: it fails if the identity cannot be verified, or if no rule grants it a profile.
 func (r *Rules) Match(ctx context.Context, p identity.Presented) error {
 	set := r.current.Load()
 	who, err := set.verifier.Verify(ctx, p, time.Now())
@@ -129,7 +129,7 @@ type Signer interface {
 	Mint(mint.Request) (*mint.Credential, error)
 }
 
-// Mint reads the required rows, and signs a user that ends no later than they do.
+// Mint reads the required rows, and signs a user JWT that expires no later than they do.
 func (d Decision) Mint(ctx context.Context, reader *rows.Reader, signer Signer) (*mint.Credential, error) {
 	end, err := reader.Check(ctx, d.Needs, d.At)
 	if err != nil {

@@ -58,8 +58,8 @@ func (r *Rules) load(files []string) error {
 // onlyItems matches whole lines that are plain items of a YAML list.
 var onlyItems = lazy.Regexp(`^(\r?\n\s*- ("[^"\n]*"|([^{:\n]|:\S)*))+\s*$`)
 
-// readWhole returns the text of the logins file. It fails if that is the old text cut short inside a rule, which can still be valid and
-// admit more. A file that has lost only whole rules or items of a list admits fewer, and may be meant as a revocation.
+// readWhole returns the text of the logins file. It fails if the old text was truncated inside a rule, which can still be valid and
+// admit more logins. A file that has lost only whole rules or list items admits fewer, so it is accepted: it may be a revocation.
 func (r *Rules) readWhole(old, next *login.Rules) ([]byte, error) {
 	if len(next.Files) == 0 {
 		return nil, nil
@@ -79,7 +79,7 @@ func (r *Rules) readWhole(old, next *login.Rules) ([]byte, error) {
 	return text, nil
 }
 
-// Reload reads rules and contract again and logs the result. After an error the old rules stay in force.
+// Reload reads rules and contract again and logs the result. After an error the old rules stay active.
 func (r *Rules) Reload() error {
 	r.reloading.Lock()
 	defer r.reloading.Unlock()

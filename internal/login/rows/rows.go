@@ -1,4 +1,4 @@
-// Package rows reads and revokes the stored rows that the rules of a logins file require. It caches no row.
+// Package rows reads and revokes the stored rows (key-value entries) that the rules of a logins file require. It caches no row.
 package rows
 
 import (

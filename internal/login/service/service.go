@@ -49,7 +49,7 @@ type Service struct {
 	running atomic.Pointer[callout.Service]
 }
 
-// New loads the rules and checks that the keys can sign for them. End the service with Drain, also if it was not started.
+// New loads the rules and checks that the keys can sign for them. The caller must call Drain, even if it never calls Start.
 func New(c Config) (*Service, error) {
 	s := &Service{config: c, log: c.Log, signers: map[string]*mint.Issuer{}}
 	s.reader.used = make(chan struct{}, 1)
@@ -135,7 +135,7 @@ func (s *Service) Ready() bool {
 	return running != nil && running.Ready()
 }
 
-// healthy is false if only a restart helps. Waiting for a server is healthy.
+// healthy is false if the service needs a restart. A service that is waiting for a server counts as healthy.
 func (s *Service) healthy() bool {
 	running := s.running.Load()
 	return running == nil || running.Healthy()

@@ -110,7 +110,7 @@ func (s *facts) unrelated(set settings, user string) bool {
 	})
 }
 
-// listeners counts the subscriptions that match the servers' requests, by queue group; "" is none.
+// listeners counts the subscriptions that match the servers' requests, by queue group; "" means no queue group.
 func (s *facts) listeners(r *Result) (groups map[string]int, total int) {
 	groups = map[string]int{}
 	for _, c := range s.connections[s.Keys.Callout.Account].read(r) {

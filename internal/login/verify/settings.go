@@ -146,7 +146,7 @@ func (s *facts) checkDelegation(_ context.Context, r *Result) string {
 	return "the callout reaches only the intended accounts"
 }
 
-// configuredDelegation reads allowed_accounts as a configuration means it: the accounts whose users are sent to the callout.
+// configuredDelegation checks allowed_accounts of a configuration file, where it lists the accounts whose users are sent to the callout.
 func (s *facts) configuredDelegation(r *Result, set settings) {
 	hint := "set allowed_accounts: [" + s.Keys.Callout.Account + "]"
 	if len(set.AllowedAccounts) == 0 {

@@ -1,5 +1,5 @@
 // Package jsapi calls the JetStream API with no more grants than a call needs. The jetstream package of nats.go would also ask for
-// STREAM.INFO, read from followers, and retry out of sight.
+// STREAM.INFO, read from followers, and retry without telling the caller.
 //
 // client.go sends, retry.go says what is sent again, and message.go reads and writes the messages of a stream.
 package jsapi
@@ -34,7 +34,7 @@ type Client struct {
 
 	// NewAccount also retries "JetStream not enabled for account", which the leader says until it has applied a new account.
 	NewAccount bool
-	// MayBeOff does not retry a request that nobody listens for, because the server may run without JetStream.
+	// MayBeOff does not retry a request that has no responders, because the server may run without JetStream.
 	MayBeOff bool
 }
 
@@ -83,7 +83,7 @@ func (c Client) Call(ctx context.Context, api string, body, answer any) (err err
 // lenient decodes like encoding/json, but in one pass instead of two.
 var lenient = jsonv2.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
 
-// Decode reads an answer into a value, or with nil only checks that it is a JSON object. Somebody else may have answered in place of
+// Decode reads an answer into a value, or with nil only checks that it is a JSON object. Another client may have answered in place of
 // JetStream, so a failure counts as [Unanswered].
 func Decode(answer []byte, into any) error {
 	if into == nil {

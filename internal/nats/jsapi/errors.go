@@ -56,7 +56,7 @@ func CodeOf(err error) int {
 	return 0
 }
 
-// unanswered marks the error of a request of which an attempt got no answer.
+// unanswered marks the error of a request if at least one of its attempts got no answer.
 type unanswered struct{ error }
 
 func (e unanswered) Unwrap() error { return e.error }

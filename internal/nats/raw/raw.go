@@ -117,7 +117,7 @@ func (c *Conn) Login(l Login) (err error) {
 	return err
 }
 
-// Sub is the line of a subscription; queue "" is none.
+// Sub returns the SUB line of a subscription; queue may be "".
 func Sub(subject, queue, sid string) string {
 	if queue != "" {
 		subject += " " + queue
@@ -125,7 +125,7 @@ func Sub(subject, queue, sid string) string {
 	return "SUB " + subject + " " + sid
 }
 
-// Pub is the line and payload of a publish; reply "" is none. A header is "Name: value".
+// Pub returns the line and payload of a publish; reply may be "". A header is "Name: value".
 func Pub(subject, reply, data string, headers ...string) string {
 	if reply != "" {
 		subject += " " + reply

@@ -75,7 +75,7 @@ func (c *Client) Names(ctx context.Context) ([]string, error) {
 	}
 }
 
-// Delete removes a stream with its durables; one that is not there is fine.
+// Delete removes a stream with its durables. A missing stream is not an error.
 func (c *Client) Delete(ctx context.Context, name string) error {
 	if err := c.request(ctx, "STREAM.DELETE."+name, nil, nil, c.Timeout+time.Minute); err != nil && !Gone(err) {
 		return fmt.Errorf("delete stream %s: %w", name, err)

@@ -37,7 +37,7 @@ type State struct {
 	LastSeq   uint64    `json:"last_seq"`
 }
 
-// Durable is a consumer that stays without a client.
+// Durable is a consumer that continues to exist while no client uses it.
 type Durable struct {
 	Name     string          `json:"name"`
 	Config   json.RawMessage `json:"config"`

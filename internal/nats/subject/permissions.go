@@ -97,7 +97,7 @@ func (p Permissions) subAllow(subject, queue string) Decision {
 	return Decision{Allowed: true, List: SubAllow, By: plain, Why: "allowed and not denied"}
 }
 
-// Delivers reports whether a message on subject reaches an accepted subscription. Only the deny list is looked at: the broker
+// Delivers reports whether a message on subject reaches an accepted subscription. Only the deny list is checked: the broker
 // does not check allow again at delivery.
 func (p Permissions) Delivers(sub, queue, subject string) bool {
 	return insertable(sub) && Pattern(sub).Matches(subject) && len(p.Withheld(subject, queue)) == 0

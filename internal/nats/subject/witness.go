@@ -74,7 +74,7 @@ func choose(tokens []string, at int, alive [][]string) string {
 }
 
 // step filters alive, in place, to the patterns that match token at this position and continue. covered reports that a matching pattern
-// ends here, and all that one has ">" here.
+// ends here, and all reports that a matching pattern has ">" here.
 func step(alive [][]string, at int, token string) (next [][]string, covered, all bool) {
 	next = alive[:0]
 	for _, q := range alive {

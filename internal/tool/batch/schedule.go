@@ -7,7 +7,7 @@ const spacesAtOnce = 8
 // Schedule runs parsed lines: several spaces at once, and the lines of each space in order. Consecutive lines that can share work form
 // one step.
 type Schedule[L any] struct {
-	InOrder bool // also the spaces take turns, in the order of the lines
+	InOrder bool // run one space at a time, in the order of the lines
 
 	Space func(L) string
 	Joins func(step []L, next L) bool

@@ -1,4 +1,4 @@
-// Package calls knows which grants a client's call needs, and which lines of a policy or a server configuration give them. forms.go lists
+// Package calls knows which grants a client's call needs, and which lines of a policy or a server configuration grant them. forms.go lists
 // the calls; client-calls.yaml has their measured subjects.
 package calls
 

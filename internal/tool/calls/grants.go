@@ -129,7 +129,7 @@ func Config(needs []decision.Need) (lines []string) {
 	return lines
 }
 
-// Mend says how to grant the needs of the call, in the form of answer.Decision.Mend.
+// Mend says how to grant the needs of the call, in the form of decision.Decision.Mend.
 func (c Call) Mend(needs []decision.Need) string {
 	text := "Add to the user's permissions:\n  " + strings.Join(Config(needs), "\n  ")
 	if lines := c.Policy(); lines != nil {

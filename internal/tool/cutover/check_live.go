@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/probe/live"
 )
 
-// CheckLive logs in to each server with each credential that was judged, and compares the verdicts. It changes nothing there.
+// CheckLive logs in to each server with each credential that was checked, and compares the verdicts. It changes nothing there.
 func (r *Report) CheckLive(ctx context.Context, dialer live.Dialer, servers []string) error {
 	r.Live = true
 	for _, c := range r.Credentials {

@@ -21,7 +21,7 @@ const (
 	inbox   = subject.Inbox + ".cutover"
 )
 
-// Show tests each judged credential's permissions on a private broker, and tries to observe the effect of each overlap.
+// Show tests each checked credential's permissions on a private broker, and tries to observe the effect of each overlap.
 func (r *Report) Show(ctx context.Context, o sandbox.Options) error {
 	o.Accounts, o.JetStream = []string{InPlace, Beside}, true
 	broker, err := sandbox.Start(o)

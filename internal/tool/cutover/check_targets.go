@@ -18,7 +18,7 @@ const (
 	howAPI    = "api"
 )
 
-// target is one way to reach one thing of the new space.
+// target is one way to reach one part of the new space.
 type target struct {
 	Overlap
 	dir      subject.Dir

@@ -23,7 +23,7 @@ const (
 	NotChecked = "not checked"
 )
 
-// Plan is the steps of a cut, and how far they are.
+// Plan lists the steps of a cutover and the state of each.
 type Plan struct {
 	Schema   string   `json:"schema"`
 	From     string   `json:"from"`
@@ -52,7 +52,7 @@ func (s *Step) run(words ...string) {
 	s.Commands = append(s.Commands, "cotalctl "+strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " "))
 }
 
-// Failed reports whether a step cannot be done, or was done and is not in force.
+// Failed reports whether a step cannot be done, or was done but has not taken effect.
 func (p *Plan) Failed() bool {
 	return slices.ContainsFunc(p.Steps, func(s *Step) bool { return s.State == Failed })
 }
@@ -101,7 +101,7 @@ func Open(choice space.Choice, dir, name string) (*Cut, space.Record, error) {
 	return c, rec, err
 }
 
-// NewPlan looks at the directory and the servers, and changes neither.
+// NewPlan reads the directory and the servers, and changes neither.
 func NewPlan(env *space.Env, req Request) (*Plan, error) {
 	p := &planner{env: env, req: req}
 	if err := p.open(); err != nil {

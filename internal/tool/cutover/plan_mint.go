@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// planMint gives the commands for each profile that had holders. Which new credential replaces which old one is not known.
+// planMint lists the commands for each profile that had users. Which new credential replaces which old one is not known.
 func (p *planner) planMint() error {
 	have, err := p.dir.ListCreds("")
 	if err != nil {

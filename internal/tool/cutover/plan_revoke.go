@@ -107,7 +107,7 @@ func (p *planner) judgeServers() {
 		p.check.say("add the servers that were not asked to --server")
 	}
 	if slices.ContainsFunc(p.plan.Servers, func(s Server) bool { return s.State == Lacking }) {
-		p.check.run("provision space", p.old.Space, p.everywhere()) // this command pushes the account; a second revoke would end the new credentials
+		p.check.run("provision space", p.old.Space, p.everywhere()) // this pushes the account; revoking again would also revoke the new credentials
 	}
 }
 

@@ -73,7 +73,7 @@ func (p *party) export(x inventory.Export) {
 	}
 }
 
-// restriction notes an export whose removal would put its subjects under the terms of a wider one.
+// restriction records an export that restricts part of a wider export. If it is removed, the wider export's settings apply.
 func (p *party) restriction(x inventory.Export, all []inventory.Export) {
 	if slices.ContainsFunc(all, func(o inventory.Export) bool {
 		return o.Kind == x.Kind && o.Subject != x.Subject && subject.Covers(o.Subject, x.Subject) &&

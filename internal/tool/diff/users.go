@@ -112,7 +112,7 @@ func (p *party) limits(l *jwt.UserPermissionLimits) {
 	}
 }
 
-// withoutOwnKey writes {key} for a user's public key, so that the private inbox of a renewed credential is no change.
+// withoutOwnKey writes {key} for a user's public key, so that the private inbox of a renewed credential is not a change.
 func withoutOwnKey(may inventory.Powers, key string) *inventory.Powers {
 	for _, list := range []*[]subject.Entry{&may.Pub.Allow, &may.Pub.Deny, &may.Sub.Allow, &may.Sub.Deny} {
 		*list = slices.Clone(*list)

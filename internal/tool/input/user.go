@@ -101,7 +101,7 @@ func (u *User) Holder() *grantee.Grantee {
 	return u.holder
 }
 
-// Rows returns the ids of the contract's rows that give an entry, as far as they are known.
+// Rows returns the ids of the contract's rows that produce an entry, as far as they are known.
 func (u *User) Rows(g subject.Grant) []string { return u.Holder().Rows[g] }
 
 // Refused returns why every server would refuse the user's login now, or "".

@@ -87,7 +87,7 @@ func (m *Move) export(store backup.Store) error {
 	return m.on(m.From, func(s *space.Space) error { _, err := s.Export(w); return err })
 }
 
-// asCopied removes from the source's inventory the messages that the copy may rightly lack: those that the server wrote itself since, such
+// asCopied removes from the source's inventory the messages that the copy is allowed to lack: those that the server wrote itself since, such
 // as scheduled messages, and memory streams that an old server cannot snapshot. Any other missing message fails the comparison.
 func (m *Move) asCopied(held space.Inventory) error {
 	store, err := backup.Open(m.folder())

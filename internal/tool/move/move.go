@@ -37,7 +37,7 @@ type Move struct {
 	record record
 	unlock func()
 	told   []string
-	shutAt time.Time // zero if another run has shut the source
+	shutAt time.Time // zero if an earlier run closed the source to clients
 }
 
 // Open locks a space's move and reads its progress.

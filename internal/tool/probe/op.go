@@ -26,7 +26,7 @@ type Op struct {
 // Pub is a publish without a reply subject.
 func Pub(to string) Op { return Op{Dir: subject.Pub, Subject: to} }
 
-// Sub is a subscription; queue "" is none.
+// Sub returns a subscription; queue may be "".
 func Sub(to, queue string) Op { return Op{Dir: subject.Sub, Subject: to, Queue: queue} }
 
 func (o Op) String() string {
@@ -74,7 +74,7 @@ const (
 	Refused  Verdict = "refused"
 )
 
-// VerdictOf reads the reply to an operation. An error that is not about permissions is no verdict.
+// VerdictOf reads the reply to an operation. An error that is not about permissions is not a verdict.
 func VerdictOf(op Op, reply raw.Reply) (Verdict, error) {
 	switch {
 	case len(reply.Errs) == 0:

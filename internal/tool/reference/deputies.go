@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// Deputies returns the page that shows, for each topology and profile, where a holder can make the server store data.
+// Deputies returns the page that shows, for each topology and profile, where a user can make the server store data.
 func Deputies(c *contract.Contract) (string, error) {
 	var d document
 	d.heading(1, title(c, "the confused deputy"))
@@ -26,7 +26,7 @@ func Deputies(c *contract.Contract) (string, error) {
 	return d.String(), nil
 }
 
-// deputies writes the stores that the holders of each account reach together, then what each profile reaches.
+// deputies writes the stores that the users of each account reach together, then what each profile reaches.
 func (d *document) deputies(list []audit.Deputy) {
 	stores, free := map[string][]string{}, map[string][]string{}
 	for _, deputy := range list {

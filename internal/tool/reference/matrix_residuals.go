@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// residuals writes what a compromised holder can still do, and which rows allow it.
+// residuals writes what a compromised user can still do, and which rows allow it.
 func (p *matrixPage) residuals() {
 	p.line("What a compromised user with a row can still do, and what limits the damage.")
 	for _, r := range sorted.Values(p.c.Residuals) {

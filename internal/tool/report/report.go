@@ -1,7 +1,7 @@
 // Package report writes one self-contained HTML page that shows who may do what. Start at New in report.go; page/ has the template and
 // scripts.
 //
-// It decides nothing about permissions: package who finds the access, the audit the causes, and package diff what was gained. This package
+// It decides nothing about permissions: whocan finds the access, audit finds the causes, and diff finds what was gained. This package
 // groups users, chooses the words, and carries the [Data] from one report to the next.
 package report
 

@@ -208,7 +208,7 @@ func (v *Screen) remember(w *View) {
 	v.news = v.news[:min(len(v.news), mostNews)]
 }
 
-// standing returns since when a check has had its result. For a result of the first round, the real start is unknown.
+// standing returns the time at which a result got its current status. For a result of the first round, the real start is unknown.
 func (w *View) standing(c doctor.Result) string {
 	switch since := w.history.Since(c); {
 	case since.IsZero():

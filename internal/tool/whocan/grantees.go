@@ -18,7 +18,7 @@ type Holders struct {
 	Op      string     `json:"op"`
 	Subject string     `json:"subject"` // the subject as written in the question
 	Stream  string     `json:"stream"`  // the stream that Subject was resolved to, or ""
-	Holders []*Grantee `json:"holders"` // holders with a grant come first, then sorted by account and name
+	Holders []*Grantee `json:"holders"` // those with a direct grant come first, then sorted by account and name
 	Refused []*Grantee `json:"refused"` // users who have the permission but cannot log in
 	Notes   []string   `json:"notes"`
 	Partial []string   `json:"partial"`
@@ -34,7 +34,7 @@ type Grantee struct {
 	User     string            `json:"user"` // "" for a profile
 	Account  string            `json:"account"`
 	Rows     []string          `json:"rows"`
-	Indirect bool              `json:"indirect"` // true if the holder has access but no direct grant
+	Indirect bool              `json:"indirect"` // true if the user or profile has access but no direct grant
 	Params   map[string]string `json:"params"`   // the parameter values that give the profile access
 	Ways     []Way             `json:"ways"`
 	Files    []string          `json:"files"`

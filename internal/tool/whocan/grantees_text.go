@@ -120,7 +120,7 @@ func writeGrants(s textfmt.Screen, direct []*Grantee, all bool) {
 	}
 }
 
-// writeIndirect names each holder once, under its strongest indirect way.
+// writeIndirect lists each user or profile once, under its strongest kind of indirect access.
 func (a *Holders) writeIndirect(s textfmt.Screen, most int) {
 	groups, width := map[Way][]string{}, 0
 	var order []Way

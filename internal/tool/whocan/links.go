@@ -24,7 +24,7 @@ type link struct {
 	tokens   [][2]int // positions of a wildcard in from and in to
 }
 
-// accounts returns the accounts in force: the newest JWT of each key, and those of configurations.
+// accounts returns the current accounts: the newest JWT of each key, and those of configurations.
 func accounts(s *input.Input) []*inventory.Account {
 	if s.Estate == nil {
 		return nil
@@ -71,7 +71,7 @@ func linksOf(s *input.Input) map[string][]link {
 	return links
 }
 
-// exported reports whether an import can be in force. The exporter is nil where its JWT is not known.
+// exported reports whether an import can be active. The exporter is nil where its JWT is not known.
 func exported(exporter *inventory.Account, in inventory.Import) bool {
 	return exporter == nil || in.JWT == nil || slices.ContainsFunc(exporter.Exports, func(e inventory.Export) bool {
 		return e.Kind == in.Kind && subject.Overlaps(e.Subject, in.Subject) && (e.Public || in.JWT.Token != "")

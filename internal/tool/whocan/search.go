@@ -56,7 +56,7 @@ func searchOf(s *input.Input) *search {
 	return x
 }
 
-// remoteStreams marks the accounts that no configuration gives JetStream, although a server that was not read may.
+// remoteStreams marks the accounts that have no JetStream in any configuration that was read, but may have it on another server.
 func remoteStreams(s *input.Input) map[string]bool {
 	remote := map[string]bool{}
 	for _, a := range accounts(s) {

@@ -16,12 +16,12 @@ type Means uint8
 
 // The means.
 const (
-	Direct    Means = 1 << iota // the holder publishes, subscribes or reads, also through an import or a mapping
-	Selected                    // the holder pulls from a consumer whose filter is in no file
-	Deletes                     // the holder can remove messages, or the stream
-	Changes                     // the holder can change the stream's settings
+	Direct    Means = 1 << iota // the user publishes, subscribes or reads, also through an import or a mapping
+	Selected                    // the user pulls from a consumer whose filter is in no file
+	Deletes                     // the user can remove messages, or the stream
+	Changes                     // the user can change the stream's settings
 	Copies                      // the server acts on the user's behalf
-	Overhears                   // the holder sees what others read
+	Overhears                   // the user sees what others read
 	Elsewhere                   // only if a server outside the files has JetStream
 )
 

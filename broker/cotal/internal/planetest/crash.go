@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// Scenario is an operation that is to be interrupted. It must write the same rows each time: use [Rig.Now] and fixed ids.
+// Scenario is an operation that is to be interrupted. It must write the same entries each time: use [Rig.Now] and fixed ids.
 type Scenario struct {
 	Setup func(testing.TB, *Process) // runs on an empty space; may be nil
 	Do    func(*Process) error       // must use Process.Ctx

@@ -148,7 +148,7 @@ func (r *Rig) Home(resource string) string {
 // Admin returns a client with all permissions in the account of a resource, for setting up tests and inspecting results.
 func (r *Rig) Admin(resource string) nats.JetStreamContext { return r.admins[r.Home(resource)] }
 
-// Now is the planes' clock. It only moves with [Rig.Advance], so that two runs write the same rows.
+// Now is the planes' clock. It only moves with [Rig.Advance], so that two runs write the same entries.
 func (r *Rig) Now() time.Time { return r.began.Add(time.Duration(r.shift.Load())) }
 
 // Advance moves the planes' clock forward.

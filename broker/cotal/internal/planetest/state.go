@@ -26,7 +26,7 @@ func used(name string) bool {
 	return slices.ContainsFunc(slices.Concat(buckets, streams), func(r string) bool { return strings.HasSuffix(name, r+"_"+Space) })
 }
 
-// State is everything that planes have written, except the claim: rows by key, and the entries "TTL <key>", "durable <name>" and "revoked
+// State is everything that planes have written, except the claim: entries by key, plus the keys "TTL <key>", "durable <name>" and "revoked
 // <user key>".
 type State map[string]string
 
@@ -58,7 +58,7 @@ func (r *Rig) State(t testing.TB) State {
 	return s
 }
 
-// Put writes a row directly, bypassing the plane. The values DEL and PURGE write deletion markers.
+// Put writes an entry directly, bypassing the plane. The values DEL and PURGE write deletion markers.
 func (r *Rig) Put(t testing.TB, resource, key, value string) {
 	t.Helper()
 	m := &nats.Msg{Subject: "$KV." + bucket(resource) + "." + key, Data: []byte(value)}
@@ -93,9 +93,9 @@ func (r *Rig) Reset(t testing.TB) {
 	}
 }
 
-// Row decodes a row of a state. An absent one is the zero value.
+// Row decodes an entry of a state. An absent one is the zero value.
 func Row[T any](s State, key string) (v T) {
-	_ = json.Unmarshal([]byte(s[key]), &v) // fails for an absent row
+	_ = json.Unmarshal([]byte(s[key]), &v) // fails for an absent entry
 	return v
 }
 

@@ -18,8 +18,8 @@ const Root = "root"
 type Cred struct {
 	ID       string   `json:"credentialId"`
 	Holder   string   `json:"holderPrincipal"`
-	UID      string   `json:"lifecycleUid"`       // an epcred row stores the instance id here
-	Endpoint string   `json:"endpoint,omitempty"` // set only in an epcred row
+	UID      string   `json:"lifecycleUid"`       // an epcred entry stores the instance id here
+	Endpoint string   `json:"endpoint,omitempty"` // set only in an epcred entry
 	Sources  []string `json:"sourceChain"`        // root, or session.<id>, or handle.<issuerKeyId>.<id> for each link
 	State    string   `json:"state"`
 	Expires  int64    `json:"exp"`
@@ -40,10 +40,10 @@ func (c Cred) Family() Family {
 	return OfLifecycle(c.UID)
 }
 
-// Key is the key of the row.
+// Key is the key of the entry.
 func (c Cred) Key() string { return c.Family().Cred(c.ID) }
 
-// BearerRoot reports whether this is the one row behind all root bearers of an incarnation. It is renewed and has no TTL.
+// BearerRoot reports whether this is the one entry behind all root login tokens of an incarnation. It is renewed and has no TTL.
 func (c Cred) BearerRoot() bool {
 	return slices.Equal(c.Sources, []string{Root}) && c.Static == Static{} && c.Endpoint == ""
 }
@@ -63,7 +63,7 @@ func (c Cred) sources(prefix string) (names []string) {
 	return names
 }
 
-// Validate checks the fields of a row that is to be written.
+// Validate checks the fields of an entry that is to be written.
 func (c Cred) Validate() error {
 	return cmp.Or(need(ep.ValidID(c.ID) && ep.ValidUID(c.UID), "credentialId or lifecycleUid is malformed"),
 		need(c.Endpoint == "" || wire.ValidEndpoint(c.Endpoint), "endpoint is malformed"),
@@ -98,7 +98,7 @@ func (c Cred) follows(old Cred) error {
 
 // BySource is bysrc.<issuerKeyId>.<id>.<lifecycleUid>.<credentialId>.
 type BySource struct {
-	Cred string `json:"cred"` // the key of the credential's row
+	Cred string `json:"cred"` // the key of the credential's entry
 }
 
 func (b BySource) valid(key string) error {

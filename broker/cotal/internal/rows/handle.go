@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Signer is the row signer.<keyId>.spec, a trust anchor.
+// Signer is the entry signer.<keyId>.spec, a trust anchor.
 type Signer struct {
 	KeyID     string          `json:"keyId"`
 	PublicKey string          `json:"publicKey"`
@@ -20,7 +20,7 @@ type Signer struct {
 
 func (s Signer) valid(key string) error { return at(key, "signer."+s.KeyID+".spec") }
 
-// Anchor parses the row as verifiers do.
+// Anchor parses the entry as verifiers do.
 func (s Signer) Anchor() (*wire.Anchor, error) {
 	data, err := json.Marshal(s)
 	if err != nil {
@@ -52,7 +52,7 @@ func (h Handle) valid(key string) error {
 	return at(key, "handle."+parsed.Issuer+"."+parsed.ID+".spec")
 }
 
-// Status is the .status row of a signer or a handle.
+// Status is the .status entry of a signer or a handle.
 type Status struct {
 	State string `json:"state"`
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/cotalctl/cotalctl/broker/ledger"
 )
 
-// Value is the value of a row of some family.
+// Value is the value of an entry of some family.
 type Value interface{ valid(key string) error }
 
-// Parse decodes a stored row, rejects unknown and missing fields, and checks the row against its key. Its error wraps [ledger.ErrCorrupt].
+// Parse decodes a stored entry, rejects unknown and missing fields, and checks the entry against its key. Its error wraps [ledger.ErrCorrupt].
 func Parse[T Value](r ledger.Row) (T, error) {
 	v, err := parse[T](r.Key, r.Value)
 	if err != nil {

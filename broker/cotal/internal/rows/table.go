@@ -1,10 +1,10 @@
-// Package rows defines what the authority plane stores: the key, the schema and the allowed state changes of each kind of row. table.go
+// Package rows defines what the authority plane stores: the key, the schema and the allowed state changes of each kind of entry. table.go
 // lists them all. Times are Unix seconds unless a field says otherwise.
 package rows
 
 import "github.com/cotalctl/cotalctl/broker/ledger"
 
-// States of rows.
+// States of entries.
 const (
 	Active     = "active"
 	Revoked    = "revoked"
@@ -71,7 +71,7 @@ func Auth() ledger.Table {
 	}
 }
 
-// Records is the table of the plane's rows in the records bucket.
+// Records is the table of the plane's entries in the records bucket.
 func Records() ledger.Table {
 	headMoves := moves{Active: {Active, Retiring}, Retiring: {Retired}, Retired: {Active}}
 	return ledger.Table{

@@ -45,7 +45,7 @@ func (c *BatchCmd) Run(a *app.App) error {
 	// Heap ballast: the live heap is so small that GC would take a fifth of the time. The pages are never touched, so they cost no memory.
 	defer runtime.KeepAlive(make([]byte, 64<<20))
 	notes := &batchNotes{to: a.Stderr, line: app.ProgressOf(a.Stderr, os.Getenv)}
-	// It discards the output of the single commands.
+	// quiet discards the output of the individual commands.
 	quiet := &app.App{Ctx: a.Ctx, Stdout: io.Discard, Stderr: notes, Now: a.Now, Rand: a.Rand, Files: a.Files, Given: a.Given, Plane: a.Plane}
 	r := &batchRun{BatchCmd: c, app: quiet, shared: space.NewBatch(quiet.Env()), report: &batch.Report{Out: a.Stdout}}
 	defer r.shared.Rest()

@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	holdersAtOnce  = 500         // most lines whose credentials are written together
-	mostRemembered = 100_000     // most files and spaces remembered while reading standard input
+	holdersAtOnce  = 500         // maximum number of lines whose credentials are written together
+	mostRemembered = 100_000     // maximum number of files and spaces remembered while reading standard input
 	rememberTime   = time.Minute // how long contracts and the doctor's results are cached
 )
 

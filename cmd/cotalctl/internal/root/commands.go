@@ -28,8 +28,8 @@ import (
 // cli lists the commands. Each is in the file of its name. The help and the manual page are made from the tags:
 //
 //   - group is the heading under which cotalctl --help lists the command.
-//   - brief is its text there. A group without these texts takes a line or two of names.
-//   - next, on every command that runs, lists the commands with which its help ends.
+//   - brief is the command's short description in that list. A group without descriptions is shown as a line or two of names.
+//   - next, on every command that runs, lists the commands that the end of its help suggests.
 type cli struct {
 	Matrix    policycmd.MatrixCmd   `cmd:"" group:"Provision, check, mint" brief:"check or show a contract" help:"Check a policy or contract, or show its rows."`
 	Provision spacecmd.ProvisionCmd `cmd:"" group:"Provision, check, mint" brief:"create accounts and streams" help:"Create or verify a space, or what one principal or endpoint owns in it."`

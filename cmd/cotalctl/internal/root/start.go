@@ -21,8 +21,8 @@ import (
 
 const (
 	localSpaceDir = ".cotal"
-	maxOpened     = 200 // most files that start opens, so that it is quick in any folder
-	maxNamed      = 3   // most files named on one line
+	maxOpened     = 200 // maximum number of files that start opens, so that it is quick in any folder
+	maxNamed      = 3   // maximum number of files named on one line
 )
 
 // folder is what the working directory holds. Subfolders are not searched.

@@ -56,7 +56,7 @@ type Plan struct {
 	Notes    []string  `json:"notes"`
 	Settings []Setting `json:"settings"` // edits that the user must make; filled once the keys are stored
 	Applied  bool      `json:"applied"`
-	Servers  []string  `json:"servers"` // the servers on which the callout is in force
+	Servers  []string  `json:"servers"` // the servers on which the callout is active
 }
 
 // Setting is text for a server configuration.

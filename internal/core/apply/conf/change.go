@@ -60,7 +60,7 @@ func (r *rollout) planChange() error {
 	return err
 }
 
-// keptVariables returns the variables that apply's own login refers to only to keep them in use. That login is the first entry of a
+// keptVariables returns the variables that apply's own login mentions only so that they stay in use. That login is the first entry of a
 // section.
 func (r *rollout) keptVariables() map[place][]string {
 	kept := map[place][]string{}

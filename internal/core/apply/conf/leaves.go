@@ -14,7 +14,7 @@ import (
 
 const connections = "$SYS.REQ.ACCOUNT.PING.CONNZ"
 
-// staleLeaf is a login of leaf nodes that was changed or ended. A reload checks clients again, but a leaf node keeps its connection
+// staleLeaf is a leaf node login that was changed or revoked. A reload checks clients again, but a leaf node keeps its connection
 // and its old grants.
 type staleLeaf struct {
 	User    string    `json:"user"`

@@ -43,11 +43,11 @@ type record struct {
 	Files    []string          `json:"files"`    // files that contain sections, relative to the configuration's folder
 	Sections map[string]string `json:"sections"` // checksums, by place
 	Logins   map[string]*login `json:"logins"`   // keyed by user name
-	Ended    []*login          `json:"ended"`    // ended logins whose secret files still have to be removed
+	Ended    []*login          `json:"ended"`    // revoked logins whose secret files still have to be removed
 
 	Stale map[string]staleLeaf `json:"stale"` // keyed by public key or user name
 
-	Leaving []login `json:"leaving,omitempty"` // logins that this revision ends; kept only until the sections are written
+	Leaving []login `json:"leaving,omitempty"` // logins that this revision revokes; kept only until the sections are written
 	Reached bool    `json:"reached,omitempty"` // a server has answered in some run
 	Deletes bool    `json:"deletes,omitempty"` // apply's own login may delete consumers, until the sections change again
 }
@@ -74,7 +74,7 @@ type login struct {
 type oldKey struct {
 	ID      string `json:"id"`
 	Expires int64  `json:"expires"`
-	Ends    int64  `json:"ends"` // 0 until the new key is in force and in its file
+	Ends    int64  `json:"ends"` // 0 until the servers accept the new key and its file is written
 }
 
 func (l *login) profile() string {

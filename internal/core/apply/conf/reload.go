@@ -34,7 +34,7 @@ func (r *rollout) signal(signal syscall.Signal) bool {
 	return false
 }
 
-// reload has the servers read the configuration, and waits until all show its digest or the time is over.
+// reload makes the servers read the configuration again, and waits until all show its digest or the wait times out.
 func (r *rollout) reload() error {
 	if r.Offline || r.change == nil && len(r.lacking()) == 0 && !r.unreached {
 		return nil

@@ -114,7 +114,7 @@ func (r *rollout) planFiles() error {
 }
 
 // deliver writes the secret files and removes the secrets from the record. A renewed key replaces a working one, so its file waits until
-// every server accepts it. The file of an ended login stays until one server accepts the new login.
+// every server accepts it. The file of a revoked login stays until one server accepts the new login.
 func (r *rollout) deliver() error {
 	inForce := len(r.servers) > 0 && len(r.lacking()) == 0
 	unloaded := (r.unreached || len(r.servers) > 0) && r.serverThat(func(s server) bool { return s.holds }) == ""
@@ -143,7 +143,7 @@ func (r *rollout) deliver() error {
 	return target.InTurn(r.step("credentials"), r.removeEnded, r.writeRecord)
 }
 
-// removeEnded removes the files that still hold the secret of an ended login. It keeps a file whose key the user now lists as its own.
+// removeEnded removes the files that still hold the secret of a revoked login. It keeps a file whose key the user now lists as its own.
 func (r *rollout) removeEnded() error {
 	var waiting []*login
 	for _, l := range r.rec.Ended {

@@ -160,7 +160,7 @@ func (r *rollout) surveyServer(address string) server {
 	return s
 }
 
-// readName reads the name of a server that refuses the tool's login. If that fails, its URL names it.
+// readName reads the name of a server that refuses apply's own login. If that fails, the server's URL serves as its name.
 func (r *rollout) readName(s server) server {
 	ctx, cancel := context.WithTimeout(r.Context, r.Timeout)
 	defer cancel()
@@ -268,7 +268,7 @@ func (r *rollout) lacking() (names []string) {
 	return names
 }
 
-// counted reports whether the servers that were found are known to be all.
+// counted reports whether the list of servers that were found is known to be complete.
 func (r *rollout) counted() bool {
 	cluster := r.conf.Root.Get("cluster")
 	return r.Servers > 0 ||

@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
-// compareStores adds to the plan of the stores how the server at a URL differs. Accounts without stores are not asked: they may lack
+// compareStores plans the changes to streams and buckets on the server at a URL. It skips accounts without stores, which may lack
 // JetStream.
 func (r *rollout) compareStores(url string) error {
 	space := &provision.Space{Contract: r.Policy, Topology: r.topology, Name: r.Policy.Name, Replicas: 1, Servers: len(r.servers),
@@ -85,7 +85,7 @@ func (r *rollout) planStores() (err error) {
 	return nil
 }
 
-// storesFailed wraps a stream or bucket error with the names of the servers on which the logins are already in force.
+// storesFailed wraps a stream or bucket error with the names of the servers that have already loaded the logins.
 func (r *rollout) storesFailed(err error) error {
 	if unmet := r.checkServers(); unmet != nil {
 		r.printLine("! streams and buckets: " + err.Error())
@@ -134,7 +134,7 @@ func (r *rollout) applyShownStores(url string) error {
 		return exit.Refused(fmt.Errorf("%s cannot be applied", apply.Names(refused)), "the lines with ! say why")
 	}
 	postponed := r.stores.Postpone(news.With(apply.Change, apply.Repair, apply.Deletes, apply.Widens))
-	postponed = sorted.Set(postponed, news.With(apply.Deletes)) // and consumers to delete
+	postponed = sorted.Set(postponed, news.With(apply.Deletes)) // also postpone newly found deletions of consumers
 	if err = r.stores.Apply(); len(postponed) == 0 {
 		return err
 	} else if err != nil { // a new stream may need subjects that a postponed change frees

@@ -28,7 +28,7 @@ func copyAttributes(from, to string) error {
 	return nil
 }
 
-// signalServer reports whether the process is a nats-server on this configuration and took the signal. A pid file may be stale or
+// signalServer reports whether the process is a nats-server on this configuration and was signaled. A pid file may be stale or
 // come from a container, and SIGHUP ends most other programs.
 func signalServer(pid int, config string, signal syscall.Signal) bool {
 	process, err := os.FindProcess(pid) // keeps a handle, so the pid cannot be reused after the check

@@ -50,7 +50,7 @@ func (r *rollout) planUsers() error {
 	return nil
 }
 
-// removeUnlisted ends the logins of users that the policy no longer lists. Users removed by hand stay on record, so that an older version
+// removeUnlisted revokes the logins of users that the policy no longer lists. Users removed by hand stay on record, so that an older version
 // of the policy cannot readmit them.
 func (r *rollout) removeUnlisted() {
 	listed, before, gone := map[string]bool{}, 0, 0
@@ -155,7 +155,7 @@ func (r *rollout) create(u contract.User) error {
 	return nil
 }
 
-// lifetime is in seconds, and 0 for a login that does not expire.
+// lifetime returns a login's lifetime in seconds, or 0 for a login that does not expire.
 func (r *rollout) lifetime(l *login) int64 {
 	if l.file() == "" || slices.Contains(r.Without, expiresKey) {
 		return 0
@@ -163,7 +163,7 @@ func (r *rollout) lifetime(l *login) int64 {
 	return int64(r.Policy.Profiles[l.profile()].Lifetime.Default.Seconds())
 }
 
-// planExpiry renews a key in two runs: the first adds a new key and announces when the old one ends, and a later run removes the old key. A
+// planExpiry renews a key in two runs: the first adds a new key and announces when the old one expires, and a later run removes it. A
 // user name has only one password, so passwords are replaced only by --renew.
 func (r *rollout) planExpiry(l *login) error {
 	life := r.lifetime(l)

@@ -73,7 +73,7 @@ func (r *Planner) WriteFiles() error {
 	return nil
 }
 
-// RemoveEndedFiles removes the files that still hold an ended credential.
+// RemoveEndedFiles removes the files that still contain a revoked credential.
 func (r *Planner) RemoveEndedFiles() error {
 	var errs []error
 	for _, ended := range r.Roster.Ended {

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// PlanProfiles decides which scoped keys the policy keeps, gets and loses, and which credentials end.
+// PlanProfiles decides which scoped keys the policy keeps, gets and loses, and which credentials stop working.
 func (r *Planner) PlanProfiles() error {
 	for _, item := range r.Diff {
 		if item.Kind == apply.KindProfile && item.Mark == apply.Remove && item.Text == "" {

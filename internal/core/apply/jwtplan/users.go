@@ -69,7 +69,7 @@ func (p *userPlan) reviewRoster() {
 		switch {
 		case m.Revoked || p.Accounts[newest.Account].Revokes(newest):
 			m.Revoked, p.barred[newest.User] = true, name
-		case p.outdated[newest.User] && p.Req.Policy.Users == nil: // otherwise a later run would take it for revoked by hand
+		case p.outdated[newest.User] && p.Req.Policy.Users == nil: // otherwise a later run would assume that it was revoked by hand
 			p.Roster.End(name)
 		case slices.ContainsFunc(p.Plan.Reissue, func(r apply.Reissue) bool { return r.Profile == newest.Profile && !r.Ended }):
 			m.Digest = ""
@@ -81,7 +81,7 @@ func (p *userPlan) say(mark string, effect apply.Effect, name, text string) {
 	p.items = append(p.items, apply.Item{Mark: mark, Kind: apply.KindUser, Name: name, Text: text, Effect: effect})
 }
 
-// takeOff ends a user's credentials. If they may have leaked, they stay ended even if the run is killed.
+// takeOff marks a user's credentials for revocation. If they may have leaked, the mark stays even if the run is killed.
 func (p *userPlan) takeOff(name string) {
 	if p.Altered[name] || slices.Contains(p.Req.Renew, name) || slices.Contains(p.Req.Renew, p.Roster.Users[name].Newest().Profile) {
 		p.Roster.End(name)
@@ -180,7 +180,7 @@ func (p *userPlan) whyRenewed(u contract.User, m *keydir.Member) string {
 	return ""
 }
 
-// revokeEnded revokes every ended credential that its account still admits, also those that a killed run left.
+// revokeEnded revokes every credential in Roster.Ended that its account still admits, including those that a killed run left.
 func (p *userPlan) revokeEnded() {
 	ended := slices.Clone(p.Roster.Ended)
 	for _, m := range sorted.Values(p.Roster.Users) {

@@ -163,7 +163,7 @@ func (r *calloutRollout) Apply() error {
 	return r.callout.Commit(r.own.stored.Subject, key, record, func() error { return target.InTurn(r.writeAccounts, r.push) })
 }
 
-// makeOwn stores the callout's account without a part, because the files of the service name it.
+// makeOwn creates the callout's account, still without its part, because the service's files must refer to the account.
 func (r *calloutRollout) makeOwn(operator string) error {
 	if r.own != nil {
 		return nil

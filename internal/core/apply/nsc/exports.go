@@ -22,7 +22,7 @@ func (r *rollout) planExports(a *account) error {
 		same := func(e *jwt.Export) bool { return e != nil && e.Name == name && e.Type == x.Kind }
 		if x.From == a.role && !slices.ContainsFunc(a.part.Exports, same) {
 			export := &jwt.Export{Name: name, Subject: x.Subject, Type: x.Kind, TokenReq: true}
-			if i := slices.IndexFunc(a.stored.Exports, same); i >= 0 { // an importer that was revoked by hand stays out
+			if i := slices.IndexFunc(a.stored.Exports, same); i >= 0 { // an importer that was revoked by hand stays revoked
 				export.Revocations = a.stored.Exports[i].Revocations
 			}
 			if len(export.Revocations) > 0 {

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
-// Search is where a store may be. Store and Keys are "" unless the user named them.
+// Search says where to look for an nsc store. Store and Keys are "" unless the user named them.
 type Search struct {
 	Store, Keys   string
 	Home, WorkDir string

@@ -134,7 +134,7 @@ func (r *rollout) planScopes(a *account) error {
 	return r.countReconnects(a, changed)
 }
 
-// plainKey returns a key without a scope that may sign for an account and whose seed is at hand, or "".
+// plainKey returns a key without a scope that may sign for an account and whose seed is in the key store, or "".
 func (r *rollout) plainKey(v version) string {
 	keys := slices.DeleteFunc(sorted.Keys(v.SigningKeys), func(key string) bool {
 		return v.SigningKeys[key] != nil || slices.Contains(sorted.Values(r.rec.Keys), key)
@@ -166,7 +166,7 @@ func (r *rollout) signer(id jwtplan.SignerID) (*jwtplan.Signer, error) {
 	return &jwtplan.Signer{Issuer: issuer, Revoked: a.next.Revocations}, err
 }
 
-// checkSeeds proves that every order can be signed, before an old credential is ended.
+// checkSeeds proves that every order can be signed, before an old credential is revoked.
 func (r *rollout) checkSeeds() error {
 	tried := map[jwtplan.SignerID]bool{}
 	for n, o := range r.Orders {

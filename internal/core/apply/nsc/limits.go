@@ -26,7 +26,7 @@ func (r *rollout) checkLimits(a *account) {
 	}
 	const jetStream = "--js-disk-storage -1 --js-mem-storage -1"
 	limits := a.stored.Limits
-	if target.HasStores(r.Req.Policy, a.role) && !limits.IsJSEnabled() { // about the streams, so that it blocks no revocation
+	if target.HasStores(r.Req.Policy, a.role) && !limits.IsJSEnabled() { // reported as a stream problem, so that it blocks no revocation
 		r.Plan().Warn(apply.Refused, apply.KindStream, a.name,
 			"refused: it has no JetStream, which streams and buckets need: nsc edit account "+show.Arg(a.name)+" "+jetStream)
 	}

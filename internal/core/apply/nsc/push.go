@@ -99,7 +99,7 @@ func (r *rollout) await(a *account) (err error) {
 	}
 }
 
-// proveInForce names in the plan the servers that enforce all accounts, and fails if there are others.
+// proveInForce adds to the plan the servers that enforce the new version of every account, and fails if any server does not.
 func (r *rollout) proveInForce(what, command string) error {
 	s, plan := r.servers, r.Plan()
 	var lacking []string

@@ -130,7 +130,7 @@ func (r *rollout) checkRoom() error {
 	return nil
 }
 
-// begin records whose credentials end, and stores the new seeds.
+// begin records which credentials are to be revoked, and stores the new seeds.
 func (r *rollout) begin() error {
 	for _, o := range r.Orders {
 		delete(r.rec.Filed, o.Name)

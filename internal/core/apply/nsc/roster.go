@@ -78,7 +78,7 @@ func (r *rollout) connected(a *account) (users []keydir.Issued) {
 	return users
 }
 
-// endUnrecorded ends a credential that apply issued but the record lacks. A user revoked by hand stays revoked. If the credential is filed
+// endUnrecorded revokes a credential that apply issued but the record lacks. A user revoked by hand stays revoked. If its JWT is
 // in the store, a revocation of the recorded credential is attributed to a later apply instead.
 func (r *rollout) endUnrecorded(i keydir.Issued, filed bool) {
 	const text = "has a credential of this policy that " + recordFile + " lacks"

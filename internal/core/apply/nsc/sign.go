@@ -24,7 +24,7 @@ const (
 	changeSchema = "cotalctl/nsc-change/v1"
 )
 
-// change is the file that goes to the holder of an offline operator key, and comes back signed.
+// change is the file that goes to the person who has the offline operator key, and comes back signed.
 type change struct {
 	Schema   string          `json:"schema"`
 	Accounts []accountChange `json:"accounts"`
@@ -53,7 +53,7 @@ func signersOf(operator *jwt.OperatorClaims) []string {
 	return append(slices.Clone(operator.SigningKeys), operator.Subject)
 }
 
-// operatorKey prefers the key that signed an account last, which the servers are known to trust. It is "" if no seed is at hand.
+// operatorKey prefers the key that signed an account last, which the servers are known to trust. It is "" if no seed is available.
 func (r *rollout) operatorKey(a *account) string {
 	signers := signersOf(r.operator)
 	if slices.Contains(signers, a.stored.Issuer) {
@@ -105,7 +105,7 @@ func (r *rollout) takeSigned() error {
 	if why == "" {
 		return nil
 	}
-	if r.rec, err = readRecord(r.state); err != nil { // discard this run's edits: no credential may end before the change is signed
+	if r.rec, err = readRecord(r.state); err != nil { // discard this run's edits: no credential may be revoked before the change is signed
 		return err
 	}
 	maps.DeleteFunc(r.seeds, func(public string, _ []byte) bool { return !r.Recorded(public) })
@@ -158,7 +158,7 @@ func Sign(path string, seed, operatorJWT []byte, now time.Time) (review []string
 	return review, append(text, '\n'), err
 }
 
-// holderKeys returns the key to sign with, and the keys whose signature the holder trusts.
+// holderKeys returns the key to sign with, and the keys whose signatures its owner trusts.
 func holderKeys(seed, operatorJWT []byte) (nkeys.KeyPair, []string, error) {
 	key, err := nkeys.ParseDecoratedNKey(plainText(seed))
 	if err != nil || nkeys.CompatibleKeyPair(key, nkeys.PrefixByteOperator) != nil {

@@ -18,7 +18,7 @@ type Policy struct {
 	NoServer string            // the last line of a run that reached no server
 	Wrote    func(*apply.Plan) // called when credentials may have been written
 
-	// Revokes is set if the run ended before it applied anything, and would have ended credentials.
+	// Revokes is set if the run stopped before it applied anything, and would have revoked credentials.
 	Revokes bool
 }
 
@@ -43,7 +43,7 @@ func Check(req *target.Request, adopt []string) (err error) {
 	return apply.Audit(req.Policy, req.Now())
 }
 
-// Run puts a checked policy into force. The plan is nil if none could be made.
+// Run applies a policy that has passed Check. The plan is nil if none could be made.
 func (p *Policy) Run(req target.Request) (*apply.Plan, error) {
 	return run(p.Options, func(planOnly bool, confirmed *apply.Plan) (*apply.Plan, error) {
 		req.PlanOnly = planOnly

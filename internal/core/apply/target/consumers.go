@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// consumer is a consumer on a server, as the policy judges it.
+// consumer is a consumer on a server, with the result of checking it against the policy.
 type consumer struct {
 	resources.Existing
 	info         provision.ConsumerInfo
@@ -22,7 +22,7 @@ type consumer struct {
 	stream, name string
 	named        bool       // a line of the policy names it
 	ours         bool       // apply or a user of the policy made it
-	excess       string     // why it is in the way of the policy, or ""
+	excess       string     // how it violates the policy, or ""
 	deletable    bool       // it is ours, and apply would not have to make it again
 	madeUnder    []*version // the versions that explain the excess, or an excess that may return
 }
@@ -32,8 +32,8 @@ func (c *consumer) id() string { return c.stream + "/" + c.name }
 // key identifies the consumer in the history. A client that changes the filters does so under its new grants.
 func (c *consumer) key() string { return fmt.Sprint(c.id(), c.Config.Filters()) }
 
-// madeUnmarked reports whether a release without marks made a consumer: the last policy whose consumers were made declares it with
-// exactly its settings, and no run has seen that somebody else made it.
+// madeUnmarked reports whether apply made a consumer before consumers had marks: the last policy whose consumers were made declares it with
+// exactly its settings, and no run has seen that another client made it.
 func (s *Stores) madeUnmarked(id string, actual resources.Config) bool {
 	last := s.old
 	if i := slices.IndexFunc(s.history.Versions, (*version).unchecked); i >= 0 {
@@ -45,8 +45,8 @@ func (s *Stores) madeUnmarked(id string, actual resources.Config) bool {
 		})
 }
 
-// readConsumers judges the consumers of the streams that the policy's users can or could read. The consumers in planned, by account and
-// name, are judged as the plan leaves them.
+// readConsumers checks the consumers of the streams that the policy's users can or could read. The consumers in planned, by account and
+// name, are checked as they will be after the run.
 func (s *Stores) readConsumers(planned map[[2]string]*provision.Durable) {
 	s.Plan.Items = slices.DeleteFunc(s.Plan.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet && i.Kind == apply.KindConsumer })
 	s.consumers, s.blind = nil, false
@@ -73,7 +73,7 @@ func (s *Stores) readConsumers(planned map[[2]string]*provision.Durable) {
 	}
 }
 
-// judge finds out whether a consumer is in the way, and whether apply may delete it.
+// judge finds out whether a consumer violates the policy, and whether apply may delete it.
 func (s *Stores) judge(c *consumer, holdsOthers func() bool) {
 	versions := slices.DeleteFunc(slices.Clone(s.history.Versions), func(v *version) bool {
 		return v.shape == nil || !v.unchecked() && !slices.Contains(v.Suspects, c.key())
@@ -135,7 +135,7 @@ func (c *consumer) deletion(why string) apply.Item {
 	return item
 }
 
-// report adds the consumers that are in the way to the plan. With deleting, it plans to delete those that it may.
+// report adds to the plan the consumers that violate the policy. If deleting is true, it plans to delete those that apply may delete.
 func (s *Stores) report(deleting bool) {
 	var items []apply.Item
 	for _, c := range s.consumers {
@@ -218,7 +218,7 @@ func (s *Stores) checkLimits() {
 	}
 }
 
-// deleteExcess deletes the consumers in the way that it may. One that takes messages with it must have been in the plan.
+// deleteExcess deletes the deletable consumers that violate the policy. It skips a deletion that loses messages, unless the plan showed it.
 func (s *Stores) deleteExcess() error {
 	announced := s.Plan.With(apply.Deletes)
 	var deleted []apply.Item
@@ -237,7 +237,7 @@ func (s *Stores) deleteExcess() error {
 	return nil
 }
 
-// remember keeps of the history only what the consumers that are or may get in the way still need, so that a later run finds them again.
+// remember trims the history to what a later run needs to find the consumers that violate the policy, or may come to violate it.
 func (s *Stores) remember() error {
 	h := &history{Schema: historySchema}
 	for _, v := range s.history.Versions {

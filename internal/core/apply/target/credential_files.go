@@ -41,7 +41,7 @@ func (o Out) Occupied(user string) apply.Item {
 		Text: "refused: the file in " + string(o) + " was not written for this policy; move it away, or use --out"}
 }
 
-// Prepare makes the directory, and proves that it takes a file before an old credential is ended.
+// Prepare makes the directory, and checks that a file can be written there before any old credential is revoked.
 func (o Out) Prepare() error {
 	const ignored = "*.creds\n*.nk\n*.password\n.*.tmp\n"
 	probe, keep := o.Path(".probe.tmp"), false

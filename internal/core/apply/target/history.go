@@ -26,7 +26,7 @@ type history struct {
 	Schema   string     `json:"schema"`
 	Versions []*version `json:"versions"` // replaced versions of the policy, the oldest first
 	Foreign  []string   `json:"foreign"`  // consumers that the policy declares, but that apply did not make
-	Own      []string   `json:"own"`      // consumers in the way that a run has found to be the policy's, each with its filters
+	Own      []string   `json:"own"`      // the policy's own consumers that violate it, each with its filters
 
 	applied []byte // the policy as last applied
 }
@@ -34,11 +34,11 @@ type history struct {
 // version is a replaced version of the policy.
 type version struct {
 	Text []byte `json:"policy"` // nil stands for the time before the first run
-	// Suspects are the consumers that may have been made under a grant of this version that has since ended, each with its
-	// filters. It is nil until a run has looked, and any consumer may then be one.
+	// Suspects are the consumers that may have been made under a grant of this version that was later removed, each with its
+	// filters. It is nil until a run has checked the consumers; until then, every consumer is a suspect.
 	Suspects []string `json:"suspects"`
 
-	shape *resources.Space // nil if Text is
+	shape *resources.Space // nil if Text is nil
 }
 
 func (v *version) unchecked() bool { return v.Suspects == nil }

@@ -127,7 +127,7 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	return s.req.Context.Err()
 }
 
-// Refuse returns err, which keeps the stores from being changed. If the plan is urgent, it becomes an item instead.
+// Refuse handles an error that prevents changes to the stores. It returns err, or adds it to the plan as an item if the plan is urgent.
 func (s *Stores) Refuse(err error) error {
 	if err == nil || !s.Plan.Urgent() || s.req.Context.Err() != nil {
 		return err
@@ -191,7 +191,7 @@ func (s *Stores) Conclude() error {
 	return exit.Refused(fmt.Errorf("the grants are applied, but the policy is not enforced for %s", apply.Names(s.Plan.With(apply.Unmet))), hint)
 }
 
-// settleConsumers looks at the consumers again after a change, deletes those that it is told to, and updates the history.
+// settleConsumers checks the consumers again after a change, deletes those that violate the policy if asked to, and updates the history.
 func (s *Stores) settleConsumers() (err error) {
 	if s.steps == nil || s.req.PlanOnly {
 		return nil
@@ -235,7 +235,7 @@ func (s *Stores) describe() {
 		case a.Action == provision.Update && a.Durable.Ownership == provision.Adopted:
 			item.Mark, item.Text = apply.Add, strings.Join(append([]string{"adopted"}, a.Diff...), ", ")
 			s.Plan.Add(item)
-		case a.Action == provision.Update && len(a.Diff) > 0: // without a difference it only gets its mark, along with other work
+		case a.Action == provision.Update && len(a.Diff) > 0: // an update that only adds the mark is not listed; it runs with other work
 			if len(s.diff) == 0 {
 				item.Effect = apply.Repair
 			}

@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// Target is a place that a policy can be put into.
+// Target is a place that a policy can be applied to.
 type Target interface {
 	// Home is the folder that holds one State for each policy. It need not exist.
 	Home() string
@@ -37,7 +37,7 @@ type Rollout interface {
 	Close()
 }
 
-// Request asks for a policy to be put into force.
+// Request asks for a policy to be applied.
 type Request struct {
 	Policy    *contract.Contract
 	Text      []byte   // the source of Policy
@@ -48,7 +48,7 @@ type Request struct {
 	Force     bool     // also renew users revoked by hand when Renew names their profile, and recreate lost records
 	PlanOnly  bool     // nothing may be written
 
-	DeleteConsumers bool // delete the consumers that are in the way, unless they may be another program's
+	DeleteConsumers bool // delete the consumers that violate the policy, unless they may be another program's
 
 	Server  string        // comma-separated URLs; "" uses the target's default
 	Servers int           // expected number of servers; 0 if not given

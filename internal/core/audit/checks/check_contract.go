@@ -73,7 +73,7 @@ func looserLimits(ctx *Context, u *inventory.User) []Hit {
 			Was: "is not held to the source_networks of profile " + p.Name}))
 }
 
-// withoutRow lists the allow entries that no row gives.
+// withoutRow lists the allow entries that no row grants.
 func (s *Set) withoutRow() []subject.Grant {
 	return slice.Filter(slices.Collect(s.Written()), func(g subject.Grant) bool { return !g.Deny && len(s.Rows[g]) == 0 })
 }

@@ -131,7 +131,7 @@ func wholeStreams(s *Set) []Hit {
 	), s.bypassedDenies("DIRECT.GET", 1))
 }
 
-// bucketConsumers finds consumers whose filter is a whole bucket. It skips entries that a row of the contract gives on purpose.
+// bucketConsumers finds consumers whose filter is a whole bucket. It skips entries that a row of the contract grants on purpose.
 func bucketConsumers(s *Set) (hits []Hit) {
 	for _, r := range s.requests {
 		if r.verb != "CONSUMER.CREATE" || len(s.Rows[r.Grant]) > 0 {

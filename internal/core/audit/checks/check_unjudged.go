@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// Unjudged is the code for input that could not be judged. It cannot be waived.
+// Unjudged is the code for input that could not be audited. It cannot be waived.
 const Unjudged = "A013"
 
 var unjudgedChecks = []*Check{{

@@ -65,7 +65,7 @@ type Hit struct {
 	LocksOut bool          // the server now refuses every login of the user, for a reason other than Ended
 	OffHours bool          // LocksOut is true only because it is outside the user's login hours
 	NoLogin  bool          // the client port admits every client, without a login or a certificate
-	Headline string        // first sentence of the report; set for a Door check or a server that was not judged
+	Headline string        // first sentence of the report; set for a Door check or a server that was not audited
 
 	// If these fields are empty, they are taken from the check and from the thing that was checked.
 	Code, Severity, Fix, Cite, Brief string

@@ -18,7 +18,7 @@ type Set struct {
 	requests []request       // the server grants that reach the JetStream API
 }
 
-// RunSet runs all checks that have a Set function on the permissions of a holder.
+// RunSet runs all checks that have a Set function on the permissions of a grantee.
 func RunSet(h *grantee.Grantee) (hits []Hit) {
 	s := newSet(h)
 	for _, c := range All {

@@ -12,7 +12,7 @@ import (
 )
 
 // inherent lists, for each key of a policy, the checks that its documented grants always trigger. The author cannot avoid these findings,
-// so they are not reported. The table does not apply to long-form rows or to entries that no row gives.
+// so they are not reported. The table does not apply to long-form rows or to entries that no row grants.
 var inherent = map[string][]string{
 	"consume": {"A014", "A018", "A019"},
 	"read":    {"A014", "A016", "A017", "A018", "A021"},
@@ -67,7 +67,7 @@ func (s *Set) isInherent(hit Hit) bool {
 	return s.fromKeys(hit, keys...)
 }
 
-// fromKeys reports whether one of the policy keys gives the hit's entry, and no long-form row also gives it.
+// fromKeys reports whether one of the policy keys grants the hit's entry, and no long-form row also grants it.
 func (s *Set) fromKeys(hit Hit, keys ...string) (found bool) {
 	for _, id := range hit.Rows {
 		row := s.Contract.Row[id]
@@ -79,7 +79,7 @@ func (s *Set) fromKeys(hit Hit, keys ...string) (found bool) {
 	return found
 }
 
-// policyLine returns the position of the policy line that gives an entry. It is zero if the contract is not a policy.
+// policyLine returns the position of the policy line that grants an entry. It is zero if the contract is not a policy.
 func (s *Set) policyLine(g subject.Grant) problem.Pos {
 	if rows := s.Rows[g]; s.Contract.IsPolicy() && len(rows) > 0 && s.Contract.Row[rows[0]] != nil {
 		return s.Contract.Row[rows[0]].Pos

@@ -94,10 +94,10 @@ func (c *Contract) subjectsOf(a *inventory.Account) []subject.Pattern {
 	return subjects
 }
 
-// MaxSpaces limits the number of spaces in which one credential is judged. A real credential names one.
+// MaxSpaces limits the number of spaces in which one credential is checked. A real credential names one.
 const MaxSpaces = 16
 
-// findSpaces finds the space that a holder states and the spaces that its entries name. A holder that names none is judged in the sample
+// findSpaces finds the space that a grantee states and the spaces that its entries name. A grantee that names none is checked in the sample
 // space, since its wildcards reach every space equally.
 func (h *Grantee) findSpaces() {
 	c, named := h.Contract, map[string]bool{}
@@ -119,7 +119,7 @@ func (h *Grantee) findSpaces() {
 	h.NamedSpaces, h.Spaces = len(h.Spaces), h.Spaces[:min(len(h.Spaces), MaxSpaces)]
 }
 
-// Concerns reports whether the contract applies to a grant. It does if the holder names a profile, space or subject of the contract, or if
+// Concerns reports whether the contract applies to a grant. It does if the grantee names a profile, space or subject of the contract, or if
 // the grant reaches one of the contract's stores. So omitting a tag exempts no credential.
 func (h *Grantee) Concerns(g subject.Grant) bool {
 	if h.Contract == nil || h.System && h.Profile == nil {

@@ -1,6 +1,6 @@
-// Package grantee relates a user of the inventory to a contract: it finds the user's profile, parameters and spaces, and the rows that give
-// each entry. The result is a [Holder], which checks and invariants judge. Without a contract a Holder has only the permissions. Start in
-// holder.go.
+// Package grantee relates a user of the inventory to a contract: it finds the user's profile, parameters and spaces, and the rows that grant
+// each entry. The result is a [Grantee], the input of checks and invariants. Without a contract it has only the permissions. Start in
+// grantee.go.
 //
 // Tags are unverified claims. They select the rules that apply to a user, but never grant anything.
 package grantee
@@ -24,7 +24,7 @@ import (
 // ProfileTag is the tag that names a credential's profile. The other tags are named after parameters.
 const ProfileTag = "profile"
 
-// Source says where a holder's permissions come from.
+// Source says where a grantee's permissions come from.
 type Source int
 
 // The values of Source.
@@ -37,22 +37,22 @@ const (
 	Defaults // the default permissions of an account
 )
 
-// Grantee is a permission set with the profile and parameters of its user. It has no name or position, so many users can share one Holder.
+// Grantee is a permission set with the profile and parameters of its user. It has no name or position, so many users can share one Grantee.
 type Grantee struct {
 	inventory.Powers
 	Source  Source
 	Callout bool // the user is an auth callout service
 
 	Contract    *Contract         // nil without a contract
-	Profile     *contract.Profile // nil where none is known: the holder is then untrusted
+	Profile     *contract.Profile // nil where none is known: the grantee is then untrusted
 	Space       string            // the space that the credential states, or ""
 	Account     string            // account name in the topology; "" if unknown
-	Spaces      []string          // the spaces that the holder is judged in, at most MaxSpaces
-	NamedSpaces int               // how many spaces the holder names; may exceed len(Spaces)
+	Spaces      []string          // the spaces that the grantee is checked in, at most MaxSpaces
+	NamedSpaces int               // how many spaces the grantee names; may exceed len(Spaces)
 	Identity    map[string]string // parameter values, in the form that subjects use
 	Scope       *compile.Scope    // all parameters; set only if compiled in this process
 
-	Rows map[subject.Grant][]string // the rows that give each entry, after [Holder.Join]
+	Rows map[subject.Grant][]string // the rows that grant each entry, after [Grantee.Join]
 
 	tags       map[string]string
 	ofContract bool
@@ -85,7 +85,7 @@ func (c *Contract) NameOf(u *inventory.User) string {
 	return strings.TrimSpace(p.Name + " " + strings.Join(values, "."))
 }
 
-// New returns the holder for a user. c may be nil.
+// New returns the grantee for a user. c may be nil.
 func New(c *Contract, u *inventory.User) *Grantee {
 	h := &Grantee{Powers: *cmp.Or(u.May, &inventory.Powers{Unknown: true}), Contract: c, Profile: c.ProfileOf(u), Callout: u.AnswersCallout()}
 	if u.JWT != nil {
@@ -127,7 +127,7 @@ func (h *Grantee) ProfileName() string {
 	return h.Profile.Name
 }
 
-// Trust returns the trust class of the profile. A holder without a profile is untrusted.
+// Trust returns the trust class of the profile. A grantee without a profile is untrusted.
 func (h *Grantee) Trust() string {
 	if h.Profile == nil {
 		return contract.TrustUntrusted
@@ -135,7 +135,7 @@ func (h *Grantee) Trust() string {
 	return h.Profile.Trust
 }
 
-// AdminRow returns a row that "admin: true" of a policy gives the holder's profile, or nil.
+// AdminRow returns a row that "admin: true" of a policy gives the grantee's profile, or nil.
 func (h *Grantee) AdminRow() *contract.Row {
 	if h.Profile == nil || !h.Contract.IsPolicy() {
 		return nil
@@ -143,7 +143,7 @@ func (h *Grantee) AdminRow() *contract.Row {
 	return slice.Find(h.Contract.Rows, func(row *contract.Row) bool { return row.Short == "admin" && row.Holds(h.Profile.Name) })
 }
 
-// InDataPath reports whether the holder is a user with known permissions that can reach stored data. A system user without a profile
+// InDataPath reports whether the grantee is a user with known permissions that can reach stored data. A system user without a profile
 // cannot, because the system account stores nothing.
 func (h *Grantee) InDataPath() bool {
 	return !h.Unknown && h.Source != Defaults && (!h.System || h.Profile != nil)
@@ -162,7 +162,7 @@ func InboxParam(p *contract.Profile) string {
 	return ""
 }
 
-// Nonce returns the text after [OwnInbox] in the holder's own inbox. If no parameter states it, it is taken from the subscribe entries. It
+// Nonce returns the text after [OwnInbox] in the grantee's own inbox. If no parameter states it, it is taken from the subscribe entries. It
 // is "" if they have no such inbox, or several.
 func (h *Grantee) Nonce() (nonce string) {
 	if param := InboxParam(h.Profile); param != "" && h.Identity[param] != "" {
@@ -196,7 +196,7 @@ func (h *Grantee) Fresh() string {
 	return h.fresh
 }
 
-// DeputyPowers returns what the holder can make the server publish in a space.
+// DeputyPowers returns what the grantee can make the server publish in a space.
 func (h *Grantee) DeputyPowers(space string) []deputy.Power {
 	powers, known := h.powers[space]
 	if known {
@@ -215,7 +215,7 @@ func (h *Grantee) DeputyPowers(space string) []deputy.Power {
 	return powers
 }
 
-// DeputySpaces returns the spaces in which the contract covers the holder's deputy powers.
+// DeputySpaces returns the spaces in which the contract covers the grantee's deputy powers.
 func (h *Grantee) DeputySpaces() []string {
 	for g := range h.Allows(subject.Pub) {
 		if h.InDataPath() && h.Concerns(g) {
@@ -225,7 +225,7 @@ func (h *Grantee) DeputySpaces() []string {
 	return nil
 }
 
-// possibleAccounts returns the holder's account if it is known, and otherwise the accounts whose stores the holder touches. A user JWT does
+// possibleAccounts returns the grantee's account if it is known, and otherwise the accounts whose stores the grantee touches. A user JWT does
 // not say which account of the topology its issuer is.
 func (h *Grantee) possibleAccounts(stores *deputy.Stores) (accounts []string) {
 	if h.Account != "" {

@@ -8,8 +8,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// Inbox returns the inbox that the holder's profile declares, such as _INBOX_web.alice.>, or "" if it declares none. A parameter that the
-// holder does not state is taken from the first subscribe entry with a literal at that position.
+// Inbox returns the inbox that the grantee's profile declares, such as _INBOX_web.alice.>, or "" if it declares none. A parameter that the
+// grantee does not state is taken from the first subscribe entry with a literal at that position.
 func (h *Grantee) Inbox() subject.Pattern {
 	if h.Profile == nil || h.Profile.Inbox.IsZero() || h.Profile.Builtin {
 		return ""
@@ -24,7 +24,7 @@ func (h *Grantee) Inbox() subject.Pattern {
 	return own
 }
 
-// inboxToken returns the value of a parameter in the holder's declared inbox, or "".
+// inboxToken returns the value of a parameter in the grantee's declared inbox, or "".
 func (h *Grantee) inboxToken(param string) string {
 	at, tokens := slices.Index(strings.Split(h.Profile.Inbox.Source, "."), "{"+param+"}"), h.Inbox().Tokens()
 	if at < 0 || at >= len(tokens) || tokens[at] == "*" {

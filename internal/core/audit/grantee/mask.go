@@ -17,12 +17,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// Mask replaces the words in a user's names by placeholders. Users that differ only in their names then become the same holder and are
-// judged once. Masking never changes the result of a check: it keeps every word that has a meaning in the contract or in NATS, masked names
+// Mask replaces the words in a user's names by placeholders. Users that differ only in their names then become the same grantee and are
+// checked once. Masking never changes the result of a check: it keeps every word that has a meaning in the contract or in NATS, masked names
 // still fit their grammars, and it can be undone.
 type Mask struct{ own, standIns []string }
 
-// Class identifies a masked holder.
+// Class identifies a masked grantee.
 type Class [sha256.Size]byte
 
 // standInLetters has one letter for each word that a mask can hide. Tests empty it to turn masks off.
@@ -31,7 +31,7 @@ var standInLetters = "qxjzvkwpm"
 // natsWord matches the tokens that checks and witnesses use. The server's own tokens are short and in upper case, except those for MQTT.
 var natsWord = lazy.Regexp(`^([A-Z]{1,16}|(any|rest)\d*|msgs|rmsgs|sess|out|qos2|sub|deliver)$`)
 
-// Mask returns the mask for a user's names and the class of the masked holder.
+// Mask returns the mask for a user's names and the class of the masked grantee.
 func (h *Grantee) Mask(u *inventory.User) (Mask, Class) {
 	key := fmt.Appendf(h.AppendKey(make([]byte, 0, 100*h.Len())), "%d %q %q %q %v", h.Source, h.ProfileName(), h.Space, h.Account, h.Rows)
 	for _, name := range sorted.Keys(h.tags) {
@@ -143,7 +143,7 @@ func (m Mask) hide(text []byte) []byte {
 
 func (m Mask) hidden(text string) string { return string(m.hide([]byte(text))) }
 
-// Apply returns the masked holder.
+// Apply returns the masked grantee.
 func (m Mask) Apply(h *Grantee) *Grantee {
 	masked := *h
 	masked.Domain = m.hidden(h.Domain)
@@ -160,7 +160,7 @@ func (m Mask) Apply(h *Grantee) *Grantee {
 	return &masked
 }
 
-// Undo puts the user's own names back into a text about the masked holder.
+// Undo puts the user's own names back into a text about the masked grantee.
 func (m Mask) Undo(text string) string {
 	for i, standIn := range m.standIns {
 		text = strings.ReplaceAll(text, standIn, m.own[i])

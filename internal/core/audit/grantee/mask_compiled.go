@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// Forms detects compiled sets that differ only in names, as [Holder.Mask] does for users read from files. Two sets have the same form if a
+// Forms detects compiled sets that differ only in names, as [Grantee.Mask] does for users read from files. Two sets have the same form if a
 // one-to-one renaming of words, each to a word of the same length, turns the parameters and entries of one into those of the other. Words
 // with a meaning in the contract or in NATS are never renamed, so the invariants give the same result for both. Forms is safe for
 // concurrent use.
@@ -45,7 +45,7 @@ func (f *Forms) Of(in compile.Input, set *compile.PermissionSet) Class {
 	for _, list := range [][]compile.Entry{set.Pub.Allow, set.Pub.Deny, set.Sub.Allow, set.Sub.Deny} {
 		for _, e := range list {
 			text = appendText(appendText(text, e.Pattern), e.Queue)
-			if f.inOtherSpace(e.Pattern, set.Space) { // renaming could change which spaces the set is judged in
+			if f.inOtherSpace(e.Pattern, set.Space) { // renaming could change which spaces the set is checked in
 				own = nil
 			}
 		}

@@ -26,12 +26,12 @@ func rowsOf(set *compile.PermissionSet) map[subject.Grant][]string {
 // Dir converts a direction to the compiler's type.
 func Dir(d subject.Dir) compile.Dir { return compile.Dir(d.String()) }
 
-// WasRead reports whether the holder comes from a file and claims a profile, so that its entries are compared with that profile's rows.
+// WasRead reports whether the grantee comes from a file and claims a profile, so that its entries are compared with that profile's rows.
 func (h *Grantee) WasRead() bool {
 	return h.Profile != nil && !h.Unknown && (h.Source == JWT || h.Source == SetFile)
 }
 
-// Join sets h.Rows for a holder read from a file, by comparing its entries with its profile. Row names in the file are not trusted.
+// Join sets h.Rows for a grantee read from a file, by comparing its entries with its profile. Row names in the file are not trusted.
 func (h *Grantee) Join() {
 	if h.Contract != nil && h.Source == SetFile {
 		h.Rows = nil
@@ -47,7 +47,7 @@ func (h *Grantee) Join() {
 	}
 }
 
-// Expected returns what the holder's profile compiles to, as far as its parameters are known.
+// Expected returns what the grantee's profile compiles to, as far as its parameters are known.
 func (h *Grantee) Expected() (_ *compile.OpenSet, err error) {
 	switch {
 	case h.open != nil:
@@ -63,7 +63,7 @@ func (h *Grantee) Expected() (_ *compile.OpenSet, err error) {
 	return h.open, err
 }
 
-// stated returns the parameters from the holder's tags, and the nonce from its inbox.
+// stated returns the parameters from the grantee's tags, and the nonce from its inbox.
 func (h *Grantee) stated() map[string]string {
 	values := map[string]string{}
 	for _, param := range h.Profile.Params {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// OfScope returns the holder of a set that was compiled in this process. identity comes from [IdentityOf].
+// OfScope returns the grantee of a set that was compiled in this process. identity comes from [IdentityOf].
 func (c *Contract) OfScope(source Source, u *inventory.User, scope *compile.Scope, identity map[string]string) *Grantee {
 	h := New(c, u)
 	h.Source, h.Scope, h.Identity = source, scope, identity

@@ -54,7 +54,7 @@ func confinedTitle(inv *contract.Invariant) string {
 	return title + where
 }
 
-// resolveConfined resolves the boundaries that are the same for every holder. Those that use a parameter are resolved per holder, in
+// resolveConfined resolves the boundaries that are the same for every grantee. Those that use a parameter are resolved per grantee, in
 // boundaries.
 func resolveConfined(space *grantee.Space, r *Rule) error {
 	if len(r.Families) == 0 {
@@ -85,13 +85,13 @@ func resolveConfined(space *grantee.Space, r *Rule) error {
 	return nil
 }
 
-// boundsKey is the cache key for the boundaries of one rule and one holder.
+// boundsKey is the cache key for the boundaries of one rule and one grantee.
 type boundsKey struct {
 	rule  *Rule
 	scope *compile.Scope
 }
 
-// boundaries resolves the boundaries that use parameters, for this holder. A boundary that needs a missing tag admits nothing.
+// boundaries resolves the boundaries that use parameters, for this grantee. A boundary that needs a missing tag admits nothing.
 func (j *run) boundaries(r *Rule) []compile.Boundary {
 	if r.ofHolder == nil {
 		return nil
@@ -107,7 +107,7 @@ func (j *run) boundaries(r *Rule) []compile.Boundary {
 	return j.bounds[key]
 }
 
-// known returns the holder's parameters for the evaluator. A parameter that the file format never carries may have any value: a compiled
+// known returns the grantee's parameters for the evaluator. A parameter that the file format never carries may have any value: a compiled
 // set has no tags, and a JWT has only the tags of its profile.
 func (j *run) known() compile.Known {
 	k := compile.Known{Profile: j.Profile, Space: j.rules.Name, Scope: j.Scope, Values: map[string]string{}}

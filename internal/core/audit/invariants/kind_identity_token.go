@@ -30,7 +30,7 @@ var identityToken = &Kind{
 	},
 }
 
-// ownIn returns the subjects of a family that have the holder's own parameters at the given token positions. It returns nil if a parameter
+// ownIn returns the subjects of a family that have the grantee's own parameters at the given token positions. It returns nil if a parameter
 // is unknown or is not a single token.
 func ownIn(family subject.Pattern, tokens map[int]string, identity map[string]string) []subject.Pattern {
 	text := family.Tokens()
@@ -58,7 +58,7 @@ func ownIn(family subject.Pattern, tokens map[int]string, identity map[string]st
 	return []subject.Pattern{exact, exact + ".>"}
 }
 
-// foreign returns the message for a witness, naming the first token that differs from the holder's parameter.
+// foreign returns the message for a witness, naming the first token that differs from the grantee's parameter.
 func foreign(verb, witness string, tokens map[int]string, identity map[string]string) string {
 	text := strings.Split(witness, ".")
 	for _, at := range slices.Sorted(maps.Keys(tokens)) {
@@ -84,7 +84,7 @@ func (j *run) self() map[string]string {
 	return j.identity
 }
 
-// Identity returns the parameters of a holder. A parameter that the credential does not state is inferred from its entries, if they all
+// Identity returns the parameters of a grantee. A parameter that the credential does not state is inferred from its entries, if they all
 // have the same literal at that position.
 func (rules *Rules) Identity(h *grantee.Grantee) map[string]string {
 	if h.Source == grantee.Sample {

@@ -32,14 +32,14 @@ type Kind struct {
 	title     func(*contract.Invariant) string
 	direction string                            // default direction of the families; "" is publish
 	resolve   func(*grantee.Space, *Rule) error // completes the families of a rule
-	// alsoHolders reports whether the profiles in by: are judged too. They are exempt otherwise.
+	// alsoHolders reports whether the profiles in by: are checked too. They are exempt otherwise.
 	alsoHolders func(*Rule) bool
 
 	// entry checks an allow entry that may reach a family. It returns an empty message if the entry is allowed.
 	entry    func(*run, *Rule, subject.Grant, *Family) (witness, says string)
-	set      func(*run, *Rule) []checks.Hit              // judges all entries together
+	set      func(*run, *Rule) []checks.Hit              // checks all entries together
 	jwt      func(*run, *Rule, *inventory.User) string   // checks a credential's lifetime or size
-	declared func(*grantee.Contract, *Rule) []checks.Hit // judges the profiles and resources of the contract itself
+	declared func(*grantee.Contract, *Rule) []checks.Hit // checks the profiles and resources of the contract itself
 }
 
 // KindOf returns the kind of an invariant, or an empty one.
@@ -72,7 +72,7 @@ func familiesText(inv *contract.Invariant) string {
 	return some(slice.Map(inv.Families, contract.Template.String), inv.Kind)
 }
 
-// does returns a phrase such as "publishes or subscribes", in the plural for several holders.
+// does returns a phrase such as "publishes or subscribes", in the plural if holders is above one.
 func does(dirs []subject.Dir, holders int) string {
 	var verbs []string
 	for _, d := range dirs {

@@ -23,7 +23,7 @@ type Rule struct {
 	number   int                // index in [Rules.All]
 	indexed  bool               // the rule's families are in Rules.indexed
 	within   []compile.Boundary // boundaries of a confined rule that name no parameter
-	ofHolder []contract.Bound   // boundaries that depend on the holder's parameters
+	ofHolder []contract.Bound   // boundaries that depend on the grantee's parameters
 }
 
 // Family is a set of subjects that a rule covers.

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// run is the state of checking one holder against the rules of one space.
+// run is the state of checking one grantee against the rules of one space.
 type run struct {
 	*grantee.Grantee
 	rules    *Rules
@@ -21,7 +21,7 @@ type run struct {
 	sides    map[*Rule][2]checks.Hit // the first entry on each side of each disjoint rule
 }
 
-// Run checks a holder's permissions against the rules. Each entry is reported at most once per rule.
+// Run checks a grantee's permissions against the rules. Each entry is reported at most once per rule.
 func (rules *Rules) Run(h *grantee.Grantee) (hits []checks.Hit) {
 	j := &run{Grantee: h, rules: rules, bounds: rules.bounds, sides: map[*Rule][2]checks.Hit{}}
 	if h.Scope == nil {
@@ -85,8 +85,8 @@ func (rules *Rules) RunDeclared(c *grantee.Contract) (hits []checks.Hit) {
 	return hits
 }
 
-// Binds reports whether a rule applies to a holder. The result depends only on the profile. For a holder without a profile, a rule applies
-// if it names any untrusted profile. A confined rule must name all of them, because the holder could be any.
+// Binds reports whether a rule applies to a grantee. The result depends only on the profile. For a grantee without a profile, a rule applies
+// if it names any untrusted profile. A confined rule must name all of them, because the grantee could be any.
 func (r *Rule) Binds(h *grantee.Grantee) bool {
 	if h.Profile != nil {
 		return (len(r.Profiles) == 0 || slices.Contains(r.Profiles, h.Profile.Name)) &&
@@ -126,5 +126,5 @@ func (j *run) ifReached(g subject.Grant, f *Family, says string, except ...subje
 	return "", ""
 }
 
-// ForgetHolders clears the per-holder cache of [Rules.Run].
+// ForgetHolders clears the per-grantee cache of [Rules.Run].
 func (rules *Rules) ForgetHolders() { clear(rules.bounds) }

@@ -135,7 +135,7 @@ func (a *Account) withoutJetStream(may *Powers) bool {
 }
 
 // serversLackJetStream reports whether none of the user's servers configures JetStream. A grant that names JetStream suggests the flag
-// -js, and is judged as if it were set.
+// -js, and is audited as if it were set.
 func (u *User) serversLackJetStream() bool {
 	return len(u.Servers) > 0 && !slices.ContainsFunc(u.Servers, func(s *Server) bool { return !s.NoJetStream }) &&
 		!slices.ContainsFunc(slices.Concat(u.May.Pub.Allow, u.May.Sub.Allow), func(e subject.Entry) bool {

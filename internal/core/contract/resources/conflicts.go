@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// conflicts are the pairs of stream settings that the server refuses or overrides (nats-server's checkStreamCfg). A setting stands for
-// its being on, or for the value after the colon. "no" turns it around.
+// conflicts are the pairs of stream settings that the server refuses or overrides (nats-server's checkStreamCfg). A bare name means that
+// the setting is on, "name: value" that it has that value, and the prefix "no" negates either.
 var conflicts = [][2]string{
 	{"deny_purge", "allow_rollup_hdrs"},
 	{"allow_msg_counter", "discard: new"}, {"allow_msg_counter", "allow_msg_ttl"}, {"allow_msg_counter", "allow_msg_schedules"},

@@ -62,7 +62,7 @@ func Diff(actual, declared Config) []Change {
 	slices.Sort(fields)
 	for _, f := range slices.Compact(fields) {
 		old, want := significant(f, actual[f]), significant(f, declared[f])
-		if !reflect.DeepEqual(old, want) && (f != "mirror_direct" || declared["mirror"] == nil) { // a mirror takes that from its origin
+		if !reflect.DeepEqual(old, want) && (f != "mirror_direct" || declared["mirror"] == nil) { // a mirror takes mirror_direct from its origin
 			out = append(out, Change{Field: f, Old: old, New: want})
 		}
 	}

@@ -15,7 +15,7 @@ type Existing struct {
 	First   bool   // Account is the first one, which an earlier version of the policy may have called otherwise
 	Stream  Config
 	Config  Config
-	Pulled  bool // pull requests of the policy's users are open, and the server answers them without looking at permissions
+	Pulled  bool // pull requests of the policy's users are open, and the server answers them without checking permissions
 }
 
 func (c Existing) stream() string { return fmt.Sprint(c.Stream["name"]) }
@@ -142,7 +142,7 @@ func outside(lines []Consumer, part subject.Pattern) bool {
 	return len(lines) > 0 && !subject.CoveredBy(part, granted)
 }
 
-// Excess returns subjects that a user of the policy can get from a consumer although no line grants them, or "". It judges only the
+// Excess returns subjects that a user of the policy can get from a consumer although no line grants them, or "". It checks only the
 // consumers of declared streams.
 func (s *Space) Excess(c Existing) subject.Pattern {
 	if !s.Policy() || s.declaration(c) == nil {
@@ -213,7 +213,7 @@ func (r *reader) lost(was *reader, c Existing, named bool, filter, part subject.
 	}
 	stream, receivers := c.stream(), []values{nil}
 	switch to := c.deliverTo(); {
-	case to != "": // whoever created it, the user got the part
+	case to != "": // a push consumer delivers part to its subscribers, no matter who created it
 		receivers, filter = r.matching(r.hears, to, nil, true), part
 	case named || !r.pulls[stream] && !c.Pulled:
 		return false
@@ -232,8 +232,8 @@ func (r *reader) lost(was *reader, c Existing, named bool, filter, part subject.
 	return false
 }
 
-// Outlives reports whether a temporary or push consumer may have been made under a grant that has ended. Even if nobody can reach it
-// now, a later version can give its creator the inbox or the pulls back.
+// Outlives reports whether a temporary or push consumer may have been made under a grant that was removed. Even if no user can reach it
+// now, a later version can again grant its creator the inbox or the pull requests.
 func (s *Space) Outlives(former *Space, c Existing) bool {
 	return (!c.Durable() || c.deliverTo() != "") && slices.ContainsFunc(former.profiles, func(name string) bool {
 		now := s.readers[name]

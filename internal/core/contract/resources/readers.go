@@ -13,7 +13,7 @@ import (
 // values are the parameters of one user, as far as they are known. A list has several values.
 type values map[string][]string
 
-// reader is what a profile of a policy may get through consumers. Its subjects and filters keep their placeholders.
+// reader describes what a profile of a policy may read through consumers. Its subjects and filters keep their placeholders.
 type reader struct {
 	account string
 	admin   bool
@@ -121,7 +121,7 @@ func (r *reader) listed(known values, was *reader) (users []values) {
 	return users
 }
 
-// reads is like matching for the filters of a stream.
+// reads calls matching with the profile's filters on a stream. An admin profile always matches.
 func (r *reader) reads(stream string, filter subject.Pattern, known values, guess bool) []values {
 	if r.admin {
 		return []values{known}

@@ -21,7 +21,7 @@ const Schema = "cotalctl/callout-keys/v1"
 // Names of the files in the folder that callout provision writes.
 const (
 	KeysFile     = "keys.json"
-	ReaderFile   = "reader.creds"   // reads the rows that rules require
+	ReaderFile   = "reader.creds"   // reads the KV entries that rules require
 	SentinelFile = "sentinel.creds" // operator mode: the credential that all clients send with their token; not secret
 )
 

@@ -84,7 +84,7 @@ func (b *bucket) put(ctx context.Context, key string, r io.Reader) error {
 	if err = b.putChunks(ctx, object, upload, &chunk, sum, r); err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTime)
 		defer cancel()
-		_ = b.core.AbortMultipartUpload(ctx, b.name, object, upload) // the first error matters
+		_ = b.core.AbortMultipartUpload(ctx, b.name, object, upload) // only the first error is reported
 	}
 	return err
 }

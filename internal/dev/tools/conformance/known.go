@@ -133,7 +133,7 @@ func (k *Known) tree(tree fs.FS) error {
 			return k.grep(tree, file, checkHead, func(m string) { k.add("check", m, file) })
 		case strings.HasPrefix(file, "testdata/script/") && path.Ext(name) == ".txtar":
 			k.add("script", strings.TrimSuffix(name, ".txtar"), file)
-		case path.Ext(name) == ".md" && (path.Dir(file) == "docs" || path.Dir(file) == "docs/design" || file == "conformance/departures.md"):
+		case path.Ext(name) == ".md" && (path.Dir(file) == "docs" || path.Dir(file) == "docs/design" || strings.HasPrefix(file, "conformance/departures")):
 			return k.grep(tree, file, subheading, func(m string) { k.add("decision", file+"#"+manual.Anchor(m), m) })
 		}
 		return nil

@@ -150,7 +150,7 @@ func (c *AEPServeCmd) run(life context.Context, a *app.App, p *serve.Process, co
 	if err := p.Probes.Serve(instance.Probes()); err != nil {
 		return err
 	}
-	defer p.Probes.Close() // before the instance stops, and would report itself unhealthy
+	defer p.Probes.Close() // close them first, or the stopping instance would report itself unhealthy
 	config.Log.Info("ready", append([]any{"url", instance.URL, "space", instance.Space}, p.Probes.Attrs...)...)
 	fmt.Fprintf(a.Stdout, "space %s is ready on %s\n", instance.Space, instance.URL)
 	c.suggest(a, instance.URL)

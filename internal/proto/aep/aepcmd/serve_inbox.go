@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
 )
 
-// aepInboxFlags configure which requests count as dangerous, and whom aep serve calls by webhook.
+// aepInboxFlags configure which requests count as dangerous, and whom aep serve notifies by webhook.
 type aepInboxFlags struct {
 	Dangerous []string `group:"Requests to people:" help:"Mark a request as dangerous if it contains one of these names." placeholder:"NAME"`
 	Calls     string   `group:"Requests to people:" type:"path" help:"Notify the people in this file by webhook when a request waits." placeholder:"FILE"`

@@ -58,7 +58,7 @@ type Config struct {
 	Hooks        hooks.Policy
 
 	Dangerous []string     // the operator's own dangerous names; optional
-	Calls     calls.Config // webhooks to call when a request waits; optional
+	Calls     calls.Config // webhooks to notify when a request waits; optional
 
 	Reload <-chan os.Signal // reloads the logins file at once
 	Log    *slog.Logger     // nil turns logging off
@@ -187,7 +187,7 @@ func (i *Instance) Wait(ctx context.Context) error {
 	}
 }
 
-// Reload reads the logins file again. After an error the old rules stay in force.
+// Reload reads the logins file again. After an error the old rules still apply.
 func (i *Instance) Reload() error { return i.rules.Reload() }
 
 // Ready reports whether the instance can store and deliver events now.

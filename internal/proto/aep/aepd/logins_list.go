@@ -25,7 +25,7 @@ type Listed struct {
 	Commands []string `json:"commands,omitempty"`
 }
 
-// ListLogins returns the static bearers, sorted by name. It reads no required row.
+// ListLogins returns the static bearers, sorted by name. It reads none of the KV entries that rules require.
 func ListLogins(rules *login.Rules, now time.Time) []Listed {
 	list := []Listed{}
 	for _, issuer := range rules.Issuers {

@@ -52,7 +52,7 @@ func (i *Instance) mountSocket(mux *http.ServeMux) (err error) {
 	return nil
 }
 
-// mountHooks also opens the book of rules.
+// mountHooks also opens the rule book.
 func (i *Instance) mountHooks(mux *http.ServeMux) {
 	i.Book = rules.Open(rules.Config{Log: i.Log, List: danger.NewList(i.config.Dangerous), Maker: i.maker, Logger: i.log})
 	i.onStop(i.Book.Close)
@@ -62,7 +62,7 @@ func (i *Instance) mountHooks(mux *http.ServeMux) {
 	mux.Handle("/hooks/", receiver)
 }
 
-// mountInbox also starts the calls.
+// mountInbox also starts the notifications.
 func (i *Instance) mountInbox(mux *http.ServeMux) {
 	i.Inbox = inbox.New(inbox.Config{Stopping: i.stopping, Log: i.Log, Logins: i.Logins, Router: i.Router, Rules: i.Book, Logger: i.log,
 		Redactor: aep.Redactor{Secrets: i.config.Hooks.Secrets, KeepPII: i.config.Hooks.KeepPII}})

@@ -17,7 +17,7 @@ const (
 	proofWait     = 5 * time.Second
 )
 
-// openReader opens the connection that reads required rows, even if no rule needs one yet, because a reload may add such a rule. A
+// openReader opens the connection that reads required KV entries, even if no rule needs one yet, because a reload may add such a rule. A
 // misconfigured bucket is an error; an unavailable bucket is not.
 func (i *Instance) openReader(ctx context.Context) error {
 	conn, err := i.connect(ctx, readerProfile, "ledger")

@@ -37,7 +37,7 @@ func (m maker) HasRows(ctx context.Context) bool {
 	return err == nil
 }
 
-// maker returns nil if the logins file in force has no bearer with the mark, or refuses it.
+// maker returns nil if the current logins file has no bearer with the mark, or refuses it.
 func (i *Instance) maker(mark string) rules.Maker {
 	i.makers.mu.Lock()
 	if file := i.rules.Current(); file != i.makers.of {

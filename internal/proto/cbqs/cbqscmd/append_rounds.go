@@ -124,7 +124,7 @@ func (w *cbqsAppender) send(round [][]byte) []cbqsOutcome {
 	return outcomes
 }
 
-// print writes the sequences up to the first failure, and returns how many those are.
+// print writes the sequences up to the first failure, and returns their number.
 func (w *cbqsAppender) print(outcomes []cbqsOutcome, records [][]byte) (n int, err error) {
 	var text []byte
 	for ; n < len(outcomes) && outcomes[n].err == nil; n++ {

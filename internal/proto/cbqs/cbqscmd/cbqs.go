@@ -2,7 +2,7 @@
 package cbqscmd
 
 type CBQSCmd struct {
-	// The help lists the commands in this order, in which a newcomer needs them.
+	// The help lists the commands in this order, which is the order in which a new user needs them.
 	Serve    cbqsServeCmd    `cmd:"" next:"cbqs stream create" help:"Run a provider's broker, or a complete local setup for trying CBQS."`
 	Stream   cbqsStreamCmd   `cmd:"" help:"Create, show, fund or close a stream, or revoke its grants."`
 	Grant    cbqsGrantCmd    `cmd:"" help:"Sign a grant for a stream, or say what one allows."`

@@ -112,7 +112,7 @@ type cbqsInstruction struct {
 	Payload string `json:"payload"`
 }
 
-// submit sends instructions to the reference chain, in order. Without one it only encodes them.
+// submit sends instructions to the reference chain, in order. If remote is nil, it only encodes them.
 func submit(a *app.App, remote *refchain.Remote, stream cbqs.ID, sender cbqs.Address, all ...cbqs.Instruction) (*cbqsChange, error) {
 	change := &cbqsChange{Schema: "cotalctl/cbqs-change/v1", Submitted: remote != nil, Stream: stream, Sender: sender, Opcode: cbqs.Opcode}
 	var inForce string
@@ -134,7 +134,7 @@ func submit(a *app.App, remote *refchain.Remote, stream cbqs.ID, sender cbqs.Add
 	return change, nil
 }
 
-// finish prints a change. It prints done, and the next step if there is one, only if the change is in force.
+// finish prints a change. It prints done, and the next step if there is one, only if the change has taken effect.
 func (f cbqsSubmitFlags) finish(a *app.App, change *cbqsChange, done, next string) (err error) {
 	switch {
 	case f.JSON():

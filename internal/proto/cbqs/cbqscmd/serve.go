@@ -124,7 +124,7 @@ func (c *cbqsServeCmd) run(life context.Context, p *serve.Process, config cbqsd.
 	if err := p.Probes.Serve(instance.Probes()); err != nil {
 		return err
 	}
-	defer p.Probes.Close() // before the instance stops, and would report itself unhealthy
+	defer p.Probes.Close() // close them first, or the stopping instance would report itself unhealthy
 	config.Log.Info("listening", append([]any{"url", instance.URL}, p.Probes.Attrs...)...)
 	return instance.Wait(life)
 }

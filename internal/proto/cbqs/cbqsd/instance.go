@@ -24,7 +24,7 @@ import (
 // Contract is the embedded contract of the spaces that an instance serves.
 const Contract = "cbqs-v2"
 
-// maxConnections is above the limit of sockets, so that the probes answer when that is reached.
+// maxConnections is above the limit on WebSockets, so that the probes still answer when that limit is reached.
 const maxConnections = 20_000
 
 // Config describes an instance. A zero field selects the default.
@@ -42,7 +42,7 @@ type Config struct {
 	TLS    *tls.Config // the listener's TLS settings; optional
 	Limits socket.Limits
 
-	// Became is called when the instance has become the writer or a standby. An error ends the instance.
+	// Became is called when the instance has become the writer or a standby. An error stops the instance.
 	Became func(i *Instance, role Role) error
 
 	Version string           // shown in /statusz

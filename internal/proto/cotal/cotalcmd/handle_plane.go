@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// askerFlags reach the plane as its operator or, with a bearer, as a principal.
+// askerFlags reach the plane as its operator or, with a login token, as a principal.
 type askerFlags struct {
 	PlaneFlags
 	Bearer  string `help:"Ask as the principal of this login token. Default: as the operator." placeholder:"FILE"`
@@ -33,7 +33,7 @@ func (f askerFlags) asker(a *app.App) (*api.Client, error) {
 	return f.Client(a)
 }
 
-// tellPlane calls a route, and prints done once the request is in force.
+// tellPlane calls a route, and prints done once the request has taken effect.
 func tellPlane[In any](a *app.App, f askerFlags, route api.Route[In, api.Done], in In, done string) error {
 	client, err := f.asker(a)
 	if err != nil {
@@ -128,7 +128,7 @@ func (handleRevokeCmd) Help() string {
 }
 
 func (c *handleRevokeCmd) Run(a *app.App) error {
-	// A file is not taken for its name: nothing has verified it, and a revocation is final.
+	// Do not accept a handle's file in place of its name: the file is unverified, and a revocation cannot be undone.
 	if text, err := source.ReadFile(c.Name); err == nil {
 		if h, err := wire.ParseHandle(text); err == nil && c.Name != h.Issuer+"."+h.ID {
 			return exit.Usage(fmt.Errorf("name the handle as KEY.ID, not by its file %q", c.Name), "cotalctl handle revoke "+h.Issuer+"."+h.ID)

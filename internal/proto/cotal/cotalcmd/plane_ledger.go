@@ -31,7 +31,7 @@ func (Plane) Ledger(a *app.App, dir, space string) access.Plane {
 	return planeLedger{PlaneFlags{space, flags.DirFlag{Dir: dir}}, a}
 }
 
-// ledgerResource is the bucket of Cotal's credential rows.
+// ledgerResource is the bucket of Cotal's credential entries.
 const ledgerResource = "auth"
 
 // planeLedger is Cotal's plane as an [access.Plane].
@@ -67,7 +67,7 @@ func (p planeLedger) Revoke(ctx context.Context, name string, refs []login.Ref) 
 	return out.Principal, rows, err
 }
 
-// WarnOfSystemCreds warns if the space has a plane in the directory from, but dir lacks a plane's system credentials. A directory has those
+// WarnOfSystemCreds warns if the space has a plane in the directory from, but dir lacks a plane's system credentials. A directory has only those
 // of the contract that it was made for, and a policy's are not enough.
 func (Plane) WarnOfSystemCreds(a *app.App, name, from, dir string) {
 	if record, _ := space.Recorded(from, name); record.Plane && !evictord.HasCreds(dir) {
@@ -76,7 +76,7 @@ func (Plane) WarnOfSystemCreds(a *app.App, name, from, dir string) {
 	}
 }
 
-// CheckNotOwned refuses to change the durables and ACL row of a lifecycle that the plane owns. Lifecycles older than the plane pass.
+// CheckNotOwned refuses to change the durables and ACL entry of a lifecycle that the plane owns. Lifecycles older than the plane pass.
 func (Plane) CheckNotOwned(a *app.App, dir, space string, values map[string]any) error {
 	f := PlaneFlags{space, flags.DirFlag{Dir: dir}}
 	list, err := askPlane(a, f, api.Show, api.Who{Name: fmt.Sprintf("%v.%v", values["owner"], values["actor"])})

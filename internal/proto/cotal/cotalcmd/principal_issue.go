@@ -28,7 +28,7 @@ type IssueFlags struct {
 	SecretOut string             `help:"Write the secret that a managed agent exchanges for login tokens." placeholder:"FILE"`
 }
 
-// Operation builds the request. It checks the output files first: a takeover must not end a credential whose replacement cannot be stored.
+// Operation builds the request. It checks the output files first: a takeover must not revoke a credential whose replacement cannot be stored.
 func (f IssueFlags) Operation(who api.Who) (o api.Operation, err error) {
 	o = api.Operation{Who: who, Creds: f.Out != "", TTL: time.Duration(f.TTL), Secret: f.SecretOut != ""}
 	switch {

@@ -40,7 +40,7 @@ func newMetrics(p *Process) metrics {
 // Metrics returns the evictor's metrics.
 func (p *Process) Metrics() prometheus.Collector { return p.metrics.registry }
 
-// Endpoints serves /metrics, /healthz and /readyz. The process is healthy while it runs: it ends when only a restart helps.
+// Endpoints serves /metrics, /healthz and /readyz. The process is healthy while it runs: it exits if it needs a restart.
 func (p *Process) Endpoints() http.Handler {
 	return daemon.Probes(p.metrics.registry, func() bool { return true }, p.Ready)
 }

@@ -1,4 +1,4 @@
-// Package handles judges capability handles offline: what one compiles to, and whether each of a chain lies within its parent.
+// Package handles checks capability handles offline: what one compiles to, and whether each handle of a chain lies within its parent.
 package handles
 
 import (

@@ -44,8 +44,8 @@ func newMetrics(registry prometheus.Registerer) metrics {
 // call describes one request. Handlers get it from their context.
 type call struct {
 	route string
-	token string // the holder's bearer token or secret
-	proof string // alternatively, the holder's signature over body
+	token string // the caller's token or secret
+	proof string // alternatively, the caller's signature over body
 	body  []byte
 	attrs []any // attributes for the call's log line
 }
@@ -148,7 +148,7 @@ func badRequest(err error) error {
 	return api.Errorf(api.BadRequest, hint, "%v", err)
 }
 
-// callFrom extracts a holder's token or proof from a request. The body remains readable.
+// callFrom extracts a caller's token or proof from a request. The body remains readable.
 func callFrom(r *http.Request) *call {
 	c := &call{route: r.URL.Path, attrs: []any{"from", r.RemoteAddr}}
 	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {

@@ -45,7 +45,7 @@ func ownerToken(name string) string {
 	return wire.DeriveOwner("", name)
 }
 
-// lockOf orders "endpoint add" and the manager's takeovers. The manager takes an instance over as soon as it is registered, which would
+// lockOf serializes "endpoint add" and the manager's takeovers. The manager takes an instance over once it is registered, which would
 // end the epoch whose credential the addition is about to issue.
 func (s *Server) lockOf(endpoint string) *sync.RWMutex {
 	lock, _ := s.adding.LoadOrStore(endpoint, new(sync.RWMutex))

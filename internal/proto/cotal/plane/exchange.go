@@ -32,7 +32,7 @@ func (s *Server) openVerifiers(context.Context) (err error) {
 	return err
 }
 
-// exchange turns a person's token or an agent's secret into a bearer for the root credential of the current epoch (§10).
+// exchange turns a person's token or an agent's secret into a login token for the root credential of the current epoch (§10).
 func (s *Server) exchange(ctx context.Context, in api.Login) (none api.Bearer, err error) {
 	identify := s.identifyPerson
 	if strings.HasPrefix(callOf(ctx).token, api.SecretPrefix) {
@@ -76,7 +76,7 @@ func (s *Server) identifyAgent(ctx context.Context, in api.Login) (incarnation, 
 	return who, s.config.Lifetime, nil
 }
 
-// identifyPerson verifies an OIDC token and returns the person's principal, with a bearer lifetime that ends no later than the token.
+// identifyPerson verifies an OIDC token and returns the person's principal, with a login token lifetime that does not outlast the OIDC token.
 func (s *Server) identifyPerson(ctx context.Context, in api.Login) (incarnation, time.Duration, error) {
 	id, err := s.people.Verify(ctx, identity.Presented{Token: callOf(ctx).token}, s.config.Env.Now())
 	if err != nil {

@@ -13,16 +13,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
-// verdictLife is the age up to which the plane issues by a verdict of the doctor (§13.12).
+// verdictLife is how long the plane may rely on the doctor's last verdict when it issues credentials (§13.12).
 const verdictLife = 30 * time.Second
 
-// retryUnfit is how soon a login makes the plane look whether an unfit server has been mended.
+// retryUnfit is the age at which an unfit verdict is checked again by the next login, in case the server was fixed.
 const retryUnfit = time.Second
 
 // verdict is what the doctor found.
 type verdict struct {
 	at            time.Time
-	unfit, unsure error // a server is below the floor; a server is silent, or the doctor could not ask
+	unfit, unsure error // unfit: a server fails a check; unsure: a server did not answer, or the doctor could not ask
 }
 
 type fitness struct {
@@ -30,7 +30,7 @@ type fitness struct {
 	asking singleflight.Group
 }
 
-// askDoctor gets a new verdict. An idle plane asks for none.
+// askDoctor gets a new verdict. An idle plane does not call it.
 func (s *Server) askDoctor() (any, error) {
 	v := &verdict{at: time.Now()}
 	v.unfit, v.unsure = s.space.Fit(s.life, s.config.Fit)
@@ -38,17 +38,17 @@ func (s *Server) askDoctor() (any, error) {
 	return v, nil
 }
 
-// checkFit fails if a server is below the floor. A silent server stops only what is new: otherwise the loss of one server of a cluster
-// would end every login within minutes. That departs from §13.12.
+// checkFit fails if a server does not meet the contract. One that does not answer is an error only if isNew: otherwise losing one server
+// of a cluster would make every login expire within minutes. That departs from §13.12.
 func (s *Server) checkFit(isNew bool) error {
 	v := s.fitness.last.Load()
-	if v != nil && v.unsure == nil && s.config.Fit.SkipDoctor != "" { // the skip is in the space's log
+	if v != nil && v.unsure == nil && s.config.Fit.SkipDoctor != "" { // the skip is already recorded in the space's log
 		return nil
 	}
 	if v == nil || time.Since(v.at) > verdictLife || v.unfit != nil && time.Since(v.at) > retryUnfit || isNew && cmp.Or(v.unfit, v.unsure) != nil {
 		fresh, _, _ := s.fitness.asking.Do("", s.askDoctor)
 		v = fresh.(*verdict)
-	} else if time.Since(v.at) > verdictLife/2 { // so that logins do not wait for a silent server
+	} else if time.Since(v.at) > verdictLife/2 { // refresh in the background, so that logins do not wait for a silent server
 		s.fitness.asking.DoChan("", s.askDoctor)
 	}
 	hint := "run cotalctl doctor and fix what it reports, or restart the plane with --skip-doctor REASON"
@@ -64,7 +64,7 @@ func (s *Server) checkFit(isNew bool) error {
 	return nil
 }
 
-// fitForHolders is checkFit for the exchange. Its error tells holders to try again, and hides the names of the servers.
+// fitForHolders is checkFit for the exchange. Its error tells clients to try again, and hides the names of the servers.
 func (s *Server) fitForHolders(context.Context) error {
 	if err := s.checkFit(false); err != nil {
 		return api.Errorf(api.Unavailable, "", "%v", err)

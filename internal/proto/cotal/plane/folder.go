@@ -121,7 +121,7 @@ func (s *Server) provisionCommand() string {
 		show.Path(s.path(loginsName)), show.Path(s.path("")), show.Path(s.space.Dir.Path()))
 }
 
-// readCalloutFiles reads the callout's keys and sentinel. It validates the sentinel, because the exchange hands it to every holder.
+// readCalloutFiles reads the callout's keys and sentinel. It validates the sentinel, because the exchange hands it to every client.
 func (s *Server) readCalloutFiles() (*calloutkeys.Keys, []byte, error) {
 	secrets, err := calloutkeys.Read(s.path(calloutkeys.KeysFile))
 	if err != nil { // replace the hint, which is meant for callout serve

@@ -66,7 +66,7 @@ func checkViews(in api.Activation) error {
 	return nil
 }
 
-// loginParams returns the parameters that a bearer carries. It fills in defaults, and drops the parameters that affect no permission.
+// loginParams returns the parameters that a login token carries. It fills in defaults, and drops the parameters that affect no permission.
 func (s *Server) loginParams(g api.Grants) cotal.Params {
 	params := cotal.Params{}
 	for _, p := range s.space.Contract.Profiles[agentProfile].Params {

@@ -76,7 +76,7 @@ func agentDuty(h wire.Holder, grants cotal.Params, ttl time.Duration) space.Duty
 	return space.Duty{Profile: agentProfile, Values: params, TTL: ttl, KeyParam: "credential"}
 }
 
-// credsFile builds a credential file. It includes the URLs of the broker and the plane, so that its holder needs nothing else.
+// credsFile builds a credential file. It includes the URLs of the broker and the plane, so that its user needs nothing else.
 func (s *Server) credsFile(users []*space.Minted) (string, error) {
 	file := creds.File{Server: withoutLogins(s.config.Space.Server), Plane: s.url}
 	for _, user := range users {

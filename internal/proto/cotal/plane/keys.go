@@ -29,7 +29,7 @@ const (
 	keyBytes   = 32
 )
 
-// exchangeKeys sign bearers and derive the secrets of managed agents.
+// exchangeKeys sign login tokens and derive the secrets of managed agents.
 type exchangeKeys struct {
 	Schema  string `json:"schema"`
 	Bearers []byte `json:"bearers"` // an Ed25519 seed

@@ -21,10 +21,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
-// Web configures the HTTP listener on which holders reach the plane.
+// Web configures the HTTP listener on which clients reach the plane.
 type Web struct {
 	Address   string // HOST:PORT
-	URL       string // the URL that holders use; derived from Address if empty
+	URL       string // the URL that clients use; derived from Address if empty
 	Cert, Key string // PEM files; without them only a loopback address is accepted
 }
 
@@ -72,15 +72,15 @@ func (w Web) listen(log *slog.Logger) (listener net.Listener, url string, err er
 	return listener, scheme + net.JoinHostPort(host, port), nil
 }
 
-// Limits of the exchange. A holder is known only after its request has been read, because a proof signs the body.
+// Limits of the exchange. A caller is authenticated only after its request has been read, because a proof signs the body.
 const (
 	maxConnections = 8192
 	smallBody      = 16 << 10
-	largeBodies    = 16 // how many larger ones are read at a time
+	largeBodies    = 16 // how many bodies above smallBody are read at a time
 	largeBodyWait  = 5 * time.Second
 )
 
-// boundBodies limits the memory that callers can fill before they are known.
+// boundBodies limits the memory that callers can fill before they are authenticated.
 func boundBodies(next http.Handler) http.Handler {
 	turns := semaphore.NewWeighted(largeBodies)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -94,7 +94,7 @@ func boundBodies(next http.Handler) http.Handler {
 		} else if turns.Acquire(r.Context(), 1) == nil {
 			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(largeBodyWait)) // the wait for a turn does not count
 			body, _ := io.ReadAll(io.LimitReader(r.Body, api.MaxRequest+1))
-			r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(body), r.Body)) // the route meets a failed read again
+			r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(body), r.Body)) // if the read failed, the route gets the error when it reads on
 			turns.Release(1)
 		} else {
 			return

@@ -27,7 +27,7 @@ connection: {connId: "{connect.user}"}
 rules:
 `
 
-// The ledger rows that a login requires, as entries of "must".
+// The ledger entries that a login requires, as items of "must".
 const (
 	credentialRow = `  - resource: auth
     key: "cred.{act.lifecycleUid}.{act.credentialId}"
@@ -49,7 +49,7 @@ const (
 `
 )
 
-// loginRule admits the bearers of one profile.
+// loginRule admits the login tokens of one profile.
 type loginRule struct {
 	id, profile, when string
 	texts, lists      []string // parameters that the claim "params" fills; lists may have wildcards
@@ -88,7 +88,7 @@ func dutyProfiles(c *contract.Contract) (profiles []*contract.Profile) {
 	return profiles
 }
 
-// dutyName is the claim "profile" of a service's bearer.
+// dutyName is the claim "profile" of a service's login token.
 func dutyName(profile, account string) string { return profile + "-in-" + account }
 
 // dutyRules returns the rules that admit the services' current incarnation, for each profile and each account in which it has rows.
@@ -115,7 +115,7 @@ func dutyRules(c *contract.Contract, t *contract.Topology) (rules []loginRule) {
 
 func audience(space string) string { return "cotal-" + space }
 
-// loginsFile returns a logins file that admits only the plane's bearers.
+// loginsFile returns a logins file that admits only the plane's login tokens.
 func loginsFile(c *contract.Contract, t *contract.Topology, space, url string) []byte {
 	text := fmt.Appendf(nil, loginsHead, c.Name, space, url, audience(space))
 	for _, r := range append(loginRules(), dutyRules(c, t)...) {

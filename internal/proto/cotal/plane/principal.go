@@ -57,7 +57,7 @@ func (s *Server) activate(ctx context.Context, in api.Activation) (none api.Outc
 	if err := s.rehearse(ctx, in.Operation, who, grants); err != nil {
 		return none, err
 	}
-	if who != registration.Services { // they are part of the plane's start
+	if who != registration.Services { // the services are exempt: activating them is part of the plane's start
 		if err := s.checkFit(!exists); err != nil {
 			return none, err
 		}
@@ -82,7 +82,7 @@ func (s *Server) takeover(ctx context.Context, in api.Operation) (none api.Outco
 	if err := s.rehearse(ctx, in, h.Principal, status.Grants); err != nil {
 		return none, err
 	}
-	if in.Creds || in.Secret { // otherwise it only revokes
+	if in.Creds || in.Secret { // a takeover that issues nothing only revokes, and needs no check
 		if err := s.checkFit(false); err != nil {
 			return none, err
 		}

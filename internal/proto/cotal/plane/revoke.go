@@ -59,7 +59,7 @@ func (s *Server) revokePrincipal(ctx context.Context, name string, out *api.Revo
 			}
 			status.Credentials = append(status.Credentials, instance.Credentials...)
 		}
-		// Include rows that are already revoked: their eviction may not have finished.
+		// Include entries that are already revoked: their eviction may not have finished.
 		rest := slices.DeleteFunc(status.Credentials, func(c cotal.Credential) bool { _, done := out.Rows[credentialKey(c)]; return done })
 		if len(rest) == 0 {
 			break
@@ -69,7 +69,7 @@ func (s *Server) revokePrincipal(ctx context.Context, name string, out *api.Revo
 	return err
 }
 
-// ensureRoot records the root of an incarnation that has not logged in yet, so that it can be revoked. Only a revoked row blocks a later
+// ensureRoot records the root of an incarnation that has not logged in yet, so that it can be revoked. Only a revoked entry blocks a later
 // exchange.
 func (s *Server) ensureRoot(ctx context.Context, h wire.Holder, status cotal.Status) error {
 	if status.State != active || status.Root != "" || pending(status) != "" {

@@ -1,5 +1,5 @@
 // Package plane is the process of Cotal's authority plane. It holds the claim and the keys of a space, and serves broker/cotal on the
-// operator's socket, the holders' exchange, and the rail ep.one.auth. It also runs one auth callout. server.go has the startup, and
+// operator's socket, the users' exchange, and the rail ep.one.auth. It also runs one auth callout. server.go has the startup, and
 // routes.go maps each route to its handler. See ADR 65.
 package plane
 
@@ -45,7 +45,7 @@ type Config struct {
 	Web      Web
 	Shared   *Shared          // if set, the plane uses this listener instead of opening Web
 	People   *identity.Issuer // nil admits only managed agents
-	Lifetime time.Duration    // the lifetime of a bearer; 15 minutes if 0
+	Lifetime time.Duration    // the lifetime of a login token; 15 minutes if 0
 	Fit      space.FitRequest // how the servers are checked before anything is issued
 	Log      *slog.Logger
 	Buffer   *daemon.LogBuffer // the buffer that Log writes to, if any
@@ -123,7 +123,7 @@ func Start(c Config) (*Server, error) {
 	return s, nil
 }
 
-// URL is where holders reach the plane.
+// URL is where clients reach the plane.
 func (s *Server) URL() string { return s.url }
 
 // Address returns the address that the plane's exchange listens on, with the actual port if 0 was configured.

@@ -23,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// dutyLifetime is the lifetime of a service's bearer. The ledger's row lasts an hour longer, so that few logins have to renew it.
+// dutyLifetime is the lifetime of a service's login token. Its ledger entry lasts an hour longer, so that few logins have to renew it.
 const dutyLifetime, dutyRowLifetime = 24 * time.Hour, 25 * time.Hour
 
 // servicesState caches the services' registration and root credential.

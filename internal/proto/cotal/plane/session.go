@@ -37,7 +37,7 @@ func (s *Server) acceptSession(ctx context.Context, in api.SessionCall) (api.Bea
 	return s.awaitOpened(ctx, func() (cotal.Access, error) { return s.plane.AcceptSession(ctx, party.credential(), in.ID) })
 }
 
-// awaitOpened returns the bearer for the serving half of a session. If the holder does not open the session in time, the code is not-found.
+// awaitOpened returns the login token for the serving half of a session. If the holder does not open the session in time, the code is not-found.
 func (s *Server) awaitOpened(ctx context.Context, accept func() (cotal.Access, error)) (api.Bearer, error) {
 	for limit := time.Now().Add(acceptWait); ; time.Sleep(acceptPoll) {
 		access, err := accept()
@@ -69,7 +69,7 @@ func (s *Server) closeOwnSession(ctx context.Context, in api.SessionCall) (api.D
 	return s.closeSession(ctx, in)
 }
 
-// sessionEnd returns why a session has ended. It accepts a revoked bearer, because the caller has typically just been evicted.
+// sessionEnd returns why a session has ended. It accepts a revoked login token, because the caller has typically just been evicted.
 func (s *Server) sessionEnd(ctx context.Context, in api.SessionCall) (api.Ending, error) {
 	party, err := s.claimant(ctx, sessionCaller, sessionServe)
 	if err != nil {

@@ -25,7 +25,7 @@ const SpaceName = "{space}"
 // spacePath returns the path of a space's exchange. Every plane also answers below it, so the path stays valid when a space moves.
 func spacePath(name string) string { return "/spaces/" + name }
 
-// Shared is one listener for the holders of many planes. It only routes requests; each plane authenticates them with its own keys.
+// Shared is one listener for the clients of many planes. It only routes requests; each plane authenticates them with its own keys.
 type Shared struct {
 	url     string
 	web     *http.Server
@@ -47,13 +47,13 @@ func Share(w Web, log *slog.Logger, failed func(error)) (*Shared, error) {
 	return e, nil
 }
 
-// URL is where holders reach the listener. It may contain [SpaceName].
+// URL is where clients reach the listener. It may contain [SpaceName].
 func (e *Shared) URL() string { return e.url }
 
 // Close frees the port. Close the planes first.
 func (e *Shared) Close() { e.web.Close() }
 
-// urlOf returns the URL of a plane, which is also the issuer of its bearers.
+// urlOf returns the URL of a plane, which is also the issuer of its login tokens.
 func (e *Shared) urlOf(s *Server) string {
 	name := s.space.Name
 	if strings.Contains(e.url, SpaceName) {
@@ -83,7 +83,7 @@ func (e *Shared) add(s *Server) (remove func()) {
 }
 
 // ServeHTTP routes a request to its plane. If there is none it answers "unavailable", not a refusal: the plane may be about to start, and
-// holders give up when refused.
+// clients give up when refused.
 func (e *Shared) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if s := e.choose(r); s != nil {
 		s.serveHolder(w, r)
@@ -150,7 +150,7 @@ func (s *Server) knows(c *call) bool {
 	return refusal == nil || string(refusal.Code) == api.Expired
 }
 
-// audienceOf returns the audience of a bearer without verifying it.
+// audienceOf returns the audience of a login token without verifying it.
 func audienceOf(token string) string {
 	_, rest, _ := strings.Cut(token, ".")
 	payload, _, _ := strings.Cut(rest, ".")
@@ -161,7 +161,7 @@ func audienceOf(token string) string {
 	return claims.Aud
 }
 
-// serveHolder serves a holder's request, with or without the space's path prefix.
+// serveHolder serves a client's request, with or without the space's path prefix.
 func (s *Server) serveHolder(w http.ResponseWriter, r *http.Request) {
 	if prefix := spacePath(s.space.Name); strings.HasPrefix(r.URL.Path, prefix+"/") {
 		http.StripPrefix(prefix, s.holders).ServeHTTP(w, r)

@@ -1,4 +1,4 @@
-// Package servicesd is the process of "cotalctl services serve". It waits for the lease, has the plane fence its predecessor, checks the
+// Package servicesd is the process of "cotalctl services serve". It waits for the lease, asks the plane to fence its predecessor, checks the
 // stores, and then runs the services. It holds no key. Start at serveTerm in process.go. See ADR 69.
 package servicesd
 
@@ -162,7 +162,7 @@ func (p *Process) awaitLease(t *term) error {
 	return err
 }
 
-// takeOver ends the epoch that was seen, and begins a term in the next one.
+// takeOver ends the epoch in seen, and begins a term in the next one.
 func (p *Process) takeOver(ctx context.Context, seen api.Services) (*term, error) {
 	p.config.Log.Info("taking over", "epoch", seen.Epoch)
 	if p.config.TakingOver != nil {

@@ -59,7 +59,7 @@ func (t *term) proveStores() error {
 	return err
 }
 
-// proveStream checks a stream against its floor, and returns its last sequence.
+// proveStream checks a stream against its declared configuration, and returns its last sequence.
 func proveStream(ctx context.Context, nc *nats.Conn, floor api.Floor) (uint64, error) {
 	var info struct {
 		Config json.RawMessage

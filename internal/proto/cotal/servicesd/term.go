@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	loginWait    = 5 * time.Second // timeout for fetching a bearer at a reconnect, and for connecting
+	loginWait    = 5 * time.Second // timeout for fetching a login token at a reconnect, and for connecting
 	redialWait   = 100 * time.Millisecond
 	pingInterval = 2 * time.Second // after two missed pings the client changes server, well before the lease expires
 )
@@ -64,14 +64,14 @@ func (t *term) close() {
 // cause returns the reason why the term ended, if it has, and otherwise err.
 func (t *term) cause(err error) error { return cmp.Or(context.Cause(t.ctx), err) }
 
-// dialOnce connects with a bearer that is never renewed. The connection closes once the broker refuses the bearer.
+// dialOnce connects with a login token that is never renewed. The connection closes once the broker refuses the login token.
 func (c Config) dialOnce(b api.Bearer) (*nats.Conn, error) {
 	_, login := b.Login()
 	return nats.Connect(c.Server, slices.Concat(login, []nats.Option{nats.Name("cotalctl services session"), nats.Timeout(loginWait),
 		nats.ReconnectBufSize(-1), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.Options)...)
 }
 
-// logins opens connections with the plane's bearers.
+// logins opens connections with the plane's login tokens.
 type logins struct {
 	Config
 	by         ep.Incarnation
@@ -87,7 +87,7 @@ func (l logins) bearer(ctx context.Context, login duty.Login) (api.Bearer, error
 	return bearer, err
 }
 
-// connect opens a connection that fetches a new bearer at each reconnect. It disables the reconnect buffer: a write must not arrive after
+// connect opens a connection that fetches a new login token at each reconnect. It disables the reconnect buffer: a write must not arrive after
 // its caller has given up.
 func (l logins) connect(ctx context.Context, login duty.Login) (*nats.Conn, error) {
 	bearer, err := l.bearer(ctx, login)
@@ -99,7 +99,7 @@ func (l logins) connect(ctx context.Context, login duty.Login) (*nats.Conn, erro
 		if time.Since(fetched) > redialWait {
 			ctx, cancel := context.WithTimeout(context.Background(), loginWait)
 			defer cancel()
-			if fresh, err := l.bearer(ctx, login); err == nil { // otherwise keep the old bearer, which another callout may still admit
+			if fresh, err := l.bearer(ctx, login); err == nil { // otherwise keep the old login token, which another callout may still admit
 				bearer.Token, fetched = fresh.Token, time.Now()
 			}
 		}

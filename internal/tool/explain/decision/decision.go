@@ -51,7 +51,7 @@ type Other struct {
 type Entry struct {
 	Pattern string   `json:"pattern"`
 	List    string   `json:"list"` // "pub.allow", "pub.deny", "sub.allow" or "sub.deny"
-	Rows    []string `json:"rows"` // the contract rows that give the grant, if known
+	Rows    []string `json:"rows"` // the contract rows that produce the grant, if known
 }
 
 // Need is a grant of the call that the user lacks, or is not known to have.

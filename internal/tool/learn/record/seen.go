@@ -97,7 +97,7 @@ const (
 	Many Class = "one of many words"
 )
 
-// Event is one concrete operation, as the server judges it.
+// Event is one concrete operation, as the server checks it.
 type Event struct {
 	Client         Client // same as Program.Client
 	Kind           Kind

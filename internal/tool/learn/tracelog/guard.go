@@ -15,7 +15,7 @@ const (
 
 var errGarbled = errors.New(`a client has "%" in its name, which makes the server log payloads as if they were log lines; rename it`)
 
-// guard knows where payload text may stand at the beginning of a line. The server quotes payloads, which keeps them on one line,
+// guard tracks where a log line may begin with payload text. The server quotes payloads, which keeps them on one line,
 // with three exceptions:
 //   - A log collector splits a long line.
 //   - The server does not quote an MQTT payload that it cuts at max_traced_msg_len.

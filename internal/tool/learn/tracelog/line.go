@@ -173,7 +173,7 @@ type violation struct {
 	subject, queue, user string
 }
 
-// parseViolation accepts only the server's exact wording. Unlike answer/pasted it does not guess at fragments, because the result becomes a
+// parseViolation accepts only the server's exact wording. Unlike errortext it does not guess at fragments, because the result becomes a
 // grant.
 func parseViolation(text string) (v violation, ok bool) {
 	verb, rest, _ := strings.Cut(text, " Violation - ")

@@ -168,7 +168,7 @@ func (w *Watcher) answered(m *nats.Msg) {
 	}
 }
 
-// countServers adds a gap for servers that were out of reach at the start, or all the time.
+// countServers records a gap in the watch for servers that were unreachable at the start, or for the whole watch.
 func (w *Watcher) countServers() {
 	c := &w.census
 	for _, id := range slices.Sorted(maps.Keys(c.servers)) {

@@ -1,7 +1,7 @@
 // Package unused watches a live account and reports which grants of a site were not used.
 //
 // Publishes are seen by one subscription for each granted pattern, which ends at the first use. Subscriptions are seen by polling CONNZ.
-// A grant is reported as used by nobody only if the watcher would have seen any use of it.
+// A grant is reported as unused only if the watcher would have seen any use of it.
 package unused
 
 import (

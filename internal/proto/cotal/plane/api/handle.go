@@ -8,21 +8,21 @@ const (
 	RevokeSigner Route[SignerName, Done]      = "/v1/signer/revoke"
 )
 
-// Routes for the operator, and for the holder who owns the issuing key or is a party to the session.
+// Routes for the operator, and for the user who owns the issuing key or is a party to the session.
 const (
 	RegisterHandle Route[Chain, Done]       = "/v1/handle/register"
 	RevokeHandle   Route[HandleName, Done]  = "/v1/handle/revoke"
 	CloseSession   Route[SessionCall, Done] = "/v1/session/close"
 )
 
-// The holders' routes that give a bearer. The body of OpenSession is the session grant.
+// The users' routes that return a login token. The body of OpenSession is the session grant.
 const (
 	Redeem        Route[Redemption, Bearer]      = "/v1/handle/redeem"
 	OpenSession   Route[json.RawMessage, Bearer] = "/v1/session/open"
 	AcceptSession Route[SessionCall, Bearer]     = "/v1/session/accept"
 )
 
-// SessionEnd tells the holder of a session's bearer why the session has ended.
+// SessionEnd tells the user with a session's login token why the session has ended.
 const SessionEnd Route[SessionCall, Ending] = "/v1/session/reason"
 
 // Ending has the reason of a session's end frame, or none while the session lasts.
@@ -49,7 +49,7 @@ type Chain struct {
 	Links []json.RawMessage `json:"chain"`
 }
 
-// Redemption asks for the bearer that the last handle of a chain confers.
+// Redemption asks for the login token that the last handle of a chain confers.
 type Redemption struct {
 	Chain
 	ID      string `json:"opId,omitempty"` // the same id gives the same credential

@@ -15,7 +15,7 @@ const (
 	Show     Route[Who, []Principal]    = "/v1/principal/show"
 )
 
-// Exchange is the holders' route that turns an identity into a bearer.
+// Exchange is the users' route that turns an identity into a login token.
 const Exchange Route[Login, Bearer] = "/v1/exchange"
 
 // SecretPrefix begins the secret of a managed agent.
@@ -83,13 +83,13 @@ type Login struct {
 	View  string `json:"view,omitempty"`
 }
 
-// Bearer is all that a holder needs to connect.
+// Bearer is all that a user needs to connect.
 type Bearer = exchange.Bearer
 
 // RevokeLogin is the operator's route that revokes credentials and verifies that their connections are gone.
 const RevokeLogin Route[LoginRevocation, RevokedLogins] = "/v1/login/revoke"
 
-// LoginRevocation names a principal, or else rows of credentials.
+// LoginRevocation names a principal, or else the ledger entries of credentials.
 type LoginRevocation struct {
 	Name string   `json:"name,omitempty"`
 	Rows []string `json:"rows,omitempty"`
@@ -98,5 +98,5 @@ type LoginRevocation struct {
 // RevokedLogins is the result of a completed revocation.
 type RevokedLogins struct {
 	Principal string          `json:"principal,omitempty"`
-	Rows      map[string]bool `json:"rows"` // whether each row, by key, was active before
+	Rows      map[string]bool `json:"rows"` // whether each entry, by key, was active before
 }

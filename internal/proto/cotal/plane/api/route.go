@@ -1,5 +1,5 @@
 // Package api has the routes of a running authority plane and their client. It is JSON over HTTP: the operator uses a socket in the space
-// directory, and holders use HTTPS. Start in route.go.
+// directory, and users use HTTPS. Start in route.go.
 package api
 
 import (

@@ -48,7 +48,7 @@ type Floor struct {
 	FormerRetention string          `json:"formerRetention,omitempty"`
 }
 
-// ServiceLogin asks for a bearer for one of the services' profiles.
+// ServiceLogin asks for a login token for one of the services' profiles.
 type ServiceLogin struct {
 	By    ep.Incarnation `json:"by"` // must be the services' current incarnation
 	Login duty.Login     `json:"login"`
